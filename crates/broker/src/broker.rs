@@ -46,7 +46,7 @@ pub(crate) struct Broker {
 
 impl Broker {
     /// Whether it can still be the leader that its metadata say it is.
-    pub(crate) fn is_surely_in(&self) -> bool {
+    pub(crate) fn has_recent_heartbeat(&self) -> bool {
         self.membership.as_ref().is_none_or(Membership::is_sure)
     }
 
@@ -54,13 +54,13 @@ impl Broker {
     /// the controller answers nor do in-sync replicas fetch. These go on while there is merely no
     /// controller.
     fn is_cut_off(&self, partition: &LocalPartition) -> bool {
-        !self.is_surely_in() && partition.is_deserted()
+        !self.has_recent_heartbeat() && partition.is_deserted()
     }
 
     /// Whether a client has to look for the leader of a partition elsewhere, although this broker
     /// takes it for its own. On that connection the broker is left out of the metadata until the
     /// controller answers again: clients ask for these where they have least to do, which is here.
-    pub(crate) fn sends_away(
+    pub(crate) fn redirect_client(
         &self,
         connection: &ConnectionContext,
         partition: &LocalPartition,

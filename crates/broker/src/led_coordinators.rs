@@ -19,7 +19,7 @@ use tokio::sync::mpsc;
 use tokio::task::JoinHandle;
 
 /// Coordinators that take the commands `C`, each beside a state `S` for whoever asks.
-pub(crate) struct LedCoordinators<C, S> {
+pub(crate) struct CoordinatorRuntime<C, S> {
     /// Number of partitions of the topic; none while it does not exist.
     partition_count: Option<i32>,
     led: BTreeMap<i32, Led<C, S>>,
@@ -34,7 +34,7 @@ pub(crate) struct Led<C, S> {
     pub(crate) state: S,
 }
 
-impl<C, S: Default> LedCoordinators<C, S> {
+impl<C, S: Default> CoordinatorRuntime<C, S> {
     /// Dismisses the coordinators of partitions that are led elsewhere after a change.
     pub(crate) fn dismiss_lost(&mut self, delta: &MetadataDelta, broker_id: i32) {
         let is_led_elsewhere = |after: &Arc<PartitionRegistration>| after.leader != broker_id;
@@ -125,7 +125,7 @@ impl<C, S> Led<C, S> {
     }
 }
 
-impl<C, S> Default for LedCoordinators<C, S> {
+impl<C, S> Default for CoordinatorRuntime<C, S> {
     fn default() -> Self {
         Self { partition_count: None, led: BTreeMap::new(), tasks: BTreeMap::new() }
     }

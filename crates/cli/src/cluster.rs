@@ -157,7 +157,7 @@ pub(crate) async fn admin(
     let timeout = api_timeout(properties)?;
     let deadline = Instant::now() + first.timeout.unwrap_or(timeout);
     let connected = connect_until(bootstrap_servers, properties, Some(deadline)).await;
-    let kafka = connected.map_err(|error| match is_passing(&error) {
+    let kafka = connected.map_err(|error| match is_retriable(&error) {
         true => Unanswered(first.name).into(),
         false => error,
     })?;
@@ -221,7 +221,7 @@ pub(crate) async fn connect_until(
             Err(error) => error,
         };
         let left = deadline.map(|deadline| deadline.saturating_duration_since(Instant::now()));
-        if left == Some(Duration::ZERO) || !is_passing(&error) {
+        if left == Some(Duration::ZERO) || !is_retriable(&error) {
             return Err(error);
         }
         absent.report();
@@ -252,7 +252,7 @@ const RECONNECT_PAUSE: Duration = Duration::from_millis(50);
 const RECONNECT_PAUSE_MAX: Duration = Duration::from_secs(1);
 
 /// Whether a failure may be temporary: no node answers, or not yet.
-pub(crate) fn is_passing(error: &anyhow::Error) -> bool {
+pub(crate) fn is_retriable(error: &anyhow::Error) -> bool {
     let error = error.downcast_ref::<KrafkaError>();
     error.is_some_and(KrafkaError::is_retriable)
 }

@@ -22,7 +22,7 @@ use protocol::generated::{
 
 use crate::backoff::Backoff;
 use crate::exception::Exception;
-use crate::group::{KeyType, by_topic, find_coordinator, is_passing};
+use crate::group::{KeyType, by_topic, find_coordinator, is_retriable};
 use crate::properties::{Properties, PropertyError};
 use crate::reader::Partition;
 use crate::requests::{ask, code_of, refusal};
@@ -377,7 +377,7 @@ impl TransactionAdmin {
                     Err(error) if is_unknown(&error) && failure_count >= UNKNOWN_COUNT_MAX => {
                         return Err(error);
                     }
-                    Err(error) if is_passing(&error) => {}
+                    Err(error) if is_retriable(&error) => {}
                     ended => return ended,
                 }
                 tokio::time::sleep(self.backoff.pause(failure_count)).await;

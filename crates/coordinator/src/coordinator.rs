@@ -58,14 +58,14 @@ pub struct Coordinator {
     pub(crate) timers: Timers<Timer>,
     pending: PendingAppends,
     next_sequence: u64,
-    doubt: Option<Doubt>,
+    doubt: Option<UncommittedTail>,
     /// Collects the effects of the current call.
     effects: Effects,
 }
 
 /// The end of the log, as it was loaded, is not known to be committed.
 #[derive(Debug)]
-struct Doubt {
+struct UncommittedTail {
     /// Stands for these records; none while the log loads.
     append: Option<AppendId>,
     /// The groups that they change.
@@ -131,7 +131,7 @@ impl Coordinator {
         assert_eq!(self.life, Life::Loading, "doubt begins while loading");
         if self.doubt.is_none() {
             self.committed = self.uncommitted.clone();
-            self.doubt = Some(Doubt { append: None, groups: BTreeSet::new() });
+            self.doubt = Some(UncommittedTail { append: None, groups: BTreeSet::new() });
         }
     }
 

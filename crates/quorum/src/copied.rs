@@ -17,7 +17,7 @@ use raft::{Effect, OffsetAndEpoch, RetainedSnapshot, Role};
 use storage::disk;
 use storage::log::AppendError;
 
-use crate::copying::{Copied, Copier, CopyError, LogAnswer};
+use crate::copying::{Copied, CopyError, Fetcher, LogAnswer};
 use crate::error::QuorumError;
 use crate::metadata_log::whole_batches;
 use crate::snapshot_files::{self, SnapshotFileError};
@@ -37,7 +37,7 @@ impl QuorumTask {
         match copied {
             Copied::Log(Ok(answer)) => {
                 if let Some(failure) = self.take_log_answer(&address, answer, now) {
-                    self.copier().note_failure(address, failure);
+                    self.fetcher().note_failure(address, failure);
                 }
             }
             Copied::Snapshot(id, Ok(size_bytes)) => {
@@ -52,7 +52,7 @@ impl QuorumTask {
                         ((), Vec::new())
                     });
                 }
-                self.copier().note_failure(address, error);
+                self.fetcher().note_failure(address, error);
             }
         }
         Ok(())
@@ -89,13 +89,13 @@ impl QuorumTask {
 
     /// The leader names its address, or is the node that has answered with records.
     fn note_leader_address(&self, address: &Address, log_answer: &LogAnswer) {
-        let copier = self.copier.as_ref().expect("an answer came to it");
+        let fetcher = self.fetcher.as_ref().expect("an answer came to it");
         let answer = &log_answer.answer;
         let is_leader = answer.error == ErrorCode::NONE;
         let named = log_answer.leader_address.clone();
         let named = named.or_else(|| is_leader.then(|| address.clone()));
         let leader_id = answer.current.leader_id;
-        let named = named.or_else(|| leader_id.and_then(|id| copier.address_of(id)));
+        let named = named.or_else(|| leader_id.and_then(|id| fetcher.address_of(id)));
         let mut state = self.replica.lock();
         if named.is_some() || leader_id.is_none() {
             state.leader_address = named;
@@ -113,7 +113,7 @@ impl QuorumTask {
         let copied = match effect {
             Effect::Truncate { to } => self.cut(to, now).await.map(|()| None),
             Effect::FetchSnapshot(id) => {
-                self.copier().begin_snapshot(fetched.epoch, id);
+                self.fetcher().begin_snapshot(fetched.epoch, id);
                 return Ok(());
             }
             Effect::ReportLoss { offset } => Err(QuorumError::LeaderLacksRecords { offset }),
@@ -133,19 +133,19 @@ impl QuorumTask {
         taken: Result<Option<CopyError>, QuorumError>,
     ) -> Result<bool, QuorumError> {
         let failure = match taken {
-            Err(error) if error.is_for_want_of_space() => Some(CopyError::NoSpace),
+            Err(error) if error.is_disk_full() => Some(CopyError::NoSpace),
             taken => taken?,
         };
         let is_taken = failure.is_none();
         match failure {
-            None => self.copier().note_success(),
-            Some(reason) => self.copier().note_failure(address, reason),
+            None => self.fetcher().note_success(),
+            Some(reason) => self.fetcher().note_failure(address, reason),
         }
         Ok(is_taken)
     }
 
-    const fn copier(&mut self) -> &mut Copier {
-        self.copier.as_mut().expect("an answer came to it")
+    const fn fetcher(&mut self) -> &mut Fetcher {
+        self.fetcher.as_mut().expect("an answer came to it")
     }
 
     /// Appends records of the leader. Returns why they have to be copied again, if they have; then

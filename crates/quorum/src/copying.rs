@@ -74,7 +74,7 @@ pub struct ObserverOptions {
 
 /// The reason why an observer does not get on. It tries again.
 #[derive(Debug, Clone)]
-pub struct Obstacle {
+pub struct FetchFailure {
     /// The node that was asked.
     pub address: Address,
     pub reason: CopyError,
@@ -116,11 +116,11 @@ pub(crate) enum Copied {
     Snapshot(OffsetAndEpoch, Result<u64, CopyError>),
 }
 
-pub(crate) struct Copier {
+pub(crate) struct Fetcher {
     options: Arc<ObserverOptions>,
     replica: Arc<LocalReplica>,
     peer: CurrentPeer,
-    obstacle: watch::Sender<Option<Obstacle>>,
+    fetch_failure: watch::Sender<Option<FetchFailure>>,
     /// The request under way, with the address that is asked.
     request: JoinSet<(Address, Copied)>,
     /// Told of each part of a snapshot.
@@ -194,18 +194,18 @@ impl ObserverOptions {
     }
 }
 
-impl Copier {
+impl Fetcher {
     pub(crate) fn new(
         options: Arc<ObserverOptions>,
         replica: Arc<LocalReplica>,
-        obstacle: watch::Sender<Option<Obstacle>>,
+        fetch_failure: watch::Sender<Option<FetchFailure>>,
     ) -> Self {
         let peer = options.peer(replica.lock().raft.local().key.id, 1);
         Self {
             options,
             replica,
             peer,
-            obstacle,
+            fetch_failure,
             request: JoinSet::new(),
             part: Arc::default(),
             failure_count: 0,
@@ -309,12 +309,12 @@ impl Copier {
     /// Notes that the leader was reached.
     pub(crate) fn note_success(&mut self) {
         self.forget_failures();
-        self.forget_obstacle();
+        self.clear_fetch_failure();
     }
 
     /// Notes that this node waits for no other one: it has reached the leader, or leads itself.
-    pub(crate) fn forget_obstacle(&self) {
-        self.obstacle.send_if_modified(|obstacle| obstacle.take().is_some());
+    pub(crate) fn clear_fetch_failure(&self) {
+        self.fetch_failure.send_if_modified(|fetch_failure| fetch_failure.take().is_some());
     }
 
     /// Notes why the next request waits, and goes to another address if there is one.
@@ -327,7 +327,7 @@ impl Copier {
         if reason.is_silence() {
             self.silent.push(address.clone());
         }
-        self.obstacle.send_replace(Some(Obstacle { address, reason }));
+        self.fetch_failure.send_replace(Some(FetchFailure { address, reason }));
     }
 
     /// The address of a leader that an answer names without one: the voters have it.
@@ -494,13 +494,13 @@ impl SnapshotRequest<'_> {
     }
 }
 
-impl fmt::Debug for Copier {
+impl fmt::Debug for Fetcher {
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
-        formatter.debug_struct("Copier").field("options", &self.options).finish_non_exhaustive()
+        formatter.debug_struct("Fetcher").field("options", &self.options).finish_non_exhaustive()
     }
 }
 
-impl fmt::Display for Obstacle {
+impl fmt::Display for FetchFailure {
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(formatter, "ask {} for the metadata: {}", self.address, self.reason)
     }

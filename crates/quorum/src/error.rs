@@ -51,12 +51,10 @@ pub enum QuorumError {
 
 impl QuorumError {
     /// Whether the disk was only full: the operation can succeed when there is space again.
-    pub fn is_for_want_of_space(&self) -> bool {
+    pub fn is_disk_full(&self) -> bool {
         match self {
             Self::Disk(error) => error.kind() == DiskErrorKind::NoSpace,
-            Self::Append(AppendError::Log(error)) | Self::Log(error) => {
-                error.is_for_want_of_space()
-            }
+            Self::Append(AppendError::Log(error)) | Self::Log(error) => error.is_disk_full(),
             _ => false,
         }
     }
@@ -69,6 +67,6 @@ impl QuorumError {
                 AppendError::RecordTooLarge { .. } | AppendError::RecordListTooLarge { .. }
             )
         );
-        is_too_large || self.is_for_want_of_space()
+        is_too_large || self.is_disk_full()
     }
 }

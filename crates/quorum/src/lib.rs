@@ -65,7 +65,7 @@ mod voter_requests;
 
 pub use answering::Via;
 pub use bootstrap::{BOOTSTRAP_FILE, read_bootstrap};
-pub use copying::{CopyError, ObserverOptions, Obstacle};
+pub use copying::{CopyError, FetchFailure, ObserverOptions};
 pub use description::{QuorumDescription, ReplicaDescription};
 pub use error::QuorumError;
 pub use format::{FormatError, FormatOptions, Formatted, InitialVoters, Restored, format};

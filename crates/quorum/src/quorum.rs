@@ -14,7 +14,7 @@ use storage::disk;
 use storage::log::LogError;
 use tokio::sync::{mpsc, oneshot, watch};
 
-use crate::copying::{Copier, ObserverOptions, Obstacle};
+use crate::copying::{FetchFailure, Fetcher, ObserverOptions};
 use crate::error::QuorumError;
 use crate::local_replica::LocalReplica;
 use crate::metadata_log::{self, MetadataLogConfig};
@@ -36,7 +36,7 @@ pub struct Quorum {
     status: watch::Receiver<QuorumStatus>,
     /// The end of the log of a leader.
     pub(crate) log_end: watch::Receiver<Offset>,
-    obstacle: watch::Receiver<Option<Obstacle>>,
+    fetch_failure: watch::Receiver<Option<FetchFailure>>,
 }
 
 impl Quorum {
@@ -49,14 +49,14 @@ impl Quorum {
         let (requests, received) = mpsc::channel(REQUESTS_WAITING_MAX);
         let (sender, status) = watch::channel(QuorumStatus::default());
         let (log_end_sender, log_end) = watch::channel(replica.log.log_end_offset());
-        let (told, obstacle) = watch::channel(None);
+        let (told, fetch_failure) = watch::channel(None);
         let voters = others
             .as_ref()
             .filter(|_| !replica.lock().raft.is_observer())
             .map(|others| VoterRequests::new(Arc::clone(others), replica.lock().raft.local()));
-        let copier = others.map(|options| Copier::new(options, Arc::clone(&replica), told));
+        let fetcher = others.map(|options| Fetcher::new(options, Arc::clone(&replica), told));
         let channels = TaskChannels { requests: received, status: sender, log_end: log_end_sender };
-        let task = QuorumTask::new(Arc::clone(&replica), channels, copier, voters);
+        let task = QuorumTask::new(Arc::clone(&replica), channels, fetcher, voters);
         let quorum = Self {
             replica,
             retention: config.retention,
@@ -64,7 +64,7 @@ impl Quorum {
             requests,
             status,
             log_end,
-            obstacle,
+            fetch_failure,
         };
         (quorum, task)
     }
@@ -246,7 +246,7 @@ impl Quorum {
         let now_ms = now.wall_ms;
         // A full disk ends nothing here: what is removed makes room for the next call.
         let unless_full = |done: Result<(), LogError>| match done {
-            Err(error) if error.is_for_want_of_space() => Ok(()),
+            Err(error) if error.is_disk_full() => Ok(()),
             done => done,
         };
         if matches!(self.role(), Role::Follower(_)) {
@@ -341,8 +341,8 @@ impl Quorum {
     }
 
     /// The reason why an observer does not get on at present, and its changes.
-    pub fn obstacle(&self) -> watch::Receiver<Option<Obstacle>> {
-        self.obstacle.clone()
+    pub fn fetch_failure(&self) -> watch::Receiver<Option<FetchFailure>> {
+        self.fetch_failure.clone()
     }
 
     pub(crate) fn raft<T>(&self, read: impl FnOnce(&Raft) -> T) -> T {

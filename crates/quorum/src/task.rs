@@ -32,7 +32,7 @@ use tokio::sync::{mpsc, oneshot, watch};
 use tokio::task::{JoinHandle, yield_now};
 use tokio::time::{Instant, sleep, sleep_until, timeout_at};
 
-use crate::copying::{Copied, Copier};
+use crate::copying::{Copied, Fetcher};
 use crate::error::QuorumError;
 use crate::local_replica::LocalReplica;
 use crate::metadata_log::ReadLogError;
@@ -61,7 +61,7 @@ pub struct QuorumTask {
     flush: Option<JoinHandle<Result<(), LogError>>>,
     pub(crate) uncommitted_bytes: u64,
     /// Copies the log of a leader; none at a node that can only lead.
-    pub(crate) copier: Option<Copier>,
+    pub(crate) fetcher: Option<Fetcher>,
     pub(crate) fetched: Option<Fetched>,
     /// The way to the other voters; none at a node that never votes, or alone.
     voters: Option<VoterRequests>,
@@ -122,7 +122,7 @@ pub(crate) struct Append {
 enum Event {
     Request(Request),
     Flushed(Result<(), LogError>),
-    /// The node at this address has answered the copier.
+    /// The node at this address has answered the fetcher.
     Copied(Address, Copied),
     /// The leader has sent a part of a snapshot.
     SnapshotPart,
@@ -140,7 +140,7 @@ impl QuorumTask {
     pub(crate) fn new(
         replica: Arc<LocalReplica>,
         channels: TaskChannels,
-        copier: Option<Copier>,
+        fetcher: Option<Fetcher>,
         voters: Option<VoterRequests>,
     ) -> Self {
         let TaskChannels { requests, status, log_end } = channels;
@@ -153,7 +153,7 @@ impl QuorumTask {
             resumes_at: None,
             flush: None,
             uncommitted_bytes: 0,
-            copier,
+            fetcher,
             fetched: None,
             voters,
         }
@@ -253,7 +253,7 @@ impl QuorumTask {
     }
 
     async fn next_event(&mut self, deadline: Option<Instant>) -> Event {
-        let Self { requests, effects, resumes_at, flush, copier, voters, .. } = self;
+        let Self { requests, effects, resumes_at, flush, fetcher, voters, .. } = self;
         let flushed = async {
             let flushed = match flush {
                 Some(flush) => flush.await,
@@ -266,8 +266,8 @@ impl QuorumTask {
             }
         };
         let copied = async {
-            match copier {
-                Some(copier) => copier.next().await,
+            match fetcher {
+                Some(fetcher) => fetcher.next().await,
                 None => pending().await,
             }
         };
@@ -294,12 +294,12 @@ impl QuorumTask {
     /// Has the work under way that follows from the state: flushes, copying, requests to voters.
     fn keep_going(&mut self, now: Now) {
         if self.effects.is_empty()
-            && let Some(copier) = &mut self.copier
+            && let Some(fetcher) = &mut self.fetcher
             && let Some(next) = self.replica.call(now, |raft, context| raft.next_fetch(context))
         {
-            copier.begin(next);
+            fetcher.begin(next);
         }
-        if self.copier.is_none() || self.voters.is_some() {
+        if self.fetcher.is_none() || self.voters.is_some() {
             self.begin_flush(now);
         }
         if self.effects.is_empty() {
@@ -351,8 +351,8 @@ impl QuorumTask {
         if follows && told.is_some() && told != state.leader_address {
             state.leader_address = told;
             drop(state);
-            if let Some(copier) = &mut self.copier {
-                copier.turn_to_leader();
+            if let Some(fetcher) = &mut self.fetcher {
+                fetcher.turn_to_leader();
             }
         }
     }
@@ -391,14 +391,14 @@ impl QuorumTask {
 
     /// Follows another leader, or none.
     fn turn_to_leader(&mut self, role: Role) {
-        let Some(copier) = &mut self.copier else {
+        let Some(fetcher) = &mut self.fetcher else {
             return;
         };
-        copier.turn_to_leader();
+        fetcher.turn_to_leader();
         let address = match role {
-            Role::Follower(follower) => copier.address_of(follower.leader_id),
+            Role::Follower(follower) => fetcher.address_of(follower.leader_id),
             Role::Leader(_) => {
-                copier.forget_obstacle();
+                fetcher.clear_fetch_failure();
                 None
             }
             _ => None,
@@ -418,7 +418,7 @@ impl QuorumTask {
             let may_wait = self.may_wait_for_space();
             match self.carry_out(effect, clock()).await {
                 Ok(()) => drop(self.effects.pop_front()),
-                Err(error) if may_wait && error.is_for_want_of_space() => {
+                Err(error) if may_wait && error.is_disk_full() => {
                     self.resumes_at = Some(Instant::now() + SPACE_CHECK_INTERVAL);
                 }
                 Err(error) => return Err(error),
@@ -478,7 +478,7 @@ impl QuorumTask {
                     }
                     Ok(self.replica.log.log_end_offset())
                 }
-                Err(error) if error.is_for_want_of_space() && self.has_successors() => {
+                Err(error) if error.is_disk_full() && self.has_successors() => {
                     // Others may have space.
                     self.call(now, |raft, context| ((), raft.resign(context)));
                     Err(QuorumError::NotLeader { epoch })
@@ -526,7 +526,7 @@ impl QuorumTask {
             loop {
                 let end_offset = replica.log.log_end_offset();
                 match replica.log.flush(end_offset, now.wall_ms).await {
-                    Err(error) if may_wait && error.is_for_want_of_space() => {
+                    Err(error) if may_wait && error.is_disk_full() => {
                         sleep(SPACE_CHECK_INTERVAL).await;
                     }
                     flushed => return flushed,
@@ -584,7 +584,7 @@ impl QuorumTask {
     /// The time at which the state machine has something to do by itself.
     fn deadline(&self, now: Now) -> Option<Instant> {
         let now_ms = now.monotonic_ms;
-        let may_ask = self.copier.as_ref().is_some_and(Copier::is_idle);
+        let may_ask = self.fetcher.as_ref().is_some_and(Fetcher::is_idle);
         let deadline_ms = self.replica.call(now, |raft, context| {
             let sign_of_life_ms = raft.sign_of_life_ms(context).filter(|_| may_ask);
             raft.next_deadline_ms(now_ms).into_iter().chain(sign_of_life_ms).min()

@@ -82,9 +82,13 @@ async fn append(broker: &Broker, plan: Plan, frame: &mut [u8]) -> Vec<ProducedTo
     let mut topics = Vec::with_capacity(plan.topics.len());
     for topic in plan.topics {
         let mut partitions = Vec::with_capacity(topic.partitions.len());
-        for PlannedPartition { index, place, append: to } in topic.partitions {
+        for PlannedPartition { index, position, append: to } in topic.partitions {
             let appended = match to {
-                Ok(to) if place.as_ref().is_some_and(|it| it.overtakes(broker, &to.partition)) => {
+                Ok(to)
+                    if position
+                        .as_ref()
+                        .is_some_and(|it| it.skips_refused_first_batch(broker, &to.partition)) =>
+                {
                     Err(ErrorCode::OUT_OF_ORDER_SEQUENCE_NUMBER.into())
                 }
                 Ok(PlannedAppend { partition, records, guard, .. }) => {
@@ -93,9 +97,9 @@ async fn append(broker: &Broker, plan: Plan, frame: &mut [u8]) -> Vec<ProducedTo
                 }
                 Err(failure) => Err(failure),
             };
-            if let Some(place) = place {
+            if let Some(position) = place {
                 let failure = appended.as_ref().err();
-                place.note(broker, failure.map_or(ErrorCode::NONE, |it| it.error_code));
+                position.note(broker, failure.map_or(ErrorCode::NONE, |it| it.error_code));
             }
             let (outcome, pending) = match appended {
                 Ok((appended, Ack::Ready)) => (Outcome::Appended(appended), None),

@@ -133,7 +133,7 @@ fn ask_for(
         Some(ErrorCode::GROUP_AUTHORIZATION_FAILED)
     } else if context.api_version < FIRST_KEPT_BY_GROUPS {
         Some(ErrorCode::UNSUPPORTED_VERSION)
-    } else if require_stable && !broker.is_surely_in() {
+    } else if require_stable && !broker.has_recent_heartbeat() {
         // Another broker may have taken over, and newer offsets with it: whoever copies records
         // exactly once would copy some again.
         Some(ErrorCode::NOT_COORDINATOR)

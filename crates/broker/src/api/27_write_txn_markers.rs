@@ -53,7 +53,7 @@ use crate::topic_names::CONSUMER_OFFSETS;
 use crate::transaction_markers::{self, MarkerWrite};
 
 /// The longest wait for markers. The replicas mostly have them within a few milliseconds.
-const PATIENCE: Duration = Duration::from_millis(100);
+const TIMEOUT: Duration = Duration::from_millis(100);
 /// A coordinator asks for the markers of all producers over one connection.
 const NO_PRODUCER: Producer = Producer { id: ProducerId::NONE, epoch: ProducerEpoch(-1) };
 
@@ -92,8 +92,8 @@ pub(super) async fn handle(broker: Arc<Broker>, call: Call) -> Result<Handled, U
             }
         }
     }
-    let (throttle, patience) = (call.throttle, broker.environment.timers.sleep(PATIENCE));
-    Ok(later(async move { answer(&context, &response(markers, patience).await, throttle) }))
+    let (throttle, max_wait) = (call.throttle, broker.environment.timers.sleep(TIMEOUT));
+    Ok(later(async move { answer(&context, &response(markers, max_wait).await, throttle) }))
 }
 
 fn marker(asked: &WritableTxnMarker<'_>) -> TransactionMarker {
@@ -168,7 +168,7 @@ async fn append(
     ack.wait().await
 }
 
-async fn response(markers: Markers, mut patience: Sleep) -> WriteTxnMarkersResponse<'static> {
+async fn response(markers: Markers, mut max_wait: Sleep) -> WriteTxnMarkersResponse<'static> {
     let mut response = WriteTxnMarkersResponse::default();
     for (producer_id, topics) in markers {
         let mut marker = WritableTxnMarkerResult { producer_id, topics: Vec::new() };
@@ -178,7 +178,7 @@ async fn response(markers: Markers, mut patience: Sleep) -> WriteTxnMarkersRespo
                 let error_code = select! {
                     biased;
                     error_code = written.finished() => error_code,
-                    () = &mut patience => ErrorCode::NOT_LEADER_OR_FOLLOWER,
+                    () = &mut max_wait => ErrorCode::NOT_LEADER_OR_FOLLOWER,
                 };
                 partitions.push(WritableTxnMarkerPartitionResult { partition_index, error_code });
             }

@@ -18,7 +18,7 @@ use protocol::ids::{ProducerEpoch, ProducerId};
 /// The longest wait for a transaction that is being ended: as long as most leaders need for their
 /// markers. Answers to other requests of the connection wait behind it. Kafka has clients ask
 /// again, after pauses of 20 ms.
-pub(super) const PATIENCE_MS: u64 = 100;
+pub(super) const TIMEOUT_MS: u64 = 100;
 
 /// The transaction version of clients that say with each request what belongs to a transaction.
 pub(super) const OLD_CLIENTS: i16 = 0;
@@ -118,7 +118,7 @@ pub(super) fn ask(
     let request = TransactionRequest {
         transactional_id: transactional_id.into(),
         operation,
-        is_lead_in_doubt: !broker.is_surely_in(),
+        is_lead_in_doubt: !broker.has_recent_heartbeat(),
     };
-    broker.transactions.ask(request, PATIENCE_MS)
+    broker.transactions.ask(request, TIMEOUT_MS)
 }

@@ -27,7 +27,7 @@ use tokio::sync::{mpsc, oneshot};
 use tokio::time::{sleep, timeout};
 
 /// The longest wait for an answer over all tries of a call, as in Kafka.
-const PATIENCE: Duration = Duration::from_secs(60);
+const TIMEOUT: Duration = Duration::from_secs(60);
 /// The first pause before a call is tried again; each failure doubles it.
 const PAUSE_MIN: Duration = Duration::from_millis(5);
 /// And at most, as in Kafka.
@@ -223,7 +223,7 @@ impl ControllerChannel {
     ) -> EnvelopeResponse<'static> {
         let sent_ms = self.clock.now().monotonic_ms;
         let envelope = Arc::new(envelope);
-        let answered = timeout(PATIENCE, self.call_local(&envelope, Origin::Client, sent_ms));
+        let answered = timeout(TIMEOUT, self.call_local(&envelope, Origin::Client, sent_ms));
         let late = |_| Answered::refusal(ErrorCode::REQUEST_TIMED_OUT);
         answered.await.unwrap_or_else(late).envelope
     }
@@ -261,7 +261,7 @@ impl ControllerChannel {
         origin: Origin,
     ) -> Result<Answered, ErrorCode> {
         let sent_ms = self.clock.now().monotonic_ms;
-        let answered = timeout(PATIENCE, async {
+        let answered = timeout(TIMEOUT, async {
             let mut pause = PAUSE_MIN;
             loop {
                 let answered = self.try_once(&envelope, origin, sent_ms).await;

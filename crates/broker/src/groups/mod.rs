@@ -40,7 +40,7 @@ use tokio::runtime::Handle;
 use tokio::sync::{mpsc, oneshot};
 
 use crate::environment::Environment;
-use crate::led_coordinators::LedCoordinators;
+use crate::led_coordinators::CoordinatorRuntime;
 use crate::partitions::{AppliedReplicas, ElectedReplica, Partitions};
 use crate::topic_names::CONSUMER_OFFSETS;
 use command::Command;
@@ -66,7 +66,7 @@ pub(crate) struct Groups {
 
 struct Table {
     followed: FollowedMetadata,
-    coordinators: LedCoordinators<Command, LastCounts>,
+    coordinators: CoordinatorRuntime<Command, LastCounts>,
 }
 
 impl Groups {
@@ -238,7 +238,7 @@ impl Groups {
 
 impl Table {
     fn new(config: ConsumerGroupsConfig) -> Self {
-        let coordinators = LedCoordinators::default();
+        let coordinators = CoordinatorRuntime::default();
         Self { followed: FollowedMetadata::new(config), coordinators }
     }
 

@@ -41,7 +41,7 @@ struct Pause {
 impl Heartbeats {
     pub(super) async fn run(mut self) {
         let interval = Duration::from_millis(self.parts.settings.heartbeat_interval_ms);
-        let patience = patience(interval, self.parts.settings.session_timeout_ms);
+        let max_wait = max_wait(interval, self.parts.settings.session_timeout_ms);
         // The registration is at this offset or behind, most often in the same batch.
         let registered = Offset(self.broker_epoch).next();
         let mut pause = Pause { longest: interval, end_offset: Some(registered) };
@@ -54,7 +54,7 @@ impl Heartbeats {
             let metadata = self.parts.metadata.current();
             let end_offset = metadata.end_offset;
             self.known_leaving = leaving(&self.parts, &metadata).collect();
-            let reply = timeout(patience, self.send(&wants, end_offset)).await;
+            let reply = timeout(max_wait, self.send(&wants, end_offset)).await;
             if wants.is_stopping && matches!(reply, Ok(Err(ErrorCode::KAFKA_STORAGE_ERROR))) {
                 // The controller has no room left to write that the broker goes.
                 return;
@@ -219,7 +219,7 @@ impl Heartbeats {
 
 /// The time for an answer, which waits until the controller has committed what came before. For the
 /// controller the broker is silent meanwhile, and it is given up after four intervals.
-fn patience(interval: Duration, session_timeout_ms: u64) -> Duration {
+fn max_wait(interval: Duration, session_timeout_ms: u64) -> Duration {
     let half_session = Duration::from_millis(session_timeout_ms / 2);
     interval.max(half_session.min(interval * 3))
 }
@@ -247,11 +247,11 @@ mod tests {
 
     #[test]
     fn slow_commits_have_more_time_than_an_interval_and_less_than_a_session() {
-        let patience_ms = |interval_ms, session_ms| {
-            patience(Duration::from_millis(interval_ms), session_ms).as_millis()
+        let max_wait_ms = |interval_ms, session_ms| {
+            max_wait(Duration::from_millis(interval_ms), session_ms).as_millis()
         };
-        assert_eq!(patience_ms(500, 9000), 1500);
-        assert_eq!(patience_ms(2000, 9000), 4500);
-        assert_eq!(patience_ms(8000, 9000), 8000);
+        assert_eq!(max_wait_ms(500, 9000), 1500);
+        assert_eq!(max_wait_ms(2000, 9000), 4500);
+        assert_eq!(max_wait_ms(8000, 9000), 8000);
     }
 }

@@ -25,7 +25,7 @@ use crate::metadata_log::CommittedMetadata;
 use config::AdvertisedListener;
 use heartbeats::Heartbeats;
 use protocol::{ErrorCode, Uuid};
-use quorum::Obstacle;
+use quorum::FetchFailure;
 use registration::Registration;
 use std::collections::BTreeSet;
 use std::future::pending;
@@ -75,7 +75,7 @@ pub(crate) struct LifecycleParts {
     /// Known before any metadata are in effect here.
     pub committed: CommittedMetadata,
     /// The reason why this node does not reach the active controller, while there is one.
-    pub obstacle: watch::Receiver<Option<Obstacle>>,
+    pub fetch_failure: watch::Receiver<Option<FetchFailure>>,
     pub settings: LifecycleSettings,
     /// Set to the epoch of the registration, for other parts of the node.
     pub broker_epoch: Arc<AtomicI64>,
@@ -112,7 +112,7 @@ pub struct LifeIsOver;
 
 /// The broker stops without the controller's consent.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Error)]
-pub(crate) enum NotLetGo {
+pub(crate) enum ControlledShutdownError {
     #[error(
         "no controller has answered for {session_timeout_ms} ms (broker.session.timeout.ms), after \
          which the broker counts as dead anyway; going on without its consent"
@@ -157,8 +157,8 @@ enum Phase {
 enum LifecycleError {
     #[error("register broker: not done after {waited_ms} ms, last answer {last}")]
     NotRegistered { waited_ms: u64, last: ErrorCode },
-    #[error("register broker: no active controller after {waited_ms} ms: {obstacle}")]
-    NoController { waited_ms: u64, obstacle: Obstacle },
+    #[error("register broker: no active controller after {waited_ms} ms: {fetch_failure}")]
+    NoController { waited_ms: u64, fetch_failure: FetchFailure },
     /// The cluster has a broker with this id, which lives.
     #[error(
         "register broker: {other} is in the cluster and did not leave in {waited_ms} ms \
@@ -233,20 +233,20 @@ impl BrokerLifecycle {
     ///
     /// # Errors
     /// When it was not let go.
-    pub(crate) async fn shut_down(&self) -> Result<(), NotLetGo> {
+    pub(crate) async fn shut_down(&self) -> Result<(), ControlledShutdownError> {
         let asked = Instant::now();
         self.wants.send_modify(|wants| wants.is_stopping = true);
         let mut status = self.status.clone();
         select! {
             biased;
             let_go = status.wait_for(|status| status.phase == Phase::ShutDown) => {
-                let_go.map(|_| ()).map_err(|_| NotLetGo::Refused)
+                let_go.map(|_| ()).map_err(|_| ControlledShutdownError::Refused)
             }
             () = self.session_over(asked) => {
                 let session_timeout_ms = self.session_timeout.as_millis();
-                Err(NotLetGo::Unanswered { session_timeout_ms })
+                Err(ControlledShutdownError::Unanswered { session_timeout_ms })
             }
-            () = sleep(self.controlled_shutdown_timeout) => Err(NotLetGo::TimedOut),
+            () = sleep(self.controlled_shutdown_timeout) => Err(ControlledShutdownError::TimedOut),
         }
     }
 

@@ -9,7 +9,7 @@ use protocol::generated::broker_registration_request::{Feature, Listener};
 use protocol::generated::metadata::register_broker_record::BrokerEndpoint;
 use protocol::generated::{BrokerRegistrationRequest, BrokerRegistrationResponse};
 use protocol::{ApiKey, ErrorCode};
-use quorum::Obstacle;
+use quorum::FetchFailure;
 use std::time::Duration;
 use tokio::sync::watch;
 use tokio::time::{Instant, sleep, timeout};
@@ -20,13 +20,13 @@ pub(super) struct Registration<'a> {
     pub(super) settings: &'a LifecycleSettings,
     pub(super) controller: &'a ControllerChannel,
     pub(super) committed: &'a CommittedMetadata,
-    pub(super) obstacle: &'a watch::Receiver<Option<Obstacle>>,
+    pub(super) fetch_failure: &'a watch::Receiver<Option<FetchFailure>>,
 }
 
 impl<'a> Registration<'a> {
     pub(super) const fn of(parts: &'a LifecycleParts) -> Self {
-        let LifecycleParts { settings, controller, committed, obstacle, .. } = parts;
-        Self { settings, controller, committed, obstacle }
+        let LifecycleParts { settings, controller, committed, fetch_failure, .. } = parts;
+        Self { settings, controller, committed, fetch_failure }
     }
 
     /// Registers and returns the broker epoch. Tries again until the time for it is over: the
@@ -36,10 +36,10 @@ impl<'a> Registration<'a> {
     /// When the time is over.
     pub(super) async fn register(&self) -> Result<i64, LifecycleError> {
         let start = Instant::now();
-        let patience = Duration::from_millis(self.settings.registration_timeout_ms);
+        let max_wait = Duration::from_millis(self.settings.registration_timeout_ms);
         let longest_pause = Duration::from_millis(self.settings.heartbeat_interval_ms);
         let mut last = ErrorCode::REQUEST_TIMED_OUT;
-        let registered = timeout(patience, async {
+        let registered = timeout(max_wait, async {
             for failure_count in 1.. {
                 match self.try_once().await {
                     Ok(broker_epoch) => return Some(broker_epoch),
@@ -61,10 +61,10 @@ impl<'a> Registration<'a> {
                 ErrorCode::DUPLICATE_BROKER_REGISTRATION => {
                     LifecycleError::Duplicate { waited_ms, other: self.other_with_this_id() }
                 }
-                last => match self.obstacle.borrow().clone() {
+                last => match self.fetch_failure.borrow().clone() {
                     // Nobody has given this answer: it stands for none.
-                    Some(obstacle) if last == ErrorCode::NOT_CONTROLLER => {
-                        LifecycleError::NoController { waited_ms, obstacle }
+                    Some(fetch_failure) if last == ErrorCode::NOT_CONTROLLER => {
+                        LifecycleError::NoController { waited_ms, fetch_failure }
                     }
                     _ => LifecycleError::NotRegistered { waited_ms, last },
                 },

@@ -1,6 +1,6 @@
 //! The life of brokers beside a real controller, in virtual time.
 
-use super::NotLetGo;
+use super::ControlledShutdownError;
 use crate::testing::control_plane::{ControlPlane, NODE, Options, formatted_disk, pass, topic};
 use crate::testing::environment::directory_id;
 use metadata::image::{MetadataImage, NO_LEADER};
@@ -144,7 +144,7 @@ async fn a_stop_before_the_registration_waits_for_nothing() {
     disk.stall();
     let broker = plane.lifecycle();
     let start = Instant::now();
-    assert_eq!(broker.shut_down().await, Err(NotLetGo::Refused));
+    assert_eq!(broker.shut_down().await, Err(ControlledShutdownError::Refused));
     assert_eq!(start.elapsed(), Duration::ZERO);
 }
 
@@ -156,7 +156,7 @@ async fn a_leave_that_nobody_grants_is_taken_in_the_end() {
     broker.become_ready().await.unwrap();
     disk.stall();
     let start = Instant::now();
-    assert_eq!(broker.shut_down().await, Err(NotLetGo::TimedOut));
+    assert_eq!(broker.shut_down().await, Err(ControlledShutdownError::TimedOut));
     assert_eq!(start.elapsed(), Duration::from_secs(3));
 }
 
@@ -168,7 +168,7 @@ async fn a_leave_that_no_controller_answers_is_taken_when_the_session_is_over() 
     pass(Duration::from_secs(60)).await;
     disk.stall();
     let start = Instant::now();
-    let unanswered = NotLetGo::Unanswered { session_timeout_ms: 9000 };
+    let unanswered = ControlledShutdownError::Unanswered { session_timeout_ms: 9000 };
     assert_eq!(broker.shut_down().await, Err(unanswered));
     assert_eq!(start.elapsed(), Duration::from_secs(9));
 }
@@ -207,7 +207,7 @@ async fn a_leave_that_cannot_be_written_is_taken_at_once() {
         kind: DiskErrorKind::NoSpace,
     });
     let start = Instant::now();
-    assert_eq!(broker.shut_down().await, Err(NotLetGo::Refused));
+    assert_eq!(broker.shut_down().await, Err(ControlledShutdownError::Refused));
     assert!(start.elapsed() < Duration::from_secs(10));
 }
 

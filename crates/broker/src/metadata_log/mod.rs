@@ -11,7 +11,7 @@
 //! - Quorum and reader run on the control runtime and wait for no partition. Snapshots take their
 //!   time elsewhere.
 
-mod obstacles;
+mod fetch_failures;
 mod snapshots;
 
 use crate::clock::Clock;
@@ -86,7 +86,7 @@ impl MetadataLog {
                 }
             }
         });
-        control.spawn(obstacles::log(quorum.obstacle()));
+        control.spawn(fetch_failures::log(quorum.fetch_failure()));
         let reader = Reader { quorum: Arc::clone(&quorum), latest, has_warned: false };
         let reading = control.spawn({
             let fatal = fatal.clone();

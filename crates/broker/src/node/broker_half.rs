@@ -29,12 +29,12 @@ pub(super) struct Drained {
 
 impl BrokerHalf {
     /// Answers what is in flight, for so long at most.
-    pub(super) async fn drain(self, patience: Duration) -> Drained {
+    pub(super) async fn drain(self, max_wait: Duration) -> Drained {
         drop(self.lifecycle);
         self.broker.transactions.close().await;
         self.broker.groups.close().await;
         for server in self.servers {
-            server.drain(patience).await;
+            server.drain(max_wait).await;
         }
         let partitions = Arc::clone(&self.broker.partitions);
         let Self { replication, mover, upkeep, .. } = self;

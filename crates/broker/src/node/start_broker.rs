@@ -37,7 +37,7 @@ use net::byte_budget::ByteBudget;
 use net::transport::Address;
 use protocol::topic::TopicPartition;
 use protocol::{ErrorCode, Uuid};
-use quorum::{CopyError, Obstacle, Quorum};
+use quorum::{CopyError, FetchFailure, Quorum};
 use std::collections::BTreeSet;
 use std::error::Error;
 use std::future::pending;
@@ -56,14 +56,14 @@ const CODECS_IDLE_MAX: usize = 16;
 
 /// Waits until a controller refuses this node as one of another cluster.
 pub(super) async fn other_cluster(quorum: &Quorum) -> Address {
-    let mut obstacle = quorum.obstacle();
-    let is_other = |obstacle: &Option<Obstacle>| {
-        let reason = obstacle.as_ref().map(|obstacle| &obstacle.reason);
+    let mut fetch_failure = quorum.fetch_failure();
+    let is_other = |fetch_failure: &Option<FetchFailure>| {
+        let reason = fetch_failure.as_ref().map(|fetch_failure| &fetch_failure.reason);
         matches!(reason, Some(CopyError::Refused(ErrorCode::INCONSISTENT_CLUSTER_ID)))
     };
-    let found = obstacle.wait_for(is_other).await;
+    let found = fetch_failure.wait_for(is_other).await;
     match found.ok().and_then(|found| found.clone()) {
-        Some(obstacle) => obstacle.address,
+        Some(fetch_failure) => fetch_failure.address,
         None => pending().await,
     }
 }
@@ -149,7 +149,7 @@ impl Starting {
             controller: controller.clone(),
             metadata: Arc::clone(&self.metadata),
             committed: metadata_log.committed(),
-            obstacle: metadata_log.quorum().obstacle(),
+            fetch_failure: metadata_log.quorum().fetch_failure(),
             settings: settings::lifecycle(
                 &self.config,
                 &self.cluster_id,
@@ -358,11 +358,11 @@ impl Starting {
     ) -> Result<(), StartError> {
         let id = self.config.node.id.0;
         let is_in = |published: &Published| published.image.cluster().is_active(id);
-        let patience = Duration::from_millis(self.config.replication.registration_timeout_ms);
+        let max_wait = Duration::from_millis(self.config.replication.registration_timeout_ms);
         let let_in = async {
             self.metadata.until(may_lead).await;
             lifecycle.become_ready().await?;
-            match timeout(patience, self.metadata.until(is_in)).await {
+            match timeout(max_wait, self.metadata.until(is_in)).await {
                 Ok(_) => Ok(()),
                 Err(_) => Err(StartError::NotUsed),
             }

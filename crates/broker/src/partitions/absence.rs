@@ -41,7 +41,7 @@ const PAUSE_MS_MAX: u64 = 3_600_000;
 
 /// Since when a follower may lack committed records.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum Absence {
+pub(super) enum LastCaughtUp {
     /// It has not followed since the node started, or since it led: the log tells.
     Unknown,
     /// It has all records that were committed at this time.
@@ -69,7 +69,7 @@ impl LocalPartition {
         let effects = state.carry_out(effects);
         if !is_behind(answer) {
             if answer.result.is_ok() {
-                state.absence = Absence::Since { complete_at: asked_at, goal: None };
+                state.absence = LastCaughtUp::Since { complete_at: asked_at, goal: None };
             }
             return effects;
         }
@@ -102,13 +102,13 @@ impl LocalPartition {
     }
 
     /// Takes from the log what no answer has told.
-    fn settle_absence(&self, absence: &mut Absence, now: Now, asked_at: Now) {
+    fn settle_absence(&self, absence: &mut LastCaughtUp, now: Now, asked_at: Now) {
         let log = self.log();
         if log.log_end_offset() == log.log_start_offset() {
-            *absence = Absence::Copying { advanced_at: asked_at };
-        } else if *absence == Absence::Unknown {
+            *absence = LastCaughtUp::Copying { advanced_at: asked_at };
+        } else if *absence == LastCaughtUp::Unknown {
             let complete_at = Now { wall_ms: log.appended_ms(), ..now };
-            *absence = Absence::Since { complete_at, goal: None };
+            *absence = LastCaughtUp::Since { complete_at, goal: None };
         }
     }
 
@@ -119,13 +119,13 @@ impl LocalPartition {
         context: &Context<'_>,
         answer: &LeaderAnswer,
     ) -> Option<Vec<LogEffect>> {
-        let registration = self.surroundings.log_changes.registration(self.id())?;
+        let registration = self.shared.log_changes.registration(self.id())?;
         // To wait is no way out here: it may stay eligible until it has caught up.
-        if self.surroundings.is_eligible(&registration) {
+        if self.shared.is_eligible(&registration) {
             return None;
         }
         // One that lacks committed records is not in sync; the metadata are about to say so.
-        let is_outdated = registration.isr.contains(&self.surroundings.parts.settings.local.0)
+        let is_outdated = registration.isr.contains(&self.shared.parts.settings.local.0)
             || registration.leader_epoch != answer.fetch.current_leader_epoch.0;
         if is_outdated {
             let effects = state.core.on_append_ended(context);
@@ -143,7 +143,7 @@ impl LocalPartition {
     }
 }
 
-impl Absence {
+impl LastCaughtUp {
     /// Takes an append up to `end`, of an answer with this high watermark.
     fn on_appended(&mut self, end: Offset, high_watermark: Offset, asked_at: Now) {
         match self {
@@ -213,7 +213,7 @@ mod tests {
 
     /// The first hour at which a follower is away for too long that copies `pace` records an hour,
     /// while its leader, 100 ahead at first, commits 10.
-    fn overdue_at(mut absence: Absence, pace: i64) -> Option<i64> {
+    fn overdue_at(mut absence: LastCaughtUp, pace: i64) -> Option<i64> {
         (1..1000).find(|&count| {
             let is_overdue = absence.is_longer_than(DAY_MS, hour(count));
             absence.on_appended(Offset(count * pace), Offset(100 + count * 10), hour(count));
@@ -223,14 +223,14 @@ mod tests {
 
     #[test]
     fn a_follower_that_never_catches_up_is_absent_by_its_lag() {
-        let absence = Absence::Since { complete_at: hour(0), goal: None };
+        let absence = LastCaughtUp::Since { complete_at: hour(0), goal: None };
         assert_eq!(overdue_at(absence, 10), None);
         assert_eq!(overdue_at(absence, 1), Some(24));
     }
 
     #[test]
     fn a_copy_from_the_beginning_starts_over_only_if_it_stands_still() {
-        let absence = Absence::Copying { advanced_at: hour(0) };
+        let absence = LastCaughtUp::Copying { advanced_at: hour(0) };
         assert_eq!(overdue_at(absence, 1), None);
         assert!(absence.is_longer_than(DAY_MS, hour(24)));
         assert!(!absence.is_longer_than(0, Now { monotonic_ms: 60_000, wall_ms: 60_000 }));
@@ -238,7 +238,7 @@ mod tests {
 
     #[test]
     fn either_clock_tells_of_an_absence() {
-        let absence = Absence::Since { complete_at: hour(100), goal: None };
+        let absence = LastCaughtUp::Since { complete_at: hour(100), goal: None };
         let check = |monotonic, wall| {
             absence.is_longer_than(DAY_MS, Now { wall_ms: hour(wall).wall_ms, ..hour(monotonic) })
         };
@@ -248,7 +248,7 @@ mod tests {
 
     #[test]
     fn appends_that_are_truncated_do_not_count() {
-        let mut absence = Absence::Since { complete_at: hour(100), goal: None };
+        let mut absence = LastCaughtUp::Since { complete_at: hour(100), goal: None };
         absence.on_truncated(hour(50).wall_ms);
         assert!(absence.is_longer_than(DAY_MS, hour(100)));
     }

@@ -134,7 +134,7 @@ impl LocalPartition {
         if !self.is_leader() {
             return Err(ErrorCode::NOT_LEADER_OR_FOLLOWER);
         }
-        let guarded = self.log().guard_transaction(write, self.surroundings.wall_ms());
+        let guarded = self.log().guard_transaction(write, self.shared.wall_ms());
         guarded.map_err(|refused| refused.error_code())
     }
 
@@ -153,7 +153,7 @@ impl LocalPartition {
             leader_epoch: admission.leader_epoch,
             origin: append.origin,
             produce_version: append.produce_version,
-            now_ms: self.surroundings.wall_ms(),
+            now_ms: self.shared.wall_ms(),
             guard: append.guard,
         };
         let room = self.take_room(batches.len()).await;
@@ -163,7 +163,7 @@ impl LocalPartition {
         let appended = appended.await.map_err(|error| self.refusal(&error))?;
         in_midst.0 = None;
         if !appended.is_duplicate {
-            self.surroundings.flush_wanted.notify_one();
+            self.shared.flush_wanted.notify_one();
         }
         let ack = self.acknowledge(admission, &appended, append.timeout_ms)?;
         Ok((appended, ack))
@@ -195,7 +195,7 @@ impl LocalPartition {
         let is_hidden = self.log().committable_end_offset() < end;
         if is_hidden {
             let flush = AwaitedFlush { partition: self.id(), up_to: end };
-            self.surroundings.awaited_flushes.add(flush);
+            self.shared.awaited_flushes.add(flush);
         }
         is_hidden
     }

@@ -97,8 +97,8 @@ impl Partitions {
         delta: &MetadataDelta,
         image: &MetadataImage,
     ) -> AppliedReplicas {
-        let changes = delta.local_changes(self.surroundings.parts.settings.local.0);
-        self.surroundings.log_changes.set_image(image);
+        let changes = delta.local_changes(self.shared.parts.settings.local.0);
+        self.shared.log_changes.set_image(image);
         // First, so that no leader goes on with fewer in-sync replicas than a new minimum allows.
         self.apply_configs(delta, image);
         let mut applied = AppliedReplicas::default();
@@ -125,7 +125,7 @@ impl Partitions {
     /// Has the replicas brought to what the metadata say, and waits for that, but for those in
     /// directories that do not answer.
     pub(super) async fn change_logs(&self, replicas: &[LocalReplica]) {
-        let log_changes = &self.surroundings.log_changes;
+        let log_changes = &self.shared.log_changes;
         // Each finds those before it counted.
         let places: Vec<_> = replicas.iter().map(|replica| self.place(replica)).collect();
         for (replica, (directory, expected)) in replicas.iter().zip(places) {
@@ -137,7 +137,7 @@ impl Partitions {
 
     /// Adds what has come of changes of logs since the last call.
     pub(super) fn add_changed(&self, applied: &mut AppliedReplicas) {
-        for change in self.surroundings.log_changes.take_made() {
+        for change in self.shared.log_changes.take_made() {
             applied.failures.extend(change.failure);
             // It may have been late, and another broker have the lead by now.
             let still_leads = |elected: &ElectedReplica| {
@@ -172,7 +172,7 @@ impl Partitions {
     /// The log directory in whose queue a replica has its turn, which has its log or will have it.
     fn place(&self, replica: &LocalReplica) -> (Arc<LogDirectory>, Option<ExpectedPartition>) {
         let name = (Arc::clone(&replica.topic_name), replica.index);
-        if let Some(directory) = self.surroundings.log_changes.directory_of(&name) {
+        if let Some(directory) = self.shared.log_changes.directory_of(&name) {
             return (directory, None);
         }
         if let Some(partition) = self.online(id_of(replica)) {
@@ -202,7 +202,7 @@ impl Partitions {
     ) -> Vec<Change> {
         let id = |&topic_id: &Uuid| TopicIdPartition { topic_id, partition: name.1 };
         let is_assigned =
-            |id: &TopicIdPartition| self.surroundings.log_changes.registration(*id).is_some();
+            |id: &TopicIdPartition| self.shared.log_changes.registration(*id).is_some();
         let (assigned, gone): (Vec<_>, Vec<_>) = topic_ids.iter().map(id).partition(is_assigned);
         let mut changes = Vec::new();
         for id in gone {
@@ -227,12 +227,12 @@ impl Partitions {
             None => return change,
         };
         partition.take_offline(OfflineReason::Deleted);
-        let parts = &self.surroundings.parts;
-        let (unique, now_ms) = (parts.environment.random.uuid(), self.surroundings.wall_ms());
+        let parts = &self.shared.parts;
+        let (unique, now_ms) = (parts.environment.random.uuid(), self.shared.wall_ms());
         let deleted = parts.logs.delete(&partition.partition_log, unique, now_ms);
         let error = deleted.await.err().map(ReplicaError::Delete);
         change.failure = error.map(|error| FailedReplica { id, error });
-        self.surroundings.removal_wanted.notify_one();
+        self.shared.removal_wanted.notify_one();
         change
     }
 
@@ -244,7 +244,7 @@ impl Partitions {
         place: Option<&Arc<LogDirectory>>,
     ) -> Change {
         let mut change = Change::default();
-        let log_changes = &self.surroundings.log_changes;
+        let log_changes = &self.shared.log_changes;
         let Some(registration) = log_changes.registration(id) else {
             return change;
         };
@@ -262,7 +262,7 @@ impl Partitions {
                 }
             }
             Err(error) => {
-                let lacks_space = error.is_for_want_of_space();
+                let lacks_space = error.is_disk_full();
                 if lacks_space {
                     self.leave_to_others(id, &registration);
                 }
@@ -284,9 +284,9 @@ impl Partitions {
         if let Some(partition) = self.online(id) {
             return Ok(partition);
         }
-        let parts = &self.surroundings.parts;
+        let parts = &self.shared.parts;
         let topic: TopicName = name.0.parse()?;
-        let log_changes = &self.surroundings.log_changes;
+        let log_changes = &self.shared.log_changes;
         let config = parts.topic_configs.of_topic(&topic, &log_changes.image());
         let topic_partition = TopicPartition { topic, partition: name.1 };
         let wanted = || self.wanted_directory(&topic_partition, registration);
@@ -298,12 +298,12 @@ impl Partitions {
             is_new: self.is_surely_new(registration),
         };
         let is_gone = matches!(parts.logs.partition(id), Ok(None));
-        let is_eligible = self.surroundings.is_eligible(registration);
+        let is_eligible = self.shared.is_eligible(registration);
         // One that is new has a leader, and is in sync or not eligible.
         let is_known = is_eligible
             || registration.leader == NO_LEADER && self.is_in_working_directory(registration);
-        let log = parts.logs.create(new, self.surroundings.wall_ms()).await?;
-        let mut partition = LocalPartition::new(id, Arc::clone(&self.surroundings), log);
+        let log = parts.logs.create(new, self.shared.wall_ms()).await?;
+        let mut partition = LocalPartition::new(id, Arc::clone(&self.shared), log);
         partition.has_lost_log = is_gone && is_known;
         partition.is_wrongly_eligible = AtomicBool::new(is_gone && is_eligible);
         let partition = Arc::new(partition);
@@ -316,12 +316,12 @@ impl Partitions {
     /// Whether a replica that is in no directory that works is in none that has failed either: it
     /// was given no directory yet, or one that works (KIP-858).
     fn is_surely_new(&self, partition: &PartitionRegistration) -> bool {
-        let assigned = partition.directory(self.surroundings.parts.settings.local.0);
+        let assigned = partition.directory(self.shared.parts.settings.local.0);
         assigned == Some(DIRECTORY_UNASSIGNED) || self.is_in_working_directory(partition)
     }
 
     fn is_in_working_directory(&self, partition: &PartitionRegistration) -> bool {
-        let parts = &self.surroundings.parts;
+        let parts = &self.shared.parts;
         let assigned = partition.directory(parts.settings.local.0);
         let works =
             |directory: &Arc<LogDirectory>| directory.is_online() && directory.id() == assigned;
@@ -348,7 +348,7 @@ impl Partitions {
     }
 
     fn configure(&self, partition: &LocalPartition, image: &MetadataImage) {
-        let configs = &self.surroundings.parts.topic_configs;
+        let configs = &self.shared.parts.topic_configs;
         let config = configs.of_topic(&partition.topic_partition().topic, image);
         partition.log().update_config(config.log);
         partition.set_min_insync_replicas(config.min_insync_replicas);
@@ -357,8 +357,8 @@ impl Partitions {
 
 impl ReplicaError {
     /// Whether it can be done when there is space again.
-    pub(crate) fn is_for_want_of_space(&self) -> bool {
-        matches!(self, Self::Create(error) if error.is_for_want_of_space())
+    pub(crate) fn is_disk_full(&self) -> bool {
+        matches!(self, Self::Create(error) if error.is_disk_full())
     }
 
     /// The code that requests for the partition are answered with.

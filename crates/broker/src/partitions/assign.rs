@@ -12,7 +12,7 @@ use protocol::ids::LeaderEpoch;
 use replica::{Context, InvalidAssignment, OfflineReason};
 use tokio::sync::RwLockReadGuard;
 
-use super::absence::Absence;
+use super::absence::LastCaughtUp;
 use super::apply::{ElectedReplica, ReplicaError};
 use super::local_partition::{LocalPartition, State};
 use super::log_effects::LogEffect;
@@ -22,8 +22,8 @@ impl LocalPartition {
     /// Takes what the metadata say by now, and has the log follow.
     pub(super) async fn assign(&self) -> Result<(), ReplicaError> {
         let lifecycle = self.lifecycle.write().await;
-        let image = self.surroundings.log_changes.image();
-        let Some(registration) = self.surroundings.log_changes.registration(self.id()) else {
+        let image = self.shared.log_changes.image();
+        let Some(registration) = self.shared.log_changes.registration(self.id()) else {
             // It is to go by now.
             return Ok(());
         };
@@ -64,7 +64,7 @@ impl LocalPartition {
     /// Gives up a lead that another broker has by now, or nobody, without waiting for the log.
     pub(super) fn resign(&self, registration: &PartitionRegistration) -> Option<ElectedReplica> {
         let leader_epoch = LeaderEpoch(registration.leader_epoch);
-        let is_dismissed = registration.leader != self.surroundings.parts.settings.local.0
+        let is_dismissed = registration.leader != self.shared.parts.settings.local.0
             && leader_epoch > self.leader_epoch();
         if !is_dismissed || !self.is_leader() {
             return None;
@@ -110,7 +110,7 @@ impl LocalPartition {
         }
         let effects = state.core.apply(context, &assignment_of(registration))?;
         if state.core.is_leader() {
-            state.absence = Absence::Unknown;
+            state.absence = LastCaughtUp::Unknown;
         }
         Ok(state.carry_out(effects))
     }

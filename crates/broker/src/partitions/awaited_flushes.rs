@@ -27,7 +27,7 @@ impl AwaitedFlush {
         let Some(partition) = partitions.online(self.partition) else {
             return;
         };
-        let now_ms = partitions.surroundings.wall_ms();
+        let now_ms = partitions.shared.wall_ms();
         match partition.log().flush_unless_durable(self.up_to, now_ms).await {
             Ok(()) => partition.on_flushed(),
             // The caller gets an error if the log directory has failed.

@@ -160,7 +160,7 @@ impl Worker {
     async fn apply_retention(&self) {
         let partitions = &self.partitions;
         let high_watermarks = |log: &PartitionLog| partitions.high_watermark_of(log);
-        let time = partitions.surroundings.retention_time();
+        let time = partitions.shared.retention_time();
         let logs = partitions.logs();
         let retained = logs.apply_retention_to_compacted(&high_watermarks, time).await;
         partitions.after_retention(&retained, &self.report);
@@ -168,7 +168,7 @@ impl Worker {
 
     /// Returns whether to go on.
     async fn rest(&mut self, ms: u64) -> bool {
-        let timers = &self.partitions.surroundings.parts.environment.timers;
+        let timers = &self.partitions.shared.parts.environment.timers;
         let rest = timers.sleep(Duration::from_millis(ms));
         tokio::select! {
             biased;
@@ -178,14 +178,14 @@ impl Worker {
     }
 
     fn settings(&self) -> CompactionSettings {
-        let parts = &self.partitions.surroundings.parts;
+        let parts = &self.partitions.shared.parts;
         parts.topic_configs.compaction()
     }
 
     /// Returns whether a log was cleaned.
     async fn clean_dirtiest(&self, settings: &CompactionSettings) -> bool {
         let partitions = &self.partitions;
-        let clock = &partitions.surroundings.parts.environment.clock;
+        let clock = &partitions.shared.parts.environment.clock;
         let high_watermarks = |log: &PartitionLog| partitions.high_watermark_of(log);
         let begun = clock.now();
         let cleaner = &partitions.compaction.cleaner;
@@ -211,7 +211,7 @@ impl Worker {
         let last = LastCleaning { elapsed_ms, statistics };
         let all = partitions.compaction.last.lock();
         all.unwrap_or_else(PoisonError::into_inner).insert(self.number, last);
-        partitions.surroundings.removal_wanted.notify_one();
+        partitions.shared.removal_wanted.notify_one();
         true
     }
 }
@@ -232,7 +232,7 @@ fn of_one_worker(settings: &CompactionSettings) -> CleanerSettings {
 impl Pace for Worker {
     fn pass(&self, bytes: u64) -> Pin<Box<dyn Future<Output = bool> + Send + '_>> {
         Box::pin(async move {
-            let environment = &self.partitions.surroundings.parts.environment;
+            let environment = &self.partitions.shared.parts.environment;
             let now_ms = environment.clock.now().monotonic_ms;
             let bytes_per_second_max = self.settings().bytes_per_second_max;
             let wait_ms = {

@@ -10,7 +10,7 @@ use storage::directories::TopicIdPartition;
 use tokio::sync::Notify;
 
 use super::Partitions;
-use super::surroundings::Surroundings;
+use super::shared::PartitionsShared;
 
 /// When which partition is to be looked at.
 #[derive(Debug, Default)]
@@ -56,11 +56,11 @@ impl Deadlines {
 }
 
 /// Has the partitions do what is due, for as long as there are partitions.
-pub(super) async fn drive(surroundings: Arc<Surroundings>, partitions: Weak<Partitions>) {
-    let environment = &surroundings.parts.environment;
+pub(super) async fn drive(shared: Arc<PartitionsShared>, partitions: Weak<Partitions>) {
+    let environment = &shared.parts.environment;
     loop {
         let now_ms = environment.clock.now().monotonic_ms;
-        let (due, next_ms) = surroundings.deadlines.take_due(now_ms);
+        let (due, next_ms) = shared.deadlines.take_due(now_ms);
         let has_due = !due.is_empty();
         for id in due {
             let Some(partitions) = partitions.upgrade() else {
@@ -76,13 +76,13 @@ pub(super) async fn drive(surroundings: Arc<Surroundings>, partitions: Weak<Part
         }
         let next = next_ms.and_then(|next_ms| environment.clock.instant_at(next_ms));
         let Some(next) = next else {
-            surroundings.deadlines.sooner.notified().await;
+            shared.deadlines.sooner.notified().await;
             continue;
         };
         let sleep = environment.timers.sleep_until(next);
         tokio::select! {
             biased;
-            () = surroundings.deadlines.sooner.notified() => {}
+            () = shared.deadlines.sooner.notified() => {}
             () = sleep => {}
         }
     }

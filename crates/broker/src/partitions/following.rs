@@ -41,7 +41,7 @@ impl LocalPartition {
 
     /// Has the right fetcher take the partition, and any other one leave it.
     pub(crate) fn tell_fetchers(&self) {
-        self.surroundings.followed.add(self.id());
+        self.shared.followed.add(self.id());
     }
 
     /// Takes the leader's answer to a fetch that was sent at `asked_at`, with its records. Driven

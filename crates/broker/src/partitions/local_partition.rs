@@ -32,9 +32,9 @@ use tracing::warn;
 
 use crate::telemetry::TopicMetrics;
 
-use super::absence::Absence;
+use super::absence::LastCaughtUp;
 use super::log_effects::LogEffect;
-use super::surroundings::{IsrProposal, LogAtNow, Surroundings};
+use super::shared::{IsrProposal, LogAtNow, PartitionsShared};
 use super::wait::RecordsListener;
 use crate::replica_metadata::BrokersOf;
 
@@ -47,7 +47,7 @@ const SILENCE_MS: u64 = 2_000;
 /// A partition that this node has a replica of.
 pub(crate) struct LocalPartition {
     id: TopicIdPartition,
-    pub(super) surroundings: Arc<Surroundings>,
+    pub(super) shared: Arc<PartitionsShared>,
     pub(super) partition_log: Arc<PartitionLog>,
     metrics: Arc<TopicMetrics>,
     pub(super) min_insync_replicas: AtomicUsize,
@@ -76,7 +76,7 @@ pub(super) struct State {
     proposed: Option<AlterPartition>,
     /// Nothing from here on is committed by this replica.
     pub(super) commit_limit: Offset,
-    pub(super) absence: Absence,
+    pub(super) absence: LastCaughtUp,
 }
 
 /// A task that waits for a condition that the core watches.
@@ -91,16 +91,16 @@ impl LocalPartition {
     /// A partition without a role yet.
     pub(super) fn new(
         id: TopicIdPartition,
-        surroundings: Arc<Surroundings>,
+        shared: Arc<PartitionsShared>,
         partition_log: Arc<PartitionLog>,
     ) -> Self {
-        let local = surroundings.parts.settings.local;
+        let local = shared.parts.settings.local;
         let high_watermark = partition_log.checkpointed_high_watermark();
         let topic = partition_log.topic_partition().topic.as_str();
-        let metrics = surroundings.parts.telemetry.topics().handle(topic);
+        let metrics = shared.parts.telemetry.topics().handle(topic);
         Self {
             id,
-            surroundings,
+            shared,
             partition_log,
             metrics,
             min_insync_replicas: AtomicUsize::new(1),
@@ -116,7 +116,7 @@ impl LocalPartition {
                 scheduled_ms: None,
                 proposed: None,
                 commit_limit: NO_LIMIT,
-                absence: Absence::Unknown,
+                absence: LastCaughtUp::Unknown,
             }),
         }
     }
@@ -162,7 +162,7 @@ impl LocalPartition {
 
     /// Whether this node leads, and nothing is heard of the other in-sync replicas.
     pub(crate) fn is_deserted(&self) -> bool {
-        let now_ms = self.surroundings.parts.environment.clock.now().monotonic_ms;
+        let now_ms = self.shared.parts.environment.clock.now().monotonic_ms;
         now_ms.checked_sub(SILENCE_MS).is_some_and(|then| self.lock().core.is_deserted_since(then))
     }
 
@@ -223,7 +223,7 @@ impl LocalPartition {
 
     /// Calls the core with the metadata in effect.
     pub(super) fn with_core<T>(&self, act: impl FnOnce(&mut State, &Context<'_>) -> T) -> T {
-        let published = self.surroundings.parts.metadata.current();
+        let published = self.shared.parts.metadata.current();
         self.with_core_under(&published.image, act)
     }
 
@@ -233,20 +233,20 @@ impl LocalPartition {
         image: &MetadataImage,
         act: impl FnOnce(&mut State, &Context<'_>) -> T,
     ) -> T {
-        let parts = &self.surroundings.parts;
+        let parts = &self.shared.parts;
         let mut state = self.lock();
         let context = Context {
             now: parts.environment.clock.now(),
             log: &LogAtNow { log: self.log(), commit_limit: state.commit_limit },
             brokers: &BrokersOf(image),
-            local_broker_epoch: self.surroundings.local_broker_epoch(),
+            local_broker_epoch: self.shared.local_broker_epoch(),
             replica_lag_time_max_ms: parts.settings.replica_lag_time_max_ms,
             min_insync_replicas: self.min_insync_replicas.load(Ordering::Relaxed),
         };
         let outcome = act(&mut state, &context);
         if let Some(change) = state.proposed.take() {
             let proposal = IsrProposal { partition: self.id, change };
-            self.surroundings.isr_proposals.add(proposal);
+            self.shared.isr_proposals.add(proposal);
         }
         self.schedule(&mut state, &context);
         outcome
@@ -260,7 +260,7 @@ impl LocalPartition {
         let deadline_ms = deadline_ms.max(context.now.monotonic_ms + 1);
         let scheduled_ms = state.scheduled_ms;
         if scheduled_ms.is_none_or(|scheduled_ms| deadline_ms < scheduled_ms) {
-            let deadlines = &self.surroundings.deadlines;
+            let deadlines = &self.shared.deadlines;
             deadlines.schedule(self.id, scheduled_ms, deadline_ms);
             state.scheduled_ms = Some(deadline_ms);
         }

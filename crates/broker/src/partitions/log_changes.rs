@@ -32,7 +32,7 @@ use super::mailbox::Mailbox;
 
 /// The time without progress after which a log directory is silent. Requests for its partitions
 /// are held up for so long, and so is what comes next in the metadata, once.
-pub(super) const PATIENCE: Duration = Duration::from_secs(1);
+pub(super) const TIMEOUT: Duration = Duration::from_secs(1);
 
 /// The queues of a node.
 #[derive(Debug)]
@@ -165,7 +165,7 @@ impl Queue {
     async fn settle(&self) {
         let mut progress = self.progress.subscribe();
         while !self.directory.is_silent() && !self.lock().is_empty() {
-            if timeout(PATIENCE, progress.changed()).await.is_err() {
+            if timeout(TIMEOUT, progress.changed()).await.is_err() {
                 self.fall_silent();
             }
         }
@@ -197,7 +197,7 @@ impl Queue {
             let Some(partitions) = partitions.upgrade() else {
                 return;
             };
-            let limit = partitions.surroundings.parts.settings.apply_concurrency.get();
+            let limit = partitions.shared.parts.settings.apply_concurrency.get();
             while turns.count() < limit
                 && let Some((name, turn)) = self.take()
             {
@@ -218,7 +218,7 @@ impl Queue {
     }
 
     async fn take_turn(&self, name: PartitionName, turn: Turn, partitions: &Arc<Partitions>) {
-        let changes = &partitions.surroundings.log_changes;
+        let changes = &partitions.shared.log_changes;
         let place = turn.expected.as_ref().map(ExpectedPartition::directory);
         for change in partitions.bring_up(&name, &turn.topic_ids, place).await {
             changes.made.add(change);

@@ -65,12 +65,12 @@ impl LocalPartition {
                         self.save_log_start().await;
                     }
                     let durable = self.log().recovery_point();
-                    self.log().truncate_to(to, self.surroundings.wall_ms()).await?;
+                    self.log().truncate_to(to, self.shared.wall_ms()).await?;
                     self.on_truncated(durable).await;
                 }
                 LogEffect::TruncateFullyAndStartAt(offset) => {
                     let (log, durable) = (self.log(), self.log().recovery_point());
-                    log.truncate_fully_and_start_at(offset, self.surroundings.wall_ms()).await?;
+                    log.truncate_fully_and_start_at(offset, self.shared.wall_ms()).await?;
                     self.on_truncated(durable).await;
                 }
                 LogEffect::AdvanceLogStart(offset) => {
@@ -95,14 +95,14 @@ impl LocalPartition {
 
     async fn append_fetched(&self, fetched: &[u8]) -> Result<(), AppendError> {
         self.take_room(fetched.len()).await.map_err(LogError::Disk)?;
-        let (epoch, now_ms) = (self.leader_epoch(), self.surroundings.wall_ms());
+        let (epoch, now_ms) = (self.leader_epoch(), self.shared.wall_ms());
         let durable = self.log().recovery_point();
         if self.log().begin_with(fetched, now_ms).await? {
             self.save_lower_recovery_point(durable).await;
             self.save_log_start().await;
         }
         self.log().append_as_follower(fetched, epoch, now_ms).await?;
-        self.surroundings.flush_wanted.notify_one();
+        self.shared.flush_wanted.notify_one();
         Ok(())
     }
 
@@ -116,14 +116,14 @@ impl LocalPartition {
         if self.log().recovery_point() < before {
             // Those of other directories may be on a disk that does not answer.
             let directory = self.log_directory();
-            self.surroundings.parts.logs.checkpoint_recovery_points_in(&directory).await;
+            self.shared.parts.logs.checkpoint_recovery_points_in(&directory).await;
         }
     }
 
     /// Has a start after a crash find the log where it begins now: not later, or it would miss what
     /// is appended below.
     async fn save_log_start(&self) {
-        let logs = &self.surroundings.parts.logs;
+        let logs = &self.shared.parts.logs;
         logs.checkpoint_log_start_offsets_in(&self.log_directory()).await;
     }
 

@@ -17,6 +17,7 @@
 //! - A full disk is no failure: what could not be created because the disk is full is tried again,
 //!   and a partition that other replicas can lead goes to them until there is room.
 
+mod abdication;
 mod absence;
 mod append;
 mod apply;
@@ -27,7 +28,6 @@ mod deadlines;
 mod delete_records;
 mod following;
 mod gauges;
-mod giving_way;
 mod isr_changes;
 mod known_producers;
 mod local_partition;
@@ -38,9 +38,9 @@ mod moves;
 mod offsets;
 mod read;
 mod retry;
+mod shared;
 mod status;
 mod strays;
-mod surroundings;
 mod upkeep;
 mod wait;
 
@@ -68,18 +68,18 @@ pub(crate) use mailbox::Mailbox;
 pub(crate) use moves::ReplicaMover;
 pub(crate) use offsets::{FoundOffset, OffsetLookup, OffsetQuery};
 pub(crate) use read::{Found, PartitionRead, ReadLimits};
-pub(crate) use surroundings::{IsrProposal, PartitionParts, PartitionSettings};
+pub(crate) use shared::{IsrProposal, PartitionParts, PartitionSettings};
 pub(crate) use upkeep::{Upkeep, UpkeepReport, UpkeepSettings};
 pub(crate) use wait::{RecordsListener, RecordsWait};
 
 use deadlines::Deadlines;
 use log_changes::LogChanges;
 use moves::Moves;
-use surroundings::Surroundings;
+use shared::PartitionsShared;
 
 /// All partitions of this node.
 pub(crate) struct Partitions {
-    surroundings: Arc<Surroundings>,
+    shared: Arc<PartitionsShared>,
     table: RwLock<BTreeMap<TopicIdPartition, Hosted>>,
     compaction: Compaction,
     /// Ended with the partitions.
@@ -113,7 +113,7 @@ impl Partitions {
     /// Outside a tokio runtime.
     pub(crate) fn start(parts: PartitionParts) -> Arc<Self> {
         let log_changes = LogChanges::new(parts.settings.local, parts.logs.directories());
-        let surroundings = Arc::new(Surroundings {
+        let shared = Arc::new(PartitionsShared {
             parts,
             log_changes,
             deadlines: Deadlines::default(),
@@ -124,22 +124,22 @@ impl Partitions {
             removal_wanted: Notify::new(),
             moves: Moves::default(),
         });
-        let secret = surroundings.parts.environment.random.uuid();
-        let compaction = Compaction::new(&surroundings.parts.logs, *secret.as_bytes());
+        let secret = shared.parts.environment.random.uuid();
+        let compaction = Compaction::new(&shared.parts.logs, *secret.as_bytes());
         Arc::new_cyclic(|partitions| {
-            let deadlines = deadlines::drive(Arc::clone(&surroundings), Weak::clone(partitions));
+            let deadlines = deadlines::drive(Arc::clone(&shared), Weak::clone(partitions));
             let mut tasks = vec![tokio::spawn(deadlines).abort_handle()];
-            for directory in surroundings.parts.logs.directories() {
+            for directory in shared.parts.logs.directories() {
                 let watch = watch_directory(Arc::clone(directory), Weak::clone(partitions));
                 tasks.push(tokio::spawn(watch).abort_handle());
-                let watch = giving_way::watch(Arc::clone(directory), Weak::clone(partitions));
+                let watch = abdication::watch(Arc::clone(directory), Weak::clone(partitions));
                 tasks.push(tokio::spawn(watch).abort_handle());
             }
-            for queue in surroundings.log_changes.queues() {
+            for queue in shared.log_changes.queues() {
                 let work = Arc::clone(queue).work(Weak::clone(partitions));
                 tasks.push(tokio::spawn(work).abort_handle());
             }
-            Self { surroundings, table: RwLock::default(), compaction, tasks }
+            Self { shared, table: RwLock::default(), compaction, tasks }
         })
     }
 
@@ -153,7 +153,7 @@ impl Partitions {
             Some(Hosted::Failed(failure)) => return Err(failure.error),
             None => {}
         }
-        let published = self.surroundings.parts.metadata.current();
+        let published = self.shared.parts.metadata.current();
         let topics = published.image.topics();
         Err(match topics.partition(id.topic_id, id.partition) {
             // Another broker has it, or this one does not know of it yet.
@@ -174,17 +174,17 @@ impl Partitions {
 
     /// Partitions that have begun to follow a leader, in a new epoch perhaps, or do not any more.
     pub(crate) fn followed(&self) -> &Mailbox<TopicIdPartition> {
-        &self.surroundings.followed
+        &self.shared.followed
     }
 
     /// Changes of in-sync replicas for the controller; each wants an answer.
     pub(crate) fn isr_proposals(&self) -> &Mailbox<IsrProposal> {
-        &self.surroundings.isr_proposals
+        &self.shared.isr_proposals
     }
 
     /// The log directories.
     pub(crate) fn logs(&self) -> &Arc<LogDirectories> {
-        &self.surroundings.parts.logs
+        &self.shared.parts.logs
     }
 
     fn online(&self, id: TopicIdPartition) -> Option<Arc<LocalPartition>> {

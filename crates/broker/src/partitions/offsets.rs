@@ -113,7 +113,7 @@ impl LocalPartition {
         let mut offsets = self.log().segment_starts();
         let log_end_offset = self.log().log_end_offset();
         if offsets.last().is_some_and(|(last, _)| *last < log_end_offset) {
-            offsets.push((log_end_offset, Some(self.surroundings.wall_ms())));
+            offsets.push((log_end_offset, Some(self.shared.wall_ms())));
         }
         match lookup.query {
             OffsetQuery::Earliest => offsets.truncate(1),

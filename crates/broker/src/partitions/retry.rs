@@ -14,12 +14,12 @@ use super::{AppliedReplicas, Hosted, Partitions};
 impl Partitions {
     /// Whether there is something for [`Self::retry`] to do.
     pub(crate) fn is_behind(&self) -> bool {
-        self.surroundings.log_changes.has_made() || self.lacks_space()
+        self.shared.log_changes.has_made() || self.lacks_space()
     }
 
     /// Waits until a log directory has caught up that did not answer.
     pub(crate) async fn caught_up(&self) {
-        self.surroundings.log_changes.caught_up().await;
+        self.shared.log_changes.caught_up().await;
     }
 
     /// Whether a replica waits for space.
@@ -40,7 +40,7 @@ impl Partitions {
             self.change_logs(&[replica]).await;
             let mut tried = AppliedReplicas::default();
             self.add_changed(&mut tried);
-            let lacks_space = |failed: &FailedReplica| failed.error.is_for_want_of_space();
+            let lacks_space = |failed: &FailedReplica| failed.error.is_disk_full();
             // Those were reported when they first lacked space.
             let still_full = tried.failures.extract_if(.., |failed| lacks_space(failed)).count();
             applied.led.append(&mut tried.led);

@@ -11,7 +11,7 @@ use crate::telemetry::gauges::{LeadershipStatus, LogStatus, ReplicaStatus, Repli
 impl Replicas for Partitions {
     fn visit(&self, see: &mut dyn FnMut(&ReplicaStatus<'_>)) {
         let hosted: Vec<Hosted> = self.table().values().cloned().collect();
-        let published = self.surroundings.parts.metadata.current();
+        let published = self.shared.parts.metadata.current();
         for hosted in hosted {
             match hosted {
                 Hosted::Online(partition) => see(&partition.status(&published.image)),

@@ -41,9 +41,9 @@ impl Partitions {
     /// Sets the logs aside that the first image does not assign to this node; once, before
     /// anything is applied.
     pub(crate) async fn set_strays_aside(&self, image: &MetadataImage) -> Vec<Stray> {
-        let parts = &self.surroundings.parts;
+        let parts = &self.shared.parts;
         let mut strays = Vec::new();
-        let now_ms = self.surroundings.wall_ms();
+        let now_ms = self.shared.wall_ms();
         for log in parts.logs.partitions() {
             if self.is_assigned(&log, image) {
                 continue;
@@ -71,7 +71,7 @@ impl Partitions {
         &self,
         image: &MetadataImage,
     ) -> BTreeMap<Option<Uuid>, usize> {
-        let parts = &self.surroundings.parts;
+        let parts = &self.shared.parts;
         let local = parts.settings.local.0;
         let present: Vec<_> = parts.logs.directories().iter().map(|each| each.id()).collect();
         let mut missing = BTreeMap::new();
@@ -99,7 +99,7 @@ impl Partitions {
     /// A copy without its log was about to take its place when the node ended, unless the log is in
     /// a directory that does not work; the controller knows the directory from before.
     fn decide(&self, copy: &PartitionLog, image: &MetadataImage) -> Orphan {
-        let local = self.surroundings.parts.settings.local;
+        let local = self.shared.parts.settings.local;
         let id = copy.topic_id_partition();
         let partition = id.and_then(|id| image.topics().partition(id.topic_id, id.partition));
         let place = partition.and_then(|partition| partition.directory(local.0));
@@ -111,7 +111,7 @@ impl Partitions {
     }
 
     fn is_assigned(&self, log: &Arc<PartitionLog>, image: &MetadataImage) -> bool {
-        let local = self.surroundings.parts.settings.local;
+        let local = self.shared.parts.settings.local;
         let name = log.topic_partition();
         let topic_id = log.topic_id_partition().map(|id| id.topic_id);
         let has_records = log.log().log_end_offset() > Offset::ZERO;
@@ -126,14 +126,14 @@ impl Partitions {
         let is_named = |log: &PartitionLog| *log.topic_partition().topic.as_str() == *topic.name;
         let has_same_id =
             |other: &PartitionLog| other.topic_id_partition() == log.topic_id_partition();
-        let logs = &self.surroundings.parts.logs;
+        let logs = &self.shared.parts.logs;
         !is_named(log) && logs.partitions().iter().any(|each| is_named(each) && has_same_id(each))
     }
 
     /// Sets the log aside that has kept a partition offline because it does not tell its topic:
     /// nobody waits for its records any more.
     pub(super) async fn set_unidentified_aside(&self, (topic, index): &PartitionName) {
-        let parts = &self.surroundings.parts;
+        let parts = &self.shared.parts;
         let is_meant = |log: &Arc<PartitionLog>| {
             let name = log.topic_partition();
             log.topic_id_partition().is_none()
@@ -141,7 +141,7 @@ impl Partitions {
                 && name.partition == *index
         };
         if let Some(log) = parts.logs.partitions().into_iter().find(is_meant) {
-            let (unique, now_ms) = (parts.environment.random.uuid(), self.surroundings.wall_ms());
+            let (unique, now_ms) = (parts.environment.random.uuid(), self.shared.wall_ms());
             // If its directory fails, the next start finds a stray.
             let _ = parts.logs.set_aside(&log, unique, now_ms).await;
         }

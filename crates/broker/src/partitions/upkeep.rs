@@ -116,9 +116,9 @@ impl Partitions {
     /// Closes the logs and leaves the log directories as the next start wants them: once, after the
     /// upkeep has ended and there are no more appends.
     pub(crate) async fn close(&self) -> Vec<CloseReport> {
-        let epoch = self.surroundings.local_broker_epoch();
+        let epoch = self.shared.local_broker_epoch();
         let epoch = (epoch.0 >= 0).then_some(epoch.0);
-        let now_ms = self.surroundings.wall_ms();
+        let now_ms = self.shared.wall_ms();
         let high_watermarks = |log: &PartitionLog| self.high_watermark_of(log);
         self.logs().close(epoch, &high_watermarks, now_ms).await
     }
@@ -135,7 +135,7 @@ impl Partitions {
             info!(partition, log_start_offset, "expired segments are removed");
         }
         if retained.count > 0 {
-            self.surroundings.removal_wanted.notify_one();
+            self.shared.removal_wanted.notify_one();
             for partition in self.all() {
                 partition.on_moved();
             }
@@ -153,7 +153,7 @@ impl Worker {
         let mut due_ms = None;
         loop {
             let partitions = Arc::clone(&self.partitions);
-            let wanted = &partitions.surroundings.flush_wanted;
+            let wanted = &partitions.shared.flush_wanted;
             if !self.wait_for(wanted, due_ms).await {
                 return;
             }
@@ -161,7 +161,7 @@ impl Worker {
             if !self.sleep(self.settings.flush_check_interval_ms).await {
                 return;
             }
-            let now_ms = partitions.surroundings.wall_ms();
+            let now_ms = partitions.shared.wall_ms();
             let flushed = partitions.logs().flush_due(now_ms).await;
             due_ms = flushed.next_due_ms;
             self.report_all(&flushed.failures);
@@ -178,7 +178,7 @@ impl Worker {
                     ended.expect("no flush panics, and nobody aborts it");
                     continue;
                 }
-                asked = self.partitions.surroundings.awaited_flushes.next() => asked,
+                asked = self.partitions.shared.awaited_flushes.next() => asked,
             };
             for flush in asked {
                 let (partitions, report) = (Arc::clone(&self.partitions), Arc::clone(&self.report));
@@ -194,7 +194,7 @@ impl Worker {
         let mut waits_ms = self.settings.waits_ms(self.settings.retention_check_interval_ms);
         while self.sleep(waits_ms()).await {
             let partitions = &self.partitions;
-            let time = partitions.surroundings.retention_time();
+            let time = partitions.shared.retention_time();
             let high_watermarks = |log: &PartitionLog| partitions.high_watermark_of(log);
             let logs = partitions.logs();
             let retained = logs.apply_retention(&high_watermarks, time).await;
@@ -206,11 +206,11 @@ impl Worker {
         let mut due_ms = None;
         loop {
             let partitions = Arc::clone(&self.partitions);
-            let wanted = &partitions.surroundings.removal_wanted;
+            let wanted = &partitions.shared.removal_wanted;
             if !self.wait_for(wanted, due_ms).await {
                 return;
             }
-            let now_ms = partitions.surroundings.wall_ms();
+            let now_ms = partitions.shared.wall_ms();
             due_ms = partitions.logs().remove_due(now_ms).await.next_due_ms;
         }
     }
@@ -243,8 +243,8 @@ impl Worker {
 
     async fn expire_producers(mut self) {
         while self.sleep(self.settings.producer_check_interval_ms).await {
-            let now_ms = self.partitions.surroundings.retention_time().ages_at_ms;
-            let parts = &self.partitions.surroundings.parts;
+            let now_ms = self.partitions.shared.retention_time().ages_at_ms;
+            let parts = &self.partitions.shared.parts;
             let expiration_ms = parts.topic_configs.producer_expiration_ms();
             self.partitions.logs().expire_producers(now_ms, expiration_ms);
         }
@@ -265,9 +265,9 @@ impl Worker {
                 () = wanted.notified() => return true,
             }
         };
-        let now_ms = self.partitions.surroundings.wall_ms();
+        let now_ms = self.partitions.shared.wall_ms();
         let wait_ms = u64::try_from(due_ms.saturating_sub(now_ms)).unwrap_or(0);
-        let timers = &self.partitions.surroundings.parts.environment.timers;
+        let timers = &self.partitions.shared.parts.environment.timers;
         let sleep = timers.sleep(Duration::from_millis(wait_ms));
         tokio::select! {
             biased;
@@ -279,7 +279,7 @@ impl Worker {
 
     /// Returns whether to go on.
     async fn sleep(&mut self, ms: u64) -> bool {
-        let timers = &self.partitions.surroundings.parts.environment.timers;
+        let timers = &self.partitions.shared.parts.environment.timers;
         let sleep = timers.sleep(Duration::from_millis(ms));
         tokio::select! {
             biased;

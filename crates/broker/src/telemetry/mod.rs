@@ -83,10 +83,10 @@ impl Telemetry {
     }
 
     /// The reason why the broker does not serve clients, writes included; none if it does.
-    pub(crate) fn obstacle(&self) -> Option<String> {
+    pub(crate) fn fetch_failure(&self) -> Option<String> {
         match self.broker_state.current() {
             BrokerState::Running => {
-                self.current_sources().iter().find_map(|source| source.obstacle())
+                self.current_sources().iter().find_map(|source| source.fetch_failure())
             }
             state => Some(state.to_string()),
         }

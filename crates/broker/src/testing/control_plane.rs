@@ -293,7 +293,7 @@ impl ControlPlane {
             controller: self.channel(),
             metadata: self.cache.clone(),
             committed: self.metadata_log.committed(),
-            obstacle: self.quorum().obstacle(),
+            fetch_failure: self.quorum().fetch_failure(),
             settings,
             cordoned: watch::channel(BTreeSet::new()).1,
             fatal: self.fatal.clone(),

@@ -35,7 +35,7 @@ impl Listener {
     /// Serves what the listeners of a broker serve, or those of a controller.
     pub(crate) async fn start(server: &Arc<impl Served>) -> Self {
         let environment = server.environment.clone();
-        let patience = Duration::from_secs(600);
+        let max_wait = Duration::from_secs(600);
         let events = Arc::new(Events::default());
         let budget = FrameBudget::new(1 << 20);
         let limits =
@@ -46,10 +46,10 @@ impl Listener {
                 request_bytes_max: 1 << 20,
                 in_flight_count_max: 8,
                 timeouts: TimeoutConfig {
-                    first_byte: patience,
-                    frame_window: patience,
+                    first_byte: max_wait,
+                    frame_window: max_wait,
                     frame_bytes_min: 1,
-                    idle: patience,
+                    idle: max_wait,
                 },
             },
             service: NodeService::new(Arc::clone(server), DirectoryShares::default()),

@@ -16,7 +16,7 @@ pub(super) type Look = Box<dyn FnOnce(&TransactionCoordinator) + Send>;
 pub(super) enum Command {
     Ask {
         request: TransactionRequest,
-        patience_ms: u64,
+        max_wait_ms: u64,
         answer: oneshot::Sender<Answer>,
     },
     /// A request that is answered from committed state.

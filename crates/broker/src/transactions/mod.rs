@@ -32,7 +32,7 @@ use tokio::sync::{mpsc, oneshot};
 
 use crate::environment::Environment;
 use crate::groups::load_times::LoadTimes;
-use crate::led_coordinators::LedCoordinators;
+use crate::led_coordinators::CoordinatorRuntime;
 use crate::metadata_cache::MetadataCache;
 use crate::partitions::{AppliedReplicas, ElectedReplica, Partitions};
 use crate::topic_names::TRANSACTION_STATE;
@@ -64,7 +64,7 @@ pub(crate) struct Transactions {
 struct Table {
     /// The level of the feature `transaction.version`.
     version: i16,
-    coordinators: LedCoordinators<Command, UnrecordedCount>,
+    coordinators: CoordinatorRuntime<Command, UnrecordedCount>,
 }
 
 impl Transactions {
@@ -134,16 +134,16 @@ impl Transactions {
     }
 
     /// Brings a request before the coordinator of its id, after those that were brought before. If
-    /// a transaction has to end first, the request waits for at most `patience_ms`.
+    /// a transaction has to end first, the request waits for at most `max_wait_ms`.
     pub(crate) fn ask(
         &self,
         request: TransactionRequest,
-        patience_ms: u64,
+        max_wait_ms: u64,
     ) -> impl Future<Output = Answer> + Send + use<> {
         let partition = self.partition_for(request.transactional_id.as_str());
         let (answer, answered) = oneshot::channel();
         // Without a coordinator the sender is dropped.
-        let _ = self.send(partition, Command::Ask { request, patience_ms, answer });
+        let _ = self.send(partition, Command::Ask { request, max_wait_ms, answer });
         async move { answered.await.unwrap_or(Err(ErrorCode::NOT_COORDINATOR.into())) }
     }
 

@@ -244,11 +244,11 @@ impl TransactionTask {
     async fn execute(&mut self, command: Command) {
         let now = self.now();
         let effects = match command {
-            Command::Ask { request, patience_ms, answer } => {
+            Command::Ask { request, max_wait_ms, answer } => {
                 let waiter = WaiterId(self.asked);
                 self.asked += 1;
                 self.waiters.insert(waiter, answer);
-                self.coordinator.ask(now, waiter, request, patience_ms)
+                self.coordinator.ask(now, waiter, request, max_wait_ms)
             }
             Command::Look(look) => return look(&self.coordinator),
             Command::Marked { transactional_id, producer, partitions } => {

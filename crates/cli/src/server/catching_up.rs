@@ -25,7 +25,7 @@ use crate::shell::terminal::{Style, complain};
 
 /// The time without another partition in sync after which it is given up. A large one may take so
 /// long by itself.
-const PATIENCE: Duration = Duration::from_secs(600);
+const TIMEOUT: Duration = Duration::from_secs(600);
 /// The time for a broker that has just said that it is ready to answer.
 const ANSWERS_WITHIN: Duration = Duration::from_secs(30);
 /// The pauses between questions; each is twice as long as the last.
@@ -94,7 +94,7 @@ impl Lacking {
         if count < self.least {
             (self.least, self.since) = (count, now);
         }
-        now.duration_since(self.since) >= PATIENCE
+        now.duration_since(self.since) >= TIMEOUT
     }
 }
 
@@ -108,7 +108,7 @@ fn stuck(name: &str, partitions: &BTreeSet<String>) -> String {
         "{name} is not in sync in {}{others}, and got no further for {}; its log may say why, and \
          `klamm topics --describe --under-replicated-partitions` shows when it is",
         named.join(", "),
-        duration(PATIENCE.as_secs())
+        duration(TIMEOUT.as_secs())
     )
 }
 

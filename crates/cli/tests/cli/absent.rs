@@ -5,7 +5,7 @@ use std::net::{SocketAddr, TcpListener};
 use std::process::{Command, Stdio};
 use std::time::Instant;
 
-use crate::node::process::{Node, PATIENCE};
+use crate::node::process::{Node, TIMEOUT};
 use crate::program::TestDirectory;
 
 /// Timeouts of a connection and an answer: far longer than any tool here may wait.
@@ -85,7 +85,7 @@ fn who_never_answers_is_waited_for_as_long_as_was_said() {
         command.stdin(std::fs::File::open(directory.path("line")).unwrap());
         let begun = Instant::now();
         let ran = command.output().unwrap();
-        assert!(begun.elapsed() < PATIENCE, "{tool}");
+        assert!(begun.elapsed() < TIMEOUT, "{tool}");
         assert_eq!(ran.status.code(), Some(code), "{tool} {ran:?}");
         let said = [ran.stdout, ran.stderr].concat();
         let said = String::from_utf8(said).unwrap().to_ascii_lowercase();

@@ -10,12 +10,12 @@ use protocol::ErrorCode;
 use tokio::time::{Instant, timeout};
 
 use super::{Attempt, Consumer, Group, PAUSE};
-use crate::group::is_passing;
+use crate::group::is_retriable;
 use crate::reader::{Partition, Position};
 use crate::requests::code_of;
 
 /// As long as Kafka's consumer tries, unless `default.api.timeout.ms` says otherwise.
-const PATIENCE: Duration = Duration::from_secs(60);
+const TIMEOUT: Duration = Duration::from_secs(60);
 
 impl Consumer {
     /// Commits these offsets, each that of the record to be read next.
@@ -31,7 +31,7 @@ impl Consumer {
             positions.map(|(partition, offset)| (partition.clone(), Position::at(*offset)));
         let positions = positions.collect();
         let committing = self.settle(Attempt::CommitOffsets(&positions));
-        let committed = timeout(PATIENCE, committing).await;
+        let committed = timeout(TIMEOUT, committing).await;
         committed.unwrap_or_else(|_| Err(KrafkaError::timeout("commit offsets")))
     }
 
@@ -67,7 +67,7 @@ impl Consumer {
         loop {
             match self.send_positions().await {
                 Err(error) if is_void(&error) => return Ok(()),
-                Err(error) if is_outdated(&error) || is_passing(&error) => {}
+                Err(error) if is_outdated(&error) || is_retriable(&error) => {}
                 outcome => return outcome,
             }
             if let Some(membership) = self.membership()

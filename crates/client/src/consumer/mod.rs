@@ -25,7 +25,8 @@ use tokio::sync::{mpsc, watch};
 use tokio::time::{Instant, sleep, timeout, timeout_at};
 
 use crate::group::{
-    Coordinator, Duty, Identity, Listener, Member, MemberSettings, Order, Partitions, is_passing,
+    Coordinator, Identity, Listener, Member, MemberSettings, Partitions, PendingEvent,
+    RebalanceEvent, is_retriable,
 };
 use crate::metrics::Metric;
 use crate::properties::{Properties, PropertyError};
@@ -40,9 +41,9 @@ const MEASURE_INTERVAL: Duration = Duration::from_secs(1);
 /// Between attempts to commit, or to learn what was committed.
 const PAUSE: Duration = Duration::from_millis(100);
 
-/// The time that an order of the group may take beyond the poll that begins it: it needs answers of
+/// The time that a rebalance event may take beyond the poll that begins it: it needs answers of
 /// the coordinator, and would begin again with each poll.
-const ORDER_PATIENCE: Duration = Duration::from_secs(10);
+const EVENT_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// The time for the last commit: enough for a coordinator that moves, and no long wait for one that
 /// is gone. Kafka's consumer takes up to 30 s.
@@ -89,9 +90,9 @@ struct Membership {
     member: Member,
     topics: watch::Sender<BTreeSet<String>>,
     polled_at: watch::Sender<Instant>,
-    orders: mpsc::Receiver<Order>,
+    orders: mpsc::Receiver<PendingEvent>,
     /// It stays until it is carried out.
-    order: Option<Order>,
+    order: Option<PendingEvent>,
     identity: Identity,
     owned: Partitions,
     committed_at: Instant,
@@ -203,8 +204,8 @@ impl Consumer {
                     polled = reader.poll(left) => return polled,
                 }
             }
-            let patience = deadline.max(Instant::now() + ORDER_PATIENCE);
-            let Ok(carried_out) = timeout_at(patience, self.finish_order()).await else {
+            let max_wait = deadline.max(Instant::now() + EVENT_TIMEOUT);
+            let Ok(carried_out) = timeout_at(max_wait, self.finish_event()).await else {
                 return Ok(Vec::new());
             };
             carried_out?;
@@ -260,14 +261,14 @@ impl Consumer {
                 Attempt::Read(partitions) => self.read(partitions).await,
             };
             match outcome {
-                Err(error) if is_passing(&error) => sleep(PAUSE).await,
+                Err(error) if is_retriable(&error) => sleep(PAUSE).await,
                 outcome => return outcome,
             }
         }
     }
 
-    /// Carries out the order of the member, if there is one, and lets the member go on.
-    async fn finish_order(&mut self) -> Result<(), KrafkaError> {
+    /// Handles the pending rebalance event, if any, and lets the member continue.
+    async fn finish_event(&mut self) -> Result<(), KrafkaError> {
         let carried_out = self.carry_out().await;
         if let Some(membership) = self.membership() {
             membership.order = None;
@@ -283,15 +284,15 @@ impl Consumer {
             return Ok(());
         };
         let (commits, partitions) = match &order.what {
-            Duty::Commit => (true, None),
-            Duty::GiveUp => (true, Some(Partitions::new())),
-            Duty::Lose => (false, Some(Partitions::new())),
-            Duty::Read(identity, partitions) => {
+            RebalanceEvent::Commit => (true, None),
+            RebalanceEvent::Revoked => (true, Some(Partitions::new())),
+            RebalanceEvent::Lost => (false, Some(Partitions::new())),
+            RebalanceEvent::Assigned(identity, partitions) => {
                 membership.identity = identity.clone();
                 let is_all_kept = membership.owned.is_subset(partitions);
                 (!is_all_kept, Some(partitions.clone()))
             }
-            Duty::Fail(error) => return Err(error.clone()),
+            RebalanceEvent::Fail(error) => return Err(error.clone()),
         };
         if commits {
             self.settle(Attempt::Commit).await?;
@@ -319,7 +320,7 @@ impl Consumer {
     }
 
     /// Notes which partitions are read now, and tells the listener what has changed. Nothing is
-    /// waited for between this and the end of the order, so it is called once.
+    /// waited for between this and the end of the event, so it is called once.
     fn own(&mut self, partitions: Partitions) {
         let Some(Group { listener, membership: Some(membership), .. }) = &mut self.group else {
             return;
@@ -330,7 +331,7 @@ impl Consumer {
             listener.revoked(&gone);
         }
         let duty = membership.order.as_ref().map(|order| &order.what);
-        if matches!(duty, Some(Duty::Read(..))) {
+        if matches!(duty, Some(RebalanceEvent::Assigned(..))) {
             membership.assignment_count += 1;
             listener.assigned(&(&membership.owned - &before));
         }

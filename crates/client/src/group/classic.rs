@@ -1,7 +1,7 @@
 //! A member of a classic group: joins, lets the coordinator know that it lives, and joins again
 //! when the group changes.
 //!
-//! Not the job of this module: records and offsets. The consumer gets its orders from here.
+//! Not the job of this module: records and offsets. The consumer gets its events from here.
 //!
 //! Invariants:
 //! - One thing after the other: while the answer to a join is due no heartbeat is under way, whose
@@ -27,8 +27,8 @@ use tokio::sync::oneshot;
 use tokio::time::{sleep, timeout};
 
 use super::assignor::{Assignor, Partitions};
-use super::coordinator::{Identity, is_passing};
-use super::member::{Duty, LEAVE_PATIENCE, MemberContext, PAUSE, milliseconds};
+use super::coordinator::{Identity, is_retriable};
+use super::member::{LEAVE_TIMEOUT, MemberContext, PAUSE, RebalanceEvent, milliseconds};
 use super::subscription::{
     read_assignment, read_subscriber, written_assignment, written_subscription,
 };
@@ -136,8 +136,8 @@ impl ClassicMember {
                 Ok(partitions) => {
                     let is_all_kept = before.is_subset(&partitions);
                     self.owned.clone_from(&partitions);
-                    let order = Duty::Read(self.identity.clone(), partitions);
-                    match self.order(order).await {
+                    let event = RebalanceEvent::Assigned(self.identity.clone(), partitions);
+                    match self.notify(event).await {
                         // What was given up goes to somebody else in a next generation.
                         End::Rebalance if !is_all_kept => End::Rebalance,
                         End::Rebalance => self.stay().await,
@@ -149,16 +149,16 @@ impl ClassicMember {
             let is_cooperative = keeps_partitions(&self.assignors);
             let end = match end {
                 End::Rebalance if self.owned.is_empty() => End::Rebalance,
-                End::Rebalance if is_cooperative => self.order(Duty::Commit).await,
+                End::Rebalance if is_cooperative => self.notify(RebalanceEvent::Commit).await,
                 End::Rebalance => {
                     self.owned.clear();
-                    self.order(Duty::GiveUp).await
+                    self.notify(RebalanceEvent::Revoked).await
                 }
                 lost => lost,
             };
             if !matches!(end, End::Rebalance) {
                 self.owned.clear();
-                self.order(Duty::Lose).await;
+                self.notify(RebalanceEvent::Lost).await;
                 self.identity.generation = -1;
             }
             if matches!(end, End::Forgotten) {
@@ -171,9 +171,9 @@ impl ClassicMember {
     /// Joins the next generation; returns what this member gets.
     async fn join(&mut self) -> Result<Partitions, KrafkaError> {
         // The coordinator answers when all members have come, or their time is up.
-        let patience = self.context.settings.poll_interval_max + Duration::from_secs(5);
+        let max_wait = self.context.settings.poll_interval_max + Duration::from_secs(5);
         let request = self.join_request();
-        let answer = self.context.coordinator.ask(&request, JOIN_GROUP, patience).await?;
+        let answer = self.context.coordinator.ask(&request, JOIN_GROUP, max_wait).await?;
         let joined = answer.decode()?;
         self.context.coordinator.heed(joined.error_code)?;
         self.identity.member_id = joined.member_id.to_string();
@@ -198,7 +198,7 @@ impl ClassicMember {
             protocol_name: joined.protocol_name.as_deref().map(Into::into),
             assignments,
         };
-        let answer = self.context.coordinator.ask(&request, SYNC_GROUP, patience).await?;
+        let answer = self.context.coordinator.ask(&request, SYNC_GROUP, max_wait).await?;
         let synced = answer.decode()?;
         self.context.coordinator.heed(synced.error_code)?;
         let assigned = read_assignment(&synced.assignment)?;
@@ -290,8 +290,8 @@ impl ClassicMember {
 
     /// Has the consumer do something, and keeps the place in the group meanwhile. Returns
     /// [`End::Rebalance`] if the member still belongs to it.
-    async fn order(&self, what: Duty) -> End {
-        let mut carried_out = pin!(self.context.order(what));
+    async fn notify(&self, kind: RebalanceEvent) -> End {
+        let mut carried_out = pin!(self.context.notify(kind));
         loop {
             tokio::select! {
                 biased;
@@ -362,7 +362,7 @@ impl ClassicMember {
             ..LeaveGroupRequest::default()
         };
         let answer = self.context.coordinator.ask(&request, LEAVE_GROUP, Duration::ZERO);
-        let answer = timeout(LEAVE_PATIENCE, answer).await;
+        let answer = timeout(LEAVE_TIMEOUT, answer).await;
         let answer = answer.map_err(|_| KrafkaError::timeout("leave group"))??;
         self.context.coordinator.heed(answer.decode()?.error_code)
     }
@@ -382,8 +382,8 @@ impl ClassicMember {
 
     /// Waits out a failure that passes; the consumer hears of others.
     async fn after(&self, error: KrafkaError) {
-        if !is_passing(&error) {
-            self.order(Duty::Fail(error)).await;
+        if !is_retriable(&error) {
+            self.notify(RebalanceEvent::Fail(error)).await;
         }
         sleep(PAUSE).await;
     }

@@ -4,7 +4,7 @@
 //! Each heartbeat is a full one, so that the answer has the whole assignment: nothing hangs on an
 //! answer that was lost.
 //!
-//! Not the job of this module: records and offsets. The consumer gets its orders from here.
+//! Not the job of this module: records and offsets. The consumer gets its events from here.
 //!
 //! Invariant: a partition that has to go is reported as gone only when the consumer has committed
 //! and stopped reading it.
@@ -22,8 +22,8 @@ use tokio::sync::{oneshot, watch};
 use tokio::time::{sleep, timeout};
 
 use super::assignor::Partitions;
-use super::coordinator::{Identity, is_passing};
-use super::member::{Duty, LEAVE_PATIENCE, MemberContext, PAUSE, milliseconds};
+use super::coordinator::{Identity, is_retriable};
+use super::member::{LEAVE_TIMEOUT, MemberContext, PAUSE, RebalanceEvent, milliseconds};
 use crate::requests::{code_of, refusal};
 
 const CONSUMER_GROUP_HEARTBEAT: i16 = 1;
@@ -86,7 +86,7 @@ impl ConsumerProtocolMember {
             }
         }
         // Should the coordinator not hear of it, the session ends.
-        let _ = timeout(LEAVE_PATIENCE, self.leave()).await;
+        let _ = timeout(LEAVE_TIMEOUT, self.leave()).await;
     }
 
     /// One heartbeat, and what follows from it until the next one is due.
@@ -159,8 +159,8 @@ impl ConsumerProtocolMember {
         let assigned = self.assigned.clone();
         let followed = match self.named(&assigned).await {
             Ok(Some(partitions)) => {
-                let duty = Duty::Read(self.identity.clone(), partitions);
-                self.order(duty).await
+                let event = RebalanceEvent::Assigned(self.identity.clone(), partitions);
+                self.notify(event).await
             }
             // The metadata does not have a topic yet.
             Ok(None) => return sleep(PAUSE).await,
@@ -192,8 +192,8 @@ impl ConsumerProtocolMember {
     }
 
     /// Has the consumer do something, and keeps the place in the group meanwhile.
-    async fn order(&mut self, duty: Duty) -> Result<(), KrafkaError> {
-        let mut done = pin!(self.context.order(duty));
+    async fn notify(&mut self, event: RebalanceEvent) -> Result<(), KrafkaError> {
+        let mut done = pin!(self.context.notify(event));
         loop {
             tokio::select! {
                 biased;
@@ -209,7 +209,7 @@ impl ConsumerProtocolMember {
                 }
             };
             if let Err(error) = heartbeat
-                && !is_passing(&error)
+                && !is_retriable(&error)
             {
                 done.await;
                 return Err(error);
@@ -224,15 +224,15 @@ impl ConsumerProtocolMember {
             ErrorCode::FENCED_MEMBER_EPOCH | ErrorCode::UNKNOWN_MEMBER_ID => {
                 return self.lose().await;
             }
-            _ if is_passing(&error) => {}
-            _ => self.context.order(Duty::Fail(error)).await,
+            _ if is_retriable(&error) => {}
+            _ => self.context.notify(RebalanceEvent::Fail(error)).await,
         }
         sleep(PAUSE).await;
     }
 
     /// Has the consumer read no more, and begins again.
     async fn lose(&mut self) {
-        self.context.order(Duty::Lose).await;
+        self.context.notify(RebalanceEvent::Lost).await;
         self.owned.clear();
         self.assigned.clear();
         self.identity.generation = JOIN;

@@ -245,7 +245,7 @@ pub(crate) fn is_elsewhere(code: ErrorCode) -> bool {
 }
 
 /// Whether a request that failed so may succeed when it is sent again.
-pub(crate) fn is_passing(error: &KrafkaError) -> bool {
+pub(crate) fn is_retriable(error: &KrafkaError) -> bool {
     is_elsewhere(code_of(error)) || error.is_retriable()
 }
 

@@ -18,7 +18,7 @@ use super::consumer_protocol::ConsumerProtocolMember;
 use super::coordinator::{Coordinator, Identity};
 
 /// The longest wait for the answer to a member that leaves.
-pub(super) const LEAVE_PATIENCE: Duration = Duration::from_secs(5);
+pub(super) const LEAVE_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// Between attempts after a failure that passes.
 pub(super) const PAUSE: Duration = Duration::from_millis(100);
@@ -44,24 +44,24 @@ pub(crate) enum GroupProtocol {
     Consumer(Option<String>),
 }
 
-/// A task of the consumer. The member goes on when it is done.
-pub(crate) struct Order {
-    pub(crate) what: Duty,
+/// An event that the consumer has yet to handle. The member continues when it is dropped.
+pub(crate) struct PendingEvent {
+    pub(crate) kind: RebalanceEvent,
     /// Dropped when it is done.
     _done: oneshot::Sender<Infallible>,
 }
 
-/// The kinds of orders.
-pub(crate) enum Duty {
-    /// To commit what was read.
+/// A change of the membership that the consumer must handle.
+pub(crate) enum RebalanceEvent {
+    /// A cooperative rebalance starts: commit the consumed offsets.
     Commit,
-    /// To commit what was read, and read no more.
-    GiveUp,
-    /// To read these partitions and no others.
-    Read(Identity, Partitions),
-    /// To read no more. It is too late to commit.
-    Lose,
-    /// To report that the group cannot be joined.
+    /// All partitions are revoked: commit the consumed offsets and stop fetching.
+    Revoked,
+    /// The new assignment, which replaces the current one.
+    Assigned(Identity, Partitions),
+    /// All partitions are lost: stop fetching. It is too late to commit.
+    Lost,
+    /// The group cannot be joined.
     Fail(KrafkaError),
 }
 
@@ -81,7 +81,7 @@ pub(super) struct MemberContext {
     pub(super) topics: watch::Receiver<BTreeSet<String>>,
     /// When the consumer polled last.
     polled_at: watch::Receiver<Instant>,
-    orders: mpsc::Sender<Order>,
+    events: mpsc::Sender<PendingEvent>,
 }
 
 impl Member {
@@ -92,8 +92,8 @@ impl Member {
         settings: &MemberSettings,
         topics: watch::Receiver<BTreeSet<String>>,
         polled_at: watch::Receiver<Instant>,
-    ) -> (Self, mpsc::Receiver<Order>) {
-        let (orders, received) = mpsc::channel(1);
+    ) -> (Self, mpsc::Receiver<PendingEvent>) {
+        let (events, received) = mpsc::channel(1);
         let (stop, stopped) = oneshot::channel();
         let (epoch, member_epoch) = watch::channel(None);
         let context = MemberContext {
@@ -102,7 +102,7 @@ impl Member {
             settings: settings.clone(),
             topics,
             polled_at,
-            orders,
+            events,
         };
         let task = match settings.protocol.clone() {
             GroupProtocol::Classic(assignors) => {
@@ -124,7 +124,7 @@ impl Member {
     }
 
     /// The epoch that the coordinator expects in commits, where that is not the generation of the
-    /// last [`Duty::Read`].
+    /// last [`RebalanceEvent::Assigned`].
     pub(crate) fn member_epoch(&self) -> Option<i32> {
         *self.member_epoch.borrow()
     }
@@ -132,12 +132,12 @@ impl Member {
 
 impl MemberContext {
     /// Has the consumer do something, and waits until it is done.
-    pub(super) fn order(&self, what: Duty) -> impl Future<Output = ()> + use<> {
-        let orders = self.orders.clone();
+    pub(super) fn notify(&self, kind: RebalanceEvent) -> impl Future<Output = ()> + use<> {
+        let events = self.events.clone();
         async move {
             let (done, is_done) = oneshot::channel();
             // A consumer that is gone has nothing to do.
-            let _ = orders.send(Order { what, _done: done }).await;
+            let _ = events.send(PendingEvent { kind, _done: done }).await;
             let _ = is_done.await;
         }
     }

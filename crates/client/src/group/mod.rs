@@ -20,8 +20,8 @@ pub use listener::Listener;
 
 pub(crate) use assignor::Assignor;
 pub(crate) use coordinator::{
-    Coordinator, Identity, KeyType, by_topic, find_coordinator, is_passing,
+    Coordinator, Identity, KeyType, by_topic, find_coordinator, is_retriable,
 };
-pub(crate) use member::{Duty, GroupProtocol, Member, MemberSettings, Order};
+pub(crate) use member::{GroupProtocol, Member, MemberSettings, PendingEvent, RebalanceEvent};
 #[cfg(test)]
 pub(crate) use subscription::written_assignment;

@@ -361,15 +361,16 @@ impl<D> Batches<D> {
             batch.producer = batch.producer.filter(|_| !is_old);
             return queue.put_back(batch);
         }
-        let is_passing = code.is_retriable() || is_out_of_order;
+        let is_retriable = code.is_retriable() || is_out_of_order;
         let is_over = batch.deadline(&self.rules) <= now;
-        let is_sent_again = is_passing && !is_over && batch.attempt_count <= self.rules.retry_count;
+        let is_sent_again =
+            is_retriable && !is_over && batch.attempt_count <= self.rules.retry_count;
         if is_out_of_order || !is_sent_again {
             // The next batch cannot follow the sequence of this one.
             renew(&mut self.identity, batch.producer, now);
         }
         if !is_sent_again {
-            let exception = match is_passing && is_over {
+            let exception = match is_retriable && is_over {
                 true => batch.expiry(partition, now),
                 false => refusal.exception(&partition.0),
             };

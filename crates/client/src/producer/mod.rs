@@ -193,13 +193,13 @@ impl Producer {
         let (sender, ended) = oneshot::channel();
         // Nobody may be waiting any more.
         self.send(record, |outcome| drop(sender.send(outcome))).await?;
-        self.hasten();
+        self.begin_flush();
         let ended = ended.await;
         ended.unwrap_or_else(|_| Err(Exception::of(&KrafkaError::closed("producer"))))
     }
 
     /// Sends all records that are queued, without waiting for batches to fill.
-    pub fn hasten(&self) {
+    pub fn begin_flush(&self) {
         self.shared.lock().batches.flush();
         self.shared.wake.notify_one();
     }

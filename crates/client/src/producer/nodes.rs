@@ -18,7 +18,7 @@ const RECONNECT: Backoff =
     Backoff { first: Duration::from_millis(50), longest: Duration::from_secs(1) };
 
 /// The time after which the leaders are asked for again, while the attempt goes on.
-const PATIENCE: Duration = Duration::from_secs(1);
+const TIMEOUT: Duration = Duration::from_secs(1);
 
 /// A connection, or none if it is still being made.
 pub(super) type Connected = Result<Option<Arc<BrokerConnection>>, KrafkaError>;
@@ -80,5 +80,5 @@ impl Nodes {
 pub(super) async fn connect(kafka: &Kafka, id: i32, pause: Duration) -> Connected {
     sleep(pause).await;
     let connecting = inner::kafka_metadata(kafka).get_broker_connection(id);
-    timeout(PATIENCE, connecting).await.ok().transpose()
+    timeout(TIMEOUT, connecting).await.ok().transpose()
 }

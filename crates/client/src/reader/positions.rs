@@ -339,7 +339,7 @@ impl Positions {
         let mut answer: BTreeMap<_, _> = answer
             .map(|(name, topic)| {
                 let topic = topic.unwrap_or_else(|code| {
-                    if !is_passing(code) {
+                    if !is_retriable(code) {
                         self.failure = Some(refusal(code));
                     }
                     Topic::default()
@@ -476,7 +476,7 @@ impl Positions {
                     reading.stage = self.rules.stage();
                     continue;
                 }
-                code if is_passing(code) => self.metadata.is_stale = true,
+                code if is_retriable(code) => self.metadata.is_stale = true,
                 code => {
                     self.failure = Some(match part.start {
                         Start::At(position) if code == ErrorCode::CORRUPT_MESSAGE => {
@@ -589,7 +589,7 @@ impl Reading {
 }
 
 /// Whether the same request may succeed later, perhaps at another node.
-fn is_passing(code: ErrorCode) -> bool {
+fn is_retriable(code: ErrorCode) -> bool {
     let is_damaged = code == ErrorCode::CORRUPT_MESSAGE;
     code.is_retriable() && !is_damaged || code == ErrorCode(-1)
 }

@@ -33,7 +33,7 @@ use otlp::Period;
 const INTERVAL: Duration = Duration::from_secs(300);
 
 /// The time for the last push.
-const CLOSE_PATIENCE: Duration = Duration::from_secs(1);
+const CLOSE_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// The reporter of a client.
 pub(crate) struct Telemetry {
@@ -81,7 +81,7 @@ impl Telemetry {
     /// Pushes for the last time.
     pub(crate) async fn close(self) {
         drop(self.stop);
-        let _ = timeout(CLOSE_PATIENCE, self.task).await;
+        let _ = timeout(CLOSE_TIMEOUT, self.task).await;
     }
 }
 

@@ -68,7 +68,7 @@ pub(super) struct Entry {
 struct Waiting {
     waiter: WaiterId,
     request: TransactionRequest,
-    /// The end of its patience, on the monotonic clock.
+    /// The end of its timeout, on the monotonic clock.
     deadline_ms: u64,
 }
 
@@ -92,8 +92,8 @@ pub(super) enum Timer {
     Transaction(TransactionalId),
     /// All markers are written, and the record that says so could not be.
     Completion(TransactionalId),
-    /// The patience of those who wait for an id.
-    Patience(TransactionalId),
+    /// The timeout of those who wait for an id.
+    MaxWait(TransactionalId),
     /// The time in which the replicas have to take records.
     Commits,
     /// The next search for transactional ids that nobody uses.
@@ -175,18 +175,18 @@ impl TransactionCoordinator {
     }
 
     /// Carries out a request. If it has to wait for the present transaction, it does so for at most
-    /// `patience_ms`.
+    /// `max_wait_ms`.
     pub fn ask(
         &mut self,
         now: Now,
         waiter: WaiterId,
         request: TransactionRequest,
-        patience_ms: u64,
+        max_wait_ms: u64,
     ) -> TransactionEffects {
         match self.check_active() {
             Err(error_code) => self.answer(waiter, Err(error_code.into())),
             Ok(()) => {
-                let deadline_ms = now.monotonic_ms.saturating_add(patience_ms);
+                let deadline_ms = now.monotonic_ms.saturating_add(max_wait_ms);
                 self.attempt(now, Waiting { waiter, request, deadline_ms });
             }
         }
@@ -260,7 +260,7 @@ impl TransactionCoordinator {
             match timer {
                 Timer::Transaction(id) => self.abort(now, &id, AbortCause::Timeout),
                 Timer::Completion(id) => self.complete(now, &id),
-                Timer::Patience(id) => self.end_patience(now, &id),
+                Timer::MaxWait(id) => self.end_timeout(now, &id),
                 Timer::Commits => self.expire_commits(now),
                 Timer::Expiry => {
                     self.expire_ids(now);
@@ -360,13 +360,13 @@ impl TransactionCoordinator {
         let Some(entry) = entry else {
             return self.answer(asked.waiter, Err(ErrorCode::CONCURRENT_TRANSACTIONS.into()));
         };
-        self.timers.schedule_if_absent(Timer::Patience(id.clone()), asked.deadline_ms);
+        self.timers.schedule_if_absent(Timer::MaxWait(id.clone()), asked.deadline_ms);
         entry.waiting.push_back(asked);
     }
 
-    /// Answers those whose patience is over. The timer is that of the first who came, and is set
+    /// Answers those whose timeout is over. The timer is that of the first who came, and is set
     /// again for the rest.
-    fn end_patience(&mut self, now: Now, id: &TransactionalId) {
+    fn end_timeout(&mut self, now: Now, id: &TransactionalId) {
         let Some(entry) = self.ids.get_mut(id) else {
             return;
         };
@@ -374,7 +374,7 @@ impl TransactionCoordinator {
             .into_iter()
             .partition(|waiting| waiting.deadline_ms <= now.monotonic_ms);
         if let Some(next_ms) = rest.iter().map(|waiting| waiting.deadline_ms).min() {
-            self.timers.schedule(Timer::Patience(id.clone()), next_ms);
+            self.timers.schedule(Timer::MaxWait(id.clone()), next_ms);
         }
         entry.waiting = rest;
         for waiting in over {
@@ -421,7 +421,7 @@ impl TransactionCoordinator {
     }
 
     fn let_go_on(&mut self, now: Now, id: &TransactionalId) {
-        self.timers.cancel(&Timer::Patience(id.clone()));
+        self.timers.cancel(&Timer::MaxWait(id.clone()));
         let waiting = self.ids.get_mut(id).map(|entry| std::mem::take(&mut entry.waiting));
         for waiting in waiting.into_iter().flatten() {
             self.attempt(now, waiting);

@@ -17,7 +17,7 @@
 //!
 //! Invariants:
 //! - A transaction changes only by a record that is committed, and one record at a time. What else
-//!   is asked for meanwhile waits for it, for as long as the asker has patience, and then gets
+//!   is asked for meanwhile waits for it, for as long as the asker has timeout, and then gets
 //!   CONCURRENT_TRANSACTIONS.
 //! - Markers are written only after the decision is committed, and the next transaction of the id
 //!   begins only after all of them are.

@@ -231,7 +231,7 @@ impl Simulation {
                 self.allocated_count += 1;
                 instance.unused_id = Some(ProducerId(self.allocated_count + 5_000_000));
             }
-            (_, Err(Refusal::Error(error_code))) if is_passing(error_code) => {}
+            (_, Err(Refusal::Error(error_code))) if is_retriable(error_code) => {}
             (Request::Write(_), Err(_)) => instance.request = Request::End(Abort),
             (_, Err(_)) => instance.is_over = true,
             (Request::Init | Request::Recover, Ok(producer)) => self.begin(instance, producer),
@@ -370,7 +370,7 @@ fn last_record(epoch: i16) -> Record {
     RECORDS[epoch as usize].clone()
 }
 
-const fn is_passing(error_code: ErrorCode) -> bool {
+const fn is_retriable(error_code: ErrorCode) -> bool {
     matches!(
         error_code,
         ErrorCode::CONCURRENT_TRANSACTIONS

@@ -77,16 +77,16 @@ async fn who_leads_waits_for_no_other_controller_any_more() {
     let mut controllers = Controllers::start(&[1, 2, 3], 3).await;
     let (first, _) = controllers.leader(None).await;
     append(&controllers, first, "a").await.unwrap();
-    let mut obstacles = [1, 2, 3].map(|id| controllers.quorum(id).obstacle());
-    for obstacle in &mut obstacles {
-        obstacle.mark_unchanged();
+    let mut fetch_failures = [1, 2, 3].map(|id| controllers.quorum(id).fetch_failure());
+    for fetch_failure in &mut fetch_failures {
+        fetch_failure.mark_unchanged();
     }
     controllers.crash(first);
     let (second, _) = controllers.leader(None).await;
     append(&controllers, second, "b").await.unwrap();
-    let obstacle = &obstacles[usize::try_from(second).unwrap() - 1];
-    assert!(obstacle.has_changed().unwrap(), "it has missed the first leader");
-    assert!(obstacle.borrow().is_none(), "{:?}", obstacle.borrow());
+    let fetch_failure = &fetch_failures[usize::try_from(second).unwrap() - 1];
+    assert!(fetch_failure.has_changed().unwrap(), "it has missed the first leader");
+    assert!(fetch_failure.borrow().is_none(), "{:?}", fetch_failure.borrow());
 }
 
 #[tokio::test(start_paused = true)]

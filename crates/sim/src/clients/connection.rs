@@ -34,7 +34,7 @@ pub(crate) struct ClientConnections {
     open: BTreeMap<i32, Arc<RequestConnection>>,
     routes: Routes,
     /// The longest wait for an answer while there are faults.
-    patience: Duration,
+    max_wait: Duration,
 }
 
 impl ClientConnections {
@@ -45,7 +45,7 @@ impl ClientConnections {
             random: parts.random(&format!("brokers of {name}")),
             open: BTreeMap::new(),
             routes: Routes::default(),
-            patience: TIMEOUT,
+            max_wait: TIMEOUT,
         }
     }
 
@@ -64,8 +64,8 @@ impl ClientConnections {
     }
 
     /// Has the next requests wait for their answers for so long while there are faults.
-    pub(crate) const fn set_patience(&mut self, patience: Duration) {
-        self.patience = patience;
+    pub(crate) const fn set_timeout(&mut self, max_wait: Duration) {
+        self.max_wait = max_wait;
     }
 
     /// Sends a request and waits for its answer; without one the connection is closed.
@@ -76,7 +76,7 @@ impl ClientConnections {
         request: &R,
     ) -> Option<ResponseBytes<R>> {
         let connection = self.open(receiver).await?;
-        let answer = send_within(self.patience, &self.parts, &connection, version, request).await;
+        let answer = send_within(self.max_wait, &self.parts, &connection, version, request).await;
         if answer.is_none() {
             self.open.retain(|_, open| !Arc::ptr_eq(open, &connection));
             self.routes.forget();
@@ -214,14 +214,14 @@ pub(crate) async fn send_on<'a, R: Request<'a>>(
 }
 
 async fn send_within<'a, R: Request<'a>>(
-    patience: Duration,
+    max_wait: Duration,
     parts: &ClientParts,
     connection: &RequestConnection,
     version: i16,
     request: &R,
 ) -> Option<ResponseBytes<R>> {
     let was_healed = parts.is_healed();
-    let timeout = if was_healed { TIMEOUT_HEALED } else { patience };
+    let timeout = if was_healed { TIMEOUT_HEALED } else { max_wait };
     let answer = connection.send(version, request, timeout).await;
     parts.tell_time();
     match answer {

@@ -155,13 +155,13 @@ impl TransactionalProducer {
     /// Sends a request until its answer settles it.
     async fn settle(&mut self, question: Question<'_>) -> Result<(), Trouble> {
         loop {
-            self.connections.set_patience(self.patience());
+            self.connections.set_timeout(self.max_wait());
             let answer = self.ask(question).await;
             match answer {
                 Some(ErrorCode::NONE) => return Ok(()),
                 Some(error) => {
                     self.parts.record(&self.id, &format!("{question:?}: {}", error.name()));
-                    if !is_passing(error) {
+                    if !is_retriable(error) {
                         return Err(trouble(question, error));
                     }
                     if error != ErrorCode::CONCURRENT_TRANSACTIONS {
@@ -179,7 +179,7 @@ impl TransactionalProducer {
 
     /// Now and then it is over before the answer can be there: the request comes again, and the
     /// first one late.
-    fn patience(&self) -> Duration {
+    fn max_wait(&self) -> Duration {
         let ms = match happens(&self.random, 5) {
             true => between(&self.random, 0, 20),
             false => 1_000,
@@ -336,7 +336,7 @@ impl TransactionalProducer {
 }
 
 /// Whether a request is sent again after this error.
-fn is_passing(error: ErrorCode) -> bool {
+fn is_retriable(error: ErrorCode) -> bool {
     error.is_retriable() || error == ErrorCode::CONCURRENT_TRANSACTIONS
 }
 

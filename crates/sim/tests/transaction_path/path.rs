@@ -23,7 +23,7 @@ use storage::producer_state::{
 
 const ID: &str = "x";
 const NOW: Now = Now { monotonic_ms: 1_000, wall_ms: 1_000 };
-/// The number of times that the producer loses patience.
+/// The number of times that the producer loses timeout.
 const RESENDS: u8 = 2;
 
 /// The model, for clients of one transaction version.
@@ -104,7 +104,7 @@ impl Path {
     fn ask(&mut self, operation: TransactionOperation) -> Answer {
         let request =
             TransactionRequest { transactional_id: ID.into(), operation, is_lead_in_doubt: false };
-        // Without patience, as Kafka: the client asks again.
+        // Without timeout, as Kafka: the client asks again.
         let effects = self.coordinator.ask(NOW, WaiterId(0), request, 0);
         self.carry_out(effects).unwrap()
     }

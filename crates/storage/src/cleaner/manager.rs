@@ -124,7 +124,7 @@ impl LogCleaner {
             }
             Err(CleaningError::GivenUp) => {}
             Err(error) => {
-                if matches!(&error, CleaningError::Log(error) if error.is_for_want_of_space()) {
+                if matches!(&error, CleaningError::Log(error) if error.is_disk_full()) {
                     let free_bytes = self.logs.free_bytes(&claim.partition).await;
                     self.lock().lacking_space.note(&name, free_bytes, now_ms);
                 }

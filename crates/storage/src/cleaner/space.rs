@@ -7,7 +7,7 @@ use crate::names::TopicPartition;
 
 /// After this time a log is tried again whatever the file system says of its space, which does not
 /// show quotas of users.
-const PATIENCE_MS: i64 = 60 * 60 * 1000;
+const TIMEOUT_MS: i64 = 60 * 60 * 1000;
 
 /// The logs that are passed over.
 #[derive(Debug, Default)]
@@ -35,7 +35,7 @@ impl LackingSpace {
     pub(super) fn look_again(&mut self, log: &TopicPartition, free_bytes: u64, now_ms: i64) {
         let lacks = |lack: &Lack| {
             let has_more = free_bytes > lack.free_bytes.saturating_add(lack.free_bytes / 4);
-            !has_more && now_ms.saturating_sub(lack.since_ms) < PATIENCE_MS
+            !has_more && now_ms.saturating_sub(lack.since_ms) < TIMEOUT_MS
         };
         if !self.logs.get(log).is_some_and(lacks) {
             self.logs.remove(log);
@@ -51,7 +51,7 @@ mod tests {
     fn a_log_is_tried_again_when_there_is_more_space_or_after_an_hour() {
         let log = TopicPartition { topic: "t".parse().unwrap(), partition: 0 };
         for (free_bytes, now_ms, is_passed_over) in
-            [(1250, 1, true), (1251, 1, false), (0, PATIENCE_MS - 1, true), (0, PATIENCE_MS, false)]
+            [(1250, 1, true), (1251, 1, false), (0, TIMEOUT_MS - 1, true), (0, TIMEOUT_MS, false)]
         {
             let mut lacking = LackingSpace::default();
             lacking.note(&log, 1000, 0);

@@ -16,7 +16,7 @@ use std::task::Poll;
 use tokio::runtime::{Handle, RuntimeFlavor};
 use tokio::task::JoinSet;
 
-use crate::disk::patience;
+use crate::disk::dedicated_threads;
 
 /// The work on one item. It is boxed so that futures that await it can be sent to another thread.
 pub(super) type Work<'a, T> = Pin<Box<dyn Future<Output = T> + Send + 'a>>;
@@ -108,7 +108,7 @@ impl<T: Send + 'static> Apart<T> {
     pub fn begin(&mut self, work: impl Future<Output = T> + Send + 'static) {
         let runtime = Handle::current();
         if runtime.runtime_flavor() == RuntimeFlavor::MultiThread {
-            self.0.spawn_blocking(move || patience::wait_for(&runtime, work));
+            self.0.spawn_blocking(move || dedicated_threads::wait_for(&runtime, work));
         } else {
             self.0.spawn(work);
         }
@@ -233,10 +233,10 @@ mod tests {
 
     #[test]
     fn only_a_runtime_of_several_threads_has_some_that_may_wait() {
-        let work = |()| -> Work<'static, bool> { Box::pin(async { patience::is_here() }) };
+        let work = |()| -> Work<'static, bool> { Box::pin(async { dedicated_threads::is_here() }) };
         let run = |runtime: Runtime| {
             let may_wait = async {
-                assert!(!patience::is_here());
+                assert!(!dedicated_threads::is_here());
                 spread(NonZeroUsize::MIN, vec![()], &work).await
             };
             runtime.block_on(may_wait)

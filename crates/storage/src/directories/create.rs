@@ -137,13 +137,13 @@ pub enum UnknownTopic {
 
 impl CreateError {
     /// Whether a directory was only full: the partition can be created when there is space again.
-    pub fn is_for_want_of_space(&self) -> bool {
-        matches!(self, Self::Log { source, .. } if source.is_for_want_of_space())
+    pub fn is_disk_full(&self) -> bool {
+        matches!(self, Self::Log { source, .. } if source.is_disk_full())
     }
 
     /// The one to tell of two: the later one, unless that takes the hope of space away.
     fn or_later(self, later: Self) -> Self {
-        if self.is_for_want_of_space() { self } else { later }
+        if self.is_disk_full() { self } else { later }
     }
 
     /// The error code for a client or a controller.
@@ -403,7 +403,7 @@ impl LogDirectories {
 
     /// Removes what a failed creation has left, so that the partition can be created elsewhere.
     async fn undo(&self, directory: &LogDirectory, path: &Path, error: &LogError) {
-        if !error.is_for_want_of_space() {
+        if !error.is_disk_full() {
             directory.fail(path, error.clone());
             return;
         }

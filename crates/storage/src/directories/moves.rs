@@ -72,11 +72,11 @@ pub enum MoveError {
 
 impl MoveError {
     /// Whether a directory was only full: the move can go on when there is space again.
-    pub fn is_for_want_of_space(&self) -> bool {
+    pub fn is_disk_full(&self) -> bool {
         let Self::Copy { source, .. } = self else {
             return false;
         };
-        matches!(source, AppendError::Log(error) if error.is_for_want_of_space())
+        matches!(source, AppendError::Log(error) if error.is_disk_full())
     }
 
     /// Whether records of the partition are damaged where they are.

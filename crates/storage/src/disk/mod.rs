@@ -13,8 +13,8 @@
 //! - A file whose sync failed reports no successful sync any more for as long as it is held.
 //! - One file is always spelled by the same path.
 
+pub(crate) mod dedicated_threads;
 mod error;
-pub(crate) mod patience;
 mod real;
 pub mod simulated;
 

@@ -300,7 +300,7 @@ impl Log {
     async fn begin_swap(&self, writer: &mut Writer, segment: &Segment) -> Result<(), LogError> {
         let (from, to) = (LogFileStage::Cleaned, LogFileStage::Swap);
         let renamed = self.rename_stage(writer, segment, from, to).await;
-        if renamed.as_ref().is_err_and(LogError::is_for_want_of_space) {
+        if renamed.as_ref().is_err_and(LogError::is_disk_full) {
             // A start that finds only `.swap` files goes on with the swap, so these go first.
             self.remove_stage(segment.base_offset(), to).await?;
             self.remove_stage(segment.base_offset(), from).await?;

@@ -47,7 +47,7 @@ pub enum LogError {
 
 impl LogError {
     /// Whether the disk was only full: the operation can succeed when there is space again.
-    pub fn is_for_want_of_space(&self) -> bool {
+    pub fn is_disk_full(&self) -> bool {
         matches!(self, Self::Disk(error) if error.kind() == DiskErrorKind::NoSpace)
     }
 

@@ -256,7 +256,7 @@ impl Log {
             let disk = self.disk.as_ref();
             let saved = producer_state::save_snapshot(disk, &flush.directory, *offset, bytes).await;
             match saved.map_err(|error| self.disk_failed(error)) {
-                Err(error) if error.is_for_want_of_space() => return Ok(index),
+                Err(error) if error.is_disk_full() => return Ok(index),
                 saved => saved?,
             }
         }

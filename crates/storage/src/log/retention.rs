@@ -90,13 +90,13 @@ impl Log {
         if all {
             match self.roll_at(&mut writer, self.log_end_offset(), now_ms).await {
                 // The last one can go when the others have made room.
-                Err(error) if error.is_for_want_of_space() && expired > 1 => expired -= 1,
+                Err(error) if error.is_disk_full() && expired > 1 => expired -= 1,
                 rolled => rolled?,
             }
         }
         if let Err(error) = self.save_for_removal(&mut flushed).await {
             expired = expired.min(self.lock().removable_unsaved(&flushed));
-            if !error.is_for_want_of_space() || expired == 0 {
+            if !error.is_disk_full() || expired == 0 {
                 return Err(error);
             }
         }

@@ -196,7 +196,7 @@ impl Log {
         flushed: &mut Flushed,
     ) -> Result<(), LogError> {
         match self.save_epochs(epochs, flushed).await {
-            Err(error) if error.is_for_want_of_space() => {
+            Err(error) if error.is_disk_full() => {
                 flushed.latest_epoch = flushed.latest_epoch.min(epochs.latest());
                 flushed.lacks_epochs = true;
                 Ok(())
@@ -223,7 +223,7 @@ impl Log {
     async fn reload_producers(&self, now_ms: i64) -> Result<(), LogError> {
         match self.save_snapshots().await {
             // An older one and the batches behind it tell the same.
-            Err(error) if error.is_for_want_of_space() => {}
+            Err(error) if error.is_disk_full() => {}
             saved => saved?,
         }
         let (loader, producers, segments, snapshots, log_end_offset) = {

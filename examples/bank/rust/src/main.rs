@@ -12,7 +12,7 @@ use rdkafka::consumer::{BaseConsumer, Consumer};
 use rdkafka::producer::{BaseProducer, BaseRecord, Producer};
 use rdkafka::{ClientConfig, Message};
 
-const PATIENCE: Duration = Duration::from_secs(30);
+const TIMEOUT: Duration = Duration::from_secs(30);
 
 fn main() -> Result<()> {
     let broker = env::var("BOOTSTRAP_SERVERS").unwrap_or_else(|_| "127.0.0.1:9092".to_owned());
@@ -32,7 +32,7 @@ fn main() -> Result<()> {
         // The next one with this id ends what this one leaves unfinished.
         .set("transactional.id", "bank-rust")
         .create()?;
-    producer.init_transactions(PATIENCE)?;
+    producer.init_transactions(TIMEOUT)?;
     consumer.subscribe(&["bank-transfers"])?;
     loop {
         let Some(transfer) = consumer.poll(Duration::from_millis(100)) else {
@@ -52,8 +52,8 @@ fn main() -> Result<()> {
             producer.send(record).map_err(|(error, _)| error)?;
         }
         let group = consumer.group_metadata().context("no member of the group")?;
-        producer.send_offsets_to_transaction(&consumer.position()?, &group, PATIENCE)?;
-        producer.commit_transaction(PATIENCE)?;
+        producer.send_offsets_to_transaction(&consumer.position()?, &group, TIMEOUT)?;
+        producer.commit_transaction(TIMEOUT)?;
         println!("rust: booked {text}");
     }
 }

@@ -19,7 +19,7 @@ use super::servers::Server;
 use super::traffic::PARTITIONS;
 use super::{Bench, Figure, process};
 use nodes::{NODES, Nodes};
-use waits::{Patience, Seen, Waits};
+use waits::{MaxWait, Seen, Waits};
 
 const TOPIC: &str = "waits";
 /// From a fault until clients are asked, so that each has sent to all partitions meanwhile.
@@ -31,7 +31,7 @@ const REST: Duration = Duration::from_secs(11);
 const HEALED_MAX: Duration = Duration::from_secs(120);
 const LOOK_AGAIN: Duration = Duration::from_millis(100);
 /// Of clients while a node is suspended.
-const PATIENCE_MS: u32 = 1000;
+const TIMEOUT_MS: u32 = 1000;
 /// Busy threads for each processor.
 const BUSY_EACH: usize = 2;
 const PARTITIONS_PER_TOPIC: u32 = 100;
@@ -101,7 +101,7 @@ impl Visit<'_> {
 
     /// Kills the node that is active controller, and leads partitions.
     fn kill(&mut self, keep: Keep) -> Result<()> {
-        let mut clients = self.clients(Patience::Default)?;
+        let mut clients = self.clients(MaxWait::Default)?;
         for _ in 0..self.size.kills {
             let active = self.settle(&mut clients)?;
             self.nodes.kill(active)?;
@@ -114,7 +114,7 @@ impl Visit<'_> {
 
     /// Stops each node cleanly, and starts it again.
     fn restart(&mut self, keep: Keep) -> Result<()> {
-        let mut clients = self.clients(Patience::Default)?;
+        let mut clients = self.clients(MaxWait::Default)?;
         for index in 0..NODES {
             self.settle(&mut clients)?;
             self.nodes.stop(index)?;
@@ -127,7 +127,7 @@ impl Visit<'_> {
 
     /// Suspends a node that leads partitions, either the active controller or another one.
     fn suspend(&self, is_active: bool, keep: Keep) -> Result<()> {
-        let mut clients = self.clients(Patience::Milliseconds(PATIENCE_MS))?;
+        let mut clients = self.clients(MaxWait::Milliseconds(TIMEOUT_MS))?;
         for _ in 0..self.size.suspensions {
             let active = self.settle(&mut clients)?;
             let index = if is_active { active } else { (active + 1) % NODES };
@@ -142,7 +142,7 @@ impl Visit<'_> {
 
     /// Elections and fenced brokers while threads without end use all processors.
     fn busy(&self, keep: Keep) -> Result<()> {
-        let mut clients = self.clients(Patience::Default)?;
+        let mut clients = self.clients(MaxWait::Default)?;
         self.settle(&mut clients)?;
         let (epoch, fencings) = (self.nodes.epoch()?, self.nodes.fencings()?);
         let is_over = AtomicBool::new(false);
@@ -184,8 +184,8 @@ impl Visit<'_> {
         Ok(())
     }
 
-    fn clients(&self, patience: Patience) -> Result<Waits> {
-        Waits::start(self.bench.root, &self.nodes.bootstrap(), TOPIC, PARTITIONS, patience)
+    fn clients(&self, max_wait: MaxWait) -> Result<Waits> {
+        Waits::start(self.bench.root, &self.nodes.bootstrap(), TOPIC, PARTITIONS, max_wait)
     }
 
     fn create(&self, topic: &str, partitions: u32) -> Result<()> {

@@ -30,7 +30,7 @@ pub(super) struct Waits(Vec<Client>);
 
 /// The time after which clients give up a request.
 #[derive(Clone, Copy)]
-pub(super) enum Patience {
+pub(super) enum MaxWait {
     /// That of each client's defaults.
     Default,
     Milliseconds(u32),
@@ -62,7 +62,7 @@ impl Waits {
         bootstrap: &str,
         topic: &str,
         partitions: u32,
-        patience: Patience,
+        max_wait: MaxWait,
     ) -> Result<Self> {
         workspace::run(Command::new(root.join(JAVA)).arg("--prepare"))?;
         let only = load::joined_numbers(&(0..partitions).collect::<Vec<_>>());
@@ -71,7 +71,7 @@ impl Waits {
             let mut command = Command::new(root.join(program));
             command.args(["waits", "--bootstrap", bootstrap, "--topic", topic]);
             command.args(["--rate", RATE, "--only", &only]);
-            if let Patience::Milliseconds(limit) = patience {
+            if let MaxWait::Milliseconds(limit) = max_wait {
                 command.args(["--request-ms", &limit.to_string()]);
             }
             command.stdin(Stdio::piped()).stdout(Stdio::piped());

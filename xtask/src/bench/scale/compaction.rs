@@ -59,7 +59,7 @@ fn alter_topic(bench: &Bench, running: &Running) -> Command {
 
 /// Seconds from the first cleaned segment to the checkpoint.
 fn wait_for_cleaning(data: &Path, log: &Path) -> Result<f64> {
-    let patience = Instant::now();
+    let max_wait = Instant::now();
     let mut begin = None;
     loop {
         if begin.is_none() && has_cleaned_segment(log)? {
@@ -71,7 +71,7 @@ fn wait_for_cleaning(data: &Path, log: &Path) -> Result<f64> {
             let begin = begin.context("clean a log: it was over before it was seen")?;
             return Ok(begin.elapsed().as_secs_f64());
         }
-        let has_time = patience.elapsed() < CLEANING_MAX;
+        let has_time = max_wait.elapsed() < CLEANING_MAX;
         ensure!(has_time, "clean a log: it is not clean in time");
         thread::sleep(LOOK_AGAIN);
     }

@@ -6,14 +6,18 @@ use crate::partitions::LocalPartition;
 use protocol::ErrorCode;
 
 /// The place of a batch among those of its producer.
-pub(super) struct Place {
+pub(super) struct BatchPosition {
     pub(super) series: BatchSeries,
     pub(super) is_first: bool,
 }
 
-impl Place {
+impl BatchPosition {
     /// Whether the batch would be written before the first one, which is still to come.
-    pub(super) fn overtakes(&self, broker: &Broker, partition: &LocalPartition) -> bool {
+    pub(super) fn skips_refused_first_batch(
+        &self,
+        broker: &Broker,
+        partition: &LocalPartition,
+    ) -> bool {
         let id = self.series.producer.id;
         !self.is_first
             && broker.refused_first_batches.contains(&self.series, now_ms(broker))

@@ -2,7 +2,7 @@
 //!
 //! Not the job of this file: the appends. It only looks at the request; the frame is patched later.
 
-use super::order::Place;
+use super::order::BatchPosition;
 use crate::api::{Call, Unanswerable};
 use crate::authorisation::{Operation, Resource};
 use crate::broker::Broker;
@@ -58,7 +58,7 @@ pub(super) struct PlannedTopic {
 pub(super) struct PlannedPartition {
     pub(super) index: i32,
     /// None without a producer.
-    pub(super) place: Option<Place>,
+    pub(super) position: Option<BatchPosition>,
     pub(super) append: Result<PlannedAppend, ProduceFailure>,
 }
 
@@ -164,7 +164,7 @@ impl Planner<'_> {
             partitions: partitions
                 .map(|partition| PlannedPartition {
                     index: partition.index,
-                    place: self.place(partition, topic.id, &topic.name),
+                    position: self.position(partition, topic.id, &topic.name),
                     append: self.partition(topic, partition).map_err(Into::into),
                 })
                 .collect(),
@@ -189,7 +189,7 @@ impl Planner<'_> {
         let id = TopicIdPartition { topic_id: topic.id, partition: asked.index };
         let partition = self.broker.partitions.find(id)?;
         if self.acks == Some(Acks::All)
-            && self.broker.sends_away(&self.call.context.connection, &partition)
+            && self.broker.redirect_client(&self.call.context.connection, &partition)
         {
             return Err(ErrorCode::NOT_LEADER_OR_FOLLOWER);
         }
@@ -206,13 +206,18 @@ impl Planner<'_> {
         let name: Arc<str> = (*asked.name).into();
         let partitions = asked.partition_data.iter().map(|partition| PlannedPartition {
             index: partition.index,
-            place: self.place(partition, asked.topic_id, &name),
+            position: self.position(partition, asked.topic_id, &name),
             append: Err(error.into()),
         });
         PlannedTopic { partitions: partitions.collect(), name, id: asked.topic_id }
     }
 
-    fn place(&self, asked: &PartitionProduceData<'_>, id: Uuid, name: &Arc<str>) -> Option<Place> {
+    fn position(
+        &self,
+        asked: &PartitionProduceData<'_>,
+        id: Uuid,
+        name: &Arc<str>,
+    ) -> Option<BatchPosition> {
         let header = BatchHeader::decode(records_of(asked)?).ok()?;
         // No topic will ever have a longer name.
         if !header.has_producer_id() || name.len() > TopicName::SIZE_MAX {
@@ -223,7 +228,7 @@ impl Planner<'_> {
             false => NamedTopic::Name(Arc::clone(name)),
         };
         let series = BatchSeries { producer: producer_of(&header), partition: asked.index, topic };
-        Some(Place { series, is_first: header.base_sequence == 0 })
+        Some(BatchPosition { series, is_first: header.base_sequence == 0 })
     }
 
     fn is_by_id(&self) -> bool {

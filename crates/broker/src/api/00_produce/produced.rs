@@ -32,7 +32,7 @@ const UNKNOWN: i64 = -1;
 const RECORD_ERRORS_SHOWN_MAX: usize = 3;
 
 /// The time after which a wait looks whether this broker is cut off.
-const PATIENCE: Duration = Duration::from_secs(1);
+const TIMEOUT: Duration = Duration::from_secs(1);
 
 /// A request whose appends are done.
 pub(super) struct Produced {
@@ -68,18 +68,18 @@ impl Produced {
     /// Waits for all acknowledgements. Each has a deadline of its own, the same one.
     pub(super) async fn wait(&mut self, broker: &Broker) {
         let connection = &self.context.connection;
-        let mut patience = broker.environment.timers.sleep(PATIENCE);
+        let mut max_wait = broker.environment.timers.sleep(TIMEOUT);
         for topic in &mut self.topics {
             for partition in &mut topic.partitions {
                 let id = TopicIdPartition { topic_id: topic.id, partition: partition.index };
                 // Another broker may lead by now.
                 let is_elsewhere = || {
                     let found = broker.partitions.find(id);
-                    found.is_ok_and(|partition| broker.sends_away(connection, &partition))
+                    found.is_ok_and(|partition| broker.redirect_client(connection, &partition))
                 };
                 if let Some(pending) = partition.pending.take()
                     && let Err(error) =
-                        acknowledged(broker, pending, &mut patience, is_elsewhere).await
+                        acknowledged(broker, pending, &mut max_wait, is_elsewhere).await
                     && let Outcome::Appended(appended) = partition.outcome
                 {
                     partition.outcome = Outcome::Unacknowledged(appended, error);
@@ -137,7 +137,7 @@ impl Produced {
 async fn acknowledged(
     broker: &Broker,
     pending: PendingAck,
-    patience: &mut Sleep,
+    max_wait: &mut Sleep,
     is_elsewhere: impl Fn() -> bool,
 ) -> Result<(), ErrorCode> {
     let mut pending = pin!(pending.wait());
@@ -145,12 +145,12 @@ async fn acknowledged(
         select! {
             biased;
             outcome = &mut pending => return outcome,
-            () = &mut *patience => {}
+            () = &mut *max_wait => {}
         }
         if is_elsewhere() {
             return Err(ErrorCode::NOT_LEADER_OR_FOLLOWER);
         }
-        *patience = broker.environment.timers.sleep(PATIENCE);
+        *max_wait = broker.environment.timers.sleep(TIMEOUT);
     }
 }
 

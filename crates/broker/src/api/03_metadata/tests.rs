@@ -10,7 +10,7 @@ use protocol::{ErrorCode, Uuid};
 use tokio::{join, select};
 
 /// Time until the answer waits no longer for other leaders.
-const PATIENCE_MS: u64 = 500;
+const TIMEOUT_MS: u64 = 500;
 const NOBODY: Uuid = Uuid::from_u128(999);
 
 fn by_name(name: &str) -> MetadataRequestTopic<'_> {
@@ -101,10 +101,10 @@ async fn who_asks_when_a_broker_has_died_hears_of_the_next_leaders() {
     let lost = &node.broker.metadata.lost_brokers;
     lost.lose(BrokerId(ELSEWHERE));
     let fence = async {
-        node.pass_ms(PATIENCE_MS / 2).await;
+        node.pass_ms(TIMEOUT_MS / 2).await;
         node.apply(&[fenced(ELSEWHERE)]).await;
     };
-    let (answered, ()) = join!(brokers_after(&node, PATIENCE_MS - 1), fence);
+    let (answered, ()) = join!(brokers_after(&node, TIMEOUT_MS - 1), fence);
     assert_eq!(answered, Some(vec![NODE]));
 }
 
@@ -113,13 +113,13 @@ async fn a_broker_that_is_lost_but_stays_alive_is_not_awaited_for_long() {
     let node = Node::start().await;
     let lost = &node.broker.metadata.lost_brokers;
     lost.lose(BrokerId(ELSEWHERE));
-    assert_eq!(brokers_after(&node, PATIENCE_MS - 1).await, None);
+    assert_eq!(brokers_after(&node, TIMEOUT_MS - 1).await, None);
     // The time runs from when it was lost first.
     lost.lose(BrokerId(ELSEWHERE));
     assert_eq!(brokers_after(&node, 2).await, Some(vec![NODE, ELSEWHERE]));
     lost.find(BrokerId(ELSEWHERE));
     lost.lose(BrokerId(ELSEWHERE));
-    assert_eq!(brokers_after(&node, PATIENCE_MS - 1).await, None);
+    assert_eq!(brokers_after(&node, TIMEOUT_MS - 1).await, None);
     lost.find(BrokerId(ELSEWHERE));
     assert_eq!(brokers_after(&node, 1).await, Some(vec![NODE, ELSEWHERE]));
 }

@@ -36,7 +36,7 @@ impl Partitions {
         partition: &TopicPartition,
         path: &str,
     ) -> Result<(), ErrorCode> {
-        let moves = &self.surroundings.moves;
+        let moves = &self.shared.moves;
         let _altering = moves.altering.lock().await;
         if partition.to_string().len() + COPY_NAME_SIZE > NAME_SIZE_MAX {
             return Err(ErrorCode::INVALID_TOPIC_EXCEPTION);
@@ -45,7 +45,7 @@ impl Partitions {
         let Some(local) = self.find_by_name(partition)? else {
             let path = PathBuf::from(path);
             moves.lock_preferred().insert(partition.clone(), path);
-            let published = self.surroundings.parts.metadata.current();
+            let published = self.shared.parts.metadata.current();
             let topic = published.image.topics().by_name(partition.topic.as_str());
             let is_known = topic.is_some_and(|topic| {
                 let index = partition.partition;
@@ -71,8 +71,8 @@ impl Partitions {
         if logs.directories().iter().any(|each| !each.is_online()) {
             return Err(ErrorCode::KAFKA_STORAGE_ERROR);
         }
-        let unique = self.surroundings.parts.environment.random.uuid();
-        let begun = logs.begin_move(log, &destination, unique, self.surroundings.wall_ms());
+        let unique = self.shared.parts.environment.random.uuid();
+        let begun = logs.begin_move(log, &destination, unique, self.shared.wall_ms());
         begun.await.map_err(|error| error.error_code())?;
         // That an earlier move has ended may not be noted yet.
         moves.plan().cancel(local.id());
@@ -87,7 +87,7 @@ impl Partitions {
             let id = copy.topic_id_partition();
             let local = id.and_then(|id| self.online(id));
             if let Some(local) = local.filter(|local| !local.is_directory_offline()) {
-                self.surroundings.moves.begin(local.id());
+                self.shared.moves.begin(local.id());
             }
         }
     }
@@ -99,7 +99,7 @@ impl Partitions {
         local: &LocalPartition,
         copy: &Arc<PartitionLog>,
     ) {
-        let moves = &self.surroundings.moves;
+        let moves = &self.shared.moves;
         let _altering = moves.altering.lock().await;
         let Some(phase) = moves.plan().on_ended(ticket) else {
             return;
@@ -127,14 +127,14 @@ impl Partitions {
         registration: &PartitionRegistration,
     ) {
         let id = local.id();
-        let broker_id = self.surroundings.parts.settings.local.0;
+        let broker_id = self.shared.parts.settings.local.0;
         let told = registration.directory(broker_id);
-        let moves = &self.surroundings.moves;
-        if !self.surroundings.is_eligible(registration) {
+        let moves = &self.shared.moves;
+        if !self.shared.is_eligible(registration) {
             // If it comes to be eligible again, it has been in sync before.
             local.is_wrongly_eligible.store(false, Ordering::Relaxed);
         }
-        if local.gives_way(registration) {
+        if local.abdicate(registration) {
             // One that was in no directory can have been elected all the same.
             if told != Some(DIRECTORY_LOST) || registration.leader == broker_id {
                 moves.tell(id, DIRECTORY_LOST);
@@ -163,11 +163,11 @@ impl Partitions {
     /// controller elects by the directories that it has known before a report, so it wants a second
     /// one.
     fn is_overlooked(&self, registration: &PartitionRegistration) -> bool {
-        let broker_id = self.surroundings.parts.settings.local.0;
+        let broker_id = self.shared.parts.settings.local.0;
         let mut candidates = registration.isr.iter().chain(&registration.eligible_leader_replicas);
         registration.leader == NO_LEADER
             && candidates.any(|id| *id == broker_id)
-            && self.surroundings.log_changes.image().cluster().is_active(broker_id)
+            && self.shared.log_changes.image().cluster().is_active(broker_id)
     }
 
     /// Whether the replica has begun empty in place of one that may have had records, and could be
@@ -181,11 +181,11 @@ impl Partitions {
         if registration.replicas.len() == 1 {
             return false;
         }
-        let is_eligible = self.surroundings.is_eligible(registration);
+        let is_eligible = self.shared.is_eligible(registration);
         if is_eligible && local.is_wrongly_eligible.load(Ordering::Relaxed) {
             return true;
         }
-        let broker_id = self.surroundings.parts.settings.local.0;
+        let broker_id = self.shared.parts.settings.local.0;
         let was_elsewhere = registration.directory(broker_id).is_some_and(|directory| {
             directory == DIRECTORY_LOST || !is_reserved_directory(directory)
         });
@@ -198,7 +198,7 @@ impl Partitions {
     /// new directory, even out of sync: the last leader leads again when no replica is eligible
     /// (KIP-966). One that is in no directory is only elected when an operator asks for any.
     fn wait_for_records(&self, local: &LocalPartition, registration: &PartitionRegistration) {
-        let broker_id = self.surroundings.parts.settings.local.0;
+        let broker_id = self.shared.parts.settings.local.0;
         let mut eligible = registration.isr.iter().chain(&registration.eligible_leader_replicas);
         let waits_for_others = eligible.any(|id| *id != broker_id);
         if !waits_for_others && !local.has_begun_empty.swap(true, Ordering::Relaxed) {
@@ -211,8 +211,8 @@ impl Partitions {
                  {partition}`"
             );
         }
-        if !self.surroundings.is_in_no_directory(registration) {
-            self.surroundings.moves.tell(local.id(), DIRECTORY_LOST);
+        if !self.shared.is_in_no_directory(registration) {
+            self.shared.moves.tell(local.id(), DIRECTORY_LOST);
         }
     }
 
@@ -225,7 +225,7 @@ impl Partitions {
             let registration = image.topics().partition(id.topic_id, id.partition);
             registration.is_none_or(|registration| {
                 !self.may_lack_records(local, registration)
-                    || self.surroundings.is_in_no_directory(registration)
+                    || self.shared.is_in_no_directory(registration)
             })
         };
         !version.is_some_and(MetadataVersion::has_directory_assignment)
@@ -238,9 +238,9 @@ impl Partitions {
         partition: &TopicPartition,
         registration: &PartitionRegistration,
     ) -> Option<Arc<LogDirectory>> {
-        let preferred = self.surroundings.moves.take_preferred(partition);
+        let preferred = self.shared.moves.take_preferred(partition);
         let preferred = preferred.and_then(|path| self.directory_at(path.to_str()?).ok());
-        let broker_id = self.surroundings.parts.settings.local.0;
+        let broker_id = self.shared.parts.settings.local.0;
         let assigned = registration.directory(broker_id);
         let mut directories = self.logs().directories().iter();
         let assigned = directories.find(|each| each.is_online() && each.id() == assigned);
@@ -266,7 +266,7 @@ impl Partitions {
         &self,
         partition: &TopicPartition,
     ) -> Result<Option<Arc<LocalPartition>>, ErrorCode> {
-        let published = self.surroundings.parts.metadata.current();
+        let published = self.shared.parts.metadata.current();
         let topic = published.image.topics().by_name(partition.topic.as_str());
         let Some(topic) = topic else {
             return Ok(None);
@@ -287,7 +287,7 @@ impl Partitions {
         local: &LocalPartition,
         destination: &Arc<LogDirectory>,
     ) -> Result<(), ErrorCode> {
-        let (moves, id) = (&self.surroundings.moves, local.id());
+        let (moves, id) = (&self.shared.moves, local.id());
         let copy = self.logs().copy_of(id);
         let other = copy.filter(|copy| !Arc::ptr_eq(&copy.directory(), destination));
         let Some(copy) = other else {
@@ -305,17 +305,17 @@ impl Partitions {
         phase: Option<Phase>,
     ) -> Result<(), ErrorCode> {
         let id = local.id();
-        let now_ms = self.surroundings.wall_ms();
+        let now_ms = self.shared.wall_ms();
         if let Err(error) = self.logs().abandon_move(copy, now_ms).await
             && self.logs().copy_of(id).is_some()
         {
             return Err(error.error_code());
         }
-        self.surroundings.removal_wanted.notify_one();
+        self.shared.removal_wanted.notify_one();
         if phase.is_some_and(|phase| phase != Phase::Copying)
             && let Some(here) = local.partition_log.directory().id()
         {
-            self.surroundings.moves.tell(id, here);
+            self.shared.moves.tell(id, here);
         }
         Ok(())
     }

@@ -128,7 +128,7 @@ struct Worker {
 impl Worker {
     async fn work(mut self) {
         let partitions = Arc::clone(&self.partitions);
-        let moves = &partitions.surroundings.moves;
+        let moves = &partitions.shared.moves;
         loop {
             let next = moves.plan().next(self.now_ms());
             let wait_ms = match next {
@@ -152,7 +152,7 @@ impl Worker {
 
     async fn turn(&self, ticket: Ticket) {
         let partitions = &self.partitions;
-        let moves = &partitions.surroundings.moves;
+        let moves = &partitions.shared.moves;
         let copy = partitions.logs().copy_of(ticket.id);
         let (Some(partition), Some(copy)) = (partitions.online(ticket.id), copy) else {
             moves.plan().on_ended(ticket);
@@ -161,7 +161,7 @@ impl Worker {
         let Err(error) = self.take_turn(ticket, &partition, &copy).await else {
             return;
         };
-        if error.is_for_want_of_space() {
+        if error.is_disk_full() {
             let next_at_ms = self.now_ms() + SPACE_RETRY_MS;
             if moves.plan().on_full_disk(ticket, next_at_ms) {
                 warn!("{error}; it goes on when there is space");
@@ -185,12 +185,12 @@ impl Worker {
         partition: &LocalPartition,
         copy: &Arc<PartitionLog>,
     ) -> Result<(), MoveError> {
-        let surroundings = &self.partitions.surroundings;
-        let (moves, logs) = (&surroundings.moves, &surroundings.parts.logs);
+        let shared = &self.partitions.shared;
+        let (moves, logs) = (&shared.moves, &shared.parts.logs);
         let rate = self.bytes_per_second();
         let size = usize::try_from(rate).map_or(TURN_BYTES, |rate| rate.clamp(1, TURN_BYTES));
         let log = &partition.partition_log;
-        let copied = logs.copy(log, copy, size, surroundings.wall_ms()).await?;
+        let copied = logs.copy(log, copy, size, shared.wall_ms()).await?;
         let now_ms = self.now_ms();
         let (bytes, is_complete) = (copied.bytes, copied.is_complete);
         let after = moves.plan().on_copied(ticket, bytes, is_complete, rate, now_ms);
@@ -218,16 +218,16 @@ impl Worker {
         partition: &LocalPartition,
         copy: &Arc<PartitionLog>,
     ) -> Result<(), MoveError> {
-        let surroundings = &self.partitions.surroundings;
+        let shared = &self.partitions.shared;
         let high_watermark = |_: &PartitionLog| Some(partition.high_watermark());
         let high_watermarks = |log: &PartitionLog| match log.topic_id_partition() {
             Some(id) if id == partition.id() => high_watermark(log),
             _ => self.partitions.high_watermark_of(log),
         };
-        let (log, now_ms) = (&partition.partition_log, surroundings.wall_ms());
-        let logs = &surroundings.parts.logs;
+        let (log, now_ms) = (&partition.partition_log, shared.wall_ms());
+        let logs = &shared.parts.logs;
         let finished = logs.finish_move(log, copy, &high_watermarks, now_ms).await;
-        surroundings.removal_wanted.notify_one();
+        shared.removal_wanted.notify_one();
         if finished.is_ok() {
             // Where it was, the disk may have been full.
             self.partitions.tell_of_room(partition);
@@ -238,7 +238,7 @@ impl Worker {
     /// Tells the controller where replicas are.
     async fn tell(mut self, controller: ControllerChannel) {
         let partitions = Arc::clone(&self.partitions);
-        let assignments = &partitions.surroundings.moves.assignments;
+        let assignments = &partitions.shared.moves.assignments;
         let mut backoff = BACKOFF_MIN;
         loop {
             let told = assignments.take();
@@ -255,7 +255,7 @@ impl Worker {
                     partitions.on_told(&told, has_directories);
                 }
                 Err(_) => {
-                    let moves = &partitions.surroundings.moves;
+                    let moves = &partitions.shared.moves;
                     assignments.put_back(told, |ticket| moves.plan().is_assigning(ticket));
                     if !self.wait(&Notify::new(), Some(backoff)).await {
                         return;
@@ -272,8 +272,8 @@ impl Worker {
         controller: &ControllerChannel,
         told: &BTreeMap<TopicIdPartition, Assignment>,
     ) -> Result<bool, ErrorCode> {
-        let surroundings = &self.partitions.surroundings;
-        let (local, epoch) = (surroundings.parts.settings.local, surroundings.local_broker_epoch());
+        let shared = &self.partitions.shared;
+        let (local, epoch) = (shared.parts.settings.local, shared.local_broker_epoch());
         if epoch.0 < 0 {
             return Err(ErrorCode::STALE_BROKER_EPOCH);
         }
@@ -291,7 +291,7 @@ impl Worker {
     }
 
     fn confirm_reports(&self, told: &BTreeMap<TopicIdPartition, Assignment>) {
-        let moves = &self.partitions.surroundings.moves;
+        let moves = &self.partitions.shared.moves;
         for assignment in told.values() {
             if let Some(ticket) = assignment.ticket {
                 moves.plan().on_assigned(ticket);
@@ -301,7 +301,7 @@ impl Worker {
     }
 
     fn bytes_per_second(&self) -> u64 {
-        let parts = &self.partitions.surroundings.parts;
+        let parts = &self.partitions.shared.parts;
         let published = parts.metadata.current();
         let configs = published.image.configs();
         let own = ConfigResource::broker(parts.settings.local.0);
@@ -311,13 +311,13 @@ impl Worker {
     }
 
     fn now_ms(&self) -> u64 {
-        let environment = &self.partitions.surroundings.parts.environment;
+        let environment = &self.partitions.shared.parts.environment;
         environment.clock.now().monotonic_ms
     }
 
     /// Waits until work is wanted, or this long; returns whether to go on.
     async fn wait(&mut self, wanted: &Notify, longest: Option<Duration>) -> bool {
-        let timers = &self.partitions.surroundings.parts.environment.timers;
+        let timers = &self.partitions.shared.parts.environment.timers;
         let sleep = async {
             match longest {
                 Some(longest) => timers.sleep(longest).await,

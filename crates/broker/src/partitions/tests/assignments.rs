@@ -131,7 +131,7 @@ async fn a_replica_that_lost_what_only_it_had_does_not_lead_the_others() {
     let records = [&[broker(1), broker(2), topic()], &waiting[..], &[registered(3, 2, &[2], &[])]];
     node.apply(&records.concat()).await;
     // The controller elects who reports a directory that works.
-    let reported = node.partitions.surroundings.moves.assignments.take();
+    let reported = node.partitions.shared.moves.assignments.take();
     let reported: Vec<_> = reported.into_iter().map(|(id, it)| (id, it.directory)).collect();
     let here = node.find(3).partition_log.directory().id().unwrap();
     let expected = [DIRECTORY_LOST, DIRECTORY_LOST, DIRECTORY_LOST, here];
@@ -150,6 +150,6 @@ async fn a_replica_that_could_lead_reports_its_directory_until_somebody_leads() 
     };
     let records = [broker(1), broker(2), topic(), registered(0, NO_LEADER), registered(1, 1)];
     node.apply(&records).await;
-    let reported = node.partitions.surroundings.moves.assignments.take();
+    let reported = node.partitions.shared.moves.assignments.take();
     assert_eq!(reported.into_keys().collect::<Vec<_>>(), [id(0)]);
 }

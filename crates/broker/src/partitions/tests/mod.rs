@@ -1,11 +1,11 @@
 //! Partitions on a simulated disk, in virtual time.
 
+mod abdication;
 mod absence;
 mod append_and_read;
 mod assignments;
 mod delete_records;
 mod failures;
-mod giving_way;
 mod node;
 mod offsets;
 mod replication;

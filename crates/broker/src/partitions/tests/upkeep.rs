@@ -227,7 +227,7 @@ async fn a_record_that_an_earlier_flush_has_left_hidden_is_flushed_for_its_retry
     };
     let _first = send().await;
     // As if the flush had not been asked for, and one had ended that began before "b".
-    partition.surroundings.awaited_flushes.next().await;
+    partition.shared.awaited_flushes.next().await;
     partition.log().flush(Offset(1), WALL_MS).await.unwrap();
     let upkeep = Upkeep::start(&node.partitions, UPKEEP, Arc::new(|_, _| ()));
     send().await.wait().await.unwrap();

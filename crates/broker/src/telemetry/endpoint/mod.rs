@@ -127,9 +127,9 @@ impl Context {
         let response = match request.path.as_str() {
             "/metrics" => Response::metrics(self.telemetry.exposition().await),
             "/health" => Response::plain(Status::Ok),
-            "/ready" => match self.telemetry.obstacle() {
+            "/ready" => match self.telemetry.fetch_failure() {
                 None => Response::plain(Status::Ok),
-                Some(obstacle) => Response::unavailable(&obstacle),
+                Some(fetch_failure) => Response::unavailable(&fetch_failure),
             },
             _ => Response::plain(Status::NotFound),
         };

@@ -13,7 +13,7 @@ use super::position::Position;
 use crate::cluster;
 
 /// The longest time to wait for names.
-const PATIENCE: Duration = Duration::from_secs(1);
+const TIMEOUT: Duration = Duration::from_secs(1);
 
 /// The kind of entity.
 #[derive(Debug, Clone, Copy)]
@@ -40,7 +40,7 @@ pub(super) fn names(noun: Noun, position: &Position) -> Vec<String> {
         let asked = cluster::run(ask(noun, &servers, file.as_deref()));
         sender.send(asked.unwrap_or_default())
     });
-    names.recv_timeout(PATIENCE).unwrap_or_default()
+    names.recv_timeout(TIMEOUT).unwrap_or_default()
 }
 
 async fn ask(noun: Noun, servers: &str, file: Option<&str>) -> Result<Vec<String>> {

@@ -77,7 +77,7 @@ async fn consume(arguments: Arguments, out: &mut dyn Output) -> Result<ExitCode>
     let connecting = cluster::connect_until(servers, properties, deadline);
     let end = match signals.unless_caught(connecting).await {
         Err(signal) => End::Signal(signal),
-        Ok(Err(error)) if cluster::is_passing(&error) => End::Timeout,
+        Ok(Err(error)) if cluster::is_retriable(&error) => End::Timeout,
         Ok(kafka) => {
             let opened = kafka.and_then(|it| Records::open(&it, arguments.source, properties));
             let mut records = match opened {

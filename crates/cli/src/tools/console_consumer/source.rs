@@ -103,7 +103,7 @@ impl Records {
             match self.poll(wait).await {
                 Ok(records) if records.is_empty() => {}
                 Ok(records) => return Ok(records),
-                Err(error) if cluster::is_passing(&error) => {
+                Err(error) if cluster::is_retriable(&error) => {
                     cluster::warn(format_args!("{}", cluster::words_of(&error)));
                     sleep(PAUSE.min(wait)).await;
                 }

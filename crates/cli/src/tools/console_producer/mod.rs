@@ -146,7 +146,7 @@ impl Typed {
                         waited.context(READ)?;
                         continue;
                     }
-                    Err(_) => sending.hasten(),
+                    Err(_) => sending.begin_flush(),
                 }
             }
             self.lines.wait().await.context(READ)?;

@@ -68,7 +68,7 @@ impl Sending {
         let connecting = cluster::connect(&sending.bootstrap_servers, &sending.properties);
         match timeout(sending.block_max, connecting).await {
             Ok(Ok(kafka)) => sending.produce_to(&kafka)?,
-            Ok(Err(error)) if !cluster::is_passing(&error) => return Err(with_class(&error)),
+            Ok(Err(error)) if !cluster::is_retriable(&error) => return Err(with_class(&error)),
             Ok(Err(_)) | Err(_) => {}
         }
         Ok(sending)
@@ -110,11 +110,11 @@ impl Sending {
     }
 
     /// Sends queued records without waiting for a batch to fill.
-    pub(super) fn hasten(&mut self) {
+    pub(super) fn begin_flush(&mut self) {
         if let Some(producer) = &self.producer
             && std::mem::take(&mut self.is_queued)
         {
-            producer.hasten();
+            producer.begin_flush();
         }
     }
 
@@ -131,7 +131,7 @@ impl Sending {
             let deadline = Some(Instant::now() + self.block_max);
             let (servers, properties) = (&self.bootstrap_servers, &self.properties);
             let connected = cluster::connect_until(servers, properties, deadline).await;
-            let kafka = connected.map_err(|error| match cluster::is_passing(&error) {
+            let kafka = connected.map_err(|error| match cluster::is_retriable(&error) {
                 true => Exception::no_metadata(&self.topic, self.block_max).into(),
                 false => error,
             })?;

@@ -68,7 +68,7 @@ async fn consume(plan: &Plan, properties: &Properties, out: &mut dyn Output) -> 
     let kafka = match cluster::connect_until(&servers, properties, deadline).await {
         Ok(kafka) => kafka,
         // No node has answered: nothing was consumed in time.
-        Err(error) if cluster::is_passing(&error) => {
+        Err(error) if cluster::is_retriable(&error) => {
             return conclude(plan, &Progress::new(start_ms), (start_ms, 0), out);
         }
         Err(error) => return Err(error),

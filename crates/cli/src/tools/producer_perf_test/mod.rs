@@ -177,7 +177,7 @@ async fn connect(plan: &Plan, servers: &str, properties: &Properties) -> Result<
     let block_max = producer::block_max(properties)?;
     let deadline = Some(Instant::now() + block_max);
     let connected = cluster::connect_until(servers, properties, deadline).await;
-    connected.map_err(|error| match cluster::is_passing(&error) {
+    connected.map_err(|error| match cluster::is_retriable(&error) {
         true => Exception::no_metadata(&plan.topic, block_max).into(),
         false => error,
     })

@@ -154,7 +154,7 @@ impl Sending<'_> {
         let deadline = Some(Instant::now() + block_max);
         let kafka = match cluster::connect_until(servers, properties, deadline).await {
             Ok(kafka) => kafka,
-            Err(error) if cluster::is_passing(&error) => {
+            Err(error) if cluster::is_retriable(&error) => {
                 let topic = &self.plan.topic;
                 let exception = Exception::no_metadata(topic, block_max);
                 self.reporter.tell(sent, topic, Err(exception));

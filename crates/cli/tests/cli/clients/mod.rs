@@ -16,7 +16,7 @@ use client::krafka::{ConsumerRecord, Kafka, Record};
 use client::producer::Producer;
 use client::{Properties, connection};
 
-use crate::node::process::PATIENCE;
+use crate::node::process::TIMEOUT;
 
 /// Longest wait of one poll; a test goes on as soon as there is something.
 const POLL: Duration = Duration::from_millis(200);
@@ -27,7 +27,7 @@ const AT_ONCE: &[&str] = &["group.initial.rebalance.delay.ms=0"];
 /// Runs a test's work, which has to be done in time.
 fn run<T>(work: impl Future<Output = T>) -> T {
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build();
-    let in_time = async { tokio::time::timeout(PATIENCE, work).await };
+    let in_time = async { tokio::time::timeout(TIMEOUT, work).await };
     runtime.unwrap().block_on(in_time).unwrap()
 }
 

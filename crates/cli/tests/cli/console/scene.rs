@@ -8,7 +8,7 @@ use rustix::process::Signal;
 use serde_json::Value;
 
 use super::stage::{Stage, Tool};
-use crate::node::process::PATIENCE;
+use crate::node::process::TIMEOUT;
 
 /// A topic of three partitions, and a group that reads it.
 pub(super) struct Scene {
@@ -121,7 +121,7 @@ impl Scene {
             if counts == expected {
                 return;
             }
-            assert!(began.elapsed() < PATIENCE, "{shares:?}");
+            assert!(began.elapsed() < TIMEOUT, "{shares:?}");
         }
     }
 
@@ -166,7 +166,7 @@ impl Scene {
         let began = Instant::now();
         let mut count = 0;
         while count < KEY_COUNT {
-            assert!(began.elapsed() < PATIENCE, "{count}{of_round}: {:?}", self.came);
+            assert!(began.elapsed() < TIMEOUT, "{count}{of_round}: {:?}", self.came);
             std::thread::yield_now();
             for (consumer, share) in self.consumers.iter().zip(&mut shares) {
                 while let Some(line) = consumer.printed() {

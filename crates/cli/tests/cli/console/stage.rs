@@ -9,7 +9,7 @@ use protocol::ErrorCode;
 use rustix::process::{Pid, Signal, kill_process};
 
 use crate::node::client::Client;
-use crate::node::process::{Node, PATIENCE};
+use crate::node::process::{Node, TIMEOUT};
 use crate::program::{Ran, TestDirectory};
 
 /// A node whose groups do not wait for further members at first.
@@ -85,7 +85,7 @@ impl Tool {
 
     /// The next line that it prints.
     pub(super) fn line(&self) -> String {
-        self.lines.recv_timeout(PATIENCE).unwrap()
+        self.lines.recv_timeout(TIMEOUT).unwrap()
     }
 
     /// A line that it has printed already.
@@ -95,7 +95,7 @@ impl Tool {
 
     /// Waits for a line on standard error that has these words.
     pub(super) fn complains_of(&self, words: &str) {
-        while !self.errors.recv_timeout(PATIENCE).unwrap().contains(words) {}
+        while !self.errors.recv_timeout(TIMEOUT).unwrap().contains(words) {}
     }
 
     pub(super) fn signal(&self, signal: Signal) {
@@ -144,7 +144,7 @@ fn lines(output: impl Read + Send + 'static) -> Receiver<String> {
 /// All lines to the end of the output.
 fn rest(lines: &Receiver<String>) -> String {
     let mut text = String::new();
-    while let Ok(line) = lines.recv_timeout(PATIENCE) {
+    while let Ok(line) = lines.recv_timeout(TIMEOUT) {
         text.push_str(&line);
         text.push('\n');
     }

@@ -31,7 +31,7 @@ use protocol::wire::Records;
 use tokio::runtime::{Builder, Runtime};
 
 use super::batches;
-use super::process::PATIENCE;
+use super::process::TIMEOUT;
 
 /// The producer's acks of all in-sync replicas.
 pub(super) const ALL: i16 = -1;
@@ -55,7 +55,7 @@ impl Client {
         version: i16,
         request: &R,
     ) -> Result<ResponseBytes<R>, RequestError> {
-        let answer = self.connection.send(version, request, PATIENCE);
+        let answer = self.connection.send(version, request, TIMEOUT);
         self.runtime.block_on(answer)
     }
 
@@ -330,7 +330,7 @@ async fn open(address: SocketAddr) -> RequestConnection {
         client_id: "test".to_owned(),
         response_bytes_max: 64 << 20,
         in_flight_count_max: 1,
-        connect_timeout: PATIENCE,
+        connect_timeout: TIMEOUT,
     };
     let address = Address::from(address);
     let connected = RequestConnection::open(&transport, &address, options, &Timers::start()).await;

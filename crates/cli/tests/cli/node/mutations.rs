@@ -13,7 +13,7 @@ use super::frames::{Random, Witness, frame};
 /// Number of requests to each listener.
 const REQUEST_COUNT: usize = 2_000;
 /// Some requests wait before they are answered, which is not waited for.
-const PATIENCE: Duration = Duration::from_millis(20);
+const TIMEOUT: Duration = Duration::from_millis(20);
 
 #[test]
 fn requests_with_changed_bytes_do_no_harm() {
@@ -39,7 +39,7 @@ fn requests_with_changed_bytes_do_no_harm() {
 /// Sends a request and takes the answer, if there is one soon.
 fn deliver(address: SocketAddr, bytes: &[u8]) {
     let mut stream = TcpStream::connect(address).unwrap();
-    stream.set_read_timeout(Some(PATIENCE)).unwrap();
+    stream.set_read_timeout(Some(TIMEOUT)).unwrap();
     stream.write_all(bytes).unwrap();
     let _ = stream.shutdown(Shutdown::Write);
     if let Err(error) = stream.read_to_end(&mut Vec::new()) {

@@ -12,7 +12,7 @@ use rustix::process::{Pid, Signal, kill_process};
 use crate::program::TestDirectory;
 
 /// Timeout of everything here; only a test that fails waits so long.
-pub(crate) const PATIENCE: Duration = Duration::from_secs(60);
+pub(crate) const TIMEOUT: Duration = Duration::from_secs(60);
 
 /// Listeners on ports that are free.
 pub(crate) const FREE_PORTS: &str = "listeners=PLAINTEXT://127.0.0.1:0,CONTROLLER://127.0.0.1:0";
@@ -49,7 +49,7 @@ impl Node {
         });
         let mut printed = Vec::new();
         let ready = loop {
-            let line = lines.recv_timeout(PATIENCE).unwrap();
+            let line = lines.recv_timeout(TIMEOUT).unwrap();
             // What it logs comes there too.
             if line.starts_with("node ") {
                 break line;
@@ -84,7 +84,7 @@ impl Node {
     pub(crate) fn wait(mut self) -> ExitStatus {
         // What it prints ends when it does.
         let ended = loop {
-            if let Err(ended) = self.lines.recv_timeout(PATIENCE) {
+            if let Err(ended) = self.lines.recv_timeout(TIMEOUT) {
                 break ended;
             }
         };
@@ -110,7 +110,7 @@ impl Node {
     /// A connection without anything on it.
     pub(crate) fn connect(&self) -> TcpStream {
         let stream = TcpStream::connect(self.address).unwrap();
-        stream.set_read_timeout(Some(PATIENCE)).unwrap();
+        stream.set_read_timeout(Some(TIMEOUT)).unwrap();
         stream
     }
 }

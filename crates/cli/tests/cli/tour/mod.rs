@@ -31,7 +31,7 @@ use std::time::Instant;
 use self::expectation::{Order, fits};
 use self::terminal::Terminal;
 use self::transcript::{Action, Step, steps};
-use crate::node::process::{FREE_PORTS, PATIENCE, listener};
+use crate::node::process::{FREE_PORTS, TIMEOUT, listener};
 use crate::program::{TestDirectory, remove_variables};
 
 const README: &str = "README.md";
@@ -162,7 +162,7 @@ impl Tour {
             };
             return self.stay(step, running);
         }
-        let deadline = Instant::now() + PATIENCE;
+        let deadline = Instant::now() + TIMEOUT;
         let is_repeated = has("--list") || has("--describe");
         loop {
             let (status, printed) = Terminal::start(self.command(step, words)).ended();

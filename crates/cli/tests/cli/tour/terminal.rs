@@ -10,7 +10,7 @@ use std::time::Instant;
 
 use rustix::process::{Pid, Signal, kill_process};
 
-use crate::node::process::PATIENCE;
+use crate::node::process::TIMEOUT;
 
 /// A program that runs; killed when dropped.
 pub(super) struct Terminal {
@@ -49,7 +49,7 @@ impl Terminal {
         &mut self,
         is_expected: impl Fn(&[String]) -> bool,
     ) -> Result<Vec<String>, Vec<String>> {
-        let deadline = Instant::now() + PATIENCE;
+        let deadline = Instant::now() + TIMEOUT;
         while !is_expected(&self.printed) {
             let left = deadline.saturating_duration_since(Instant::now());
             match self.lines.recv_timeout(left) {
@@ -63,7 +63,7 @@ impl Terminal {
     /// Waits for the end of the program and returns the output since the last call. A program that
     /// does not end is killed, which its status shows.
     pub(super) fn ended(mut self) -> (ExitStatus, Vec<String>) {
-        let deadline = Instant::now() + PATIENCE;
+        let deadline = Instant::now() + TIMEOUT;
         loop {
             let left = deadline.saturating_duration_since(Instant::now());
             match self.lines.recv_timeout(left) {

@@ -19,8 +19,8 @@ use crate::cores::hosting::{Asker, CoordinatorCore, Outcome};
 use crate::cores::messages::{Message, PartitionMessage};
 use crate::cores::world::World;
 
-/// The patience of whoever waits for the end of a transaction.
-const PATIENCE_MS: u64 = 30;
+/// The timeout of whoever waits for the end of a transaction.
+const TIMEOUT_MS: u64 = 30;
 const MARK_AGAIN_MS: u64 = 40;
 
 impl World {
@@ -175,7 +175,7 @@ impl World {
         let request = TransactionRequest { transactional_id, operation, is_lead_in_doubt: false };
         self.ask_coordinator(at, partition, asker, |core, now, waiter| match core {
             CoordinatorCore::Transactions(core) => {
-                core.ask(now, waiter, request, PATIENCE_MS).into()
+                core.ask(now, waiter, request, TIMEOUT_MS).into()
             }
             CoordinatorCore::Groups(_) => unreachable!("{asker:?} asks for transactions"),
         })

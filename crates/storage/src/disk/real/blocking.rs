@@ -7,7 +7,7 @@ use std::io;
 use std::panic;
 use std::path::PathBuf;
 
-use super::super::{DiskError, patience};
+use super::super::{DiskError, dedicated_threads};
 use super::device::{Device, Kind};
 
 /// Runs `work` on the blocking pool of the tokio runtime when it is its turn on the device; on a
@@ -19,7 +19,7 @@ pub(super) async fn run<T: Send + 'static>(
     path: PathBuf,
     work: impl FnOnce() -> Result<T, DiskError> + Send + 'static,
 ) -> Result<T, DiskError> {
-    if patience::is_here() {
+    if dedicated_threads::is_here() {
         return work();
     }
     let turn = device.turn(Kind::Sync).await;

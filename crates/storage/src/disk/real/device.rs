@@ -11,7 +11,7 @@
 //! - No more than [`AWAY_MAX`] operations of each [`Kind`] of a device leave the workers at a time,
 //!   and who waits for that holds no thread. A runtime has a limited number of threads for blocking
 //!   calls; were they used up, a worker could not be replaced.
-//! - On a thread that may wait ([`patience`]) everything runs inline. Who takes such threads limits
+//! - On a thread that may wait ([`timeout`]) everything runs inline. Who takes such threads limits
 //!   their number.
 //! - A device knows nothing of other devices.
 
@@ -25,7 +25,7 @@ use std::time::Instant;
 use nix::sys::resource::{UsageWho, getrusage};
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 
-use super::super::patience;
+use super::super::dedicated_threads;
 use super::pace::Pace;
 use crate::workers;
 
@@ -90,7 +90,7 @@ impl Device {
     /// Runs an operation that waits for the device, in the place of the caller, but off the
     /// workers.
     pub(super) async fn leave<T>(&self, kind: Kind, operation: impl FnOnce() -> T) -> T {
-        if patience::is_here() {
+        if dedicated_threads::is_here() {
             return operation();
         }
         let turn = self.turns(kind).acquire().await;

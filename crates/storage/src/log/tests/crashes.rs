@@ -132,7 +132,7 @@ fn insist<T, E: std::fmt::Debug + Into<AppendError>>(
     mut operation: impl FnMut() -> Result<T, E>,
 ) -> T {
     match operation().map_err(Into::into) {
-        Err(AppendError::Log(error)) if error.is_for_want_of_space() => operation().unwrap(),
+        Err(AppendError::Log(error)) if error.is_disk_full() => operation().unwrap(),
         outcome => outcome.unwrap(),
     }
 }

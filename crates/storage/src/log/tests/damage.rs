@@ -290,10 +290,7 @@ fn records_that_a_full_disk_cannot_keep_elsewhere_stay_in_the_log() {
     // The next recovery would cut off what is appended before the recovery point is saved.
     fixture.disk.set_capacity(None);
     let refused = fixture.append(Records::plain(&[NOW_MS]).build()).unwrap_err();
-    assert!(
-        matches!(&refused, AppendError::Log(error) if error.is_for_want_of_space()),
-        "{refused}"
-    );
+    assert!(matches!(&refused, AppendError::Log(error) if error.is_disk_full()), "{refused}");
     fixture.save_recovery_point();
     fixture.append(Records::plain(&[NOW_MS]).build()).unwrap();
     fixture.reopen(false, end).unwrap();

@@ -9,7 +9,7 @@ use std::cell::Cell;
 use tokio::runtime::Handle;
 
 thread_local! {
-    static IS_PATIENT: Cell<bool> = const { Cell::new(false) };
+    static IS_DEDICATED: Cell<bool> = const { Cell::new(false) };
 }
 
 /// Drives `work` to its end on this thread, which must not be a worker of `runtime`.
@@ -17,15 +17,15 @@ pub(crate) fn wait_for<T>(runtime: &Handle, work: impl Future<Output = T>) -> T 
     struct Impatient;
     impl Drop for Impatient {
         fn drop(&mut self) {
-            IS_PATIENT.set(false);
+            IS_DEDICATED.set(false);
         }
     }
-    IS_PATIENT.set(true);
+    IS_DEDICATED.set(true);
     let _afterwards = Impatient;
     runtime.block_on(work)
 }
 
 /// Whether this thread may wait.
 pub(crate) fn is_here() -> bool {
-    IS_PATIENT.get()
+    IS_DEDICATED.get()
 }

@@ -1,7 +1,7 @@
 //! The log lines of a node that waits for its controller: one when it has waited for some time, one
 //! for each new reason, and one when it is over.
 
-use quorum::Obstacle;
+use quorum::FetchFailure;
 use std::collections::BTreeSet;
 use std::time::Duration;
 use tokio::sync::watch;
@@ -9,7 +9,7 @@ use tokio::time::sleep;
 use tracing::{info, warn};
 
 /// Elections are over by then, and are no reason for a warning.
-const PATIENCE: Duration = Duration::from_secs(1);
+const TIMEOUT: Duration = Duration::from_secs(1);
 
 /// The reasons that were logged since the active controller has answered. The node asks several
 /// controllers in turn, so the same reasons come again and again.
@@ -37,13 +37,13 @@ impl Logged {
 }
 
 /// Runs until the quorum has ended.
-pub(super) async fn log(mut obstacle: watch::Receiver<Option<Obstacle>>) {
+pub(super) async fn log(mut fetch_failure: watch::Receiver<Option<FetchFailure>>) {
     let mut logged = Logged::default();
-    while obstacle.changed().await.is_ok() {
-        if obstacle.borrow().is_some() {
-            sleep(PATIENCE).await;
+    while fetch_failure.changed().await.is_ok() {
+        if fetch_failure.borrow().is_some() {
+            sleep(TIMEOUT).await;
         }
-        let reason = obstacle.borrow_and_update().as_ref().map(ToString::to_string);
+        let reason = fetch_failure.borrow_and_update().as_ref().map(ToString::to_string);
         match logged.line(reason) {
             Some(Line::Waits(reason)) => {
                 warn!("wait for the active controller: {reason}; trying again");

@@ -59,7 +59,7 @@ pub(crate) struct IsrProposal {
 }
 
 /// The state that the partitions of a node share.
-pub(super) struct Surroundings {
+pub(super) struct PartitionsShared {
     pub(super) parts: PartitionParts,
     pub(super) deadlines: Deadlines,
     /// Partitions whose logs have to be flushed at once.
@@ -76,7 +76,7 @@ pub(super) struct Surroundings {
     pub(super) log_changes: LogChanges,
 }
 
-impl Surroundings {
+impl PartitionsShared {
     pub(super) fn local_broker_epoch(&self) -> BrokerEpoch {
         BrokerEpoch(self.parts.broker_epoch.load(Ordering::Acquire))
     }

@@ -39,7 +39,7 @@ use storage::disk::DiskError;
 
 use super::local_partition::NO_LIMIT;
 use super::moves::Assignment;
-use super::surroundings::Surroundings;
+use super::shared::PartitionsShared;
 use super::{LocalPartition, Partitions};
 
 /// Has the controller know of each partition in a directory whether it gives way.
@@ -60,7 +60,7 @@ pub(super) async fn watch(directory: Arc<LogDirectory>, partitions: Weak<Partiti
 impl Partitions {
     /// Has the controller and the fetchers look again at a partition that has room now, or none.
     pub(super) fn tell_of_room(&self, partition: &LocalPartition) {
-        if let Some(registration) = self.surroundings.log_changes.registration(partition.id()) {
+        if let Some(registration) = self.shared.log_changes.registration(partition.id()) {
             self.tell_directory(partition, &registration);
             partition.tell_fetchers();
         }
@@ -78,11 +78,11 @@ impl Partitions {
                 continue;
             };
             let is_in_none = assignment.directory == DIRECTORY_LOST;
-            let registration = self.surroundings.log_changes.registration(*id);
-            let gives_way = || registration.is_some_and(|it| partition.gives_way(&it));
-            if has_directories && !is_in_none && gives_way() {
+            let registration = self.shared.log_changes.registration(*id);
+            let abdicate = || registration.is_some_and(|it| partition.abdicate(&it));
+            if has_directories && !is_in_none && abdicate() {
                 // That was said before it had to.
-                self.surroundings.moves.tell(*id, DIRECTORY_LOST);
+                self.shared.moves.tell(*id, DIRECTORY_LOST);
                 continue;
             }
             if has_directories && is_in_none && partition.is_leader() {
@@ -98,12 +98,12 @@ impl Partitions {
         id: TopicIdPartition,
         registration: &PartitionRegistration,
     ) {
-        let is_told = self.surroundings.is_in_no_directory(registration);
+        let is_told = self.shared.is_in_no_directory(registration);
         // One that is in no directory could also be in a failed one, and is not created then.
         let has_failed = self.logs().directories().iter().any(|directory| !directory.is_online());
-        let has_others = !self.surroundings.others_that_can_lead(registration).is_empty();
+        let has_others = !self.shared.others_that_can_lead(registration).is_empty();
         if !is_told && !has_failed && has_others {
-            self.surroundings.moves.tell(id, DIRECTORY_LOST);
+            self.shared.moves.tell(id, DIRECTORY_LOST);
         }
     }
 }
@@ -113,44 +113,43 @@ impl LocalPartition {
     /// one that can. Until the next start this one leads only if nobody else does.
     pub(crate) fn leave_damaged(&self) -> bool {
         self.is_damaged.store(true, Ordering::Relaxed);
-        let registration = self.surroundings.log_changes.registration(self.id());
-        let gives_way = registration.is_some_and(|registration| self.gives_way(&registration));
-        if gives_way {
-            self.surroundings.moves.tell(self.id(), DIRECTORY_LOST);
+        let registration = self.shared.log_changes.registration(self.id());
+        let abdicate = registration.is_some_and(|registration| self.abdicate(&registration));
+        if abdicate {
+            self.shared.moves.tell(self.id(), DIRECTORY_LOST);
         }
-        gives_way
+        abdicate
     }
 
     /// Whether another replica is to lead. From then on this one commits nothing.
-    pub(super) fn gives_way(&self, registration: &PartitionRegistration) -> bool {
-        if !self.is_inferior() {
+    pub(super) fn abdicate(&self, registration: &PartitionRegistration) -> bool {
+        if !self.is_impaired() {
             return false;
         }
-        let local = self.surroundings.parts.settings.local.0;
+        let local = self.shared.parts.settings.local.0;
         if registration.leader != local {
             // It has given way, and does so for as long as somebody leads.
             return registration.leader != NO_LEADER
-                && self.surroundings.is_in_no_directory(registration);
+                && self.shared.is_in_no_directory(registration);
         }
-        let others = self.surroundings.others_that_can_lead(registration);
+        let others = self.shared.others_that_can_lead(registration);
         let least = self.min_insync_replicas.load(Ordering::Relaxed).max(1);
         let mut state = self.lock();
         let is_in_sync = |id: &&BrokerId| state.core.isr().is_some_and(|isr| isr.contains(id));
-        let gives_way = others.iter().filter(is_in_sync).count() >= least;
-        if gives_way {
+        let abdicate = others.iter().filter(is_in_sync).count() >= least;
+        if abdicate {
             state.commit_limit = state.commit_limit.min(state.core.high_watermark());
         }
-        gives_way
+        abdicate
     }
 
     /// Whether it has given way, and does not follow either.
     pub(super) fn stands_aside(&self) -> bool {
-        let registration = || self.surroundings.log_changes.registration(self.id());
-        self.is_inferior()
-            && registration().is_some_and(|it| self.surroundings.is_in_no_directory(&it))
+        let registration = || self.shared.log_changes.registration(self.id());
+        self.is_impaired() && registration().is_some_and(|it| self.shared.is_in_no_directory(&it))
     }
 
-    fn is_inferior(&self) -> bool {
+    fn is_impaired(&self) -> bool {
         self.log_directory().is_full() || self.is_damaged.load(Ordering::Relaxed)
     }
 
@@ -166,12 +165,12 @@ impl LocalPartition {
         if !self.has_others.load(Ordering::Relaxed) {
             return Ok(());
         }
-        let logs = &self.surroundings.parts.logs;
+        let logs = &self.shared.parts.logs;
         logs.take_room(&self.log_directory(), size_bytes).await
     }
 }
 
-impl Surroundings {
+impl PartitionsShared {
     /// Whether the controller knows that this broker's replica is in no directory.
     pub(super) fn is_in_no_directory(&self, registration: &PartitionRegistration) -> bool {
         registration.directory(self.parts.settings.local.0) == Some(DIRECTORY_LOST)

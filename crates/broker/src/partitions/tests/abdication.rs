@@ -30,7 +30,7 @@ impl Node {
     /// Takes the reports for the controller that are due after a moment.
     async fn reports(&self) -> Reports {
         self.environment.timers.sleep(Duration::from_millis(1)).await;
-        self.partitions.surroundings.moves.assignments.take()
+        self.partitions.shared.moves.assignments.take()
     }
 }
 
