@@ -97,7 +97,7 @@ async fn append(broker: &Broker, plan: Plan, frame: &mut [u8]) -> Vec<ProducedTo
                 }
                 Err(failure) => Err(failure),
             };
-            if let Some(position) = place {
+            if let Some(position) = position {
                 let failure = appended.as_ref().err();
                 position.note(broker, failure.map_or(ErrorCode::NONE, |it| it.error_code));
             }
