@@ -71,11 +71,11 @@ impl Consumer {
                 outcome => return outcome,
             }
             if let Some(membership) = self.membership()
-                && membership.order.is_none()
+                && membership.event.is_none()
             {
-                membership.order = timeout(PAUSE, membership.orders.recv()).await.ok().flatten();
+                membership.event = timeout(PAUSE, membership.events.recv()).await.ok().flatten();
             }
-            self.finish_order().await?;
+            self.finish_event().await?;
         }
     }
 

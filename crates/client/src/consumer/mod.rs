@@ -90,9 +90,9 @@ struct Membership {
     member: Member,
     topics: watch::Sender<BTreeSet<String>>,
     polled_at: watch::Sender<Instant>,
-    orders: mpsc::Receiver<PendingEvent>,
+    events: mpsc::Receiver<PendingEvent>,
     /// It stays until it is carried out.
-    order: Option<PendingEvent>,
+    event: Option<PendingEvent>,
     identity: Identity,
     owned: Partitions,
     committed_at: Instant,
@@ -197,10 +197,10 @@ impl Consumer {
             else {
                 return reader.poll(left).await;
             };
-            if membership.order.is_none() {
+            if membership.event.is_none() {
                 tokio::select! {
                     biased;
-                    Some(order) = membership.orders.recv() => membership.order = Some(order),
+                    Some(event) = membership.events.recv() => membership.event = Some(event),
                     polled = reader.poll(left) => return polled,
                 }
             }
@@ -271,7 +271,7 @@ impl Consumer {
     async fn finish_event(&mut self) -> Result<(), KrafkaError> {
         let carried_out = self.carry_out().await;
         if let Some(membership) = self.membership() {
-            membership.order = None;
+            membership.event = None;
         }
         carried_out
     }
@@ -280,10 +280,10 @@ impl Consumer {
         let Some(membership) = self.membership() else {
             return Ok(());
         };
-        let Some(order) = &membership.order else {
+        let Some(event) = &membership.event else {
             return Ok(());
         };
-        let (commits, partitions) = match &order.what {
+        let (commits, partitions) = match &event.kind {
             RebalanceEvent::Commit => (true, None),
             RebalanceEvent::Revoked => (true, Some(Partitions::new())),
             RebalanceEvent::Lost => (false, Some(Partitions::new())),
@@ -330,8 +330,8 @@ impl Consumer {
         if !gone.is_empty() {
             listener.revoked(&gone);
         }
-        let duty = membership.order.as_ref().map(|order| &order.what);
-        if matches!(duty, Some(RebalanceEvent::Assigned(..))) {
+        let event = membership.event.as_ref().map(|event| &event.kind);
+        if matches!(event, Some(RebalanceEvent::Assigned(..))) {
             membership.assignment_count += 1;
             listener.assigned(&(&membership.owned - &before));
         }
@@ -348,14 +348,14 @@ impl Group {
         let (topics, subscribed) = watch::channel(topics);
         let (polled_at, polled) = watch::channel(Instant::now());
         let settings = &self.settings.member;
-        let (member, orders) =
+        let (member, events) =
             Member::start(kafka, &self.coordinator, settings, subscribed, polled);
         Membership {
             member,
             topics,
             polled_at,
-            orders,
-            order: None,
+            events,
+            event: None,
             identity: Identity::default(),
             owned: Partitions::new(),
             committed_at: Instant::now(),
