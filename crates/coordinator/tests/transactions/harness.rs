@@ -15,7 +15,7 @@ use protocol::time::Now;
 
 pub(crate) const ID: &str = "payments";
 pub(crate) const TIMEOUT_MS: i32 = 60_000;
-pub(crate) const TIMEOUT_MS: u64 = 1_000;
+pub(crate) const MAX_WAIT_MS: u64 = 1_000;
 const WALL_MS: i64 = 1_800_000_000_000;
 
 pub(crate) struct Harness {
@@ -161,7 +161,7 @@ impl Harness {
             operation,
             is_lead_in_doubt: self.is_lead_in_doubt,
         };
-        let effects = self.coordinator.ask(self.now, WaiterId(waiter), request, TIMEOUT_MS);
+        let effects = self.coordinator.ask(self.now, WaiterId(waiter), request, MAX_WAIT_MS);
         self.carry_out(effects);
         waiter
     }

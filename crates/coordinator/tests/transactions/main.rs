@@ -13,7 +13,7 @@ use coordinator::transactions::{
     AbandonedTransaction, AbortCause, Answer, Producer, Refusal, TransactionFilter,
     TransactionState,
 };
-use harness::{Harness, ID, TIMEOUT_MS, error, producer};
+use harness::{Harness, ID, MAX_WAIT_MS, TIMEOUT_MS, error, producer};
 use protocol::ErrorCode;
 use protocol::ids::{LeaderEpoch, ProducerId};
 
@@ -260,7 +260,7 @@ fn nothing_begins_while_markers_are_missing() {
     it.marks_at_once = false;
     let second = it.end(first, Commit).unwrap();
     let patient = it.ask(it.add_operation(second, 0));
-    it.pass(TIMEOUT_MS - 1);
+    it.pass(MAX_WAIT_MS - 1);
     let late = it.ask(it.add_operation(second, 1));
     assert_eq!(it.coordinator.verify(ID, second), Err(ErrorCode::CONCURRENT_TRANSACTIONS));
     it.pass(1);
@@ -270,7 +270,7 @@ fn nothing_begins_while_markers_are_missing() {
     it.write_markers();
     assert_eq!(it.answer(late), Some(Ok(second)));
     assert_eq!(it.described(), "Ongoing 1001/1 t-1");
-    it.pass(2 * TIMEOUT_MS);
+    it.pass(2 * MAX_WAIT_MS);
 }
 
 #[test]
