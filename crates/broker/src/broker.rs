@@ -2,17 +2,17 @@
 
 use crate::auto_topic_creation::AutoTopicCreation;
 use crate::codec_pool::CodecPool;
+use crate::coordinators::groups::Groups;
+use crate::coordinators::transactions::Transactions;
 use crate::fetch_sessions::FetchSessions;
-use crate::first_batches::RefusedFirstBatches;
-use crate::groups::Groups;
 use crate::lifecycle::Membership;
 use crate::node_context::NodeContext;
 use crate::partitions::{LocalPartition, Partitions};
-use crate::producer_ids::ProducerIds;
+use crate::producers::first_batches::RefusedFirstBatches;
+use crate::producers::producer_ids::ProducerIds;
+use crate::producers::transaction_markers::MarkerWrites;
+use crate::producers::verification::TransactionMembership;
 use crate::quotas::ReplicationQuotas;
-use crate::transaction_markers::MarkerWrites;
-use crate::transaction_membership::TransactionMembership;
-use crate::transactions::Transactions;
 use net::byte_budget::ByteBudget;
 use net::request_context::ConnectionContext;
 use std::fmt;

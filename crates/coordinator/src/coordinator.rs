@@ -58,7 +58,7 @@ pub struct Coordinator {
     pub(crate) timers: Timers<Timer>,
     pending: PendingAppends,
     next_sequence: u64,
-    doubt: Option<UncommittedTail>,
+    uncommitted_tail: Option<UncommittedTail>,
     /// Collects the effects of the current call.
     effects: Effects,
 }
@@ -97,7 +97,7 @@ impl Coordinator {
             timers: Timers::default(),
             pending: PendingAppends::new(),
             next_sequence: 0,
-            doubt: None,
+            uncommitted_tail: None,
             effects: Effects::default(),
         }
     }
@@ -127,11 +127,11 @@ impl Coordinator {
     ///
     /// # Panics
     /// When loading is over.
-    pub fn begin_doubt(&mut self) {
-        assert_eq!(self.life, Life::Loading, "doubt begins while loading");
-        if self.doubt.is_none() {
+    pub fn begin_uncommitted_tail(&mut self) {
+        assert_eq!(self.life, Life::Loading, "the tail begins while loading");
+        if self.uncommitted_tail.is_none() {
             self.committed = self.uncommitted.clone();
-            self.doubt = Some(UncommittedTail { append: None, groups: BTreeSet::new() });
+            self.uncommitted_tail = Some(UncommittedTail { append: None, groups: BTreeSet::new() });
         }
     }
 
@@ -145,13 +145,13 @@ impl Coordinator {
         self.life = Life::Active(leader_epoch);
         self.loaded_ms = now.wall_ms;
         let deadline_ms = self.commit_deadline_ms(now);
-        match &mut self.doubt {
+        match &mut self.uncommitted_tail {
             None => self.committed = self.uncommitted.clone(),
-            Some(doubt) => {
+            Some(tail) => {
                 let id = AppendId { leader_epoch, sequence: self.next_sequence };
                 self.next_sequence += 1;
-                doubt.append = Some(id);
-                doubt.groups = self.uncommitted.groups_unlike(&self.committed);
+                tail.append = Some(id);
+                tail.groups = self.uncommitted.groups_unlike(&self.committed);
                 self.pending.push_back(PendingAppend {
                     id,
                     view: self.uncommitted.clone(),
@@ -206,7 +206,7 @@ impl Coordinator {
     pub fn on_committed(&mut self, now: Now, id: AppendId) -> Effects {
         if self.life == Life::Active(id.leader_epoch) {
             while let Some(append) = self.pending.pop_front_if(|append| append.id <= id) {
-                self.doubt.take_if(|doubt| doubt.append == Some(append.id));
+                self.uncommitted_tail.take_if(|tail| tail.append == Some(append.id));
                 self.committed = append.view;
                 self.continue_committed(now, append.then);
                 for parked in append.parked {
@@ -267,10 +267,10 @@ impl Coordinator {
         self.timers.next_deadline_ms()
     }
 
-    /// The append that stands for the records from [`Self::begin_doubt`] on, until it is committed.
+    /// The append that stands for the records from [`Self::begin_uncommitted_tail`] on, until it is committed.
     #[must_use]
-    pub fn doubted_append(&self) -> Option<AppendId> {
-        self.doubt.as_ref()?.append
+    pub fn uncommitted_tail_append(&self) -> Option<AppendId> {
+        self.uncommitted_tail.as_ref()?.append
     }
 
     /// The committed state, which a new coordinator would load.
@@ -291,8 +291,8 @@ impl Coordinator {
     /// The error for requests that would see what the records of a group say.
     pub(crate) fn check_known(&self, group: &str) -> Result<(), ErrorCode> {
         self.check_active()?;
-        match &self.doubt {
-            Some(doubt) if doubt.groups.contains(group) => {
+        match &self.uncommitted_tail {
+            Some(tail) if tail.groups.contains(group) => {
                 Err(ErrorCode::COORDINATOR_LOAD_IN_PROGRESS)
             }
             _ => Ok(()),
@@ -322,8 +322,8 @@ impl Coordinator {
     /// Answers when all records returned so far are committed, since the response is based on them.
     pub(crate) fn reply_when_committed(&mut self, now: Now, waiter: Waiter, response: Response) {
         let deadline_ms = self.commit_deadline_ms(now);
-        let doubted = self.doubted_append();
-        match self.pending.back_mut().filter(|append| Some(append.id) != doubted) {
+        let tail = self.uncommitted_tail_append();
+        match self.pending.back_mut().filter(|append| Some(append.id) != tail) {
             Some(append) => append.parked.push(ParkedResponse { waiter, response, deadline_ms }),
             None => self.reply(waiter, response),
         }

@@ -49,8 +49,8 @@ use crate::api::{Call, Unanswerable, answer, later};
 use crate::authorisation::{Operation, Resource};
 use crate::broker::Broker;
 use crate::partitions::{LocalPartition, ProduceAppend};
+use crate::producers::transaction_markers::{self, MarkerWrite};
 use crate::topic_names::CONSUMER_OFFSETS;
-use crate::transaction_markers::{self, MarkerWrite};
 
 /// The longest wait for markers. The replicas mostly have them within a few milliseconds.
 const TIMEOUT: Duration = Duration::from_millis(100);

@@ -41,8 +41,8 @@ use super::transactional::check_connection;
 use crate::api::{Call, Unanswerable};
 use crate::authorisation::{Operation, Resource};
 use crate::broker::Broker;
+use crate::producers::verification::{NamedPartition, Question, TransactionSupport};
 use crate::topic_names::CONSUMER_OFFSETS;
-use crate::transaction_membership::{NamedPartition, Question, TransactionSupport};
 
 const FIRST_THAT_KNOWS_LOADING: i16 = 2;
 const FIRST_WITH_TOPIC_IDS: i16 = 6;

@@ -6,8 +6,8 @@
 use crate::api::{Call, Unanswerable};
 use crate::authorisation::{Operation, Resource};
 use crate::broker::Broker;
+use crate::coordinators::transactions::ProducerConnections;
 use crate::topic_names::is_internal;
-use crate::transactions::ProducerConnections;
 use coordinator::transactions::{
     Answer, Producer, Refusal, TransactionOperation, TransactionRequest,
 };
@@ -118,7 +118,7 @@ pub(super) fn ask(
     let request = TransactionRequest {
         transactional_id: transactional_id.into(),
         operation,
-        is_lead_in_doubt: !broker.has_recent_heartbeat(),
+        is_leadership_uncertain: !broker.has_recent_heartbeat(),
     };
     broker.transactions.ask(request, TIMEOUT_MS)
 }

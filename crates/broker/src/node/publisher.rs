@@ -7,15 +7,15 @@
 use super::connection_limits::NodeLimits;
 use super::cordoning::Cordoning;
 use crate::client_telemetry::ClientTelemetry;
+use crate::coordinators::groups::Groups;
+use crate::coordinators::transactions::Transactions;
 use crate::effective_config::EffectiveConfig;
-use crate::groups::Groups;
 use crate::metadata_cache::MetadataCache;
 use crate::metadata_follower::MetadataPublisher;
 use crate::partitions::Partitions;
 use crate::quotas::{ClientQuotas, ReplicationQuotas};
 use crate::replication::Distribution;
 use crate::telemetry::ControllerMetrics;
-use crate::transactions::Transactions;
 use metadata::image::{ConfigResource, MetadataDelta, MetadataImage, ResourceKind};
 use net::BoxFuture;
 use std::sync::Arc;

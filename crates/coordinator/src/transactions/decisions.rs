@@ -20,7 +20,7 @@ pub struct TransactionRequest {
     pub transactional_id: TransactionalId,
     pub operation: TransactionOperation,
     /// Whether another coordinator may have taken over unnoticed.
-    pub is_lead_in_doubt: bool,
+    pub is_leadership_uncertain: bool,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -83,7 +83,7 @@ impl TransactionRequest {
             Decision::Refuse(refusal) => refusal != Refusal::NeedsProducerId,
             Decision::Change(..) | Decision::Wait | Decision::Abort => false,
         };
-        match self.is_lead_in_doubt && may_mislead {
+        match self.is_leadership_uncertain && may_mislead {
             true => ErrorCode::NOT_COORDINATOR.into(),
             false => decision,
         }

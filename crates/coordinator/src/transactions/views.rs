@@ -86,6 +86,9 @@ impl TransactionCoordinator {
     /// to the log yet.
     #[must_use]
     pub fn unrecorded_count(&self) -> usize {
+        if self.check_active().is_err() {
+            return 0;
+        }
         let entries = self.ids.values().filter(|entry| entry.unmarked.is_empty());
         let unchanging = entries.filter_map(|entry| entry.unchanging());
         unchanging.filter(|transaction| transaction.state.decision().is_some()).count()

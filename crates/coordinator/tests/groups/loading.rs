@@ -165,7 +165,7 @@ fn what_the_end_of_the_log_says_is_not_shown_before_it_is_committed() {
     let mut coordinator = Coordinator::new(config());
     for (index, record) in harness.log.iter().enumerate() {
         if index >= known {
-            coordinator.begin_doubt();
+            coordinator.begin_uncommitted_tail();
         }
         coordinator.replay(record, ProducerId::NONE).unwrap();
     }
@@ -184,10 +184,10 @@ fn what_the_end_of_the_log_says_is_not_shown_before_it_is_committed() {
     let refused = harness.commit(&leader, 1, 7);
     harness.fail_appends(ErrorCode::NOT_ENOUGH_REPLICAS);
     assert_eq!(harness.commit_error(refused), ErrorCode::COORDINATOR_NOT_AVAILABLE);
-    let doubted = harness.coordinator.doubted_append().unwrap();
-    let effects = harness.coordinator.on_committed(harness.now, doubted);
+    let tail = harness.coordinator.uncommitted_tail_append().unwrap();
+    let effects = harness.coordinator.on_committed(harness.now, tail);
     harness.carry_out(effects);
-    assert_eq!(harness.coordinator.doubted_append(), None);
+    assert_eq!(harness.coordinator.uncommitted_tail_append(), None);
     assert_eq!(harness.committed_offset(), 6);
     let asked = harness.sync(&leader, 1, &[]);
     assert_eq!(*harness.sync_answer(asked).assignment, *b"left");

@@ -35,7 +35,7 @@ pub(crate) struct Harness {
     /// The transaction version of clients and of the cluster.
     pub(crate) version: i16,
     /// Another coordinator may have taken over.
-    pub(crate) is_lead_in_doubt: bool,
+    pub(crate) is_leadership_uncertain: bool,
     asked: u64,
     next_producer_id: i64,
 }
@@ -80,7 +80,7 @@ impl Harness {
             answers: BTreeMap::new(),
             abandoned: Vec::new(),
             version,
-            is_lead_in_doubt: false,
+            is_leadership_uncertain: false,
             asked: 0,
             next_producer_id: 1_000,
         };
@@ -159,7 +159,7 @@ impl Harness {
         let request = TransactionRequest {
             transactional_id: ID.into(),
             operation,
-            is_lead_in_doubt: self.is_lead_in_doubt,
+            is_leadership_uncertain: self.is_leadership_uncertain,
         };
         let effects = self.coordinator.ask(self.now, WaiterId(waiter), request, MAX_WAIT_MS);
         self.carry_out(effects);

@@ -120,7 +120,7 @@ fn a_coordinator_that_may_have_a_successor_vouches_only_for_what_it_can_commit()
     let first = it.init(None).unwrap();
     it.add(first, 0).unwrap();
     it.end(first, Commit).unwrap();
-    it.is_lead_in_doubt = true;
+    it.is_leadership_uncertain = true;
     let elsewhere = error(ErrorCode::NOT_COORDINATOR);
     // The successor may have the next transaction, in the same epoch, or another producer.
     assert_eq!(it.end(first, Commit), elsewhere);

@@ -102,8 +102,11 @@ impl Path {
     }
 
     fn ask(&mut self, operation: TransactionOperation) -> Answer {
-        let request =
-            TransactionRequest { transactional_id: ID.into(), operation, is_lead_in_doubt: false };
+        let request = TransactionRequest {
+            transactional_id: ID.into(),
+            operation,
+            is_leadership_uncertain: false,
+        };
         // Without timeout, as Kafka: the client asks again.
         let effects = self.coordinator.ask(NOW, WaiterId(0), request, 0);
         self.carry_out(effects).unwrap()

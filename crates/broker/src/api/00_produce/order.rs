@@ -1,8 +1,8 @@
-//! Keeps later batches of a producer behind its first one ([`crate::first_batches`]).
+//! Keeps later batches of a producer behind its first one ([`crate::producers::first_batches`]).
 
 use crate::broker::Broker;
-use crate::first_batches::BatchSeries;
 use crate::partitions::LocalPartition;
+use crate::producers::first_batches::BatchSeries;
 use protocol::ErrorCode;
 
 /// The place of a batch among those of its producer.

@@ -7,7 +7,7 @@
 
 use crate::broker::Broker;
 use crate::partitions::ProduceFailure;
-use crate::transaction_membership::{NamedPartition, Question, TransactionSupport};
+use crate::producers::verification::{NamedPartition, Question, TransactionSupport};
 use protocol::ErrorCode;
 use std::sync::Arc;
 use storage::producer_state::{GuardedTransaction, TransactionalWrite};

@@ -172,7 +172,8 @@ impl World {
         operation: TransactionOperation,
     ) -> Result<(), protocol::ErrorCode> {
         let transactional_id = id_of(of).as_str().into();
-        let request = TransactionRequest { transactional_id, operation, is_lead_in_doubt: false };
+        let request =
+            TransactionRequest { transactional_id, operation, is_leadership_uncertain: false };
         self.ask_coordinator(at, partition, asker, |core, now, waiter| match core {
             CoordinatorCore::Transactions(core) => {
                 core.ask(now, waiter, request, TIMEOUT_MS).into()

@@ -15,7 +15,8 @@ use protocol::ids::{BrokerId, Offset};
 use protocol::{ErrorCode, Uuid};
 
 use crate::broker::Broker;
-use crate::groups::Groups;
+use crate::coordinators::groups::Groups;
+use crate::coordinators::transactions::Transactions;
 use crate::lifecycle::BrokerLifecycle;
 use crate::metadata_follower::MetadataPublisher;
 use crate::partitions::{PartitionParts, Partitions};
@@ -25,7 +26,6 @@ use crate::testing::control_plane::{ControlPlane, NODE, Options, formatted_disk,
 use crate::testing::listener::Listener;
 use crate::testing::partitions::{load_logs, partition_parts};
 use crate::topic_names::CONSUMER_OFFSETS;
-use crate::transactions::Transactions;
 
 /// A topic of two partitions that groups consume.
 pub(super) const TOPIC: &str = "t";

@@ -4,69 +4,52 @@
 //! authorisation and topics (their handlers in `api`), and creating the topic.
 //!
 //! Invariants:
-//! - A coordinator lives as long as the leadership of its partition, in one leader epoch.
 //! - Requests of one connection reach their coordinator in the order in which they were sent.
 //! - Every request is answered: with NOT_COORDINATOR for a partition that is not led here, with
 //!   COORDINATOR_LOAD_IN_PROGRESS while it is loading, each in the field that the response has for
 //!   it.
 
-pub(crate) mod acknowledgements;
-pub(crate) mod batch;
 mod command;
 mod followed_metadata;
 mod gauges;
 mod live_groups;
-pub(crate) mod load;
-pub(crate) mod load_times;
 mod removed_members;
-pub(crate) mod replay;
 mod settings;
-mod task;
-mod waiters;
+mod shard;
 
 #[cfg(test)]
 mod tests;
 
-use std::fmt;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use config::ConsumerGroupsConfig;
 use coordinator::{Coordinator, DeletedTopic, Effects, Response, WaiterId};
-use metadata::image::{MetadataDelta, MetadataImage, TopicsImage};
+use metadata::image::{MetadataDelta, MetadataImage};
 use protocol::ids::Offset;
 use protocol::time::Now;
 use storage::producer_state::TransactionGuard;
-use tokio::runtime::Handle;
-use tokio::sync::{mpsc, oneshot};
+use tokio::sync::oneshot;
 
+use super::runtime::{CoordinatorRuntime, CoordinatorShard, RuntimeSettings};
 use crate::environment::Environment;
-use crate::led_coordinators::CoordinatorRuntime;
-use crate::partitions::{AppliedReplicas, ElectedReplica, Partitions};
-use crate::topic_names::CONSUMER_OFFSETS;
+use crate::partitions::{AppliedReplicas, Partitions};
 use command::Command;
 use followed_metadata::{FollowedChange, FollowedMetadata};
 use gauges::{EventCounters, LastCounts};
 use live_groups::{LiveGroups, Loading};
-use load_times::LoadTimes;
-use task::{CoordinatorParts, CoordinatorTask};
-use waiters::Waiters;
+use shard::GroupShard;
 
 pub(crate) use settings::GroupsSettings;
 
+#[derive(Debug)]
 pub(crate) struct Groups {
-    settings: Arc<GroupsSettings>,
+    settings: GroupsSettings,
     environment: Environment,
-    /// Runs the coordinators; another one follows the metadata.
-    runtime: Handle,
+    runtime: CoordinatorRuntime<GroupShard, LastCounts>,
     events: Arc<EventCounters>,
-    load_times: Arc<LoadTimes>,
     live_groups: Arc<LiveGroups>,
-    table: Mutex<Table>,
-}
-
-struct Table {
-    followed: FollowedMetadata,
-    coordinators: CoordinatorRuntime<Command, LastCounts>,
+    /// Locked while a change is sent and while shards start, so that no shard misses a change.
+    followed: Mutex<FollowedMetadata>,
 }
 
 impl Groups {
@@ -76,22 +59,26 @@ impl Groups {
     /// # Panics
     /// Outside a tokio runtime.
     pub(crate) fn new(settings: GroupsSettings, environment: Environment) -> Self {
+        let runtime = RuntimeSettings {
+            broker_id: settings.broker_id,
+            default_partition_count: settings.offsets_topic_partition_count,
+            load_buffer_bytes: settings.load_buffer_bytes,
+            compression: settings.compression,
+        };
         Self {
-            table: Mutex::new(Table::new(settings.consumer_groups.clone())),
-            settings: Arc::new(settings),
+            followed: Mutex::new(FollowedMetadata::new(settings.consumer_groups.clone())),
+            settings,
+            runtime: CoordinatorRuntime::new(runtime, environment.clone()),
             environment,
-            runtime: Handle::current(),
             events: Arc::default(),
-            load_times: Arc::default(),
             live_groups: Arc::default(),
         }
     }
 
     /// Takes over settings that were changed while the node runs.
     pub(crate) fn configure(&self, config: &ConsumerGroupsConfig) {
-        let mut table = self.lock();
-        let change = table.followed.configure(config);
-        table.follow(change);
+        let mut followed = self.lock_followed();
+        self.forward_change(followed.configure(config));
     }
 
     /// Applies a change of the metadata, after the partitions have; `version` is the offset behind
@@ -104,31 +91,29 @@ impl Groups {
         partitions: &Partitions,
         version: Offset,
     ) {
-        let mut table = self.lock();
-        let change = table.followed.apply(delta, image, version.0);
-        table.follow(change);
-        table.coordinators.dismiss_lost(delta, self.settings.broker_id.0);
+        let mut followed = self.lock_followed();
+        self.forward_change(followed.apply(delta, image, version.0));
         // Keeps the first partition from being the last one that is loading.
         let _all = Loading::new(&self.live_groups);
-        let led = applied.led.iter();
-        for elected in led.filter(|it| it.topic_partition.topic.as_str() == CONSUMER_OFFSETS) {
-            self.begin(&mut table, elected, image.topics(), partitions);
-        }
-        table.coordinators.count_partitions(image, CONSUMER_OFFSETS);
-        table.forward_deletions(delta);
+        self.runtime.apply(applied, delta, image, partitions, |commands| {
+            let mut coordinator = Coordinator::new(self.settings.group.clone());
+            followed.begin(&mut coordinator);
+            // The receiver belongs to the task that is about to start.
+            let _ = commands.send(Command::KeepOffsetsOf(image.topics().clone()));
+            let loading = Loading::new(&self.live_groups);
+            GroupShard::new(coordinator, Arc::clone(&self.events), Some(loading))
+        });
+        self.forward_deletions(delta);
     }
 
     /// Stops all coordinators and waits for them to end.
     pub(crate) async fn close(&self) {
-        let ended = self.lock().coordinators.close();
-        ended.await;
+        self.runtime.close().await;
     }
 
     /// The partition of the topic that has the group.
     pub(crate) fn partition_for(&self, group_id: &str) -> i32 {
-        let count = self.lock().coordinators.partition_count();
-        let count = count.unwrap_or(self.settings.offsets_topic_partition_count);
-        coordinator::partition_for(group_id, count)
+        self.runtime.partition_for(group_id)
     }
 
     /// Whether `group.coordinator.rebalance.protocols` has `consumer`.
@@ -137,7 +122,7 @@ impl Groups {
     }
 
     pub(crate) fn led_partitions(&self) -> Vec<i32> {
-        self.lock().coordinators.led_partitions()
+        self.runtime.led_partitions()
     }
 
     /// Sends a request to the coordinator of a partition. Requests are handled in the order of the
@@ -178,73 +163,19 @@ impl Groups {
         seen
     }
 
+    /// Without a shard here, an unloaded one responds: it knows where each response has its error.
     fn send(&self, partition: i32, command: Command) {
-        let sent = self.lock().coordinators.send(partition, command);
-        if let Err(command) = sent {
-            self.refuse(command);
+        if let Err(command) = self.runtime.send(partition, command) {
+            let coordinator = Coordinator::new(self.settings.group.clone());
+            let mut unloaded = GroupShard::new(coordinator, Arc::clone(&self.events), None);
+            unloaded.on_unloaded();
+            unloaded.execute(self.environment.clock.now(), command);
         }
     }
 
-    /// Answers as a coordinator does whose partition is led elsewhere.
-    fn refuse(&self, command: Command) {
-        let mut unloaded = Coordinator::new(self.settings.group.clone());
-        // It has no waiters yet.
-        let _ = unloaded.on_unloaded();
-        let mut waiters = Waiters::default();
-        match command {
-            Command::Ask { request, answer, .. } => {
-                let waiter = waiters.add(answer);
-                let effects = request(&mut unloaded, self.environment.clock.now(), waiter);
-                waiters.answer(effects.completed);
-            }
-            Command::Look(look) => look(&unloaded),
-            Command::ForgetTopics(_) | Command::Follow(_) => {}
-        }
-    }
-
-    fn begin(
-        &self,
-        table: &mut Table,
-        elected: &ElectedReplica,
-        topics: &TopicsImage,
-        partitions: &Partitions,
-    ) {
-        let id = elected.id;
-        table.coordinators.dismiss(id.partition);
-        // A replica that cannot be used has no coordinator.
-        let Ok(partition) = partitions.find(id) else {
-            return;
-        };
-        let (commands, receiver) = mpsc::unbounded_channel();
-        let task = CoordinatorTask::new(CoordinatorParts {
-            settings: Arc::clone(&self.settings),
-            environment: self.environment.clone(),
-            partition,
-            leader_epoch: elected.leader_epoch,
-            topics: topics.clone(),
-            followed: &table.followed,
-            commands: receiver,
-            events: Arc::clone(&self.events),
-            load_times: Arc::clone(&self.load_times),
-            loading: Loading::new(&self.live_groups),
-        });
-        table.coordinators.begin(id, commands, &self.runtime, |before| task.run(before));
-    }
-
-    fn lock(&self) -> MutexGuard<'_, Table> {
-        self.table.lock().unwrap_or_else(PoisonError::into_inner)
-    }
-}
-
-impl Table {
-    fn new(config: ConsumerGroupsConfig) -> Self {
-        let coordinators = CoordinatorRuntime::default();
-        Self { followed: FollowedMetadata::new(config), coordinators }
-    }
-
-    fn follow(&self, change: Option<FollowedChange>) {
+    fn forward_change(&self, change: Option<FollowedChange>) {
         if let Some(change) = change {
-            self.coordinators.send_to_all(|| Command::Follow(change.clone()));
+            self.runtime.send_to_all(|_| Command::Follow(change.clone()));
         }
     }
 
@@ -255,16 +186,11 @@ impl Table {
             .map(|topic| DeletedTopic { name: (*topic.name).into(), id: topic.id })
             .collect();
         if !gone.is_empty() {
-            self.coordinators.send_to_all(|| Command::ForgetTopics(Arc::clone(&gone)));
+            self.runtime.send_to_all(|_| Command::ForgetTopics(Arc::clone(&gone)));
         }
     }
-}
 
-impl fmt::Debug for Groups {
-    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
-        formatter
-            .debug_struct("Groups")
-            .field("led", &self.led_partitions())
-            .finish_non_exhaustive()
+    fn lock_followed(&self) -> MutexGuard<'_, FollowedMetadata> {
+        self.followed.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }

@@ -78,8 +78,8 @@ impl GaugeSource for Groups {
     fn collect(&self, exposition: &mut Exposition) {
         let mut counts = GroupCounts::default();
         let (mut active, mut loading, mut failed) = (0_u64, 0_u64, 0_u64);
-        for led in self.lock().coordinators.iter() {
-            match led.state.get() {
+        self.runtime.send_to_all(|last| {
+            match last.get() {
                 Ok(counted) => {
                     active += 1;
                     counts = counts.plus(counted);
@@ -87,9 +87,9 @@ impl GaugeSource for Groups {
                 Err(ErrorCode::COORDINATOR_LOAD_IN_PROGRESS) => loading += 1,
                 Err(_) => failed += 1,
             }
-            let last = led.state.clone();
-            led.send(Command::Look(Box::new(move |coordinator| last.set(coordinator.counts()))));
-        }
+            let last = last.clone();
+            Command::Look(Box::new(move |coordinator| last.set(coordinator.counts())))
+        });
         for (family, count) in [
             (&families::NUM_GROUPS, counts.groups()),
             (&families::NUM_GROUPS_EMPTY, counts.empty),
@@ -119,6 +119,6 @@ impl GaugeSource for Groups {
         }
         self.events.collect(exposition);
         let (average, longest) = (&families::GROUP_LOAD_TIME_AVG, &families::GROUP_LOAD_TIME_MAX);
-        self.load_times.collect(exposition, average, longest);
+        self.runtime.load_times().collect(exposition, average, longest);
     }
 }

@@ -4,42 +4,39 @@
 //! Not the job of this module: the meaning of requests (crate `coordinator`), checking them against
 //! authorisation and topics (their handlers in `api`), and the partitions' side of transactions.
 //!
-//! Invariants:
-//! - A coordinator lives as long as the leadership of its partition, in one leader epoch.
-//! - Every request is answered: with NOT_COORDINATOR for a partition that is not led here, with
-//!   COORDINATOR_LOAD_IN_PROGRESS while it is loading.
+//! Invariant: every request gets a response: NOT_COORDINATOR for a partition that is not led here,
+//! COORDINATOR_LOAD_IN_PROGRESS while it is loading.
 
 mod command;
 mod connections;
 mod gauges;
 mod markers;
 mod settings;
-mod task;
+mod shard;
 
 #[cfg(test)]
 mod tests;
 
 use std::fmt;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
+use std::sync::atomic::{AtomicI16, Ordering};
 
 use coordinator::transactions::{Answer, TransactionCoordinator, TransactionRequest};
 use metadata::features::TRANSACTION_VERSION;
 use metadata::image::{MetadataDelta, MetadataImage};
 use protocol::ErrorCode;
+use protocol::compression::{Codec, Compression};
 use protocol::ids::Offset;
-use tokio::runtime::Handle;
-use tokio::sync::{mpsc, oneshot};
+use tokio::sync::oneshot;
 
+use super::runtime::{CoordinatorRuntime, RuntimeSettings};
 use crate::environment::Environment;
-use crate::groups::load_times::LoadTimes;
-use crate::led_coordinators::CoordinatorRuntime;
 use crate::metadata_cache::MetadataCache;
-use crate::partitions::{AppliedReplicas, ElectedReplica, Partitions};
-use crate::topic_names::TRANSACTION_STATE;
+use crate::partitions::{AppliedReplicas, Partitions};
 use command::Command;
 use gauges::UnrecordedCount;
 use markers::MarkerWriter;
-use task::{TaskParts, TransactionTask};
+use shard::TransactionShard;
 
 pub(crate) use connections::ProducerConnections;
 pub(crate) use settings::TransactionsSettings;
@@ -51,20 +48,11 @@ pub(crate) struct Transactions {
     pub(crate) offset_connections: ProducerConnections,
     /// For markers, by the client id of their coordinator.
     pub(crate) marker_connections: ProducerConnections,
-    settings: Arc<TransactionsSettings>,
-    environment: Environment,
-    /// Runs the coordinators; another one follows the metadata.
-    runtime: Handle,
+    settings: TransactionsSettings,
+    runtime: CoordinatorRuntime<TransactionShard, UnrecordedCount>,
     markers: Arc<MarkerWriter>,
-    load_times: Arc<LoadTimes>,
-    table: Mutex<Table>,
-}
-
-#[derive(Default)]
-struct Table {
-    /// The level of the feature `transaction.version`.
-    version: i16,
-    coordinators: CoordinatorRuntime<Command, UnrecordedCount>,
+    /// The level of the feature `transaction.version`. Only `apply` uses it, one call at a time.
+    transaction_version: AtomicI16,
 }
 
 impl Transactions {
@@ -78,16 +66,20 @@ impl Transactions {
         environment: &Environment,
         metadata: &Arc<MetadataCache>,
     ) -> Self {
+        let runtime = RuntimeSettings {
+            broker_id: settings.broker_id,
+            default_partition_count: settings.topic_partition_count,
+            load_buffer_bytes: settings.load_buffer_bytes,
+            compression: Compression::with_default_level(Codec::None),
+        };
         Self {
             connections: ProducerConnections::default(),
             offset_connections: ProducerConnections::default(),
             marker_connections: ProducerConnections::default(),
             markers: Arc::new(MarkerWriter::new(&settings, environment, metadata)),
-            settings: Arc::new(settings),
-            environment: environment.clone(),
-            runtime: Handle::current(),
-            load_times: Arc::default(),
-            table: Mutex::default(),
+            settings,
+            runtime: CoordinatorRuntime::new(runtime, environment.clone()),
+            transaction_version: AtomicI16::new(0),
         }
     }
 
@@ -106,31 +98,29 @@ impl Transactions {
         partitions: &Partitions,
         version: Offset,
     ) {
-        let mut table = self.lock();
-        table.set_version(image.features().level(TRANSACTION_VERSION));
-        table.coordinators.dismiss_lost(delta, self.settings.broker_id.0);
-        let led = applied.led.iter();
-        for elected in led.filter(|it| it.topic_partition.topic.as_str() == TRANSACTION_STATE) {
-            self.begin(&mut table, elected, partitions, version);
+        let level = image.features().level(TRANSACTION_VERSION);
+        if self.transaction_version.swap(level, Ordering::Relaxed) != level {
+            self.runtime.send_to_all(|_| Command::SetVersion(level));
         }
-        table.coordinators.count_partitions(image, TRANSACTION_STATE);
+        self.runtime.apply(applied, delta, image, partitions, |commands| {
+            let coordinator = TransactionCoordinator::new(self.settings.coordinator.clone(), level);
+            let markers = Arc::clone(&self.markers);
+            TransactionShard::new(coordinator, markers, commands.downgrade(), version)
+        });
     }
 
     /// Stops all coordinators and waits for them to end.
     pub(crate) async fn close(&self) {
-        let ended = self.lock().coordinators.close();
-        ended.await;
+        self.runtime.close().await;
     }
 
     /// The partition of the topic that has the transactional id.
     pub(crate) fn partition_for(&self, transactional_id: &str) -> i32 {
-        let count = self.lock().coordinators.partition_count();
-        let count = count.unwrap_or(self.settings.topic_partition_count);
-        coordinator::partition_for(transactional_id, count)
+        self.runtime.partition_for(transactional_id)
     }
 
     pub(crate) fn led_partitions(&self) -> Vec<i32> {
-        self.lock().coordinators.led_partitions()
+        self.runtime.led_partitions()
     }
 
     /// Brings a request before the coordinator of its id, after those that were brought before. If
@@ -143,7 +133,7 @@ impl Transactions {
         let partition = self.partition_for(request.transactional_id.as_str());
         let (answer, answered) = oneshot::channel();
         // Without a coordinator the sender is dropped.
-        let _ = self.send(partition, Command::Ask { request, max_wait_ms, answer });
+        let _ = self.runtime.send(partition, Command::Ask { request, max_wait_ms, answer });
         async move { answered.await.unwrap_or(Err(ErrorCode::NOT_COORDINATOR.into())) }
     }
 
@@ -162,53 +152,8 @@ impl Transactions {
             // The receiver may be gone.
             let _ = answer.send(look(coordinator));
         };
-        let _ = self.send(partition, Command::Look(Box::new(look)));
+        let _ = self.runtime.send(partition, Command::Look(Box::new(look)));
         async move { seen.await.unwrap_or(Err(ErrorCode::NOT_COORDINATOR)) }
-    }
-
-    fn send(&self, partition: i32, command: Command) -> Result<(), Command> {
-        self.lock().coordinators.send(partition, command)
-    }
-
-    fn begin(
-        &self,
-        table: &mut Table,
-        elected: &ElectedReplica,
-        partitions: &Partitions,
-        metadata_end: Offset,
-    ) {
-        let id = elected.id;
-        table.coordinators.dismiss(id.partition);
-        // A replica that cannot be used has no coordinator.
-        let Ok(partition) = partitions.find(id) else {
-            return;
-        };
-        let (commands, receiver) = mpsc::unbounded_channel();
-        let task = TransactionTask::new(TaskParts {
-            settings: Arc::clone(&self.settings),
-            environment: self.environment.clone(),
-            partition,
-            leader_epoch: elected.leader_epoch,
-            version: table.version,
-            metadata_end,
-            commands: receiver,
-            own_commands: commands.downgrade(),
-            markers: Arc::clone(&self.markers),
-            load_times: Arc::clone(&self.load_times),
-        });
-        table.coordinators.begin(id, commands, &self.runtime, |before| task.run(before));
-    }
-
-    fn lock(&self) -> MutexGuard<'_, Table> {
-        self.table.lock().unwrap_or_else(PoisonError::into_inner)
-    }
-}
-
-impl Table {
-    fn set_version(&mut self, version: i16) {
-        if std::mem::replace(&mut self.version, version) != version {
-            self.coordinators.send_to_all(|| Command::SetVersion(version));
-        }
     }
 }
 

@@ -9,8 +9,8 @@ use protocol::generated::metadata::{FeatureLevelRecord, MetadataRecord};
 use protocol::ids::Offset;
 use storage::disk::simulated::SimulatedDisk;
 
-use super::super::load;
 use super::node::{LOCAL, Node, OTHER, commit_error, elect, in_sync, records};
+use crate::coordinators::runtime::load;
 
 async fn with_another_replica() -> Node {
     let node = Node::start(&Arc::new(SimulatedDisk::new(1))).await;
@@ -36,7 +36,7 @@ async fn commits_are_answered_and_shown_in_order_as_the_other_replica_has_them()
 }
 
 #[tokio::test(start_paused = true)]
-async fn records_in_doubt_are_the_next_coordinators_if_the_log_keeps_them() {
+async fn uncommitted_records_are_the_next_coordinators_if_the_log_keeps_them() {
     let node = with_another_replica().await;
     let committing = node.commit("g", 7);
     assert_eq!(node.committed("g").await, Ok(-1));
@@ -96,7 +96,7 @@ async fn a_damaged_log_is_read_as_far_as_it_goes_in_a_cluster_without_directorie
 }
 
 #[tokio::test(start_paused = true)]
-async fn records_in_doubt_are_not_committed_by_those_that_come_in_their_place() {
+async fn uncommitted_records_are_not_committed_by_those_that_come_in_their_place() {
     let node = with_another_replica().await;
     let _committing = node.commit("g", 7);
     assert_eq!(node.committed("g").await, Ok(-1));

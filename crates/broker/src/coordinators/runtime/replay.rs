@@ -6,7 +6,7 @@
 //! Invariant: a batch is replayed whole or not at all, which the caller hears of; only control
 //! records that end no transaction are ignored.
 
-use coordinator::{Coordinator, Record, ReplayError, TransactionResult};
+use coordinator::{Record, TransactionResult};
 use protocol::compression::Decompressor;
 use protocol::ids::{Offset, ProducerId};
 use protocol::records::{
@@ -25,25 +25,9 @@ pub(crate) trait Replays {
     fn replay(&mut self, record: &Record, producer_id: ProducerId) -> Result<(), Self::Error>;
 
     /// The records that are replayed from now on may not be committed.
-    fn begin_doubt(&mut self);
+    fn begin_uncommitted_tail(&mut self);
 
     fn end_transaction(&mut self, producer_id: ProducerId, result: TransactionResult);
-}
-
-impl Replays for Coordinator {
-    type Error = ReplayError;
-
-    fn replay(&mut self, record: &Record, producer_id: ProducerId) -> Result<(), ReplayError> {
-        self.replay(record, producer_id)
-    }
-
-    fn begin_doubt(&mut self) {
-        self.begin_doubt();
-    }
-
-    fn end_transaction(&mut self, producer_id: ProducerId, result: TransactionResult) {
-        self.end_transaction(producer_id, result);
-    }
 }
 
 /// Reasons why the log of a partition cannot be replayed.
@@ -101,7 +85,7 @@ pub(crate) fn replay<C: Replays>(
                 return Err(ReplayFailure::Offset { offset, expected });
             }
             if batch.header().next_offset() > high_watermark.0 {
-                coordinator.begin_doubt();
+                coordinator.begin_uncommitted_tail();
             }
             replay_batch(coordinator, &batch, from, decompressor)?;
             Ok((batch.header().next_offset(), batch.bytes().len()))

@@ -65,13 +65,13 @@ async fn groups_are_served_while_too_few_replicas_are_in_sync_to_commit() {
     let (_, follower) = node.stable_pair().await;
     assert_eq!(commit_error(node.commit("known", 7)).await, ErrorCode::NONE);
     node.apply(&[in_sync(&[LOCAL, OTHER])]).await;
-    let doubted = node.commit("in doubt", 8);
-    assert_eq!(node.committed("in doubt").await, Ok(-1));
+    let uncommitted = node.commit("in the tail", 8);
+    assert_eq!(node.committed("in the tail").await, Ok(-1));
 
     let two = set_on_offsets("min.insync.replicas", "2");
     node.apply(&[two]).await;
     node.apply(&[in_sync(&[LOCAL]), elect(LOCAL)]).await;
-    assert_eq!(commit_error(doubted).await, ErrorCode::NOT_COORDINATOR);
+    assert_eq!(commit_error(uncommitted).await, ErrorCode::NOT_COORDINATOR);
     node.loaded().await;
     assert_eq!(node.committed("known").await, Ok(7));
     assert_eq!(node.heartbeat(&follower).await, ErrorCode::NONE);
@@ -80,11 +80,11 @@ async fn groups_are_served_while_too_few_replicas_are_in_sync_to_commit() {
     assert_eq!(refused, ErrorCode::COORDINATOR_NOT_AVAILABLE);
     // Neither the offset that may vanish, nor that the group has none.
     let loading = Err(ErrorCode::COORDINATOR_LOAD_IN_PROGRESS);
-    assert_eq!(node.committed("in doubt").await, loading);
+    assert_eq!(node.committed("in the tail").await, loading);
 
     node.apply(&[in_sync(&[LOCAL, OTHER])]).await;
     node.other_has(node.log_partition().log().log_end_offset().0).await;
-    assert_eq!(node.committed("in doubt").await, Ok(8));
+    assert_eq!(node.committed("in the tail").await, Ok(8));
     assert_eq!(node.committed("known").await, Ok(7));
 }
 

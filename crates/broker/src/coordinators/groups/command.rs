@@ -4,6 +4,7 @@ use std::fmt;
 use std::sync::Arc;
 
 use coordinator::{Coordinator, DeletedTopic, Effects, Response, WaiterId};
+use metadata::image::TopicsImage;
 use protocol::time::Now;
 use storage::producer_state::TransactionGuard;
 use tokio::sync::oneshot;
@@ -26,6 +27,8 @@ pub(super) enum Command {
     },
     /// A request that is answered from committed state.
     Look(Look),
+    /// The topics at the start of the leadership: offsets of all others are deleted.
+    KeepOffsetsOf(TopicsImage),
     /// Topics that were deleted.
     ForgetTopics(Arc<[DeletedTopic]>),
     /// A change of the metadata that consumer groups depend on.
@@ -37,6 +40,7 @@ impl fmt::Debug for Command {
         formatter.write_str(match self {
             Self::Ask { .. } => "Ask",
             Self::Look(_) => "Look",
+            Self::KeepOffsetsOf(_) => "KeepOffsetsOf",
             Self::ForgetTopics(_) => "ForgetTopics",
             Self::Follow(_) => "Follow",
         })

@@ -27,7 +27,7 @@ use storage::disk::simulated::SimulatedDisk;
 use storage::log::{AppendOrigin, Codecs};
 use tokio::sync::oneshot;
 
-use crate::groups::Groups;
+use crate::coordinators::groups::Groups;
 use crate::metadata_cache::{MetadataCache, Published};
 use crate::partitions::{
     AppliedReplicas, LocalPartition, PartitionParts, Partitions, ProduceAppend, ReadLimits,

@@ -18,18 +18,18 @@ pub(super) type UnrecordedCount = Arc<AtomicU64>;
 impl GaugeSource for Transactions {
     fn collect(&self, exposition: &mut Exposition) {
         let mut unrecorded_count = 0;
-        for led in self.lock().coordinators.iter() {
-            unrecorded_count += led.state.load(Ordering::Relaxed);
-            let count = Arc::clone(&led.state);
-            led.send(Command::Look(Box::new(move |coordinator| {
+        self.runtime.send_to_all(|count| {
+            unrecorded_count += count.load(Ordering::Relaxed);
+            let count = Arc::clone(count);
+            Command::Look(Box::new(move |coordinator| {
                 count.store(coordinator.unrecorded_count() as u64, Ordering::Relaxed);
-            })));
-        }
+            }))
+        });
         exposition.sample(&families::LOG_APPEND_RETRY_QUEUE_SIZE, &[], unrecorded_count);
         let leaderless_count = self.markers.leaderless_count();
         exposition.sample(&families::UNKNOWN_DESTINATION_QUEUE_SIZE, &[], leaderless_count);
         let average = &families::TRANSACTION_LOAD_TIME_AVG;
         let longest = &families::TRANSACTION_LOAD_TIME_MAX;
-        self.load_times.collect(exposition, average, longest);
+        self.runtime.load_times().collect(exposition, average, longest);
     }
 }

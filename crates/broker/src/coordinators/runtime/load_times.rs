@@ -22,9 +22,10 @@ impl LoadTimes {
     /// Adds the time of a partition that this node coordinates from now on.
     pub(crate) fn add(&self, partition: &LocalPartition, elapsed_ms: u64) {
         let partition = partition.topic_partition();
-        match elapsed_ms >= SLOW_MS {
-            true => info!("coordinator of {partition} has loaded it in {elapsed_ms} ms"),
-            false => debug!("coordinator of {partition} has loaded it in {elapsed_ms} ms"),
+        if elapsed_ms >= SLOW_MS {
+            info!("coordinator finished loading {partition} in {elapsed_ms} ms");
+        } else {
+            debug!("coordinator finished loading {partition} in {elapsed_ms} ms");
         }
         self.sum_ms.fetch_add(elapsed_ms, Ordering::Relaxed);
         self.count.fetch_add(1, Ordering::Relaxed);

@@ -90,23 +90,22 @@ pub(crate) async fn committed(
     }
 }
 
-/// Returns the offset of the next sound batch behind one that cannot be replayed, unless another
-/// replica can lead, which may have what is damaged here. If none can, that is lost, and the rest
-/// goes on; without this, nothing in the partition would have a coordinator again. `contents` says
-/// in the log what that is.
-pub(crate) async fn pass_damage(
+/// Returns the offset of the next intact batch after one that cannot be replayed, unless another
+/// replica, which may have the records, can take the leadership. If none can, the records are lost;
+/// without skipping them, nothing in the partition would have a coordinator again.
+pub(crate) async fn skip_damage(
     partition: &LocalPartition,
     from: Offset,
     failure: &(dyn StdError + Send + Sync + 'static),
-    contents: &str,
+    coordinator: &str,
 ) -> Option<Offset> {
     if partition.leave_damaged() {
         let directory = partition.log().directory().display().to_string();
         warn!(
             directory,
             failure = failure as &dyn StdError,
-            "{contents} are damaged: another broker is to coordinate them; to have this replica \
-             copied again, stop the broker and delete the directory"
+            "{coordinator} found corrupt records and resigns in favour of another replica; to \
+             replicate the partition again, stop the broker and delete the directory"
         );
         return None;
     }
@@ -115,12 +114,12 @@ pub(crate) async fn pass_damage(
         Ok(next) if next > from => {
             let offsets = format!("{from} to {next}");
             let failure = failure as &dyn StdError;
-            warn!(partition = name, failure, offsets, "damaged {contents} are passed over");
+            warn!(partition = name, failure, offsets, "{coordinator} skips corrupt records");
             Some(next)
         }
         _ => {
             let failure = failure as &dyn StdError;
-            error!(partition = name, failure, "{contents} cannot be loaded");
+            error!(partition = name, failure, "{coordinator} failed to load the partition");
             None
         }
     }

@@ -1,0 +1,73 @@
+//! The interface between the runtime and the coordinator of one partition.
+//!
+//! A shard carries out its own effects, such as responses, metrics and transaction markers, and
+//! returns only the records to append.
+
+use coordinator::{Append, AppendId};
+use protocol::ErrorCode;
+use protocol::ids::LeaderEpoch;
+use protocol::time::Now;
+use storage::producer_state::TransactionGuard;
+
+use super::replay::Replays;
+
+/// The coordinator of one partition in one leader epoch. The runtime replays the log into it, calls
+/// [`Self::on_loaded`], and finally [`Self::on_unloaded`]. Commands arrive at any time, also before
+/// and after these two.
+pub(crate) trait CoordinatorShard: Replays + Send + 'static {
+    type Command: Send + 'static;
+
+    /// The internal topic that holds the records.
+    const TOPIC: &'static str;
+    /// The name in log messages, such as "group coordinator".
+    const NAME: &'static str;
+    /// Whether the shard serves requests before the end of the loaded log is committed.
+    const OPENS_BEFORE_COMMIT: bool;
+    /// Whether an append is based on the earlier ones, and so fails with them.
+    const APPENDS_ARE_DEPENDENT: bool;
+
+    /// Whether the runtime holds a command back until the log is loaded.
+    fn is_deferred_while_loading(_command: &Self::Command) -> bool {
+        false
+    }
+
+    /// Completes when the shard has everything but its log that it needs to serve requests.
+    fn ready(&self) -> impl Future<Output = ()> + Send + use<Self>;
+
+    fn on_loaded(&mut self, now: Now, leader_epoch: LeaderEpoch) -> Vec<ShardAppend>;
+
+    /// The append that stands for the uncommitted end of the loaded log, if the shard opened with
+    /// one.
+    fn uncommitted_tail_append(&self) -> Option<AppendId> {
+        None
+    }
+
+    fn execute(&mut self, now: Now, command: Self::Command) -> Vec<ShardAppend>;
+
+    fn on_committed(&mut self, now: Now, id: AppendId) -> Vec<ShardAppend>;
+
+    fn on_append_failed(&mut self, now: Now, id: AppendId, error: ErrorCode) -> Vec<ShardAppend>;
+
+    /// Runs timers that are due.
+    fn expire(&mut self, now: Now) -> Vec<ShardAppend>;
+
+    /// The time of the next call to [`Self::expire`], on the monotonic clock.
+    fn next_deadline_ms(&self) -> Option<u64>;
+
+    /// Responds to all waiting requests. Later ones get NOT_COORDINATOR.
+    fn on_unloaded(&mut self);
+}
+
+/// Records that a shard wants appended.
+#[derive(Debug)]
+pub(crate) struct ShardAppend {
+    pub(crate) append: Append,
+    /// The transaction that the records belong to.
+    pub(crate) guard: Option<TransactionGuard>,
+}
+
+impl From<Append> for ShardAppend {
+    fn from(append: Append) -> Self {
+        Self { append, guard: None }
+    }
+}

@@ -1,0 +1,148 @@
+//! The transaction coordinator of one partition of `__transaction_state`, as a shard of the
+//! runtime.
+//!
+//! It opens when all of the loaded log is committed, since markers follow only committed decisions.
+
+use std::sync::Arc;
+
+use coordinator::transactions::{
+    AbandonedTransaction, AbortCause, Answer, Answered, Producer, TransactionCoordinator,
+    TransactionEffects, TransactionReplayError,
+};
+use coordinator::{AppendId, Record, TransactionResult};
+use protocol::ErrorCode;
+use protocol::ids::{LeaderEpoch, Offset, ProducerId};
+use protocol::time::Now;
+use tokio::sync::mpsc::WeakUnboundedSender;
+use tracing::info;
+
+use super::command::Command;
+use super::markers::{MarkerWriter, Unmarked};
+use crate::coordinators::runtime::{CoordinatorShard, Replays, ShardAppend, Waiters};
+use crate::topic_names::TRANSACTION_STATE;
+
+pub(super) struct TransactionShard {
+    coordinator: TransactionCoordinator,
+    waiters: Waiters<Answer>,
+    markers: Arc<MarkerWriter>,
+    /// Reports written markers to this shard. It does not keep the task alive.
+    own_commands: WeakUnboundedSender<Command>,
+    /// The end offset of the metadata that made this node the leader.
+    metadata_end: Offset,
+}
+
+impl TransactionShard {
+    pub(super) const fn new(
+        coordinator: TransactionCoordinator,
+        markers: Arc<MarkerWriter>,
+        own_commands: WeakUnboundedSender<Command>,
+        metadata_end: Offset,
+    ) -> Self {
+        Self { coordinator, waiters: Waiters::new(), markers, own_commands, metadata_end }
+    }
+
+    /// Sends responses and markers, and logs; returns the appends.
+    fn dispatch(&mut self, effects: TransactionEffects) -> Vec<ShardAppend> {
+        for Answered { waiter, answer } in effects.answered {
+            self.waiters.respond(waiter, answer);
+        }
+        effects.abandoned.iter().for_each(log_abandoned);
+        for markers in effects.markers {
+            self.markers.write(Unmarked::new(markers, self.own_commands.clone()));
+        }
+        effects.appends.into_iter().map(ShardAppend::from).collect()
+    }
+}
+
+impl Replays for TransactionShard {
+    type Error = TransactionReplayError;
+
+    fn replay(&mut self, record: &Record, _: ProducerId) -> Result<(), TransactionReplayError> {
+        self.coordinator.replay(record)
+    }
+
+    /// Does nothing: the shard opens when all records are committed.
+    fn begin_uncommitted_tail(&mut self) {}
+
+    /// Does nothing: the shard's own records are not transactional.
+    fn end_transaction(&mut self, _: ProducerId, _: TransactionResult) {}
+}
+
+impl CoordinatorShard for TransactionShard {
+    type Command = Command;
+
+    const TOPIC: &'static str = TRANSACTION_STATE;
+    const NAME: &'static str = "transaction coordinator";
+    const OPENS_BEFORE_COMMIT: bool = false;
+    const APPENDS_ARE_DEPENDENT: bool = false;
+
+    /// Waits for the metadata cache: older metadata may lack the topics that need markers.
+    fn ready(&self) -> impl Future<Output = ()> + Send + use<> {
+        let (markers, end) = (Arc::clone(&self.markers), self.metadata_end);
+        async move { markers.wait_for_metadata(end).await }
+    }
+
+    fn on_loaded(&mut self, now: Now, leader_epoch: LeaderEpoch) -> Vec<ShardAppend> {
+        let effects = self.coordinator.on_loaded(now, leader_epoch);
+        self.dispatch(effects)
+    }
+
+    fn execute(&mut self, now: Now, command: Command) -> Vec<ShardAppend> {
+        let effects = match command {
+            Command::Ask { request, max_wait_ms, answer } => {
+                self.coordinator.ask(now, self.waiters.add(answer), request, max_wait_ms)
+            }
+            Command::Look(look) => {
+                look(&self.coordinator);
+                TransactionEffects::default()
+            }
+            Command::Marked { transactional_id, producer, partitions } => {
+                self.coordinator.on_marked(now, &transactional_id, producer, &partitions)
+            }
+            Command::SetVersion(version) => {
+                self.coordinator.set_version(version);
+                TransactionEffects::default()
+            }
+        };
+        self.dispatch(effects)
+    }
+
+    fn on_committed(&mut self, now: Now, id: AppendId) -> Vec<ShardAppend> {
+        let effects = self.coordinator.on_committed(now, id);
+        self.dispatch(effects)
+    }
+
+    fn on_append_failed(&mut self, now: Now, id: AppendId, error: ErrorCode) -> Vec<ShardAppend> {
+        let effects = self.coordinator.on_append_failed(now, id, error);
+        self.dispatch(effects)
+    }
+
+    fn expire(&mut self, now: Now) -> Vec<ShardAppend> {
+        let effects = self.coordinator.expire(now);
+        self.dispatch(effects)
+    }
+
+    fn next_deadline_ms(&self) -> Option<u64> {
+        self.coordinator.next_deadline_ms()
+    }
+
+    fn on_unloaded(&mut self) {
+        let effects = self.coordinator.on_unloaded();
+        self.dispatch(effects);
+    }
+}
+
+fn log_abandoned(transaction: &AbandonedTransaction) {
+    // Clients choose it, and it may contain line breaks.
+    let id = transaction.transactional_id.as_str();
+    let (Producer { id: producer_id, epoch }, timeout_ms) =
+        (transaction.producer, transaction.timeout_ms);
+    let why = match transaction.cause {
+        AbortCause::Timeout => format!("it was open for its timeout of {timeout_ms} ms"),
+        AbortCause::NewProducer => "its transactional id has a new producer".to_owned(),
+    };
+    info!(
+        "transaction of {id:?} is aborted: {why}; \
+         producer {producer_id} with epoch {epoch} is fenced"
+    );
+}
