@@ -123,11 +123,11 @@ pub enum Support {
 /// The reason for which a key has no effect.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Reason {
-    /// It belongs to how Apache Kafka is built inside: its threads, purgatories and buffers.
+    /// Tunes Apache Kafka's internal implementation: its threads, purgatories and buffers.
     Internals,
     /// It names a Java class, or is read by one.
     Java,
-    /// It belongs to ZooKeeper.
+    /// Applies only to ZooKeeper mode.
     ZooKeeper,
     /// Apache Kafka no longer knows it, or no longer reads it.
     Removed,
@@ -177,7 +177,7 @@ impl ConfigKey {
             }
             Support::NotYet => format!("{doc} It has no effect yet.").into(),
             Support::Refused => {
-                format!("{doc} It is not implemented yet: only its default is taken.").into()
+                format!("{doc} It is not implemented yet: only the default is accepted.").into()
             }
         }
     }
@@ -224,12 +224,12 @@ impl Reason {
     /// The reason in words.
     pub fn text(self) -> &'static str {
         match self {
-            Self::Internals => "it belongs to how Apache Kafka is built inside",
+            Self::Internals => "it tunes Apache Kafka's internal implementation",
             Self::Java => "it names a Java class, or is read by one",
-            Self::ZooKeeper => "it belongs to ZooKeeper",
+            Self::ZooKeeper => "it applies only to ZooKeeper mode",
             Self::Removed => "Apache Kafka no longer reads it",
-            Self::Authorizer => "there is no authorizer that could read it",
-            Self::AllListeners => "a single listener cannot have its own",
+            Self::Authorizer => "it applies only to an authorizer, and there is none",
+            Self::AllListeners => "it cannot be set per listener",
         }
     }
 }

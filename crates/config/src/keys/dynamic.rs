@@ -4,89 +4,90 @@ use super::*;
 
 pub(super) const RESOURCE_GROUP_KEYS: &[ConfigKey] = keys! {
     "consumer.assignment.interval.ms", Int, Is("1000"), AtLeast(0), ClusterWide, Used,
-        "How long lies at least between two assignments of the group.";
+        "Minimum time between two assignment computations for the group.";
     #[internal]
     "consumer.assignor.offload.enable", Boolean, Is("true"), Any, ClusterWide,
         WithoutMeaning(Internals),
-        "Whether a thread of its own assigns the partitions of the group.";
+        "Whether the assignment of the group is computed on a background thread.";
     "consumer.heartbeat.interval.ms", Int, Is("5000"), AtLeast(1), ClusterWide, Used,
-        "How often the members are told to send heartbeats.";
+        "Heartbeat interval for the members of the group.";
     "consumer.session.timeout.ms", Int, Is("45000"), AtLeast(1), ClusterWide, Used,
-        "How long a member may be silent before it is removed.";
+        "Time without a heartbeat after which a member is removed from the group.";
     "errors.deadletterqueue.copy.record.enable", Boolean, Is("false"), Any, ClusterWide, NotYet,
-        "Whether records are written to the dead-letter topic whole.";
+        "Whether the full record is copied to the dead-letter topic.";
     "errors.deadletterqueue.topic.name", Text, Is(""), Any, ClusterWide, NotYet,
-        "The topic for what the group could not process; empty for none.";
+        "Dead-letter topic for records that the group fails to process; empty for none.";
     "share.assignment.interval.ms", Int, Is("1000"), AtLeast(0), ClusterWide, NotYet,
-        "How long lies at least between two assignments of the group.";
+        "Minimum time between two assignment computations for the group.";
     #[internal]
     "share.assignor.offload.enable", Boolean, Is("true"), Any, ClusterWide,
         WithoutMeaning(Internals),
-        "Whether a thread of its own assigns the partitions of the group.";
+        "Whether the assignment of the group is computed on a background thread.";
     "share.auto.offset.reset", Text, Is("latest"), OffsetReset, ClusterWide, NotYet,
-        "Where a share group without a position begins: latest, earliest or \
+        "Start position of a share group without stored state: latest, earliest or \
          by_duration:<duration>.";
     "share.delivery.count.limit", Int, Is("5"), AtLeast(2), ClusterWide, NotYet,
-        "How often a record is delivered before it is given up.";
+        "Maximum number of attempts to deliver a record to the group.";
     "share.heartbeat.interval.ms", Int, Is("5000"), AtLeast(1), ClusterWide, NotYet,
-        "How often the members are told to send heartbeats.";
+        "Heartbeat interval for the members of the group.";
     "share.isolation.level", Text, Is("read_uncommitted"),
         OneOf(&["read_committed", "read_uncommitted"]), ClusterWide, NotYet,
         "Whether records of open and aborted transactions are delivered.";
     "share.partition.max.record.locks", Int, Is("2000"), AtLeast(100), ClusterWide, NotYet,
-        "How many records of a partition the group may hold locked.";
+        "Maximum number of records per partition that the group may hold locked.";
     "share.record.lock.duration.ms", Int, Is("30000"), AtLeast(1000), ClusterWide, NotYet,
-        "How long a record stays locked for the member that acquired it.";
+        "Time for which a record stays locked for the member of the group that acquired it.";
     "share.renew.acknowledge.enable", Boolean, Is("true"), Any, ClusterWide, NotYet,
         "Whether members may renew the lock on a record.";
     "share.session.timeout.ms", Int, Is("45000"), AtLeast(1), ClusterWide, NotYet,
-        "How long a member may be silent before it is removed.";
+        "Time without a heartbeat after which a member is removed from the group.";
     #[internal]
     "streams.acceptable.recovery.lag", Long, Is("10000"), AtLeast(0), ClusterWide, NotYet,
-        "How many offsets a client may lack to get an active task.";
+        "Maximum lag, in offsets, at which a member of the group can be assigned an active task.";
     "streams.assignment.interval.ms", Int, Is("1000"), AtLeast(0), ClusterWide, NotYet,
-        "How long lies at least between two assignments of the group.";
+        "Minimum time between two assignment computations for the group.";
     "streams.assignor.name", Text, Null, Any, ClusterWide, NotYet,
-        "The assignor of the group; without it, the first of group.streams.assignors.";
+        "Assignor of the group. Defaults to the first of group.streams.assignors.";
     #[internal]
     "streams.assignor.offload.enable", Boolean, Is("true"), Any, ClusterWide,
         WithoutMeaning(Internals),
-        "Whether a thread of its own assigns the tasks of the group.";
+        "Whether the assignment of the group is computed on a background thread.";
     "streams.heartbeat.interval.ms", Int, Is("5000"), AtLeast(1), ClusterWide, NotYet,
-        "How often the members are told to send heartbeats.";
+        "Heartbeat interval for the members of the group.";
     "streams.initial.rebalance.delay.ms", Int, Is("3000"), AtLeast(0), ClusterWide, NotYet,
-        "How long a new group waits for more members before its first rebalance.";
+        "Time that the group waits for more members before its first rebalance.";
     "streams.num.standby.replicas", Int, Is("0"), AtLeast(0), ClusterWide, NotYet,
-        "How many standby replicas each task has.";
+        "Number of standby replicas per task of the group.";
     #[internal]
     "streams.num.warmup.replicas", Int, Is("2"), AtLeast(0), ClusterWide, NotYet,
-        "How many tasks of the group may warm up at a time.";
+        "Maximum number of tasks of the group that warm up at the same time.";
     "streams.rack.aware.assignment.tags", List, Is(""), Any, ClusterWide, NotYet,
-        "The tags of clients over whose values standby replicas are spread.";
+        "Client tags across whose values the standby replicas of the group are distributed.";
     "streams.session.timeout.ms", Int, Is("45000"), AtLeast(1), ClusterWide, NotYet,
-        "How long a member may be silent before it is removed.";
+        "Time without a heartbeat after which a member is removed from the group.";
     #[internal]
     "streams.task.offset.interval.ms", Int, Is("60000"), AtLeast(1), ClusterWide, NotYet,
-        "How often clients report how far their tasks are.";
+        "Interval at which the members of the group report their task offsets.";
 };
 
 pub(super) const CLIENT_METRICS_KEYS: &[ConfigKey] = keys! {
     "interval.ms", Int, Is("300000"), Any, ClusterWide, Used,
-        "How often clients push their metrics, 100 to 3600000.";
+        "Interval at which clients push their metrics, from 100 to 3600000.";
     "match", List, Is(""), PartsNotEmpty, ClusterWide, Used,
-        "Which clients it is for, as name=pattern; empty is for all.";
+        "Clients that the subscription applies to, as name=pattern pairs. An empty list matches \
+         all clients.";
     "metrics", List, Is(""), PartsNotEmpty, ClusterWide, Used,
-        "The prefixes of the metrics that are asked for; an asterisk stands for all.";
+        "Name prefixes of the subscribed metrics. An asterisk means all.";
 };
 
 pub(super) const BROKER_QUOTA_KEYS: &[ConfigKey] = keys! {
     "follower.replication.throttled.rate", Long, Is("9223372036854775807"), AtLeast(0), ClusterWide,
         Used,
-        "How many bytes a second throttled followers of this broker fetch.";
+        "Maximum bytes per second that this broker fetches for throttled replicas.";
     "leader.replication.throttled.rate", Long, Is("9223372036854775807"), AtLeast(0), ClusterWide,
         Used,
-        "How many bytes a second this broker sends to throttled followers.";
+        "Maximum bytes per second that this broker sends to throttled replicas.";
     "replica.alter.log.dirs.io.max.bytes.per.second", Long, Is("9223372036854775807"), AtLeast(0),
         ClusterWide, Used,
-        "How many bytes a second are moved between log directories.";
+        "Maximum bytes per second moved between log directories.";
 };

@@ -4,79 +4,77 @@ use super::*;
 
 pub(super) const GROUP_KEYS: &[ConfigKey] = keys! {
     "group.consumer.assignment.interval.ms", Int, Is("1000"), AtLeast(0), ClusterWide, Used,
-        "How long lies at least between two assignments of a consumer group.";
+        "Minimum time between two assignment computations for a consumer group.";
     #[internal]
     "group.consumer.assignor.offload.enable", Boolean, Is("true"), Any, ClusterWide,
         WithoutMeaning(Internals),
-        "Whether a thread of its own assigns the partitions of consumer groups.";
+        "Whether the assignment of a consumer group is computed on a background thread.";
     "group.consumer.assignors", List, Is("uniform,range"), ListNotEmpty, ReadOnly, Used,
-        "The assignors of the server for consumer groups; the first is used when a member names \
-         none.";
+        "Server-side assignors for consumer groups. The first is the default.";
     "group.consumer.heartbeat.interval.ms", Int, Is("5000"), AtLeast(1), ReadOnly, Used,
-        "How often the members of a consumer group are told to send heartbeats.";
+        "Heartbeat interval for the members of a consumer group.";
     "group.consumer.max.assignment.interval.ms", Int, Is("15000"), AtLeast(0), ReadOnly, Used,
-        "The highest assignment interval that a consumer group may be given.";
+        "Upper bound for the group key consumer.assignment.interval.ms.";
     "group.consumer.max.heartbeat.interval.ms", Int, Is("15000"), AtLeast(1), ReadOnly, Used,
-        "The highest heartbeat interval that a consumer group may be given.";
+        "Upper bound for the group key consumer.heartbeat.interval.ms.";
     "group.consumer.max.session.timeout.ms", Int, Is("60000"), AtLeast(1), ReadOnly, Used,
-        "The highest session timeout that a consumer group may be given.";
+        "Upper bound for the group key consumer.session.timeout.ms.";
     "group.consumer.max.size", Int, Is("2147483647"), AtLeast(1), ReadOnly, Used,
-        "How many members a consumer group may have.";
+        "Maximum number of members in a consumer group.";
     "group.consumer.migration.policy", Text, Is("bidirectional"),
         OneOfIgnoringCase(&["DISABLED", "DOWNGRADE", "UPGRADE", "BIDIRECTIONAL"]), ReadOnly, Used,
-        "Whether groups change between the classic and the consumer protocol while they have \
-         members.";
+        "Directions in which a non-empty group may migrate between the classic and the consumer \
+         protocol.";
     "group.consumer.min.assignment.interval.ms", Int, Is("0"), AtLeast(0), ReadOnly, Used,
-        "The lowest assignment interval that a consumer group may be given.";
+        "Lower bound for the group key consumer.assignment.interval.ms.";
     "group.consumer.min.heartbeat.interval.ms", Int, Is("5000"), AtLeast(1), ReadOnly, Used,
-        "The lowest heartbeat interval that a consumer group may be given.";
+        "Lower bound for the group key consumer.heartbeat.interval.ms.";
     "group.consumer.min.session.timeout.ms", Int, Is("45000"), AtLeast(1), ReadOnly, Used,
-        "The lowest session timeout that a consumer group may be given.";
+        "Lower bound for the group key consumer.session.timeout.ms.";
     #[internal]
     "group.consumer.regex.refresh.interval.ms", Int, Is("600000"), AtLeast(10000), ReadOnly, Used,
-        "How often the topics that match a regular expression of a consumer group are looked up \
-         again.";
+        "Interval at which the regular expressions of consumer groups are resolved again.";
     "group.consumer.session.timeout.ms", Int, Is("45000"), AtLeast(1), ReadOnly, Used,
-        "How long a member of a consumer group may be silent before it is removed.";
+        "Time without a heartbeat after which a member is removed from a consumer group.";
     "group.coordinator.append.linger.ms", Int, Is("-1"), AtLeast(-1), ReadOnly,
         WithoutMeaning(Internals),
-        "How long the group coordinator gathers records before it writes them; -1 adapts to the \
-         load.";
+        "Time for which the group coordinator accumulates records before it writes them; -1 \
+         adapts to the load.";
     "group.coordinator.background.threads", Int, Is("2"), AtLeast(1), ReadOnly,
         WithoutMeaning(Internals),
-        "How many threads compute assignments and match regular expressions.";
+        "Number of threads that compute assignments and resolve regular expressions.";
     "group.coordinator.cached.buffer.max.bytes", Int, Is("1048588"), AtLeast(524_288), ClusterWide,
         WithoutMeaning(Internals),
-        "How large a write buffer the group coordinator keeps for reuse.";
+        "Maximum size of a write buffer that the group coordinator retains for reuse.";
     "group.coordinator.rebalance.protocols", List, Is("classic,consumer,streams"),
         SomeOf(&["consumer", "classic", "share", "streams"]), ReadOnly, Used,
-        "The kinds of groups. Must have classic; share and streams are not served yet.";
+        "Enabled group protocols. Must include classic; share and streams are not supported yet.";
     "group.coordinator.threads", Int, Is("4"), AtLeast(1), ReadOnly, WithoutMeaning(Internals),
-        "How many threads the group coordinator has.";
+        "Number of group coordinator threads.";
     "group.initial.rebalance.delay.ms", Int, Is("3000"), Any, ReadOnly, Used,
-        "How long a new classic group waits for more members before its first rebalance.";
+        "Time that a new classic group waits for more members before its first rebalance.";
     "group.max.session.timeout.ms", Int, Is("1800000"), Any, ReadOnly, Used,
-        "The longest session timeout that a member of a classic group may ask for.";
+        "Maximum session timeout that a member of a classic group may request.";
     "group.max.size", Int, Is("2147483647"), AtLeast(1), ReadOnly, Used,
-        "How many members a classic group may have.";
+        "Maximum number of members in a classic group.";
     "group.min.session.timeout.ms", Int, Is("6000"), Any, ReadOnly, Used,
-        "The shortest session timeout that a member of a classic group may ask for.";
+        "Minimum session timeout that a member of a classic group may request.";
     "offset.metadata.max.bytes", Int, Is("4096"), Any, ReadOnly, Used,
-        "How long the text may be that comes with a committed offset.";
+        "Maximum size of the metadata string of a committed offset.";
     "offsets.commit.timeout.ms", Int, Is("5000"), AtLeast(1), ReadOnly, Used,
-        "How long a commit of offsets waits for the replicas of its partition.";
+        "Timeout for replicating an offset commit.";
     "offsets.load.buffer.size", Int, Is("5242880"), AtLeast(1), ReadOnly, Used,
-        "How many bytes are read at a time when groups are loaded.";
+        "Size of each read from __consumer_offsets when groups are loaded.";
     "offsets.retention.check.interval.ms", Long, Is("600000"), AtLeast(1), ReadOnly, Used,
-        "How often it is looked for committed offsets that have run out.";
+        "Interval between checks for expired offsets.";
     "offsets.retention.minutes", Int, Is("10080"), AtLeast(1), ReadOnly, Used,
-        "How long committed offsets outlive the last member of their group.";
+        "Retention time of committed offsets after their group becomes empty.";
     "offsets.topic.compression.codec", Int, Is("0"), Any, ReadOnly, Used,
-        "The number of the codec that committed offsets are stored with.";
+        "Id of the compression codec for __consumer_offsets.";
     "offsets.topic.num.partitions", Int, Is("50"), AtLeast(1), ReadOnly, Used,
-        "How many partitions __consumer_offsets is created with.";
+        "Number of partitions with which __consumer_offsets is created.";
     "offsets.topic.replication.factor", Short, Is("3"), AtLeast(1), ReadOnly, Used,
-        "How many replicas __consumer_offsets is created with.";
+        "Replication factor with which __consumer_offsets is created.";
     "offsets.topic.segment.bytes", Int, Is("104857600"), AtLeast(1), ReadOnly, Used,
-        "How large a segment of __consumer_offsets may get.";
+        "Segment size of __consumer_offsets.";
 };

@@ -4,71 +4,71 @@ use super::*;
 
 pub(super) const NETWORK_KEYS: &[ConfigKey] = keys! {
     "advertised.listeners", List, Null, ListNotEmpty, ReadOnly, Used,
-        "The addresses that clients and other brokers are told to connect to; without it, those \
-         of the listeners.";
+        "Addresses that clients and other brokers use to connect to this node. Defaults to \
+         listeners.";
     "connection.failed.authentication.delay.ms", Int, Is("100"), AtLeast(0), ReadOnly, NotYet,
-        "How long the connection stays open after an authentication that failed.";
+        "Delay before a connection is closed after a failed authentication.";
     "connections.max.idle.ms", Long, Is("600000"), Any, ReadOnly, Used,
-        "Connections that say nothing for this long are closed; a negative value never closes \
-         them.";
+        "Idle time after which a connection is closed. A negative value disables the timeout.";
     "controller.listener.names", List, Required, ListNotEmpty, ReadOnly, Used,
-        "The listeners that the controller is reached at; a broker uses the first.";
+        "Names of the controller's listeners. A broker connects to the first.";
     "controller.socket.timeout.ms", Int, Is("30000"), Any, ReadOnly, WithoutMeaning(Removed),
-        "How long the controller waited on a socket to a broker.";
+        "Socket timeout for connections from the controller to brokers.";
     "delete.records.purgatory.purge.interval.requests", Int, Is("1"), Any, ReadOnly,
         WithoutMeaning(Internals),
-        "After how many requests finished DeleteRecords requests are cleared away.";
+        "Number of requests between purges of the DeleteRecords purgatory.";
     "fetch.max.bytes", Int, Is("57671680"), AtLeast(1024), ReadOnly, Used,
-        "How many bytes one fetch returns at most, but always a whole batch.";
+        "Maximum size of a fetch response. The first batch is returned even if it is larger.";
     "fetch.purgatory.purge.interval.requests", Int, Is("1000"), Any, ReadOnly,
         WithoutMeaning(Internals),
-        "After how many requests finished fetches are cleared away.";
+        "Number of requests between purges of the Fetch purgatory.";
     "inter.broker.listener.name", Text, Null, Any, ReadOnly, Used,
-        "The listener that brokers talk to each other on; without it, the one named as \
+        "Listener for traffic between brokers. Defaults to the listener named by \
          security.inter.broker.protocol.";
     "listener.security.protocol.map", Text,
         Is("SASL_SSL:SASL_SSL,PLAINTEXT:PLAINTEXT,SSL:SSL,SASL_PLAINTEXT:SASL_PLAINTEXT"), Any,
         PerBroker, Used,
-        "Which security protocol each listener speaks, as NAME:PROTOCOL pairs.";
+        "Security protocol of each listener, as NAME:PROTOCOL pairs.";
     "listeners", List, Is("PLAINTEXT://:9092"), ListNotEmpty, PerBroker, Used,
-        "The addresses that the node listens on, each NAME://host:port; an empty host is every \
-         interface.";
+        "Addresses that the node listens on, each as NAME://host:port. An empty host binds all \
+         interfaces.";
     "max.connection.creation.rate", Int, Is("2147483647"), AtLeast(0), ClusterWide, Used,
-        "How many connections a second the broker accepts.";
+        "Maximum number of new connections per second.";
     "max.connections", Int, Is("2147483647"), AtLeast(0), ClusterWide, Used,
-        "How many connections the broker holds open.";
+        "Maximum number of open connections.";
     "max.connections.per.ip", Int, Is("2147483647"), AtLeast(0), ClusterWide, Used,
-        "How many connections one address may hold open.";
+        "Maximum number of open connections from one IP address.";
     "max.connections.per.ip.overrides", Text, Is(""), Any, ClusterWide, Used,
-        "Other limits for single addresses, as address:count pairs.";
+        "Overrides of max.connections.per.ip, as address:count pairs.";
     "max.incremental.fetch.session.cache.slots", Int, Is("1000"), AtLeast(0), ReadOnly, Used,
-        "How many incremental fetch sessions the broker keeps.";
+        "Maximum number of incremental fetch sessions.";
     "max.request.partition.size.limit", Int, Is("2000"), AtLeast(1), ReadOnly, Used,
-        "How many partitions one request may ask for where answers come in pages.";
+        "Maximum number of partitions in one page of a paginated response.";
     "num.io.threads", Int, Is("8"), AtLeast(1), ClusterWide, WithoutMeaning(Internals),
-        "How many threads serve requests.";
+        "Number of request handler threads.";
     "num.network.threads", Int, Is("3"), AtLeast(1), ClusterWide, WithoutMeaning(Internals),
-        "How many threads each listener reads and writes sockets with.";
+        "Number of network threads per listener.";
     "producer.purgatory.purge.interval.requests", Int, Is("1000"), Any, ReadOnly,
         WithoutMeaning(Internals),
-        "After how many requests finished produce requests are cleared away.";
+        "Number of requests between purges of the Produce purgatory.";
     "queued.max.request.bytes", Long, Is("-1"), Any, ReadOnly, Used,
-        "How many bytes of requests may wait before sockets are no longer read; -1 is a quarter \
-         of the memory.";
+        "Total size of queued requests at which the node stops reading from sockets; -1 means a \
+         quarter of the memory.";
     "queued.max.requests", Int, Is("500"), AtLeast(1), ReadOnly, WithoutMeaning(Internals),
-        "How many requests may wait before sockets are no longer read.";
+        "Number of queued requests at which the node stops reading from sockets.";
     "request.timeout.ms", Int, Is("30000"), Any, ReadOnly, Used,
-        "How long a node waits for the answer of another.";
+        "Timeout for requests to other nodes.";
     "socket.connection.setup.timeout.max.ms", Long, Is("30000"), Any, ReadOnly, NotYet,
-        "The longest that connecting to another node may take, after repeated failures.";
+        "Upper bound of the connection timeout, which grows after repeated failures.";
     "socket.connection.setup.timeout.ms", Long, Is("10000"), Any, ReadOnly, NotYet,
-        "How long connecting to another node may take.";
+        "Timeout for connecting to another node.";
     "socket.listen.backlog.size", Int, Is("50"), AtLeast(1), ReadOnly, Used,
-        "How many connections may wait to be accepted; a file without it leaves it to the system.";
+        "Maximum number of connections waiting to be accepted. If unset, the operating system's \
+         limit applies.";
     "socket.receive.buffer.bytes", Int, Is("102400"), Any, ReadOnly, Used,
-        "The receive buffer of sockets; -1 leaves it to the system, and so does a file without it.";
+        "Size of the socket receive buffer. If unset or -1, the operating system chooses it.";
     "socket.request.max.bytes", Int, Is("104857600"), AtLeast(1), ReadOnly, Used,
-        "The largest request that is read.";
+        "Maximum size of a request.";
     "socket.send.buffer.bytes", Int, Is("102400"), Any, ReadOnly, Used,
-        "The send buffer of sockets; -1 leaves it to the system.";
+        "Size of the socket send buffer. If -1, the operating system chooses it.";
 };

@@ -4,54 +4,53 @@ use super::*;
 
 pub(super) const NODE_KEYS: &[ConfigKey] = keys! {
     "alter.config.policy.class.name", Class, Null, Any, ReadOnly, Refused,
-        "A Java class that may refuse changes of configurations.";
+        "Java class that validates configuration changes.";
     "auto.create.topics.enable", Boolean, Is("true"), Any, ReadOnly, Used,
-        "Whether asking for the metadata of a topic that does not exist may create it.";
+        "Whether a Metadata request for an unknown topic may create it.";
     "background.threads", Int, Is("10"), AtLeast(1), ClusterWide, WithoutMeaning(Internals),
-        "How many threads do background work.";
+        "Number of threads for background tasks.";
     "broker.id", Int, Is("-1"), Any, ReadOnly, Used,
-        "The older name of node.id; both must agree when both are set.";
+        "Older name of node.id. If both are set, they must be equal.";
     "broker.rack", Text, Null, Any, ReadOnly, Used,
-        "Where the broker stands; replicas are spread over racks, and consumers may read from \
-         their own.";
+        "Rack of the broker, used for rack-aware replica assignment and follower fetching.";
     "client.quota.callback.class", Class, Null, Any, ReadOnly, Refused,
-        "A Java class that computes the quotas of clients.";
+        "Java class that computes client quotas.";
     "config.providers", List, Is(""), PartsNotEmpty, ClusterWide, Used,
-        "Names of Java classes that fetch values of configurations from elsewhere.";
+        "Names of the providers that resolve configuration values from external sources.";
     #[internal]
     "controller.performance.always.log.threshold.ms", Long, Is("2000"), AtLeast(0), ReadOnly,
         NotYet,
-        "Events of the controller that take longer than this are logged.";
+        "Duration above which a controller event is logged.";
     #[internal]
     "controller.performance.sample.period.ms", Long, Is("60000"), AtLeast(100), ReadOnly, NotYet,
-        "How often the controller logs how long its events take.";
+        "Interval at which the controller logs event durations.";
     "controller.quota.window.num", Int, Is("11"), AtLeast(1), ReadOnly, Used,
-        "How many samples are kept for the quota of changes to topics.";
+        "Number of samples retained for controller mutation quotas.";
     "controller.quota.window.size.seconds", Int, Is("1"), AtLeast(1), ReadOnly, Used,
-        "How long one sample lasts for the quota of changes to topics.";
+        "Duration of one sample for controller mutation quotas.";
     "create.topic.policy.class.name", Class, Null, Any, ReadOnly, Refused,
-        "A Java class that may refuse the creation of topics.";
+        "Java class that validates topic creation.";
     "default.replication.factor", Int, Is("1"), Any, ReadOnly, Used,
-        "How many replicas a topic gets when its creation does not say.";
+        "Replication factor of topics that are created without one.";
     "delete.topic.enable", Boolean, Is("true"), Any, ReadOnly, Used,
         "Whether topics can be deleted.";
     "node.id", Int, Required, AtLeast(0), ReadOnly, Used,
-        "The number of this node in its cluster.";
+        "Id of this node, unique in its cluster.";
     "num.partitions", Int, Is("1"), AtLeast(1), ReadOnly, Used,
-        "How many partitions a topic gets when its creation does not say.";
+        "Number of partitions of topics that are created without a partition count.";
     "process.roles", List, Required, SomeOf(&["broker", "controller"]), ReadOnly, Used,
-        "What the node is: broker, controller or both.";
+        "Roles of the node: broker, controller or both.";
     "quota.window.num", Int, Is("11"), AtLeast(1), ReadOnly, Used,
-        "How many samples are kept for the quotas of clients.";
+        "Number of samples retained for client quotas.";
     "quota.window.size.seconds", Int, Is("1"), AtLeast(1), ReadOnly, Used,
-        "How long one sample lasts for the quotas of clients.";
+        "Duration of one sample for client quotas.";
     #[internal]
     "server.max.startup.time.ms", Long, Is("9223372036854775807"), AtLeast(0), ReadOnly, NotYet,
-        "How long the start may take; for tests.";
+        "Startup timeout; for tests.";
     #[internal]
     "unstable.api.versions.enable", Boolean, Is("false"), Any, ReadOnly, NotYet,
-        "Whether versions of requests that are still in the making are served.";
+        "Whether API versions that are under development are enabled.";
     #[internal]
     "unstable.feature.versions.enable", Boolean, Is("false"), Any, ReadOnly, NotYet,
-        "Whether feature levels that are still in the making may be used.";
+        "Whether feature levels that are under development are enabled.";
 };

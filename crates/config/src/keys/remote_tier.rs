@@ -4,84 +4,82 @@ use super::*;
 
 pub(super) const REMOTE_TIER_KEYS: &[ConfigKey] = keys! {
     "follower.fetch.last.tiered.offset.enable", Boolean, Is("false"), Any, ClusterWide, NotYet,
-        "Whether an empty follower begins behind what is in the remote tier.";
+        "Whether an empty follower skips the records that are already in remote storage.";
     "log.remote.copy.lag.bytes", Long, Is("-1"), AtLeast(-1), ClusterWide, NotYet,
-        "How many bytes follow a segment before it is copied to the remote tier; -1 follows \
+        "Bytes written after a segment before it is copied to remote storage; -1 means \
          log.local.retention.bytes.";
     "log.remote.copy.lag.ms", Long, Is("0"), AtLeast(-1), ClusterWide, NotYet,
-        "How old a segment gets before it is copied to the remote tier; -1 follows \
-         log.local.retention.ms.";
+        "Age at which a segment is copied to remote storage; -1 means log.local.retention.ms.";
     "remote.fetch.max.wait.ms", Int, Is("500"), AtLeast(1), ClusterWide, NotYet,
-        "How long a fetch waits for records from the remote tier.";
+        "Maximum time that a fetch waits for records from remote storage.";
     "remote.list.offsets.request.timeout.ms", Long, Is("30000"), AtLeast(1), ClusterWide, NotYet,
-        "How long a lookup of offsets in the remote tier may take.";
+        "Timeout for an offset lookup in remote storage.";
     "remote.log.index.file.cache.total.size.bytes", Long, Is("1073741824"), AtLeast(1), ClusterWide,
         NotYet,
-        "How much disk the indexes fetched from the remote tier may take.";
+        "Maximum disk space for cached indexes from remote storage.";
     #[internal]
     "remote.log.index.file.cache.ttl.ms", Long, Is("900000"), AtLeast(-1), ReadOnly, NotYet,
-        "How long an index fetched from the remote tier is kept after its last use; -1 is for \
-         ever.";
+        "Time after its last use at which a cached remote index is evicted; -1 means never.";
     "remote.log.manager.copier.thread.pool.size", Int, Is("10"), AtLeast(1), ClusterWide, NotYet,
-        "How many threads copy segments to the remote tier.";
+        "Number of threads that copy segments to remote storage.";
     "remote.log.manager.copy.max.bytes.per.second", Long, Is("9223372036854775807"), AtLeast(1),
         ClusterWide, NotYet,
-        "How many bytes a second are copied to the remote tier.";
+        "Maximum bytes per second copied to remote storage.";
     "remote.log.manager.copy.quota.window.num", Int, Is("11"), AtLeast(1), ReadOnly, NotYet,
-        "How many samples are kept for the limit of copies to the remote tier.";
+        "Number of samples retained for the remote copy quota.";
     "remote.log.manager.copy.quota.window.size.seconds", Int, Is("1"), AtLeast(1), ReadOnly, NotYet,
-        "How long one sample lasts for the limit of copies to the remote tier.";
+        "Duration of one sample for the remote copy quota.";
     "remote.log.manager.expiration.thread.pool.size", Int, Is("10"), AtLeast(1), ClusterWide,
         NotYet,
-        "How many threads remove expired segments from the remote tier.";
+        "Number of threads that delete expired segments from remote storage.";
     "remote.log.manager.fetch.max.bytes.per.second", Long, Is("9223372036854775807"), AtLeast(1),
         ClusterWide, NotYet,
-        "How many bytes a second are fetched from the remote tier.";
+        "Maximum bytes per second fetched from remote storage.";
     "remote.log.manager.fetch.quota.window.num", Int, Is("11"), AtLeast(1), ReadOnly, NotYet,
-        "How many samples are kept for the limit of fetches from the remote tier.";
+        "Number of samples retained for the remote fetch quota.";
     "remote.log.manager.fetch.quota.window.size.seconds", Int, Is("1"), AtLeast(1), ReadOnly,
         NotYet,
-        "How long one sample lasts for the limit of fetches from the remote tier.";
+        "Duration of one sample for the remote fetch quota.";
     "remote.log.manager.follower.thread.pool.size", Int, Is("2"), AtLeast(1), ClusterWide, NotYet,
-        "How many threads followers learn with what the remote tier holds.";
+        "Number of threads with which followers track the offsets in remote storage.";
     "remote.log.manager.task.interval.ms", Long, Is("30000"), AtLeast(1), ReadOnly, NotYet,
-        "How often segments are copied to the remote tier and removed from it.";
+        "Interval at which segments are copied to and deleted from remote storage.";
     #[internal]
     "remote.log.manager.task.retry.backoff.max.ms", Long, Is("30000"), AtLeast(1), ReadOnly, NotYet,
-        "The longest wait before work on the remote tier is tried again.";
+        "Maximum backoff before a failed remote storage task is retried.";
     #[internal]
     "remote.log.manager.task.retry.backoff.ms", Long, Is("500"), AtLeast(1), ReadOnly, NotYet,
-        "The first wait before work on the remote tier is tried again.";
+        "Initial backoff before a failed remote storage task is retried.";
     #[internal]
     "remote.log.manager.task.retry.jitter", Double, Is("0.2"), UpTo(0.5), ReadOnly, NotYet,
-        "Which part of that wait is random.";
+        "Random fraction of the backoff for remote storage tasks.";
     "remote.log.manager.thread.pool.size", Int, Is("2"), AtLeast(1), ReadOnly, NotYet,
-        "The older name of remote.log.manager.follower.thread.pool.size.";
+        "Older name of remote.log.manager.follower.thread.pool.size.";
     "remote.log.metadata.custom.metadata.max.bytes", Int, Is("128"), AtLeast(0), ReadOnly, NotYet,
-        "How many bytes of its own a remote storage plugin may add to a segment's metadata.";
+        "Maximum size of the custom metadata that a remote storage plugin may attach to a segment.";
     "remote.log.metadata.manager.class.name", Text,
         Is("org.apache.kafka.server.log.remote.metadata.storage.\
             TopicBasedRemoteLogMetadataManager"),
         NotEmpty, ReadOnly, WithoutMeaning(Java),
-        "The Java class that keeps the metadata of the remote tier.";
+        "Java class that manages remote log metadata.";
     "remote.log.metadata.manager.class.path", Text, Null, Any, ReadOnly, WithoutMeaning(Java),
-        "Where that class is loaded from.";
+        "Class path of the remote log metadata manager.";
     "remote.log.metadata.manager.impl.prefix", Text, Is("rlmm.config."), NotEmpty, ReadOnly,
         WithoutMeaning(Java),
-        "The prefix of the keys that are handed to that class.";
+        "Prefix of the keys that are passed to the remote log metadata manager.";
     "remote.log.metadata.manager.listener.name", Text, Null, NotEmpty, ReadOnly, NotYet,
-        "The listener that that class connects to.";
+        "Listener that the remote log metadata manager connects to.";
     "remote.log.reader.max.pending.tasks", Int, Is("100"), AtLeast(1), ReadOnly, NotYet,
-        "How many reads from the remote tier may wait.";
+        "Maximum number of queued reads from remote storage.";
     "remote.log.reader.threads", Int, Is("10"), AtLeast(1), ClusterWide, NotYet,
-        "How many threads read from the remote tier.";
+        "Number of threads that read from remote storage.";
     "remote.log.storage.manager.class.name", Text, Null, NotEmpty, ReadOnly, WithoutMeaning(Java),
-        "The Java class that stores segments in the remote tier.";
+        "Java class that stores segments in remote storage.";
     "remote.log.storage.manager.class.path", Text, Null, Any, ReadOnly, WithoutMeaning(Java),
-        "Where that class is loaded from.";
+        "Class path of the remote storage manager.";
     "remote.log.storage.manager.impl.prefix", Text, Is("rsm.config."), NotEmpty, ReadOnly,
         WithoutMeaning(Java),
-        "The prefix of the keys that are handed to that class.";
+        "Prefix of the keys that are passed to the remote storage manager.";
     "remote.log.storage.system.enable", Boolean, Is("false"), Any, ReadOnly, Refused,
-        "Whether topics may have a remote tier.";
+        "Whether tiered storage is enabled.";
 };

@@ -4,51 +4,53 @@ use super::*;
 
 pub(super) const REPLICATION_KEYS: &[ConfigKey] = keys! {
     "alter.log.dirs.replication.quota.window.num", Int, Is("11"), AtLeast(1), ReadOnly, NotYet,
-        "How many samples are kept for the quota of moves between log directories.";
+        "Number of samples retained for the throttle on moves between log directories.";
     "alter.log.dirs.replication.quota.window.size.seconds", Int, Is("1"), AtLeast(1), ReadOnly,
         NotYet,
-        "How long one sample lasts for the quota of moves between log directories.";
+        "Duration of one sample for the throttle on moves between log directories.";
     "auto.leader.rebalance.enable", Boolean, Is("true"), Any, ReadOnly, Used,
-        "Whether leadership is given back to preferred replicas from time to time.";
+        "Whether the controller periodically moves leadership back to preferred replicas.";
     "broker.heartbeat.interval.ms", Int, Is("2000"), Any, ReadOnly, Used,
-        "How often a broker tells the controller that it is alive.";
+        "Interval between a broker's heartbeats to the controller.";
     "broker.session.timeout.ms", Int, Is("9000"), Any, ReadOnly, Used,
-        "How long a broker may be silent before the controller fences it.";
+        "Time without a heartbeat after which the controller fences a broker.";
     "controlled.shutdown.enable", Boolean, Is("true"), Any, ReadOnly, Used,
-        "Whether a broker hands its leaderships over before it stops.";
+        "Whether a broker transfers its leaderships before it shuts down.";
     "initial.broker.registration.timeout.ms", Int, Is("60000"), Any, ReadOnly, Used,
-        "How long a broker that starts tries to register before it gives up and stops.";
+        "Time for which a starting broker tries to register with the controller before it exits.";
     "leader.imbalance.check.interval.seconds", Long, Is("300"), AtLeast(1), ReadOnly, Used,
-        "How often the controller looks whether leaders should move back to preferred replicas.";
+        "Interval between checks for partitions that are not led by their preferred replica.";
     "num.replica.alter.log.dirs.threads", Int, Null, Any, ReadOnly, Used,
-        "How many threads move replicas between log directories.";
+        "Number of threads that move replicas between log directories.";
     "num.replica.fetchers", Int, Is("1"), AtLeast(1), ClusterWide, Used,
-        "How many fetchers copy records from one other broker.";
+        "Number of replica fetchers per source broker.";
     "replica.fetch.backoff.ms", Int, Is("1000"), AtLeast(0), ReadOnly, Used,
-        "How long a follower rests after a partition could not be fetched.";
+        "Backoff after a follower fails to fetch a partition.";
     "replica.fetch.max.bytes", Int, Is("1048576"), AtLeast(0), ReadOnly, Used,
-        "How many bytes of one partition a follower fetches at a time, but always a whole batch.";
+        "Maximum bytes per partition in a follower's fetch. The first batch is returned even if \
+         it is larger.";
     "replica.fetch.min.bytes", Int, Is("1"), Any, ReadOnly, Used,
-        "How many bytes a follower's fetch waits for.";
+        "Minimum bytes that a follower's fetch waits for.";
     "replica.fetch.response.max.bytes", Int, Is("10485760"), AtLeast(0), ReadOnly, Used,
-        "How many bytes a follower fetches at a time in all, but always a whole batch.";
+        "Maximum size of a follower's fetch response. The first batch is returned even if it is \
+         larger.";
     "replica.fetch.wait.max.ms", Int, Is("500"), Any, ReadOnly, Used,
-        "How long a follower's fetch waits for records.";
+        "Maximum time that a follower's fetch waits for records.";
     "replica.high.watermark.checkpoint.interval.ms", Long, Is("5000"), Any, ReadOnly, Used,
-        "How often high watermarks are written to disk.";
+        "Interval at which high watermarks are checkpointed to disk.";
     "replica.lag.time.max.ms", Long, Is("30000"), Any, ReadOnly, Used,
-        "How long a follower may lag behind before it is no longer in sync.";
+        "Time without catching up after which the leader removes a follower from the ISR.";
     "replica.selector.class", Text, Null, Any, ReadOnly, Used,
-        "The Java class that chooses the replica a consumer reads from.";
+        "Name of the Java class that selects the replica from which a consumer fetches.";
     "replica.socket.receive.buffer.bytes", Int, Is("65536"), Any, ReadOnly, NotYet,
-        "The receive buffer of the sockets that followers fetch over.";
+        "Size of the socket receive buffer for replication.";
     "replica.socket.timeout.ms", Int, Is("30000"), Any, ReadOnly, Used,
-        "How long a follower waits on the socket to its leader.";
+        "Socket timeout for a follower's requests to the leader.";
     "replication.quota.window.num", Int, Is("11"), AtLeast(1), ReadOnly, Used,
-        "How many samples are kept for the quotas of replication.";
+        "Number of samples retained for replication throttles.";
     "replication.quota.window.size.seconds", Int, Is("1"), AtLeast(1), ReadOnly, Used,
-        "How long one sample lasts for the quotas of replication.";
+        "Duration of one sample for replication throttles.";
     #[internal]
     "unclean.leader.election.interval.ms", Long, Is("300000"), AtLeast(1), ReadOnly, Used,
-        "How often the controller looks for partitions that need an unclean election.";
+        "Interval between checks for partitions that need an unclean leader election.";
 };

@@ -4,88 +4,90 @@ use super::*;
 
 pub(super) const TOPIC_KEYS: &[ConfigKey] = keys! {
     "cleanup.policy", List, Is("delete"), ListOf(&["compact", "delete"]), ClusterWide, Used,
-        "What becomes of old segments: delete, compact or both; empty keeps everything.";
+        "Cleanup of old segments: delete, compact or both. An empty list retains everything.";
     "compression.gzip.level", Int, Is("-1"), GzipLevel, ClusterWide, Used,
-        "The level used when the server compresses with gzip.";
+        "Compression level when the broker compresses with gzip.";
     "compression.lz4.level", Int, Is("9"), Between(1, 17), ClusterWide, NotYet,
-        "The level used when the server compresses with lz4.";
+        "Compression level when the broker compresses with lz4.";
     "compression.type", Text, Is("producer"),
         OneOf(&["uncompressed", "zstd", "lz4", "snappy", "gzip", "producer"]), ClusterWide, Used,
-        "The codec that batches are stored with; producer keeps what the producer chose.";
+        "Codec of stored batches; producer retains the producer's codec.";
     "compression.zstd.level", Int, Is("3"), Between(-131_072, 22), ClusterWide, Used,
-        "The level used when the server compresses with zstd.";
+        "Compression level when the broker compresses with zstd.";
     "delete.retention.ms", Long, Is("86400000"), AtLeast(0), ClusterWide, Used,
-        "How long tombstones outlive compaction.";
+        "Time for which compaction retains tombstones.";
     "errors.deadletterqueue.group.enable", Boolean, Is("false"), Any, ClusterWide, NotYet,
-        "Whether share groups may write to the topic what they could not process.";
+        "Whether share groups may use this topic as a dead-letter queue.";
     "file.delete.delay.ms", Long, Is("60000"), AtLeast(0), ClusterWide, Used,
-        "How long a deleted file stays on disk under another name.";
+        "Delay between renaming a deleted segment and removing it from disk.";
     "flush.messages", Long, Is("9223372036854775807"), AtLeast(1), ClusterWide, Used,
-        "After how many records the log is synced to disk.";
+        "Number of records after which the log is flushed to disk (fsync).";
     "flush.ms", Long, Is("9223372036854775807"), AtLeast(0), ClusterWide, Used,
-        "How long a record may wait until the log is synced to disk.";
+        "Maximum time before an appended record is flushed to disk (fsync).";
     "follower.replication.throttled.replicas", List, Is(""), ThrottledReplicas, ClusterWide, Used,
-        "The replicas, partition:broker, whose fetching is throttled; an asterisk stands for all.";
+        "Replicas, as partition:broker, that are throttled on the follower side. An asterisk \
+         means all.";
     "index.interval.bytes", Int, Is("4096"), AtLeast(0), ClusterWide, Used,
-        "How many bytes of records lie between two entries of the offset index.";
+        "Bytes of records between two entries of the offset index.";
     #[internal]
     "internal.segment.bytes", Int, Null, Any, ClusterWide, Used,
-        "The size of a segment without a lower bound; for tests.";
+        "Segment size without a lower bound; for tests.";
     "leader.replication.throttled.replicas", List, Is(""), ThrottledReplicas, ClusterWide, Used,
-        "The replicas, partition:broker, that are throttled when they are fetched from; an \
-         asterisk stands for all.";
+        "Replicas, as partition:broker, that are throttled on the leader side. An asterisk means \
+         all.";
     "local.retention.bytes", Long, Is("-2"), AtLeast(-2), ClusterWide, NotYet,
-        "How much of a tiered log stays on local disk; -2 follows retention.bytes.";
+        "Maximum size of a tiered log on local disk; -2 means retention.bytes.";
     "local.retention.ms", Long, Is("-2"), AtLeast(-2), ClusterWide, NotYet,
-        "How long a tiered log stays on local disk; -2 follows retention.ms.";
+        "Retention time of a tiered log on local disk; -2 means retention.ms.";
     "max.compaction.lag.ms", Long, Is("9223372036854775807"), AtLeast(1), ClusterWide, Used,
-        "How long a record may stay out of compaction.";
+        "Maximum time for which a record remains uncompacted.";
     "max.decompressed.message.bytes", Int, Is("2147483639"), Between(1, 2_147_483_639), ClusterWide,
         Used,
-        "The largest record that is accepted in a compressed batch.";
+        "Maximum size of a record in a compressed batch.";
     "max.message.bytes", Int, Is("1048588"), AtLeast(0), ClusterWide, Used,
-        "The largest batch of records that is accepted, after compression. Before it, a batch may \
-         have 64 times as much, and 64 MiB in any case.";
+        "Maximum size of a record batch after compression. The uncompressed limit is 64 times \
+         this value, and at least 64 MiB.";
     "message.timestamp.after.max.ms", Long, Is("3600000"), AtLeast(0), ClusterWide, Used,
-        "How far the timestamp of a record may be ahead of the broker's clock.";
+        "Maximum time by which a record's timestamp may be ahead of the broker's clock.";
     "message.timestamp.before.max.ms", Long, Is("9223372036854775807"), AtLeast(0), ClusterWide,
         Used,
-        "How far the timestamp of a record may be behind the broker's clock.";
+        "Maximum time by which a record's timestamp may be behind the broker's clock.";
     "message.timestamp.type", Text, Is("CreateTime"), OneOf(&["CreateTime", "LogAppendTime"]),
         ClusterWide, Used,
-        "Whether records carry the time of their creation or of their append.";
+        "Whether record timestamps are the producer's creation time or the broker's append time.";
     "min.cleanable.dirty.ratio", Double, Is("0.5"), UpTo(1.0), ClusterWide, Used,
-        "Which part of the log must be new before it is compacted.";
+        "Minimum uncompacted fraction of a log before it is compacted.";
     "min.compaction.lag.ms", Long, Is("0"), AtLeast(0), ClusterWide, Used,
-        "How long a record is kept from compaction.";
+        "Minimum time for which a record remains uncompacted.";
     "min.insync.replicas", Int, Is("1"), AtLeast(1), ClusterWide, Used,
-        "How many replicas must be in sync for a write with acks=all.";
+        "Minimum ISR size. Below it, writes with acks=all are rejected and new records are not \
+         visible to consumers.";
     "preallocate", Boolean, Is("false"), Any, ClusterWide, Used,
-        "Whether new segments are allocated on disk in full.";
+        "Whether new segment files are preallocated on disk.";
     "remote.copy.lag.bytes", Long, Is("-1"), AtLeast(-1), ClusterWide, NotYet,
-        "How many bytes follow a segment before it is copied to the remote tier; -1 follows \
+        "Bytes written after a segment before it is copied to remote storage; -1 means \
          local.retention.bytes.";
     "remote.copy.lag.ms", Long, Is("0"), AtLeast(-1), ClusterWide, NotYet,
-        "How old a segment gets before it is copied to the remote tier; -1 follows \
-         local.retention.ms.";
+        "Age at which a segment is copied to remote storage; -1 means local.retention.ms.";
     "remote.log.copy.disable", Boolean, Is("false"), Any, ClusterWide, NotYet,
-        "Whether the topic's remote tier only is read and no longer added to.";
+        "Whether the topic's remote storage is read-only.";
     "remote.log.delete.on.disable", Boolean, Is("false"), Any, ClusterWide, NotYet,
-        "Whether the remote segments are deleted when the remote tier is switched off.";
+        "Whether remote segments are deleted when tiered storage is disabled.";
     "remote.storage.enable", Boolean, Is("false"), Any, ClusterWide, Refused,
-        "Whether the topic has a remote tier.";
+        "Whether the topic uses tiered storage.";
     "retention.bytes", Long, Is("-1"), Any, ClusterWide, Used,
-        "The oldest segments are deleted while a partition is larger than this; -1 is no limit.";
+        "Size of a partition above which its oldest segments are deleted; -1 means no limit.";
     "retention.ms", Long, Is("604800000"), AtLeast(-1), ClusterWide, Used,
-        "How long records are kept; -1 is for ever.";
+        "Retention time of records; -1 means no limit.";
     "segment.bytes", Int, Is("1073741824"), AtLeast(1_048_576), ClusterWide, Used,
-        "How large a segment may get before a new one is begun.";
+        "Size at which a new segment is rolled.";
     "segment.index.bytes", Int, Is("10485760"), AtLeast(4), ClusterWide, Used,
-        "How large an offset or time index may get; a full one ends its segment.";
+        "Maximum size of an offset or time index. A full index rolls the segment.";
     "segment.jitter.ms", Long, Is("0"), AtLeast(0), ClusterWide, Used,
-        "Up to how much earlier a segment is rolled at random.";
+        "Maximum random time subtracted from the segment roll time.";
     "segment.ms", Long, Is("604800000"), AtLeast(1), ClusterWide, Used,
-        "After how long a new segment is begun, full or not.";
+        "Time after which a new segment is rolled, even if the active one is not full.";
     "unclean.leader.election.enable", Boolean, Is("false"), Any, ClusterWide, Used,
-        "Whether a replica that is not in sync may lead when no other is left.";
+        "Whether a replica outside the ISR may become leader as a last resort, which can lose \
+         records.";
 };
