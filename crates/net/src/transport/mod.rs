@@ -25,8 +25,13 @@ pub use address::Address;
 
 /// A network.
 pub trait Transport: Debug + Send + Sync {
-    /// Listens at an address; an empty host means all addresses of the node, port 0 a free port.
-    fn listen<'a>(&'a self, address: &'a Address) -> BoxFuture<'a, io::Result<Box<dyn Acceptor>>>;
+    /// Reserves an address; an empty host means all addresses of the node, port 0 a free port.
+    fn bind<'a>(&'a self, address: &'a Address) -> BoxFuture<'a, io::Result<Box<dyn Binding>>>;
+
+    /// Binds an address and listens on it at once.
+    fn listen<'a>(&'a self, address: &'a Address) -> BoxFuture<'a, io::Result<Box<dyn Acceptor>>> {
+        Box::pin(async move { self.bind(address).await?.listen() })
+    }
 
     /// Connects to an address.
     fn connect<'a>(&'a self, address: &'a Address) -> BoxFuture<'a, io::Result<Connection>>;
@@ -38,7 +43,18 @@ pub trait Transport: Debug + Send + Sync {
     fn host_name(&self) -> String;
 }
 
-/// A bound address; free again when this is dropped.
+/// A reserved address that refuses connections; free again when this is dropped.
+pub trait Binding: Debug + Send + Sync {
+    /// Starts to queue connections. The acceptor belongs to the current runtime.
+    ///
+    /// # Errors
+    /// When the system refuses; the address is free again then.
+    fn listen(self: Box<Self>) -> io::Result<Box<dyn Acceptor>>;
+
+    fn local_address(&self) -> SocketAddr;
+}
+
+/// A listening address; free again when this is dropped.
 pub trait Acceptor: Debug + Send + Sync {
     /// The next connection. Cancel safe.
     fn accept(&self) -> BoxFuture<'_, io::Result<Connection>>;

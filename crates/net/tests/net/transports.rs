@@ -78,6 +78,22 @@ async fn nobody_listens_is_told_at_once_and_a_port_is_taken_once(transport: &dyn
     assert_eq!(refused.kind(), ErrorKind::ConnectionRefused);
 }
 
+async fn a_bound_address_is_reserved_and_refuses_until_it_listens(transport: &dyn Transport) {
+    let mut address = Address::new("127.0.0.1", 0);
+    // In the second round a connection of the first still lingers on the port.
+    for _ in 0..2 {
+        let binding = transport.bind(&address).await.unwrap();
+        address = binding.local_address().into();
+        assert_eq!(transport.bind(&address).await.unwrap_err().kind(), ErrorKind::AddrInUse);
+        let refused = transport.connect(&address).await.unwrap_err();
+        assert_eq!(refused.kind(), ErrorKind::ConnectionRefused);
+        let acceptor = binding.listen().unwrap();
+        let (near, far) = tokio::join!(transport.connect(&address), acceptor.accept());
+        drop(far.unwrap());
+        assert_eq!(near.unwrap().reader.read(&mut [0]).await.unwrap(), 0);
+    }
+}
+
 async fn an_ip_address_is_its_own(transport: &dyn Transport) {
     for address in ["127.0.0.1", "::1"] {
         let found = transport.resolve(address).await.unwrap();
@@ -166,6 +182,7 @@ contract! {
     a_half_closed_connection_goes_on_in_the_other_direction
     writing_to_a_peer_that_is_gone_fails
     nobody_listens_is_told_at_once_and_a_port_is_taken_once
+    a_bound_address_is_reserved_and_refuses_until_it_listens
     an_ip_address_is_its_own
     this_machine_has_a_name
     slices_of_files_are_sent_between_bytes

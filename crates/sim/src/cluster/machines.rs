@@ -15,7 +15,7 @@ use broker::node::{Node, NodeDirectories};
 use net::BoxFuture;
 use net::timers::Timers;
 use net::transport::memory::{MemoryNetwork, MemoryTransport};
-use net::transport::{Acceptor, Address, Connection, Transport};
+use net::transport::{Address, Binding, Connection, Transport};
 use quorum::format;
 use std::collections::BTreeMap;
 use std::future::pending;
@@ -263,11 +263,11 @@ async fn live(
 }
 
 impl Transport for LiveTransport {
-    fn listen<'a>(&'a self, address: &'a Address) -> BoxFuture<'a, io::Result<Box<dyn Acceptor>>> {
+    fn bind<'a>(&'a self, address: &'a Address) -> BoxFuture<'a, io::Result<Box<dyn Binding>>> {
         Box::pin(async move {
             match self.is_dead.load(Ordering::Relaxed) {
                 true => pending().await,
-                false => self.transport.listen(address).await,
+                false => self.transport.bind(address).await,
             }
         })
     }

@@ -11,7 +11,7 @@ mod network;
 mod pipe;
 mod random;
 
-use super::{Acceptor, Address, Connection, Transport};
+use super::{Acceptor, Address, Binding, Connection, Transport};
 use crate::BoxFuture;
 use network::Shared;
 use std::io;
@@ -105,15 +105,15 @@ impl Default for MemoryFaults {
 }
 
 impl Transport for MemoryTransport {
-    fn listen<'a>(&'a self, address: &'a Address) -> BoxFuture<'a, io::Result<Box<dyn Acceptor>>> {
+    fn bind<'a>(&'a self, address: &'a Address) -> BoxFuture<'a, io::Result<Box<dyn Binding>>> {
         Box::pin(async move {
-            let (local, id, arrivals) = self.shared.listen(self.node, address)?;
+            let (local, id, arrivals) = self.shared.bind(self.node, address)?;
             Ok(Box::new(MemoryAcceptor {
                 shared: Arc::clone(&self.shared),
                 local,
                 id,
                 arrivals: Mutex::new(arrivals),
-            }) as Box<dyn Acceptor>)
+            }) as Box<dyn Binding>)
         })
     }
 
@@ -132,6 +132,17 @@ impl Transport for MemoryTransport {
 
     fn host_name(&self) -> String {
         self.name.clone()
+    }
+}
+
+impl Binding for MemoryAcceptor {
+    fn listen(self: Box<Self>) -> io::Result<Box<dyn Acceptor>> {
+        self.shared.start_listening(self.local, self.id);
+        Ok(self)
+    }
+
+    fn local_address(&self) -> SocketAddr {
+        self.local
     }
 }
 

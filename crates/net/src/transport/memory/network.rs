@@ -39,6 +39,8 @@ struct State {
 #[derive(Debug)]
 struct Listener {
     id: u64,
+    /// Until then the address is only bound, and refuses connections.
+    is_listening: bool,
     arrivals: mpsc::Sender<Connection>,
 }
 
@@ -71,7 +73,7 @@ impl Shared {
         self.lock().faults = faults;
     }
 
-    pub(super) fn listen(
+    pub(super) fn bind(
         &self,
         node: IpAddr,
         address: &Address,
@@ -91,9 +93,17 @@ impl Shared {
         let (sender, arrivals) = mpsc::channel(BACKLOG_COUNT);
         state.next_id += 1;
         let id = state.next_id;
-        let listener = Listener { id, arrivals: sender };
+        let listener = Listener { id, is_listening: false, arrivals: sender };
         state.listeners.insert(local, listener);
         Ok((local, id, arrivals))
+    }
+
+    pub(super) fn start_listening(&self, local: SocketAddr, id: u64) {
+        let mut state = self.lock();
+        // A crash has removed the address, and the next life of the node may have bound it.
+        if let Some(listener) = state.listeners.get_mut(&local).filter(|it| it.id == id) {
+            listener.is_listening = true;
+        }
     }
 
     pub(super) fn stop_listening(&self, local: SocketAddr, id: u64) {
@@ -126,7 +136,8 @@ impl Shared {
     ) -> io::Result<(Connection, Connection, mpsc::Sender<Connection>)> {
         let mut state = self.lock();
         let peer = SocketAddr::new(state.resolve(&address.host)?, address.port);
-        let listener = state.listeners.get(&peer).ok_or_else(|| refused(address))?;
+        let listener = state.listeners.get(&peer).filter(|listener| listener.is_listening);
+        let listener = listener.ok_or_else(|| refused(address))?;
         let arrivals = listener.arrivals.clone();
         let local = SocketAddr::new(node, state.free_port(node));
         let there = state.pipe(local, peer);

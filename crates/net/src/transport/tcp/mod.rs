@@ -2,9 +2,10 @@
 //!
 //! Not the job of this module: frames, limits, or TLS.
 
+mod listen;
 mod send_file;
 
-use super::{Acceptor, Address, Connection, Transport, WriteHalf};
+use super::{Address, Binding, Connection, Transport, WriteHalf};
 use crate::BoxFuture;
 use crate::file_slice::FileSlice;
 use rustix::system::uname;
@@ -14,7 +15,7 @@ use std::pin::Pin;
 use std::task::{Context, Poll};
 use tokio::io::AsyncWrite;
 use tokio::net::tcp::OwnedWriteHalf;
-use tokio::net::{TcpListener, TcpSocket, TcpStream, lookup_host};
+use tokio::net::{TcpSocket, TcpStream, lookup_host};
 
 #[derive(Debug, Clone)]
 pub struct TcpTransport {
@@ -33,12 +34,6 @@ pub struct TcpOptions {
     pub listen_backlog_size: Option<u32>,
 }
 
-#[derive(Debug)]
-struct TcpAcceptor {
-    listener: TcpListener,
-    local: SocketAddr,
-}
-
 struct TcpWriteHalf {
     stream: OwnedWriteHalf,
 }
@@ -46,20 +41,6 @@ struct TcpWriteHalf {
 impl TcpTransport {
     pub const fn new(options: TcpOptions) -> Self {
         Self { options }
-    }
-
-    async fn bind(&self, address: &Address) -> io::Result<TcpListener> {
-        first_that_works(address, |candidate| {
-            let bound = self.socket(candidate).and_then(|socket| {
-                // A restarted node can bind its port although old connections still linger on it.
-                socket.set_reuseaddr(true)?;
-                socket.bind(candidate)?;
-                // The system lowers a size above its own limit.
-                socket.listen(self.options.listen_backlog_size.unwrap_or(u32::MAX))
-            });
-            async move { bound }
-        })
-        .await
     }
 
     async fn open(&self, address: &Address) -> io::Result<TcpStream> {
@@ -88,12 +69,8 @@ impl TcpTransport {
 }
 
 impl Transport for TcpTransport {
-    fn listen<'a>(&'a self, address: &'a Address) -> BoxFuture<'a, io::Result<Box<dyn Acceptor>>> {
-        Box::pin(async move {
-            let listener = self.bind(address).await?;
-            let local = listener.local_addr()?;
-            Ok(Box::new(TcpAcceptor { listener, local }) as Box<dyn Acceptor>)
-        })
+    fn bind<'a>(&'a self, address: &'a Address) -> BoxFuture<'a, io::Result<Box<dyn Binding>>> {
+        Box::pin(async move { Ok(Box::new(listen::bind(self, address).await?) as Box<_>) })
     }
 
     fn connect<'a>(&'a self, address: &'a Address) -> BoxFuture<'a, io::Result<Connection>> {
@@ -117,29 +94,6 @@ impl Transport for TcpTransport {
 
     fn host_name(&self) -> String {
         uname().nodename().to_string_lossy().into_owned()
-    }
-}
-
-impl Acceptor for TcpAcceptor {
-    fn accept(&self) -> BoxFuture<'_, io::Result<Connection>> {
-        Box::pin(async {
-            loop {
-                // A client that has already reset its connection is ignored.
-                match self.listener.accept().await {
-                    Ok((stream, peer)) => {
-                        if let Ok(connection) = into_connection(stream, peer) {
-                            return Ok(connection);
-                        }
-                    }
-                    Err(error) if error.kind() == ErrorKind::ConnectionAborted => {}
-                    Err(error) => return Err(error),
-                }
-            }
-        })
-    }
-
-    fn local_address(&self) -> SocketAddr {
-        self.local
     }
 }
 
