@@ -96,7 +96,8 @@ pub(crate) fn answer<'m>(
     Ok(Answer { outcome: Outcome::Reply(reply), throttle })
 }
 
-/// Answers when the answer is there; the next request of the connection begins meanwhile.
+/// Responds once the future completes. The next request of the connection waits for that, unless
+/// both are Produce requests.
 pub(crate) fn later(
     answer: impl Future<Output = Result<Answer, Unanswerable>> + Send + 'static,
 ) -> Handled {

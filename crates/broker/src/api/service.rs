@@ -7,6 +7,7 @@ use crate::quotas::Usage;
 use net::BoxFuture;
 use net::frame_budget::FrameBudget;
 use net::server::{Handled, Request, Service};
+use protocol::ApiKey;
 use std::sync::Arc;
 
 /// Serves the requests of one kind of listener.
@@ -24,6 +25,12 @@ impl<S: Served> NodeService<S> {
 impl<S: Served> Service for NodeService<S> {
     fn share(&self, start: &[u8]) -> Option<FrameBudget> {
         self.server.share(&self.shares, start)
+    }
+
+    /// Appends happen in request order, and a Produce response shows no state that an earlier
+    /// Produce could have changed while it waited for its acknowledgement.
+    fn is_pipelined(&self, api_key: ApiKey) -> bool {
+        api_key == ApiKey::Produce
     }
 
     fn call(self: Arc<Self>, request: Request) -> BoxFuture<'static, Handled> {

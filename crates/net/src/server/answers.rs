@@ -11,10 +11,11 @@ use super::service::{Answer, Outcome};
 use crate::BoxFuture;
 use crate::request_context::RequestContext;
 use crate::transport::WriteHalf;
+use std::future::poll_fn;
+use std::task::Poll;
 use std::time::Duration;
 use tokio::sync::mpsc::{self, error::TryRecvError};
 use tokio::sync::watch;
-use tokio::task::JoinHandle;
 use tokio::time::Instant;
 
 /// A request whose answer has not been sent.
@@ -29,11 +30,8 @@ pub(super) struct Pending {
 pub(super) enum Stage {
     /// The answer, and the time when it was complete.
     Done(Answer, Instant),
-    Later(Waiting),
+    Later(BoxFuture<'static, Answer>),
 }
-
-/// A task that is aborted when dropped.
-pub(super) struct Waiting(JoinHandle<(Answer, Instant)>);
 
 struct Outgoing<'a> {
     shared: &'a Shared,
@@ -78,37 +76,16 @@ pub(super) async fn write(
     outgoing.output.shut_down().await
 }
 
-impl Stage {
-    pub(super) fn later(rest: BoxFuture<'static, Answer>) -> Self {
-        Self::Later(Waiting(tokio::spawn(async {
-            let answer = rest.await;
-            (answer, Instant::now())
-        })))
-    }
-}
-
-impl Drop for Waiting {
-    fn drop(&mut self) {
-        self.0.abort();
-    }
-}
-
 impl Outgoing<'_> {
     /// Sends one answer; returns whether the connection goes on.
     async fn answer(&mut self, pending: Pending) -> Result<bool, CloseReason> {
+        let has_waited = matches!(pending.stage, Stage::Later(_));
         let (answer, completed_at) = match pending.stage {
             Stage::Done(answer, completed_at) => (answer, completed_at),
-            Stage::Later(mut waiting) => {
-                if !waiting.0.is_finished() {
-                    self.flush().await?;
-                }
-                let finished = tokio::select! {
-                    biased;
-                    finished = &mut waiting.0 => finished,
-                    () = is_set(&mut self.reading_end) => return Ok(false),
-                };
-                finished.map_err(|error| CloseReason::Handler(error.to_string()))?
-            }
+            Stage::Later(later) => match self.complete(later).await? {
+                Some(answer) => (answer, Instant::now()),
+                None => return Ok(false),
+            },
         };
         let send_started_at = Instant::now();
         let response_bytes = match answer.outcome {
@@ -126,6 +103,9 @@ impl Outgoing<'_> {
         if answer.throttle > Duration::ZERO {
             self.flow.mute_until(send_started_at + answer.throttle);
         }
+        if has_waited {
+            self.flow.end_wait();
+        }
         let times = RequestTimes {
             received_at: pending.context.received_at,
             started_at: pending.started_at,
@@ -137,6 +117,24 @@ impl Outgoing<'_> {
         let sizes = RequestSizes { request_bytes: pending.request_bytes, response_bytes };
         self.unflushed.push((pending.context, times, sizes));
         Ok(true)
+    }
+
+    /// Waits for a response, and sends the earlier ones first if it is not ready. Returns none if
+    /// reading ends before it is complete.
+    async fn complete(
+        &mut self,
+        mut later: BoxFuture<'static, Answer>,
+    ) -> Result<Option<Answer>, CloseReason> {
+        let first_poll = poll_fn(|context| Poll::Ready(later.as_mut().poll(context))).await;
+        if let Poll::Ready(answer) = first_poll {
+            return Ok(Some(answer));
+        }
+        self.flush().await?;
+        tokio::select! {
+            biased;
+            answer = later => Ok(Some(answer)),
+            () = is_set(&mut self.reading_end) => Ok(None),
+        }
     }
 
     async fn flush(&mut self) -> Result<(), CloseReason> {

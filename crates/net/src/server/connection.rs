@@ -3,6 +3,9 @@
 //!
 //! Invariants:
 //! - No more requests than allowed are in flight; beyond that nothing is read.
+//! - A request starts after the previous response is complete, unless both are of one pipelined API.
+//! - Behind a waiting request that is not pipelined only the size of the next frame is read, so a
+//!   long poll cannot hold on to the frame budget.
 //! - While the budget is used up, nothing is read, and the client does not time out for it.
 //! - A handler that has begun runs to its end, also if the connection ends.
 
@@ -17,6 +20,7 @@ use crate::framing::{Frame, FrameError, FrameReader, Progress};
 use crate::request_context::{ConnectionContext, RequestContext};
 use crate::timers::{Sleep, Timers};
 use crate::transport::Connection;
+use protocol::ApiKey;
 use std::sync::Arc;
 use std::time::Duration;
 use tokio::io::AsyncRead;
@@ -43,6 +47,8 @@ struct Incoming {
     drain: watch::Receiver<bool>,
     timeouts: Timeouts,
     alarm: Sleep,
+    /// The API of the last request that started, if it is pipelined.
+    pipelined_api: Option<ApiKey>,
 }
 
 /// Reasons why reading has ended.
@@ -76,6 +82,7 @@ pub(super) async fn serve(
         context,
         drain,
         timeouts,
+        pipelined_api: None,
     };
     let reading = async {
         let end = incoming.run(queue).await;
@@ -106,10 +113,11 @@ impl Incoming {
                 Ok(frame) => frame,
                 Err(end) => return end,
             };
-            let pending = match handle(&self.shared, &self.context, &self.flow, frame).await {
-                Ok(pending) => pending,
-                Err(reason) => return End::Reason(reason),
+            let request = match self.next_to_start(frame, &queue).await {
+                Ok(request) => request,
+                Err(end) => return end,
             };
+            let pending = handle(&self.shared, &self.flow, request).await;
             let cause = pending.close_cause().map(str::to_owned);
             permit.send(pending);
             if let Some(cause) = cause {
@@ -124,7 +132,11 @@ impl Incoming {
             let muted_until = muted_until.filter(|until| *until > Instant::now());
             let unmuted = sleep_if(&self.shared.timers, muted_until);
             let is_waiting = muted_until.is_some() || self.frames.needs_charge();
-            // A client that is muted, or waits for the budget, does not time out.
+            let is_blocked = self.frames.needs_charge()
+                && self.pipelined_api.is_none()
+                && self.flow.has_waiting_requests();
+            let may_read = muted_until.is_none() && !is_blocked;
+            // A client that is muted, or waits for its turn or the budget, does not time out.
             if !is_waiting && self.alarm.deadline() > self.timeouts.deadline() {
                 self.alarm.reset(self.timeouts.deadline());
             }
@@ -134,7 +146,8 @@ impl Incoming {
                 () = is_set(&mut self.drain) => return Err(End::Reason(CloseReason::Drained)),
                 () = unmuted, if muted_until.is_some() => self.timeouts.restart(Instant::now()),
                 _ = self.mute.changed() => {}
-                step = step(&mut self.frames, &self.shared), if muted_until.is_none() => {
+                () = self.flow.responses_complete(), if is_blocked => {}
+                step = step(&mut self.frames, &self.shared), if may_read => {
                     let now = Instant::now();
                     match step.map_err(|error| End::Reason(error.into()))? {
                         None => self.timeouts.restart(now),
@@ -151,6 +164,26 @@ impl Incoming {
         }
     }
 
+    /// Reads the header of a request, and waits until the request may start.
+    async fn next_to_start(
+        &mut self,
+        frame: Frame,
+        queue: &mpsc::Sender<Pending>,
+    ) -> Result<Request, End> {
+        let header = RequestContext::read(&self.context, frame.bytes(), Instant::now());
+        let (context, body_position) = header.map_err(|error| End::Reason(error.into()))?;
+        let api_key = context.api_key;
+        if self.pipelined_api != Some(api_key) && self.flow.has_waiting_requests() {
+            tokio::select! {
+                biased;
+                () = queue.closed() => return Err(End::AnswersEnded),
+                () = self.flow.responses_complete() => {}
+            }
+        }
+        self.pipelined_api = self.shared.service.is_pipelined(api_key).then_some(api_key);
+        Ok(Request { context, frame, body_position })
+    }
+
     fn check_timeouts(&mut self) -> Result<(), End> {
         let in_flight = self.flow.has_requests();
         self.timeouts.on_answer(self.flow.last_answer_at());
@@ -162,19 +195,10 @@ impl Incoming {
     }
 }
 
-/// Starts a request, and waits until the next one may begin.
-async fn handle(
-    shared: &Shared,
-    connection: &Arc<ConnectionContext>,
-    flow: &Flow,
-    frame: Frame,
-) -> Result<Pending, CloseReason> {
-    let received_at = Instant::now();
-    let (context, body_position) = RequestContext::read(connection, frame.bytes(), received_at)?;
-    let request_bytes = frame.bytes().len();
-    let request = Request { context: context.clone(), frame, body_position };
+/// Runs the handler of a request.
+async fn handle(shared: &Shared, flow: &Flow, request: Request) -> Pending {
+    let (context, request_bytes) = (request.context.clone(), request.frame.bytes().len());
     flow.begin_request();
-    // Requests begin as soon as it is their turn, so the queue ends here.
     let started_at = Instant::now();
     let handled = Arc::clone(&shared.service).call(request).await;
     let handled_at = Instant::now();
@@ -185,9 +209,12 @@ async fn handle(
             }
             Stage::Done(answer, handled_at)
         }
-        Handled::Later(rest) => Stage::later(rest),
+        Handled::Later(rest) => {
+            flow.begin_wait();
+            Stage::Later(rest)
+        }
     };
-    Ok(Pending { context, request_bytes, started_at, handled_at, stage })
+    Pending { context, request_bytes, started_at, handled_at, stage }
 }
 
 /// Charges the budget if needed, or reads once.

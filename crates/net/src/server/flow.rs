@@ -2,12 +2,15 @@
 
 use std::sync::atomic::{AtomicU64, AtomicUsize, Ordering};
 use std::time::Duration;
-use tokio::sync::watch;
+use tokio::sync::{Notify, watch};
 use tokio::time::Instant;
 
 #[derive(Debug)]
 pub(super) struct Flow {
     in_flight_count: AtomicUsize,
+    /// Requests in flight whose response is not complete yet.
+    waiting_count: AtomicUsize,
+    wait_ended: Notify,
     begun_at: Instant,
     /// Time of the last answer, since the start of the connection.
     answered_ms: AtomicU64,
@@ -19,6 +22,8 @@ impl Flow {
     pub(super) fn new() -> Self {
         Self {
             in_flight_count: AtomicUsize::new(0),
+            waiting_count: AtomicUsize::new(0),
+            wait_ended: Notify::new(),
             begun_at: Instant::now(),
             answered_ms: AtomicU64::new(0),
             muted_until: watch::channel(None).0,
@@ -28,6 +33,29 @@ impl Flow {
 
     pub(super) fn begin_request(&self) {
         self.in_flight_count.fetch_add(1, Ordering::Relaxed);
+    }
+
+    /// Counts a request whose response has to wait.
+    pub(super) fn begin_wait(&self) {
+        self.waiting_count.fetch_add(1, Ordering::Relaxed);
+    }
+
+    /// Counts a response that had to wait and is complete.
+    pub(super) fn end_wait(&self) {
+        if self.waiting_count.fetch_sub(1, Ordering::Relaxed) == 1 {
+            self.wait_ended.notify_one();
+        }
+    }
+
+    pub(super) fn has_waiting_requests(&self) -> bool {
+        self.waiting_count.load(Ordering::Relaxed) > 0
+    }
+
+    /// Completes when the responses to all requests in flight are complete.
+    pub(super) async fn responses_complete(&self) {
+        while self.has_waiting_requests() {
+            self.wait_ended.notified().await;
+        }
     }
 
     /// Counts an answer that has been sent.

@@ -1,23 +1,30 @@
 //! The interface between a server and the handlers of its requests.
 //!
-//! Requests of a connection *begin* in order, one after the other: Kafka handles one request of a
-//! connection at a time, and producers without sequence numbers rely on it. A request that only
-//! waits (for acks, bytes, members of a group) does not hold up the next one: the wait is returned
-//! as [`Handled::Later`], and the answers are put in order again.
+//! A request starts only after the response to the previous request on its connection is complete,
+//! as in Kafka. Clients rely on it: a later response never shows older state than an earlier one.
+//! The one exception is a run of requests of an API that [`Service::is_pipelined`]. They start in
+//! order while earlier ones still wait ([`Handled::Later`]), and their responses leave in order.
 
 use super::reply::Reply;
 use crate::BoxFuture;
 use crate::frame_budget::FrameBudget;
 use crate::framing::Frame;
 use crate::request_context::RequestContext;
+use protocol::ApiKey;
 use std::fmt;
 use std::sync::Arc;
 use std::time::Duration;
 
 pub trait Service: Send + Sync + 'static {
-    /// Handles one request up to the point where the next one of its connection may begin. The
-    /// future is run to its end even if the client goes away, except when a drain runs out of time.
+    /// Handles one request up to the point where it only has to wait. The future runs to its end
+    /// even if the client disconnects, except when a drain times out.
     fn call(self: Arc<Self>, request: Request) -> BoxFuture<'static, Handled>;
+
+    /// Whether a request of this API may start while earlier requests of the same API wait. Only
+    /// for APIs where a client cannot observe the difference.
+    fn is_pipelined(&self, _api_key: ApiKey) -> bool {
+        false
+    }
 
     /// A second budget for a request, given its first bytes: that of the resource that it will wait
     /// for.
@@ -36,10 +43,11 @@ pub struct Request {
     pub body_position: usize,
 }
 
-/// The state of a request when the next one may begin.
+/// The state of a request after its handler has returned.
 pub enum Handled {
     Done(Answer),
-    /// The answer has to wait. Dropped when the client goes away.
+    /// The response has to wait. The future is polled once all earlier responses of the connection
+    /// are complete, and dropped when the client disconnects.
     Later(BoxFuture<'static, Answer>),
 }
 

@@ -13,12 +13,13 @@ use net::server::{
 use net::timers::Timers;
 use net::transport::memory::{MemoryFaults, MemoryNetwork, MemoryTransport};
 use net::transport::{Address, Transport};
+use protocol::ApiKey;
 use protocol::generated::{ApiVersionsRequest, ApiVersionsResponse, FetchResponse, fetch_response};
 use protocol::wire::{Message, Reader, Records};
 use std::collections::BTreeMap;
 use std::io;
 use std::net::SocketAddr;
-use std::sync::atomic::AtomicU64;
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 use tokio::sync::mpsc;
@@ -31,6 +32,8 @@ pub(crate) struct Script {
     pub(crate) timers: Timers,
     pub(crate) begun: Mutex<Vec<i32>>,
     pub(crate) slice: Option<FileSlice>,
+    /// Whether ApiVersions is pipelined.
+    pub(crate) is_pipelined: AtomicBool,
 }
 
 /// The events of a server.
@@ -88,7 +91,12 @@ pub(crate) async fn start_limited(
 ) -> Node {
     let timers = Timers::start();
     let budget = FrameBudget::new(32 << 20);
-    let script = Arc::new(Script { timers: timers.clone(), begun: Mutex::default(), slice });
+    let script = Arc::new(Script {
+        timers: timers.clone(),
+        begun: Mutex::default(),
+        slice,
+        is_pipelined: AtomicBool::new(false),
+    });
     let (sender, events) = mpsc::channel(10_000);
     let record = Arc::new(Record { events: sender, times: Mutex::default() });
     let parts = ServerParts {
@@ -142,6 +150,10 @@ impl Node {
 }
 
 impl Service for Script {
+    fn is_pipelined(&self, api_key: ApiKey) -> bool {
+        api_key == ApiKey::ApiVersions && self.is_pipelined.load(Ordering::Relaxed)
+    }
+
     fn call(self: Arc<Self>, request: Request) -> BoxFuture<'static, Handled> {
         Box::pin(async move {
             let context = request.context.clone();

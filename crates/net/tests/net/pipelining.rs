@@ -6,6 +6,7 @@ use proptest::prelude::*;
 use protocol::ApiKey;
 use protocol::generated::RequestHeader;
 use protocol::wire::{Message, Writer};
+use std::sync::atomic::Ordering;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 
 pub(crate) fn framed(correlation_id: i32, text: &str) -> Vec<u8> {
@@ -23,11 +24,17 @@ pub(crate) fn framed(correlation_id: i32, text: &str) -> Vec<u8> {
     writer.into_parts().0
 }
 
-async fn answered(commands: &[String], chunk_size: usize, in_flight_count_max: usize) {
+async fn answered(
+    commands: &[String],
+    chunk_size: usize,
+    in_flight_count_max: usize,
+    is_pipelined: bool,
+) {
     let transport = memory();
     let mut config = config();
     config.in_flight_count_max = in_flight_count_max;
     let node = start(&transport, config).await;
+    node.script.is_pipelined.store(is_pipelined, Ordering::Relaxed);
     let mut connection = transport.connect(&node.address).await.unwrap();
     let requests = (0..).zip(commands);
     let sent: Vec<u8> = requests.flat_map(|(index, text)| framed(index, text)).collect();
@@ -74,12 +81,13 @@ proptest! {
         ),
         chunk_size in 1..300_usize,
         in_flight_count_max in 1..10_usize,
+        is_pipelined: bool,
     ) {
         let runtime = tokio::runtime::Builder::new_current_thread()
             .enable_time()
             .start_paused(true)
             .build()
             .unwrap();
-        runtime.block_on(answered(&commands, chunk_size, in_flight_count_max));
+        runtime.block_on(answered(&commands, chunk_size, in_flight_count_max, is_pipelined));
     }
 }

@@ -4,22 +4,25 @@ use crate::node::{SECOND, client, command, config, memory, start};
 use net::request_connection::{RequestConnection, RequestConnectionOptions, RequestError};
 use net::transport::{Address, Transport};
 use protocol::ErrorCode;
-use std::time::Duration;
+use std::sync::atomic::Ordering;
 use tokio::io::AsyncWriteExt;
 use tokio::time::Instant;
 
 #[tokio::test(start_paused = true)]
-async fn requests_sent_together_wait_together() {
-    let transport = memory();
-    let node = start(&transport, config()).await;
-    let client = client(&transport, &node).await;
-    let begin = Instant::now();
-    let (slow, quick) = (command("later 300"), command("later 100"));
-    let (slow, quick) =
-        tokio::join!(client.send(3, &slow, 10 * SECOND), client.send(3, &quick, 10 * SECOND));
-    assert_eq!(slow.unwrap().decode().unwrap().error_code, ErrorCode::NONE);
-    assert_eq!(quick.unwrap().decode().unwrap().error_code, ErrorCode::NONE);
-    assert!(begin.elapsed() < Duration::from_millis(310));
+async fn requests_sent_together_wait_together_only_if_pipelined() {
+    for (is_pipelined, expected_ms) in [(true, 300..310), (false, 400..410)] {
+        let transport = memory();
+        let node = start(&transport, config()).await;
+        node.script.is_pipelined.store(is_pipelined, Ordering::Relaxed);
+        let client = client(&transport, &node).await;
+        let begin = Instant::now();
+        let (slow, quick) = (command("later 300"), command("later 100"));
+        let (slow, quick) =
+            tokio::join!(client.send(3, &slow, 10 * SECOND), client.send(3, &quick, 10 * SECOND));
+        assert_eq!(slow.unwrap().decode().unwrap().error_code, ErrorCode::NONE);
+        assert_eq!(quick.unwrap().decode().unwrap().error_code, ErrorCode::NONE);
+        assert!(expected_ms.contains(&begin.elapsed().as_millis()));
+    }
 }
 
 #[tokio::test(start_paused = true)]
@@ -38,6 +41,7 @@ async fn a_request_out_of_time_is_told_and_its_late_answer_harms_nobody() {
 async fn a_closed_connection_fails_all_that_wait() {
     let transport = memory();
     let mut node = start(&transport, config()).await;
+    node.script.is_pipelined.store(true, Ordering::Relaxed);
     let client = client(&transport, &node).await;
     let (waits, closes) = (command("later 100"), command("close"));
     let (answered, closed) =

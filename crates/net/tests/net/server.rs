@@ -264,6 +264,25 @@ async fn a_client_that_has_gone_gives_its_budget_back() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn a_request_behind_a_long_poll_is_not_charged_on_the_budget() {
+    let transport = memory();
+    let node = start(&transport, config()).await;
+    let client = client(&transport, &node).await;
+    let before = available_bytes(&node);
+    let (long_poll, behind) = (command("later 5000"), command("hold"));
+    let (answered, _, ()) = tokio::join!(
+        client.send(3, &long_poll, 10 * SECOND),
+        client.send(3, &behind, 10 * SECOND),
+        async {
+            node.timers.sleep(SECOND).await;
+            assert_eq!(available_bytes(&node), before);
+        }
+    );
+    assert!(answered.is_ok());
+    assert!(available_bytes(&node) < before, "it is read after the response");
+}
+
+#[tokio::test(start_paused = true)]
 async fn a_drain_lets_what_is_in_flight_finish_and_closes_the_rest() {
     let transport = memory();
     let node = start(&transport, config()).await;

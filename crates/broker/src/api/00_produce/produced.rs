@@ -68,7 +68,9 @@ impl Produced {
     /// Waits for all acknowledgements. Each has a deadline of its own, the same one.
     pub(super) async fn wait(&mut self, broker: &Broker) {
         let connection = &self.context.connection;
-        let mut max_wait = broker.environment.timers.sleep(TIMEOUT);
+        // From the arrival, because pipelined requests are awaited one after the other.
+        let first_check = self.context.received_at + TIMEOUT;
+        let mut max_wait = broker.environment.timers.sleep_until(first_check);
         for topic in &mut self.topics {
             for partition in &mut topic.partitions {
                 let id = TopicIdPartition { topic_id: topic.id, partition: partition.index };
