@@ -8,6 +8,7 @@
 //! - What an answer has brought is taken by all of its partitions before anything else is asked.
 //! - New partitions do not wait for a request under way: it is given up for them, but never two in
 //!   a row.
+//! - A request costs time for the partitions that changed or lag, none for idle ones.
 //! - A partition that is in sync is fetched whatever the quota (`throttling`).
 
 mod catching_up;
@@ -92,6 +93,8 @@ pub(super) struct Fetcher {
     given: Arc<Mailbox<Given>>,
     progress: Arc<FetcherProgress>,
     resting: BTreeSet<(Instant, TopicIdPartition)>,
+    /// Partitions that were not known to have all committed records when they joined the session.
+    lagging: BTreeSet<TopicIdPartition>,
     /// Partitions that wait for the quota.
     held_back: BTreeSet<TopicIdPartition>,
     catching_up: CatchingUp,
@@ -171,6 +174,7 @@ impl Fetcher {
             parts,
             given,
             resting: BTreeSet::new(),
+            lagging: BTreeSet::new(),
             held_back: BTreeSet::new(),
             catching_up: CatchingUp::default(),
             session: FetchSession::default(),
@@ -233,6 +237,7 @@ impl Fetcher {
 
     /// Takes in the partitions that were given, and those that have rested.
     fn take_in(&mut self) {
+        let mut changed = BTreeSet::new();
         for given in self.given.take() {
             let id = match given {
                 Given::Here(partition) => {
@@ -243,8 +248,11 @@ impl Fetcher {
                 }
                 Given::Elsewhere(id) => id,
             };
-            self.resting.retain(|(_, resting)| *resting != id);
+            changed.insert(id);
             self.refresh(id);
+        }
+        if !changed.is_empty() {
+            self.resting.retain(|(_, id)| !changed.contains(id));
         }
         let now = Instant::now();
         while let Some((until, id)) = self.resting.first().copied()
@@ -264,12 +272,18 @@ impl Fetcher {
         match next {
             Some(next) if self.parts.fetcher_of(&followed.partition, next.leader) == self.id => {
                 self.session.want(id, next);
+                if followed.lag() == Some(0) {
+                    self.lagging.remove(&id);
+                } else {
+                    self.lagging.insert(id);
+                }
                 return;
             }
             Some(_) => followed.partition.tell_fetchers(),
             None => {}
         }
         self.session.forget(id);
+        self.lagging.remove(&id);
         self.catching_up.remove(id);
         self.progress.remove(id);
     }
@@ -328,6 +342,7 @@ impl Fetcher {
             }
         }
         self.end_work();
+        self.note_omitted();
         Ok(())
     }
 

@@ -81,9 +81,14 @@ impl Followed {
 }
 
 impl FetcherProgress {
+    /// Adds a partition, or resets its failures. The leader's high watermark stays known: a fetch
+    /// session does not repeat it.
     pub(super) fn insert(&self, partition: Arc<LocalPartition>) {
-        let id = partition.id();
-        self.lock().insert(id, Arc::new(Followed::new(partition)));
+        let followed = Arc::new(Followed::new(Arc::clone(&partition)));
+        let before = self.lock().insert(partition.id(), Arc::clone(&followed));
+        if let Some(before) = before.filter(|before| Arc::ptr_eq(&before.partition, &partition)) {
+            followed.note_success(Offset(before.high_watermark.load(Ordering::Relaxed)));
+        }
     }
 
     pub(super) fn remove(&self, id: TopicIdPartition) {

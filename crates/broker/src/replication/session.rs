@@ -70,8 +70,11 @@ impl FetchSession {
     pub(super) fn request(&mut self) -> SessionRequest {
         let untold = std::mem::take(&mut self.untold);
         let is_first = self.epoch == INITIAL_EPOCH;
-        let named = self.wanted.iter().filter(|(id, _)| is_first || untold.contains(id));
-        let named = named.map(|(id, fetch)| (*id, *fetch)).collect();
+        let named = if is_first {
+            self.wanted.iter().map(|(id, fetch)| (*id, *fetch)).collect()
+        } else {
+            untold.iter().filter_map(|id| Some((*id, self.wanted(*id)?))).collect()
+        };
         let is_gone = |id: &TopicIdPartition| !is_first && !self.wanted.contains_key(id);
         SessionRequest {
             session_id: self.id,

@@ -12,7 +12,7 @@
 use super::Fetcher;
 use super::throttling::is_in_sync;
 use crate::replication::followed::Followed;
-use std::collections::{BTreeSet, VecDeque};
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 use storage::directories::TopicIdPartition;
 use tokio::time::Instant;
@@ -20,20 +20,28 @@ use tokio::time::Instant;
 /// The time that a portion is to take. Records for replicas in sync wait for so long at most.
 const PORTION_TIME: Duration = Duration::from_millis(3);
 const PORTION_BYTES_MIN: i32 = 128 << 10;
-/// Replicas that copy at the same time. Each has a whole share of the portion then.
-const TURN_COUNT: usize = 8;
+/// The fewest replicas that copy at the same time. Each has a whole share of the portion then.
+const TURN_COUNT_MIN: usize = 8;
 
 /// The replicas of a fetcher that catch up.
 #[derive(Debug, Default)]
 pub(super) struct CatchingUp {
     /// Those that lack records, in the order in which it is their turn.
-    behind: VecDeque<TopicIdPartition>,
+    behind: Queue,
     /// Those of which the next answer tells whether they lack any.
     unknown: BTreeSet<TopicIdPartition>,
     /// Whether they have been taken out of the session, and rest.
     are_resting: bool,
     pace: Pace,
     round: Round,
+}
+
+/// A queue of partitions from which any one can be removed in logarithmic time.
+#[derive(Debug, Default)]
+struct Queue {
+    by_position: BTreeMap<u64, TopicIdPartition>,
+    positions: BTreeMap<TopicIdPartition, u64>,
+    next_position: u64,
 }
 
 /// The part of an answer that concerns replicas that catch up.
@@ -48,6 +56,9 @@ struct Round {
 #[derive(Debug)]
 struct Pace {
     portion_bytes: i32,
+    /// The replicas of one turn. It grows while they all catch up at once: thousands of replicas
+    /// that each lack little must not need a round trip for every few of them.
+    turn_count: usize,
     /// The shortest time for a portion, most of which is the way there and back.
     shortest: Duration,
     rests_until: Option<Instant>,
@@ -55,7 +66,37 @@ struct Pace {
 
 impl Default for Pace {
     fn default() -> Self {
-        Self { portion_bytes: PORTION_BYTES_MIN, shortest: Duration::MAX, rests_until: None }
+        Self {
+            portion_bytes: PORTION_BYTES_MIN,
+            turn_count: TURN_COUNT_MIN,
+            shortest: Duration::MAX,
+            rests_until: None,
+        }
+    }
+}
+
+impl Queue {
+    fn push(&mut self, id: TopicIdPartition) {
+        self.remove(id);
+        self.by_position.insert(self.next_position, id);
+        self.positions.insert(id, self.next_position);
+        self.next_position += 1;
+    }
+
+    fn pop(&mut self) -> Option<TopicIdPartition> {
+        let (_, id) = self.by_position.pop_first()?;
+        self.positions.remove(&id);
+        Some(id)
+    }
+
+    fn remove(&mut self, id: TopicIdPartition) {
+        if let Some(position) = self.positions.remove(&id) {
+            self.by_position.remove(&position);
+        }
+    }
+
+    fn is_empty(&self) -> bool {
+        self.positions.is_empty()
     }
 }
 
@@ -87,7 +128,7 @@ impl CatchingUp {
 
     pub(super) fn remove(&mut self, id: TopicIdPartition) {
         self.unknown.remove(&id);
-        self.behind.retain(|behind| *behind != id);
+        self.behind.remove(id);
     }
 
     /// The largest answer while there are replicas that catch up.
@@ -109,16 +150,21 @@ impl CatchingUp {
         if let Some(until) = self.pace.rests_until.filter(|until| *until > now) {
             return Err(until);
         }
-        self.are_resting = false;
-        let count = self.behind.len().min(TURN_COUNT);
-        self.unknown.extend(self.behind.drain(..count));
+        let turn_count = self.pace.turn_count;
+        self.pace.turn_count = if std::mem::take(&mut self.are_resting) {
+            (turn_count / 2).max(TURN_COUNT_MIN)
+        } else {
+            turn_count.saturating_mul(2)
+        };
+        let turn = std::iter::from_fn(|| self.behind.pop());
+        self.unknown.extend(turn.take(self.pace.turn_count));
         Ok(self.unknown.iter().copied().collect())
     }
 
     /// Notes that an answer leaves a replica with a lag, of which it has gained so much with what
     /// it has copied.
     fn note_behind(&mut self, id: TopicIdPartition, gained: Option<u64>, copied: u64) {
-        self.behind.push_back(id);
+        self.behind.push(id);
         self.round.has_behind = true;
         self.round.has_slow |= gained.is_some_and(|gained| gained < copied / 2);
     }
@@ -168,6 +214,15 @@ impl Fetcher {
             self.catching_up.note_behind(id, gained, copied);
         }
         lag > 0
+    }
+
+    /// Notes that the leader had no news of the replicas that its response left out. An idle
+    /// partition would otherwise keep the responses small for ever.
+    pub(super) fn note_omitted(&mut self) {
+        self.catching_up.unknown.retain(|id| {
+            let lag = self.progress.find(*id).and_then(|followed| followed.lag());
+            self.session.wanted(*id).is_none() || lag.is_some_and(|lag| lag > 0)
+        });
     }
 
     /// Has the replicas that catch up rest after an answer that took so long.
@@ -251,11 +306,28 @@ mod tests {
             catching_up.note_behind(id(index), Some(5), 5);
         }
         catching_up.end_turn(MS, now);
-        assert_eq!(catching_up.next_turn(now).map(|turn| turn.len()), Ok(TURN_COUNT));
+        assert_eq!(catching_up.next_turn(now).map(|turn| turn.len()), Ok(TURN_COUNT_MIN));
         catching_up.unknown.clear();
         assert!(!catching_up.end_turn(MS, now));
         assert_eq!(catching_up.next_turn(now), Ok(vec![id(8), id(9)]));
         assert_eq!(catching_up.next_turn(now), Ok(vec![]), "they are asked for already");
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn thousands_of_replicas_that_lack_little_need_few_round_trips() {
+        let mut catching_up = CatchingUp::default();
+        let now = Instant::now();
+        for index in 0..10_000 {
+            catching_up.note_behind(id(index), None, 0);
+        }
+        catching_up.end_turn(MS, now);
+        let mut turns = Vec::new();
+        while !catching_up.behind.is_empty() {
+            turns.push(catching_up.next_turn(now).unwrap().len());
+            catching_up.unknown.clear();
+            catching_up.end_turn(MS, now);
+        }
+        assert_eq!((turns.len(), turns.iter().sum::<usize>()), (11, 10_000));
     }
 
     #[tokio::test(start_paused = true)]

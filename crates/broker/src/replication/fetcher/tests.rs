@@ -94,3 +94,18 @@ async fn a_replica_that_fails_has_its_pause_while_others_catch_up() {
     let bytes_max = fetcher.parts.settings.bytes_max;
     assert_eq!(fetcher.catching_up.bytes_max(bytes_max), bytes_max);
 }
+
+#[tokio::test(start_paused = true)]
+async fn an_idle_partition_does_not_keep_responses_small() {
+    let mut fetcher = fetcher(1).await;
+    let bytes_max = fetcher.parts.settings.bytes_max;
+    let followed = fetcher.progress.find(id(0)).unwrap();
+    followed.note_success(Offset(0));
+    fetcher.note_lag(id(0), &followed, None, 0);
+    // A change of the throttle gives every partition to its fetcher again.
+    fetcher.given.add(Given::Here(Arc::clone(&followed.partition)));
+    fetcher.take_in();
+    assert_eq!(fetcher.progress.find(id(0)).unwrap().lag(), Some(0));
+    fetcher.note_omitted();
+    assert_eq!(fetcher.catching_up.bytes_max(bytes_max), bytes_max);
+}

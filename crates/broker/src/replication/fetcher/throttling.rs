@@ -30,7 +30,7 @@ impl Fetcher {
             }
         }
         let free_ms = free_ms?;
-        let fetched = self.session.partitions();
+        let fetched = self.lagging.iter().copied().filter(|id| self.session.wanted(*id).is_some());
         let fetched: Vec<_> = fetched.filter(|id| self.has_to_wait(*id, &published)).collect();
         for id in fetched {
             self.session.forget(id);
