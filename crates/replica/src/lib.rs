@@ -9,10 +9,11 @@
 //! Not the job of this crate: the log, the network, reading clocks, counting bytes, quotas, and
 //! choosing leaders and eligible replicas: those are the controller's.
 //!
-//! The shell keeps two promises:
+//! The shell keeps three promises:
 //! - Calls for one partition come one after the other, and the effects that concern its log are
 //!   carried out before the next call.
 //! - After each call it arms one timer for [`Partition::next_deadline_ms`]. There is no tick.
+//! - While a follower is parked, [`Partition::on_session_fetch`] precedes the other calls.
 //!
 //! Invariants:
 //! - The log start offset ≤ the high watermark ≤ the log end offset, as long as the log is not

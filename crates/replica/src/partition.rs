@@ -25,7 +25,7 @@ use crate::waiters::Waiters;
 use crate::{
     AckCondition, Acks, Admission, AlterPartitionAnswer, ClientRead, Context, Effect, EpochEnd,
     FollowerFetch, InvalidAssignment, Isolation, LeaderAnswer, LeaderOffsets, LogView, NextFetch,
-    PartitionAssignment, ProposalId, Read, ReadableReplica, WaiterId, Waiting,
+    PartitionAssignment, ProposalId, Read, ReadBounds, ReadableReplica, WaiterId, Waiting,
 };
 
 /// One partition on this broker.
@@ -150,8 +150,10 @@ impl Partition {
     /// start moved up, a transaction ended, or brokers came, went or were fenced.
     pub fn on_moved(&mut self, context: &Context<'_>) -> Vec<Effect> {
         let mut effects = Vec::new();
-        if let Role::Leader(leader) = &mut self.role {
-            leader.settle(context, &mut self.state, &mut effects);
+        match &mut self.role {
+            Role::Leader(leader) => leader.settle(context, &mut self.state, &mut effects),
+            Role::Follower(follower) => follower.on_moved(context, &mut effects),
+            Role::Offline(_) => {}
         }
         effects
     }
@@ -256,6 +258,51 @@ impl Partition {
         }
     }
 
+    /// Parks a client's fetch that found nothing and whose response had `sent`: the waiter is woken
+    /// as soon as the same fetch could get another response. None if it could already.
+    pub fn park_client(
+        &mut self,
+        context: &Context<'_>,
+        read: &ClientRead,
+        sent: ReadBounds,
+    ) -> Option<WaiterId> {
+        let is_unchanged = matches!(
+            self.read(context, read),
+            Ok(Read::Records { bounds, .. }) if bounds == sent
+        );
+        if !is_unchanged || read.fetch_offset < sent.high_watermark {
+            return None;
+        }
+        match &mut self.role {
+            Role::Leader(leader) => Some(leader.park_client(sent)),
+            Role::Follower(follower) => Some(follower.park_client(sent)),
+            Role::Offline(_) => None,
+        }
+    }
+
+    /// Parks a follower's fetch, like [`Partition::park_client`]. From now on the follower's
+    /// session tells that it is alive, by [`Partition::on_session_fetch`].
+    pub fn park_follower(
+        &mut self,
+        context: &Context<'_>,
+        fetch: &FollowerFetch,
+        sent: ReadBounds,
+    ) -> Option<WaiterId> {
+        match self.read_for_follower(context, fetch) {
+            Ok(Read::Records { end_offset, bounds }) if bounds == sent => {
+                self.leader_mut().ok()?.park_follower(fetch, end_offset, sent)
+            }
+            _ => None,
+        }
+    }
+
+    /// Notes the time of the latest request of the session in which a follower is parked.
+    pub fn on_session_fetch(&mut self, waiter: WaiterId, at_ms: u64) {
+        if let Role::Leader(leader) = &mut self.role {
+            leader.on_session_fetch(waiter, at_ms);
+        }
+    }
+
     /// Waits until every live replica has deleted the records below `offset`.
     pub fn await_low_watermark(
         &mut self,
@@ -302,7 +349,7 @@ impl Partition {
 
     /// The log is truncated as the last effect asked.
     pub fn on_truncated(&mut self, context: &Context<'_>) -> Vec<Effect> {
-        self.as_follower(|follower, state, _| follower.on_truncated(context, state))
+        self.as_follower(|follower, state, effects| follower.on_truncated(context, state, effects))
     }
 
     /// Takes the leader's answer to [`Effect::AskLeaderOffsets`].

@@ -15,6 +15,8 @@
 //!   epoch and where logs part (KIP-595). 13: topics are named by id (KIP-516): UNKNOWN_TOPIC_ID,
 //!   and INCONSISTENT_TOPIC_ID when a session's topic was deleted and created again. 15: replicas
 //!   say their epoch (KIP-903). 16: who leads instead (KIP-951).
+//! - An incremental fetch reads only the partitions that changed. Kafka reads the whole session.
+//!   So an idle partition reports a revoked permission or a nearer replica with its next change.
 //! - Versions up to 5 know no KAFKA_STORAGE_ERROR and get NOT_LEADER_OR_FOLLOWER.
 //! - Version 11: consumers may read from followers, and the leader names one that is nearer
 //!   (KIP-392). An offset that a follower does not have is OFFSET_OUT_OF_RANGE there for clients
@@ -38,6 +40,8 @@ mod reading;
 mod request;
 #[path = "01_fetch/response.rs"]
 mod response;
+#[path = "01_fetch/round.rs"]
+mod round;
 #[path = "01_fetch/targets.rs"]
 mod targets;
 #[cfg(test)]
@@ -45,6 +49,8 @@ mod targets;
 mod tests;
 #[path = "01_fetch/throttling.rs"]
 mod throttling;
+#[path = "01_fetch/waiting.rs"]
+mod waiting;
 
 use crate::api::{Call, Unanswerable, later};
 use crate::broker::Broker;
@@ -54,8 +60,9 @@ use net::server::Handled;
 use protocol::ErrorCode;
 use reading::{Fetch, Visit};
 use request::{Asked, Reader};
+use round::Round;
 use std::sync::Arc;
-use targets::{Target, targets_of};
+use targets::{Access, Target, add_targets};
 
 /// The place of a consumer that may be sent to a nearer replica.
 fn place_of(broker: &Broker, call: &Call, rack: Option<String>) -> Option<ReaderPlace> {
@@ -80,21 +87,24 @@ pub(super) async fn handle(broker: Arc<Broker>, call: Call) -> Result<Handled, U
     if format.is_some() {
         asked.limits = asked.limits.for_conversion();
     }
+    let is_replica = asked.reader.replica().is_some();
+    let access = Access::of(&broker, &call.context, is_replica);
+    if access == Access::Denied {
+        asked.session.replica = None;
+    }
     let now_ms = broker.environment.clock.now().monotonic_ms;
     let mut session = match broker.fetch_sessions.begin(asked.session, now_ms) {
         Ok(session) => session,
         Err(error) => return response::session_refusal(&call, error),
     };
-    let targets = targets_of(&broker, &call.context, asked.reader, &mut session);
-    if !asked.has_known_isolation && targets.iter().any(Target::exists) {
+    let mut targets = Vec::with_capacity(session.partitions().len());
+    add_targets(&broker, &call.context, access, &mut session, &mut targets);
+    if !asked.has_known_isolation && (session.has_parked() || targets.iter().any(Target::exists)) {
         return response::error_response(&call, ErrorCode::UNKNOWN_SERVER_ERROR);
     }
-    let told_high_watermarks = match asked.reader {
-        Reader::Replica { .. } if selects_replicas(&broker) => session.told_high_watermarks(),
-        _ => Vec::new(),
-    };
-    let fetch = Fetch {
-        told_high_watermarks,
+    let mut fetch = Fetch {
+        tells_high_watermarks: is_replica && selects_replicas(&broker),
+        access,
         place: place_of(&broker, &call, asked.rack),
         from_follower: asked.from_follower,
         broker,
@@ -108,8 +118,8 @@ pub(super) async fn handle(broker: Arc<Broker>, call: Call) -> Result<Handled, U
         deadline_ms: now_ms.saturating_add(asked.wait_ms),
     };
     drop(call.frame);
-    let round = fetch.read(Visit::First).await;
-    fetch.count_requests(&round);
+    let mut round = Round::default();
+    fetch.read_new(&mut round, Visit::First).await;
     if let Some(format) = format {
         return Ok(later(async move {
             let round = fetch.messages(round, format).await;

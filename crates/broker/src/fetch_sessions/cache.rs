@@ -101,8 +101,8 @@ impl SessionCache {
         }
     }
 
-    pub(super) fn remove(&mut self, id: i32) {
-        self.take(id);
+    pub(super) fn remove(&mut self, id: i32) -> Option<Arc<Session>> {
+        self.take(id).map(|entry| entry.session)
     }
 
     pub(super) fn find(&self, id: i32) -> Option<Arc<Session>> {

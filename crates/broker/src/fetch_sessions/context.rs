@@ -1,25 +1,32 @@
 //! One fetch on its way through its session.
 
-use super::partition::{AnsweredPartition, RequestedPartition};
+use super::partition::{AnsweredPartition, CachedPartition, RequestedPartition};
 use super::session::{Session, SessionState};
-use super::{FetchSessions, INITIAL_EPOCH, NO_SESSION, next_epoch};
+use super::{FetchSessions, INITIAL_EPOCH, NO_SESSION, Park, Replica, next_epoch};
 use protocol::ErrorCode;
 use protocol::ids::Offset;
+use std::future::pending;
 use std::sync::Arc;
 
-/// The partitions of one fetch. It is finished with an answer for each of them.
+/// The partitions that one fetch reads: all that it names, or the active ones of its session. It is
+/// finished with a result for each of them.
 #[derive(Debug)]
 pub(crate) struct FetchContext {
     partitions: Vec<RequestedPartition>,
+    /// The high watermark that the client was last sent for each partition. Empty unless the fetch
+    /// is incremental.
+    told_high_watermarks: Vec<Offset>,
+    /// Whether the session has further partitions, which are parked.
+    has_parked: bool,
     kind: Kind,
 }
 
 #[derive(Debug)]
 enum Kind {
     Sessionless,
-    /// A session begins with the answer.
+    /// The response creates a session.
     Full {
-        is_replica: bool,
+        replica: Option<Replica>,
         uses_topic_ids: bool,
     },
     Incremental {
@@ -42,23 +49,51 @@ pub(crate) struct SessionAnswer {
 
 impl FetchContext {
     pub(super) const fn sessionless(partitions: Vec<RequestedPartition>) -> Self {
-        Self { partitions, kind: Kind::Sessionless }
+        Self::new(partitions, Kind::Sessionless)
     }
 
     pub(super) const fn full(
         partitions: Vec<RequestedPartition>,
-        is_replica: bool,
+        replica: Option<Replica>,
         uses_topic_ids: bool,
     ) -> Self {
-        Self { partitions, kind: Kind::Full { is_replica, uses_topic_ids } }
+        Self::new(partitions, Kind::Full { replica, uses_topic_ids })
     }
 
-    pub(super) const fn incremental(
-        partitions: Vec<RequestedPartition>,
-        session: Arc<Session>,
-        epoch: i32,
-    ) -> Self {
-        Self { partitions, kind: Kind::Incremental { session, epoch } }
+    /// A fetch of the active partitions of a session, whose locked state is `state`.
+    pub(super) fn incremental(session: &Arc<Session>, state: &SessionState) -> Self {
+        let kind = Kind::Incremental { session: Arc::clone(session), epoch: state.epoch };
+        let mut context = Self::new(Vec::new(), kind);
+        context.add(state, state.active());
+        context
+    }
+
+    const fn new(partitions: Vec<RequestedPartition>, kind: Kind) -> Self {
+        Self { partitions, told_high_watermarks: Vec::new(), has_parked: false, kind }
+    }
+
+    /// Appends the parked partitions that have changed to the partitions of this fetch. Returns
+    /// false if a later request has taken the session over.
+    pub(crate) fn add_changed(&mut self) -> bool {
+        let Kind::Incremental { session, epoch } = &self.kind else {
+            return true;
+        };
+        let session = Arc::clone(session);
+        let mut state = session.lock();
+        if state.epoch != *epoch {
+            return false;
+        }
+        let turns = state.unpark(session.listener.take_moved());
+        self.add(&state, turns.into_iter().map(|turn| state.partition(turn)));
+        true
+    }
+
+    fn add<'a>(&mut self, state: &SessionState, added: impl Iterator<Item = &'a CachedPartition>) {
+        for partition in added {
+            self.partitions.push(partition.requested.clone());
+            self.told_high_watermarks.push(partition.told_high_watermark());
+        }
+        self.has_parked = state.parked_count() > 0;
     }
 
     /// Notes what the topic of the partition at `place` is called; the session keeps it.
@@ -73,25 +108,35 @@ impl FetchContext {
         }
     }
 
-    /// Takes the answers, one for each partition in the same order, and says which of them leave.
+    /// Completes when a parked partition has changed; see [`Self::add_changed`].
+    pub(crate) async fn changed(&self) {
+        match &self.kind {
+            Kind::Sessionless | Kind::Full { .. } => pending().await,
+            Kind::Incremental { session, .. } => session.listener.has_moved().await,
+        }
+    }
+
+    /// Takes the results, one for each partition in the same order, and returns which of them the
+    /// response includes.
     pub(crate) fn finish(
         &self,
         sessions: &FetchSessions,
         answered: &[AnsweredPartition],
+        park: Park<'_>,
         now_ms: u64,
     ) -> SessionAnswer {
         let all = || (0..answered.len()).collect();
         match &self.kind {
             Kind::Sessionless => SessionAnswer::of(NO_SESSION, all()),
-            Kind::Full { is_replica, uses_topic_ids } => {
+            Kind::Full { replica, uses_topic_ids } => {
                 let epoch = next_epoch(INITIAL_EPOCH);
-                let state = SessionState::new(epoch, &self.partitions, answered);
-                let session_id = sessions.create(*is_replica, *uses_topic_ids, state, now_ms);
+                let state = SessionState::new(epoch, *replica, &self.partitions, answered);
+                let session_id = sessions.create(*uses_topic_ids, state, now_ms);
                 SessionAnswer::of(session_id, all())
             }
             Kind::Incremental { session, epoch } => {
                 let mut state = session.lock();
-                match state.finish(*epoch, &self.partitions, answered) {
+                match state.finish(*epoch, &self.partitions, answered, &session.listener, park) {
                     Ok(told) => SessionAnswer::of(session.id, told),
                     Err(error_code) => {
                         SessionAnswer { error_code, ..SessionAnswer::of(session.id, Vec::new()) }
@@ -117,13 +162,15 @@ impl FetchContext {
         }
     }
 
-    /// The high watermark that the client was last told of each partition, -1 if it is to be told
-    /// again. Empty unless a session goes on.
-    pub(crate) fn told_high_watermarks(&self) -> Vec<Offset> {
-        match &self.kind {
-            Kind::Sessionless | Kind::Full { .. } => Vec::new(),
-            Kind::Incremental { session, .. } => session.lock().told_high_watermarks(),
-        }
+    /// The high watermark that the client was last sent for the partition at `place`, -1 if it has
+    /// to be sent again. None unless the fetch is incremental.
+    pub(crate) fn told_high_watermark(&self, place: usize) -> Option<Offset> {
+        self.told_high_watermarks.get(place).copied()
+    }
+
+    /// Whether the session has parked partitions besides [`Self::partitions`].
+    pub(crate) const fn has_parked(&self) -> bool {
+        self.has_parked
     }
 
     /// The partitions, in the order in which they are to be read.

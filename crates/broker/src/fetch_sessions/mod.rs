@@ -8,13 +8,16 @@
 //! n    e > 0   names what changed since epoch e - 1 of session n; the next epoch is e + 1
 //! ```
 //!
+//! The work of an incremental fetch is proportional to the partitions that changed, not to the size
+//! of the session: idle partitions are parked (`session`).
+//!
 //! Not the job of this module: reading, waiting, authorisation, and resolving topics. Time is
 //! monotonic, in milliseconds, and given.
 //!
 //! Invariants:
 //! - There are never more sessions than slots.
 //! - The lock of a session and that of the cache are never held together, and nothing is awaited
-//!   under either.
+//!   under either. The lock of a partition may be taken under both.
 //! - A partition is in a session once, and in an answer once.
 //!
 //! One departure from Kafka, which divides the slots among eight shards: here any session can take
@@ -27,11 +30,13 @@ mod session;
 #[cfg(test)]
 mod tests;
 
+use crate::partitions::{RecordsListener, RecordsWait};
 use crate::random::Random;
 use cache::SessionCache;
 use protocol::ErrorCode;
+use protocol::ids::{BrokerEpoch, BrokerId};
 use std::collections::BTreeMap;
-use std::sync::{Mutex, MutexGuard, PoisonError};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 pub(crate) use cache::SessionCounts;
 pub(crate) use context::{FetchContext, SessionAnswer};
@@ -47,6 +52,17 @@ const FINAL_EPOCH: i32 = -1;
 /// The id of no session.
 const NO_SESSION: i32 = 0;
 
+/// Tries to park the partition at a place of a fetch, so that it notifies the listener of the given
+/// turn when it changes.
+pub(crate) type Park<'a> = &'a dyn Fn(usize, &Arc<RecordsListener>, usize) -> Option<RecordsWait>;
+
+/// A broker that fetches as a follower.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) struct Replica {
+    pub id: BrokerId,
+    pub epoch: BrokerEpoch,
+}
+
 /// All sessions of a node.
 #[derive(Debug)]
 pub(crate) struct FetchSessions {
@@ -61,8 +77,8 @@ pub(crate) struct SessionRequest {
     pub session_id: i32,
     /// Its epoch: 0 begins a session, -1 wants none.
     pub session_epoch: i32,
-    /// Whether a replica fetches; its session is worth more than a consumer's.
-    pub is_replica: bool,
+    /// The follower that fetches, if it is authorised to. Its session outranks a consumer's.
+    pub replica: Option<Replica>,
     /// Whether topics are named by id: version 13 and up. All keys are of this kind.
     pub uses_topic_ids: bool,
     /// The partitions named.
@@ -87,16 +103,16 @@ impl FetchSessions {
         now_ms: u64,
     ) -> Result<FetchContext, ErrorCode> {
         if !matches!(request.session_epoch, INITIAL_EPOCH | FINAL_EPOCH) {
-            return self.go_on(request, now_ms);
+            return self.continue_session(request, now_ms);
         }
         if request.session_id != NO_SESSION {
-            self.lock().remove(request.session_id);
+            self.remove(request.session_id);
         }
         let partitions = without_duplicates(request.partitions);
         Ok(if request.session_epoch == FINAL_EPOCH {
             FetchContext::sessionless(partitions)
         } else {
-            FetchContext::full(partitions, request.is_replica, request.uses_topic_ids)
+            FetchContext::full(partitions, request.replica, request.uses_topic_ids)
         })
     }
 
@@ -105,7 +121,11 @@ impl FetchSessions {
     }
 
     /// A request within a session.
-    fn go_on(&self, request: SessionRequest, now_ms: u64) -> Result<FetchContext, ErrorCode> {
+    fn continue_session(
+        &self,
+        request: SessionRequest,
+        now_ms: u64,
+    ) -> Result<FetchContext, ErrorCode> {
         let session = self.lock().find(request.session_id);
         let session = session.ok_or(ErrorCode::FETCH_SESSION_ID_NOT_FOUND)?;
         let mut state = session.lock();
@@ -115,32 +135,28 @@ impl FetchSessions {
         if session.uses_topic_ids != request.uses_topic_ids {
             return Err(ErrorCode::FETCH_SESSION_TOPIC_ID_ERROR);
         }
+        state.set_replica(request.replica);
+        session.listener.note_fetch(now_ms);
         state.update(&request.partitions, &request.forgotten);
+        state.unpark(session.listener.take_moved());
         let partition_count = state.partition_count();
         if partition_count == 0 {
             drop(state);
-            self.lock().remove(session.id);
+            self.remove(session.id);
             return Ok(FetchContext::sessionless(without_duplicates(request.partitions)));
         }
-        let epoch = next_epoch(state.epoch);
-        state.epoch = epoch;
-        let partitions = state.partitions();
+        state.epoch = next_epoch(state.epoch);
+        let context = FetchContext::incremental(&session, &state);
         drop(state);
         self.lock().touch(session.id, partition_count, now_ms);
-        Ok(FetchContext::incremental(partitions, session, epoch))
+        Ok(context)
     }
 
     /// Begins a session if there is a slot for it, and returns its id or that of no session.
-    fn create(
-        &self,
-        is_replica: bool,
-        uses_topic_ids: bool,
-        state: SessionState,
-        now_ms: u64,
-    ) -> i32 {
+    fn create(&self, uses_topic_ids: bool, state: SessionState, now_ms: u64) -> i32 {
         let partition_count = state.partition_count();
         let mut cache = self.lock();
-        if !cache.make_room(is_replica, partition_count, now_ms) {
+        if !cache.make_room(state.is_replica(), partition_count, now_ms) {
             return NO_SESSION;
         }
         let id = loop {
@@ -150,9 +166,15 @@ impl FetchSessions {
                 break id;
             }
         };
-        let session = Session::new(id, is_replica, uses_topic_ids, state);
+        let session = Session::new(id, uses_topic_ids, state);
         cache.insert(session, partition_count, now_ms);
         id
+    }
+
+    fn remove(&self, id: i32) {
+        let removed = self.lock().remove(id);
+        // Outside the lock: it cancels a wait at each parked partition.
+        drop(removed);
     }
 
     fn lock(&self) -> MutexGuard<'_, SessionCache> {

@@ -1,5 +1,6 @@
 //! A partition as a fetch names it, what it asks for, and what of an answer a session remembers.
 
+use crate::partitions::RecordsWait;
 use protocol::Uuid;
 use protocol::ids::{LeaderEpoch, Offset};
 use std::sync::Arc;
@@ -62,13 +63,23 @@ pub(crate) struct AnsweredPartition {
 }
 
 /// A partition of a session.
-#[derive(Debug, Clone)]
+#[derive(Debug)]
 pub(super) struct CachedPartition {
     pub(super) requested: RequestedPartition,
     /// As last answered; -1 if it has to be included again.
     high_watermark: Offset,
     /// As last answered.
     log_start_offset: Offset,
+    /// The registration at its replica while the partition is idle.
+    pub(super) parked: Option<RecordsWait>,
+}
+
+impl AnsweredPartition {
+    /// Whether the client takes the offsets. A follower that has to truncate does not
+    /// (KAFKA-14704).
+    pub(super) const fn is_taken(&self) -> bool {
+        !self.is_error && !self.is_notable
+    }
 }
 
 impl CachedPartition {
@@ -76,7 +87,12 @@ impl CachedPartition {
     const NOTHING: Offset = Offset(-1);
 
     pub(super) const fn new(requested: RequestedPartition) -> Self {
-        Self { requested, high_watermark: Self::NOTHING, log_start_offset: Self::NOTHING }
+        Self {
+            requested,
+            high_watermark: Self::NOTHING,
+            log_start_offset: Self::NOTHING,
+            parked: None,
+        }
     }
 
     /// The high watermark as last answered; -1 if the client is to be told again.
@@ -85,7 +101,7 @@ impl CachedPartition {
     }
 
     /// Takes another request. In another leader epoch, the last answer may have been dropped.
-    pub(super) fn ask(&mut self, request: PartitionRequest) {
+    pub(super) fn set_request(&mut self, request: PartitionRequest) {
         if self.requested.request.current_leader_epoch != request.current_leader_epoch {
             self.high_watermark = Self::NOTHING;
         }
@@ -97,8 +113,7 @@ impl CachedPartition {
         let has_moved = self.high_watermark != answered.high_watermark
             || self.log_start_offset != answered.log_start_offset;
         self.log_start_offset = answered.log_start_offset;
-        // A follower that is to truncate takes nothing else of the answer (KAFKA-14704).
-        let is_taken = !answered.is_error && !answered.is_notable;
+        let is_taken = answered.is_taken();
         self.high_watermark = if is_taken { answered.high_watermark } else { Self::NOTHING };
         has_moved || answered.has_records || !is_taken
     }

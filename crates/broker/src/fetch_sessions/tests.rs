@@ -23,6 +23,9 @@ const FAILED: AnsweredPartition = AnsweredPartition {
     is_notable: false,
 };
 
+const REPLICA: Replica = Replica { id: BrokerId(2), epoch: BrokerEpoch(10) };
+const NEVER_IDLE: Park<'static> = &|_, _, _| None;
+
 fn sessions(slots: usize) -> FetchSessions {
     FetchSessions::new(slots, Random::from_seed(7))
 }
@@ -49,7 +52,7 @@ fn named(session_id: i32, session_epoch: i32, partitions: &[i32]) -> SessionRequ
     SessionRequest {
         session_id,
         session_epoch,
-        is_replica: false,
+        replica: None,
         uses_topic_ids: false,
         partitions: partitions.iter().map(|&index| at(key("t", index), 5)).collect(),
         forgotten: Vec::new(),
@@ -65,11 +68,11 @@ fn indexes(context: &FetchContext) -> Vec<i32> {
 fn session_of(sessions: &FetchSessions, partitions: &[i32], now_ms: u64) -> i32 {
     let context = sessions.begin(named(0, 0, partitions), now_ms).unwrap();
     let answered = vec![CAUGHT_UP; partitions.len()];
-    context.finish(sessions, &answered, now_ms).session_id
+    context.finish(sessions, &answered, NEVER_IDLE, now_ms).session_id
 }
 
 /// The partitions in the answer to an empty request of a session, in the order of turns.
-fn go_on(
+fn fetch_next(
     sessions: &FetchSessions,
     id: i32,
     epoch: i32,
@@ -77,7 +80,7 @@ fn go_on(
 ) -> Vec<i32> {
     let context = sessions.begin(named(id, epoch, &[]), 0).unwrap();
     let turns = indexes(&context);
-    let answer = context.finish(sessions, answered, 0);
+    let answer = context.finish(sessions, answered, NEVER_IDLE, 0);
     assert_eq!((answer.error_code, answer.session_id), (ErrorCode::NONE, id));
     answer.told.into_iter().map(|place| turns[place]).collect()
 }
@@ -86,37 +89,37 @@ fn go_on(
 fn a_session_tells_only_of_what_has_changed() {
     let sessions = sessions(10);
     let context = sessions.begin(named(0, 0, &[0, 1, 2]), 0).unwrap();
-    let first = context.finish(&sessions, &[CAUGHT_UP; 3], 0);
+    let first = context.finish(&sessions, &[CAUGHT_UP; 3], NEVER_IDLE, 0);
     assert_eq!(first.told, [0, 1, 2]);
     assert!(first.session_id > 0);
     let id = first.session_id;
-    assert_eq!(go_on(&sessions, id, 1, &[CAUGHT_UP; 3]), [0; 0]);
+    assert_eq!(fetch_next(&sessions, id, 1, &[CAUGHT_UP; 3]), [0; 0]);
     let moved = AnsweredPartition { high_watermark: Offset(11), ..CAUGHT_UP };
     let trimmed = AnsweredPartition { log_start_offset: Offset(3), ..CAUGHT_UP };
-    assert_eq!(go_on(&sessions, id, 2, &[CAUGHT_UP, moved, trimmed]), [1, 2]);
-    assert_eq!(go_on(&sessions, id, 3, &[CAUGHT_UP, moved, trimmed]), [0; 0]);
+    assert_eq!(fetch_next(&sessions, id, 2, &[CAUGHT_UP, moved, trimmed]), [1, 2]);
+    assert_eq!(fetch_next(&sessions, id, 3, &[CAUGHT_UP, moved, trimmed]), [0; 0]);
     let notable = AnsweredPartition { is_notable: true, ..CAUGHT_UP };
-    assert_eq!(go_on(&sessions, id, 4, &[notable, moved, trimmed]), [0]);
+    assert_eq!(fetch_next(&sessions, id, 4, &[notable, moved, trimmed]), [0]);
 }
 
 #[test]
 fn an_error_is_told_each_time_and_so_is_that_it_has_gone() {
     let sessions = sessions(10);
     let id = session_of(&sessions, &[0], 0);
-    assert_eq!(go_on(&sessions, id, 1, &[FAILED]), [0]);
-    assert_eq!(go_on(&sessions, id, 2, &[FAILED]), [0]);
-    assert_eq!(go_on(&sessions, id, 3, &[CAUGHT_UP]), [0]);
-    assert_eq!(go_on(&sessions, id, 4, &[CAUGHT_UP]), [0; 0]);
+    assert_eq!(fetch_next(&sessions, id, 1, &[FAILED]), [0]);
+    assert_eq!(fetch_next(&sessions, id, 2, &[FAILED]), [0]);
+    assert_eq!(fetch_next(&sessions, id, 3, &[CAUGHT_UP]), [0]);
+    assert_eq!(fetch_next(&sessions, id, 4, &[CAUGHT_UP]), [0; 0]);
 }
 
 #[test]
 fn who_got_records_goes_behind_who_did_not() {
     let sessions = sessions(10);
     let id = session_of(&sessions, &[0, 1, 2], 0);
-    go_on(&sessions, id, 1, &[RECORDS, CAUGHT_UP, CAUGHT_UP]);
+    fetch_next(&sessions, id, 1, &[RECORDS, CAUGHT_UP, CAUGHT_UP]);
     let context = sessions.begin(named(id, 2, &[]), 0).unwrap();
     assert_eq!(indexes(&context), [1, 2, 0]);
-    context.finish(&sessions, &[RECORDS, CAUGHT_UP, RECORDS], 0);
+    context.finish(&sessions, &[RECORDS, CAUGHT_UP, RECORDS], NEVER_IDLE, 0);
     let context = sessions.begin(named(id, 3, &[]), 0).unwrap();
     assert_eq!(indexes(&context), [2, 1, 0]);
 }
@@ -131,7 +134,7 @@ fn a_request_adds_changes_and_forgets_partitions() {
     let context = sessions.begin(request, 0).unwrap();
     assert_eq!(indexes(&context), [1, 2]);
     assert_eq!(context.partitions()[0].request.fetch_offset, Offset(9));
-    let answer = context.finish(&sessions, &[CAUGHT_UP, CAUGHT_UP], 0);
+    let answer = context.finish(&sessions, &[CAUGHT_UP, CAUGHT_UP], NEVER_IDLE, 0);
     assert_eq!(answer.told, [1], "only the new one says anything new");
     assert_eq!(sessions.counts().partitions, 2);
 }
@@ -144,7 +147,7 @@ fn a_session_that_has_forgotten_everything_ends() {
     request.forgotten = vec![key("t", 0)];
     let context = sessions.begin(request, 0).unwrap();
     assert!(context.partitions().is_empty());
-    assert_eq!(context.finish(&sessions, &[], 0).session_id, 0);
+    assert_eq!(context.finish(&sessions, &[], NEVER_IDLE, 0).session_id, 0);
     let gone = sessions.begin(named(id, 2, &[]), 0).unwrap_err();
     assert_eq!(gone, ErrorCode::FETCH_SESSION_ID_NOT_FOUND);
     assert_eq!(sessions.counts(), SessionCounts::default());
@@ -160,7 +163,7 @@ fn unknown_sessions_and_other_epochs_are_refused() {
     for epoch in [2, i32::MAX, -2, i32::MIN] {
         assert_eq!(refused(id, epoch), ErrorCode::INVALID_FETCH_SESSION_EPOCH);
     }
-    assert_eq!(go_on(&sessions, id, 1, &[CAUGHT_UP]), [0; 0]);
+    assert_eq!(fetch_next(&sessions, id, 1, &[CAUGHT_UP]), [0; 0]);
     assert_eq!(refused(id, 1), ErrorCode::INVALID_FETCH_SESSION_EPOCH);
 }
 
@@ -178,7 +181,7 @@ fn a_session_by_names_does_not_go_on_by_ids_nor_the_other_way_round() {
     request.uses_topic_ids = true;
     request.partitions = vec![at(key, 0)];
     let context = sessions.begin(request, 0).unwrap();
-    let by_ids = context.finish(&sessions, &[CAUGHT_UP], 0).session_id;
+    let by_ids = context.finish(&sessions, &[CAUGHT_UP], NEVER_IDLE, 0).session_id;
     let refused = sessions.begin(named(by_ids, 1, &[]), 0).unwrap_err();
     assert_eq!(refused, ErrorCode::FETCH_SESSION_TOPIC_ID_ERROR);
 }
@@ -191,7 +194,7 @@ fn a_session_remembers_what_a_topic_was_called() {
     let mut context = sessions.begin(named(id, 1, &[]), 0).unwrap();
     assert_eq!(context.partitions()[0].known_name, None);
     context.note_name(0, &name);
-    context.finish(&sessions, &[CAUGHT_UP], 0);
+    context.finish(&sessions, &[CAUGHT_UP], NEVER_IDLE, 0);
     let context = sessions.begin(named(id, 2, &[0]), 0).unwrap();
     assert_eq!(context.partitions()[0].known_name, Some(name));
 }
@@ -201,11 +204,11 @@ fn a_full_request_ends_the_session_it_names_and_wants_another_or_none() {
     let sessions = sessions(10);
     let first = session_of(&sessions, &[0], 0);
     let context = sessions.begin(named(first, 0, &[0]), 0).unwrap();
-    let second = context.finish(&sessions, &[CAUGHT_UP], 0).session_id;
+    let second = context.finish(&sessions, &[CAUGHT_UP], NEVER_IDLE, 0).session_id;
     assert!(second > 0 && second != first);
     assert_eq!(sessions.counts().sessions, 1);
     let context = sessions.begin(named(second, -1, &[0]), 0).unwrap();
-    let last = context.finish(&sessions, &[CAUGHT_UP], 0);
+    let last = context.finish(&sessions, &[CAUGHT_UP], NEVER_IDLE, 0);
     assert_eq!((last.session_id, last.told), (0, vec![0]));
     assert_eq!(sessions.counts().sessions, 0);
 }
@@ -216,10 +219,10 @@ fn an_answer_is_void_when_another_request_of_the_session_came_in_between() {
     let id = session_of(&sessions, &[0], 0);
     let slow = sessions.begin(named(id, 1, &[]), 0).unwrap();
     assert_eq!(slow.throttled().error_code, ErrorCode::NONE);
-    assert_eq!(go_on(&sessions, id, 2, &[RECORDS]), [0]);
+    assert_eq!(fetch_next(&sessions, id, 2, &[RECORDS]), [0]);
     let void = ErrorCode::INVALID_FETCH_SESSION_EPOCH;
     assert_eq!(slow.throttled().error_code, void);
-    let answer = slow.finish(&sessions, &[RECORDS], 0);
+    let answer = slow.finish(&sessions, &[RECORDS], NEVER_IDLE, 0);
     assert_eq!((answer.error_code, answer.told), (void, vec![]));
 }
 
@@ -229,8 +232,8 @@ fn after_the_largest_epoch_comes_one() {
     let id = session_of(&sessions, &[0], 0);
     let session = sessions.lock().find(id).unwrap();
     session.lock().epoch = i32::MAX;
-    assert_eq!(go_on(&sessions, id, i32::MAX, &[CAUGHT_UP]), [0; 0]);
-    assert_eq!(go_on(&sessions, id, 1, &[CAUGHT_UP]), [0; 0]);
+    assert_eq!(fetch_next(&sessions, id, i32::MAX, &[CAUGHT_UP]), [0; 0]);
+    assert_eq!(fetch_next(&sessions, id, 1, &[CAUGHT_UP]), [0; 0]);
 }
 
 #[test]
@@ -279,12 +282,12 @@ fn a_replica_takes_the_slot_of_a_consumer_at_once_and_never_the_other_way_round(
     let sessions = sessions(1);
     session_of(&sessions, &[0, 1, 2], 0);
     let mut request = named(0, 0, &[0]);
-    request.is_replica = true;
+    request.replica = Some(REPLICA);
     let context = sessions.begin(request, 0).unwrap();
-    let of_replica = context.finish(&sessions, &[CAUGHT_UP], 0).session_id;
+    let of_replica = context.finish(&sessions, &[CAUGHT_UP], NEVER_IDLE, 0).session_id;
     assert!(of_replica > 0);
     let mut request = named(of_replica, 1, &[]);
-    request.is_replica = true;
+    request.replica = Some(REPLICA);
     let now_ms = EVICTION_MS + 1;
     sessions.begin(request, now_ms).unwrap();
     assert_eq!(session_of(&sessions, &[0, 1, 2], now_ms), 0);
@@ -302,10 +305,10 @@ proptest! {
             now_ms += pause_ms;
             let partitions: Vec<i32> = (0..partition_count).collect();
             let mut request = named(0, 0, &partitions);
-            request.is_replica = is_replica;
+            request.replica = is_replica.then_some(REPLICA);
             let context = sessions.begin(request, now_ms).unwrap();
             let answered = vec![CAUGHT_UP; partitions.len()];
-            ids.push(context.finish(&sessions, &answered, now_ms).session_id);
+            ids.push(context.finish(&sessions, &answered, NEVER_IDLE, now_ms).session_id);
             let cache = sessions.lock();
             let live = ids.iter().filter_map(|id| cache.find(*id));
             let sizes: Vec<usize> = live.map(|each| each.lock().partition_count()).collect();
@@ -321,11 +324,11 @@ proptest! {
 fn a_partition_is_told_again_in_another_leader_epoch() {
     let sessions = sessions(1);
     let id = session_of(&sessions, &[0, 1], 0);
-    assert_eq!(go_on(&sessions, id, 1, &[CAUGHT_UP; 2]), [] as [i32; 0]);
+    assert_eq!(fetch_next(&sessions, id, 1, &[CAUGHT_UP; 2]), [] as [i32; 0]);
     let mut asked = at(key("t", 1), 5);
     asked.request.current_leader_epoch = Some(LeaderEpoch(1));
     let request = SessionRequest { partitions: vec![asked], ..named(id, 2, &[]) };
     let context = sessions.begin(request, 0).unwrap();
-    let answer = context.finish(&sessions, &[CAUGHT_UP; 2], 0);
+    let answer = context.finish(&sessions, &[CAUGHT_UP; 2], NEVER_IDLE, 0);
     assert_eq!(answer.told, [1], "the answer before may have been dropped with its epoch");
 }

@@ -70,6 +70,8 @@ pub(crate) struct LocalPartition {
 pub(super) struct State {
     pub(super) core: Partition,
     pub(super) waiting: BTreeMap<WaiterId, Waiter>,
+    /// The waiters that are parked followers; some may have been woken since.
+    pub(super) parked_followers: Vec<WaiterId>,
     /// When the partition is scheduled to be looked at; never later than is needed.
     scheduled_ms: Option<u64>,
     /// A change of the in-sync replicas that is to be proposed to the controller.
@@ -113,6 +115,7 @@ impl LocalPartition {
             state: Mutex::new(State {
                 core: Partition::new(local, high_watermark),
                 waiting: BTreeMap::new(),
+                parked_followers: Vec::new(),
                 scheduled_ms: None,
                 proposed: None,
                 commit_limit: NO_LIMIT,
@@ -162,8 +165,10 @@ impl LocalPartition {
 
     /// Whether this node leads, and nothing is heard of the other in-sync replicas.
     pub(crate) fn is_deserted(&self) -> bool {
-        let now_ms = self.shared.parts.environment.clock.now().monotonic_ms;
-        now_ms.checked_sub(SILENCE_MS).is_some_and(|then| self.lock().core.is_deserted_since(then))
+        self.with_core(|state, context| {
+            let then_ms = context.now.monotonic_ms.checked_sub(SILENCE_MS);
+            then_ms.is_some_and(|then_ms| state.core.is_deserted_since(then_ms))
+        })
     }
 
     /// Takes `min.insync.replicas`; it is looked at when the core is called next.
@@ -235,6 +240,7 @@ impl LocalPartition {
     ) -> T {
         let parts = &self.shared.parts;
         let mut state = self.lock();
+        state.note_session_fetches();
         let context = Context {
             now: parts.environment.clock.now(),
             log: &LogAtNow { log: self.log(), commit_limit: state.commit_limit },

@@ -70,7 +70,7 @@ pub(crate) use offsets::{FoundOffset, OffsetLookup, OffsetQuery};
 pub(crate) use read::{Found, PartitionRead, ReadLimits};
 pub(crate) use shared::{IsrProposal, PartitionParts, PartitionSettings};
 pub(crate) use upkeep::{Upkeep, UpkeepReport, UpkeepSettings};
-pub(crate) use wait::{RecordsListener, RecordsWait};
+pub(crate) use wait::{PartitionFetch, RecordsListener, RecordsWait};
 
 use deadlines::Deadlines;
 use log_changes::LogChanges;

@@ -52,6 +52,8 @@ use storage::log::AppendOrigin;
 /// The time of all records.
 pub(crate) const WALL_MS: i64 = 1_000_000;
 pub(crate) const ELSEWHERE: i32 = 2;
+/// So long that a replica that never fetches stays in the ISR during a test.
+pub(crate) const LAG_MS_MAX: u64 = 1_000_000_000;
 pub(crate) const FETCH_BYTES_MAX: usize = 4096;
 pub(crate) const CONVERTED_BYTES_MAX: usize = 100;
 
@@ -267,7 +269,7 @@ async fn start_broker(
         settings: PartitionSettings {
             local: BrokerId(NODE),
             // The replicas elsewhere stay in sync without ever fetching.
-            replica_lag_time_max_ms: 1_000_000_000,
+            replica_lag_time_max_ms: LAG_MS_MAX,
             apply_concurrency: NonZeroUsize::MIN,
         },
         topic_configs: Arc::new(ByName(config.clone())),

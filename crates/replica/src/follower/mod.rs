@@ -16,7 +16,9 @@ use protocol::{ErrorCode, mutant};
 use crate::partition::ReplicaState;
 use crate::read::{bounds, readable_end};
 use crate::waiters::{Purpose, Waiters, Watched};
-use crate::{Context, Effect, EpochEnd, Isolation, PartitionAssignment, WaiterId, Waiting, Wake};
+use crate::{
+    Context, Effect, EpochEnd, Isolation, PartitionAssignment, ReadBounds, WaiterId, Waiting, Wake,
+};
 
 /// The state that only a follower has.
 #[derive(Debug)]
@@ -201,8 +203,14 @@ impl Follower {
     }
 
     /// The log is truncated as asked.
-    pub(crate) fn on_truncated(&mut self, context: &Context<'_>, state: &mut ReplicaState) {
+    pub(crate) fn on_truncated(
+        &mut self,
+        context: &Context<'_>,
+        state: &mut ReplicaState,
+        effects: &mut Vec<Effect>,
+    ) {
         if self.step == Step::Truncating {
+            self.waiters.unpark_all(effects);
             self.step = Step::Fetching;
             mutant!(high_watermark_stays_when_the_log_starts_over { return });
             // A log that starts over has nothing below its start (KAFKA-9491).
@@ -275,6 +283,16 @@ impl Follower {
         Waiting::Until(self.waiters.add(watched, seen.next(), purpose, deadline_ms))
     }
 
+    /// Parks a client's fetch whose last response had `bounds`.
+    pub(crate) fn park_client(&mut self, bounds: ReadBounds) -> WaiterId {
+        self.waiters.park(Watched::HighWatermark, bounds)
+    }
+
+    /// Notes that retention may have moved the log start offset.
+    pub(crate) fn on_moved(&mut self, context: &Context<'_>, effects: &mut Vec<Effect>) {
+        self.waiters.on_log_start(context.log.log_start_offset(), effects);
+    }
+
     pub(crate) fn cancel(&mut self, id: WaiterId) -> bool {
         self.waiters.remove(id)
     }
@@ -323,6 +341,7 @@ impl Follower {
         let start = log_start_offset.min(state.high_watermark);
         if start > context.log.log_start_offset() {
             effects.push(Effect::AdvanceLogStart(start));
+            self.waiters.unpark_all(effects);
         }
         let bounds = bounds(context.log, state.high_watermark);
         for (watched, offset) in [

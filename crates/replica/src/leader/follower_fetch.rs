@@ -36,6 +36,7 @@ impl Leader {
         effects: &mut Vec<Effect>,
     ) -> Result<Read, ErrorCode> {
         let read = self.read_for_follower(context, state, fetch)?;
+        self.unpark_follower(fetch.replica, effects);
         if let Read::Diverging { .. } = read {
             // Its log end is not one of our log, so it says nothing about what it has.
             return Ok(read);

@@ -12,6 +12,7 @@
 mod acks;
 mod follower_fetch;
 mod isr;
+mod parked;
 mod proposal;
 mod remote_replica;
 
@@ -24,7 +25,8 @@ use crate::partition::ReplicaState;
 use crate::read::{bounds, readable_end};
 use crate::waiters::{Purpose, Reached, Waiters, Watched};
 use crate::{
-    Context, Effect, Isolation, PartitionAssignment, ReadableReplica, WaiterId, Waiting, Wake,
+    Context, Effect, Isolation, PartitionAssignment, ReadBounds, ReadableReplica, WaiterId,
+    Waiting, Wake,
 };
 
 pub use acks::{AckCondition, Acks, Admission};
@@ -47,6 +49,8 @@ pub(crate) struct Leader {
     /// Records below are on disk, as far as the shell has told.
     synced: Offset,
     waiters: Waiters,
+    /// The waiter of each follower that was parked; it may have been woken since.
+    parked: BTreeMap<BrokerId, WaiterId>,
     next_proposal: u64,
 }
 
@@ -66,6 +70,7 @@ impl Leader {
             synced: Offset::ZERO,
             next_proposal: waiters.next_id(),
             waiters,
+            parked: BTreeMap::new(),
         };
         leader.assign_replicas(state.local, &assignment.replicas);
         leader
@@ -181,6 +186,11 @@ impl Leader {
         self.await_offset(watched, bound, seen.next(), Purpose::Fetch, deadline_ms)
     }
 
+    /// Parks a client's fetch whose last response had `bounds`.
+    pub(crate) fn park_client(&mut self, bounds: ReadBounds) -> WaiterId {
+        self.waiters.park(Watched::HighWatermark, bounds)
+    }
+
     /// Waits for every live replica to have deleted the records below `offset`.
     pub(crate) fn await_low_watermark(
         &mut self,
@@ -223,6 +233,8 @@ impl Leader {
         self.wake(context, Watched::HighWatermark, bounds.high_watermark, effects);
         self.wake(context, Watched::LastStableOffset, bounds.last_stable_offset, effects);
         self.wake(context, Watched::LogEnd, log_end, effects);
+        self.waiters.on_log_start(bounds.log_start_offset, effects);
+        self.unpark_outside_isr(effects);
     }
 
     /// The in-sync followers that have what is at `offset`. Others might lag behind for good, and

@@ -71,6 +71,12 @@ impl RemoteReplica {
         self.broker_epoch = Some(fetched.broker_epoch);
     }
 
+    /// Notes that the last fetch, which had reached the log end, was repeated at `at_ms`.
+    pub(super) fn repeat_fetch(&mut self, at_ms: u64) {
+        self.last_fetch_ms = self.last_fetch_ms.max(at_ms);
+        self.last_caught_up_ms = self.last_caught_up_ms.max(Some(at_ms));
+    }
+
     /// Whether it still fetches, if only the beginning of what it lacks. One that has stopped may
     /// have caught up for the last time a little before its last fetch, so it must not take the
     /// full time to see that.

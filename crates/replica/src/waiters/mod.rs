@@ -5,7 +5,10 @@ use std::collections::{BTreeMap, BTreeSet};
 use protocol::ErrorCode;
 use protocol::ids::Offset;
 
-use crate::Isolation;
+use crate::{Effect, Isolation, ReadBounds};
+
+/// The deadline of a waiter that has none.
+const NO_DEADLINE_MS: u64 = u64::MAX;
 
 /// Names a waiter of one partition.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -61,6 +64,8 @@ pub(crate) enum Purpose {
         then_synced: bool,
     },
     Fetch,
+    /// An idle partition of a fetch session, which also waits for the log start offset to change.
+    Parked,
     DeleteRecords,
 }
 
@@ -88,6 +93,8 @@ pub(crate) struct Waiters {
     entries: BTreeMap<WaiterId, Entry>,
     thresholds: BTreeSet<(Watched, Offset, WaiterId)>,
     deadlines: BTreeSet<(u64, WaiterId)>,
+    /// The oldest log start offset that a parked fetch may know; none if nothing was parked.
+    parked_at_start: Option<Offset>,
 }
 
 impl Waiters {
@@ -109,6 +116,26 @@ impl Waiters {
         let entry = Entry { watched, offset, purpose, deadline_ms };
         self.insert(id, entry);
         id
+    }
+
+    /// Parks a fetch whose last response had `bounds`, until `watched` passes their high watermark.
+    pub(crate) fn park(&mut self, watched: Watched, bounds: ReadBounds) -> WaiterId {
+        self.parked_at_start.get_or_insert(bounds.log_start_offset);
+        self.add(watched, bounds.high_watermark.next(), Purpose::Parked, NO_DEADLINE_MS)
+    }
+
+    /// Wakes the parked fetches if they know another log start offset.
+    pub(crate) fn on_log_start(&mut self, log_start_offset: Offset, effects: &mut Vec<Effect>) {
+        if self.parked_at_start.is_some_and(|known| known != log_start_offset) {
+            self.unpark_all(effects);
+        }
+    }
+
+    /// Wakes all parked fetches.
+    pub(crate) fn unpark_all(&mut self, effects: &mut Vec<Effect>) {
+        self.parked_at_start = None;
+        let parked = self.take_where(|purpose| purpose == Purpose::Parked);
+        effects.extend(parked.into_iter().map(|id| Effect::Wake(id, Wake::Satisfied)));
     }
 
     /// Lets a waiter that was just taken out wait for another offset under its old id.
@@ -149,13 +176,7 @@ impl Waiters {
 
     /// Takes out the waiters that are there for reads, in order of arrival.
     pub(crate) fn take_fetches(&mut self) -> Vec<WaiterId> {
-        let fetches = self.entries.iter();
-        let fetches = fetches.filter(|(_, entry)| entry.purpose == Purpose::Fetch);
-        let fetches: Vec<WaiterId> = fetches.map(|(id, _)| *id).collect();
-        for id in &fetches {
-            self.remove(*id);
-        }
-        fetches
+        self.take_where(|purpose| matches!(purpose, Purpose::Fetch | Purpose::Parked))
     }
 
     /// Takes out everybody, in order of arrival.
@@ -176,6 +197,10 @@ impl Waiters {
         true
     }
 
+    pub(crate) fn has(&self, id: WaiterId) -> bool {
+        self.entries.contains_key(&id)
+    }
+
     /// The number the next waiter gets.
     pub(crate) fn next_id(&self) -> u64 {
         self.next_id
@@ -186,10 +211,21 @@ impl Waiters {
         self.deadlines.first().map(|(deadline_ms, _)| *deadline_ms)
     }
 
+    fn take_where(&mut self, is_taken: impl Fn(Purpose) -> bool) -> Vec<WaiterId> {
+        let taken = self.entries.iter().filter(|(_, entry)| is_taken(entry.purpose));
+        let taken: Vec<WaiterId> = taken.map(|(id, _)| *id).collect();
+        for id in &taken {
+            self.remove(*id);
+        }
+        taken
+    }
+
     fn insert(&mut self, id: WaiterId, entry: Entry) {
         self.entries.insert(id, entry);
         self.thresholds.insert((entry.watched, entry.offset, id));
-        self.deadlines.insert((entry.deadline_ms, id));
+        if entry.deadline_ms != NO_DEADLINE_MS {
+            self.deadlines.insert((entry.deadline_ms, id));
+        }
     }
 }
 

@@ -11,7 +11,7 @@ use protocol::time::Now;
 use replica::{
     AckCondition, Acks, AlterPartitionAnswer, BrokerState, Brokers, ClientRead, Context, Effect,
     EpochEnd, FollowerFetch, Isolation, LeaderAnswer, LeaderData, LeaderOffsets, LogView,
-    OfflineReason, Partition, PartitionAssignment, ProposalId, WaiterId,
+    OfflineReason, Partition, PartitionAssignment, ProposalId, ReadBounds, WaiterId,
 };
 
 use crate::toy_log::ToyLog;
@@ -27,6 +27,8 @@ transcripts! {
     clients_read_from_followers_what_is_committed
     follower_truncates_step_by_step_to_a_common_epoch
     follower_begins_anew_behind_the_leaders_log_start
+    idle_fetches_are_parked_until_the_response_would_change
+    idle_follower_stays_in_sync_through_its_session
     isr_shrinks_and_expands_by_proposals
     leader_elected_again_forgets_how_far_followers_had_got
     leader_says_which_epoch_an_end_belongs_to
@@ -88,6 +90,34 @@ impl Arguments<'_> {
         self.0[name].split(',').map(|id| BrokerId(id.parse().unwrap())).collect()
     }
 
+    fn waiter(&self) -> WaiterId {
+        WaiterId(u64::try_from(self.needed("id")).unwrap())
+    }
+
+    fn client_read(&self) -> ClientRead {
+        ClientRead {
+            current_leader_epoch: self.epoch("epoch"),
+            fetch_offset: self.offset("from"),
+            last_fetched_epoch: self.epoch("last"),
+            isolation: self.isolation().unwrap(),
+            from_follower: self.number("from-follower") == Some(1),
+        }
+    }
+
+    fn follower_fetch(&self) -> FollowerFetch {
+        let replica = self.broker("replica").unwrap();
+        FollowerFetch {
+            replica,
+            broker_epoch: BrokerEpoch(
+                self.number("broker-epoch").unwrap_or(i64::from(replica.0) * 10),
+            ),
+            current_leader_epoch: self.epoch("epoch").unwrap(),
+            fetch_offset: self.offset("from"),
+            last_fetched_epoch: self.epoch("last"),
+            log_start_offset: Offset(self.number("start").unwrap_or(0)),
+        }
+    }
+
     fn isolation(&self) -> Option<Isolation> {
         match self.0.get("isolation") {
             None => None,
@@ -134,6 +164,7 @@ impl Scene {
     /// Commands that change what is around the partition.
     fn set_up(&mut self, verb: &str, arguments: &Arguments<'_>) -> Option<Vec<String>> {
         match verb {
+            "session-fetch" => self.partition.on_session_fetch(arguments.waiter(), self.now_ms),
             "now" => self.now_ms = u64::try_from(arguments.needed("ms")).unwrap(),
             "log" => {
                 let epoch = arguments.epoch("epoch").unwrap();
@@ -175,7 +206,11 @@ impl Scene {
                 let is_synced = arguments.number("synced") == Some(1);
                 self.produce(arguments.needed("acks"), is_synced, deadline_ms)
             }
-            "read" => self.read(arguments),
+            "read" => {
+                let read = arguments.client_read();
+                said(self.call(|partition, context| partition.read(context, &read)))
+            }
+            "park" => format!("{:?}", self.park(arguments)),
             "wait" => {
                 let (isolation, seen) = (arguments.isolation(), arguments.offset("seen"));
                 said(self.call(|partition, context| {
@@ -227,23 +262,22 @@ impl Scene {
                 let at_ms = self.call(|partition, context| partition.next_deadline_ms(context));
                 format!("{at_ms:?}")
             }
-            "cancel" => {
-                let id = WaiterId(u64::try_from(arguments.needed("id")).unwrap());
-                format!("{}", self.partition.cancel(id))
-            }
+            "cancel" => format!("{}", self.partition.cancel(arguments.waiter())),
             _ => return None,
         })
     }
 
-    fn read(&mut self, arguments: &Arguments<'_>) -> String {
-        let read = ClientRead {
-            current_leader_epoch: arguments.epoch("epoch"),
-            fetch_offset: arguments.offset("from"),
-            last_fetched_epoch: arguments.epoch("last"),
-            isolation: arguments.isolation().unwrap(),
-            from_follower: arguments.number("from-follower") == Some(1),
+    /// Parks the fetch of a replica or a client whose last response had these offsets.
+    fn park(&mut self, arguments: &Arguments<'_>) -> Option<WaiterId> {
+        let sent = ReadBounds {
+            log_start_offset: Offset(arguments.number("start").unwrap_or(0)),
+            last_stable_offset: arguments.offset("high-watermark"),
+            high_watermark: arguments.offset("high-watermark"),
         };
-        said(self.call(|partition, context| partition.read(context, &read)))
+        self.call(|partition, context| match arguments.broker("replica") {
+            Some(_) => partition.park_follower(context, &arguments.follower_fetch(), sent),
+            None => partition.park_client(context, &arguments.client_read(), sent),
+        })
     }
 
     /// Appends one record and waits for its acknowledgement.
@@ -286,17 +320,7 @@ impl Scene {
                     })
             }
             "fetch" => {
-                let replica = arguments.broker("replica").unwrap();
-                let fetch = FollowerFetch {
-                    replica,
-                    broker_epoch: BrokerEpoch(
-                        arguments.number("broker-epoch").unwrap_or(i64::from(replica.0) * 10),
-                    ),
-                    current_leader_epoch: arguments.epoch("epoch").unwrap(),
-                    fetch_offset: arguments.offset("from"),
-                    last_fetched_epoch: arguments.epoch("last"),
-                    log_start_offset: Offset(arguments.number("start").unwrap_or(0)),
-                };
+                let fetch = arguments.follower_fetch();
                 let handled =
                     self.call(|partition, context| partition.on_follower_fetch(context, &fetch));
                 answers.push(said(handled.answer));

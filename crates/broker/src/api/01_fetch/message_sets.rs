@@ -8,8 +8,9 @@
 //!   total in bytes. So each partition gets its share, and a message at least. What all answers of
 //!   this kind hold together is bounded, too. Kafka converts while it sends.
 
-use super::reading::{Fetch, Part, Round, Visit};
+use super::reading::{Fetch, Visit};
 use super::request::{Limits, Reader};
+use super::round::{Part, Round};
 use super::targets::Target;
 use crate::partitions::{LocalPartition, ReadLimits};
 use net::BoxFuture;
@@ -59,7 +60,7 @@ impl Limits {
 
 impl Fetch {
     /// Waits until there is enough, or the time is over, and converts it.
-    pub(super) async fn messages(&self, mut round: Round, format: MessageFormat) -> Round {
+    pub(super) async fn messages(&mut self, mut round: Round, format: MessageFormat) -> Round {
         loop {
             let found = self.wait(round).await;
             let Some(allotment) = self.allotment(found.bytes).await else {

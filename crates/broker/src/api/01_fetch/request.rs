@@ -2,7 +2,7 @@
 
 use crate::api::{Call, Unanswerable};
 use crate::fetch_sessions::{
-    PartitionKey, PartitionRequest, RequestedPartition, SessionRequest, TopicKey,
+    PartitionKey, PartitionRequest, Replica, RequestedPartition, SessionRequest, TopicKey,
 };
 use protocol::Uuid;
 use protocol::generated::FetchRequest;
@@ -35,7 +35,7 @@ pub(super) struct Asked {
 #[derive(Debug, Clone, Copy)]
 pub(super) enum Reader {
     Consumer(Isolation),
-    Replica { id: BrokerId, epoch: BrokerEpoch },
+    Replica(Replica),
 }
 
 /// The limits of an answer, over all partitions.
@@ -55,7 +55,7 @@ impl Asked {
             session: SessionRequest {
                 session_id: request.session_id,
                 session_epoch: request.session_epoch,
-                is_replica: matches!(reader, Reader::Replica { .. }),
+                replica: reader.replica(),
                 uses_topic_ids: version >= FIRST_BY_TOPIC_ID,
                 partitions: partitions_of(&request, version),
                 forgotten: forgotten_of(&request, version),
@@ -81,7 +81,14 @@ impl Reader {
     pub(super) const fn isolation(self) -> Option<Isolation> {
         match self {
             Self::Consumer(isolation) => Some(isolation),
-            Self::Replica { .. } => None,
+            Self::Replica(_) => None,
+        }
+    }
+
+    pub(super) const fn replica(self) -> Option<Replica> {
+        match self {
+            Self::Consumer(_) => None,
+            Self::Replica(replica) => Some(replica),
         }
     }
 }
@@ -94,7 +101,7 @@ fn reader_of(request: &FetchRequest<'_>, version: i16) -> Reader {
         (request.replica_id, BrokerEpoch::NONE)
     };
     match (id, request.isolation_level) {
-        (0.., _) => Reader::Replica { id: BrokerId(id), epoch },
+        (0.., _) => Reader::Replica(Replica { id: BrokerId(id), epoch }),
         (_, READ_COMMITTED) => Reader::Consumer(Isolation::ReadCommitted),
         _ => Reader::Consumer(Isolation::ReadUncommitted),
     }

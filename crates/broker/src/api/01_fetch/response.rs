@@ -1,7 +1,8 @@
 //! Responses to Fetch.
 
-use super::reading::{Fetch, Part, Round};
+use super::reading::Fetch;
 use super::request::Reader;
+use super::round::{Part, Round};
 use super::targets::Target;
 use crate::api::leader_hints::{Leader, LeaderHints, Node};
 use crate::api::{Call, Unanswerable};
@@ -114,7 +115,7 @@ impl Fetch {
                 }
                 throttle
             }
-            Reader::Replica { .. } => Duration::ZERO,
+            Reader::Replica(_) => Duration::ZERO,
         }
     }
 
@@ -126,7 +127,8 @@ impl Fetch {
         }
         let now_ms = self.broker.environment.clock.now().monotonic_ms;
         let answered: Vec<_> = round.parts.iter().map(AnsweredPartition::from).collect();
-        self.session.finish(&self.broker.fetch_sessions, &answered, now_ms)
+        let park = |place, listener: &_, turn| self.park(round, place, listener, turn);
+        self.session.finish(&self.broker.fetch_sessions, &answered, &park, now_ms)
     }
 
     fn partition_data<'a>(
@@ -198,7 +200,7 @@ impl Fetch {
             let (metrics, size) = (partition.metrics(), slice.size as u64);
             match self.reader {
                 Reader::Consumer(_) => metrics.count_sent_bytes(size),
-                Reader::Replica { .. } => metrics.count_replicated_out(size),
+                Reader::Replica(_) => metrics.count_replicated_out(size),
             }
         }
         told.records(slice)

@@ -1,6 +1,5 @@
 //! The partitions of this node that a fetch reads, and the errors of those that it cannot read.
 
-use super::request::Reader;
 use crate::authorisation::{Operation, Resource};
 use crate::broker::Broker;
 use crate::fetch_sessions::{FetchContext, RequestedPartition, TopicKey};
@@ -29,34 +28,55 @@ impl Target {
     }
 }
 
+/// The topics that the sender of a fetch may read.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum Access {
+    /// A follower may read all topics.
+    All,
+    /// The sender claims to be a follower and may not act for the cluster.
+    Denied,
+    /// A consumer is authorised topic by topic.
+    ByTopic,
+}
+
+impl Access {
+    pub(super) fn of(broker: &Broker, context: &RequestContext, is_replica: bool) -> Self {
+        if !is_replica {
+            Self::ByTopic
+        } else if broker.authorise(context, Operation::ClusterAction, Resource::Cluster) {
+            Self::All
+        } else {
+            Self::Denied
+        }
+    }
+}
+
 struct Resolver<'a> {
     broker: &'a Broker,
     context: &'a RequestContext,
     image: &'a MetadataImage,
-    /// Whether topics are asked about one by one, or that was settled for all.
-    asks_topics: bool,
+    access: Access,
     /// The topic that was found last: partitions of a topic stand together.
     last: Option<&'a TopicImage>,
 }
 
-/// Finds a target for each partition of a fetch. The session learns what topics are called.
-pub(super) fn targets_of(
+/// Adds a target for each partition of a fetch that has none yet. The session learns the names of
+/// the topics.
+pub(super) fn add_targets(
     broker: &Broker,
     context: &RequestContext,
-    reader: Reader,
+    access: Access,
     session: &mut FetchContext,
-) -> Vec<Target> {
+    targets: &mut Vec<Target>,
+) {
     let count = session.partitions().len();
-    let is_replica = matches!(reader, Reader::Replica { .. });
-    if is_replica && !broker.authorise(context, Operation::ClusterAction, Resource::Cluster) {
-        let refused = || Target::Refused(ErrorCode::TOPIC_AUTHORIZATION_FAILED);
-        return std::iter::repeat_with(refused).take(count).collect();
+    if access == Access::Denied {
+        targets.resize_with(count, || Target::Refused(ErrorCode::TOPIC_AUTHORIZATION_FAILED));
+        return;
     }
     let published = broker.metadata.current();
-    let mut resolver =
-        Resolver { broker, context, image: &published.image, asks_topics: !is_replica, last: None };
-    let mut targets = Vec::with_capacity(count);
-    for place in 0..count {
+    let mut resolver = Resolver { broker, context, image: &published.image, access, last: None };
+    for place in targets.len()..count {
         let requested = &session.partitions()[place];
         let partition = requested.key.partition;
         let target = match resolver.topic(requested) {
@@ -69,7 +89,6 @@ pub(super) fn targets_of(
         };
         targets.push(target);
     }
-    targets
 }
 
 impl<'a> Resolver<'a> {
@@ -120,6 +139,6 @@ impl<'a> Resolver<'a> {
 
     fn may_read(&self, name: &str) -> bool {
         let topic = Resource::Topic(name);
-        !self.asks_topics || self.broker.authorise(self.context, Operation::Read, topic)
+        self.access == Access::All || self.broker.authorise(self.context, Operation::Read, topic)
     }
 }

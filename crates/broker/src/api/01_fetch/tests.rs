@@ -1,5 +1,10 @@
 //! Fetch against a broker over a simulated disk, in virtual time.
 
+#[path = "tests/connections.rs"]
+mod connections;
+#[path = "tests/idle_partitions.rs"]
+mod idle_partitions;
+
 use crate::api::ListenerKind;
 use crate::testing::node::{
     CONVERTED_BYTES_MAX, FETCH_BYTES_MAX, Node, SHORT, T, WALL_MS, batch, batch_from, compressed,
@@ -42,6 +47,11 @@ fn part(partition: i32, fetch_offset: i64) -> FetchPartition {
         high_watermark: i64::MAX,
         replica_directory_id: Uuid::ZERO,
     }
+}
+
+/// A partition as a follower in the first leader epoch fetches it.
+fn replicated(partition: i32, fetch_offset: i64) -> FetchPartition {
+    FetchPartition { current_leader_epoch: 0, log_start_offset: 0, ..part(partition, fetch_offset) }
 }
 
 fn of(name: &str, topic_id: Uuid, partitions: Vec<FetchPartition>) -> FetchTopic<'_> {
@@ -549,13 +559,8 @@ async fn replicas_read_to_the_end_of_the_log_and_commit_it_if_they_may_act_for_t
     node.fill(T, 3, &["a", "b"]).await;
     let log = node.log_bytes(T, 3).await;
     let by_replica = |version, fetch_offset| {
-        let of_replica = FetchPartition {
-            current_leader_epoch: 0,
-            log_start_offset: 0,
-            ..part(3, fetch_offset)
-        };
         let state = ReplicaState { replica_id: 2, replica_epoch: 10 };
-        let request = fetch_t(vec![of_replica]);
+        let request = fetch_t(vec![replicated(3, fetch_offset)]);
         if version >= 15 {
             FetchRequest { replica_state: state, ..request }
         } else {
@@ -598,17 +603,12 @@ async fn followers_that_are_read_from_learn_at_once_what_is_committed() {
         node.rights.cluster.store(true, Ordering::Relaxed);
         node.apply(&[broker(3), followed.clone()]).await;
         node.fill(T, 4, &["a"]).await;
-        let from = |fetch_offset| {
-            let of_replica = FetchPartition {
-                current_leader_epoch: 0,
-                log_start_offset: 0,
-                ..part(4, fetch_offset)
-            };
-            vec![of("t", T, vec![of_replica])]
-        };
+        let from = |fetch_offset| vec![of("t", T, vec![replicated(4, fetch_offset)])];
         let ask = async |replica_id, request: FetchRequest<'static>| {
             let begin = Instant::now();
-            let answer = node.send(14, &FetchRequest { replica_id, ..request }).await;
+            let connection = node.connect("follower").await;
+            let request = FetchRequest { replica_id, ..request };
+            let answer = connection.send(14, &request, Duration::from_secs(5)).await.unwrap();
             let response = answer.decode().unwrap();
             let high_watermark = parts(&response).first().map(|part| part.high_watermark);
             (response.session_id, high_watermark, begin.elapsed())

@@ -3,8 +3,9 @@
 //! Invariant: replicas that are in sync or about to be are never held back, because producers wait
 //! for them. What they are sent counts all the same.
 
-use super::reading::{Fetch, Part, Round};
+use super::reading::Fetch;
 use super::request::Reader;
+use super::round::{Part, Round};
 use crate::partitions::LocalPartition;
 use protocol::ids::BrokerId;
 use std::future::pending;
@@ -34,9 +35,9 @@ impl Fetch {
     pub(super) fn quota_left(&self, partition: &LocalPartition, round: &Round) -> usize {
         let quota = &self.broker.replication_quotas.leader;
         match self.reader {
-            Reader::Replica { id, .. }
+            Reader::Replica(replica)
                 if quota.is_throttled(partition.topic_partition())
-                    && !partition.is_waited_for(id) =>
+                    && !partition.is_waited_for(replica.id) =>
             {
                 quota.window_bytes().saturating_sub(round.throttled_bytes)
             }
