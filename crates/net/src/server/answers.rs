@@ -62,7 +62,7 @@ pub(super) async fn write(
             Err(TryRecvError::Disconnected) => None,
             Err(TryRecvError::Empty) => {
                 outgoing.flush().await?;
-                queue.recv().await
+                next(&mut queue).await
             }
         };
         let Some(pending) = pending else {
@@ -74,6 +74,17 @@ pub(super) async fn write(
     }
     outgoing.flush().await?;
     outgoing.output.shut_down().await
+}
+
+/// Receives the next request without registering a waker. The sender is polled in the same task,
+/// just before the writer. A task that wakes itself would wake an idle worker thread as well.
+async fn next(queue: &mut mpsc::Receiver<Pending>) -> Option<Pending> {
+    poll_fn(|_| match queue.try_recv() {
+        Ok(pending) => Poll::Ready(Some(pending)),
+        Err(TryRecvError::Disconnected) => Poll::Ready(None),
+        Err(TryRecvError::Empty) => Poll::Pending,
+    })
+    .await
 }
 
 impl Outgoing<'_> {

@@ -92,7 +92,8 @@ pub(super) async fn serve(
         end
     };
     let writing = answers::write(&shared, connection.writer, pending, &flow);
-    match tokio::join!(reading, writing) {
+    // In this order: the writer sees what the reader has queued without being woken.
+    match tokio::join!(biased; reading, writing) {
         (End::Reason(reason), _) => reason,
         (End::AnswersEnded, written) => written.err().unwrap_or(CloseReason::PeerClosed),
     }
