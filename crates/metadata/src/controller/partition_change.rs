@@ -239,9 +239,17 @@ impl PartitionChange<'_> {
     }
 
     fn remember_last_leader(&self, record: &mut PartitionChangeRecord) {
-        let known = &self.partition.last_known_eligible_leader_replicas;
-        if record.leader == NO_LEADER && known.is_empty() {
-            record.last_known_elr = Some(vec![self.partition.leader]);
+        let old = self.partition;
+        let known = &old.last_known_eligible_leader_replicas;
+        let last_leader = if old.leader == NO_LEADER {
+            // If ELR was enabled after the leader went down, only the ISR still names it.
+            let is_isr_emptied = record.isr.as_ref().is_some_and(Vec::is_empty);
+            old.isr.first().copied().filter(|_| is_isr_emptied)
+        } else {
+            (record.leader == NO_LEADER).then_some(old.leader)
+        };
+        if let Some(last_leader) = last_leader.filter(|_| known.is_empty()) {
+            record.last_known_elr = Some(vec![last_leader]);
         } else if record.leader >= 0 && !known.is_empty() {
             record.last_known_elr = Some(Vec::new());
         }

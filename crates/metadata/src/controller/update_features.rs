@@ -6,7 +6,9 @@
 //! Invariant: all updates of a request take effect, or none.
 
 use protocol::ErrorCode;
-use protocol::generated::metadata::{ConfigRecord, FeatureLevelRecord, MetadataRecord, NoOpRecord};
+use protocol::generated::metadata::{
+    ConfigRecord, FeatureLevelRecord, MetadataRecord, NoOpRecord, PartitionChangeRecord,
+};
 
 use super::configs::MIN_INSYNC_REPLICAS;
 use super::{ApiError, Controller, Outcome};
@@ -91,6 +93,10 @@ impl Controller<'_> {
         }
         if validate_only {
             return Ok(Outcome::none(None));
+        }
+        let elr_update = updates.iter().rfind(|it| it.name == ELIGIBLE_LEADER_REPLICAS_VERSION);
+        if elr_update.is_some_and(|update| update.level == 0) {
+            outcome.records.splice(..0, self.isr_records_for_leaderless_partitions());
         }
         let turns_elr_on =
             |it: &FeatureUpdate| it.name == ELIGIBLE_LEADER_REPLICAS_VERSION && it.level > 0;
@@ -233,6 +239,35 @@ impl Controller<'_> {
             "{name} could not be set to {level} because it depends on {METADATA_VERSION} level {}",
             needed.level()
         ))
+    }
+
+    /// Without ELR, only the ISR says who may lead next. So each partition with an empty one gets
+    /// the replica into it that would have been elected, preferably the last leader.
+    fn isr_records_for_leaderless_partitions(&self) -> Vec<VersionedRecord> {
+        let version = self.metadata_version().partition_record_version();
+        let mut records = Vec::new();
+        for topic in self.image().topics().iter() {
+            for (index, partition) in topic.partitions.iter().filter(|(_, it)| it.isr.is_empty()) {
+                let eligible = &partition.eligible_leader_replicas;
+                let last_leader = partition.last_known_eligible_leader_replicas.iter().find(|id| {
+                    partition.replicas.contains(id)
+                        && (eligible.is_empty() || eligible.contains(id))
+                });
+                let Some(&successor) = last_leader.or(eligible.first()) else {
+                    continue;
+                };
+                let record = MetadataRecord::PartitionChange(PartitionChangeRecord {
+                    topic_id: topic.id,
+                    partition_id: *index,
+                    isr: Some(vec![successor]),
+                    eligible_leader_replicas: Some(Vec::new()),
+                    last_known_elr: Some(Vec::new()),
+                    ..PartitionChangeRecord::default()
+                });
+                records.push(VersionedRecord { record, version });
+            }
+        }
+        records
     }
 
     /// With eligible leader replicas the minimum of in-sync replicas has to be the same for all

@@ -195,3 +195,37 @@ fn the_version_of_the_quorum_is_raised_by_the_quorum() {
     node.append(&[VersionedRecord::first(record)]);
     assert_eq!(node.level(KRAFT_VERSION), 0, "Kafka 3.9 wrote such by mistake");
 }
+
+/// A partition whose brokers 2 and then 1 have gone down, with ELR at this level.
+fn leaderless(level: i16) -> Node {
+    let mut node = Node::with_brokers(2);
+    node.update_features(&[to(ELIGIBLE_LEADER_REPLICAS_VERSION, level, SafeDowngrade)]).unwrap();
+    node.create_on("t", &[2, 1]);
+    node.fence(2);
+    node.fence(1);
+    node
+}
+
+/// Restarts broker 2 and then broker 1, both uncleanly; only the latter has all records.
+fn assert_last_leader_is_elected(mut node: Node) {
+    node.register(2, 2).unwrap();
+    node.heartbeat(2, |_| ()).unwrap();
+    assert_eq!(node.leader("t", 0).0, NO_LEADER);
+    node.register(1, 2).unwrap();
+    node.heartbeat(1, |_| ()).unwrap();
+    assert_eq!(node.leader("t", 0), (1, vec![1]));
+}
+
+#[test]
+fn the_last_isr_member_leads_again_if_elr_is_enabled_while_it_is_down() {
+    let mut node = leaderless(0);
+    node.update_features(&[to(ELIGIBLE_LEADER_REPLICAS_VERSION, 1, Upgrade)]).unwrap();
+    assert_last_leader_is_elected(node);
+}
+
+#[test]
+fn the_last_leader_leads_again_if_elr_is_disabled_while_it_is_down() {
+    let mut node = leaderless(1);
+    node.update_features(&[to(ELIGIBLE_LEADER_REPLICAS_VERSION, 0, SafeDowngrade)]).unwrap();
+    assert_last_leader_is_elected(node);
+}
