@@ -2,10 +2,16 @@
 
 use std::sync::Arc;
 
-use metadata::image::{MetadataImage, NO_LEADER, PartitionRegistration, TopicImage};
+use metadata::features::MetadataVersion;
+use metadata::image::{
+    DIRECTORY_LOST, MetadataImage, NO_LEADER, PartitionRegistration, TopicImage,
+    is_reserved_directory,
+};
 use protocol::ids::{BrokerEpoch, BrokerId, LeaderEpoch, PartitionEpoch};
 use protocol::{Uuid, mutant};
-use replica::{BrokerState, Brokers, PartitionAssignment};
+use replica::{
+    BrokerState, Brokers, Leadership, PartitionAssignment, RegisteredDirectory, ReplicaRegistration,
+};
 
 /// The brokers that an image has.
 pub struct BrokersOf<'a>(pub &'a MetadataImage);
@@ -48,4 +54,47 @@ pub fn assignment_of(registration: &PartitionRegistration) -> PartitionAssignmen
         isr: brokers(&registration.isr),
         replicas: brokers(&registration.replicas),
     }
+}
+
+/// The replica of `local` as the controller sees it. `locate` classifies a real directory id.
+pub fn registration_of(
+    image: &MetadataImage,
+    partition: &PartitionRegistration,
+    BrokerId(local): BrokerId,
+    locate: impl FnOnce(Uuid) -> RegisteredDirectory,
+) -> ReplicaRegistration {
+    let other_isr = || partition.isr.iter().copied().filter(|id| *id != local);
+    let version = image.features().metadata_version();
+    ReplicaRegistration {
+        leadership: match partition.leader {
+            NO_LEADER => Leadership::Vacant,
+            leader if leader == local => Leadership::Local,
+            _ => Leadership::Remote,
+        },
+        leader_epoch: LeaderEpoch(partition.leader_epoch),
+        is_in_isr: partition.isr.contains(&local),
+        is_eligible: partition.eligible_leader_replicas.contains(&local),
+        is_last_known_leader: partition.last_known_eligible_leader_replicas.contains(&local),
+        is_broker_active: image.cluster().is_active(local),
+        has_other_replicas: partition.replicas.len() > 1,
+        has_other_candidates: other_isr().next().is_some()
+            || partition.eligible_leader_replicas.iter().any(|id| *id != local),
+        successors: other_isr()
+            .filter(|id| can_lead(image, partition, *id))
+            .map(BrokerId)
+            .collect(),
+        has_directories: version.is_none_or(MetadataVersion::has_directory_assignment),
+        directory: match partition.directory(local) {
+            Some(DIRECTORY_LOST) => RegisteredDirectory::Lost,
+            Some(id) if !is_reserved_directory(id) => locate(id),
+            Some(_) | None => RegisteredDirectory::Unassigned,
+        },
+    }
+}
+
+/// Whether the controller would elect a member of the ISR.
+fn can_lead(image: &MetadataImage, partition: &PartitionRegistration, id: i32) -> bool {
+    let (cluster, directory) = (image.cluster(), partition.directory(id));
+    let broker = cluster.broker(id).filter(|_| cluster.is_active(id));
+    broker.zip(directory).is_some_and(|(broker, directory)| broker.has_online_directory(directory))
 }

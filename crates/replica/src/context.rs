@@ -34,6 +34,11 @@ pub trait LogView {
         self.log_end_offset()
     }
 
+    /// Whether `flush.messages` requires an fsync before this replica vouches for its log end.
+    fn is_flush_required(&self) -> bool {
+        false
+    }
+
     /// The offset below which no transaction is open, given how far records are committed.
     fn last_stable_offset(&self, high_watermark: Offset) -> Offset;
 

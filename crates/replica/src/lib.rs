@@ -6,6 +6,9 @@
 //! order. The log is the shell's: the partition looks at it through [`LogView`] and asks for
 //! changes.
 //!
+//! Beside it, a [`Candidacy`] decides whether the replica may lead, and an [`Absence`] when a
+//! follower discards its log.
+//!
 //! Not the job of this crate: the log, the network, reading clocks, counting bytes, quotas, and
 //! choosing leaders and eligible replicas: those are the controller's.
 //!
@@ -35,20 +38,28 @@
 
 #![forbid(unsafe_code)]
 
+mod absence;
 mod assignment;
+mod candidacy;
 mod context;
 mod effect;
 mod follower;
+mod integrity;
 mod leader;
 mod partition;
 mod read;
+mod registration;
 mod waiters;
 
+pub use absence::{Absence, FetchedRecords};
 pub use assignment::{InvalidAssignment, PartitionAssignment};
+pub use candidacy::{Candidacy, CandidacyContext, CandidacyEffect};
 pub use context::{BrokerState, Brokers, Context, EpochEnd, LogView};
 pub use effect::{AlterPartition, Effect, ProposalId};
 pub use follower::{LeaderAnswer, LeaderData, LeaderOffsets, NextFetch};
+pub use integrity::{FoundLog, LogIntegrity};
 pub use leader::{AckCondition, Acks, Admission, AlterPartitionAnswer, FollowerFetch};
 pub use partition::{Handled, OfflineReason, Partition};
 pub use read::{ClientRead, Isolation, Read, ReadBounds, ReadableReplica};
+pub use registration::{Leadership, RegisteredDirectory, ReplicaRegistration};
 pub use waiters::{WaiterId, Waiting, Wake};

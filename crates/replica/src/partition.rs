@@ -342,8 +342,8 @@ impl Partition {
     }
 
     /// Has the log copied from the beginning, instead of appending the records of the last answer.
-    /// The caller sees to it that the replica is neither in sync nor eligible to lead.
-    pub fn start_over(&mut self, context: &Context<'_>) -> Vec<Effect> {
+    /// Only for a replica that is in neither the ISR nor the ELR.
+    pub(crate) fn start_over(&mut self, context: &Context<'_>) -> Vec<Effect> {
         self.as_follower(|follower, state, effects| follower.start_over(context, state, effects))
     }
 
@@ -515,6 +515,11 @@ impl Partition {
     /// Whether this broker leads, as far as it knows.
     pub const fn is_leader(&self) -> bool {
         matches!(self.role, Role::Leader(_))
+    }
+
+    /// Whether this broker follows a leader, even if it has no fetch to send at the moment.
+    pub const fn is_following(&self) -> bool {
+        matches!(&self.role, Role::Follower(follower) if follower.has_leader())
     }
 
     /// The committed in-sync replicas, which only the leader keeps.

@@ -19,6 +19,7 @@ use crate::telemetry::ControllerMetrics;
 use metadata::image::{ConfigResource, MetadataDelta, MetadataImage, ResourceKind};
 use net::BoxFuture;
 use std::sync::Arc;
+use tokio::sync::OnceCell;
 use tracing::{error, warn};
 
 /// Applies a change to what every node has.
@@ -41,6 +42,8 @@ pub(super) struct BrokerPublisher {
     pub(super) transactions: Arc<Transactions>,
     pub(super) metadata: Arc<MetadataCache>,
     pub(super) cordoning: Cordoning,
+    /// Set once the loaded logs are reconciled with the first image.
+    pub(super) reconciled: OnceCell<()>,
 }
 
 impl MetadataPublisher for NodePublisher {
@@ -84,6 +87,7 @@ impl MetadataPublisher for BrokerPublisher {
             let topic_defaults = &config.config().topic_defaults().log;
             let logs = self.partitions.logs();
             logs.set_file_delete_delay_ms(topic_defaults.file_delete_delay_ms);
+            self.reconciled.get_or_init(|| self.partitions.reconcile(image)).await;
             let applied = self.partitions.apply(delta, image).await;
             for failed in &applied.failures {
                 error!(partition = ?failed.id, "apply metadata: {}", failed.error);

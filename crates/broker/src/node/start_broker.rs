@@ -45,7 +45,7 @@ use std::iter::successors;
 use std::sync::Arc;
 use std::time::Duration;
 use storage::directories::{ClaimedDirectories, LogDirectories};
-use tokio::sync::watch;
+use tokio::sync::{OnceCell, watch};
 use tokio::time::timeout;
 use tracing::{info, warn};
 
@@ -81,7 +81,7 @@ impl Starting {
         let lifecycle = self.register(controller, metadata_log, advertised, &claimed, cordoned);
         let first = self.own_registration(&lifecycle, metadata_log).await?;
         let logs = self.load(claimed, first.image()).await?;
-        let partitions = self.start_partitions(logs, first.image()).await;
+        let partitions = self.start_partitions(logs);
         let groups = Arc::new(Groups::new((&*self.config).into(), self.environment.clone()));
         let transactions =
             Transactions::new((&*self.config).into(), &self.environment, &self.metadata);
@@ -102,6 +102,7 @@ impl Starting {
             transactions: Arc::clone(&transactions),
             metadata: Arc::clone(&self.metadata),
             cordoning,
+            reconciled: OnceCell::new(),
         };
         let follower = self.follow(metadata_log, vec![Arc::new(publisher)]);
         let directories = partitions.logs().directories().to_vec();
@@ -209,12 +210,8 @@ impl Starting {
         Ok(Arc::new(logs))
     }
 
-    async fn start_partitions(
-        &self,
-        logs: Arc<LogDirectories>,
-        first: &MetadataImage,
-    ) -> Arc<Partitions> {
-        let partitions = Partitions::start(PartitionParts {
+    fn start_partitions(&self, logs: Arc<LogDirectories>) -> Arc<Partitions> {
+        Partitions::start(PartitionParts {
             settings: settings::partitions(&self.config),
             environment: self.environment.clone(),
             metadata: Arc::clone(&self.metadata),
@@ -222,32 +219,7 @@ impl Starting {
             topic_configs: self.effective.clone(),
             broker_epoch: Arc::clone(&self.broker_epoch),
             telemetry: Arc::clone(&self.telemetry),
-        });
-        for stray in partitions.set_strays_aside(first).await {
-            let name = &stray.topic_partition;
-            match stray.failure {
-                None => warn!("set partition {name} aside: no topic of the cluster has it here"),
-                Some(failure) => warn!("set partition {name} aside: {failure}"),
-            }
-        }
-        for (directory, count) in partitions.missing_directories(first) {
-            let found = match directory {
-                Some(id) => {
-                    format!(
-                        "log directory {id} held {count} partitions and is not in log.dirs any more"
-                    )
-                }
-                None => format!(
-                    "no log directory has {count} partitions of this node; one may be missing in \
-                     log.dirs"
-                ),
-            };
-            warn!(
-                "{found}: they begin empty; to have their records, stop this node and add it again \
-                 before anything is written to them"
-            );
-        }
-        partitions
+        })
     }
 
     fn broker(

@@ -14,7 +14,6 @@ use storage::producer_state::{GuardedTransaction, TransactionGuard, Transactiona
 use tokio::sync::oneshot;
 
 use super::LocalPartition;
-use super::awaited_flushes::AwaitedFlush;
 use super::local_partition::{State, Waiter};
 
 /// The smallest record of any format, in bytes.
@@ -156,8 +155,8 @@ impl LocalPartition {
             now_ms: self.shared.wall_ms(),
             guard: append.guard,
         };
-        let room = self.take_room(batches.len()).await;
-        room.map_err(|full| self.refusal(&LogError::Disk(full).into()))?;
+        let prepared = self.prepare_append(batches.len()).await;
+        prepared.map_err(|error| self.refusal(&LogError::Disk(error).into()))?;
         let mut in_midst = InMidst(Some(self));
         let appended = self.log().append_as_leader(batches, &leader_append, codecs);
         let appended = appended.await.map_err(|error| self.refusal(&error))?;
@@ -194,8 +193,7 @@ impl LocalPartition {
     fn flush_hidden(&self, end: Offset) -> bool {
         let is_hidden = self.log().committable_end_offset() < end;
         if is_hidden {
-            let flush = AwaitedFlush { partition: self.id(), up_to: end };
-            self.shared.awaited_flushes.add(flush);
+            self.request_flush(end);
         }
         is_hidden
     }

@@ -12,16 +12,15 @@
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
-use std::sync::atomic::AtomicBool;
 
 use metadata::image::{
-    ConfigResource, DIRECTORY_UNASSIGNED, LocalReplica, MetadataDelta, MetadataImage, NO_LEADER,
+    ConfigResource, DIRECTORY_UNASSIGNED, LocalReplica, MetadataDelta, MetadataImage,
     PartitionRegistration, ResourceKind,
 };
 use protocol::ids::LeaderEpoch;
 use protocol::topic::{InvalidTopicName, TopicName, TopicPartition};
 use protocol::{ErrorCode, Uuid};
-use replica::{InvalidAssignment, OfflineReason};
+use replica::{InvalidAssignment, LogIntegrity, OfflineReason};
 use storage::directories::{
     CreateError, DeleteError, ExpectedPartition, LogDirectory, NewPartition, TopicIdPartition,
 };
@@ -165,7 +164,7 @@ impl Partitions {
             return false;
         };
         applied.failures.extend(assigned.err().map(|error| FailedReplica { id, error }));
-        self.tell_directory(&partition, &replica.partition);
+        partition.review_candidacy();
         true
     }
 
@@ -217,6 +216,7 @@ impl Partitions {
     /// Takes away what the node is not to have any more.
     async fn delete(&self, name: &PartitionName, id: TopicIdPartition) -> Change {
         let mut change = Change::default();
+        self.lost_logs().remove(&id);
         let hosted = self.table_mut().remove(&id);
         let partition = match hosted {
             Some(Hosted::Online(partition)) => partition,
@@ -253,9 +253,7 @@ impl Partitions {
                 let (was_leader, epoch) = (partition.is_leader(), partition.leader_epoch());
                 let assigned = partition.assign().await;
                 change.failure = assigned.err().map(|error| FailedReplica { id, error });
-                if let Some(registration) = log_changes.registration(id) {
-                    self.tell_directory(&partition, &registration);
-                }
+                partition.review_candidacy();
                 let elected = partition.as_elected();
                 if partition.is_leader() && !(was_leader && elected.leader_epoch == epoch) {
                     change.led = Some(elected);
@@ -264,7 +262,7 @@ impl Partitions {
             Err(error) => {
                 let lacks_space = error.is_disk_full();
                 if lacks_space {
-                    self.leave_to_others(id, &registration);
+                    self.on_no_space_for_log(id, &registration);
                 }
                 let failed = Hosted::Failed(Failure { error: error.error_code(), lacks_space });
                 self.table_mut().insert(id, failed);
@@ -290,24 +288,19 @@ impl Partitions {
         let config = parts.topic_configs.of_topic(&topic, &log_changes.image());
         let topic_partition = TopicPartition { topic, partition: name.1 };
         let wanted = || self.wanted_directory(&topic_partition, registration);
+        let integrity = self.lost_logs().get(&id).copied().unwrap_or(LogIntegrity::Intact);
         let new = NewPartition {
             directory: place.cloned().or_else(wanted),
             topic_partition,
             topic_id: id.topic_id,
             config: config.log,
             is_new: self.is_surely_new(registration),
+            is_incomplete: integrity == LogIntegrity::Lost,
         };
-        let is_gone = matches!(parts.logs.partition(id), Ok(None));
-        let is_eligible = self.shared.is_eligible(registration);
-        // One that is new has a leader, and is in sync or not eligible.
-        let is_known = is_eligible
-            || registration.leader == NO_LEADER && self.is_in_working_directory(registration);
         let log = parts.logs.create(new, self.shared.wall_ms()).await?;
-        let mut partition = LocalPartition::new(id, Arc::clone(&self.shared), log);
-        partition.has_lost_log = is_gone && is_known;
-        partition.is_wrongly_eligible = AtomicBool::new(is_gone && is_eligible);
-        let partition = Arc::new(partition);
+        let partition = Arc::new(LocalPartition::new(id, Arc::clone(&self.shared), log, integrity));
         self.table_mut().insert(id, Hosted::Online(Arc::clone(&partition)));
+        self.lost_logs().remove(&id);
         // Changes of the configuration find it in the table from now on.
         self.configure(&partition, &log_changes.image());
         Ok(partition)
@@ -351,6 +344,10 @@ impl Partitions {
         let configs = &self.shared.parts.topic_configs;
         let config = configs.of_topic(&partition.topic_partition().topic, image);
         partition.log().update_config(config.log);
+        // Without another append nothing would apply a new `flush.ms`, or one to recovered records.
+        if partition.log().next_flush_ms().is_some() {
+            self.shared.flush_wanted.notify_one();
+        }
         partition.set_min_insync_replicas(config.min_insync_replicas);
     }
 }

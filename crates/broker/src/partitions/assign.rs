@@ -9,10 +9,9 @@ use std::sync::atomic::Ordering;
 use metadata::image::{MetadataImage, PartitionRegistration};
 use protocol::ErrorCode;
 use protocol::ids::LeaderEpoch;
-use replica::{Context, InvalidAssignment, OfflineReason};
+use replica::{Absence, Context, InvalidAssignment, OfflineReason};
 use tokio::sync::RwLockReadGuard;
 
-use super::absence::LastCaughtUp;
 use super::apply::{ElectedReplica, ReplicaError};
 use super::local_partition::{LocalPartition, State};
 use super::log_effects::LogEffect;
@@ -22,6 +21,7 @@ impl LocalPartition {
     /// Takes what the metadata say by now, and has the log follow.
     pub(super) async fn assign(&self) -> Result<(), ReplicaError> {
         let lifecycle = self.lifecycle.write().await;
+        self.prepare_role().await;
         let image = self.shared.log_changes.image();
         let Some(registration) = self.shared.log_changes.registration(self.id()) else {
             // It is to go by now.
@@ -47,6 +47,12 @@ impl LocalPartition {
         registration: &PartitionRegistration,
         image: &MetadataImage,
     ) -> Option<Result<(), ReplicaError>> {
+        // These need the disk: entering the inventory, and removing the marker.
+        let has_first_follower =
+            registration.replicas.len() > 1 && !self.has_others.load(Ordering::Relaxed);
+        if has_first_follower || self.partition_log.is_incomplete() {
+            return None;
+        }
         let _lifecycle = self.lifecycle.try_read().ok()?;
         let epoch = LeaderEpoch(registration.leader_epoch);
         let taken = self.with_core_under(image, |state, context| {
@@ -110,7 +116,7 @@ impl LocalPartition {
         }
         let effects = state.core.apply(context, &assignment_of(registration))?;
         if state.core.is_leader() {
-            state.absence = LastCaughtUp::Unknown;
+            state.absence = Absence::default();
         }
         Ok(state.carry_out(effects))
     }

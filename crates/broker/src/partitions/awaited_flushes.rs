@@ -1,6 +1,7 @@
 //! Flushes that acknowledgements and consumers wait for: with `flush.messages` an append that
 //! brings the number of records which are not on disk to that limit is acknowledged and shown when
-//! they are, as in Kafka.
+//! they are, as in Kafka. A follower that finds such records in its log waits for the same flush
+//! before its next fetch.
 //!
 //! Each partition is flushed by itself, so that no caller waits for the disk of another one. A
 //! caller who waits for the same partition is served by one flush.
@@ -8,11 +9,16 @@
 //! Not the job of this module: flushes without a waiting caller (`upkeep`).
 
 use std::sync::Arc;
+use std::sync::atomic::Ordering;
+use std::time::Duration;
 
 use protocol::ids::Offset;
 use storage::directories::TopicIdPartition;
 
 use super::{LocalPartition, Partitions, UpkeepReport};
+
+/// The backoff after which a follower requests a failed flush again.
+const RETRY_BACKOFF: Duration = Duration::from_secs(1);
 
 /// A request to have the records of a partition before an offset on disk.
 #[derive(Debug, Clone, Copy)]
@@ -34,12 +40,21 @@ impl AwaitedFlush {
             Err(error) => {
                 partition.on_log_error(&error);
                 report(partition.topic_partition(), &error);
+                if partition.is_fetch_deferred.load(Ordering::Relaxed) {
+                    partitions.shared.parts.environment.timers.sleep(RETRY_BACKOFF).await;
+                    partition.resume_deferred_fetch();
+                }
             }
         }
     }
 }
 
 impl LocalPartition {
+    /// Has the records before `up_to` flushed at once, in another task.
+    pub(super) fn request_flush(&self, up_to: Offset) {
+        self.shared.awaited_flushes.add(AwaitedFlush { partition: self.id(), up_to });
+    }
+
     /// Tells the core how far the log is on disk: what waited for that may be shown now.
     fn on_flushed(&self) {
         let synced = self.log().recovery_point();
@@ -48,5 +63,6 @@ impl LocalPartition {
             state.answer(effects);
             state.on_moved(context);
         });
+        self.resume_deferred_fetch();
     }
 }

@@ -6,6 +6,8 @@
 //! partition does not follow that leader any more, or waits for newer metadata. Whenever that may
 //! have changed, it is in [`Partitions::followed`](super::Partitions::followed).
 
+use std::sync::atomic::Ordering;
+
 use protocol::ErrorCode;
 use protocol::ids::LeaderEpoch;
 use protocol::time::Now;
@@ -33,15 +35,38 @@ pub(crate) enum FollowerStep {
 impl LocalPartition {
     /// The next fetch from its leader.
     pub(crate) fn next_fetch(&self) -> Option<NextFetch> {
-        if self.stands_aside() {
-            return None;
-        }
-        self.with_core(|state, context| state.core.next_fetch(context))
+        self.with_core(|state, context| {
+            let is_reported_lost = || self.shared.is_reported_lost(self.id());
+            if state.candidacy.is_sidelined(self.log_directory().is_full(), is_reported_lost) {
+                return None;
+            }
+            let next = state.core.next_fetch(context);
+            if next.is_none() && state.core.is_following() {
+                self.is_fetch_deferred.store(true, Ordering::Relaxed);
+                if context.log.is_flush_required() {
+                    self.request_flush(context.log.log_end_offset());
+                }
+            }
+            next
+        })
     }
 
     /// Has the right fetcher take the partition, and any other one leave it.
     pub(crate) fn tell_fetchers(&self) {
+        self.is_fetch_deferred.store(false, Ordering::Relaxed);
         self.shared.followed.add(self.id());
+    }
+
+    /// Returns the partition to its fetcher if that has dropped it during a change of the log or a
+    /// flush.
+    pub(super) fn resume_deferred_fetch(&self) {
+        // Under the lock, so that a `next_fetch` that has seen the old state has set the flag.
+        let state = self.lock();
+        let is_deferred = self.is_fetch_deferred.load(Ordering::Relaxed);
+        drop(state);
+        if is_deferred {
+            self.tell_fetchers();
+        }
     }
 
     /// Takes the leader's answer to a fetch that was sent at `asked_at`, with its records. Driven
@@ -90,6 +115,7 @@ impl LocalPartition {
         if let FollowerStep::Failed(AppendError::Log(error)) = &step {
             self.on_log_error(error);
         }
+        self.resume_deferred_fetch();
         step
     }
 }

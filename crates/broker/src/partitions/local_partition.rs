@@ -24,7 +24,10 @@ use metadata::image::MetadataImage;
 use protocol::ErrorCode;
 use protocol::ids::{LeaderEpoch, Offset};
 use protocol::topic::TopicPartition;
-use replica::{AlterPartition, Context, Effect, OfflineReason, Partition, WaiterId, Wake};
+use replica::{
+    Absence, AlterPartition, Candidacy, Context, Effect, LogIntegrity, OfflineReason, Partition,
+    WaiterId, Wake,
+};
 use storage::directories::{LogDirectory, PartitionLog, TopicIdPartition};
 use storage::log::{Log, LogError};
 use tokio::sync::oneshot;
@@ -32,14 +35,10 @@ use tracing::warn;
 
 use crate::telemetry::TopicMetrics;
 
-use super::absence::LastCaughtUp;
 use super::log_effects::LogEffect;
 use super::shared::{IsrProposal, LogAtNow, PartitionsShared};
 use super::wait::RecordsListener;
 use crate::replica_metadata::BrokersOf;
-
-/// The [`State::commit_limit`] of a partition that may commit everything.
-pub(super) const NO_LIMIT: Offset = Offset(i64::MAX);
 
 /// Replicas that copy ask again sooner than after so long.
 const SILENCE_MS: u64 = 2_000;
@@ -53,15 +52,8 @@ pub(crate) struct LocalPartition {
     pub(super) min_insync_replicas: AtomicUsize,
     /// Whether other brokers have replicas of it.
     pub(super) has_others: AtomicBool,
-    /// Whether records were found that cannot be read.
-    pub(super) is_damaged: AtomicBool,
-    /// Whether its log was gone when this node has found it, though it counted as having all
-    /// records.
-    pub(super) has_lost_log: bool,
-    /// Whether the controller has not given it up since as eligible to lead.
-    pub(super) is_wrongly_eligible: AtomicBool,
-    /// Whether a warning has said that it lacks the records that it had before.
-    pub(super) has_begun_empty: AtomicBool,
+    /// Whether a fetcher found no fetch to send only because the log was being changed or flushed.
+    pub(super) is_fetch_deferred: AtomicBool,
     pub(super) lifecycle: tokio::sync::RwLock<()>,
     state: Mutex<State>,
 }
@@ -76,9 +68,8 @@ pub(super) struct State {
     scheduled_ms: Option<u64>,
     /// A change of the in-sync replicas that is to be proposed to the controller.
     proposed: Option<AlterPartition>,
-    /// Nothing from here on is committed by this replica.
-    pub(super) commit_limit: Offset,
-    pub(super) absence: LastCaughtUp,
+    pub(super) candidacy: Candidacy,
+    pub(super) absence: Absence,
 }
 
 /// A task that waits for a condition that the core watches.
@@ -95,6 +86,7 @@ impl LocalPartition {
         id: TopicIdPartition,
         shared: Arc<PartitionsShared>,
         partition_log: Arc<PartitionLog>,
+        integrity: LogIntegrity,
     ) -> Self {
         let local = shared.parts.settings.local;
         let high_watermark = partition_log.checkpointed_high_watermark();
@@ -107,10 +99,7 @@ impl LocalPartition {
             metrics,
             min_insync_replicas: AtomicUsize::new(1),
             has_others: AtomicBool::new(false),
-            is_damaged: AtomicBool::new(false),
-            has_lost_log: false,
-            is_wrongly_eligible: AtomicBool::new(false),
-            has_begun_empty: AtomicBool::new(false),
+            is_fetch_deferred: AtomicBool::new(false),
             lifecycle: tokio::sync::RwLock::new(()),
             state: Mutex::new(State {
                 core: Partition::new(local, high_watermark),
@@ -118,8 +107,8 @@ impl LocalPartition {
                 parked_followers: Vec::new(),
                 scheduled_ms: None,
                 proposed: None,
-                commit_limit: NO_LIMIT,
-                absence: LastCaughtUp::Unknown,
+                candidacy: Candidacy::new(integrity),
+                absence: Absence::default(),
             }),
         }
     }
@@ -243,7 +232,7 @@ impl LocalPartition {
         state.note_session_fetches();
         let context = Context {
             now: parts.environment.clock.now(),
-            log: &LogAtNow { log: self.log(), commit_limit: state.commit_limit },
+            log: &LogAtNow { log: self.log(), commit_limit: state.candidacy.commit_limit() },
             brokers: &BrokersOf(image),
             local_broker_epoch: self.shared.local_broker_epoch(),
             replica_lag_time_max_ms: parts.settings.replica_lag_time_max_ms,

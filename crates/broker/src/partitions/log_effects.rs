@@ -7,6 +7,7 @@
 //! - The lifecycle lock is held alone meanwhile, so that the core is not called otherwise.
 //! - Nothing is appended behind a truncation before a lower recovery point is on disk: after a
 //!   crash, recovery would believe bytes that were never synced.
+//! - Fetched records are on disk before the next fetch reports them, if `flush.messages` says so.
 
 use std::collections::VecDeque;
 
@@ -69,6 +70,7 @@ impl LocalPartition {
                     self.on_truncated(durable).await;
                 }
                 LogEffect::TruncateFullyAndStartAt(offset) => {
+                    self.add_to_inventory().await.map_err(LogError::Disk)?;
                     let (log, durable) = (self.log(), self.log().recovery_point());
                     log.truncate_fully_and_start_at(offset, self.shared.wall_ms()).await?;
                     self.on_truncated(durable).await;
@@ -94,7 +96,7 @@ impl LocalPartition {
     }
 
     async fn append_fetched(&self, fetched: &[u8]) -> Result<(), AppendError> {
-        self.take_room(fetched.len()).await.map_err(LogError::Disk)?;
+        self.prepare_append(fetched.len()).await.map_err(LogError::Disk)?;
         let (epoch, now_ms) = (self.leader_epoch(), self.shared.wall_ms());
         let durable = self.log().recovery_point();
         if self.log().begin_with(fetched, now_ms).await? {
@@ -103,7 +105,7 @@ impl LocalPartition {
         }
         self.log().append_as_follower(fetched, epoch, now_ms).await?;
         self.shared.flush_wanted.notify_one();
-        Ok(())
+        Ok(self.flush_if_required().await?)
     }
 
     /// Tells the core that the log was durable below `durable` and is truncated now.

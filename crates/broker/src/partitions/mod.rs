@@ -2,7 +2,7 @@
 //! put together.
 //!
 //! Order at a start: the log directories are loaded; [`Partitions::start`]; under the first image
-//! [`Partitions::set_strays_aside`], then [`Partitions::apply`] with all that is in it;
+//! [`Partitions::reconcile`], then [`Partitions::apply`] with all that is in it;
 //! [`Upkeep::start`]. At a stop: there are no more appends; [`Upkeep::end`]; [`Partitions::close`].
 //!
 //! Not the job of this module: requests, sessions and quotas; connections to other brokers, and
@@ -17,15 +17,16 @@
 //! - A full disk is no failure: what could not be created because the disk is full is tried again,
 //!   and a partition that other replicas can lead goes to them until there is room.
 
-mod abdication;
 mod absence;
 mod append;
 mod apply;
 mod assign;
 mod awaited_flushes;
+mod candidacy;
 mod compaction;
 mod deadlines;
 mod delete_records;
+mod durability;
 mod following;
 mod gauges;
 mod isr_changes;
@@ -37,6 +38,7 @@ mod mailbox;
 mod moves;
 mod offsets;
 mod read;
+mod reconciliation;
 mod retry;
 mod shared;
 mod status;
@@ -49,10 +51,10 @@ mod tests;
 
 use std::collections::BTreeMap;
 use std::fmt;
-use std::sync::{Arc, PoisonError, RwLock, RwLockReadGuard, RwLockWriteGuard, Weak};
+use std::sync::{Arc, Mutex, PoisonError, RwLock, RwLockReadGuard, RwLockWriteGuard, Weak};
 
 use protocol::ErrorCode;
-use replica::OfflineReason;
+use replica::{LogIntegrity, OfflineReason};
 use storage::directories::{LogDirectories, LogDirectory, TopicIdPartition};
 use tokio::sync::Notify;
 use tokio::task::AbortHandle;
@@ -81,6 +83,7 @@ use shared::PartitionsShared;
 pub(crate) struct Partitions {
     shared: Arc<PartitionsShared>,
     table: RwLock<BTreeMap<TopicIdPartition, Hosted>>,
+    lost_logs: Mutex<BTreeMap<TopicIdPartition, LogIntegrity>>,
     compaction: Compaction,
     /// Ended with the partitions.
     tasks: Vec<AbortHandle>,
@@ -132,14 +135,20 @@ impl Partitions {
             for directory in shared.parts.logs.directories() {
                 let watch = watch_directory(Arc::clone(directory), Weak::clone(partitions));
                 tasks.push(tokio::spawn(watch).abort_handle());
-                let watch = abdication::watch(Arc::clone(directory), Weak::clone(partitions));
+                let watch = candidacy::watch_space(Arc::clone(directory), Weak::clone(partitions));
                 tasks.push(tokio::spawn(watch).abort_handle());
             }
             for queue in shared.log_changes.queues() {
                 let work = Arc::clone(queue).work(Weak::clone(partitions));
                 tasks.push(tokio::spawn(work).abort_handle());
             }
-            Self { shared, table: RwLock::default(), compaction, tasks }
+            Self {
+                shared,
+                table: RwLock::default(),
+                lost_logs: Mutex::default(),
+                compaction,
+                tasks,
+            }
         })
     }
 

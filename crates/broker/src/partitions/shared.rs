@@ -95,7 +95,7 @@ impl PartitionsShared {
 pub(super) struct LogAtNow<'a> {
     pub(super) log: &'a Log,
     /// Nothing from here on is to be committed.
-    pub(super) commit_limit: Offset,
+    pub(super) commit_limit: Option<Offset>,
 }
 
 impl LogView for LogAtNow<'_> {
@@ -108,7 +108,12 @@ impl LogView for LogAtNow<'_> {
     }
 
     fn committable_end_offset(&self) -> Offset {
-        self.log.committable_end_offset().min(self.commit_limit)
+        let end = self.log.committable_end_offset();
+        self.commit_limit.map_or(end, |limit| end.min(limit))
+    }
+
+    fn is_flush_required(&self) -> bool {
+        self.log.is_flush_due_by_count()
     }
 
     fn last_stable_offset(&self, high_watermark: Offset) -> Offset {

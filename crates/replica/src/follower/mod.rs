@@ -7,6 +7,8 @@
 //! - The high watermark follows the leader's only after the records of the same answer are in the
 //!   log, and never in an answer that asks for truncation (KAFKA-14704).
 //! - It is lowered before the log is truncated below it, and the effect says so (KAFKA-19474).
+//! - A fetch acknowledges everything below its offset, so there is none while `flush.messages`
+//!   requires an fsync.
 
 mod truncation;
 
@@ -256,6 +258,9 @@ impl Follower {
         state: &ReplicaState,
     ) -> Option<NextFetch> {
         let leader = self.leader.filter(|_| self.step == Step::Fetching)?;
+        if context.log.is_flush_required() {
+            return None;
+        }
         let last_fetched_epoch = context.log.latest_epoch();
         mutant!(follower_truncates_to_its_high_watermark: last_fetched_epoch = None);
         Some(NextFetch {
@@ -291,6 +296,10 @@ impl Follower {
     /// Notes that retention may have moved the log start offset.
     pub(crate) fn on_moved(&mut self, context: &Context<'_>, effects: &mut Vec<Effect>) {
         self.waiters.on_log_start(context.log.log_start_offset(), effects);
+    }
+
+    pub(crate) const fn has_leader(&self) -> bool {
+        self.leader.is_some()
     }
 
     pub(crate) fn cancel(&mut self, id: WaiterId) -> bool {

@@ -1,5 +1,6 @@
 //! The small text files of a log directory: offset checkpoints, `meta.properties`,
-//! `partition.metadata`, `.kafka_cleanshutdown`; and the frame that the leader epochs share.
+//! `partition.metadata`, `.kafka_cleanshutdown`, `klamm-log-inventory`; and the frame that the
+//! leader epochs share.
 //!
 //! Not the job of this module: when a file is written, and what follows if one is malformed. The
 //! snapshot files of the metadata log, which end in `.checkpoint`, are record batches.
@@ -12,6 +13,7 @@
 mod clean_shutdown;
 mod error;
 pub(crate) mod lines;
+mod log_inventory;
 mod meta_properties;
 mod offsets;
 mod partition_metadata;
@@ -25,6 +27,7 @@ use crate::disk::{self, Disk, DiskError, DiskErrorKind};
 
 pub use clean_shutdown::CleanShutdown;
 pub use error::{CheckpointError, MalformedFile};
+pub(crate) use log_inventory::LogInventory;
 pub use meta_properties::{MetaProperties, MetaPropertiesVersion};
 pub use offsets::OffsetCheckpoint;
 pub use partition_metadata::PartitionMetadata;

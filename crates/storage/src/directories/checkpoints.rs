@@ -18,6 +18,7 @@ use std::sync::Arc;
 use protocol::ids::Offset;
 
 use super::bounded::{self, Work};
+use super::inventory::DirectoryInventory;
 use super::{LogDirectories, LogDirectory, PartitionLog};
 use crate::checkpoint::{self, CheckpointError, OffsetCheckpoint};
 use crate::disk::{Disk, DiskError, DiskErrorKind};
@@ -33,6 +34,7 @@ pub(super) struct Checkpoints {
     saved: BTreeMap<Checkpoint, OffsetCheckpoint>,
     /// The files of which a write was begun and not seen to end: they hold this or what came after.
     uncertain: BTreeSet<Checkpoint>,
+    pub(super) inventory: DirectoryInventory,
     /// Whether the directory is closed and may belong to somebody else.
     pub(super) is_closed: bool,
 }
@@ -214,6 +216,13 @@ impl LogDirectory {
 impl Checkpoints {
     pub(super) fn offset(&self, file: Checkpoint, partition: &TopicPartition) -> Option<Offset> {
         self.saved.get(&file)?.offsets.get(partition).copied()
+    }
+
+    pub(super) fn offsets(
+        &self,
+        file: Checkpoint,
+    ) -> impl Iterator<Item = (&TopicPartition, &Offset)> {
+        self.saved.get(&file).into_iter().flat_map(|saved| &saved.offsets)
     }
 
     /// Whether the file says of a log that more of it is on the disk than is true any more: its

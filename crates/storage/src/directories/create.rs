@@ -16,7 +16,7 @@ use protocol::{ErrorCode, Uuid, mutant};
 use super::claim::nothing_configured;
 use super::{
     DirectoryOffline, ExpectedPartition, LogDirectories, LogDirectory, PartitionLog,
-    TopicIdPartition,
+    TopicIdPartition, incomplete,
 };
 use crate::checkpoint::{self, CheckpointError, PartitionMetadata};
 use crate::config::LogConfig;
@@ -36,6 +36,8 @@ pub struct NewPartition {
     /// Whether this node never had it. If it had, it may lie in a directory that does not work, and
     /// is created elsewhere only if all directories work.
     pub is_new: bool,
+    /// Whether it replaces a lost log, and is created with the marker of an incomplete one.
+    pub is_incomplete: bool,
     /// Where it is to be if that works; otherwise, or without one, it is where there are fewest.
     pub directory: Option<Arc<LogDirectory>>,
 }
@@ -370,7 +372,8 @@ impl LogDirectories {
         };
         let name = topic_partition.clone();
         let topic_id = Some(new.topic_id);
-        let partition = PartitionLog::new(name, topic_id, directory.clone(), log, None);
+        let partition =
+            PartitionLog::new(name, topic_id, directory.clone(), log, None, new.is_incomplete);
         Ok(Arc::new(partition))
     }
 
@@ -383,6 +386,9 @@ impl LogDirectories {
     ) -> Result<Log, LogError> {
         let disk = self.disk.as_ref();
         disk.create_directories(&path).await?;
+        if new.is_incomplete {
+            incomplete::write(disk, &path).await?;
+        }
         let topic_id = new.topic_id;
         let metadata = path.join(PartitionMetadata::FILE_NAME);
         checkpoint::save(disk, &metadata, &PartitionMetadata { topic_id }).await?;

@@ -15,8 +15,8 @@ use std::sync::Arc;
 use protocol::Uuid;
 use protocol::ids::Offset;
 
-use super::LogDirectory;
 use super::survey::Survey;
+use super::{LogDirectory, incomplete};
 use crate::checkpoint::{self, PartitionMetadata};
 use crate::disk::{Disk, DiskError};
 use crate::leader_epochs::LeaderEpochs;
@@ -119,7 +119,8 @@ async fn is_unused(disk: &dyn Disk, path: &Path) -> bool {
             let is_empty = name.kind != LogFileKind::Records || entry.size == 0;
             name.offset == Offset::ZERO && name.stage == LogFileStage::Live && is_empty
         }
-        None => [PartitionMetadata::FILE_NAME, LeaderEpochs::FILE_NAME].contains(&&*entry.name),
+        None => [PartitionMetadata::FILE_NAME, LeaderEpochs::FILE_NAME, incomplete::FILE_NAME]
+            .contains(&&*entry.name),
     })
 }
 

@@ -22,6 +22,7 @@ use super::claim::check_any_online;
 use super::create::jitter_seed;
 use super::delete::Deletion;
 use super::duplicates::{self, Duplicate};
+use super::incomplete;
 use super::partition::Table;
 use super::reservations::Reservations;
 use super::survey::Survey;
@@ -150,6 +151,7 @@ impl ClaimedDirectories {
             lifecycle: tokio::sync::RwLock::default(),
             reservations: Reservations::default(),
             deletions: Mutex::new(deletions),
+            lost_logs: Mutex::default(),
         };
         loaded.sort_out_copies(copies, now_ms).await;
         // Recovery may have ended a log before its recovery point, and what is appended there next
@@ -182,7 +184,7 @@ impl Loader<'_> {
             malformed_checkpoints: Vec::new(),
             logs: Vec::new(),
         };
-        let begun = directory.note(self.begin(&directory).await);
+        let begun = directory.note(self.begin(&directory, &report.survey).await);
         let Ok(malformed) = begun else {
             return (report, Vec::new(), Vec::new());
         };
@@ -209,12 +211,18 @@ impl Loader<'_> {
     }
 
     /// From here on a crash leaves logs that have to be recovered.
-    async fn begin(&self, directory: &LogDirectory) -> Result<Vec<CheckpointError>, DiskError> {
+    async fn begin(
+        &self,
+        directory: &LogDirectory,
+        survey: &Survey,
+    ) -> Result<Vec<CheckpointError>, DiskError> {
         let mark = directory.path().join(CleanShutdown::FILE_NAME);
         if if_there(self.disk.remove_file(&mark).await)?.is_some() {
             self.disk.sync_directory(directory.path()).await?;
         }
-        directory.load_checkpoints(self.disk.as_ref()).await
+        let mut malformed = directory.load_checkpoints(self.disk.as_ref()).await?;
+        malformed.extend(directory.load_inventory(self.disk.as_ref(), survey).await?);
+        Ok(malformed)
     }
 
     fn partition(
@@ -289,25 +297,50 @@ impl PartitionLoader {
             jitter_seed: self.jitter_seed,
             now_ms: self.now_ms,
         };
-        let opened = Log::open(self.disk, directory.health().clone(), options).await;
+        let opened = Log::open(self.disk.clone(), directory.health().clone(), options).await;
         let opened = opened.inspect_err(|error| directory.fail(&path, error.clone()));
         let log = opened.ok()?;
         log.restore_cleaned_to(cleaned_to);
-        let loaded = LoadedLog {
-            topic_partition: topic_partition.clone(),
+        let recovered_from = (!clean_stop).then_some(recovery_point.min(log.log_end_offset()));
+        let loaded = LoadedLog::of(&log, topic_partition.clone(), topic_id, recovered_from);
+        // Without the marker the next start would not know of the loss, so any error is fatal.
+        let disk = self.disk.as_ref();
+        let mut is_incomplete = directory.note(incomplete::exists(disk, &path).await).ok()?;
+        if self.is_replicated && incomplete::has_lost_tail(&log, clean_stop, high_watermark) {
+            directory.note(incomplete::write(disk, &path).await).ok()?;
+            is_incomplete = true;
+        }
+        let partition = PartitionLog::new(
+            topic_partition,
+            topic_id,
+            directory,
+            log,
+            high_watermark,
+            is_incomplete,
+        );
+        Some((Arc::new(partition), loaded))
+    }
+}
+
+impl LoadedLog {
+    fn of(
+        log: &Log,
+        topic_partition: TopicPartition,
+        topic_id: Option<Uuid>,
+        recovered_from: Option<Offset>,
+    ) -> Self {
+        Self {
+            topic_partition,
             topic_id,
             log_start_offset: log.log_start_offset(),
             log_end_offset: log.log_end_offset(),
             size_bytes: log.size_bytes(),
-            recovered_from: (!clean_stop).then_some(recovery_point.min(log.log_end_offset())),
+            recovered_from,
             lost: log.lost().cloned(),
             missing: log.missing().to_vec(),
             misplaced_start: log.misplaced_start().cloned(),
             damaged: log.damaged().to_vec(),
             malformed_epochs: log.malformed_epochs().cloned(),
-        };
-        let partition =
-            PartitionLog::new(topic_partition, topic_id, directory, log, high_watermark);
-        Some((Arc::new(partition), loaded))
+        }
     }
 }

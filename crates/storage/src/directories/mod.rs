@@ -28,6 +28,8 @@ mod delete;
 mod directory;
 mod duplicates;
 mod format;
+mod incomplete;
+mod inventory;
 mod load;
 mod moves;
 mod partition;
@@ -38,6 +40,7 @@ mod survey;
 mod upkeep;
 pub mod verification;
 
+use std::collections::BTreeSet;
 use std::num::NonZeroUsize;
 use std::sync::atomic::{AtomicI64, Ordering};
 use std::sync::{Arc, Mutex, PoisonError, RwLock, RwLockReadGuard, RwLockWriteGuard};
@@ -53,6 +56,7 @@ pub use delete::{DeleteError, Removed};
 pub use directory::{DirectoryOffline, DirectoryState, ExpectedPartition, LogDirectory};
 pub use duplicates::Duplicate;
 pub use format::{FormatError, NodeIdentity, create_directory, format, read_meta_properties};
+pub use inventory::Inventory;
 pub use load::{DirectoryReport, IsReplicated, LoadError, LoadedLog, LogConfigs};
 pub use moves::{MoveError, Orphan};
 pub use partition::{PartitionLog, TopicIdPartition};
@@ -102,6 +106,8 @@ pub struct LogDirectories {
     reservations: Reservations,
     deletions: Mutex<Vec<Deletion>>,
     file_delete_delay_ms: AtomicI64,
+    /// Logs that were lost when the node started; they stay in the inventory.
+    lost_logs: Mutex<BTreeSet<TopicIdPartition>>,
 }
 
 /// Whether partitions may still come and go.

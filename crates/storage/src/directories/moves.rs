@@ -156,6 +156,7 @@ impl LogDirectories {
             topic_id: id.topic_id,
             config: partition.log().config().as_ref().clone(),
             is_new: true,
+            is_incomplete: false,
             directory: None,
         };
         let path = destination.path().join(name);
@@ -244,6 +245,8 @@ impl LogDirectories {
         }
         log.take_over(&held).await?;
         log.flush(log.log_end_offset(), now_ms).await?;
+        let marked = copy.save_marker(self.disk.as_ref(), partition.is_incomplete());
+        marked.await.map_err(LogError::Disk)?;
         let files = Checkpoint::ALL;
         let written = self.checkpoint_directory(&destination, &files, high_watermarks);
         written.await.map_err(LogError::Disk)?;

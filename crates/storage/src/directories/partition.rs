@@ -3,7 +3,7 @@
 //! Inside, a partition goes by topic id and index (KIP-516); its name is for files and the edge.
 
 use std::collections::BTreeMap;
-use std::sync::atomic::Ordering;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
 
 use protocol::Uuid;
@@ -32,6 +32,9 @@ pub struct PartitionLog {
     directory: Mutex<Arc<LogDirectory>>,
     log: Log,
     high_watermark: Offset,
+    /// Whether its directory has the marker of an incomplete log.
+    pub(super) is_incomplete: AtomicBool,
+    pub(super) is_in_inventory: AtomicBool,
 }
 
 impl PartitionLog {
@@ -41,6 +44,7 @@ impl PartitionLog {
         directory: Arc<LogDirectory>,
         log: Log,
         high_watermark: Option<Offset>,
+        is_incomplete: bool,
     ) -> Self {
         let (start, end) = (log.log_start_offset(), log.log_end_offset());
         Self {
@@ -49,6 +53,8 @@ impl PartitionLog {
             directory: Mutex::new(directory),
             log,
             high_watermark: high_watermark.map_or(start, |offset| offset.max(start).min(end)),
+            is_incomplete: AtomicBool::new(is_incomplete),
+            is_in_inventory: AtomicBool::new(false),
         }
     }
 
@@ -76,6 +82,16 @@ impl PartitionLog {
     /// Its log.
     pub fn log(&self) -> &Log {
         &self.log
+    }
+
+    /// Whether it is marked as incomplete: it has lost its tail, or replaces a lost log.
+    pub fn is_incomplete(&self) -> bool {
+        self.is_incomplete.load(Ordering::Acquire)
+    }
+
+    /// Whether a start would notice its loss; see [`super::Inventory`].
+    pub fn is_in_inventory(&self) -> bool {
+        self.is_in_inventory.load(Ordering::Acquire)
     }
 
     /// The high watermark that was checkpointed before the node stopped, or the log start offset

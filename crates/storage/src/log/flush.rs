@@ -99,6 +99,11 @@ impl Log {
         state.shown_to.max(state.recovery_point)
     }
 
+    /// Whether `flush.messages` or more records are not on disk.
+    pub fn is_flush_due_by_count(&self) -> bool {
+        self.lock().is_flush_due_by_count()
+    }
+
     /// Whether a flush is due by what is known of this log alone: after a roll, and by
     /// `flush.messages` and `flush.ms`.
     pub fn is_flush_due(&self, now_ms: i64) -> bool {

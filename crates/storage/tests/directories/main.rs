@@ -5,6 +5,7 @@
 
 mod crash;
 mod failures;
+mod lost_logs;
 mod moves;
 mod node;
 mod partitions;

@@ -58,6 +58,7 @@ impl Node {
             topic_id: Uuid::from_u128(topic_id),
             config: config(),
             is_new: true,
+            is_incomplete: false,
             directory: None,
         };
         self.logs.create(new, NOW_MS).await

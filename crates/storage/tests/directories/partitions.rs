@@ -195,6 +195,7 @@ fn names_may_be_as_long_as_directories_allow() {
                     topic_id: Uuid::from_u128(1001),
                     config: config(),
                     is_new: true,
+                    is_incomplete: false,
                     directory: None,
                 },
                 NOW_MS,

@@ -4,17 +4,11 @@
 
 use std::path::{PathBuf, absolute};
 use std::sync::Arc;
-use std::sync::atomic::Ordering;
 
-use metadata::features::MetadataVersion;
-use metadata::image::{
-    DIRECTORY_LOST, MetadataImage, NO_LEADER, PartitionRegistration, is_reserved_directory,
-};
+use metadata::image::PartitionRegistration;
 use protocol::ErrorCode;
-use protocol::ids::Offset;
 use protocol::topic::TopicPartition;
 use storage::directories::{LogDirectory, PartitionLog, TopicIdPartition};
-use tracing::warn;
 
 use super::plan::{Phase, Ticket};
 use crate::partitions::{Hosted, LocalPartition, Partitions};
@@ -116,120 +110,6 @@ impl Partitions {
         {
             moves.tell(local.id(), failed);
         }
-    }
-
-    /// Tells the controller in which directory a replica lies, unless it knows. One that it knows
-    /// to be on its way lies where it will be. One that gives way to others, or must not lead them,
-    /// lies nowhere.
-    pub(in crate::partitions) fn tell_directory(
-        &self,
-        local: &LocalPartition,
-        registration: &PartitionRegistration,
-    ) {
-        let id = local.id();
-        let broker_id = self.shared.parts.settings.local.0;
-        let told = registration.directory(broker_id);
-        let moves = &self.shared.moves;
-        if !self.shared.is_eligible(registration) {
-            // If it comes to be eligible again, it has been in sync before.
-            local.is_wrongly_eligible.store(false, Ordering::Relaxed);
-        }
-        if local.abdicate(registration) {
-            // One that was in no directory can have been elected all the same.
-            if told != Some(DIRECTORY_LOST) || registration.leader == broker_id {
-                moves.tell(id, DIRECTORY_LOST);
-            }
-            return;
-        }
-        let copy = self.logs().copy_of(id);
-        let places = [Some(local.partition_log.directory()), copy.map(|copy| copy.directory())];
-        let mut places = places.into_iter().flatten().filter_map(|it| it.id()).peekable();
-        let here = places.peek().copied();
-        let is_known = places.any(|place| Some(place) == told);
-        let begins_anew = !is_known || local.has_lost_log;
-        if begins_anew && self.may_lack_records(local, registration) {
-            self.wait_for_records(local, registration);
-            return;
-        }
-        if is_known && !self.is_overlooked(registration) {
-            return;
-        }
-        if let Some(here) = here {
-            moves.tell(id, here);
-        }
-    }
-
-    /// Whether a partition has no leader although this replica could lead. Apache Kafka's
-    /// controller elects by the directories that it has known before a report, so it wants a second
-    /// one.
-    fn is_overlooked(&self, registration: &PartitionRegistration) -> bool {
-        let broker_id = self.shared.parts.settings.local.0;
-        let mut candidates = registration.isr.iter().chain(&registration.eligible_leader_replicas);
-        registration.leader == NO_LEADER
-            && candidates.any(|id| *id == broker_id)
-            && self.shared.log_changes.image().cluster().is_active(broker_id)
-    }
-
-    /// Whether the replica has begun empty in place of one that may have had records, and could be
-    /// elected before it has copied them: while nobody leads, or because it still counts as having
-    /// them. If it led, the others would drop theirs.
-    fn may_lack_records(
-        &self,
-        local: &LocalPartition,
-        registration: &PartitionRegistration,
-    ) -> bool {
-        if registration.replicas.len() == 1 {
-            return false;
-        }
-        let is_eligible = self.shared.is_eligible(registration);
-        if is_eligible && local.is_wrongly_eligible.load(Ordering::Relaxed) {
-            return true;
-        }
-        let broker_id = self.shared.parts.settings.local.0;
-        let was_elsewhere = registration.directory(broker_id).is_some_and(|directory| {
-            directory == DIRECTORY_LOST || !is_reserved_directory(directory)
-        });
-        was_elsewhere
-            && registration.leader == NO_LEADER
-            && local.log().log_end_offset() == Offset::ZERO
-    }
-
-    /// Keeps the controller from electing an empty replica. It would do so as soon as it knows the
-    /// new directory, even out of sync: the last leader leads again when no replica is eligible
-    /// (KIP-966). One that is in no directory is only elected when an operator asks for any.
-    fn wait_for_records(&self, local: &LocalPartition, registration: &PartitionRegistration) {
-        let broker_id = self.shared.parts.settings.local.0;
-        let mut eligible = registration.isr.iter().chain(&registration.eligible_leader_replicas);
-        let waits_for_others = eligible.any(|id| *id != broker_id);
-        if !waits_for_others && !local.has_begun_empty.swap(true, Ordering::Relaxed) {
-            let TopicPartition { topic, partition } = local.topic_partition();
-            warn!(
-                "the log of {topic}-{partition} is gone, and no other replica is known to have all \
-                 of its records: it stays without a leader; add its log directory again, or start \
-                 all other brokers and have one lead with what it has: `klamm leader-election \
-                 --bootstrap-server HOST:PORT --election-type unclean --topic {topic} --partition \
-                 {partition}`"
-            );
-        }
-        if !self.shared.is_in_no_directory(registration) {
-            self.shared.moves.tell(local.id(), DIRECTORY_LOST);
-        }
-    }
-
-    /// Whether the controller knows, by these metadata, which replicas have lost their logs, and so
-    /// elects none of them. In a version without directories it cannot be told.
-    pub(crate) fn are_lost_logs_known(&self, image: &MetadataImage) -> bool {
-        let version = image.features().metadata_version();
-        let is_known = |local: &Arc<LocalPartition>| {
-            let id = local.id();
-            let registration = image.topics().partition(id.topic_id, id.partition);
-            registration.is_none_or(|registration| {
-                !self.may_lack_records(local, registration)
-                    || self.shared.is_in_no_directory(registration)
-            })
-        };
-        !version.is_some_and(MetadataVersion::has_directory_assignment)
-            || self.all().iter().filter(|it| it.has_lost_log).all(is_known)
     }
 
     /// The log directory for a new partition: the one that was asked for, or that of the metadata.

@@ -230,7 +230,7 @@ impl Worker {
         shared.removal_wanted.notify_one();
         if finished.is_ok() {
             // Where it was, the disk may have been full.
-            self.partitions.tell_of_room(partition);
+            partition.on_space_changed();
         }
         finished
     }
@@ -252,7 +252,7 @@ impl Worker {
                 Ok(has_directories) => {
                     backoff = BACKOFF_MIN;
                     self.confirm_reports(&told);
-                    partitions.on_told(&told, has_directories);
+                    partitions.on_reports_acknowledged(&told, has_directories);
                 }
                 Err(_) => {
                     let moves = &partitions.shared.moves;

@@ -48,10 +48,10 @@ async fn nothing_is_committed_because_the_controller_has_heard_an_earlier_report
     partition.log_directory().set_full(true);
     let later = node.reports().await;
     assert_eq!(directories(&later), [DIRECTORY_LOST]);
-    node.partitions.on_told(&earlier, true);
+    node.partitions.on_reports_acknowledged(&earlier, true);
     follower_fetches(&partition, 1).await.unwrap();
     assert_eq!(partition.high_watermark(), Offset(0));
-    node.partitions.on_told(&later, true);
+    node.partitions.on_reports_acknowledged(&later, true);
     assert!(!partition.is_leader());
 }
 

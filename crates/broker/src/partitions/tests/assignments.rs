@@ -129,7 +129,9 @@ async fn a_replica_that_lost_what_only_it_had_does_not_lead_the_others() {
         registered(2, NO_LEADER, &[], &[2]),
     ];
     let records = [&[broker(1), broker(2), topic()], &waiting[..], &[registered(3, 2, &[2], &[])]];
-    node.apply(&records.concat()).await;
+    let image = image_of(&records.concat());
+    node.partitions.reconcile(&image).await;
+    node.apply_image(&image).await;
     // The controller elects who reports a directory that works.
     let reported = node.partitions.shared.moves.assignments.take();
     let reported: Vec<_> = reported.into_iter().map(|(id, it)| (id, it.directory)).collect();

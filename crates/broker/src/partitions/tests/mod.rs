@@ -6,6 +6,7 @@ mod append_and_read;
 mod assignments;
 mod delete_records;
 mod failures;
+mod follower_flushes;
 mod node;
 mod offsets;
 mod replication;

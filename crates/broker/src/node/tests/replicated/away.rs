@@ -8,7 +8,8 @@ use protocol::generated::alter_partition_reassignments_request::{
 };
 use protocol::generated::delete_topics_request::DeleteTopicState;
 use protocol::generated::{
-    AlterPartitionReassignmentsRequest, DeleteTopicsResponse, UnregisterBrokerRequest,
+    AlterPartitionReassignmentsRequest, DeleteTopicsRequest, DeleteTopicsResponse,
+    UnregisterBrokerRequest,
 };
 use protocol::records::{
     BatchBuilder, EndTransactionMarker, NewRecord, ProducerFields, TransactionResult,
@@ -349,5 +350,30 @@ async fn a_broker_is_emptied_and_unregistered() {
     assert_eq!(append(&cluster.brokers[cluster.leader()], "c", Acks::All).await, Ok(Offset(2)));
     drop(next);
     cluster.until_all_have_the_same().await;
+    cluster.stop().await;
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_topic_that_is_recreated_while_a_broker_loads_its_logs_gets_all_replicas() {
+    let mut cluster = Cluster::start("").await;
+    append(&cluster.brokers[cluster.leader()], "old", Acks::All).await.unwrap();
+    cluster.brokers.pop().unwrap().stop().await;
+    let disk = cluster.machines.disk(3);
+    disk.stall_below(Path::new("/data/t-0"));
+    let recreate = async {
+        pass(5 * SECOND).await;
+        let topics = vec![DeleteTopicState { name: Some("t".into()), ..Default::default() }];
+        let request = DeleteTopicsRequest { topics, timeout_ms: 1000, ..Default::default() };
+        let client = cluster.machines.connect(1).await;
+        let response = client.send(6, &request, 60 * SECOND).await.unwrap();
+        assert_eq!(response.decode().unwrap().responses[0].error_code, ErrorCode::NONE);
+        assert_eq!(create_replicated(&client, "t", 1, 3).await, ErrorCode::NONE);
+        pass(SECOND).await;
+        disk.resume();
+    };
+    let (started, ()) = tokio::join!(cluster.machines.start(3, ""), recreate);
+    cluster.brokers.push(started.unwrap());
+    cluster.until_in_sync(&[1, 2, 3]).await;
+    assert_eq!(replica(&cluster.brokers[2]).unwrap().log().log_end_offset(), Offset(0));
     cluster.stop().await;
 }

@@ -1,8 +1,10 @@
-//! Brokers whose disk was replaced by an empty one.
+//! Brokers that restart without a log or its tail, as after a disk was replaced.
 
 use super::*;
+use crate::testing::environment::directory_id;
 use protocol::generated::elect_leaders_request::TopicPartitions;
 use protocol::generated::{ElectLeadersRequest, ElectLeadersResponse};
+use storage::disk::{OpenMode, read_whole, replace_whole};
 
 const UNCLEAN: i8 = 1;
 
@@ -162,5 +164,60 @@ async fn one_of_them_leads_when_an_operator_gives_the_records_up() {
     let leader = &cluster.brokers[cluster.leader()];
     cluster.until("the leader knows it", |_| replica(leader).unwrap().is_leader()).await;
     assert_eq!(append(leader, "b", Acks::All).await, Ok(Offset(0)));
+    cluster.stop().await;
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_log_that_has_lost_its_tail_does_not_lead_even_after_another_restart() {
+    let (mut cluster, last) = stopped_with_records(3).await;
+    let path = Path::new("/data/t-0/00000000000000000000.log");
+    let segment = cluster.machines.disk(last).open(path, OpenMode::Write).await.unwrap();
+    segment.set_size(segment.size().await.unwrap() / 2).await.unwrap();
+    cluster.start_again(&[last]).await;
+    assert_eq!(replica(&cluster.brokers[0]).unwrap().log().log_end_offset(), Offset(1));
+    cluster.stop_broker(last).await;
+    others_have_the_records(cluster, last).await;
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_log_that_was_lost_leads_like_any_other_once_it_is_replicated() {
+    let (mut cluster, last) = stopped_with_records(3).await;
+    cluster.remove_partition(last).await;
+    cluster.start_again(&[1, 2, 3]).await;
+    assert_eq!(cluster.elect_any().await, ErrorCode::NONE);
+    cluster.until_in_sync(&[1, 2, 3]).await;
+    for id in (1..=3).filter(|id| *id != last).chain([last]) {
+        cluster.stop_broker(id).await;
+    }
+    cluster.start_again(&[last]).await;
+    assert_eq!(cluster.registered().0, last);
+    cluster.stop().await;
+}
+
+/// The disks are as if the brokers had gone down before they created the log.
+#[tokio::test(start_paused = true)]
+async fn a_partition_that_never_had_records_needs_no_log_to_get_a_leader() {
+    let (mut cluster, _) = stopped_with_records(0).await;
+    for id in 1..=3 {
+        cluster.remove_partition(id).await;
+    }
+    cluster.start_again(&[1, 2, 3]).await;
+    cluster.until_in_sync(&[1, 2, 3]).await;
+    cluster.stop().await;
+}
+
+#[tokio::test(start_paused = true)]
+async fn an_empty_partition_gets_a_leader_after_all_directories_got_new_ids() {
+    let (mut cluster, _) = stopped_with_records(0).await;
+    for id in 1..=3 {
+        let (disk, path) = (cluster.machines.disk(id), Path::new("/data/meta.properties"));
+        let bytes = read_whole(disk.as_ref(), path, 1 << 16).await.unwrap().unwrap();
+        let [old, new] = [0, 5000].map(|more| directory_id(id as usize + more).to_string());
+        let text = String::from_utf8(bytes).unwrap();
+        assert!(text.contains(&old));
+        replace_whole(disk.as_ref(), path, text.replace(&old, &new).as_bytes()).await.unwrap();
+    }
+    cluster.start_again(&[1, 2, 3]).await;
+    cluster.until_in_sync(&[1, 2, 3]).await;
     cluster.stop().await;
 }

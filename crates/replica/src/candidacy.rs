@@ -1,0 +1,176 @@
+//! Whether the local replica may lead, and what it reports to the controller about that.
+//!
+//! A replica withdraws by reporting its log directory as lost (KIP-858), which Apache Kafka's
+//! controller understands too: it leaves the ISR, and is not elected until it reports a directory
+//! again. There are two reasons:
+//!
+//! - Its log lacks records that the controller expects of it; see `integrity`.
+//! - It is an impaired leader, and abdicates: its disk is full, or it is a coordinator's and its
+//!   records are corrupt. It keeps its log, and fetches again only when it is no longer impaired.
+//!   Otherwise it would rejoin the ISR at once and block the next write.
+//!
+//! Invariants:
+//! - A leader abdicates only if `min.insync.replicas` other ISR members can lead, and one at least.
+//! - An abdicating leader commits nothing more until the controller has responded: by then the ISR
+//!   may have shrunk, and an unclean election could pick a replica without those records.
+//! - It resigns on that response and does not wait for the metadata, whose log may be on the full
+//!   disk.
+//! - A replica that has abdicated stays withdrawn while another one leads, so leadership does not
+//!   circulate when all disks are full.
+//!
+//! Departure from Kafka: there a full disk takes the whole log directory offline until a restart,
+//! and corrupt offsets are unavailable while their broker leads.
+
+use protocol::ids::Offset;
+
+use crate::{Leadership, LogIntegrity, Partition, RegisteredDirectory, ReplicaRegistration};
+
+/// The fitness of the local replica to lead.
+#[derive(Debug, Clone, Copy)]
+pub struct Candidacy {
+    integrity: LogIntegrity,
+    is_corrupt: bool,
+    commit_limit: Option<Offset>,
+    has_asked_operator: bool,
+}
+
+/// The local replica at the time of a call.
+#[derive(Debug, Clone, Copy)]
+pub struct CandidacyContext<'a> {
+    pub partition: &'a Partition,
+    pub registration: &'a ReplicaRegistration,
+    pub is_disk_full: bool,
+    /// Whether the log ends at offset 0.
+    pub is_log_empty: bool,
+    /// `min.insync.replicas` of the topic.
+    pub min_insync_replicas: usize,
+}
+
+/// An action for the shell.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum CandidacyEffect {
+    /// Report the replica as lost, then call [`Candidacy::on_report_acknowledged`].
+    ReportLost,
+    /// Report the directory of the log, then call [`Candidacy::on_report_acknowledged`].
+    ReportDirectory,
+    /// Give up leadership now.
+    Resign,
+    /// The commit limit is lifted: call [`Partition::on_moved`].
+    ResumeCommits,
+    /// Warn that the partition has no leader until an operator acts.
+    AskOperator,
+}
+
+impl Candidacy {
+    /// The candidacy of a replica whose log was just loaded or created.
+    pub const fn new(integrity: LogIntegrity) -> Self {
+        Self { integrity, is_corrupt: false, commit_limit: None, has_asked_operator: false }
+    }
+
+    /// Decides again after the metadata, the free space or the directory of the log have changed.
+    pub fn review(&mut self, context: &CandidacyContext<'_>) -> Vec<CandidacyEffect> {
+        let registration = context.registration;
+        self.integrity = self.integrity.under(registration);
+        let is_reported_lost = registration.directory == RegisteredDirectory::Lost;
+        let mut effects = Vec::new();
+        if self.abdicate(context) {
+            // An operator can elect a replica that is reported as lost.
+            if !is_reported_lost || registration.leadership == Leadership::Local {
+                effects.push(CandidacyEffect::ReportLost);
+            }
+        } else if self.integrity.must_withdraw(registration, context.is_log_empty) {
+            if !registration.has_other_candidates && !self.has_asked_operator {
+                self.has_asked_operator = true;
+                effects.push(CandidacyEffect::AskOperator);
+            }
+            if !is_reported_lost {
+                effects.push(CandidacyEffect::ReportLost);
+            }
+        } else if registration.directory != RegisteredDirectory::Current
+            || is_overlooked(registration)
+        {
+            effects.push(CandidacyEffect::ReportDirectory);
+        }
+        effects
+    }
+
+    /// Notes that records cannot be read. Until the next start the replica leads only if no other
+    /// one can. There are no effects if it has to stay the leader.
+    pub fn on_corruption(&mut self, context: &CandidacyContext<'_>) -> Vec<CandidacyEffect> {
+        self.is_corrupt = true;
+        self.abdicate(context).then_some(CandidacyEffect::ReportLost).into_iter().collect()
+    }
+
+    /// Handles the controller's response to a report. If the controller does not support
+    /// directories, the registration in `context` has to say so.
+    pub fn on_report_acknowledged(
+        &mut self,
+        context: &CandidacyContext<'_>,
+        was_reported_lost: bool,
+    ) -> Vec<CandidacyEffect> {
+        let mut effects = Vec::new();
+        if context.registration.has_directories {
+            if !was_reported_lost && self.abdicate(context) {
+                // The acknowledged report predates the abdication.
+                return vec![CandidacyEffect::ReportLost];
+            }
+            if was_reported_lost && context.partition.is_leader() {
+                effects.push(CandidacyEffect::Resign);
+            }
+        }
+        if self.commit_limit.take().is_some() {
+            effects.push(CandidacyEffect::ResumeCommits);
+        }
+        effects
+    }
+
+    /// The state of the log as of the last review.
+    pub const fn integrity(&self) -> LogIntegrity {
+        self.integrity
+    }
+
+    /// The offset from which this replica commits nothing, while it abdicates.
+    pub const fn commit_limit(&self) -> Option<Offset> {
+        self.commit_limit
+    }
+
+    /// Whether the replica has abdicated and must not fetch. `is_reported_lost` is only called for
+    /// an impaired replica.
+    pub fn is_sidelined(&self, is_disk_full: bool, is_reported_lost: impl Fn() -> bool) -> bool {
+        self.is_impaired(is_disk_full) && is_reported_lost()
+    }
+
+    /// Returns whether another replica is to lead, and if so stops committing.
+    fn abdicate(&mut self, context: &CandidacyContext<'_>) -> bool {
+        let CandidacyContext { partition, registration, .. } = context;
+        if !self.is_impaired(context.is_disk_full) || !registration.has_directories {
+            return false;
+        }
+        match registration.leadership {
+            Leadership::Vacant => false,
+            Leadership::Remote => registration.directory == RegisteredDirectory::Lost,
+            Leadership::Local => {
+                // The leader's own ISR can be newer than that of the metadata.
+                let is_in_isr = |id: &&_| partition.isr().is_some_and(|isr| isr.contains(*id));
+                let successor_count = registration.successors.iter().filter(is_in_isr).count();
+                let has_successors = successor_count >= context.min_insync_replicas.max(1);
+                if has_successors {
+                    self.commit_limit.get_or_insert(partition.high_watermark());
+                }
+                has_successors
+            }
+        }
+    }
+
+    const fn is_impaired(&self, is_disk_full: bool) -> bool {
+        is_disk_full || self.is_corrupt
+    }
+}
+
+/// Whether the partition has no leader although this replica could lead. Apache Kafka's controller
+/// elects by the directories that it knew before a report, so it needs a second one.
+fn is_overlooked(registration: &ReplicaRegistration) -> bool {
+    registration.leadership == Leadership::Vacant
+        && (registration.is_in_isr || registration.is_eligible)
+        && registration.is_broker_active
+}

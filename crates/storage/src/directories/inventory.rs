@@ -1,0 +1,186 @@
+//! The inventory of logs, which tells a lost log from one that never had records.
+//!
+//! Each log directory has a file that lists the logs of the whole node and names the other log
+//! directories. A log that none of these files lists never had records here. That conclusion needs
+//! the files of all directories, so a missing, malformed or offline one disables it, as does a
+//! change of `log.dirs`. Deleting the file is therefore safe.
+//!
+//! Not the job of this module: deciding whether a replica may lead.
+//!
+//! Invariants:
+//! - A log is listed before another replica depends on its records. The caller ensures that with
+//!   [`LogDirectories::add_to_inventory`]; one write lists all logs that exist by then.
+//! - A lost log stays listed, also before it is created again.
+
+use std::collections::BTreeSet;
+use std::sync::atomic::Ordering;
+use std::sync::{Arc, PoisonError};
+
+use protocol::Uuid;
+use protocol::ids::Offset;
+
+use super::bounded::{self, Work};
+use super::checkpoints::{Checkpoint, Checkpoints};
+use super::{LogDirectories, LogDirectory, PartitionLog, Survey, TopicIdPartition};
+use crate::checkpoint::{self, CheckpointError, LogInventory};
+use crate::disk::{Disk, DiskError};
+use crate::names::{PartitionDirectoryName, TopicPartition};
+
+/// The evidence that earlier runs of the node have left in its log directories.
+#[derive(Debug, Default)]
+pub struct Inventory {
+    /// Whether the files of all log directories were read and name each other.
+    is_complete: bool,
+    logs: BTreeSet<(Uuid, i32)>,
+    vanished: BTreeSet<TopicPartition>,
+    directory_ids: BTreeSet<Uuid>,
+}
+
+/// The inventory state of one log directory.
+#[derive(Debug, Default)]
+pub(super) struct DirectoryInventory {
+    /// The content of the file; none if it is missing or malformed.
+    saved: Option<LogInventory>,
+    /// Partitions with a checkpointed high watermark and no directory when the node started. This
+    /// covers logs that Apache Kafka has created, which does not update the file.
+    vanished: BTreeSet<TopicPartition>,
+}
+
+impl Inventory {
+    /// Whether a partition without a log provably never had records on this node.
+    pub fn has_never_had_records(&self, id: TopicIdPartition, name: &TopicPartition) -> bool {
+        self.is_complete
+            && !self.logs.contains(&(id.topic_id, id.partition))
+            && !self.vanished.contains(name)
+    }
+
+    /// Whether an online log directory has this id, or had it before `meta.properties` was
+    /// recreated.
+    pub fn has_directory(&self, id: Uuid) -> bool {
+        self.directory_ids.contains(&id)
+    }
+}
+
+impl LogDirectories {
+    /// The inventory as it was loaded. Only valid before [`Self::reset_inventory`].
+    pub async fn inventory(&self) -> Inventory {
+        let mut inventory = Inventory::default();
+        let (mut found_ids, mut expected_ids) = (BTreeSet::new(), Vec::new());
+        for directory in self.directories.iter().filter(|directory| directory.is_online()) {
+            inventory.directory_ids.extend(directory.id());
+            let checkpoints = directory.checkpoints.lock().await;
+            inventory.vanished.extend(checkpoints.inventory.vanished.iter().cloned());
+            if let Some(saved) = &checkpoints.inventory.saved {
+                inventory.logs.extend(&saved.logs);
+                inventory
+                    .directory_ids
+                    .extend(saved.former_ids.iter().chain([&saved.directory_id]));
+                found_ids.insert(saved.directory_id);
+                expected_ids.push(&saved.sibling_ids | &[saved.directory_id].into());
+            }
+        }
+        inventory.is_complete = found_ids.len() == self.directories.len()
+            && expected_ids.iter().all(|expected| *expected == found_ids);
+        inventory
+    }
+
+    /// Rewrites the inventory at a start, with all logs and the `lost` ones. Former directory ids
+    /// are kept while the metadata refer to them (`registered_ids`).
+    pub async fn reset_inventory(
+        &self,
+        lost: BTreeSet<TopicIdPartition>,
+        registered_ids: &BTreeSet<Uuid>,
+    ) {
+        *self.lost_logs.lock().unwrap_or_else(PoisonError::into_inner) = lost;
+        let mut online = self.directories.clone();
+        online.retain(|directory| directory.is_online());
+        let write = |directory: Arc<LogDirectory>| -> Work<'_, ()> {
+            Box::pin(async move {
+                let mut checkpoints = directory.checkpoints.lock().await;
+                let is_registered = |id: &Uuid| registered_ids.contains(id);
+                // After a full disk the next append retries; other errors take the directory offline.
+                let _ = self.save_inventory(&directory, &mut checkpoints, &is_registered).await;
+            })
+        };
+        bounded::join(self.directory_count(), online, &write).await;
+    }
+
+    /// Lists a log durably, unless it is listed. Must be driven to completion.
+    ///
+    /// # Errors
+    /// When the disk of the log is full or fails.
+    pub async fn add_to_inventory(&self, partition: &PartitionLog) -> Result<(), DiskError> {
+        let directory = partition.directory();
+        directory.check_online().map_err(|offline| offline.source)?;
+        let mut checkpoints = directory.checkpoints.lock().await;
+        if partition.is_in_inventory() {
+            return Ok(());
+        }
+        self.save_inventory(&directory, &mut checkpoints, &|_| true).await
+    }
+
+    async fn save_inventory(
+        &self,
+        directory: &LogDirectory,
+        checkpoints: &mut Checkpoints,
+        keeps_former_id: &(dyn Fn(&Uuid) -> bool + Sync),
+    ) -> Result<(), DiskError> {
+        if checkpoints.is_closed {
+            return Ok(());
+        }
+        let partitions = self.partitions();
+        // A directory without an id has no file, so the inventory is never complete.
+        if let Some(directory_id) = directory.id() {
+            let saved = &mut checkpoints.inventory.saved;
+            let former_ids =
+                saved.iter().flat_map(|saved| saved.former_ids.iter().chain([&saved.directory_id]));
+            let sibling_ids = self.directories.iter().filter_map(|sibling| sibling.id());
+            let lost = self.lost_logs.lock().unwrap_or_else(PoisonError::into_inner).clone();
+            let logs = partitions.iter().filter_map(|partition| partition.topic_id_partition());
+            let content = LogInventory {
+                directory_id,
+                former_ids: former_ids
+                    .copied()
+                    .filter(|id| *id != directory_id && keeps_former_id(id))
+                    .collect(),
+                sibling_ids: sibling_ids.filter(|id| *id != directory_id).collect(),
+                logs: logs.chain(lost).map(|id| (id.topic_id, id.partition)).collect(),
+            };
+            if saved.as_ref() != Some(&content) {
+                let path = directory.path().join(LogInventory::FILE_NAME);
+                let written = checkpoint::save(self.disk.as_ref(), &path, &content).await;
+                written.inspect_err(|error| directory.health().operation_failed(error))?;
+                *saved = Some(content);
+            }
+        }
+        for partition in partitions.iter().filter(|it| it.topic_id_partition().is_some()) {
+            partition.is_in_inventory.store(true, Ordering::Release);
+        }
+        Ok(())
+    }
+}
+
+impl LogDirectory {
+    /// Reads the inventory, after the checkpoints. Returns the error if the file is malformed.
+    pub(super) async fn load_inventory(
+        &self,
+        disk: &dyn Disk,
+        survey: &Survey,
+    ) -> Result<Option<CheckpointError>, DiskError> {
+        let mut checkpoints = self.checkpoints.lock().await;
+        let committed = checkpoints.offsets(Checkpoint::HighWatermarks);
+        let committed = committed.filter(|(_, offset)| **offset > Offset::ZERO);
+        let mut vanished: BTreeSet<_> = committed.map(|(name, _)| name.clone()).collect();
+        let deleted = survey.deleted.iter().filter_map(|name| PartitionDirectoryName::parse(name));
+        for name in deleted.map(|name| name.topic_partition).chain(survey.partitions.clone()) {
+            vanished.remove(&name);
+        }
+        checkpoints.inventory.vanished = vanished;
+        match checkpoint::load(disk, &self.path().join(LogInventory::FILE_NAME)).await {
+            Ok(saved) => checkpoints.inventory.saved = saved,
+            Err(CheckpointError::Disk(error)) => return Err(error),
+            Err(malformed) => return Ok(Some(malformed)),
+        }
+        Ok(None)
+    }
+}
