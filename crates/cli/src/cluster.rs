@@ -8,6 +8,8 @@ pub(crate) mod direct;
 pub(crate) mod endpoint;
 mod failure;
 mod new_topic;
+pub(crate) mod quorum;
+mod quorum_warning;
 
 use std::collections::BTreeMap;
 use std::fmt;
@@ -26,12 +28,13 @@ use tokio::time::Instant;
 
 use crate::shell::output::Output;
 use crate::shell::terminal::{self, Style};
-use crate::system;
+use crate::{json_file, system};
 
 use absent::AbsentNode;
-pub(crate) use absent::SILENCE;
+pub(crate) use absent::{LOCAL_CLUSTER, SILENCE};
 pub(crate) use failure::{OUTCOME_COLUMNS, failure, outcome_cells};
 pub(crate) use new_topic::warn_of_missing_topic;
+pub(crate) use quorum_warning::is_quorum_missing;
 
 /// The client id of tools for which Kafka's admin client makes one up.
 pub(crate) const ADMIN_CLIENT_ID: &str = "adminclient-1";
@@ -104,6 +107,19 @@ pub(crate) async fn connect(bootstrap_servers: &str, properties: &Properties) ->
 }
 
 async fn connect_once(bootstrap_servers: &str, properties: &Properties) -> Result<Kafka> {
+    let kafka = connect_unwatched(bootstrap_servers, properties).await?;
+    quorum_warning::watch(bootstrap_servers, properties);
+    Ok(kafka)
+}
+
+/// Makes one attempt to connect, for a tool that checks the controller quorum itself.
+///
+/// # Errors
+/// As [`connect`].
+pub(crate) async fn connect_unwatched(
+    bootstrap_servers: &str,
+    properties: &Properties,
+) -> Result<Kafka> {
     let builder = connection::builder(bootstrap_servers, properties)?;
     let connected = connection::connect(builder).await;
     if let Err(KrafkaError::Network(error)) = &connected
@@ -145,7 +161,8 @@ impl fmt::Display for Unanswered {
 impl std::error::Error for Unanswered {}
 
 /// Connects as Kafka's admin client does: it warns and tries again while no node answers, until the
-/// time of the call is over. Warns of properties that admin clients do not have.
+/// time of the call is over. Warns of properties that admin clients do not have, and of a cluster
+/// without an active controller.
 ///
 /// # Errors
 /// As [`connect`]; nobody's answer only when the time is over.
@@ -167,6 +184,7 @@ pub(crate) async fn admin(
         admin = admin.retry_backoff(backoff);
     }
     warn_of_unknown(properties);
+    quorum_warning::check_once(&kafka).await;
     Ok((kafka, admin))
 }
 
@@ -272,6 +290,7 @@ pub(crate) fn report_outcome(
         Err(error) => {
             let text = tell(&error);
             terminal::complain(&text, &text, Style::Failure);
+            json_file::report_place(&error);
             Ok(ExitCode::FAILURE)
         }
     }

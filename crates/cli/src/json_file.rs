@@ -1,13 +1,43 @@
 //! JSON files that Kafka's tools take, with the messages of those tools for missing fields and
-//! wrong types.
+//! wrong types. An error also knows its line and field, which [`report_place`] prints beside
+//! Kafka's message.
 //!
 //! Not the job of this module: what the fields mean.
 
-use anyhow::{Context, Result, anyhow, bail};
-use serde_json::{Map, Value};
+mod place;
+
+use std::fmt;
+
+use anyhow::{Result, anyhow};
+use serde_json::Value;
 
 use crate::listed_offsets::Partition;
+use crate::shell::terminal::{Style, complain};
 use crate::text_file::{self, TextError};
+
+use place::{Step, field_name, line_of};
+
+/// A parsed file.
+#[derive(Debug)]
+pub(crate) struct Document<'a> {
+    text: &'a str,
+    value: Value,
+}
+
+/// A value in a file, with its path from the root.
+#[derive(Debug, Clone)]
+pub(crate) struct Field<'a> {
+    text: &'a str,
+    value: &'a Value,
+    path: Vec<Step>,
+}
+
+/// An error about one value; it displays only its message.
+#[derive(Debug)]
+struct FieldError {
+    message: String,
+    place: String,
+}
 
 /// Reads the text of a file.
 ///
@@ -28,162 +58,178 @@ pub(crate) fn text(path: &str) -> Result<String> {
 ///
 /// # Errors
 /// When it is not JSON: the refusal, with the reason and its place.
-pub(crate) fn parse(text: &str, refusal: &str) -> Result<Value> {
-    serde_json::from_str(text).map_err(|error| anyhow!("{refusal}: {error}"))
+pub(crate) fn parse<'a>(text: &'a str, refusal: &str) -> Result<Document<'a>> {
+    let value = serde_json::from_str(text).map_err(|error| anyhow!("{refusal}: {error}"))?;
+    Ok(Document { text, value })
 }
 
-/// An object in such a file.
-#[derive(Debug, Clone, Copy)]
-pub(crate) struct Object<'a>(&'a Map<String, Value>);
-
-impl<'a> Object<'a> {
-    /// # Errors
-    /// When the value is none.
-    pub(crate) fn of(value: &'a Value) -> Result<Self> {
-        let object = value.as_object();
-        let object = object.with_context(|| format!("Expected JSON object, received {value}"))?;
-        Ok(Self(object))
+/// Prints the line and field of an error to standard error, if it is about a value in a file.
+pub(crate) fn report_place(error: &anyhow::Error) {
+    if let Some(FieldError { place, .. }) = error.downcast_ref() {
+        complain(&format!("The error is at {place}."), "", Style::Failure);
     }
+}
 
-    /// The root object of a file, whose `version` has to be 1.
+impl Document<'_> {
+    /// The root object.
     ///
     /// # Errors
-    /// When it is no object, or of another version.
-    pub(crate) fn of_version_1(value: &'a Value) -> Result<Self> {
-        let file = Self::of(value)?;
-        match file.integer_or("version", 1)? {
-            1 => Ok(file),
-            version => bail!("Not supported version field value {version}"),
+    /// When the root is not an object.
+    pub(crate) fn root(&self) -> Result<Field<'_>> {
+        Field { text: self.text, value: &self.value, path: Vec::new() }.object()
+    }
+
+    /// The root object, whose `version` must be 1 or absent.
+    ///
+    /// # Errors
+    /// When the root is not an object, or has another version.
+    pub(crate) fn root_of_version_1(&self) -> Result<Field<'_>> {
+        let root = self.root()?;
+        if let Some(field) = root.get("version") {
+            let version = field.integer()?;
+            if version != 1 {
+                return Err(field.error(format!("Not supported version field value {version}")));
+            }
         }
+        Ok(root)
+    }
+}
+
+impl<'a> Field<'a> {
+    /// The field of this name, if this object has it.
+    pub(crate) fn get(&self, name: &'static str) -> Option<Self> {
+        Some(self.child(Step::Key(name), self.value.get(name)?))
     }
 
-    /// The value of a field, if it is there.
-    pub(crate) fn get(self, name: &str) -> Option<&'a Value> {
-        self.0.get(name)
+    /// # Errors
+    /// When this object has no such field.
+    pub(crate) fn field(&self, name: &'static str) -> Result<Self> {
+        self.get(name).ok_or_else(|| self.error(format!("No such field exists: `{name}`")))
     }
 
-    /// The objects in an array; empty if there is no such field.
+    /// The objects in the array of this name; empty if there is no such field.
     ///
     /// # Errors
     /// When it holds something else.
-    pub(crate) fn objects(self, name: &str) -> Result<Vec<Self>> {
-        let elements = self.get(name).map_or(Ok(&[][..]), array)?;
-        elements.iter().map(Self::of).collect()
-    }
-
-    /// # Errors
-    /// When there is no such field, or it is no text.
-    pub(crate) fn string(self, name: &str) -> Result<&'a str> {
-        string(self.field(name)?)
-    }
-
-    /// # Errors
-    /// When there is no such field, or it is no number of 32 bits.
-    pub(crate) fn integer(self, name: &str) -> Result<i32> {
-        integer(self.field(name)?)
-    }
-
-    /// # Errors
-    /// When there is no such field, or it is no number of 64 bits.
-    pub(crate) fn long(self, name: &str) -> Result<i64> {
-        let value = self.field(name)?;
-        let number = value.as_i64();
-        number.with_context(|| format!("Expected `Long` value, received {value}"))
+    pub(crate) fn objects(&self, name: &'static str) -> Result<Vec<Self>> {
+        let elements = self.get(name).map_or(Ok(Vec::new()), |array| array.elements())?;
+        elements.into_iter().map(Self::object).collect()
     }
 
     /// The partition that the fields `topic` and `partition` name.
     ///
     /// # Errors
-    /// When one of them is missing or of another kind.
-    pub(crate) fn partition(self) -> Result<Partition> {
-        Ok((self.string("topic")?.to_owned(), self.integer("partition")?))
-    }
-
-    fn integer_or(self, name: &str, default: i32) -> Result<i32> {
-        self.get(name).map_or(Ok(default), integer)
+    /// When one of them is missing or has another type.
+    pub(crate) fn partition(&self) -> Result<Partition> {
+        Ok((self.field("topic")?.string()?.to_owned(), self.field("partition")?.integer()?))
     }
 
     /// # Errors
-    /// When there is no such field.
-    pub(crate) fn field(self, name: &str) -> Result<&'a Value> {
-        let value = self.get(name);
-        value.with_context(|| format!("No such field exists: `{name}`"))
+    /// When the value is not an array.
+    pub(crate) fn elements(&self) -> Result<Vec<Self>> {
+        let elements = self.value.as_array().ok_or_else(|| self.mismatch("JSON array"))?;
+        let elements = elements.iter().enumerate();
+        Ok(elements.map(|(index, value)| self.child(Step::Index(index), value)).collect())
+    }
+
+    /// # Errors
+    /// When the value is not a string.
+    pub(crate) fn string(&self) -> Result<&'a str> {
+        self.value.as_str().ok_or_else(|| self.mismatch("`String` value"))
+    }
+
+    /// # Errors
+    /// When the value is not an integer of 32 bits.
+    pub(crate) fn integer(&self) -> Result<i32> {
+        let number = self.value.as_i64().and_then(|number| i32::try_from(number).ok());
+        number.ok_or_else(|| self.mismatch("`Integer` value"))
+    }
+
+    /// # Errors
+    /// When the value is not an integer of 64 bits.
+    pub(crate) fn long(&self) -> Result<i64> {
+        self.value.as_i64().ok_or_else(|| self.mismatch("`Long` value"))
+    }
+
+    /// An error about this value.
+    pub(crate) fn error(&self, message: impl Into<String>) -> anyhow::Error {
+        let line = line_of(self.text, &self.path);
+        let place = match field_name(&self.path) {
+            name if name.is_empty() => format!("line {line}"),
+            name => format!("line {line}, field {name}"),
+        };
+        FieldError { message: message.into(), place }.into()
+    }
+
+    fn object(self) -> Result<Self> {
+        if self.value.is_object() { Ok(self) } else { Err(self.mismatch("JSON object")) }
+    }
+
+    fn mismatch(&self, expected: &str) -> anyhow::Error {
+        self.error(format!("Expected {expected}, received {}", self.value))
+    }
+
+    fn child(&self, step: Step, value: &'a Value) -> Self {
+        Self { text: self.text, value, path: [&self.path[..], &[step]].concat() }
     }
 }
 
-/// # Errors
-/// When the value is no array.
-pub(crate) fn array(value: &Value) -> Result<&[Value]> {
-    let elements = value.as_array().map(Vec::as_slice);
-    elements.with_context(|| format!("Expected JSON array, received {value}"))
+impl fmt::Display for FieldError {
+    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
+        formatter.write_str(&self.message)
+    }
 }
 
-/// # Errors
-/// When the value is no text.
-pub(crate) fn string(value: &Value) -> Result<&str> {
-    let text = value.as_str();
-    text.with_context(|| format!("Expected `String` value, received {value}"))
-}
+impl std::error::Error for FieldError {}
 
-/// # Errors
-/// When the value is no number of 32 bits.
-pub(crate) fn integer(value: &Value) -> Result<i32> {
-    let number = value.as_i64().and_then(|number| i32::try_from(number).ok());
-    number.with_context(|| format!("Expected `Integer` value, received {value}"))
+/// The line and field of an error.
+#[cfg(test)]
+pub(crate) fn place_of(error: &anyhow::Error) -> &str {
+    &error.downcast_ref::<FieldError>().expect("the error is about a value").place
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
 
-    fn refusal(text: &str, read: impl Fn(Object<'_>) -> Result<()>) -> String {
-        let value: Value = serde_json::from_str(text).unwrap();
-        let refused = Object::of(&value).and_then(read);
-        refused.unwrap_err().to_string()
-    }
-
     #[test]
-    fn fields_are_read_by_name_and_kind() {
+    fn fields_are_read_by_name_and_type() {
         let text = r#"{"topic": "a", "partition": 1, "offset": 5000000000, "more": [{}, {}]}"#;
-        let value: Value = serde_json::from_str(text).unwrap();
-        let object = Object::of_version_1(&value).unwrap();
-        assert_eq!(object.partition().unwrap(), ("a".to_owned(), 1));
-        assert_eq!(object.long("offset").unwrap(), 5_000_000_000);
-        assert_eq!(object.objects("more").unwrap().len(), 2);
-        assert_eq!(object.objects("nothing").unwrap().len(), 0);
+        let document = parse(text, "").unwrap();
+        let root = document.root_of_version_1().unwrap();
+        assert_eq!(root.partition().unwrap(), ("a".to_owned(), 1));
+        assert_eq!(root.field("offset").unwrap().long().unwrap(), 5_000_000_000);
+        assert_eq!(root.objects("more").unwrap().len(), 2);
+        assert_eq!(root.objects("nothing").unwrap().len(), 0);
     }
 
     #[test]
-    fn what_is_missing_or_of_another_kind_is_told() {
-        let check = |text, expected: &str| {
-            let read = |object: Object<'_>| {
-                object.partition()?;
-                object.long("offset")?;
-                object.objects("topics").map(drop)
+    fn an_error_has_the_message_of_kafka_and_its_line_and_field() {
+        let check = |text: &str, message: &str, place: &str| {
+            let read = || {
+                for entry in parse(text, "")?.root_of_version_1()?.objects("all")? {
+                    entry.partition()?;
+                    entry.field("offset")?.long()?;
+                }
+                anyhow::Ok(())
             };
-            assert_eq!(refusal(text, read), expected);
+            let error = read().unwrap_err();
+            assert_eq!((error.to_string().as_str(), place_of(&error)), (message, place));
         };
-        check("[]", "Expected JSON object, received []");
-        check("{}", "No such field exists: `topic`");
-        check(r#"{"topic": 1}"#, "Expected `String` value, received 1");
-        check(
-            r#"{"topic": "a", "partition": 5000000000}"#,
-            "Expected `Integer` value, received 5000000000",
-        );
-        check(
-            r#"{"topic": "a", "partition": 0, "offset": "1"}"#,
-            "Expected `Long` value, received \"1\"",
-        );
-        check(
-            r#"{"topic": "a", "partition": 0, "offset": 1, "topics": {}}"#,
-            "Expected JSON array, received {}",
-        );
-    }
-
-    #[test]
-    fn other_versions_of_files_are_refused() {
-        let value = serde_json::json!({"version": 2});
-        let refused = Object::of_version_1(&value).unwrap_err().to_string();
-        assert_eq!(refused, "Not supported version field value 2");
+        check("\n[]", "Expected JSON object, received []", "line 2");
+        check("{\"version\": 2}", "Not supported version field value 2", "line 1, field version");
+        check("{\"all\": {}}", "Expected JSON array, received {}", "line 1, field all");
+        let second = |entry: &str| {
+            let first = r#"{"topic": "],\"{", "partition": 0, "offset": 1}"#;
+            format!("{{\"other\": [[1],\n2], \"all\": [\n{first} ,\n{entry}]}}")
+        };
+        check(&second("{}"), "No such field exists: `topic`", "line 4, field all[1]");
+        let (entry, place) = (second("{\n\"topic\" : 1}"), "line 5, field all[1].topic");
+        check(&entry, "Expected `String` value, received 1", place);
+        let entry = second(r#"{"topic": "a", "partition": 5000000000}"#);
+        let place = "line 4, field all[1].partition";
+        check(&entry, "Expected `Integer` value, received 5000000000", place);
+        let entry = second(r#"{"topic": "a", "partition": 0, "offset": "1"}"#);
+        check(&entry, "Expected `Long` value, received \"1\"", "line 4, field all[1].offset");
     }
 }

@@ -20,6 +20,17 @@ pub(crate) fn name((topic, id): &Partition) -> String {
     format!("{topic}-{id}")
 }
 
+/// The names of the first few partitions, and the number of the others.
+pub(crate) fn some_names(partitions: &[Partition]) -> String {
+    const NAMED_MAX: usize = 5;
+
+    let names: Vec<_> = partitions.iter().take(NAMED_MAX).map(name).collect();
+    match partitions.len() - names.len() {
+        0 => names.join(", "),
+        other_count => format!("{} and {other_count} more", names.join(", ")),
+    }
+}
+
 /// Asks each partition's leader; none if there is no such offset. `timeout` is for all of them.
 ///
 /// # Errors

@@ -9,6 +9,7 @@ mod administration;
 mod call;
 mod cluster;
 mod coordinator_log;
+mod inspection;
 mod java_text;
 mod json_file;
 mod json_line;

@@ -1,4 +1,4 @@
-//! Metrics and durations as the measuring tools print them.
+//! Metrics, sizes, counts and durations as the tools print them.
 
 use std::io;
 
@@ -17,6 +17,29 @@ pub(crate) fn decimal(value: f64, digit_count: usize) -> String {
 
 pub(crate) fn mebibytes(byte_count: u64) -> f64 {
     byte_count as f64 / (1024.0 * 1024.0)
+}
+
+/// A size in its largest binary unit, such as `1.5 GiB`.
+pub(crate) fn bytes(byte_count: u64) -> String {
+    let mut amount = byte_count as f64;
+    let mut unit = "B";
+    for larger in ["KiB", "MiB", "GiB", "TiB", "PiB"] {
+        if amount >= 1024.0 {
+            (amount, unit) = (amount / 1024.0, larger);
+        }
+    }
+    if unit == "B" { format!("{byte_count} B") } else { format!("{amount:.1} {unit}") }
+}
+
+/// A count with its noun, such as `3 partitions`.
+pub(crate) fn count_of(count: usize, noun: &str) -> String {
+    format!("{count} {noun}{}", if count == 1 { "" } else { "s" })
+}
+
+/// Ids after their noun, such as `brokers 1, 3`.
+pub(crate) fn id_list(noun: &str, ids: &[i32]) -> String {
+    let texts: Vec<_> = ids.iter().map(ToString::to_string).collect();
+    format!("{noun}{} {}", if ids.len() == 1 { "" } else { "s" }, texts.join(", "))
 }
 
 /// A duration in its two largest units.

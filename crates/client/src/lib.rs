@@ -26,6 +26,7 @@ pub mod group;
 pub mod metrics;
 #[cfg(test)]
 mod mock_node;
+pub mod probe;
 pub mod producer;
 pub mod properties;
 pub mod reader;

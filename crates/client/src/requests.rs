@@ -17,15 +17,19 @@ use protocol::ErrorCode;
 use protocol::api_key::Request;
 use protocol::wire::{Message, Reader, Writer};
 
-/// The bytes of an answer.
-pub(crate) struct Answer<R> {
+/// The bytes of a response.
+pub struct Answer<R> {
     pub(crate) bytes: Bytes,
     version: i16,
     request: PhantomData<R>,
 }
 
 impl<R> Answer<R> {
-    pub(crate) fn decode<'a, 'r>(&'r self) -> Result<R::Response<'r>, KrafkaError>
+    /// Decodes the response.
+    ///
+    /// # Errors
+    /// When it is malformed.
+    pub fn decode<'a, 'r>(&'r self) -> Result<R::Response<'r>, KrafkaError>
     where
         R: Request<'a>,
     {

@@ -6,6 +6,8 @@ s/(Configs: )(cleanup.policy=compact,delete),(min.insync.replicas=1),/\1\3,\2,/
 s/(execute option is missing\.) .*/\1/
 s/(according to ISO8601 format); write it as .*/\1/
 s/(ListTransactions request sent to broker 1 failed).*/\1/
+# The line and field of an error in a JSON file, on standard error.
+/^  2\| The error is at line /d
 # The place where a text is no JSON.
 s/(is not a valid JSON): .*/\1/
 # The stack trace that Kafka's tool prints behind the error, which begins with what the error said.

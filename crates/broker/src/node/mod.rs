@@ -25,6 +25,7 @@
 //!   has failed.
 
 mod broker_half;
+mod condition;
 mod connection_limits;
 mod cordoning;
 mod directories;
@@ -39,6 +40,7 @@ mod start;
 mod start_broker;
 mod stop;
 
+pub use condition::{Condition, ConditionWatch};
 pub use directories::{DirectoriesError, NodeDirectories};
 pub use error::StartError;
 pub use listeners::BoundListener;

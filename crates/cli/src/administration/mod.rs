@@ -17,9 +17,10 @@ use client::admin::AdminClient;
 use client::exception::Exception;
 use client::krafka::admin::DescribeClusterOptions;
 use client::krafka::{Kafka, KrafkaError, ProtocolErrorKind};
+use client::probe::Probe;
 
 use crate::cluster::direct::{Bootstrap, CONTROLLERS, DirectNode};
-use crate::cluster::{self, FirstCall};
+use crate::cluster::{self, FirstCall, SILENCE};
 
 pub(crate) use configurations::{Setting, Synonym};
 pub(crate) use reassignments::Reassignment;
@@ -30,8 +31,7 @@ pub(crate) enum Administration<'a> {
         admin: AdminClient,
         /// Brokers that are not asked any more.
         silent: Mutex<BTreeSet<i32>>,
-        /// Closes the connections when dropped.
-        _kafka: Kafka,
+        kafka: Kafka,
     },
     Controller(DirectNode<'a>),
 }
@@ -50,7 +50,7 @@ impl<'a> Administration<'a> {
         match bootstrap {
             Bootstrap::Brokers(servers) => {
                 let (kafka, admin) = cluster::admin(servers, properties, first).await?;
-                Ok(Self::Brokers { admin, silent: Mutex::default(), _kafka: kafka })
+                Ok(Self::Brokers { admin, silent: Mutex::default(), kafka })
             }
             Bootstrap::Controllers(_) => {
                 let node = DirectNode::connect(bootstrap, properties, first).await?;
@@ -72,6 +72,14 @@ impl<'a> Administration<'a> {
                           the controller quorum."
                     .to_owned(),
             }),
+        }
+    }
+
+    /// Sends requests that must not wait for a broker that is down; none if a controller is asked.
+    pub(crate) fn probe(&self) -> Option<Probe> {
+        match self {
+            Self::Brokers { kafka, .. } => Some(Probe::new(kafka, SILENCE)),
+            Self::Controller(_) => None,
         }
     }
 

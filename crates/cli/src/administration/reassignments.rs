@@ -13,7 +13,10 @@ use protocol::ErrorCode;
 use protocol::generated::alter_partition_reassignments_request::{
     ReassignablePartition, ReassignableTopic,
 };
-use protocol::generated::{AlterPartitionReassignmentsRequest, ListPartitionReassignmentsRequest};
+use protocol::generated::{
+    AlterPartitionReassignmentsRequest, ListPartitionReassignmentsRequest,
+    ListPartitionReassignmentsResponse,
+};
 
 use super::Administration;
 use crate::cluster::direct::check;
@@ -26,6 +29,30 @@ pub(crate) struct Reassignment {
     pub(crate) replicas: Vec<i32>,
     pub(crate) adding: Vec<i32>,
     pub(crate) removing: Vec<i32>,
+}
+
+impl Reassignment {
+    /// The reassignments in a response.
+    ///
+    /// # Errors
+    /// When the response is an error.
+    pub(crate) fn all_of(
+        response: ListPartitionReassignmentsResponse<'_>,
+    ) -> Result<BTreeMap<Partition, Self>> {
+        check(response.error_code, response.error_message.as_deref())?;
+        let all = response.topics.into_iter().flat_map(|topic| {
+            let name = topic.name.into_owned();
+            topic.partitions.into_iter().map(move |found| {
+                let reassignment = Self {
+                    replicas: found.replicas,
+                    adding: found.adding_replicas,
+                    removing: found.removing_replicas,
+                };
+                ((name.clone(), found.partition_index), reassignment)
+            })
+        });
+        Ok(all.collect())
+    }
 }
 
 impl Administration<'_> {
@@ -51,22 +78,7 @@ impl Administration<'_> {
             }
             Self::Controller(node) => {
                 let answer = node.ask(&ListPartitionReassignmentsRequest::default()).await?;
-                let answer = answer.decode()?;
-                check(answer.error_code, answer.error_message.as_deref())?;
-                let topics = answer.topics.into_iter();
-                Ok(topics
-                    .flat_map(|topic| {
-                        let name = topic.name.into_owned();
-                        topic.partitions.into_iter().map(move |found| {
-                            let reassignment = Reassignment {
-                                replicas: found.replicas,
-                                adding: found.adding_replicas,
-                                removing: found.removing_replicas,
-                            };
-                            ((name.clone(), found.partition_index), reassignment)
-                        })
-                    })
-                    .collect())
+                Reassignment::all_of(answer.decode()?)
             }
         }
     }

@@ -4,6 +4,7 @@
 
 use std::cell::Cell;
 use std::net::{IpAddr, ToSocketAddrs, UdpSocket};
+use std::path::Path;
 use std::pin::pin;
 use std::time::Duration;
 
@@ -14,6 +15,12 @@ use super::warn;
 
 /// The time after which a node counts as not answering.
 pub(crate) const SILENCE: Duration = Duration::from_secs(3);
+
+/// The default directory of `klamm cluster start`.
+pub(crate) const LOCAL_CLUSTER: &str = "klamm-cluster";
+
+const START_NODE: &str = "; to start a node on this machine: klamm server start";
+const START_CLUSTER: &str = "; to start the stopped nodes of ./klamm-cluster: klamm cluster start";
 
 /// A connection that a tool waits for.
 pub(super) struct AbsentNode<'a> {
@@ -46,12 +53,18 @@ impl<'a> AbsentNode<'a> {
             return;
         }
         let left = self.deadline.map(|it| it.duration_since(Instant::now()));
-        let message = message(self.servers, left, is_here(self.servers));
+        // `server start` beside a stopped cluster would create another, empty one.
+        let advice = match is_here(self.servers) {
+            true if Path::new(LOCAL_CLUSTER).is_dir() => START_CLUSTER,
+            true => START_NODE,
+            false => "",
+        };
+        let message = message(self.servers, left, advice);
         warn(format_args!("{message}"));
     }
 }
 
-fn message(servers: &str, left: Option<Duration>, is_here: bool) -> String {
+fn message(servers: &str, left: Option<Duration>, advice: &str) -> String {
     let wait = match left {
         None => "waiting until one does".to_owned(),
         // Rounded: a few milliseconds have passed since the deadline was set.
@@ -59,10 +72,6 @@ fn message(servers: &str, left: Option<Duration>, is_here: bool) -> String {
             0.0 => format!("waiting for up to {} ms", left.as_millis()),
             seconds => format!("waiting for up to {seconds} s"),
         },
-    };
-    let advice = match is_here {
-        true => "; to start a node on this machine: klamm server start",
-        false => "",
     };
     format!("no node answers at {servers}; {wait}{advice}")
 }
@@ -89,9 +98,9 @@ mod tests {
         let left = Some(Duration::from_millis(59_900));
         let expected = "no node answers at localhost:9092; waiting for up to 60 s; to start a node \
                         on this machine: klamm server start";
-        assert_eq!(message("localhost:9092", left, true), expected);
+        assert_eq!(message("localhost:9092", left, START_NODE), expected);
         let expected = "no node answers at far:9092; waiting until one does";
-        assert_eq!(message("far:9092", None, false), expected);
+        assert_eq!(message("far:9092", None, ""), expected);
     }
 
     #[test]

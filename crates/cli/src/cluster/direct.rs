@@ -22,7 +22,7 @@ use tokio::time::Instant;
 
 use super::absent::AbsentNode;
 use super::{
-    FirstCall, RECONNECT_PAUSE, RECONNECT_PAUSE_MAX, Unanswered, api_timeout,
+    FirstCall, RECONNECT_PAUSE, RECONNECT_PAUSE_MAX, Unanswered, api_timeout, quorum_warning,
     read_admin_properties, warn_of_unknown,
 };
 use crate::shell::arguments::Values;
@@ -137,10 +137,14 @@ impl<'a> DirectNode<'a> {
         Ok(node)
     }
 
-    /// Refuses a broker where controllers are meant, as Kafka's clients do.
+    /// Refuses a broker where controllers are meant, as Kafka's clients do. Warns if a broker
+    /// reaches no active controller.
     async fn check(self, bootstrap: Bootstrap<'_>) -> Result<Self> {
-        if matches!(bootstrap, Bootstrap::Controllers(_)) {
-            self.describe_cluster(CONTROLLERS, false, |_| ()).await?;
+        match bootstrap {
+            Bootstrap::Controllers(_) => self.describe_cluster(CONTROLLERS, false, |_| ()).await?,
+            Bootstrap::Brokers(servers) => {
+                quorum_warning::connect_and_check_once(servers, self.properties).await;
+            }
         }
         Ok(self)
     }
@@ -160,7 +164,9 @@ impl<'a> DirectNode<'a> {
         let address = address.await?;
         let (host, port) = address.with_context(|| match id {
             Some(id) => format!("find controller {id}: there is none"),
-            None => "find the active controller: there is none".to_owned(),
+            None => "find the active controller: there is none; a majority of the controllers may \
+                     be down"
+                .to_owned(),
         })?;
         Self::open((&host, port), self.properties).await
     }

@@ -10,13 +10,13 @@ const OPTIONS: &[OptionSpec] = &[
     OptionSpec::optional(
         "override",
         "PROPERTY=VALUE",
-        "A property that goes before the file; may be given several times.",
+        "Override a property of the file. Can be repeated.",
     ),
     PORT,
     DATA,
     OptionSpec::flag(
         "daemon",
-        "Run it in the background, and wait until it is ready. Its output goes to \
+        "Run in the background, and wait until the node is ready. Its output goes to \
          kafkaServer.out in $LOG_DIR, or else in ./logs.",
     ),
     OptionSpec::VERSION,
@@ -26,18 +26,19 @@ const OPTIONS: &[OptionSpec] = &[
 const PORT: OptionSpec = OptionSpec::optional(
     "port",
     "PORT",
-    "The port for clients of a node without a file, on 127.0.0.1; controllers get the next one. \
-     9092 without it.",
+    "Without a file: the client port on 127.0.0.1. The controller uses the next port. Default: \
+     9092.",
 );
 
 const DATA: OptionSpec = OptionSpec::optional(
     "data",
     "DIRECTORY",
-    "The log directory of a node without a file; ./klamm-data without it.",
+    "Without a file: the log directory. Default: ./klamm-data.",
 );
 
-const ABOUT: &str = "Starts a node: broker, controller or both. Without a file it is one node on \
-                     127.0.0.1, with its data in ./klamm-data.";
+const ABOUT: &str = "Starts a node as a broker, a controller or both. Without a configuration file \
+                     or KAFKA_* variables, it is a single node on 127.0.0.1 with its data in \
+                     ./klamm-data.";
 
 /// The action that the arguments ask for.
 #[derive(Debug, PartialEq, Eq)]

@@ -13,8 +13,7 @@ use crate::shell::arguments::{Grammar, OptionSpec, UsageError, Values, help_of_o
 pub(super) const PROCESS_ROLE: OptionSpec = OptionSpec::optional(
     "process-role",
     "ROLES",
-    "Only nodes whose process.roles are just these: broker, controller, or \
-     broker,controller.",
+    "Only nodes with exactly these process.roles: broker, controller, or broker,controller.",
 );
 pub(super) const NODE_ID: OptionSpec =
     OptionSpec::optional("node-id", "ID", "Only the node with this node.id.");
@@ -28,7 +27,7 @@ pub(super) const DATA: OptionSpec =
 pub(super) const TIMEOUT_SECONDS: OptionSpec = OptionSpec::optional(
     "timeout-seconds",
     "SECONDS",
-    "Wait no longer than this for a stop. Without it, as long as it takes.",
+    "Maximum time to wait for a node to stop. Default: no limit.",
 );
 
 /// A command on nodes that run.

@@ -19,6 +19,7 @@ mod presence;
 mod request_memory;
 mod restart;
 mod restart_checks;
+mod restart_risks;
 mod run;
 mod running;
 mod runtimes;

@@ -16,7 +16,7 @@ use std::io::{self, Write};
 use std::path::{Path, PathBuf, absolute};
 
 use anyhow::{Context, Result};
-use broker::node::Node;
+use broker::node::{Condition, Node};
 use config::BrokerConfig;
 use net::transport::Address;
 use rustix::fs::{MemfdFlags, memfd_create};
@@ -73,6 +73,13 @@ impl Presence {
         });
     }
 
+    /// The condition of the node has changed.
+    pub(super) fn publish_condition(&mut self, condition: Condition) {
+        let offline_log_dirs = condition.offline_log_dirs.iter().map(|path| whole(path)).collect();
+        let condition = Condition { offline_log_dirs, ..condition };
+        self.change(|statement| statement.condition = Some(condition));
+    }
+
     /// The cluster has removed the node's broker.
     pub(super) fn publish_unregistered(&mut self) {
         self.change(|statement| statement.phase = Phase::Unregistered);
@@ -106,6 +113,7 @@ impl Published {
                 config_file: config_file.context("read working directory")?,
                 node: None,
                 serving: None,
+                condition: None,
             },
             file: create_file().context("create file in memory")?,
         };
@@ -147,14 +155,17 @@ fn node_statement(config: &BrokerConfig) -> NodeStatement {
     let node = &config.node;
     let roles = [(node.roles.broker, "broker"), (node.roles.controller, "controller")];
     let roles = roles.into_iter().filter(|(has, _)| *has);
-    // Only an empty path has no absolute one, and no configuration has that.
-    let whole = |path: &PathBuf| absolute(path).unwrap_or_else(|_| path.clone());
     NodeStatement {
         node_id: node.id.0,
         roles: roles.map(|(_, name)| name.to_owned()).collect(),
-        log_dirs: node.log_dirs.iter().map(whole).collect(),
+        log_dirs: node.log_dirs.iter().map(|path| whole(path)).collect(),
         metadata_log_dir: whole(&node.metadata_log_dir),
     }
+}
+
+fn whole(path: &Path) -> PathBuf {
+    // Only an empty path has no absolute one, and no configuration has that.
+    absolute(path).unwrap_or_else(|_| path.to_owned())
 }
 
 fn advertised_listeners(node: &Node, config: &BrokerConfig) -> Vec<ListenerStatement> {

@@ -17,17 +17,21 @@ use super::background::{LOG_DIRECTORY, Launch, log_file};
 use super::control::{CONFIG, Control, DATA, NODE_ID, PROCESS_ROLE, TIMEOUT_SECONDS};
 use super::running::{Invocation, RunningNode};
 use super::selection::Selection;
-use super::{catching_up, restart_checks, stop};
+use super::{catching_up, restart_checks, restart_risks, stop};
 use crate::call::Call;
 use crate::shell::arguments::OptionSpec;
 use crate::shell::invocation::message;
 use crate::shell::output::Output;
+use crate::shell::terminal::{YES, confirm};
 
 pub(crate) const CONTROL: Control = Control {
-    about: "Stops the nodes of this machine and user in order, one after the other, and starts \
-            each again in the background, with the arguments, the working directory and the \
-            environment that it had.",
-    options: &[PROCESS_ROLE, NODE_ID, CONFIG, DATA, TIMEOUT_SECONDS, OptionSpec::HELP],
+    about: "Restarts the nodes that this user runs on this machine, one at a time. Each is stopped \
+            cleanly and started again in the background with the same arguments, working \
+            directory and environment. Before the next node stops, the previous one must be \
+            ready and back in the ISR of all its partitions; the command does not wait for the \
+            ISR after the last node. Warns first if other nodes are down, so that the restart \
+            would take the quorum's majority or an ISR that writes need.",
+    options: &[PROCESS_ROLE, NODE_ID, CONFIG, DATA, TIMEOUT_SECONDS, YES, OptionSpec::HELP],
     operand: "",
 };
 
@@ -42,10 +46,12 @@ pub(crate) fn run(call: &Call, out: &mut dyn Output) -> Result<ExitCode> {
     stop::deadline(&values)?;
     let nodes = Selection::of(&values)?.find()?;
     if nodes.is_empty() {
-        bail!("no node to restart");
+        bail!("no node to restart; `klamm server start` starts one");
     }
     for (index, node) in nodes.iter().enumerate() {
-        // Each may take the time.
+        let confirmed = confirm(&restart_risks::find(&node.statement), &values);
+        confirmed.with_context(|| format!("restart {}", node.statement.name()))?;
+        // The timeout applies to each node.
         let deadline = stop::deadline(&values)?;
         let pid = match restart(node, deadline, out)? {
             Ok(pid) => pid,

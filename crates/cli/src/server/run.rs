@@ -87,6 +87,8 @@ impl Running<'_> {
             Ok(Ok(started)) => started,
             Err(signal) => return Ok(signal),
         };
+        let mut conditions = node.watch_condition();
+        self.presence.publish_condition(conditions.next().await);
         self.presence.publish_ready(&node, &config);
         let line = ready_line(&node, &config, is_new);
         // The output may be closed or full; the node runs without it, as it does without its log.
@@ -95,7 +97,8 @@ impl Running<'_> {
             starter.release(&line)?;
         }
         let caught = {
-            let unregistered = node.unregistered();
+            let mut unregistered = pin!(node.unregistered());
+            let mut is_registered = true;
             let mut end = pin!(async {
                 tokio::select! {
                     biased;
@@ -103,15 +106,19 @@ impl Running<'_> {
                     failure = node.wait_for_failure() => Err(failure),
                 }
             });
-            tokio::select! {
-                biased;
-                caught = &mut end => caught,
-                () = unregistered => {
-                    self.presence.publish_unregistered();
-                    end.await
+            loop {
+                tokio::select! {
+                    biased;
+                    caught = &mut end => break caught,
+                    () = &mut unregistered, if is_registered => {
+                        is_registered = false;
+                        self.presence.publish_unregistered();
+                    }
+                    condition = conditions.next() => self.presence.publish_condition(condition),
                 }
             }
         };
+        drop(conditions);
         self.presence.publish_stopping();
         match &caught {
             Ok(signal) => tracing::info!("stopping on {}", signal.name()),

@@ -117,6 +117,7 @@ mod tests {
                 metadata_log_dir: "/nowhere/meta".into(),
             }),
             serving: None,
+            condition: None,
         }
     }
 

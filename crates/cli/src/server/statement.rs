@@ -5,6 +5,7 @@
 use std::fmt;
 use std::path::{Path, PathBuf};
 
+use broker::node::Condition;
 use net::transport::Address;
 use serde_json::{Map, Value, json};
 
@@ -25,6 +26,8 @@ pub(super) struct Statement {
     pub(super) node: Option<NodeStatement>,
     /// Known once the node is ready.
     pub(super) serving: Option<ServingStatement>,
+    /// Known once the node is ready, with absolute paths. Earlier versions do not publish it.
+    pub(super) condition: Option<Condition>,
 }
 
 /// Phases in the life of a node.
@@ -97,6 +100,12 @@ impl Statement {
                 listeners: listeners.map(ListenerStatement::of).collect::<Option<_>>()?,
             })
         });
+        let flag = |key: &str| value.get(key)?.as_bool();
+        let condition = value.get("offlineLogDirs").and_then(texts).map(|paths| Condition {
+            offline_log_dirs: paths.into_iter().map(PathBuf::from).collect(),
+            is_voter: flag("isVoter"),
+            has_active_controller: flag("hasActiveController") == Some(true),
+        });
         let phase = match value.get(IS_UNREGISTERED) {
             Some(Value::Bool(true)) => Phase::Unregistered,
             _ => Phase::from_name(&text("state")?)?,
@@ -110,6 +119,7 @@ impl Statement {
             // A part is absent or complete.
             node: node.map_or(Some(None), |part| part.map(Some))?,
             serving: serving.map_or(Some(None), |part| part.map(Some))?,
+            condition,
         })
     }
 
@@ -129,6 +139,7 @@ impl Statement {
     pub(super) fn to_public(&self) -> Map<String, Value> {
         let node = self.node.as_ref();
         let serving = self.serving.as_ref();
+        let condition = self.condition.as_ref();
         let paths =
             |paths: &[PathBuf]| paths.iter().map(|path| path_text(path)).collect::<Vec<_>>();
         let listeners = |serving: &ServingStatement| {
@@ -145,6 +156,9 @@ impl Statement {
             ("metadataLogDir", json!(node.map(|node| path_text(&node.metadata_log_dir)))),
             ("clusterId", json!(serving.map(|each| &each.cluster_id))),
             ("listeners", json!(serving.map(listeners))),
+            ("offlineLogDirs", json!(condition.map(|it| paths(&it.offline_log_dirs)))),
+            ("isVoter", json!(condition.and_then(|it| it.is_voter))),
+            ("hasActiveController", json!(condition.map(|it| it.has_active_controller))),
         ];
         let pairs = pairs.map(|(key, value)| (key.to_owned(), value));
         pairs.into_iter().collect()
@@ -230,6 +244,7 @@ mod tests {
             config_file: None,
             node: None,
             serving: None,
+            condition: None,
         }
     }
 
@@ -251,6 +266,11 @@ mod tests {
             serving: Some(ServingStatement {
                 cluster_id: "c".to_owned(),
                 listeners: vec![listener("PLAINTEXT", "::1"), listener("OUT", "host")],
+            }),
+            condition: Some(Condition {
+                offline_log_dirs: vec!["/data".into()],
+                is_voter: Some(false),
+                has_active_controller: true,
             }),
             ..starting()
         }

@@ -8,6 +8,7 @@ use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 
 use anyhow::Result;
+use broker::node::Condition;
 use rustix::process::Pid;
 use serde_json::{Value, json};
 
@@ -25,8 +26,9 @@ use crate::system;
 const JSON: OptionSpec = OptionSpec::flag("json", "Print one JSON document.");
 
 pub(crate) const CONTROL: Control = Control {
-    about: "Shows the nodes of this machine and user. Ends with 0 if there is one and all are \
-            ready, with 3 if there is none, and with 4 if one is not ready.",
+    about: "Shows the nodes that this user runs on this machine, with offline log directories and \
+            quorum problems. Exits with 0 if all are ready, 3 if none is running, and 4 if one is \
+            not ready.",
     options: &[JSON, PROCESS_ROLE, NODE_ID, CONFIG, DATA, OptionSpec::HELP],
     operand: "",
 };
@@ -135,9 +137,30 @@ fn paragraph(node: &RunningNode, now_ms: u64) -> String {
         ("log", node.log_file().as_deref().map(path)),
     ];
     let name = statement.name();
+    let faults = statement.condition.iter().filter(|_| statement.phase == Phase::Ready);
+    let faults = faults.flat_map(faults_of).map(|fault| ("attention", Some(fault)));
     let rows =
-        rows.into_iter().filter_map(|(name, value)| Some(format!("  {name:15}{}\n", value?)));
+        faults.chain(rows).filter_map(|(name, value)| Some(format!("  {name:15}{}\n", value?)));
     format!("{name} is {}\n{}", statement.phase, rows.collect::<String>())
+}
+
+/// The faults of a node that is ready, each with the next step.
+fn faults_of(condition: &Condition) -> Vec<String> {
+    let offline = condition.offline_log_dirs.iter().map(|path| {
+        let path = path.display();
+        format!(
+            "log directory {path} is offline: repair or replace the disk, then restart the node"
+        )
+    });
+    let no_vote = "this controller has no vote: add it with `klamm metadata-quorum \
+                   add-controller`; after a disk replacement, remove the old voter first";
+    let no_leader = "no active controller is known: a majority of the controllers may be down";
+    let of_quorum = [
+        (condition.is_voter == Some(false), no_vote),
+        (!condition.has_active_controller, no_leader),
+    ];
+    let of_quorum = of_quorum.into_iter().filter(|(holds, _)| *holds);
+    offline.chain(of_quorum.map(|(_, fault)| fault.to_owned())).collect()
 }
 
 fn comma_list(items: impl Iterator<Item = impl ToString>) -> String {

@@ -20,7 +20,8 @@ use crate::shell::output::Output;
 use crate::system;
 
 pub(crate) const CONTROL: Control = Control {
-    about: "Stops the nodes of this machine and user in order, and waits until they have ended.",
+    about: "Shuts down the nodes that this user runs on this machine, controllers last, and waits \
+            until they have exited.",
     options: &[PROCESS_ROLE, NODE_ID, CONFIG, DATA, TIMEOUT_SECONDS, OptionSpec::HELP],
     operand: "",
 };

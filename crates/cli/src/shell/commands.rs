@@ -46,7 +46,7 @@ pub(crate) const COMMANDS: &[Command] = &[
     Command {
         words: &["server", "stop"],
         tool: "kafka-server-stop",
-        about: "Stop nodes of this machine.",
+        about: "Stop the nodes on this machine.",
         grammar: server::STOP.grammar(),
         marks_failures: false,
         run: server::stop,
@@ -54,7 +54,7 @@ pub(crate) const COMMANDS: &[Command] = &[
     Command {
         words: &["server", "restart"],
         tool: "kafka-server-restart",
-        about: "Stop nodes and start them again.",
+        about: "Restart the nodes on this machine, one at a time.",
         grammar: server::RESTART.grammar(),
         marks_failures: false,
         run: server::restart,
@@ -62,7 +62,7 @@ pub(crate) const COMMANDS: &[Command] = &[
     Command {
         words: &["server", "status"],
         tool: "kafka-server-status",
-        about: "Show the nodes of this machine.",
+        about: "Show the nodes on this machine.",
         grammar: server::STATUS.grammar(),
         marks_failures: false,
         run: server::status,
@@ -70,7 +70,7 @@ pub(crate) const COMMANDS: &[Command] = &[
     Command {
         words: &["cluster", "start"],
         tool: "kafka-cluster-start",
-        about: "Start a cluster on this machine, to try things out.",
+        about: "Start a test cluster on this machine.",
         grammar: server::cluster::START.grammar(),
         marks_failures: false,
         run: server::cluster::start,
@@ -78,7 +78,7 @@ pub(crate) const COMMANDS: &[Command] = &[
     Command {
         words: &["cluster", "stop"],
         tool: "kafka-cluster-stop",
-        about: "Stop a cluster on this machine, or one of its nodes.",
+        about: "Stop the test cluster, or one of its nodes.",
         grammar: server::cluster::STOP.grammar(),
         marks_failures: false,
         run: server::cluster::stop,
@@ -86,7 +86,7 @@ pub(crate) const COMMANDS: &[Command] = &[
     Command {
         words: &["cluster", "kill"],
         tool: "kafka-cluster-kill",
-        about: "Kill a node of a cluster on this machine.",
+        about: "Kill a node of the test cluster.",
         grammar: server::cluster::KILL.grammar(),
         marks_failures: false,
         run: server::cluster::kill,
@@ -94,7 +94,7 @@ pub(crate) const COMMANDS: &[Command] = &[
     Command {
         words: &["cluster", "add"],
         tool: "kafka-cluster-add",
-        about: "Add a broker to a cluster on this machine.",
+        about: "Add a broker to the test cluster.",
         grammar: server::cluster::ADD.grammar(),
         marks_failures: false,
         run: server::cluster::add,
@@ -102,15 +102,23 @@ pub(crate) const COMMANDS: &[Command] = &[
     Command {
         words: &["cluster", "status"],
         tool: "kafka-cluster-status",
-        about: "Show the nodes of a cluster on this machine.",
+        about: "Show the nodes of the test cluster.",
         grammar: server::cluster::STATUS.grammar(),
         marks_failures: false,
         run: server::cluster::status,
     },
     Command {
+        words: &["cluster", "health"],
+        tool: "kafka-cluster-health",
+        about: "Check a cluster and list its problems.",
+        grammar: cluster::health::TOOL.grammar(),
+        marks_failures: false,
+        run: cluster::health::run,
+    },
+    Command {
         words: &["storage"],
         tool: "kafka-storage",
-        about: "Format log directories, and look at them.",
+        about: "Format and inspect log directories.",
         grammar: storage::TOOL.grammar(),
         marks_failures: false,
         run: storage::run,
@@ -118,7 +126,7 @@ pub(crate) const COMMANDS: &[Command] = &[
     Command {
         words: &["dump-log"],
         tool: "kafka-dump-log",
-        about: "Print what the files of a partition hold.",
+        about: "Print the contents of a partition's files.",
         grammar: dump_log::GRAMMAR,
         marks_failures: false,
         run: dump_log::run,
@@ -126,7 +134,7 @@ pub(crate) const COMMANDS: &[Command] = &[
     Command {
         words: &["log", "verify"],
         tool: "kafka-log-verify",
-        about: "Check the files of partitions, also beside a running node.",
+        about: "Verify the files of partitions; the node may be running.",
         grammar: log_verify::TOOL.grammar(),
         marks_failures: false,
         run: log_verify::run,
@@ -134,7 +142,7 @@ pub(crate) const COMMANDS: &[Command] = &[
     Command {
         words: &["metadata-shell"],
         tool: "kafka-metadata-shell",
-        about: "Look at the metadata in a snapshot or a log directory.",
+        about: "Browse the metadata in a snapshot or a log directory.",
         grammar: metadata_shell::TOOL.grammar().with_operands("[COMMAND [PATH]...]"),
         marks_failures: false,
         run: metadata_shell::run,
@@ -142,7 +150,7 @@ pub(crate) const COMMANDS: &[Command] = &[
     Command {
         words: &["metrics"],
         tool: "kafka-jmx",
-        about: "Print metrics of a node, once or over and over.",
+        about: "Print the metrics of a node, once or periodically.",
         grammar: metrics::TOOL.grammar(),
         marks_failures: false,
         run: metrics::run,
@@ -150,7 +158,7 @@ pub(crate) const COMMANDS: &[Command] = &[
     Command {
         words: &["configs"],
         tool: "kafka-configs",
-        about: "Describe and change configurations, quotas and SCRAM credentials.",
+        about: "Manage configurations, quotas and SCRAM credentials.",
         grammar: configs::TOOL.grammar(),
         marks_failures: true,
         run: configs::run,
@@ -158,7 +166,7 @@ pub(crate) const COMMANDS: &[Command] = &[
     Command {
         words: &["topics"],
         tool: "kafka-topics",
-        about: "Create, list, describe, change and delete topics.",
+        about: "Create, list, describe, alter and delete topics.",
         grammar: topics::TOOL.grammar(),
         marks_failures: true,
         run: topics::run,
@@ -182,7 +190,7 @@ pub(crate) const COMMANDS: &[Command] = &[
     Command {
         words: &["consumer-groups"],
         tool: "kafka-consumer-groups",
-        about: "List, describe and delete consumer groups, and move their offsets.",
+        about: "Manage consumer groups and reset their offsets.",
         grammar: consumer_groups::TOOL.grammar(),
         marks_failures: true,
         run: consumer_groups::run,
@@ -198,7 +206,7 @@ pub(crate) const COMMANDS: &[Command] = &[
     Command {
         words: &["transactions"],
         tool: "kafka-transactions",
-        about: "Show transactions, and end those that hang.",
+        about: "Describe transactions and abort hanging ones.",
         grammar: transactions::TOOL.grammar(),
         marks_failures: false,
         run: transactions::run,
@@ -214,7 +222,7 @@ pub(crate) const COMMANDS: &[Command] = &[
     Command {
         words: &["delete-records"],
         tool: "kafka-delete-records",
-        about: "Delete the first records of partitions.",
+        about: "Delete the records of partitions below an offset.",
         grammar: delete_records::TOOL.grammar(),
         marks_failures: true,
         run: delete_records::run,
@@ -222,7 +230,7 @@ pub(crate) const COMMANDS: &[Command] = &[
     Command {
         words: &["log-dirs"],
         tool: "kafka-log-dirs",
-        about: "Show what lies in the log directories of brokers.",
+        about: "Show the log directories of brokers and their sizes.",
         grammar: log_dirs::TOOL.grammar(),
         marks_failures: false,
         run: log_dirs::run,
@@ -230,7 +238,7 @@ pub(crate) const COMMANDS: &[Command] = &[
     Command {
         words: &["reassign-partitions"],
         tool: "kafka-reassign-partitions",
-        about: "Move partitions to other brokers and log directories.",
+        about: "Move replicas, drain brokers, set replication factors.",
         grammar: reassign_partitions::TOOL.grammar(),
         marks_failures: true,
         run: reassign_partitions::run,
@@ -246,7 +254,7 @@ pub(crate) const COMMANDS: &[Command] = &[
     Command {
         words: &["client-metrics"],
         tool: "kafka-client-metrics",
-        about: "Describe and change which metrics clients push.",
+        about: "Manage client metrics subscriptions.",
         grammar: client_metrics::TOOL.grammar(),
         marks_failures: true,
         run: client_metrics::run,
@@ -254,7 +262,7 @@ pub(crate) const COMMANDS: &[Command] = &[
     Command {
         words: &["cluster"],
         tool: "kafka-cluster",
-        about: "Show the id and the nodes of the cluster, and forget brokers.",
+        about: "Show the cluster id and nodes, and unregister nodes.",
         grammar: cluster::TOOL.grammar(),
         marks_failures: true,
         run: cluster::run,
@@ -262,7 +270,7 @@ pub(crate) const COMMANDS: &[Command] = &[
     Command {
         words: &["features"],
         tool: "kafka-features",
-        about: "Describe and change the features that the cluster agrees on.",
+        about: "Describe, upgrade and downgrade feature levels.",
         grammar: features::TOOL.grammar(),
         marks_failures: true,
         run: features::run,
@@ -270,7 +278,7 @@ pub(crate) const COMMANDS: &[Command] = &[
     Command {
         words: &["metadata-quorum"],
         tool: "kafka-metadata-quorum",
-        about: "Describe the quorum of the controllers, and change who votes in it.",
+        about: "Describe the controller quorum and change its voters.",
         grammar: metadata_quorum::TOOL.grammar(),
         marks_failures: true,
         run: metadata_quorum::run,
@@ -278,7 +286,7 @@ pub(crate) const COMMANDS: &[Command] = &[
     Command {
         words: &["broker-api-versions"],
         tool: "kafka-broker-api-versions",
-        about: "List the APIs that brokers serve.",
+        about: "List the API versions that brokers support.",
         grammar: broker_api_versions::TOOL.grammar(),
         marks_failures: false,
         run: broker_api_versions::run,
@@ -286,7 +294,7 @@ pub(crate) const COMMANDS: &[Command] = &[
     Command {
         words: &["producer-perf-test"],
         tool: "kafka-producer-perf-test",
-        about: "Measure how fast records are produced.",
+        about: "Measure producer throughput and latency.",
         grammar: producer_perf_test::TOOL.grammar(),
         marks_failures: false,
         run: producer_perf_test::run,
@@ -294,7 +302,7 @@ pub(crate) const COMMANDS: &[Command] = &[
     Command {
         words: &["consumer-perf-test"],
         tool: "kafka-consumer-perf-test",
-        about: "Measure how fast records are consumed.",
+        about: "Measure consumer throughput.",
         grammar: consumer_perf_test::TOOL.grammar(),
         marks_failures: false,
         run: consumer_perf_test::run,
@@ -302,7 +310,7 @@ pub(crate) const COMMANDS: &[Command] = &[
     Command {
         words: &["e2e-latency"],
         tool: "kafka-e2e-latency",
-        about: "Measure how long records take from a producer to a consumer.",
+        about: "Measure end-to-end latency.",
         grammar: e2e_latency::TOOL.grammar(),
         marks_failures: false,
         run: e2e_latency::run,
@@ -310,7 +318,7 @@ pub(crate) const COMMANDS: &[Command] = &[
     Command {
         words: &["verifiable-producer"],
         tool: "kafka-verifiable-producer",
-        about: "Send numbers, and tell what becomes of each, for tests.",
+        about: "Produce numbers and print JSON events, for tests.",
         grammar: verifiable_producer::TOOL.grammar(),
         marks_failures: false,
         run: verifiable_producer::run,
@@ -318,7 +326,7 @@ pub(crate) const COMMANDS: &[Command] = &[
     Command {
         words: &["verifiable-consumer"],
         tool: "kafka-verifiable-consumer",
-        about: "Read a topic, and tell what happens, for tests.",
+        about: "Consume a topic and print JSON events, for tests.",
         grammar: verifiable_consumer::TOOL.grammar(),
         marks_failures: false,
         run: verifiable_consumer::run,
@@ -326,7 +334,7 @@ pub(crate) const COMMANDS: &[Command] = &[
     Command {
         words: &["completions"],
         tool: "kafka-completions",
-        about: "Print a script that has a shell complete commands and options.",
+        about: "Print a shell completion script.",
         grammar: completions::TOOL.grammar(),
         marks_failures: false,
         run: completions::run,
@@ -334,7 +342,7 @@ pub(crate) const COMMANDS: &[Command] = &[
     Command {
         words: &["man"],
         tool: "kafka-man",
-        about: "Print a page of the manual, or write all pages.",
+        about: "Print a manual page, or write all pages.",
         grammar: manual::TOOL.grammar().with_operands("[COMMAND]"),
         marks_failures: false,
         run: manual::run,

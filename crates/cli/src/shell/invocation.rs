@@ -13,8 +13,10 @@ use crate::call::Call;
 use crate::server;
 use crate::shell::arguments::UsageError;
 use crate::shell::commands::{COMMANDS, Command, PROGRAM, file_name, find, find_linked};
+use crate::shell::other_tools::{WITHOUT_ZOOKEEPER, pointer};
 use crate::shell::output::{Format, Output};
 use crate::shell::terminal::{self, Screen, Style};
+use crate::shell::words::wrap;
 
 /// Prefixes of the names of Apache Kafka's tools. A link with such a name is meant to be one of
 /// them.
@@ -22,9 +24,6 @@ const TOOL_PREFIXES: [&str; 3] = ["kafka-", "connect-", "zookeeper-"];
 
 /// Tools of older releases of Kafka that scripts call before they start a broker and after it.
 const ZOOKEEPER_TOOLS: [&str; 2] = ["zookeeper-server-start", "zookeeper-server-stop"];
-
-const WITHOUT_ZOOKEEPER: &str = "ZooKeeper is not needed: nodes keep the metadata of the cluster \
-                                 themselves. `klamm server start` starts one.";
 
 /// The result of reading the program's arguments.
 enum Request {
@@ -127,6 +126,7 @@ fn execute(arguments: Vec<OsString>) -> Result<ExitCode> {
                     None => return Err(error),
                 },
             }
+            write!(out, "{}", further_commands(command, &call))?;
             out.flush()?;
             return Ok(ExitCode::SUCCESS);
         }
@@ -136,6 +136,9 @@ fn execute(arguments: Vec<OsString>) -> Result<ExitCode> {
                 _ => format.output(out),
             };
             let outcome = (command.run)(&call, &mut *out);
+            if matches!(&call.arguments[..], [only] if only == "--help" || only == "-h") {
+                write!(out, "{}", further_commands(command, &call))?;
+            }
             let flushed = out.flush();
             if let Ok(ExitCode::SUCCESS) = outcome {
                 flushed?;
@@ -169,6 +172,9 @@ fn recognise(arguments: &[String]) -> Result<Request> {
         return Ok(Request::ZooKeeper);
     }
     if TOOL_PREFIXES.iter().any(|prefix| name.starts_with(prefix)) {
+        if let Some(pointer) = pointer(name) {
+            bail!("{name}: {pointer}");
+        }
         bail!(
             "{name}: there is no such tool in Klamm; `{PROGRAM} help` lists those that there are"
         );
@@ -187,6 +193,9 @@ fn recognise(arguments: &[String]) -> Result<Request> {
             Request::of(command, program, arguments)
         }
         None => {
+            if let Some(pointer) = pointer(file_name(&rest[0])) {
+                bail!("{PROGRAM}: {pointer}");
+            }
             // Options are not part of the command's name.
             let is_option = |argument: &String| argument.starts_with('-');
             let count = rest.iter().position(is_option).unwrap_or(rest.len());
@@ -241,16 +250,32 @@ fn help() -> String {
     let mut text = format!(
         "usage: {PROGRAM} COMMAND [ARGUMENT]...\n       {PROGRAM} help [COMMAND]\n       \
          {PROGRAM} --version\n\n\
-         Every command takes `--output json`: it prints a JSON object a line then.\n\ncommands:\n"
+         Every command takes `--output json` to print one JSON object per line.\n\ncommands:\n"
     );
-    for command in COMMANDS {
-        text.push_str(&format!("  {:20}{}\n", command.words.join(" "), command.about));
-    }
+    text.extend(COMMANDS.iter().map(summary));
     text.push_str(
-        "\nA link to this program with the name of one of Apache Kafka's tools, such as\n\
-         kafka-storage or kafka-storage.sh, is that tool.\n",
+        "\nA link to this program that is named after one of Apache Kafka's tools, such as\n\
+         kafka-storage or kafka-storage.sh, runs that tool.\n",
     );
     text
+}
+
+/// The end of a command's help: the commands that begin with its words, as `cluster start` does
+/// with `cluster`. Under the name of Kafka's tool there are none.
+fn further_commands(command: &Command, call: &Call) -> String {
+    let further = COMMANDS.iter().filter(|other| {
+        other.words.len() > command.words.len() && other.words.starts_with(command.words)
+    });
+    let lines: String = further.map(summary).collect();
+    if lines.is_empty() || call.program == command.tool {
+        return String::new();
+    }
+    format!("\nmore commands:\n{lines}")
+}
+
+/// The line of a command in a list.
+fn summary(command: &Command) -> String {
+    format!("  {:22}{}\n", command.words.join(" "), wrap(command.about, 24))
 }
 
 fn is_broken_pipe(error: &anyhow::Error) -> bool {
@@ -352,7 +377,23 @@ mod tests {
         ] {
             assert_eq!(called(line).1, "zookeeper", "{line}");
         }
-        assert!(called("zookeeper-shell.sh localhost:2181 ls /").1.contains("no such tool"));
+    }
+
+    #[test]
+    fn tools_for_zookeeper_connect_and_streams_get_a_pointer() {
+        for (line, expected) in [
+            ("zookeeper-shell.sh localhost:2181 ls /", "`klamm metadata-shell`"),
+            ("klamm zookeeper", "ZooKeeper is not needed"),
+            ("klamm connect-distributed a.properties", "own bin/connect-distributed.sh"),
+            ("bin/connect-standalone.sh", "own bin/connect-standalone.sh"),
+            ("klamm help connect", "Kafka Connect is not part of Klamm"),
+            ("kafka-mirror-maker.sh", "own bin/connect-mirror-maker.sh"),
+            ("klamm streams-application-reset", "bin/kafka-streams-application-reset.sh"),
+            ("kafka-streams-groups.sh --list", "`klamm consumer-groups`"),
+        ] {
+            let (_, refusal) = called(line);
+            assert!(refusal.contains(expected), "{line}: {refusal}");
+        }
     }
 
     #[test]

@@ -8,6 +8,7 @@ mod commands;
 mod completions;
 pub(crate) mod invocation;
 mod manual;
+mod other_tools;
 pub(crate) mod output;
 pub(crate) mod terminal;
 pub(crate) mod words;

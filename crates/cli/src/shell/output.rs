@@ -19,7 +19,7 @@ pub(crate) use table::{Cell, Column, Layout, MISSING, Table, Width};
 pub(crate) const OPTION: OptionSpec = OptionSpec::optional(
     "output",
     "text|json",
-    "As text, or as JSON, an object a line. Text unless this is given.",
+    "The output format: text, or one JSON object per line. Default: text.",
 );
 
 /// The output of a command; text is written to it.
@@ -27,6 +27,11 @@ pub(crate) trait Output: Write {
     /// Takes rows as objects, if JSON is asked for.
     fn objects(&mut self) -> Option<&mut dyn Objects> {
         None
+    }
+
+    /// Whether this is text for a person at a terminal, which may differ from Kafka's.
+    fn is_terminal(&self) -> bool {
+        false
     }
 
     /// Prints a table: an object a line if JSON is asked for, else text.
@@ -97,6 +102,10 @@ impl Output for Vec<u8> {}
 impl<O: Output + ?Sized> Output for &mut O {
     fn objects(&mut self) -> Option<&mut dyn Objects> {
         (**self).objects()
+    }
+
+    fn is_terminal(&self) -> bool {
+        (**self).is_terminal()
     }
 
     fn table(&mut self, table: &Table) -> io::Result<()> {

@@ -1,4 +1,5 @@
-//! Lines split into words as shells do it: by spaces, quotes and backslashes.
+//! Lines split into words as shells do it, by spaces, quotes and backslashes, and words wrapped
+//! into lines.
 //!
 //! Not the job of this module: variables, and what else a shell puts in their place.
 
@@ -30,6 +31,36 @@ pub(crate) fn quote(word: &str) -> String {
         true => word.to_owned(),
         false => format!("'{}'", word.replace('\'', r"'\''")),
     }
+}
+
+/// The width of help and of other running text.
+pub(crate) const WIDTH: usize = 80;
+
+/// Wraps a text that starts in column `indent`; further lines are indented to that column.
+pub(crate) fn wrap(text: &str, indent: usize) -> String {
+    let mut words = text.split(' ');
+    let first = format!("{:indent$}{}", "", words.next().unwrap_or_default());
+    fill(&first, words, indent).split_off(indent)
+}
+
+/// Appends words to the beginning of a line; further lines are indented by `indent`.
+pub(crate) fn fill<'a>(
+    beginning: &str,
+    words: impl IntoIterator<Item = &'a str>,
+    indent: usize,
+) -> String {
+    let mut text = beginning.to_owned();
+    let mut column = beginning.len();
+    for word in words {
+        if column + 1 + word.len() > WIDTH {
+            text.push_str(&format!("\n{:indent$}{word}", ""));
+            column = indent + word.len();
+        } else {
+            text.push_str(&format!(" {word}"));
+            column += 1 + word.len();
+        }
+    }
+    text
 }
 
 #[cfg(test)]

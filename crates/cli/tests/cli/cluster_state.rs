@@ -118,7 +118,7 @@ fn arguments_that_are_wrong_are_refused_before_anybody_is_asked() {
     );
     check(
         "delete-records --bootstrap-server a:1 --offset-json-file twice.json",
-        "No such field exists: `partition`\n",
+        "No such field exists: `partition`\nThe error is at line 1, field partitions[0].\n",
     );
     check(
         "transactions --bootstrap-server a:1 find-hanging",

@@ -35,6 +35,8 @@ fn one_node_becomes_three_with_its_records_and_offsets() {
     );
     let produce = "--topic t --num-records 300 --payload-monotonic --throughput -1";
     tool(&directory, &alone, "producer-perf-test", produce);
+    let transact = format!("{produce} --transactional-id teller");
+    tool(&directory, &alone, "producer-perf-test", &transact);
     let consume = "--topic t --group g --from-beginning --max-messages 100";
     tool(&directory, &alone, "console-consumer", consume);
     let offsets = tool(&directory, &alone, "consumer-groups", "--describe --group g");
@@ -52,9 +54,17 @@ fn one_node_becomes_three_with_its_records_and_offsets() {
     );
     let first = start_node(&directory, "1.properties");
     let others = [2, 3].map(|id| start_broker(&directory, &first, id, replicated));
-    tool(&directory, &first, "reassign-partitions", "--replication-factor 3");
-    while !tool(&directory, &first, "reassign-partitions", "--list").starts_with("No partition") {}
+    tool(&directory, &first, "reassign-partitions", "--replication-factor 3 --wait");
+    // The transaction log was created with a minimum ISR of its own.
+    for entity in ["--broker-defaults", "--topic __transaction_state"] {
+        let alter = format!("--alter {entity} --add-config min.insync.replicas=2");
+        tool(&directory, &first, "configs", &alter);
+    }
+    tool(&directory, &first, "topics", "--create --topic later");
+    tool(&directory, &first, "producer-perf-test", &transact.replace("--topic t", "--topic later"));
     let topics = tool(&directory, &others[0], "topics", "--describe");
+    let mut headings = topics.lines().filter(|line| line.starts_with("Topic: "));
+    assert!(headings.all(|line| line.contains("min.insync.replicas=2")), "{topics}");
     let partitions = topics.lines().filter(|line| line.contains("Partition: "));
     for partition in partitions {
         let isr = partition.split("Isr: ").nth(1).unwrap().split_whitespace().next().unwrap();

@@ -9,6 +9,7 @@ mod cluster_state;
 mod completions;
 mod configs;
 mod console;
+mod draining;
 mod dump_log;
 mod files_of_a_node;
 mod groups;

@@ -37,9 +37,49 @@ fn help_lists_the_commands_and_explains_each() {
     assert!(help.contains("\n  storage "), "{help}");
     assert_eq!(directory.klamm("--help").succeeded(), help);
     let of_storage = directory.klamm("help storage").succeeded();
-    let usage = "usage: klamm storage [-h]\n";
+    let usage = "usage: klamm storage [-h] COMMAND ...\n";
     assert!(of_storage.starts_with(usage), "{of_storage}");
     assert_eq!(directory.klamm("storage --help").succeeded(), of_storage);
+}
+
+/// The names in the lists of commands of a help text.
+fn listed_commands(help: &str) -> Vec<&str> {
+    let lists = help.split("commands:\n").skip(1).filter_map(|rest| rest.split("\n\n").next());
+    let lines = lists.flat_map(str::lines).filter_map(|line| line.strip_prefix("  "));
+    lines.filter_map(|line| line.split("  ").next()).filter(|name| !name.is_empty()).collect()
+}
+
+#[test]
+fn all_help_fits_80_columns() {
+    let directory = TestDirectory::new("help-width", "d");
+    let help_of = |command: &str| {
+        let help = directory.klamm(&format!("help {command}")).succeeded();
+        let wide: Vec<_> = help.lines().filter(|line| line.chars().count() > 80).collect();
+        assert!(wide.is_empty() && help.starts_with("usage: "), "{command}: {wide:?}");
+        help
+    };
+    let top = help_of("");
+    let commands = listed_commands(&top);
+    assert!(commands.contains(&"server start") && commands.contains(&"man"), "{top}");
+    for command in commands {
+        for subcommand in listed_commands(&help_of(command)) {
+            if !subcommand.contains(' ') {
+                help_of(&format!("{command} {subcommand}"));
+            }
+        }
+    }
+}
+
+#[test]
+fn the_help_of_cluster_lists_all_its_subcommands() {
+    let directory = TestDirectory::new("help-cluster", "d");
+    let help = directory.klamm("help cluster").succeeded();
+    let listed = listed_commands(&help);
+    for name in ["unregister", "cluster start", "cluster kill", "cluster health"] {
+        assert!(listed.contains(&name), "{help}");
+    }
+    assert_eq!(directory.klamm("cluster --help").out, help);
+    assert!(!directory.linked("kafka-cluster.sh", "--help").out.contains("cluster start"));
 }
 
 #[test]

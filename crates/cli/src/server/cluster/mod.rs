@@ -29,6 +29,7 @@ use std::path::Path;
 
 use anyhow::{Context, Result};
 
+use crate::cluster::LOCAL_CLUSTER;
 use crate::shell::arguments::{OptionSpec, Values};
 
 pub(crate) use add::{CONTROL as ADD, run as add};
@@ -39,12 +40,12 @@ pub(crate) use stop::{KILL, STOP, kill, stop};
 const DATA: OptionSpec = OptionSpec::optional(
     "data",
     "DIRECTORY",
-    "The directory of the cluster; ./klamm-cluster without it.",
+    "The directory of the cluster. Default: ./klamm-cluster.",
 );
 
 /// The directory that the options name.
 fn directory_of(values: &Values) -> &Path {
-    Path::new(values.last(DATA.long).unwrap_or("klamm-cluster"))
+    Path::new(values.last(DATA.long).unwrap_or(LOCAL_CLUSTER))
 }
 
 /// The id of a node, as it is typed.

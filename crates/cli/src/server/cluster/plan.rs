@@ -14,17 +14,14 @@ use crate::server::ports;
 use crate::shell::arguments::{OptionSpec, Values};
 use crate::shell::invocation::message;
 
-pub(super) const NODES: OptionSpec = OptionSpec::optional(
-    "nodes",
-    "NUMBER",
-    "The number of brokers of a new cluster, 3 without it.",
-);
+pub(super) const NODES: OptionSpec =
+    OptionSpec::optional("nodes", "NUMBER", "The number of brokers in a new cluster. Default: 3.");
 
 pub(super) const PORT: OptionSpec = OptionSpec::optional(
     "port",
     "PORT",
-    "The port of the first broker of a new cluster, on 127.0.0.1; further ones have the next \
-     ports, and the controllers have the ones before. 9092 without it.",
+    "The port of the first broker of a new cluster, on 127.0.0.1. The other brokers use the ports \
+     above it, and the controllers those below. Default: 9092.",
 );
 
 /// The largest id of a broker, and number of them.

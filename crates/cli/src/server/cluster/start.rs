@@ -18,11 +18,12 @@ use crate::server::statement::Phase;
 use crate::shell::arguments::{OptionSpec, Values};
 use crate::shell::invocation::message;
 use crate::shell::output::Output;
+use crate::shell::words::quote;
 
 pub(crate) const CONTROL: Control = Control {
-    about: "Starts a cluster on this machine, for trying things out: several brokers, three of \
-            which are the controllers as well, each a process in the background with a folder of \
-            its own. Creates it if there is none yet. With an ID, starts only that node.",
+    about: "Starts a test cluster on this machine, and creates it first if necessary. Each broker \
+            is a background process with its own directory, and up to three are also controllers. \
+            With an ID, starts only that node.",
     options: &[NODES, PORT, DATA, OptionSpec::HELP],
     operand: "[ID]",
 };
@@ -144,17 +145,19 @@ fn launch_of(node: &ClusterNode) -> Result<Launch> {
     })
 }
 
-/// Commands to go on with.
+/// Commands to try next.
 fn next_commands(cluster: &ClusterDirectory, running: &Running, values: &Values) -> String {
     let brokers = cluster.brokers().filter_map(|node| running.get(&node.id));
-    let address = brokers.filter_map(status::address).next().unwrap_or_default();
-    let data = values.last(DATA.long).map(|path| format!(" --data {path}"));
+    // All brokers, so that the commands keep working when one of them is down.
+    let address = brokers.filter_map(status::address).collect::<Vec<_>>().join(",");
+    let data = values.last(DATA.long).map(|path| format!(" --data {}", quote(path)));
     let data = data.unwrap_or_default();
     format!(
         "\n\
          klamm topics --bootstrap-server {address} --create --topic hello\n\
          klamm console-producer --bootstrap-server {address} --topic hello\n\
          klamm console-consumer --bootstrap-server {address} --topic hello --from-beginning\n\
+         klamm cluster health --bootstrap-server {address}\n\
          klamm cluster stop{data}\n"
     )
 }

@@ -16,8 +16,8 @@ use crate::shell::output::{Cell, Column, Layout, Output, Table, Width};
 use crate::shell::terminal::Style;
 
 pub(crate) const CONTROL: Control = Control {
-    about: "Shows the nodes of a cluster on this machine. Ends with 0 if all are ready, with 3 if \
-            none runs, and with 4 otherwise.",
+    about: "Shows the nodes of a test cluster on this machine. Exits with 0 if all are ready, 3 if \
+            none is running, and 4 otherwise.",
     options: &[DATA, OptionSpec::HELP],
     operand: "",
 };
@@ -64,7 +64,7 @@ pub(super) fn table(cluster: &ClusterDirectory, running: &Running) -> Table {
             Column::new("roles", "ROLE", Width::AtLeast(10)),
             Column::new("address", "ADDRESS", Width::AtLeast(15)),
             Column::new("pid", "PID", Width::AtLeast(7)),
-            Column::new("state", "STATE", Width::Fixed(0)),
+            Column::new("state", "STATE", Width::Fixed(0)).essential(),
         ],
         rows: rows.collect(),
     }

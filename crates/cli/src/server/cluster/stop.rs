@@ -14,14 +14,14 @@ use crate::shell::arguments::OptionSpec;
 use crate::shell::output::Output;
 
 pub(crate) const STOP: Control = Control {
-    about: "Stops a cluster on this machine in order, and waits until its nodes have ended. Its \
-            data stays. With an ID, stops only that node.",
+    about: "Shuts down a test cluster on this machine, and waits until its nodes have exited. The \
+            data is kept. With an ID, stops only that node.",
     options: &[DATA, TIMEOUT_SECONDS, OptionSpec::HELP],
     operand: "[ID]",
 };
 
 pub(crate) const KILL: Control = Control {
-    about: "Kills a node of a cluster on this machine by SIGKILL, as a crash would.",
+    about: "Kills a node of a test cluster on this machine with SIGKILL, to simulate a crash.",
     options: &[DATA, OptionSpec::HELP],
     operand: "ID",
 };

@@ -158,13 +158,13 @@ impl OptionSpec {
     pub(crate) const HELP: Self = Self::flag("help", "Show this text.");
 
     pub(crate) const VERSION: Self =
-        Self::flag("version", "Print the version of Apache Kafka that this is compatible with.");
+        Self::flag("version", "Print the compatible version of Apache Kafka.");
 
     pub(crate) const BOOTSTRAP_SERVER: Self =
-        Self::required("bootstrap-server", "HOST:PORT,...", "Brokers to connect to first.");
+        Self::required("bootstrap-server", "HOST:PORT,...", "The brokers to connect to.");
 
     pub(crate) const COMMAND_CONFIG: Self =
-        Self::optional("command-config", "FILE", "Properties of the admin client.");
+        Self::optional("command-config", "FILE", "A properties file for the admin client.");
 
     /// The brokers, where [`Self::BOOTSTRAP_CONTROLLER`] may be given instead.
     pub(crate) const BOOTSTRAP_SERVER_OR: Self =
@@ -173,7 +173,7 @@ impl OptionSpec {
     pub(crate) const BOOTSTRAP_CONTROLLER: Self = Self::required(
         "bootstrap-controller",
         "BOOTSTRAP_CONTROLLER",
-        "Controllers to connect to first, instead of brokers.",
+        "The controllers to connect to, instead of brokers.",
     );
 
     /// A long option without a value, which may be left out.

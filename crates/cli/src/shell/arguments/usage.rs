@@ -2,8 +2,8 @@
 
 use super::OptionSpec;
 use super::argparse::{Subcommand, Tool};
+use crate::shell::words::{WIDTH, fill, wrap};
 
-const WIDTH: usize = 80;
 /// The column of explanations.
 const INDENT: usize = 24;
 
@@ -12,14 +12,16 @@ pub(super) fn of_tool(program: &str, tool: &Tool) -> String {
     let names: Vec<_> = tool.subcommands.iter().map(|each| each.name).collect();
     let choice = format!("{{{}}}", names.join(","));
     let mut words = words_of(&tool.before);
-    words.extend([choice, "...".to_owned()]);
-    fill(INDENT - 1, &format!("usage: {program}"), &words)
+    // A choice that is too long for a line is left to the list of commands in the help.
+    words.push(if INDENT + choice.len() <= WIDTH { choice } else { "COMMAND".to_owned() });
+    words.push("...".to_owned());
+    fill(&format!("usage: {program}"), words.iter().map(String::as_str), INDENT)
 }
 
 pub(super) fn of_subcommand(program: &str, subcommand: &Subcommand) -> String {
     let words = words_of(subcommand);
     let beginning = format!("usage: {program} {}", subcommand.name);
-    fill(INDENT - 1, beginning.trim_end(), &words)
+    fill(beginning.trim_end(), words.iter().map(String::as_str), INDENT)
 }
 
 /// The options as words of the usage.
@@ -45,7 +47,8 @@ fn words_of(subcommand: &Subcommand) -> Vec<String> {
 }
 
 pub(super) fn help_of_tool(program: &str, tool: &Tool) -> String {
-    let mut text = format!("{}\n\n{}\n\ncommands:\n", of_tool(program, tool), tool.about);
+    let (usage, about) = (of_tool(program, tool), wrap(tool.about, 0));
+    let mut text = format!("{usage}\n\n{about}\n\ncommands:\n");
     for subcommand in tool.subcommands {
         explain(&mut text, subcommand.name, subcommand.about);
     }
@@ -57,7 +60,7 @@ pub(super) fn help_of_tool(program: &str, tool: &Tool) -> String {
 
 pub(super) fn help_of_subcommand(program: &str, subcommand: &Subcommand) -> String {
     let usage = of_subcommand(program, subcommand);
-    let mut text = format!("{usage}\n\n{}\n\noptions:\n", subcommand.about);
+    let mut text = format!("{usage}\n\n{}\n\noptions:\n", wrap(subcommand.about, 0));
     explain(&mut text, "-h, --help", OptionSpec::HELP.help);
     explain_options(&mut text, subcommand.options);
     text
@@ -65,10 +68,8 @@ pub(super) fn help_of_subcommand(program: &str, subcommand: &Subcommand) -> Stri
 
 /// The help of a tool without subcommands.
 pub(crate) fn help_of_options(usage: &str, about: &str, options: &[OptionSpec]) -> String {
-    let words: Vec<_> = about.split(' ').map(str::to_owned).collect();
-    // Words have a space before them, also the first of a line.
-    let about = fill(0, "", &words).replace("\n ", "\n");
-    let mut text = format!("{usage}\n\n{}\n\noptions:\n", about.trim_start());
+    let (usage, about) = (fill("usage:", usage.split(' ').skip(1), INDENT), wrap(about, 0));
+    let mut text = format!("{usage}\n\n{about}\n\noptions:\n");
     explain_options(&mut text, options);
     text
 }
@@ -93,32 +94,14 @@ fn word_of(option: &OptionSpec) -> String {
 
 /// Adds a name and its explanation, beside it or below.
 fn explain(text: &mut String, name: &str, explanation: &str) {
-    let words: Vec<_> = explanation.split(' ').map(str::to_owned).collect();
-    let gap = " ".repeat(INDENT);
-    let filled = fill(INDENT - 1, &gap[1..], &words);
+    let explanation = wrap(explanation, INDENT);
     let beside = format!("  {name}  ");
     if beside.len() <= INDENT {
-        text.push_str(&format!("{beside:INDENT$}{}\n", filled.trim_start()));
+        text.push_str(&format!("{beside:INDENT$}{explanation}\n"));
     } else {
-        text.push_str(&format!("  {name}\n{filled}\n"));
+        let name = fill(" ", name.split(' '), 4);
+        text.push_str(&format!("{name}\n{:INDENT$}{explanation}\n", ""));
     }
-}
-
-/// Fills lines with words behind a beginning; lines after the first start in column `indent + 1`.
-fn fill(indent: usize, beginning: &str, words: &[String]) -> String {
-    let mut text = beginning.to_owned();
-    let mut column = beginning.len();
-    for word in words {
-        if column + 1 + word.len() > WIDTH {
-            text.push('\n');
-            text.push_str(&" ".repeat(indent));
-            column = indent;
-        }
-        text.push(' ');
-        text.push_str(word);
-        column += 1 + word.len();
-    }
-    text
 }
 
 #[cfg(test)]

@@ -23,7 +23,7 @@ use crate::shell::words;
 use candidates::Candidates;
 
 pub(crate) static TOOL: Tool = Tool {
-    about: "Prints a script that has a shell complete commands, options, and many values.",
+    about: "Prints a shell completion script for commands, options and many values.",
     before: Subcommand::NONE,
     subcommands: &[
         shell("bash", "Print the script for bash: source <(klamm completions bash)"),
@@ -31,8 +31,8 @@ pub(crate) static TOOL: Tool = Tool {
         shell("fish", "Print the script for fish: klamm completions fish | source"),
         Subcommand {
             name: CANDIDATES,
-            about: "Print what may stand at the end of the line on standard input. The scripts ask \
-                    this.",
+            about: "Print the completions for the command line on standard input. Used by the \
+                    scripts.",
             options: &[],
             exclusive: &[],
         },

@@ -17,11 +17,11 @@ use crate::shell::output::Output;
 
 pub(crate) static TOOL: Subcommand = Subcommand {
     name: "",
-    about: "Prints the page of a command, or that of the program: klamm man topics | man -l -",
+    about: "Prints the manual page of a command or of the program: klamm man topics | man -l -",
     options: &[OptionSpec::optional(
         "directory",
         "DIRECTORY",
-        "Write all pages to this directory instead, such as klamm-topics.1.",
+        "Write all pages, such as klamm-topics.1, to this directory instead.",
     )],
     exclusive: &[],
 };

@@ -49,6 +49,8 @@ pub(crate) struct Column {
     pub(crate) width: Width,
     /// Values are ids: unique, long, and rarely read to their ends.
     pub(crate) has_ids: bool,
+    /// Values answer the question that the table is for, so a narrow terminal keeps them.
+    pub(crate) is_essential: bool,
 }
 
 /// The least number of characters in a column.
@@ -83,7 +85,17 @@ impl Layout {
 impl Column {
     /// A column of both the text and JSON.
     pub(crate) const fn new(json: &'static str, heading: &'static str, width: Width) -> Self {
-        Self { json, heading, width, has_ids: false }
+        Self { json, heading, width, has_ids: false, is_essential: false }
+    }
+
+    /// A column that is as wide as its heading or its longest value.
+    pub(crate) const fn fitted(json: &'static str, heading: &'static str) -> Self {
+        Self::new(json, heading, Width::AtLeast(heading.len()))
+    }
+
+    /// Keeps the column when a narrow terminal has to leave some out.
+    pub(crate) const fn essential(self) -> Self {
+        Self { is_essential: true, ..self }
     }
 
     /// A column of ids.

@@ -1,8 +1,8 @@
 //! Tables at a terminal: columns that are aligned and fit its width, with headings and what needs
 //! attention standing out.
 //!
-//! Invariant: numbers are shown whole. Names are shortened in the middle, ids first; columns at the
-//! end are left out, and named below, only where that is not enough.
+//! Invariant: numbers are shown whole. Names are shortened in the middle, ids first. Where that is
+//! not enough, columns are left out from the end and named below; essential ones go last.
 
 use super::Style;
 use crate::shell::output::{Layout, Table};
@@ -12,6 +12,9 @@ const GAP: usize = 2;
 
 /// Names and ids are not shortened to fewer characters.
 const NAME_WIDTH_MIN: usize = 12;
+
+/// Other columns are left out before an essential one is shortened to fewer characters.
+const ESSENTIAL_WIDTH_MIN: usize = 30;
 
 /// Columns of text with their widths.
 #[derive(Debug)]
@@ -26,6 +29,9 @@ struct Grid {
 struct GridColumn {
     heading: &'static str,
     has_ids: bool,
+    is_essential: bool,
+    /// The place of its pieces in each line.
+    index: usize,
     width: usize,
     width_min: usize,
 }
@@ -147,6 +153,8 @@ impl Grid {
             GridColumn {
                 heading: column.heading,
                 has_ids: column.has_ids,
+                is_essential: column.is_essential,
+                index: at,
                 width: texts().map(length).max().unwrap_or(0),
                 width_min: least.max().unwrap_or(0),
             }
@@ -157,21 +165,28 @@ impl Grid {
     /// Makes it as narrow as this, as far as possible. Returns the columns that were left out.
     fn fit(&mut self, width_max: usize) -> Vec<&'static str> {
         let mut left_out = Vec::new();
+        while self.line_width(GridColumn::readable_width) > width_max
+            && self.columns.len() > 1
+            && let Some(at) = self.columns.iter().rposition(|column| !column.is_essential)
+        {
+            left_out.push(self.columns.remove(at));
+        }
         while self.line_width(|column| column.width_min) > width_max
             && self.columns.len() > 1
             && let Some(column) = self.columns.pop()
         {
-            left_out.insert(0, column.heading);
+            left_out.push(column);
         }
         while self.width() > width_max {
             let columns = self.columns.iter_mut();
             let columns = columns.filter(|column| column.width > column.width_min);
-            match columns.max_by_key(|column| (column.has_ids, column.width)) {
+            match columns.max_by_key(|it| (it.width > it.readable_width(), it.has_ids, it.width)) {
                 Some(column) => column.width -= 1,
                 None => break,
             }
         }
-        left_out
+        left_out.sort_by_key(|column| column.index);
+        left_out.into_iter().map(|column| column.heading).collect()
     }
 
     fn width(&self) -> usize {
@@ -187,7 +202,8 @@ impl Grid {
         let mut text = String::new();
         for line in &self.lines {
             let mut space = self.indent;
-            for (column, piece) in self.columns.iter().zip(line) {
+            for column in &self.columns {
+                let piece = &line[column.index];
                 let shown = shorten(&piece.text, column.width);
                 let shown = shown.trim_end();
                 if !shown.is_empty() {
@@ -203,6 +219,14 @@ impl Grid {
             text.push('\n');
         }
         text
+    }
+}
+
+impl GridColumn {
+    /// The width that it keeps as long as other columns can make room.
+    fn readable_width(&self) -> usize {
+        let wanted = if self.is_essential { self.width.min(ESSENTIAL_WIDTH_MIN) } else { 0 };
+        wanted.max(self.width_min)
     }
 }
 
@@ -287,6 +311,18 @@ readers  orders  1000000   1001234   1234  console-consu…2d0f5c3e91  /127.0.0.
         assert_eq!(narrow.lines().last(), Some(expected), "{narrow}");
         let row = narrow.lines().nth(3).unwrap();
         assert!(length(row) <= 62 && row.contains("  1001234   1234  "), "{row}");
+    }
+
+    #[test]
+    fn essential_columns_stay_whole_while_others_can_go() {
+        let mut table = offsets("payments-of-the-last-quarter");
+        for at in [1, 6] {
+            table.columns[at] = table.columns[at].essential();
+        }
+        let narrow = render(&table, 62, false);
+        let row = "readers  payments-of-the-last-quarter  1000000   /127.0.0.1";
+        assert_eq!(narrow.lines().nth(3), Some(row), "{narrow}");
+        assert!(narrow.contains("(no room for LOG-END-OFFSET, LAG, CONSUMER-ID: "), "{narrow}");
     }
 
     #[test]

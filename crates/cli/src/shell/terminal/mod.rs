@@ -2,6 +2,7 @@
 //! get Kafka's text.
 
 mod columns;
+mod confirmation;
 mod progress;
 mod screen;
 
@@ -12,6 +13,7 @@ use std::os::fd::AsFd;
 
 use rustix::termios::tcgetwinsize;
 
+pub(crate) use confirmation::{YES, confirm};
 pub(crate) use progress::{Progress, Unit, aside};
 pub(crate) use screen::Screen;
 

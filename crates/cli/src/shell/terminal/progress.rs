@@ -9,7 +9,7 @@ use std::thread::{self, JoinHandle};
 use std::time::{Duration, Instant};
 
 use super::is_capable;
-use crate::measures::duration;
+use crate::measures::{bytes, duration};
 
 /// The progress of some work. Dropping it removes the line.
 #[derive(Debug)]
@@ -104,21 +104,10 @@ fn line(unit: Unit, done: u64, total: u64, elapsed: Duration) -> String {
 
 impl Unit {
     fn amount(self, amount: f64) -> String {
-        const NAMES: [&str; 5] = ["B", "KiB", "MiB", "GiB", "TiB"];
-
-        if self == Self::Records {
-            return format!("{amount:.0} records");
+        match self {
+            Self::Bytes => bytes(amount as u64),
+            Self::Records => format!("{amount:.0} records"),
         }
-        let mut amount = amount;
-        let mut names = NAMES.iter();
-        let mut name = names.next();
-        while amount >= 1024.0
-            && let Some(next) = names.next()
-        {
-            amount /= 1024.0;
-            name = Some(next);
-        }
-        format!("{amount:.1} {}", name.unwrap_or(&""))
     }
 }
 
@@ -137,6 +126,6 @@ mod tests {
         check(Unit::Records, 3600, 36000, 360, records);
         check(Unit::Records, 0, 10, 1, "0 % of 10 records, 0 records/s");
         // More than was expected: a file has grown.
-        check(Unit::Bytes, 12, 10, 1, "100 % of 10.0 B, 12.0 B/s, 0 s left");
+        check(Unit::Bytes, 12, 10, 1, "100 % of 10 B, 12 B/s, 0 s left");
     }
 }

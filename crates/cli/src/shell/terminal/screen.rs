@@ -66,6 +66,10 @@ impl<W: Write> Write for Screen<W> {
 }
 
 impl<W: Write> Output for Screen<W> {
+    fn is_terminal(&self) -> bool {
+        true
+    }
+
     fn table(&mut self, table: &Table) -> io::Result<()> {
         self.end_line()?;
         let text = render(table, self.width, self.shows_colours);

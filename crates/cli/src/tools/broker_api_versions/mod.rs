@@ -23,10 +23,10 @@ use crate::shell::output::Output;
 use listing::Api;
 
 pub(crate) const TOOL: Tool = Tool {
-    about: "Lists the APIs that brokers serve, with their versions.",
+    about: "Lists the APIs and versions that each broker supports.",
     options: &[
         OptionSpec::BOOTSTRAP_SERVER,
-        OptionSpec::optional("command-config", "FILE", "Properties of the client."),
+        OptionSpec::optional("command-config", "FILE", "A properties file for the client."),
         OptionSpec::HELP,
         OptionSpec::VERSION,
     ],

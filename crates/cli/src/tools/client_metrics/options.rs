@@ -8,31 +8,31 @@ use crate::shell::arguments::jopt::{Parsed, Tool};
 use crate::shell::arguments::{OptionSpec, UsageError, Values};
 
 pub(crate) const TOOL: Tool = Tool {
-    about: "Describes and changes which metrics clients push to the brokers.",
+    about: "Manages the subscriptions that select which metrics clients push to the brokers.",
     options: &[
-        OptionSpec::flag("alter", "Change a subscription, or make one."),
+        OptionSpec::flag("alter", "Create or change a subscription."),
         OptionSpec::BOOTSTRAP_SERVER.not_required(),
         OptionSpec::COMMAND_CONFIG,
         OptionSpec::flag("delete", "Delete a subscription."),
         OptionSpec::flag("describe", "Show one subscription, or all."),
-        OptionSpec::flag("generate-name", "With --alter: a new name, drawn at random."),
+        OptionSpec::flag("generate-name", "With --alter: generate a random name."),
         OptionSpec::HELP,
         OptionSpec::optional(
             "interval",
             "MS",
-            "How often clients push; with an empty value as often as by default.",
+            "The push interval. An empty value restores the default.",
         ),
         OptionSpec::flag("list", "List the names of the subscriptions."),
         OptionSpec::optional(
             "match",
             "NAME=PATTERN,...",
-            "Which clients: those with a client_id, client_instance_id, client_software_name, \
-             client_software_version, client_source_address or client_source_port that match.",
+            "Select clients by client_id, client_instance_id, client_software_name, \
+             client_software_version, client_source_address or client_source_port.",
         ),
         OptionSpec::optional(
             "metrics",
             "PREFIX,...",
-            "Which metrics, by the beginnings of their names; * is all.",
+            "Prefixes of the metric names to push; * selects all.",
         ),
         OptionSpec::optional("name", "NAME", "The name of the subscription."),
         OptionSpec::VERSION,

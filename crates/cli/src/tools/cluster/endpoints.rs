@@ -47,7 +47,9 @@ pub(super) fn table(endpoints: &[Endpoint], is_controllers: bool) -> Table {
             Column::new("host", "HOST", Width::Fixed(hosts.max().unwrap_or(HOST_WIDTH))),
             Column::new("port", "PORT", Width::Fixed(10)),
             Column::new("rack", "RACK", Width::Fixed(rack_width)),
-            Column::new("isFenced", "STATE", Width::Fixed(10)).in_text_if(!is_controllers),
+            Column::new("isFenced", "STATE", Width::Fixed(10))
+                .essential()
+                .in_text_if(!is_controllers),
             Column::new("endpointType", "ENDPOINT_TYPE", Width::Fixed(15)),
         ],
         rows: rows.collect(),

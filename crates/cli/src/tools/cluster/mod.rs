@@ -4,6 +4,8 @@
 //! Brokers are asked through krafka where it has the call: only these connections may be secure.
 
 mod endpoints;
+pub(crate) mod health;
+mod sole_replicas;
 
 use std::io::Write;
 use std::process::ExitCode;
@@ -22,12 +24,12 @@ use crate::json_line::Object;
 use crate::shell::arguments::argparse::{Parsed, Subcommand, Tool};
 use crate::shell::arguments::{OptionSpec, UsageError, Values};
 use crate::shell::output::Output;
+use crate::shell::terminal::{YES, confirm};
 
 use super::broker_api_versions::print_apis;
 
 pub(crate) static TOOL: Tool = Tool {
-    about: "Shows the id and the nodes of a cluster, and makes it forget nodes. (`klamm cluster \
-            start` starts one on this machine.)",
+    about: "Shows the id and the nodes of a cluster, and unregisters nodes.",
     before: Subcommand::NONE,
     subcommands: &[
         Subcommand {
@@ -38,7 +40,9 @@ pub(crate) static TOOL: Tool = Tool {
         },
         Subcommand {
             name: "unregister",
-            about: "Forget a broker that will not come back.",
+            about: "Remove the registration of a broker that is gone for good. With \
+                    --bootstrap-server, warns first if it has the only in-sync replica of a \
+                    partition.",
             options: &[
                 SERVER,
                 CONTROLLER,
@@ -48,13 +52,14 @@ pub(crate) static TOOL: Tool = Tool {
                     short: Some('i'),
                     ..OptionSpec::required("id", "ID", "The id of the broker.")
                 },
+                YES,
             ],
             exclusive: CONNECTION,
         },
         Subcommand {
             name: "unregister-controller",
-            about: "Forget a controller that will not come back. Its vote is taken with \
-                    metadata-quorum remove-controller.",
+            about: "Remove the registration of a controller that is gone for good. To remove its \
+                    vote, use metadata-quorum remove-controller.",
             options: &[
                 SERVER,
                 CONTROLLER,
@@ -69,7 +74,7 @@ pub(crate) static TOOL: Tool = Tool {
         },
         Subcommand {
             name: "list-endpoints",
-            about: "List the nodes, with where they listen.",
+            about: "List the nodes and their addresses.",
             options: &[
                 SERVER,
                 CONTROLLER,
@@ -77,14 +82,14 @@ pub(crate) static TOOL: Tool = Tool {
                 COMMAND_CONFIG,
                 OptionSpec::flag(
                     "include-fenced-brokers",
-                    "Also brokers that are registered but not at work.",
+                    "Include brokers that are registered but fenced.",
                 ),
             ],
             exclusive: CONNECTION,
         },
         Subcommand {
             name: "api-versions",
-            about: "List the APIs that the nodes serve, with their versions.",
+            about: "List the APIs and versions that each node supports.",
             options: &[SERVER, CONTROLLER, CONFIG, COMMAND_CONFIG],
             exclusive: CONNECTION,
         },
@@ -98,7 +103,11 @@ const CONFIG: OptionSpec =
     OptionSpec::optional("config", "CONFIG", "Deprecated: use --command-config.");
 const COMMAND_CONFIG: OptionSpec = OptionSpec {
     short: Some('c'),
-    ..OptionSpec::optional("command-config", "COMMAND_CONFIG", "Properties of the admin client.")
+    ..OptionSpec::optional(
+        "command-config",
+        "COMMAND_CONFIG",
+        "A properties file for the admin client.",
+    )
 };
 
 /// Runs the tool.
@@ -120,7 +129,9 @@ pub(crate) fn run(call: &Call, out: &mut dyn Output) -> Result<ExitCode> {
         let bootstrap = Bootstrap::of(&values).unwrap_or(Bootstrap::Brokers(""));
         cluster::run(async {
             match (subcommand, id) {
-                ("unregister", Some(id)) => unregister(bootstrap, &properties, id, out).await,
+                ("unregister", Some(id)) => {
+                    unregister(bootstrap, &properties, (id, &values), out).await
+                }
                 ("unregister-controller", Some(id)) => {
                     unregister_controller(bootstrap, &properties, id, out).await
                 }
@@ -142,7 +153,7 @@ fn name_others(call: &Call, mut error: UsageError) -> UsageError {
     let first = call.arguments.first();
     let is_own = |first: &String| TOOL.subcommands.iter().any(|it| it.name.starts_with(first));
     if call.program != "kafka-cluster" && !first.is_some_and(is_own) {
-        let others = "; `klamm help` also lists the commands for a cluster on this machine";
+        let others = "; `klamm help cluster` also lists health, start, stop and others";
         error.message.push_str(others);
     }
     error
@@ -192,10 +203,14 @@ async fn print_id(
 async fn unregister(
     bootstrap: Bootstrap<'_>,
     properties: &Properties,
-    broker_id: i32,
+    (broker_id, values): (i32, &Values),
     out: &mut dyn Output,
 ) -> Result<()> {
     let node = DirectNode::decider(bootstrap, properties, "unregisterBroker").await?;
+    // Controllers do not list partitions.
+    if let Bootstrap::Brokers(servers) = bootstrap {
+        confirm(sole_replicas::risk(servers, properties, broker_id).await.as_slice(), values)?;
+    }
     let answer = match node.ask(&UnregisterBrokerRequest { broker_id }).await {
         Err(error) if is_unsupported(&error) => {
             let message = "The target cluster does not support the broker unregistration API.";

@@ -5,8 +5,10 @@
 use crate::shell::arguments::OptionSpec;
 use crate::shell::arguments::jopt::Tool;
 
-pub(crate) const TOOL: Tool =
-    Tool { about: "Prints the records of topics, as they come.", options: OPTIONS };
+pub(crate) const TOOL: Tool = Tool {
+    about: "Reads records from topics and prints them to standard output.",
+    options: OPTIONS,
+};
 
 const OPTIONS: &[OptionSpec] = &[
     OptionSpec::BOOTSTRAP_SERVER,
@@ -14,7 +16,8 @@ const OPTIONS: &[OptionSpec] = &[
     OptionSpec::optional(
         "include",
         "PATTERN",
-        "Read all topics whose whole name this regular expression matches, later ones too.",
+        "Read all topics whose whole name matches this regular expression, including topics \
+         created later.",
     ),
     OptionSpec::optional(
         "partition",
@@ -24,71 +27,75 @@ const OPTIONS: &[OptionSpec] = &[
     OptionSpec::optional(
         "offset",
         "OFFSET",
-        "Where to begin in the partition: a number, earliest or latest. (default: latest)",
+        "The offset to start at in the partition: a number, earliest or latest. Default: latest.",
     ),
     OptionSpec::flag(
         "from-beginning",
-        "Begin with the earliest record if the group has committed nothing.",
+        "Start at the earliest record if the group has no committed offset.",
     ),
-    OptionSpec::optional("max-messages", "COUNT", "End after so many records. (default: no end)"),
+    OptionSpec::optional(
+        "max-messages",
+        "COUNT",
+        "Exit after this many records. Default: no limit.",
+    ),
     OptionSpec::optional(
         "timeout-ms",
         "MS",
-        "End if no record comes for so long. (default: never)",
+        "Exit if no record arrives for this long. Default: no limit.",
     ),
     OptionSpec::optional(
         "group",
         "GROUP",
-        "The group to belong to. (default: console-consumer- and a random number)",
+        "The consumer group id. Default: console-consumer- and a random number.",
     ),
     OptionSpec::optional(
         "isolation-level",
         "read_committed|read_uncommitted",
-        "read_committed leaves out records of transactions that have not been committed. \
-         (default: read_uncommitted)",
+        "read_committed skips the records of open and aborted transactions. Default: \
+         read_uncommitted.",
     ),
     OptionSpec::optional(
         "formatter",
         "CLASS",
-        "org.apache.kafka.tools.consumer. and one of DefaultMessageFormatter, \
+        "A class in org.apache.kafka.tools.consumer: DefaultMessageFormatter (the default), \
          LoggingMessageFormatter, NoOpMessageFormatter, OffsetsMessageFormatter, \
-         GroupMetadataMessageFormatter, TransactionLogMessageFormatter, \
-         group.share.ShareGroupStateMessageFormatter. (default: the first)",
+         GroupMetadataMessageFormatter, TransactionLogMessageFormatter or \
+         group.share.ShareGroupStateMessageFormatter.",
     ),
     OptionSpec::optional(
         "formatter-property",
         "NAME=VALUE",
-        "What is printed: print.timestamp, print.partition, print.offset, print.delivery, \
-         print.epoch, print.headers, print.key, print.value (default: the value alone); \
-         key.separator (tab), line.separator, headers.separator (,), null.literal (null); \
-         key.deserializer, value.deserializer, headers.deserializer: classes of \
-         org.apache.kafka.common.serialization.",
+        "A formatter property: print.timestamp, print.partition, print.offset, print.delivery, \
+         print.epoch, print.headers, print.key, print.value (by default only the value is \
+         printed); key.separator (tab), line.separator, headers.separator (,), null.literal \
+         (null); key.deserializer, value.deserializer, headers.deserializer (classes in \
+         org.apache.kafka.common.serialization).",
     ),
     OptionSpec::optional(
         "formatter-config",
         "FILE",
-        "A file of such properties; --formatter-property wins.",
+        "A file of formatter properties. --formatter-property takes precedence.",
     ),
     OptionSpec::optional("property", "NAME=VALUE", "Deprecated: use --formatter-property."),
     OptionSpec::optional(
         "key-deserializer",
         "CLASS",
-        "The same as the property key.deserializer of the formatter.",
+        "Sets the formatter property key.deserializer.",
     ),
     OptionSpec::optional(
         "value-deserializer",
         "CLASS",
-        "The same as the property value.deserializer of the formatter.",
+        "Sets the formatter property value.deserializer.",
     ),
     OptionSpec::flag(
         "skip-message-on-error",
-        "Pass over a record that cannot be printed; else it is the end.",
+        "Skip a record that cannot be printed, instead of exiting.",
     ),
-    OptionSpec::optional("command-property", "NAME=VALUE", "A property of the consumer."),
+    OptionSpec::optional("command-property", "NAME=VALUE", "A consumer property."),
     OptionSpec::optional(
         "command-config",
         "FILE",
-        "A file of properties of the consumer; --command-property wins.",
+        "A properties file for the consumer. --command-property takes precedence.",
     ),
     OptionSpec::optional("consumer-property", "NAME=VALUE", "Deprecated: use --command-property."),
     OptionSpec::optional("consumer.config", "FILE", "Deprecated: use --command-config."),

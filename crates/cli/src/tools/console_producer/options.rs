@@ -15,89 +15,85 @@ const OPTIONS: &[OptionSpec] = &[
     OptionSpec::required("topic", "TOPIC", "The topic to write to."),
     OptionSpec::flag(
         "sync",
-        "Wait for the acknowledgement of each line before the next one is sent; the first \
-         failure ends the program.",
+        "Wait for each record to be acknowledged before sending the next, and exit on the first \
+         failure.",
     ),
     OptionSpec::optional(
         "compression-codec",
         "[none|gzip|snappy|lz4|zstd]",
-        "Compress with none, gzip, snappy, lz4 or zstd; gzip if no codec is named. (default: none)",
+        "none, gzip, snappy, lz4 or zstd; gzip if the option has no value. Default: none.",
     ),
-    OptionSpec::optional(
-        "batch-size",
-        "BYTES",
-        "Size of a batch: `batch.size` of the producer. (default: 16384)",
-    ),
+    OptionSpec::optional("batch-size", "BYTES", "The producer's batch.size. Default: 16384."),
     OptionSpec::optional(
         "message-send-max-retries",
         "COUNT",
-        "`retries` of the producer. (default: 3)",
+        "The producer's retries. Default: 3.",
     ),
     OptionSpec::optional(
         "retry-backoff-ms",
         "MS",
-        "Pause before a retry: `retry.backoff.ms` of the producer. (default: 100)",
+        "The producer's retry.backoff.ms. Default: 100.",
     ),
     OptionSpec::optional(
         "timeout",
         "MS",
-        "How long a record may wait for others of its batch: `linger.ms` of the producer. Unless \
-         one of the two is given, records leave as soon as no further line waits. (default: 1000)",
+        "The producer's linger.ms. Default: 1000, but unless one of the two is set, a batch is \
+         sent as soon as no more input is waiting.",
     ),
     OptionSpec::optional(
         "request-required-acks",
         "ACKS",
-        "Who has to acknowledge: 0, 1, -1 or all. (default: -1)",
+        "The producer's acks: 0, 1, -1 or all. Default: -1.",
     ),
     OptionSpec::optional(
         "request-timeout-ms",
         "MS",
-        "How long an answer of a broker is waited for. (default: 1500)",
+        "The producer's request.timeout.ms. Default: 1500.",
     ),
     OptionSpec::optional(
         "metadata-expiry-ms",
         "MS",
-        "Age at which metadata is fetched again. (default: 300000)",
+        "The age at which metadata is refreshed. Default: 300000.",
     ),
     OptionSpec::optional(
         "max-block-ms",
         "MS",
-        "How long a line may wait for metadata or memory. (default: 60000)",
+        "Maximum time that a record waits for metadata or buffer memory. Default: 60000.",
     ),
     OptionSpec::optional(
         "max-memory-bytes",
         "BYTES",
-        "Memory for records that wait: `buffer.memory` of the producer. (default: 33554432)",
+        "The producer's buffer.memory. Default: 33554432.",
     ),
     OptionSpec::optional("max-partition-memory-bytes", "BYTES", "Deprecated: use --batch-size."),
     OptionSpec::optional(
         "socket-buffer-size",
         "BYTES",
-        "`send.buffer.bytes` of the producer. (default: 102400)",
+        "The producer's send.buffer.bytes. Default: 102400.",
     ),
     OptionSpec::optional(
         "line-reader",
         "CLASS",
-        "How lines are read; there is only org.apache.kafka.tools.LineMessageReader.",
+        "The class that reads lines. Only org.apache.kafka.tools.LineMessageReader is supported.",
     ),
     OptionSpec::optional(
         "reader-property",
         "NAME=VALUE",
-        "How a line is read: parse.key, key.separator (default: tab), parse.headers, \
+        "A reader property: parse.key, key.separator (default: tab), parse.headers, \
          headers.delimiter (tab), headers.separator (,), headers.key.separator (:), ignore.error, \
-         null.marker. The order is headers, key, value.",
+         null.marker. A line holds headers, key and value, in this order.",
     ),
     OptionSpec::optional(
         "reader-config",
         "FILE",
-        "A file of such properties; --reader-property wins.",
+        "A file of reader properties. --reader-property takes precedence.",
     ),
     OptionSpec::optional("property", "NAME=VALUE", "Deprecated: use --reader-property."),
-    OptionSpec::optional("command-property", "NAME=VALUE", "A property of the producer."),
+    OptionSpec::optional("command-property", "NAME=VALUE", "A producer property."),
     OptionSpec::optional(
         "command-config",
         "FILE",
-        "A file of properties of the producer; --command-property wins.",
+        "A properties file for the producer. --command-property takes precedence.",
     ),
     OptionSpec::optional("producer-property", "NAME=VALUE", "Deprecated: use --command-property."),
     OptionSpec::optional("producer.config", "FILE", "Deprecated: use --command-config."),

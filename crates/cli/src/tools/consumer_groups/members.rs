@@ -70,9 +70,10 @@ pub(super) fn table(members: &[Member], is_verbose: bool) -> Table {
                 .in_text_if(with_instances),
             Column::new("host", "HOST", FITTED),
             Column::of_ids("clientId", "CLIENT-ID", FITTED),
-            Column::text_only("#PARTITIONS", FIXED),
+            Column::text_only("#PARTITIONS", FIXED).essential(),
             Column::new("epoch", "CURRENT-EPOCH", FIXED).in_text_if(is_verbose),
             Column::new("assignment", "CURRENT-ASSIGNMENT", Width::AtLeast(20))
+                .essential()
                 .in_text_if(is_verbose),
             Column::new("targetEpoch", "TARGET-EPOCH", FIXED).in_text_if(is_verbose),
             Column::new("targetAssignment", "TARGET-ASSIGNMENT", Width::AtLeast(20))

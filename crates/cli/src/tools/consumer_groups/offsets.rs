@@ -68,11 +68,11 @@ pub(super) fn table(group: &str, rows: &[Row], is_verbose: bool) -> Table {
         columns: vec![
             Column::new("group", "GROUP", FITTED),
             Column::new("topic", "TOPIC", FITTED),
-            Column::new("partition", "PARTITION", Width::Fixed(10)),
+            Column::new("partition", "PARTITION", Width::Fixed(10)).essential(),
             Column::new("leaderEpoch", "LEADER-EPOCH", FIXED).in_text_if(is_verbose),
             Column::new("offset", "CURRENT-OFFSET", FIXED),
             Column::new("logEndOffset", "LOG-END-OFFSET", FIXED),
-            Column::new("lag", "LAG", FIXED),
+            Column::new("lag", "LAG", FIXED).essential(),
             Column::of_ids("memberId", "CONSUMER-ID", FITTED),
             Column::new("host", "HOST", FITTED),
             Column::of_ids("clientId", "CLIENT-ID", Width::Fixed(0)),

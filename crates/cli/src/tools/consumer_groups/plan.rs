@@ -22,7 +22,7 @@ pub(super) fn table(plan: &Plan) -> Table {
             Column::new("group", "GROUP", Width::AtLeast(15)),
             Column::new("topic", "TOPIC", Width::AtLeast(15)),
             Column::new("partition", "PARTITION", Width::Fixed(10)),
-            Column::new("offset", "NEW-OFFSET", Width::Fixed(0)),
+            Column::new("offset", "NEW-OFFSET", Width::Fixed(0)).essential(),
         ],
         rows: rows.collect(),
     }

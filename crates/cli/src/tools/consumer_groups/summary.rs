@@ -63,11 +63,11 @@ impl Summary {
                 Column::new("group", "GROUP", Width::AtLeast(15)),
                 Column::new("coordinator", "COORDINATOR (ID)", Width::AtLeast(25)),
                 Column::new("assignmentStrategy", "ASSIGNMENT-STRATEGY", Width::Fixed(20)),
-                Column::new("state", "STATE", Width::Fixed(20)),
+                Column::new("state", "STATE", Width::Fixed(20)).essential(),
                 Column::new("epoch", "GROUP-EPOCH", Width::Fixed(15)).in_text_if(is_verbose),
                 Column::new("targetEpoch", "TARGET-ASSIGNMENT-EPOCH", Width::Fixed(25))
                     .in_text_if(is_verbose),
-                Column::new("memberCount", "#MEMBERS", Width::Fixed(0)),
+                Column::new("memberCount", "#MEMBERS", Width::Fixed(0)).essential(),
             ],
             rows: vec![vec![
                 Cell::of(self.group.as_str()),

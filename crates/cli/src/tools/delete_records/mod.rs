@@ -22,7 +22,7 @@ use crate::shell::output::{Cell, Column, Layout, Output, Table, Width};
 use crate::shell::terminal::Style;
 
 pub(crate) const TOOL: Tool = Tool {
-    about: "Deletes the first records of partitions.",
+    about: "Deletes the records of partitions below given offsets.",
     options: &[
         OptionSpec::BOOTSTRAP_SERVER,
         OptionSpec::COMMAND_CONFIG,
@@ -30,9 +30,9 @@ pub(crate) const TOOL: Tool = Tool {
         OptionSpec::required(
             "offset-json-file",
             "FILE",
-            "What to delete, as JSON: {\"partitions\": [{\"topic\": \"payments\", \"partition\": \
-             0, \"offset\": 100}], \"version\": 1}. Records before the offset go; -1 stands for \
-             the high watermark.",
+            "The offsets, as JSON: {\"partitions\": [{\"topic\": \"payments\", \"partition\": 0, \
+             \"offset\": 100}], \"version\": 1}. Records below the offset are deleted; -1 stands \
+             for the high watermark.",
         ),
         OptionSpec::VERSION,
     ],

@@ -7,7 +7,7 @@ use std::collections::btree_map::Entry;
 
 use anyhow::{Result, bail};
 
-use crate::json_file::{self, Object};
+use crate::json_file;
 use crate::listed_offsets::{Partition, name};
 
 /// The offset for each partition.
@@ -16,24 +16,29 @@ use crate::listed_offsets::{Partition, name};
 /// When the text is not such a file, or names a partition twice.
 pub(super) fn parse(text: &str) -> Result<BTreeMap<Partition, i64>> {
     let json = json_file::parse(text, "The input string is not a valid JSON")?;
-    let file = Object::of_version_1(&json)?;
+    let file = json.root_of_version_1()?;
     if file.get("partitions").is_none() {
         bail!("Missing partitions field");
     }
     let mut offsets = BTreeMap::new();
     let mut duplicates = Vec::new();
+    let mut first_duplicate = None;
     for entry in file.objects("partitions")? {
-        let (partition, offset) = (entry.partition()?, entry.long("offset")?);
+        let (partition, offset) = (entry.partition()?, entry.field("offset")?.long()?);
         match offsets.entry(partition) {
             Entry::Vacant(place) => drop(place.insert(offset)),
-            Entry::Occupied(place) => duplicates.push(name(place.key())),
+            Entry::Occupied(place) => {
+                duplicates.push(name(place.key()));
+                first_duplicate.get_or_insert(entry);
+            }
         }
     }
-    if !duplicates.is_empty() {
+    if let Some(entry) = first_duplicate {
         duplicates.sort_unstable();
         duplicates.dedup();
         let duplicates = duplicates.join(",");
-        bail!("Offset json file contains duplicate topic partitions: {duplicates}");
+        let message = format!("Offset json file contains duplicate topic partitions: {duplicates}");
+        return Err(entry.error(message));
     }
     Ok(offsets)
 }

@@ -10,57 +10,63 @@ const OPTIONS: &[OptionSpec] = &[
     OptionSpec::optional(
         "files",
         "FILE,...",
-        "The files to print: logs, their indexes, snapshots. Has to be given.",
+        "The log segments, indexes or snapshots to print. Required.",
     ),
-    OptionSpec::flag("print-data-log", "Print the records of logs, too. Any decoder implies it."),
+    OptionSpec::flag("print-data-log", "Also print the records. Implied by any decoder."),
     OptionSpec::flag(
         "deep-iteration",
-        "Print of records what goes with them, without key and value. Deprecated: implied by \
+        "Print the metadata of each record, without key and value. Deprecated: implied by \
          --print-data-log.",
     ),
     OptionSpec::flag(
         "skip-record-metadata",
-        "Print of records key and value only; of control records nothing.",
+        "Print only the key and value of each record, and omit control records.",
     ),
     OptionSpec::optional(
         "max-bytes",
         "SIZE",
-        "So many bytes of each log are read at most. Default 2147483647.",
+        "Maximum bytes to read from each segment. Default: 2147483647.",
     ),
     OptionSpec::optional(
         "max-message-size",
         "SIZE",
-        "The batch that an index entry points to is no larger, in bytes. Default 5242880.",
+        "Maximum size in bytes of a batch that an index entry points to. Default: 5242880.",
     ),
-    OptionSpec::flag("verify-index-only", "Compare indexes with their log without printing them."),
+    OptionSpec::flag(
+        "verify-index-only",
+        "Verify indexes against their segment without printing them.",
+    ),
     OptionSpec::flag(
         "index-sanity-check",
-        "Check of indexes only what a node checks when it starts.",
+        "Run only the index checks that a node runs at startup.",
     ),
-    OptionSpec::flag("offsets-decoder", "Records are those of __consumer_offsets."),
-    OptionSpec::flag("transaction-log-decoder", "Records are those of __transaction_state."),
-    OptionSpec::flag("share-group-state-decoder", "Records are those of __share_group_state."),
+    OptionSpec::flag("offsets-decoder", "Decode records of __consumer_offsets."),
+    OptionSpec::flag("transaction-log-decoder", "Decode records of __transaction_state."),
+    OptionSpec::flag("share-group-state-decoder", "Decode records of __share_group_state."),
     OptionSpec::flag(
         "cluster-metadata-decoder",
-        "Records are those of __cluster_metadata, or of its snapshots.",
+        "Decode records of __cluster_metadata or its snapshots.",
     ),
-    OptionSpec::flag("remote-log-metadata-decoder", "Records are those of __remote_log_metadata."),
+    OptionSpec::flag("remote-log-metadata-decoder", "Decode records of __remote_log_metadata."),
     OptionSpec::optional(
         KEY_DECODER,
         "[CLASS]",
-        "How keys are printed: org.apache.kafka.tools.api.StringDecoder, which is the default, \
-         or IntegerDecoder, LongDecoder or DefaultDecoder beside it. Other classes cannot be \
-         loaded here.",
+        "The decoder for keys, a class in org.apache.kafka.tools.api: StringDecoder (the default), \
+         IntegerDecoder, LongDecoder or DefaultDecoder. Other classes are not supported.",
     ),
-    OptionSpec::optional(VALUE_DECODER, "[CLASS]", "The same for values."),
+    OptionSpec::optional(
+        VALUE_DECODER,
+        "[CLASS]",
+        "The decoder for values; see --key-decoder-class.",
+    ),
     OptionSpec::VERSION,
     OptionSpec::HELP,
 ];
 
 const KEY_DECODER: &str = "key-decoder-class";
 const VALUE_DECODER: &str = "value-decoder-class";
-const ABOUT: &str = "Prints what the files of a partition hold. Files of a running node may be \
-                     read, too: they are neither changed nor locked.";
+const ABOUT: &str = "Prints the contents of a partition's files. They are neither changed nor \
+                     locked, so the node may be running.";
 pub(crate) const GRAMMAR: Grammar = Grammar::of_options(ABOUT, OPTIONS);
 
 const MAX_MESSAGE_BYTES_DEFAULT: i32 = 5 << 20;

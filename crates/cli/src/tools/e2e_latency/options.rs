@@ -11,31 +11,39 @@ use crate::shell::arguments::OptionSpec;
 use crate::shell::arguments::jopt::Tool;
 
 pub(crate) const TOOL: Tool = Tool {
-    about: "Measures how long records take from a producer to a consumer.",
+    about: "Measures the end-to-end latency from a producer to a consumer.",
     options: &[
         OptionSpec::BOOTSTRAP_SERVER,
         OptionSpec::optional(
             "command-config",
             "FILE",
-            "Properties of the producer and the consumer.",
+            "A properties file for the producer and the consumer.",
         ),
         OptionSpec::HELP,
-        OptionSpec::optional("num-headers", "COUNT", "How many headers a record has; 0."),
-        OptionSpec::required("num-records", "COUNT", "How many records."),
-        OptionSpec::required("producer-acks", "ACKS", "1 or all."),
+        OptionSpec::optional(
+            "num-headers",
+            "COUNT",
+            "The number of headers per record. Default: 0.",
+        ),
+        OptionSpec::required("num-records", "COUNT", "The number of records to send."),
+        OptionSpec::required("producer-acks", "ACKS", "The producer's acks: 1 or all."),
         OptionSpec::optional(
             "record-header-key-size",
             "BYTES",
-            "How long the keys of headers are; 0.",
+            "The size of header keys in bytes. Default: 0.",
         ),
         OptionSpec::optional(
             "record-header-size",
             "BYTES",
-            "How long the values of headers are; 0. -1 for none.",
+            "The size of header values in bytes, or -1 for null. Default: 0.",
         ),
-        OptionSpec::optional("record-key-size", "BYTES", "How long keys are; 0 for none."),
-        OptionSpec::required("record-size", "BYTES", "How long values are."),
-        OptionSpec::required("topic", "TOPIC", "Where the records go."),
+        OptionSpec::optional(
+            "record-key-size",
+            "BYTES",
+            "The size of keys in bytes, or 0 for no key.",
+        ),
+        OptionSpec::required("record-size", "BYTES", "The size of values in bytes."),
+        OptionSpec::required("topic", "TOPIC", "The topic to write to and read from."),
         OptionSpec::VERSION,
     ],
 };

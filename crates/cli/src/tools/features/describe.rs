@@ -107,10 +107,10 @@ impl Features {
         Table {
             layout: Layout::Labelled { before: "", separator: "  ", wraps: false },
             columns: vec![
-                Column::new("feature", "Feature", Width::Fixed(40)),
+                Column::new("feature", "Feature", Width::Fixed(40)).essential(),
                 Column::new("supportedMinVersion", "SupportedMinVersion", LEVEL),
                 Column::new("supportedMaxVersion", "SupportedMaxVersion", LEVEL),
-                Column::new("finalizedVersionLevel", "FinalizedVersionLevel", LEVEL),
+                Column::new("finalizedVersionLevel", "FinalizedVersionLevel", LEVEL).essential(),
                 Column::new("epoch", "Epoch", Width::Fixed(0)),
             ],
             rows: rows.collect(),

@@ -4,7 +4,7 @@ use crate::shell::arguments::OptionSpec;
 use crate::shell::arguments::argparse::{Subcommand, Tool};
 
 pub(crate) static TOOL: Tool = Tool {
-    about: "Describes and changes the features that a cluster agrees on.",
+    about: "Describes, upgrades and downgrades the feature levels of a cluster.",
     before: Subcommand {
         options: &[
             OptionSpec::BOOTSTRAP_SERVER_OR.not_required(),
@@ -12,7 +12,7 @@ pub(crate) static TOOL: Tool = Tool {
             OptionSpec::optional(
                 "command-config",
                 "COMMAND_CONFIG",
-                "Properties of the admin client.",
+                "A properties file for the admin client.",
             ),
         ],
         exclusive: &["bootstrap-server", "bootstrap-controller"],
@@ -21,35 +21,34 @@ pub(crate) static TOOL: Tool = Tool {
     subcommands: &[
         Subcommand {
             name: "describe",
-            about: "Print the features, with the levels that a node supports and the level that \
-                    the cluster agrees on.",
+            about: "Print the supported and the finalized level of each feature.",
             options: &[OptionSpec::optional(
                 "node-id",
                 "NODE_ID",
-                "Ask this node, instead of any.",
+                "Query this node instead of an arbitrary one.",
             )],
             exclusive: &[],
         },
         Subcommand {
             name: "upgrade",
-            about: "Raise the levels of features.",
+            about: "Upgrade features.",
             options: &[METADATA, RELEASE_VERSION, FEATURE, DRY_RUN],
             exclusive: &[],
         },
         Subcommand {
             name: "downgrade",
-            about: "Lower the levels of features.",
+            about: "Downgrade features.",
             options: &[METADATA, RELEASE_VERSION, FEATURE, UNSAFE, DRY_RUN],
             exclusive: &[],
         },
         Subcommand {
             name: "disable",
-            about: "Lower the levels of features to 0.",
+            about: "Disable features by downgrading them to level 0.",
             options: &[
                 OptionSpec::optional(
                     "feature",
                     "FEATURE",
-                    "The name of a feature; may be given several times.",
+                    "The name of a feature. Can be repeated.",
                 ),
                 UNSAFE,
                 DRY_RUN,
@@ -58,17 +57,17 @@ pub(crate) static TOOL: Tool = Tool {
         },
         Subcommand {
             name: "version-mapping",
-            about: "Print the levels of all features that a release begins with.",
+            about: "Print the default feature levels of a release.",
             options: &[OptionSpec::optional(
                 "release-version",
                 "RELEASE_VERSION",
-                "The release, from 3.3-IV3 to 4.4-IV2; 4.3-IV0 if it is not given.",
+                "The release, from 3.3-IV3 to 4.4-IV2. Default: 4.3-IV0.",
             )],
             exclusive: &[],
         },
         Subcommand {
             name: "feature-dependencies",
-            about: "Print what levels of features need.",
+            about: "Print the dependencies of feature levels.",
             options: &[OptionSpec { is_required: true, ..FEATURE }],
             exclusive: &[],
         },
@@ -78,21 +77,21 @@ pub(crate) static TOOL: Tool = Tool {
 const METADATA: OptionSpec = OptionSpec::optional(
     "metadata",
     "METADATA",
-    "Deprecated: the release whose metadata.version is meant.",
+    "Deprecated: the release to set metadata.version to.",
 );
 
 const RELEASE_VERSION: OptionSpec = OptionSpec::optional(
     "release-version",
     "RELEASE_VERSION",
-    "Bring all features to the levels that this release begins with.",
+    "Set all features to the default levels of this release.",
 );
 
 const FEATURE: OptionSpec = OptionSpec::optional(
     "feature",
     "FEATURE",
-    "A feature and its level, such as `group.version=1`; may be given several times.",
+    "A feature and its level, such as `group.version=1`. Can be repeated.",
 );
 
-const UNSAFE: OptionSpec = OptionSpec::flag("unsafe", "Even if metadata may be lost that way.");
+const UNSAFE: OptionSpec = OptionSpec::flag("unsafe", "Downgrade even if metadata may be lost.");
 
-const DRY_RUN: OptionSpec = OptionSpec::flag("dry-run", "Only say whether it could be done.");
+const DRY_RUN: OptionSpec = OptionSpec::flag("dry-run", "Validate the change without applying it.");

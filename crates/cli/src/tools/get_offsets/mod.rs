@@ -28,22 +28,26 @@ pub(crate) const TOOL: Tool = Tool {
     options: &[
         OptionSpec::BOOTSTRAP_SERVER,
         OptionSpec::COMMAND_CONFIG,
-        OptionSpec::flag("exclude-internal-topics", "Leave the brokers' own topics out."),
+        OptionSpec::flag("exclude-internal-topics", "Exclude internal topics."),
         OptionSpec::HELP,
         OptionSpec::optional("partitions", "ID,...", "Only these partitions of the topics."),
         OptionSpec::optional(
             "time",
             "TIME",
-            "Which offset: of the first record with this timestamp in milliseconds or a later one, \
-             or latest (-1, if nothing is said), earliest (-2), max-timestamp (-3), earliest-local \
-             (-4), latest-tiered (-5), earliest-pending-upload (-6).",
+            "A timestamp in milliseconds, for the first record at or after it; or latest (-1, the \
+             default), earliest (-2), max-timestamp (-3), earliest-local (-4), latest-tiered (-5), \
+             earliest-pending-upload (-6).",
         ),
-        OptionSpec::optional("topic", "PATTERN", "Only topics whose names match."),
+        OptionSpec::optional(
+            "topic",
+            "PATTERN",
+            "Only topics whose names match this regular expression.",
+        ),
         OptionSpec::optional(
             "topic-partitions",
             "TOPIC:PARTITIONS,...",
-            "Patterns of topics, each with partitions if not all are meant: 3, or 0-3 without 3, \
-             or 5- or -3.",
+            "Topic patterns, each with an optional partition or range: 3, 0-3 (excluding 3), 5- or \
+             -3.",
         ),
         OptionSpec::VERSION,
     ],

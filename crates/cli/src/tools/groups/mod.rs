@@ -27,8 +27,8 @@ pub(crate) const TOOL: Tool = Tool {
         OptionSpec::COMMAND_CONFIG,
         OptionSpec::flag(
             "consumer",
-            "Only groups of consumers: those of the type consumer, and classic ones whose \
-             protocol is consumer or none.",
+            "Only consumer groups: those of type consumer, and classic groups whose protocol is \
+             consumer or empty.",
         ),
         OptionSpec::optional(
             "group-type",
@@ -36,7 +36,7 @@ pub(crate) const TOOL: Tool = Tool {
             "Only groups of this type: classic, consumer, share or streams.",
         ),
         OptionSpec::HELP,
-        OptionSpec::flag("list", "List the groups; there is nothing else to do."),
+        OptionSpec::flag("list", "List the groups."),
         OptionSpec::optional("protocol", "PROTOCOL", "Only groups of this protocol."),
         OptionSpec::flag("share", "Only share groups."),
         OptionSpec::flag("streams", "Only streams groups."),

@@ -18,7 +18,7 @@ use client::krafka::consumer::TopicPartition;
 
 use crate::call::Call;
 use crate::cluster::{self, FirstCall, TOOL_TIMEOUT};
-use crate::json_file::{self, Object};
+use crate::json_file;
 use crate::listed_offsets::{Partition, name};
 use crate::shell::arguments::KAFKA_VERSION;
 use crate::shell::arguments::jopt::Parsed;
@@ -105,22 +105,26 @@ fn partitions(parsed: &Parsed) -> Result<Option<BTreeSet<Partition>>> {
 /// Reads the partitions from JSON.
 fn parse(text: &str) -> Result<BTreeSet<Partition>> {
     let json = json_file::parse(text, "Replica election data is empty")?;
-    let file = Object::of(&json)?;
+    let file = json.root()?;
     if file.get("partitions").is_none() {
         bail!("Replica election data is missing \"partitions\" field");
     }
     let mut partitions = BTreeSet::new();
     let mut duplicates = BTreeSet::new();
+    let mut first_duplicate = None;
     for entry in file.objects("partitions")? {
         let partition = entry.partition()?;
         let text = name(&partition);
         if !partitions.insert(partition) {
             duplicates.insert(text);
+            first_duplicate.get_or_insert(entry);
         }
     }
-    if !duplicates.is_empty() {
+    if let Some(entry) = first_duplicate {
         let duplicates = duplicates.into_iter().collect::<Vec<_>>().join(", ");
-        bail!("Replica election data contains duplicate partitions: [{duplicates}]");
+        let message =
+            format!("Replica election data contains duplicate partitions: [{duplicates}]");
+        return Err(entry.error(message));
     }
     Ok(partitions)
 }

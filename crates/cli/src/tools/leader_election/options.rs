@@ -8,28 +8,31 @@ use crate::shell::arguments::jopt::{Parsed, Tool};
 use crate::shell::arguments::{OptionSpec, Values};
 
 pub(crate) const TOOL: Tool = Tool {
-    about: "Elects leaders for partitions: the preferred ones, or any replicas.",
+    about: "Starts a preferred or an unclean leader election.",
     options: &[
         OptionSpec::optional("admin.config", "FILE", "Deprecated: use --command-config."),
-        OptionSpec::flag("all-topic-partitions", "For all partitions that need an election."),
+        OptionSpec::flag(
+            "all-topic-partitions",
+            "Elect leaders for all partitions that need an election.",
+        ),
         OptionSpec::BOOTSTRAP_SERVER.not_required(),
         OptionSpec::COMMAND_CONFIG,
         OptionSpec::optional(
             "election-type",
             "preferred|unclean",
-            "preferred: the first replica becomes the leader, if it is in sync and is not. \
-             unclean: any replica does, if there is no leader; records that it lacks are lost. \
+            "preferred: elect the first replica if it is in the ISR. unclean: elect any live \
+             replica of a partition without a leader, which loses the records that it lacks. \
              Required.",
         ),
         OptionSpec::HELP,
-        OptionSpec::optional("partition", "ID", "The partition of the topic; required with it."),
+        OptionSpec::optional("partition", "ID", "The partition. Required with --topic."),
         OptionSpec::optional(
             "path-to-json-file",
             "FILE",
-            "For these partitions, as JSON: {\"partitions\": [{\"topic\": \"payments\", \
-             \"partition\": 0}]}",
+            "The partitions, as JSON: {\"partitions\": [{\"topic\": \"payments\", \"partition\": \
+             0}]}",
         ),
-        OptionSpec::optional("topic", "TOPIC", "For a partition of this topic."),
+        OptionSpec::optional("topic", "TOPIC", "The topic of the partition."),
         OptionSpec::VERSION,
     ],
 };

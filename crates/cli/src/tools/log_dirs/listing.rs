@@ -15,8 +15,11 @@ pub(super) type Brokers = BTreeMap<i32, BTreeMap<String, Directory>>;
 #[derive(Debug, PartialEq, Eq)]
 pub(super) struct Directory {
     /// The reason why it could not be described.
-    error: Option<Exception>,
-    replicas: Vec<Replica>,
+    pub(super) error: Option<Exception>,
+    pub(super) replicas: Vec<Replica>,
+    /// The size of its file system, if the broker reports it.
+    pub(super) total_bytes: Option<i64>,
+    pub(super) usable_bytes: Option<i64>,
 }
 
 /// The log of a partition in a directory.
@@ -31,13 +34,13 @@ pub(super) struct Replica {
 
 impl Directory {
     pub(super) fn of_failure(why: Exception) -> Self {
-        Self { error: Some(why), replicas: Vec::new() }
+        Self { error: Some(why), ..Self::of(std::iter::empty()) }
     }
 
     pub(super) fn of(replicas: impl Iterator<Item = Replica>) -> Self {
         let mut replicas: Vec<Replica> = replicas.collect();
         replicas.sort_unstable_by(|one, other| one.partition.cmp(&other.partition));
-        Self { error: None, replicas }
+        Self { error: None, replicas, total_bytes: None, usable_bytes: None }
     }
 
     /// The directory as in Kafka's tool, where the error is the class of the exception.
@@ -61,7 +64,8 @@ impl Directory {
             .with_outcome(self.error.as_ref())
     }
 
-    fn replicas_of(&self, topics: &BTreeSet<String>) -> impl Iterator<Item = &Replica> {
+    /// The replicas of these topics, or all if there are none.
+    pub(super) fn replicas_of(&self, topics: &BTreeSet<String>) -> impl Iterator<Item = &Replica> {
         let is_meant = move |topic: &String| topics.is_empty() || topics.contains(topic);
         let replicas = self.replicas.iter();
         replicas.filter(move |replica| is_meant(&replica.partition.0))

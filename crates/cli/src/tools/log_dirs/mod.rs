@@ -1,6 +1,8 @@
-//! `klamm log-dirs` (`kafka-log-dirs`): describes the log directories of brokers as JSON.
+//! `klamm log-dirs` (`kafka-log-dirs`): describes the log directories of brokers: as JSON, as
+//! Kafka's tool does, or as tables at a terminal.
 
 mod listing;
+mod tables;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::process::ExitCode;
@@ -21,24 +23,21 @@ use crate::shell::output::Output;
 use listing::{Brokers, Directory, Replica};
 
 pub(crate) const TOOL: Tool = Tool {
-    about: "Shows what lies in the log directories of brokers, as JSON.",
+    about: "Shows the log directories of brokers and the sizes of their replicas: as a table at a \
+            terminal, otherwise as JSON.",
     options: &[
         OptionSpec::BOOTSTRAP_SERVER,
-        OptionSpec::optional(
-            "broker-list",
-            "ID,...",
-            "Only these brokers, instead of all of them.",
-        ),
+        OptionSpec::optional("broker-list", "ID,...", "Only these brokers. Default: all."),
         OptionSpec::COMMAND_CONFIG,
         OptionSpec {
             is_required: true,
-            ..OptionSpec::flag("describe", "Do it; there is nothing else to do.")
+            ..OptionSpec::flag("describe", "Describe the log directories. Required.")
         },
         OptionSpec::HELP,
         OptionSpec::optional(
             "topic-list",
             "TOPIC,...",
-            "Only the partitions of these topics, instead of all of them.",
+            "Only the partitions of these topics. At a terminal, also lists each replica.",
         ),
         OptionSpec::VERSION,
     ],
@@ -72,11 +71,16 @@ fn print(parsed: &Parsed, out: &mut dyn Output) -> Result<()> {
         let cluster = Administration::connect(servers, &properties, first).await?;
         let is_named = !asked.is_empty();
         let mut ids = choose_brokers(asked, cluster.node_ids().await?)?;
-        out.heading("Querying brokers for log directories information")?;
+        if !out.is_terminal() {
+            out.heading("Querying brokers for log directories information")?;
+        }
         if !is_named {
             ids = cluster.answering(ids).await?;
         }
         let brokers = describe(cluster.brokers()?, &ids).await?;
+        if out.is_terminal() {
+            return Ok(tables::of(&brokers, &topics).iter().try_for_each(|it| out.table(it))?);
+        }
         let ids = join(&ids);
         out.heading(&format!("Received log directory information from brokers {ids}"))?;
         let json = || listing::json(&brokers, &topics) + "\n";
@@ -128,12 +132,17 @@ async fn describe(admin: &AdminClient, ids: &BTreeSet<i32>) -> Result<Brokers> {
             let directory = match directory {
                 Err(error) => Directory::of_failure(Exception::of(&error)),
                 Ok(found) => {
-                    Directory::of(found.replicas.into_iter().map(|(partition, replica)| Replica {
-                        partition: (partition.topic, partition.partition),
-                        size_bytes: replica.size,
-                        offset_lag: replica.offset_lag,
-                        is_future: replica.is_future,
-                    }))
+                    let (total_bytes, usable_bytes) = (found.total_bytes, found.usable_bytes);
+                    let directory =
+                        Directory::of(found.replicas.into_iter().map(|(partition, replica)| {
+                            Replica {
+                                partition: (partition.topic, partition.partition),
+                                size_bytes: replica.size,
+                                offset_lag: replica.offset_lag,
+                                is_future: replica.is_future,
+                            }
+                        }));
+                    Directory { total_bytes, usable_bytes, ..directory }
                 }
             };
             (path, directory)

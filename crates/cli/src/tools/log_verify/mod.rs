@@ -37,9 +37,9 @@ use watched_disk::WatchedDisk;
 
 pub(crate) static TOOL: Subcommand = Subcommand {
     name: "",
-    about: "Checks the files of partitions: the checksums and offsets of all batches, and whether \
+    about: "Verifies the files of partitions: the checksums and offsets of all batches, and that \
             indexes, leader epochs, producer snapshots and aborted transactions agree with them. \
-            Nothing is changed, and a node may be at work. Ends with 1 if anything is wrong.",
+            Changes nothing, so the node may be running. Exits with 1 if it finds a problem.",
     options: &[
         OptionSpec::required("log-dirs", "DIRECTORY,...", "The log directories."),
         OptionSpec {
@@ -47,7 +47,7 @@ pub(crate) static TOOL: Subcommand = Subcommand {
             ..OptionSpec::required(
                 "config",
                 "FILE",
-                "The configuration of a node, whose log directories are checked.",
+                "Check the log directories named in this node configuration.",
             )
         },
         OptionSpec::optional(
@@ -58,9 +58,9 @@ pub(crate) static TOOL: Subcommand = Subcommand {
         OptionSpec::optional(
             "threads",
             "COUNT",
-            "How many partitions are read at a time; as many as there are processors.",
+            "The number of partitions to read concurrently. Default: the number of processors.",
         ),
-        OptionSpec::flag("verbose", "Tell of every partition, not only of what is wrong."),
+        OptionSpec::flag("verbose", "Report every partition, not only problems."),
     ],
     exclusive: &["log-dirs", "config"],
 };

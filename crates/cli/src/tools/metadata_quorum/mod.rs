@@ -25,7 +25,7 @@ use controller::Controller;
 use quorum::Quorum;
 
 pub(crate) static TOOL: Tool = Tool {
-    about: "Describes the quorum of the controllers, and changes who votes in it.",
+    about: "Describes the controller quorum, and adds or removes voters.",
     before: Subcommand {
         options: &[
             OptionSpec::BOOTSTRAP_SERVER_OR,
@@ -33,7 +33,8 @@ pub(crate) static TOOL: Tool = Tool {
             OptionSpec::optional(
                 "command-config",
                 "COMMAND_CONFIG",
-                "Properties of the admin client; for add-controller those of the controller.",
+                "A properties file for the admin client; for add-controller, the new controller's \
+                 configuration.",
             ),
         ],
         exclusive: &["bootstrap-server", "bootstrap-controller"],
@@ -44,24 +45,27 @@ pub(crate) static TOOL: Tool = Tool {
             name: "describe",
             about: "Print the state of the quorum, or of each of its replicas.",
             options: &[
-                OptionSpec::flag("status", "The state of the quorum, in short."),
-                OptionSpec::flag("replication", "How far each replica of the metadata is."),
+                OptionSpec::flag("status", "Show a summary of the quorum."),
+                OptionSpec::flag(
+                    "replication",
+                    "Show the offset and lag of each voter and observer.",
+                ),
                 OptionSpec::flag(
                     "human-readable",
-                    "With --replication: how long ago it was, instead of timestamps.",
+                    "With --replication: show ages instead of timestamps.",
                 ),
             ],
             exclusive: &[],
         },
         Subcommand {
             name: "add-controller",
-            about: "Let a controller vote; its configuration is what --command-config names.",
+            about: "Add the controller configured in --command-config as a voter.",
             options: &[DRY_RUN],
             exclusive: &[],
         },
         Subcommand {
             name: "remove-controller",
-            about: "Let a controller vote no more.",
+            about: "Remove a controller from the voters.",
             options: &[
                 OptionSpec {
                     short: Some('i'),
@@ -76,10 +80,10 @@ pub(crate) static TOOL: Tool = Tool {
                     ..OptionSpec::required(
                         "controller-directory-id",
                         "CONTROLLER_DIRECTORY_ID",
-                        "The id of the directory of its metadata.",
+                        "The id of the controller's metadata directory.",
                     )
                 },
-                OptionSpec::flag("unregister", "Also have the cluster forget the controller."),
+                OptionSpec::flag("unregister", "Also remove the controller's registration."),
                 DRY_RUN,
             ],
             exclusive: &[],
@@ -87,7 +91,7 @@ pub(crate) static TOOL: Tool = Tool {
     ],
 };
 
-const DRY_RUN: OptionSpec = OptionSpec::flag("dry-run", "Only say what would be done.");
+const DRY_RUN: OptionSpec = OptionSpec::flag("dry-run", "Print the change without applying it.");
 
 /// Runs the tool.
 ///

@@ -28,20 +28,24 @@ use shell::Shell;
 
 pub(crate) static TOOL: Subcommand = Subcommand {
     name: "",
-    about: "Shows the metadata of a cluster as files in directories. Behind the options may stand \
-            a command: cat, find, ls or tree with paths. Without one there is a shell; its \
-            command help lists all commands.",
+    about: "Shows the metadata of a cluster as a tree of files. The options can be followed by a \
+            command (cat, find, ls or tree) and paths. Without one, an interactive shell starts; \
+            type help there for its commands.",
     options: &[
         OptionSpec {
             short: Some('s'),
-            ..OptionSpec::required("snapshot", "SNAPSHOT", "A snapshot, or a segment of the log.")
+            ..OptionSpec::required(
+                "snapshot",
+                "SNAPSHOT",
+                "A snapshot or a segment of the metadata log.",
+            )
         },
         OptionSpec {
             short: Some('d'),
             ..OptionSpec::required(
                 "directory",
                 "DIRECTORY",
-                "Instead of a file a log directory, also that of a running node.",
+                "A log directory to read instead of a file. The node may be running.",
             )
         },
     ],

@@ -30,7 +30,7 @@ use object_name::ObjectPattern;
 use report::{Format, Row};
 
 pub(crate) const TOOL: Tool = Tool {
-    about: "Prints metrics of a node, once or over and over.",
+    about: "Prints the metrics of a node, once or periodically.",
     options: &[
         OptionSpec::optional(
             "attributes",
@@ -40,35 +40,35 @@ pub(crate) const TOOL: Tool = Tool {
         OptionSpec::optional(
             "date-format",
             "FORMAT",
-            "How times are written, as Java's SimpleDateFormat has it; milliseconds since 1970.",
+            "The format of times, as for Java's SimpleDateFormat. Default: milliseconds since \
+             1970.",
         ),
         OptionSpec::HELP,
-        OptionSpec::optional("jmx-auth-prop", "NAME=PASSWORD", "Without effect."),
+        OptionSpec::optional("jmx-auth-prop", "NAME=PASSWORD", "Ignored."),
         OptionSpec::optional("jmx-ssl-enable", "BOOLEAN", "Must be false."),
         OptionSpec::optional(
             "jmx-url",
             "URL",
-            "Where the node serves metrics (klamm.metrics.listener), HOST:PORT or a URL with them; \
-             localhost:9404.",
+            "The node's klamm.metrics.listener, as HOST:PORT or a URL. Default: localhost:9404.",
         ),
         OptionSpec::optional(
             "object-name",
             "NAME",
-            "Only this object; * and ? may stand for parts of it. May be given several times.",
+            "Only this object; * and ? are wildcards. Can be repeated.",
         ),
         OptionSpec::optional("one-time", "[BOOLEAN]", "Print once."),
         OptionSpec::optional(
             "report-format",
             "FORMAT",
-            "original, which is the default, properties, csv or tsv.",
+            "original, properties, csv or tsv. Default: original.",
         ),
         OptionSpec::optional(
             "reporting-interval",
             "MS",
-            "Time between reports; 2000. -1 for a single one.",
+            "Time between reports, or -1 for a single report. Default: 2000.",
         ),
         OptionSpec::VERSION,
-        OptionSpec::flag("wait", "Wait until there are all objects that were named."),
+        OptionSpec::flag("wait", "Wait until all named objects exist."),
     ],
 };
 

@@ -3,15 +3,16 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use anyhow::{Result, anyhow, bail};
+use anyhow::{Result, anyhow, bail, ensure};
 use client::exception::Exception;
 
 use super::directories::begin_moves;
 use super::plan::{Plan, Replica};
-use super::{Terse, assignment, options, replicas, throttles, timeout};
+use super::{Terse, assignment, options, replicas, throttles, timeout, wait};
 use crate::administration::Administration;
 use crate::json_line::Object;
-use crate::listed_offsets::{Partition, name};
+use crate::listed_offsets::{Partition, name, some_names};
+use crate::measures::count_of;
 use crate::shell::arguments::jopt::Parsed;
 use crate::shell::output::Output;
 
@@ -20,7 +21,11 @@ use crate::shell::output::Output;
 pub(super) struct Execution {
     targets: BTreeMap<Partition, Vec<i32>>,
     directories: BTreeMap<Replica, String>,
+    /// Whether the user has chosen the brokers, which must all run then. A proposal of this tool
+    /// may keep a replica on a broker that is down.
+    is_from_file: bool,
     is_additional: bool,
+    waits: bool,
     allow_replication_factor_change: bool,
     /// Bytes per second; none keeps the present limit.
     brokers_rate: Option<i64>,
@@ -32,9 +37,9 @@ impl Execution {
     /// # Errors
     /// When an argument is no number, or the text is no plan that can be carried out.
     pub(super) fn of(parsed: &Parsed, text: &str) -> Result<Self> {
-        let plan = Plan::parse(text)?;
-        let directories = plan.directories.clone();
-        Ok(Self { directories, ..Self::without_plan(parsed)? }.with_targets(plan.targets()?))
+        let Plan { partitions, directories } = Plan::parse_executable(text)?;
+        let targets = partitions.into_iter().collect();
+        Ok(Self { targets, directories, is_from_file: true, ..Self::without_plan(parsed)? })
     }
 
     /// An execution of nothing yet.
@@ -50,7 +55,9 @@ impl Execution {
         Ok(Self {
             targets: BTreeMap::new(),
             directories: BTreeMap::new(),
+            is_from_file: false,
             is_additional: parsed.values.has("additional"),
+            waits: parsed.values.has("wait"),
             allow_replication_factor_change: !is_fixed,
             brokers_rate: rate("throttle")?,
             directories_rate: rate("replica-alter-log-dirs-throttle")?,
@@ -59,7 +66,7 @@ impl Execution {
     }
 
     /// The same for these partitions with their new replicas.
-    pub(super) fn with_targets(self, targets: BTreeMap<Partition, Vec<i32>>) -> Self {
+    pub(super) fn with_proposal(self, targets: BTreeMap<Partition, Vec<i32>>) -> Self {
         Self { targets, ..self }
     }
 
@@ -76,7 +83,7 @@ impl Execution {
         }
         let known = cluster.node_ids().await?;
         let brokers: BTreeSet<i32> = self.targets.values().flatten().copied().collect();
-        if let Some(unknown) = brokers.difference(&known).next() {
+        if let Some(unknown) = brokers.difference(&known).next().filter(|_| self.is_from_file) {
             bail!("Unknown broker id {unknown}");
         }
         let current = replicas::of_partitions(cluster, self.targets.keys()).await?;
@@ -88,7 +95,7 @@ impl Execution {
                  --reassignment-json-file option during rollback\n"
             )
         })?;
-        if self.brokers_rate.is_some() || self.directories_rate.is_some() {
+        if self.is_throttled() && !self.waits {
             writeln!(
                 out,
                 "Warning: You must run --verify periodically, until the reassignment completes, to \
@@ -103,13 +110,42 @@ impl Execution {
             let brokers = self.directories.keys().map(|replica| replica.broker);
             throttles::limit_directories(cluster, brokers.collect(), rate, out).await?;
         }
-        self.begin(cluster, out).await
+        self.begin(cluster, out).await?;
+        if self.waits {
+            self.finish(cluster, out).await?;
+        }
+        Ok(())
     }
 
-    async fn begin(self, cluster: &Administration<'_>, out: &mut dyn Output) -> Result<()> {
+    /// Waits for the moves, and removes the throttle that was set for them.
+    async fn finish(self, cluster: &Administration<'_>, out: &mut dyn Output) -> Result<()> {
+        let is_throttled = self.is_throttled();
+        let partitions = self.targets.into_iter().collect();
+        let plan = Plan { partitions, directories: self.directories };
+        wait::until_over(cluster, Some(&plan), out).await?;
+        let off_target = wait::off_target(cluster, &plan).await?;
+        if is_throttled && cluster.reassignments().await?.is_empty() {
+            throttles::clear(cluster, &plan, out).await?;
+        } else if is_throttled {
+            writeln!(out, "The throttle stays, because other reassignments are still running.")?;
+        }
+        ensure!(
+            off_target.is_empty(),
+            "The reassignment was cancelled or replaced for {}.",
+            some_names(&off_target)
+        );
+        let count = count_of(plan.partitions.len(), "partition");
+        Ok(writeln!(out, "Completed the reassignment of {count}.")?)
+    }
+
+    const fn is_throttled(&self) -> bool {
+        self.brokers_rate.is_some() || self.directories_rate.is_some()
+    }
+
+    async fn begin(&self, cluster: &Administration<'_>, out: &mut dyn Output) -> Result<()> {
         let s = assignment::plural(self.targets.len());
         let names: Vec<String> = self.targets.keys().map(name).collect();
-        let targets = self.targets.into_iter();
+        let targets = self.targets.clone().into_iter();
         let targets = targets.map(|(partition, replicas)| (partition, Some(replicas)));
         let refused =
             cluster.reassign(&targets.collect(), self.allow_replication_factor_change).await?;
@@ -123,7 +159,7 @@ impl Execution {
         if self.directories.is_empty() {
             return Ok(());
         }
-        begin_moves(cluster.brokers()?, self.directories, self.timeout, out).await
+        begin_moves(cluster.brokers()?, self.directories.clone(), self.timeout, out).await
     }
 }
 

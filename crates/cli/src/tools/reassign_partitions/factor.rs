@@ -1,5 +1,5 @@
-//! `--replication-factor`: gives partitions so many replicas, those of internal topics too. Kafka's
-//! tool needs a file with all of them for that.
+//! `--replication-factor`: sets the replication factor of the topics named by `--topic`, or of all
+//! topics, including internal ones. Kafka's tool needs a file with every partition for that.
 //!
 //! Invariants:
 //! - A partition keeps the replicas that it has, and of too many the first. Those on brokers that
@@ -11,9 +11,10 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use anyhow::{Result, bail};
 use client::Properties;
-use client::krafka::admin::{DescribeClusterOptions, ListTopicsOptions};
+use client::krafka::admin::DescribeClusterOptions;
 
 use super::execute::Execution;
+use super::spread::Spread;
 use super::{options, replicas};
 use crate::administration::Administration;
 use crate::cluster::FirstCall;
@@ -22,25 +23,13 @@ use crate::listed_offsets::{Partition, name};
 use crate::shell::arguments::jopt::Parsed;
 use crate::shell::output::Output;
 
-/// The number of replicas that all partitions are to have.
+/// The target replication factor.
 #[derive(Debug)]
 pub(super) struct Factor {
     count: usize,
+    /// Empty for all topics.
+    topics: Vec<String>,
     execution: Execution,
-}
-
-/// The brokers with what they have by now, of each topic and of all.
-#[derive(Default)]
-struct Spread<'a> {
-    racks: BTreeMap<i32, Option<&'a str>>,
-    by_topic: BTreeMap<(String, i32), Load>,
-    all: BTreeMap<i32, Load>,
-}
-
-#[derive(Debug, Clone, Copy, Default)]
-struct Load {
-    replicas: usize,
-    preferred_leaders: usize,
 }
 
 impl Factor {
@@ -50,9 +39,11 @@ impl Factor {
         let count = options::number(parsed, "replication-factor")?;
         let count = count.and_then(|count| usize::try_from(count).ok()).filter(|count| *count > 0);
         let Some(count) = count else {
-            bail!("--replication-factor takes a number from 1 on");
+            bail!("--replication-factor takes a number from 1 up");
         };
-        Ok(Self { count, execution: Execution::without_plan(parsed)? })
+        let topics = parsed.values.all("topic").flat_map(|list| list.split(','));
+        let topics = topics.map(str::to_owned).collect();
+        Ok(Self { count, topics, execution: Execution::without_plan(parsed)? })
     }
 
     /// # Errors
@@ -65,9 +56,12 @@ impl Factor {
         out: &mut dyn Output,
     ) -> Result<()> {
         let admin = cluster.brokers()?;
-        let topics = admin.list_topics(ListTopicsOptions::default().include_internal(true)).await?;
-        let registered = replicas::current(cluster, &topics.iter().collect()).await?;
-        let mut current = registered.clone();
+        let registered = replicas::of_all_topics(cluster).await?;
+        let mut current = if self.topics.is_empty() {
+            registered.clone()
+        } else {
+            replicas::of_topics(cluster, &self.topics.iter().collect()).await?
+        };
         let described = admin.describe_cluster(DescribeClusterOptions::default()).await?;
         let running = described.brokers.iter().map(|broker| broker.id).collect();
         if current.values().flatten().any(|broker| !BTreeSet::contains(&running, broker)) {
@@ -91,12 +85,15 @@ impl Factor {
             );
         }
         let racks = described.brokers.iter().map(|broker| (broker.id, broker.rack.as_deref()));
-        let targets = Spread::new(racks, &current).targets(&registered, &current, self.count);
+        // The replicas of the other topics count towards the load of each broker.
+        let mut all = registered.clone();
+        all.extend(current.clone());
+        let targets = Spread::new(racks, &all).targets(&registered, &current, self.count);
         if targets.is_empty() {
             let count = self.count;
             return Ok(writeln!(out, "All partitions have {count} replica(s) already")?);
         }
-        self.execution.with_targets(targets).run(cluster, out).await
+        self.execution.with_proposal(targets).run(cluster, out).await
     }
 }
 
@@ -120,82 +117,6 @@ fn leave_out_removed(
     current.values_mut().for_each(|replicas| replicas.retain(|id| running.contains(id)));
     let lost = current.extract_if(.., |_, replicas| replicas.is_empty());
     Ok(lost.map(|(partition, _)| partition).collect())
-}
-
-impl<'a> Spread<'a> {
-    fn new(
-        racks: impl IntoIterator<Item = (i32, Option<&'a str>)>,
-        current: &BTreeMap<Partition, Vec<i32>>,
-    ) -> Self {
-        let mut spread = Self { racks: racks.into_iter().collect(), ..Self::default() };
-        for ((topic, _), replicas) in current {
-            spread.change(topic, replicas, |count| *count += 1);
-        }
-        spread
-    }
-
-    /// The new replicas of the partitions that have another number of them, or have other ones
-    /// registered than `current` has.
-    fn targets(
-        mut self,
-        registered: &BTreeMap<Partition, Vec<i32>>,
-        current: &BTreeMap<Partition, Vec<i32>>,
-        count: usize,
-    ) -> BTreeMap<Partition, Vec<i32>> {
-        let is_right = |partition, replicas: &Vec<i32>| {
-            replicas.len() == count && registered.get(partition) == Some(replicas)
-        };
-        let others = current.iter().filter(|(partition, replicas)| !is_right(partition, replicas));
-        let mut targets = BTreeMap::new();
-        for (partition, replicas) in others {
-            let (topic, _) = partition;
-            self.change(topic, replicas, |count| *count -= 1);
-            let mut target = replicas.clone();
-            target.truncate(count);
-            while target.len() < count
-                && let Some(next) = self.next(topic, &target)
-            {
-                target.push(next);
-            }
-            let leaders = |broker| self.load(topic, broker).map(|load| load.preferred_leaders);
-            if let Some(first) = (0..target.len()).min_by_key(|place| leaders(target[*place])) {
-                target[..=first].rotate_right(1);
-            }
-            self.change(topic, &target, |count| *count += 1);
-            targets.insert(partition.clone(), target);
-        }
-        targets
-    }
-
-    /// The broker for one more replica beside these: in a rack without one, and with the fewest.
-    fn next(&self, topic: &str, beside: &[i32]) -> Option<i32> {
-        let taken: BTreeSet<_> =
-            beside.iter().filter_map(|broker| self.racks.get(broker)).collect();
-        let free = self.racks.iter().filter(|(broker, _)| !beside.contains(broker));
-        let next = free.min_by_key(|(broker, rack)| {
-            let is_rack_taken = rack.is_some() && taken.contains(rack);
-            (is_rack_taken, self.load(topic, **broker).map(|load| load.replicas))
-        });
-        next.map(|(broker, _)| *broker)
-    }
-
-    /// Of the topic, and of all topics.
-    fn load(&self, topic: &str, broker: i32) -> [Load; 2] {
-        let of_topic = self.by_topic.get(&(topic.to_owned(), broker));
-        [of_topic, self.all.get(&broker)].map(|load| load.copied().unwrap_or_default())
-    }
-
-    fn change(&mut self, topic: &str, replicas: &[i32], change: fn(&mut usize)) {
-        for (place, broker) in replicas.iter().enumerate() {
-            let of_topic = self.by_topic.entry((topic.to_owned(), *broker)).or_default();
-            for load in [of_topic, self.all.entry(*broker).or_default()] {
-                change(&mut load.replicas);
-                if place == 0 {
-                    change(&mut load.preferred_leaders);
-                }
-            }
-        }
-    }
 }
 
 #[cfg(test)]

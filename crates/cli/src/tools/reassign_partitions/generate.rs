@@ -10,7 +10,7 @@ use metadata::controller::{UsableBroker, place};
 use super::plan::duplicates;
 use super::{assignment, replicas};
 use crate::administration::Administration;
-use crate::json_file::{self, Object};
+use crate::json_file;
 use crate::json_line;
 use crate::listed_offsets::Partition;
 use crate::shell::arguments::jopt::Parsed;
@@ -113,8 +113,8 @@ impl Wanted {
 /// The topics that a file names.
 fn topics(text: &str) -> Result<Vec<String>> {
     let json = json_file::parse(text, "The input string is not a valid JSON")?;
-    let topics = Object::of_version_1(&json)?.objects("topics")?.into_iter();
-    topics.map(|topic| Ok(topic.string("topic")?.to_owned())).collect()
+    let topics = json.root_of_version_1()?.objects("topics")?.into_iter();
+    topics.map(|topic| Ok(topic.field("topic")?.string()?.to_owned())).collect()
 }
 
 #[cfg(test)]

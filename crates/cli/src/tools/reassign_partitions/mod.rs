@@ -3,20 +3,26 @@
 //!
 //! Departures from Kafka's tool: brokers and topics are named in their order, where Kafka's
 //! tool has no fixed order in part; a file that is no JSON is refused in other words.
+//! `--drain-broker`, `--replication-factor`, `--wait` and the progress at a terminal are additions.
 
 mod assignment;
 mod cancel;
 mod directories;
+mod drain;
 mod execute;
 mod factor;
 mod generate;
 mod options;
 mod plan;
+mod progress;
 mod replica_directories;
 mod replicas;
+mod spread;
 mod throttles;
 mod verify;
+mod wait;
 
+use std::collections::BTreeMap;
 use std::fmt;
 use std::io;
 use std::process::ExitCode;
@@ -28,11 +34,13 @@ use crate::administration::Administration;
 use crate::call::Call;
 use crate::cluster::direct::Bootstrap;
 use crate::cluster::{self, FirstCall};
+use crate::inspection::{Destination, Transfer};
 use crate::json_file;
 use crate::shell::arguments::KAFKA_VERSION;
 use crate::shell::arguments::jopt::Parsed;
 use crate::shell::output::Output;
 
+use drain::Drain;
 use execute::Execution;
 use factor::Factor;
 use generate::Wanted;
@@ -74,6 +82,8 @@ pub(crate) fn run(call: &Call, out: &mut dyn Output) -> Result<ExitCode> {
         true => format!("{error}\n"),
         false => format!("Error: {}\n", cluster::message_of(&error)),
     })?;
+    out.flush()?;
+    json_file::report_place(&error);
     Ok(ExitCode::FAILURE)
 }
 
@@ -83,6 +93,7 @@ fn act(parsed: &Parsed, action: Action, out: &mut dyn Output) -> Result<()> {
     properties.set_default("client.id", CLIENT_ID);
     let bootstrap = Bootstrap::of(&parsed.values).unwrap_or(Bootstrap::Brokers(""));
     let keeps_throttles = parsed.values.has("preserve-throttles");
+    let waits = parsed.values.has("wait");
     cluster::run(async {
         let first = FirstCall::new(match task {
             Task::Generate(_) => "describeTopics",
@@ -95,17 +106,45 @@ fn act(parsed: &Parsed, action: Action, out: &mut dyn Output) -> Result<()> {
             Task::SetReplicationFactor(factor) => {
                 factor.run(&cluster, (bootstrap, &properties), out).await
             }
-            Task::Verify(plan) => verify::run(&cluster, &plan, keeps_throttles, out).await,
+            Task::Drain(drain) => drain.run(&cluster, out).await,
+            Task::Verify(plan) => {
+                if waits {
+                    wait::until_over(&cluster, Some(&plan), out).await?;
+                    wait::off_target(&cluster, &plan).await?;
+                }
+                verify::run(&cluster, &plan, keeps_throttles, out).await
+            }
             Task::Cancel(plan, timeout) => {
                 cancel::run(&cluster, &plan, (keeps_throttles, timeout), out).await
             }
             Task::List => {
-                let under_way = cluster.reassignments().await?;
-                let text = || assignment::reassignments(&under_way) + "\n";
-                Ok(out.rows(assignment::objects(&under_way), text)?)
+                if waits {
+                    wait::until_over(&cluster, None, out).await?;
+                }
+                list(&cluster, out).await
             }
         }
     })
+}
+
+async fn list(cluster: &Administration<'_>, out: &mut dyn Output) -> Result<()> {
+    let running = cluster.reassignments().await?;
+    let destinations = Destination::all_of(&running);
+    let Some(objects) = out.objects() else {
+        writeln!(out, "{}", assignment::reassignments(&running))?;
+        return progress::print_at_terminal(cluster, destinations, out).await;
+    };
+    let mut transfers = BTreeMap::<_, Vec<_>>::new();
+    for (destination, transfer) in progress::sample(cluster, destinations).await {
+        transfers.entry(destination.partition).or_default().push(transfer);
+    }
+    for (partition, object) in running.keys().zip(assignment::objects(&running)) {
+        let known = transfers.get(partition).filter(|all| all.iter().all(Option::is_some));
+        let sum = known.map(Transfer::sum);
+        let object = object.with("copiedBytes", sum.map(|sum| sum.copied_bytes));
+        objects.print(object.with("totalBytes", sum.map(|sum| sum.total_bytes)))?;
+    }
+    Ok(())
 }
 
 /// An action with its arguments and files.
@@ -113,6 +152,7 @@ enum Task {
     Generate(Wanted),
     Execute(Execution),
     SetReplicationFactor(Factor),
+    Drain(Drain),
     Verify(Plan),
     Cancel(Plan, Duration),
     List,
@@ -129,6 +169,7 @@ impl Task {
             }
             Action::Execute => Self::Execute(Execution::of(parsed, &file(plan)?)?),
             Action::SetReplicationFactor => Self::SetReplicationFactor(Factor::of(parsed)?),
+            Action::Drain => Self::Drain(Drain::of(parsed)?),
             Action::Verify => Self::Verify(Plan::parse(&file(plan)?)?),
             Action::Cancel => Self::Cancel(Plan::parse(&file(plan)?)?, timeout(parsed)?),
             Action::List => Self::List,

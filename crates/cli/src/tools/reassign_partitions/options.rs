@@ -7,61 +7,77 @@ use crate::shell::arguments::jopt::{Parsed, Tool};
 use crate::shell::arguments::{OptionSpec, UsageError, missing_option};
 
 pub(crate) const TOOL: Tool = Tool {
-    about: "Moves partitions to other brokers and other log directories.",
+    about: "Moves partitions between brokers and log directories, drains brokers, and changes \
+            replication factors.",
     options: &[
         OptionSpec::flag(
             "additional",
-            "With --execute: also while others are under way. So are throttles changed: by \
-             executing the same again.",
+            "Start even though other reassignments are running. To change a throttle, repeat the \
+             command with this option and the new --throttle.",
         ),
         OptionSpec::BOOTSTRAP_CONTROLLER.not_required(),
         OptionSpec::BOOTSTRAP_SERVER.not_required(),
         OptionSpec::optional(
             "broker-list",
             "ID,...",
-            "With --generate: the brokers that the partitions are to lie on.",
+            "With --generate: the brokers to place the partitions on.",
         ),
-        OptionSpec::flag("cancel", "Cancel what is under way."),
+        OptionSpec::flag("cancel", "Cancel the running reassignments of a plan."),
         OptionSpec::COMMAND_CONFIG,
-        OptionSpec::flag("disable-rack-aware", "With --generate: as if brokers stood in no racks."),
+        OptionSpec::flag("disable-rack-aware", "With --generate: ignore the racks of brokers."),
         OptionSpec::flag(
             "disallow-replication-factor-change",
-            "With --execute: refuse other numbers of replicas than there are.",
+            "With --execute: reject a plan that changes a replication factor.",
         ),
-        OptionSpec::flag("execute", "Begin to move partitions."),
+        OptionSpec::optional(
+            "drain-broker",
+            "ID,...",
+            "Move all replicas off these brokers. No other replica moves.",
+        ),
+        OptionSpec::flag("execute", "Start the reassignments of a plan."),
         OptionSpec::flag(
             "generate",
-            "Print where partitions lie and where they could; nothing moves.",
+            "Print the current assignment and a proposed one, without moving anything.",
         ),
         OptionSpec::HELP,
-        OptionSpec::flag("list", "List what is under way."),
-        OptionSpec::flag("preserve-throttles", "Leave throttles as they are."),
+        OptionSpec::flag(
+            "list",
+            "List the running reassignments; at a terminal with bytes, rate and time left.",
+        ),
+        OptionSpec::flag("preserve-throttles", "With --verify or --cancel: keep the throttles."),
         OptionSpec::optional(
             "reassignment-json-file",
             "FILE",
-            "Where partitions are to lie, as JSON: {\"partitions\": [{\"topic\": \"payments\", \
-             \"partition\": 0, \"replicas\": [1, 2], \"log_dirs\": [\"any\", \"/data/2\"]}], \
-             \"version\": 1}. The first replica is the preferred leader; log_dirs may be left out.",
+            "The plan, as JSON: {\"partitions\": [{\"topic\": \"payments\", \"partition\": 0, \
+             \"replicas\": [1, 2], \"log_dirs\": [\"any\", \"/data/2\"]}], \"version\": 1}. The \
+             first replica is the preferred leader; log_dirs is optional.",
         ),
         OptionSpec::optional(
             "replica-alter-log-dirs-throttle",
             "BYTES_PER_SECOND",
-            "With --execute: how fast replicas move between the log directories of a broker.",
+            "With --execute: limit the rate of moves between the log directories of a broker.",
         ),
         OptionSpec::optional(
             "replication-factor",
             "NUMBER",
-            "Give every partition so many replicas, those of internal topics too.",
+            "Set the replication factor of the topics named by --topic. Without --topic, of all \
+             topics, including internal ones.",
         ),
         OptionSpec::optional(
             "throttle",
             "BYTES_PER_SECOND",
-            "With --execute or --replication-factor: how fast partitions move between brokers.",
+            "With --execute, --drain-broker or --replication-factor: limit the rate at which each \
+             broker sends and fetches the moving replicas.",
         ),
         OptionSpec::optional(
             "timeout",
             "MS",
-            "How long a move to a log directory may take to begin; 10000 by default.",
+            "Time to wait for a move to a log directory to start. Default: 10000.",
+        ),
+        OptionSpec::optional(
+            "topic",
+            "TOPIC,...",
+            "With --replication-factor: change only these topics.",
         ),
         OptionSpec::optional(
             "topics-to-move-json-file",
@@ -71,9 +87,14 @@ pub(crate) const TOOL: Tool = Tool {
         ),
         OptionSpec::flag(
             "verify",
-            "Say how far it is; where nothing is under way any more, throttles are removed.",
+            "Show the status of a plan. Removes the throttles if no reassignment is running.",
         ),
         OptionSpec::VERSION,
+        OptionSpec::flag(
+            "wait",
+            "Show bytes, rate and time left until the reassignments are over, and then remove a \
+             throttle that this command has set. Not with --generate or --cancel.",
+        ),
     ],
 };
 
@@ -86,16 +107,18 @@ pub(super) enum Action {
     Cancel,
     List,
     SetReplicationFactor,
+    Drain,
 }
 
 /// Those of Kafka's tool come first.
-const ACTIONS: [(&str, Action); 6] = [
+const ACTIONS: [(&str, Action); 7] = [
     ("generate", Action::Generate),
     ("execute", Action::Execute),
     ("verify", Action::Verify),
     ("cancel", Action::Cancel),
     ("list", Action::List),
     ("replication-factor", Action::SetReplicationFactor),
+    ("drain-broker", Action::Drain),
 ];
 const KAFKA_ACTION_COUNT: usize = 5;
 
@@ -104,7 +127,7 @@ impl Action {
         match self {
             Self::Generate => &["topics-to-move-json-file", "broker-list"],
             Self::Execute | Self::Verify | Self::Cancel => &["reassignment-json-file"],
-            Self::List | Self::SetReplicationFactor => &[],
+            Self::List | Self::SetReplicationFactor | Self::Drain => &[],
         }
     }
 
@@ -119,13 +142,17 @@ impl Action {
                 "replica-alter-log-dirs-throttle",
                 "timeout",
                 "disallow-replication-factor-change",
+                "wait",
             ],
-            Self::SetReplicationFactor => &["additional", "bootstrap-server", "throttle"],
-            Self::Verify => &["bootstrap-server", "preserve-throttles"],
+            Self::SetReplicationFactor => {
+                &["additional", "bootstrap-server", "throttle", "topic", "wait"]
+            }
+            Self::Drain => &["additional", "bootstrap-server", "throttle", "wait"],
+            Self::Verify => &["bootstrap-server", "preserve-throttles", "wait"],
             Self::Cancel => {
                 &["bootstrap-server", "bootstrap-controller", "preserve-throttles", "timeout"]
             }
-            Self::List => &["bootstrap-server", "bootstrap-controller"],
+            Self::List => &["bootstrap-server", "bootstrap-controller", "wait"],
         }
     }
 }

@@ -5,11 +5,13 @@ use std::fmt;
 
 use anyhow::{Result, bail};
 
-use crate::json_file::{self, Object};
+use crate::json_file::{self, Field};
 use crate::listed_offsets::{Partition, name};
 
 /// The name for any log directory.
 pub(super) const ANY: &str = "any";
+
+const NOT_JSON: &str = "The file is not a valid JSON";
 
 /// The new replicas of partitions.
 #[derive(Debug, PartialEq, Eq)]
@@ -37,28 +39,42 @@ impl Plan {
     /// # Errors
     /// When the text is no such file.
     pub(super) fn parse(text: &str) -> Result<Self> {
-        let json = json_file::parse(text, "The file is not a valid JSON")?;
+        Self::of(&json_file::parse(text, NOT_JSON)?.root_of_version_1()?.objects("partitions")?)
+    }
+
+    /// Parses a plan to be executed: it is not empty and names nothing twice.
+    ///
+    /// # Errors
+    /// When the text is not such a plan.
+    pub(super) fn parse_executable(text: &str) -> Result<Self> {
+        let json = json_file::parse(text, NOT_JSON)?;
+        let entries = json.root_of_version_1()?.objects("partitions")?;
+        let plan = Self::of(&entries)?;
+        plan.check(&entries)?;
+        Ok(plan)
+    }
+
+    fn of(entries: &[Field<'_>]) -> Result<Self> {
         let mut plan = Self { partitions: Vec::new(), directories: BTreeMap::new() };
-        for entry in Object::of_version_1(&json)?.objects("partitions")? {
+        for entry in entries {
             plan.add(entry)?;
         }
         Ok(plan)
     }
 
-    fn add(&mut self, entry: Object<'_>) -> Result<()> {
+    fn add(&mut self, entry: &Field<'_>) -> Result<()> {
         let partition = entry.partition()?;
-        let replicas = json_file::array(entry.field("replicas")?)?.iter();
-        let replicas: Vec<i32> = replicas.map(json_file::integer).collect::<Result<_>>()?;
-        if let Some(directories) = entry.get("log_dirs") {
-            let directories = json_file::array(directories)?.iter();
+        let replicas = entry.field("replicas")?.elements()?;
+        let replicas: Vec<i32> = replicas.iter().map(Field::integer).collect::<Result<_>>()?;
+        if let Some(field) = entry.get("log_dirs") {
             let directories: Vec<&str> =
-                directories.map(json_file::string).collect::<Result<_>>()?;
+                field.elements()?.iter().map(Field::string).collect::<Result<_>>()?;
             if directories.len() != replicas.len() {
                 let (name, directories) = (name(&partition), directories.join(", "));
-                bail!(
+                return Err(field.error(format!(
                     "Size of replicas list {replicas:?} is different from size of log dirs list \
                      [{directories}] for partition {name}"
-                );
+                )));
             }
             for (broker, directory) in replicas.iter().zip(directories) {
                 let replica = Replica { broker: *broker, partition: partition.clone() };
@@ -71,35 +87,35 @@ impl Plan {
         Ok(())
     }
 
-    /// The brokers of each partition, if the plan is not empty and names nothing twice.
-    ///
-    /// # Errors
-    /// When there is nothing to do, or something stands there twice.
-    pub(super) fn targets(&self) -> Result<BTreeMap<Partition, Vec<i32>>> {
+    /// Checks in the order of Kafka's tool. `entries` has the object of each partition.
+    fn check(&self, entries: &[Field<'_>]) -> Result<()> {
         if self.partitions.is_empty() {
             bail!("Partition reassignment list cannot be empty");
         }
-        if self.partitions.iter().any(|(_, replicas)| replicas.is_empty()) {
-            bail!("Partition replica list cannot be empty");
+        let all = || self.partitions.iter().zip(entries);
+        if let Some((_, entry)) = all().find(|((_, replicas), _)| replicas.is_empty()) {
+            return Err(entry.field("replicas")?.error("Partition replica list cannot be empty"));
         }
-        let names = self.partitions.iter().map(|(partition, _)| name(partition));
-        let twice = duplicates(names);
-        if !twice.is_empty() {
-            let twice = twice.join(",");
-            bail!("Partition reassignment contains duplicate topic partitions: {twice}");
+        let mut seen = BTreeSet::new();
+        if let Some((_, entry)) = all().find(|((partition, _), _)| !seen.insert(partition)) {
+            let twice = duplicates(all().map(|((partition, _), _)| name(partition))).join(",");
+            let message = "Partition reassignment contains duplicate topic partitions";
+            return Err(entry.error(format!("{message}: {twice}")));
         }
-        let repeating = self.partitions.iter().filter_map(|(partition, replicas)| {
+        let repeating = all().filter_map(|((partition, replicas), entry)| {
             let twice = duplicates(replicas.iter().copied());
             let twice: Vec<String> = twice.iter().map(ToString::to_string).collect();
             let (partition, twice) = (name(partition), twice.join(","));
             (!twice.is_empty())
-                .then(|| format!("{partition} contains multiple entries for {twice}"))
+                .then(|| (format!("{partition} contains multiple entries for {twice}"), entry))
         });
-        let repeating = repeating.collect::<Vec<_>>().join(". ");
-        if !repeating.is_empty() {
-            bail!("Partition replica lists may not contain duplicate entries: {repeating}");
+        let (repeating, entries): (Vec<_>, Vec<_>) = repeating.unzip();
+        if let Some(entry) = entries.first() {
+            let message = "Partition replica lists may not contain duplicate entries";
+            let message = format!("{message}: {}", repeating.join(". "));
+            return Err(entry.field("replicas")?.error(message));
         }
-        Ok(self.partitions.iter().cloned().collect())
+        Ok(())
     }
 }
 
@@ -119,12 +135,11 @@ mod tests {
     use super::*;
 
     fn plan(partitions: &str) -> Result<Plan> {
-        Plan::parse(&format!(r#"{{"version": 1, "partitions": [{partitions}]}}"#))
+        Plan::parse_executable(&format!(r#"{{"version": 1, "partitions": [{partitions}]}}"#))
     }
 
     fn refusal(partitions: &str) -> String {
-        let refused = plan(partitions).and_then(|plan| plan.targets());
-        refused.unwrap_err().to_string()
+        plan(partitions).unwrap_err().to_string()
     }
 
     #[test]
@@ -135,12 +150,26 @@ mod tests {
         );
         let plan = plan.unwrap();
         let b_0 = ("b".to_owned(), 0);
-        let targets = [(("a".to_owned(), 3), vec![1]), (b_0.clone(), vec![2, 1])];
-        assert_eq!(plan.targets().unwrap(), BTreeMap::from(targets));
+        let targets = [(b_0.clone(), vec![2, 1]), (("a".to_owned(), 3), vec![1])];
+        assert_eq!(plan.partitions, targets);
         let replica = Replica { broker: 1, partition: b_0 };
         assert_eq!(replica.to_string(), "b-0-1");
         let directories = BTreeMap::from([(replica, "/d".to_owned())]);
         assert_eq!(plan.directories, directories);
+    }
+
+    #[test]
+    fn a_refusal_knows_the_line_and_field() {
+        let check = |second: &str, field: &str| {
+            let first = r#"{"topic": "a", "partition": 0, "replicas": [1]}"#;
+            let error = plan(&format!("\n{first},\n{{\"topic\": \"a\", {second}}}")).unwrap_err();
+            assert_eq!(json_file::place_of(&error), format!("line 3, field partitions[1]{field}"));
+        };
+        check(r#""partition": 0, "replicas": [1]"#, "");
+        check(r#""partition": 1, "replicas": []"#, ".replicas");
+        check(r#""partition": 1, "replicas": [2, 2]"#, ".replicas");
+        check(r#""partition": 1, "replicas": [2, "3"]"#, ".replicas[1]");
+        check(r#""partition": 1, "replicas": [2], "log_dirs": []"#, ".log_dirs");
     }
 
     #[test]

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use anyhow::Result;
 use client::exception::Exception;
-use client::krafka::admin::DescribeTopicsOptions;
+use client::krafka::admin::{DescribeTopicsOptions, ListTopicsOptions};
 
 use super::directories::directories_of;
 use super::plan::Replica;
@@ -36,6 +36,18 @@ pub(super) async fn current(
         }
     }
     Ok(replicas)
+}
+
+/// The brokers of all partitions, including those of internal topics.
+///
+/// # Errors
+/// When the cluster refuses.
+pub(super) async fn of_all_topics(
+    cluster: &Administration<'_>,
+) -> Result<BTreeMap<Partition, Vec<i32>>> {
+    let options = ListTopicsOptions::default().include_internal(true);
+    let topics = cluster.brokers()?.list_topics(options).await?;
+    current(cluster, &topics.iter().collect()).await
 }
 
 /// The brokers of the partitions of topics that must exist.

@@ -9,7 +9,8 @@ use super::assignment::join;
 use super::directories::directories_of;
 use super::plan::Plan;
 use super::replica_directories::{COMPLETED, IN_PROGRESS, INACTIVE};
-use super::{replicas, throttles};
+use super::wait::Remaining;
+use super::{progress, replicas, throttles};
 use crate::administration::{Administration, Reassignment};
 use crate::json_line::Object;
 use crate::listed_offsets::{Partition, name};
@@ -43,6 +44,10 @@ pub(super) async fn run(
     })?;
     let is_moving =
         !under_way.is_empty() || by_replica.values().any(|directories| directories.is_moving());
+    if is_moving && out.is_terminal() {
+        let remaining = Remaining::of(cluster, under_way, Some(plan)).await?;
+        progress::print_at_terminal(cluster, remaining.destinations, out).await?;
+    }
     if is_moving || keeps_throttles {
         return Ok(());
     }

@@ -1,6 +1,7 @@
 //! `--describe`: requests all that the description of topics needs.
 
 use std::collections::{BTreeMap, BTreeSet, HashMap};
+use std::time::Duration;
 
 use anyhow::Result;
 use client::admin::AdminClient;
@@ -17,11 +18,16 @@ use protocol::uuid::UuidError;
 
 use super::Selection;
 use super::described_topic::{Config, Filter, Partition, Reassignment, Topic};
+use crate::cluster::is_quorum_missing;
 use crate::shell::arguments::jopt::Parsed;
 use crate::shell::output::Output;
 
 /// The source of default values (KIP-226).
 const DEFAULT_CONFIG: i8 = 5;
+
+/// Without an active controller, Klamm's brokers list reassignments from their own metadata after
+/// 3 s, and Kafka's never respond.
+const TIMEOUT_WITHOUT_QUORUM: Duration = Duration::from_secs(5);
 
 /// The arguments of a description, besides the selection of topics.
 #[derive(Debug)]
@@ -112,20 +118,25 @@ async fn describe_topics(admin: &AdminClient, names: Vec<String>) -> Result<Vec<
     Ok(by_name.into_values().collect::<Result<_, _>>()?)
 }
 
-/// The present reassignments; none if brokers do not support the request or refuse it.
+/// The current reassignments; none if brokers do not support the request or deny it, or if they
+/// wait in vain for a controller.
 async fn reassignments(admin: &AdminClient, topics: &[TopicDescription]) -> Result<Reassignments> {
     let partitions = topics.iter().flat_map(|topic| {
         let indexes = topic.partitions.iter().map(|each| each.partition);
         indexes.map(|index| TopicPartition::new(topic.name.clone(), index))
     });
     let partitions = partitions.collect();
-    let options = ListPartitionReassignmentsOptions::default().partitions(partitions);
+    let mut options = ListPartitionReassignmentsOptions::default().partitions(partitions);
+    if is_quorum_missing() {
+        options = options.timeout(TIMEOUT_WITHOUT_QUORUM);
+    }
     match admin.list_partition_reassignments(options).await {
         Ok(reassignments) => Ok(reassignments),
         Err(error) => match Exception::of(&error).class {
             "UnsupportedVersionException" | "ClusterAuthorizationException" => {
                 Ok(Reassignments::new())
             }
+            "TimeoutException" if is_quorum_missing() => Ok(Reassignments::new()),
             _ => Err(error.into()),
         },
     }

@@ -2,6 +2,7 @@
 
 use crate::shell::arguments::jopt::{Parsed, Tool};
 use crate::shell::arguments::{OptionSpec, UsageError, clash, missing_option};
+use crate::shell::words::quote;
 
 /// The options for actions, of which exactly one is given.
 const ACTIONS: [&str; 5] = ["create", "list", "alter", "describe", "delete"];
@@ -15,87 +16,86 @@ const PARTITION_FILTERS: [&str; 4] = [
 ];
 
 pub(crate) const TOOL: Tool =
-    Tool { about: "Creates, lists, describes, changes and deletes topics.", options: OPTIONS };
+    Tool { about: "Creates, lists, describes, alters and deletes topics.", options: OPTIONS };
 
 const OPTIONS: &[OptionSpec] = &[
-    OptionSpec::optional("bootstrap-server", "HOST:PORT,...", "Brokers of the cluster; required."),
+    OptionSpec::optional(
+        "bootstrap-server",
+        "HOST:PORT,...",
+        "The brokers to connect to. Required.",
+    ),
     OptionSpec::optional("command-config", "FILE", "A properties file for the admin client."),
     OptionSpec::flag("create", "Create a topic."),
     OptionSpec::flag("list", "Print the names of topics."),
     OptionSpec::flag("describe", "Show topics and their partitions."),
     OptionSpec::flag(
         "alter",
-        "Add partitions to topics. Their configuration is changed with kafka-configs.",
+        "Add partitions to topics. For configurations use kafka-configs (klamm configs), and for \
+         the replication factor klamm reassign-partitions.",
     ),
     OptionSpec::flag("delete", "Delete topics."),
     OptionSpec::optional(
         "topic",
         "TOPIC",
-        "With --create the topic; otherwise a regular expression for the whole name, or several \
-         with commas between.",
+        "With --create, the topic name. Otherwise a regular expression for the whole name, or a \
+         comma-separated list of them.",
     ),
-    OptionSpec::optional("topic-id", "ID", "The id of the topic to describe; goes before --topic."),
+    OptionSpec::optional(
+        "topic-id",
+        "ID",
+        "The id of the topic to describe. Takes precedence over --topic.",
+    ),
     OptionSpec::optional(
         "config",
         "NAME=VALUE",
-        "With --create: a configuration of the topic's own; may be given several times.",
+        "With --create: a topic configuration override. Can be repeated.",
     ),
-    OptionSpec::optional("delete-config", "NAME", "Has had no effect since Apache Kafka 4.0."),
+    OptionSpec::optional("delete-config", "NAME", "Ignored, as in Apache Kafka since 4.0."),
     OptionSpec::optional(
         "partitions",
         "COUNT",
-        "How many partitions the topic gets, or is to have altogether; a new topic gets the \
-         brokers' default otherwise. Records with keys go to other partitions when their number \
-         changes.",
+        "The total number of partitions. Default for a new topic: num.partitions. Adding \
+         partitions changes which partition a key maps to.",
     ),
     OptionSpec::optional(
         "replication-factor",
         "COUNT",
-        "With --create: how many brokers have each partition; the brokers' default otherwise.",
+        "With --create: the number of replicas of each partition. Default: \
+         default.replication.factor.",
     ),
     OptionSpec::optional(
         "replica-assignment",
         "BROKER:BROKER,BROKER:BROKER,...",
-        "The brokers of each partition, its preferred leader first; those that exist as well.",
+        "The replicas of each partition, the preferred leader first. With --alter, include the \
+         existing partitions.",
     ),
     OptionSpec::flag(
         "under-replicated-partitions",
-        "Describe only partitions some of whose replicas are not in sync.",
+        "Describe only partitions with a replica that is not in the ISR.",
     ),
-    OptionSpec::flag(
-        "unavailable-partitions",
-        "Describe only partitions without a leader that is there.",
-    ),
+    OptionSpec::flag("unavailable-partitions", "Describe only partitions without a live leader."),
     OptionSpec::flag(
         "under-min-isr-partitions",
-        "Describe only partitions with fewer replicas in sync than min.insync.replicas.",
+        "Describe only partitions whose ISR is smaller than min.insync.replicas.",
     ),
     OptionSpec::flag(
         "at-min-isr-partitions",
-        "Describe only partitions with just as many replicas in sync as min.insync.replicas.",
+        "Describe only partitions whose ISR size equals min.insync.replicas.",
     ),
     OptionSpec::flag(
         "topics-with-overrides",
-        "Describe only topics with configurations that are not the default, and not their \
-         partitions.",
+        "Describe only topics with non-default configurations, without their partitions.",
     ),
     OptionSpec::flag(
         "if-exists",
-        "With --alter, --delete or --describe: no such topic is no failure.",
+        "With --alter, --delete or --describe: succeed if the topic does not exist.",
     ),
-    OptionSpec::flag(
-        "if-not-exists",
-        "With --create: that the topic exists already is no failure.",
-    ),
-    OptionSpec::flag(
-        "exclude-internal",
-        "With --list or --describe: leave the brokers' own topics out.",
-    ),
+    OptionSpec::flag("if-not-exists", "With --create: succeed if the topic already exists."),
+    OptionSpec::flag("exclude-internal", "With --list or --describe: exclude internal topics."),
     OptionSpec::optional(
         "partition-size-limit-per-response",
         "COUNT",
-        "How many partitions one answer of a broker may hold. Taken, and without effect: answers \
-         hold at most 2000.",
+        "Ignored: a response holds at most 2000 partitions.",
     ),
     OptionSpec::VERSION,
     OptionSpec::HELP,
@@ -145,6 +145,17 @@ fn contradiction(parsed: &Parsed) -> Option<String> {
              \"[alter]\" (the kafka-configs tool alters topic configurations)"
                 .to_owned(),
         );
+    }
+    if action == "alter" && has("replication-factor") {
+        let value = |long| quote(parsed.values.last(long).unwrap_or_default());
+        return Some(format!(
+            "{}. To change the replication factor: klamm reassign-partitions --bootstrap-server \
+             {} --topic {} --replication-factor {} --wait",
+            clash("replication-factor", action),
+            value("bootstrap-server"),
+            value("topic"),
+            value("replication-factor")
+        ));
     }
     if action == "alter" && !has("partitions") {
         return Some(missing_option("partitions"));
@@ -230,8 +241,7 @@ mod tests {
         };
         check("--describe --config a=b", "config", "describe");
         check("--list --partitions 1", "partitions", "list");
-        let alter = "--alter --partitions 2 --replication-factor 1";
-        check(alter, "replication-factor", "alter");
+        check("--list --replication-factor 1", "replication-factor", "list");
         check("--create --if-exists", "if-exists", "create");
         check("--delete --if-not-exists", "if-not-exists", "delete");
         check("--delete --exclude-internal", "exclude-internal", "delete");
@@ -241,6 +251,14 @@ mod tests {
         check("--list --unavailable-partitions", filter, "list");
         let both = "--describe --unavailable-partitions --topics-with-overrides";
         check(both, filter, "topics-with-overrides");
+    }
+
+    #[test]
+    fn altering_the_replication_factor_points_to_the_command_for_it() {
+        let refusal = refused("--bootstrap-server b:1 --alter --topic t --replication-factor 3");
+        let command = "klamm reassign-partitions --bootstrap-server b:1 --topic t \
+                       --replication-factor 3 --wait";
+        assert!(refusal.ends_with(command), "{refusal}");
     }
 
     #[test]

@@ -4,7 +4,7 @@ use crate::shell::arguments::OptionSpec;
 use crate::shell::arguments::argparse::{Subcommand, Tool};
 
 pub(crate) static TOOL: Tool = Tool {
-    about: "Shows the transactions of producers, and ends those that hang.",
+    about: "Lists and describes transactions, and finds and aborts hanging ones.",
     before: Subcommand {
         options: &[
             OptionSpec { short: Some('v'), ..OptionSpec::VERSION },
@@ -17,17 +17,18 @@ pub(crate) static TOOL: Tool = Tool {
     subcommands: &[
         Subcommand {
             name: "list",
-            about: "List the transactions that coordinators know.",
+            about: "List the transactions known to the coordinators.",
             options: &[
                 OptionSpec::optional(
                     "duration-filter",
                     "DURATION_FILTER",
-                    "Only those that have been open for longer, in milliseconds; all if negative.",
+                    "Only transactions open for longer than this many milliseconds; all if \
+                     negative.",
                 ),
                 OptionSpec::optional(
                     "transactional-id-pattern",
                     "TRANSACTIONAL_ID_PATTERN",
-                    "Only those whose transactional ids match this regular expression.",
+                    "Only transactional ids that match this regular expression.",
                 ),
             ],
             exclusive: &[],
@@ -44,12 +45,12 @@ pub(crate) static TOOL: Tool = Tool {
         },
         Subcommand {
             name: "describe-producers",
-            about: "Describe the producers that write to a partition.",
+            about: "Describe the active producers of a partition.",
             options: &[
                 OptionSpec::optional(
                     "broker-id",
                     "BROKER_ID",
-                    "Ask the replica on this broker, instead of the leader.",
+                    "Query the replica on this broker instead of the leader.",
                 ),
                 TOPIC,
                 PARTITION,
@@ -58,19 +59,19 @@ pub(crate) static TOOL: Tool = Tool {
         },
         Subcommand {
             name: "abort",
-            about: "Abort a transaction that hangs, in one partition.",
+            about: "Abort a hanging transaction in one partition.",
             options: &[
                 TOPIC,
                 PARTITION,
                 OptionSpec::optional(
                     "start-offset",
                     "START_OFFSET",
-                    "The offset at which the transaction begins; with it nothing else is needed.",
+                    "The first offset of the transaction, which is enough to identify it.",
                 ),
                 OptionSpec::optional(
                     "producer-id",
                     "PRODUCER_ID",
-                    "For brokers before 3.0, instead of the offset: the id of the producer.",
+                    "The producer id, instead of --start-offset for brokers before 3.0.",
                 ),
                 OptionSpec::optional(
                     "producer-epoch",
@@ -87,18 +88,17 @@ pub(crate) static TOOL: Tool = Tool {
         },
         Subcommand {
             name: "find-hanging",
-            about: "Find open transactions that no coordinator will end.",
+            about: "Find open transactions that no coordinator will complete.",
             options: &[
                 OptionSpec::optional(
                     "broker-id",
                     "BROKER_ID",
-                    "Look at the replicas on this broker.",
+                    "Search the replicas on this broker.",
                 ),
                 OptionSpec::optional(
                     "max-transaction-timeout",
                     "MAX_TRANSACTION_TIMEOUT",
-                    "Leave out transactions that have been written to within these minutes; 15 \
-                     unless this is given.",
+                    "Ignore transactions written to within this many minutes. Default: 15.",
                 ),
                 TOPIC.not_required(),
                 PARTITION.not_required(),
@@ -113,7 +113,7 @@ pub(crate) static TOOL: Tool = Tool {
                 OptionSpec::required(
                     "transactional-id",
                     "TRANSACTIONAL_ID",
-                    "The same, spelled as the other commands do.",
+                    "An alias of --transactionalId.",
                 ),
             ],
             exclusive: &["transactionalId", "transactional-id"],
@@ -124,4 +124,4 @@ pub(crate) static TOOL: Tool = Tool {
 const TOPIC: OptionSpec = OptionSpec::required("topic", "TOPIC", "The topic.");
 
 const PARTITION: OptionSpec =
-    OptionSpec::required("partition", "PARTITION", "The number of the partition.");
+    OptionSpec::required("partition", "PARTITION", "The partition number.");

@@ -4,7 +4,7 @@ use client::transactions::{ActiveProducer, DescribedTransaction, ListedTransacti
 use serde_json::{Value, json};
 
 use super::hanging::Candidate;
-use crate::shell::output::{Cell, Column, Layout, Table, Width};
+use crate::shell::output::{Cell, Column, Layout, Table};
 
 const MINUTE_MS: i64 = 60_000;
 
@@ -27,7 +27,7 @@ pub(super) fn listed(transactions: &[ListedTransaction]) -> Table {
             Cell::of(each.state.as_str()),
         ]
     });
-    table(&columns, rows)
+    table(&columns, &["transactionalId", "state"], rows)
 }
 
 /// A transaction at this time.
@@ -58,7 +58,7 @@ pub(super) fn described(id: &str, transaction: &DescribedTransaction, now_ms: i6
         number_or_none(transaction.start_ms.map(|start_ms| now_ms - start_ms)),
         Cell::with_text(partitions.collect::<Value>(), names.join(",")),
     ];
-    table(&columns, [row])
+    table(&columns, &["state", "durationMs", "partitions"], [row])
 }
 
 /// The producers of a partition.
@@ -81,7 +81,7 @@ pub(super) fn producers(producers: &[ActiveProducer]) -> Table {
             number_or_none(producer.transaction_start),
         ]
     });
-    table(&columns, rows)
+    table(&columns, &["producerId", "transactionStartOffset"], rows)
 }
 
 /// Hanging transactions at this time.
@@ -108,7 +108,7 @@ pub(super) fn hanging(transactions: &[Candidate], now_ms: i64) -> Table {
             Cell::of((now_ms - producer.last_timestamp) / MINUTE_MS),
         ]
     });
-    table(&columns, rows)
+    table(&columns, &["topic", "partition", "startOffset", "durationMinutes"], rows)
 }
 
 fn number_or_none(number: Option<i64>) -> Cell {
@@ -120,13 +120,15 @@ fn number_or_minus_one(number: Option<i64>) -> Cell {
 }
 
 /// A table whose columns are as wide as their longest value, each with a tab behind it.
+/// `essential` has the JSON names of those that a narrow terminal keeps.
 fn table(
     columns: &[(&'static str, &'static str)],
+    essential: &[&str],
     rows: impl IntoIterator<Item = Vec<Cell>>,
 ) -> Table {
-    let columns = columns.iter().map(|(json, heading)| {
-        let width = Width::AtLeast(heading.len());
-        Column::new(json, heading, width)
+    let columns = columns.iter().map(|(json, heading)| Column {
+        is_essential: essential.contains(json),
+        ..Column::fitted(json, heading)
     });
     Table {
         layout: Layout::Headed {

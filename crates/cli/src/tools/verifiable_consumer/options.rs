@@ -11,51 +11,52 @@ use crate::shell::arguments::{OptionSpec, Values};
 
 pub(crate) static TOOL: Subcommand = Subcommand {
     name: "",
-    about: "Reads a topic as a member of a group, and tells as JSON of partitions that come and \
-            go, of records and of committed offsets: for tests.",
+    about: "Reads a topic as a member of a group, and prints assignments, revocations, records and \
+            commits as JSON events, for system tests.",
     options: &[
-        OptionSpec::required("topic", "TOPIC", "What is read."),
+        OptionSpec::required("topic", "TOPIC", "The topic to read."),
         OptionSpec::optional(
             "group-protocol",
             "classic|consumer",
-            "classic, which is the default, or consumer.",
+            "classic or consumer. Default: classic.",
         ),
         OptionSpec::optional(
             "group-remote-assignor",
             "NAME",
-            "Who divides the partitions, in the protocol consumer.",
+            "The server-side assignor, with the consumer protocol.",
         ),
-        OptionSpec::required("group-id", "GROUP", "The group."),
-        OptionSpec::optional("group-instance-id", "ID", "Makes it a static member."),
+        OptionSpec::required("group-id", "GROUP", "The consumer group id."),
+        OptionSpec::optional("group-instance-id", "ID", "The instance id of a static member."),
         OptionSpec::optional(
             "max-messages",
             "COUNT",
-            "How many records; -1, the default, for no end.",
+            "The number of records to read. Default: -1, for no limit.",
         ),
         OptionSpec::optional(
             "session-timeout",
             "MS",
-            "The session timeout; not in the protocol consumer.",
+            "The session timeout. Not supported with the consumer protocol.",
         ),
-        OptionSpec::flag("verbose", "Tell of each record."),
-        OptionSpec::flag("enable-autocommit", "Leave the commits to the consumer."),
+        OptionSpec::flag("verbose", "Print an event for each record."),
+        OptionSpec::flag("enable-autocommit", "Commit offsets automatically."),
         OptionSpec::optional(
             "close-timeout",
             "MS",
-            "How long the consumer may take to leave the group at the end; 30000.",
+            "Maximum time to leave the group on exit. Default: 30000.",
         ),
         OptionSpec::optional(
             "reset-policy",
             "earliest|latest|none",
-            "Where to begin without a committed offset: earliest, the default, latest or none.",
+            "Where to start without a committed offset: earliest, latest or none. Default: \
+             earliest.",
         ),
         OptionSpec::optional(
             "assignment-strategy",
             "CLASS",
-            "How partitions are divided, in the protocol classic; RangeAssignor.",
+            "The assignor, with the classic protocol. Default: RangeAssignor.",
         ),
         OptionSpec::optional("consumer.config", "FILE", "Deprecated: use --command-config."),
-        OptionSpec::optional("command-config", "FILE", "A file with properties of the consumer."),
+        OptionSpec::optional("command-config", "FILE", "A properties file for the consumer."),
         OptionSpec::BOOTSTRAP_SERVER,
     ],
     exclusive: &[],

@@ -11,38 +11,39 @@ use super::events::Sent;
 
 pub(crate) static TOOL: Subcommand = Subcommand {
     name: "",
-    about: "Sends the numbers from 0 on to a topic, and tells as JSON what becomes of each record: \
-            for tests, which compare that with what consumers see.",
+    about: "Writes increasing numbers to a topic, and prints the result for each record as a JSON \
+            event, so that system tests can compare it with what consumers read.",
     options: &[
-        OptionSpec::required("topic", "TOPIC", "Where the records go."),
+        OptionSpec::required("topic", "TOPIC", "The topic to write to."),
         OptionSpec::optional(
             "max-messages",
             "COUNT",
-            "How many records; -1, the default, for no end.",
+            "The number of records to send. Default: -1, for no limit.",
         ),
         OptionSpec::optional(
             "throughput",
             "COUNT",
-            "Records a second, about; -1, the default, for no limit.",
+            "The approximate number of records per second. Default: -1, for no limit.",
         ),
-        OptionSpec::optional("acks", "ACKS", "0, 1 or -1, which is the default and all."),
+        OptionSpec::optional("acks", "ACKS", "The producer's acks: 0, 1 or -1 (all). Default: -1."),
         OptionSpec::optional("producer.config", "FILE", "Deprecated: use --command-config."),
         OptionSpec::optional(
             "message-create-time",
             "MS",
-            "The time of the first record, since 1970; -1, the default, for the present.",
+            "The timestamp of the first record, in milliseconds since 1970. Default: -1, for the \
+             current time.",
         ),
         OptionSpec::optional(
             "value-prefix",
             "NUMBER",
-            "What stands before each value, with a dot.",
+            "A prefix for each value, separated from it by a dot.",
         ),
         OptionSpec::optional(
             "repeating-keys",
             "COUNT",
-            "Keys are numbers from 0 on, below this one, over and over.",
+            "Cycle through the keys from 0 up to, but excluding, this number.",
         ),
-        OptionSpec::optional("command-config", "FILE", "A file with properties of the producer."),
+        OptionSpec::optional("command-config", "FILE", "A properties file for the producer."),
         OptionSpec::BOOTSTRAP_SERVER,
     ],
     exclusive: &[],

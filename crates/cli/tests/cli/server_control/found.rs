@@ -73,6 +73,9 @@ fn two_nodes_are_shown_with_all_that_is_known_of_them() {
             "listeners": [listener("PLAINTEXT", ports[0]), listener("CONTROLLER", ports[1])],
             "logDirs": [data],
             "metadataLogDir": data,
+            "offlineLogDirs": [],
+            "isVoter": true,
+            "hasActiveController": true,
             "startedMs": started_ms,
             "memoryAnonymousBytes": node["memoryAnonymousBytes"],
             "configFile": null,
@@ -112,7 +115,8 @@ fn a_node_that_was_killed_is_not_there_any_more() {
     node.kill();
     assert_eq!(stage.server("status").code, Some(3));
     assert_eq!(stage.server("stop").failed(), "no node to stop\n");
-    assert_eq!(stage.server("restart").failed(), "no node to restart\n");
+    let refusal = "no node to restart; `klamm server start` starts one\n";
+    assert_eq!(stage.server("restart").failed(), refusal);
 }
 
 #[test]

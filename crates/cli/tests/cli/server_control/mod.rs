@@ -2,6 +2,7 @@
 
 mod clusters;
 mod found;
+mod health;
 mod restarting;
 mod stage;
 mod starting;

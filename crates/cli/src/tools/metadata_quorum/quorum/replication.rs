@@ -4,7 +4,7 @@ use anyhow::{Result, bail};
 use serde_json::Value;
 
 use super::{Quorum, Replica};
-use crate::shell::output::{Cell, Column, Layout, Table, Width};
+use crate::shell::output::{Cell, Column, Layout, Table};
 use crate::shell::terminal::Style;
 
 impl Quorum {
@@ -19,8 +19,10 @@ impl Quorum {
         let leader = self.leader()?;
         let replicas = self.replicas()?.into_iter();
         let rows = replicas.map(|(replica, status)| leader.row_of(replica, status, now_ms));
-        let column =
-            |json, heading: &'static str| Column::new(json, heading, Width::AtLeast(heading.len()));
+        let column = |json, heading| Column {
+            is_essential: matches!(json, "id" | "lag" | "status"),
+            ..Column::fitted(json, heading)
+        };
         Ok(Table {
             layout: Layout::Headed {
                 before: "",

@@ -71,10 +71,10 @@ impl Excerpt<'_> {
             layout: Layout::Labelled { before: "\t", separator: "\t", wraps: false },
             columns: vec![
                 Column::text_only("Topic", PLAIN),
-                Column::new("partition", "Partition", PLAIN),
-                Column::new("leader", "Leader", PLAIN),
+                Column::new("partition", "Partition", PLAIN).essential(),
+                Column::new("leader", "Leader", PLAIN).essential(),
                 Column::new("replicas", "Replicas", PLAIN),
-                Column::new("isr", "Isr", PLAIN),
+                Column::new("isr", "Isr", PLAIN).essential(),
                 Column::new("addingReplicas", "Adding Replicas", PLAIN),
                 Column::new("removingReplicas", "Removing Replicas", PLAIN),
                 Column::new("elr", "Elr", PLAIN),

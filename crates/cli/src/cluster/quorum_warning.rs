@@ -1,0 +1,83 @@
+//! The warning that the cluster has no active controller. Without it a tool would print stale
+//! metadata as if it were current, or wait in silence until its request times out.
+//!
+//! Admin tools check before their first request. Every tool also watches in the background, over
+//! connections of its own, for as long as it runs.
+//!
+//! Invariant: a process warns at most once, and the check never makes a tool fail.
+
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::time::Duration;
+
+use client::krafka::{Kafka, KafkaBuilder};
+use client::probe::Probe;
+use client::{Properties, connection};
+use tokio::time::{sleep, timeout};
+
+use super::quorum::QuorumState;
+use super::{SILENCE, warn};
+
+/// The time between two checks in the background.
+const INTERVAL: Duration = Duration::from_secs(10);
+
+static IS_CHECKED: AtomicBool = AtomicBool::new(false);
+static IS_WATCHED: AtomicBool = AtomicBool::new(false);
+static IS_REPORTED: AtomicBool = AtomicBool::new(false);
+
+/// Whether this process has found the quorum missing. Requests for the controller would time out.
+pub(crate) fn is_quorum_missing() -> bool {
+    IS_REPORTED.load(Ordering::Relaxed)
+}
+
+/// Checks the quorum, unless this process has done so already.
+pub(super) async fn check_once(kafka: &Kafka) {
+    if !IS_CHECKED.swap(true, Ordering::Relaxed) {
+        check(&Probe::new(kafka, SILENCE)).await;
+    }
+}
+
+/// Like [`check_once`], for a tool without a client. Also starts the watch.
+pub(super) async fn connect_and_check_once(servers: &str, properties: &Properties) {
+    if !IS_CHECKED.load(Ordering::Relaxed)
+        && let Ok(builder) = connection::builder(servers, properties)
+        && let Ok(Ok(kafka)) = timeout(SILENCE, builder.connect()).await
+    {
+        check_once(&kafka).await;
+    }
+    watch(servers, properties);
+}
+
+/// Starts the watch on the current runtime. Tools that finish within seconds never see it connect.
+pub(super) fn watch(servers: &str, properties: &Properties) {
+    if !IS_WATCHED.swap(true, Ordering::Relaxed)
+        && let Ok(builder) = connection::builder(servers, properties)
+    {
+        tokio::spawn(check_periodically(builder));
+    }
+}
+
+async fn check_periodically(builder: KafkaBuilder) {
+    sleep(SILENCE).await;
+    let Ok(kafka) = builder.connect().await else {
+        return;
+    };
+    let probe = Probe::new(&kafka, SILENCE);
+    // A client that may not describe the cluster asks only once: brokers log each denial.
+    while !is_quorum_missing() && !matches!(check(&probe).await, Some(QuorumState::Unknown(_))) {
+        sleep(INTERVAL).await;
+    }
+}
+
+/// Warns if the quorum is missing. Returns none if no broker responds.
+async fn check(probe: &Probe) -> Option<QuorumState> {
+    let address = probe.responding_broker().await?;
+    let state = QuorumState::describe(probe, &address).await;
+    if state == QuorumState::Missing && !IS_REPORTED.swap(true, Ordering::Relaxed) {
+        warn(format_args!(
+            "the broker at {address} reaches no active controller; a majority of the controllers \
+             may be down. Its metadata may be stale, and changes wait until the quorum is back. \
+             For details: klamm cluster health --bootstrap-server {address}"
+        ));
+    }
+    Some(state)
+}

@@ -1,0 +1,448 @@
+//! The problems of a cluster: a pure function of a snapshot.
+//!
+//! Invariants:
+//! - Findings are ordered by severity, and causes stand before their effects.
+//! - A partition counts in only one of offline, under the minimum ISR and under-replicated.
+//! - A check that could not run is reported, never passed in silence.
+
+#[cfg(test)]
+mod tests;
+
+use std::collections::BTreeSet;
+
+use crate::cluster::quorum::{Quorum, QuorumState};
+use crate::inspection::{BrokerReport, LogDir, PartitionState, Snapshot};
+use crate::listed_offsets::{Partition, name, some_names};
+use crate::measures::{bytes, count_of, duration, id_list};
+
+/// A directory is full with less than this and less than 1 % free: less than a few segments take.
+const FULL_BYTES: u64 = 256 << 20;
+/// A directory is nearly full with less than a tenth free.
+const NEARLY_FULL_DIVISOR: u64 = 10;
+/// A voter that is this many records behind is not just waiting for its next fetch.
+const VOTER_LAG_MAX: i64 = 10_000;
+
+/// The urgency of a finding, the highest first.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) enum Severity {
+    /// Clients are failing or blocked.
+    Critical,
+    /// Redundancy is reduced, or a failure is near.
+    Warning,
+    Info,
+}
+
+/// A problem, or a fact worth knowing.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(super) struct Finding {
+    pub(super) severity: Severity,
+    /// A stable name for scripts.
+    pub(super) check: &'static str,
+    pub(super) message: String,
+    pub(super) next_step: String,
+    pub(super) command: Option<String>,
+    pub(super) nodes: Vec<i32>,
+    pub(super) partitions: Vec<Partition>,
+}
+
+/// The condition of a partition's replicas.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum Condition {
+    /// Without a leader, or with one that does not respond.
+    Offline,
+    UnderMinIsr,
+    UnderReplicated,
+    InSync,
+}
+
+struct Findings<'a> {
+    snapshot: &'a Snapshot,
+    /// The options that connect a command to the cluster.
+    connection: &'a str,
+    found: Vec<Finding>,
+}
+
+/// All findings; `connection` has the options that connect a suggested command to the cluster.
+pub(super) fn findings(snapshot: &Snapshot, connection: &str) -> Vec<Finding> {
+    let mut findings = Findings { snapshot, connection, found: Vec::new() };
+    findings.check_quorum();
+    findings.check_brokers();
+    findings.check_unlisted_brokers();
+    findings.check_partitions();
+    findings.check_transactions();
+    findings.check_reassignments();
+    findings.check_leaders();
+    findings.found.sort_by_key(|finding| finding.severity);
+    findings.found
+}
+
+/// The condition of a partition. Replicas that a reassignment adds are not expected in the ISR.
+pub(super) fn condition(
+    snapshot: &Snapshot,
+    partition: &Partition,
+    state: &PartitionState,
+) -> Condition {
+    let is_silent = |id| snapshot.reports.get(&id).is_some_and(Result::is_err);
+    if state.leader.is_none_or(is_silent) {
+        return Condition::Offline;
+    }
+    // As in Kafka, the minimum is capped by the number of replicas.
+    let min_isr =
+        snapshot.min_isr.get(&partition.0).map_or(1, |min| state.replicas.len().min(*min));
+    if state.isr.len() < min_isr {
+        Condition::UnderMinIsr
+    } else if out_of_sync(snapshot, partition, state).next().is_some() {
+        Condition::UnderReplicated
+    } else {
+        Condition::InSync
+    }
+}
+
+/// The brokers whose replicas should be in the ISR and are not.
+pub(super) fn out_of_sync<'a>(
+    snapshot: &'a Snapshot,
+    partition: &Partition,
+    state: &'a PartitionState,
+) -> impl Iterator<Item = i32> + use<'a> {
+    let reassignment = snapshot.reassignments.as_ref().ok().and_then(|all| all.get(partition));
+    let adding = reassignment.map_or(&[][..], |reassignment| &reassignment.adding);
+    state.replicas.iter().copied().filter(move |id| !state.isr.contains(id) && !adding.contains(id))
+}
+
+impl Findings<'_> {
+    fn check_quorum(&mut self) {
+        match &self.snapshot.quorum {
+            QuorumState::Active(quorum) => self.check_voters(quorum),
+            QuorumState::Unknown(reason) => self.skip("The controller quorum", reason),
+            QuorumState::Missing => {
+                let message = "There is no active controller: a majority of the controllers is \
+                               down or unreachable. Leaders cannot fail over, topics cannot be \
+                               changed, and the metadata below may be stale.";
+                let next_step = "Start the controllers that are down; `klamm server status` on \
+                                 their machines shows which. If all run, check the network \
+                                 between them.";
+                self.add(Severity::Critical, "no-active-controller", message, next_step);
+            }
+        }
+    }
+
+    fn check_voters(&mut self, quorum: &Quorum) {
+        let up_count = quorum.voters.len() - quorum.voters_down().count();
+        let margin = if up_count <= quorum.majority() {
+            " One more controller failure stops the quorum."
+        } else {
+            ""
+        };
+        for voter in quorum.voters_down() {
+            let id = voter.id;
+            let mut observers = quorum.observers.iter();
+            if observers.any(|observer| observer.id == id && !observer.is_down()) {
+                let message = format!(
+                    "Controller {id} runs without a vote: its metadata directory is not the one \
+                     in the voter set, as after a disk replacement.{margin}"
+                );
+                let next_step = "Remove the old voter, then run `klamm metadata-quorum \
+                                 add-controller` with the node's configuration file.";
+                let command = self.command(
+                    "metadata-quorum",
+                    &format!(
+                        "remove-controller --controller-id {id} --controller-directory-id {}",
+                        voter.directory_id
+                    ),
+                );
+                let finding = self.add(Severity::Warning, "controller-no-vote", message, next_step);
+                (finding.command, finding.nodes) = (command, vec![id]);
+                continue;
+            }
+            let since = voter.silent_ms.map_or_else(
+                || "since its election".to_owned(),
+                |ms| format!("for {}", duration(ms.unsigned_abs() / 1000)),
+            );
+            let message =
+                format!("Voter {id} has not fetched from the active controller {since}.{margin}");
+            let next_step = format!("Start controller {id}, or check its log and its network.");
+            self.add(Severity::Warning, "voter-down", message, next_step).nodes = vec![id];
+        }
+        for voter in quorum.voters.iter().filter(|voter| !voter.is_down()) {
+            if let Some(lag) = voter.lag.filter(|lag| *lag > VOTER_LAG_MAX) {
+                let id = voter.id;
+                let message = format!("Voter {id} is {lag} records behind the active controller.");
+                let next_step = "Wait for it to catch up before restarting another controller.";
+                self.add(Severity::Warning, "voter-lagging", message, next_step).nodes = vec![id];
+            }
+        }
+    }
+
+    fn check_brokers(&mut self) {
+        let snapshot = self.snapshot;
+        for (&id, broker) in &snapshot.topology.brokers {
+            let address = &broker.address;
+            match snapshot.reports.get(&id) {
+                Some(Ok(report)) => self.check_report(id, report),
+                Some(Err(reason)) => {
+                    let message = format!("Broker {id} does not respond at {address}: {reason}");
+                    let next_step = "Start it if it is down. If it runs, check its log, its \
+                                     advertised.listeners and the network.";
+                    let finding =
+                        self.add(Severity::Warning, "broker-unreachable", message, next_step);
+                    finding.nodes = vec![id];
+                }
+                None => {
+                    let message = format!(
+                        "Broker {id} ({address}) is fenced: it is down, still starting, or cut \
+                         off from the controller."
+                    );
+                    let next_step = format!(
+                        "Start it. If it is gone for good, move its replicas with `klamm \
+                         reassign-partitions --drain-broker {id}` and unregister it."
+                    );
+                    self.add(Severity::Warning, "broker-fenced", message, next_step).nodes =
+                        vec![id];
+                }
+            }
+        }
+    }
+
+    fn check_report(&mut self, id: i32, report: &BrokerReport) {
+        if report.quorum == QuorumState::Missing && self.snapshot.quorum.active().is_some() {
+            let message = format!("Broker {id} cannot reach the active controller.");
+            let next_step = "Check its log, and its network path to the controller listeners.";
+            self.add(Severity::Warning, "broker-isolated", message, next_step).nodes = vec![id];
+        }
+        match &report.log_dirs {
+            Ok(directories) => directories.iter().for_each(|it| self.check_log_dir(id, it)),
+            Err(reason) => self.skip(&format!("The log directories of broker {id}"), reason),
+        }
+        if let Some(reason) = &report.producers_error {
+            self.skip(&format!("The transactions on broker {id}"), reason);
+        }
+    }
+
+    fn check_log_dir(&mut self, id: i32, directory: &LogDir) {
+        let subject = format!("Log directory {} of broker {id}", directory.path);
+        if directory.is_offline {
+            let next_step = "The broker's log names the disk error. Repair or replace the disk, \
+                             then restart the broker.";
+            let message = format!("{subject} is offline.");
+            self.add(Severity::Critical, "log-dir-offline", message, next_step).nodes = vec![id];
+            return;
+        }
+        let (Some(total), Some(usable)) = (directory.total_bytes, directory.usable_bytes) else {
+            return;
+        };
+        let (severity, check, state) = if usable < FULL_BYTES.min(total / 100) {
+            (Severity::Critical, "log-dir-full", "full")
+        } else if usable < total / NEARLY_FULL_DIVISOR {
+            (Severity::Warning, "log-dir-nearly-full", "nearly full")
+        } else {
+            return;
+        };
+        let message = format!("{subject} is {state}: {} of {} free.", bytes(usable), bytes(total));
+        let next_step = "Grow the disk, lower the retention of large topics, or move partitions.";
+        let command = self.command("log-dirs", &format!("--describe --broker-list {id}"));
+        let finding = self.add(severity, check, message, next_step);
+        (finding.command, finding.nodes) = (command, vec![id]);
+    }
+
+    /// Brokers with replicas that the cluster does not list: unregistered, or fenced in a cluster
+    /// that cannot list fenced brokers.
+    fn check_unlisted_brokers(&mut self) {
+        let topology = &self.snapshot.topology;
+        let replicas = topology.partitions.values().flat_map(|state| &state.replicas);
+        let unlisted: BTreeSet<_> =
+            replicas.filter(|id| !topology.brokers.contains_key(id)).collect();
+        for &id in unlisted {
+            let message = format!("Broker {id} has replicas, but is down or unregistered.");
+            let next_step = "Start it. If it is gone for good, replace its replicas.";
+            let command = self.command("reassign-partitions", &format!("--drain-broker {id}"));
+            let finding = self.add(Severity::Warning, "broker-missing", message, next_step);
+            (finding.command, finding.nodes) = (command, vec![id]);
+        }
+    }
+
+    fn check_partitions(&mut self) {
+        let snapshot = self.snapshot;
+        for kind in &PARTITION_CHECKS {
+            let mut partitions = Vec::new();
+            let mut brokers = BTreeSet::new();
+            for (partition, state) in &snapshot.topology.partitions {
+                if condition(snapshot, partition, state) != kind.condition {
+                    continue;
+                }
+                partitions.push(partition.clone());
+                match (kind.condition, state.leader) {
+                    (Condition::Offline, Some(leader)) => brokers.extend([leader]),
+                    (Condition::Offline, None) => brokers.extend(&state.replicas),
+                    _ => brokers.extend(out_of_sync(snapshot, partition, state)),
+                }
+            }
+            if partitions.is_empty() {
+                continue;
+            }
+            let nodes: Vec<i32> = brokers.into_iter().collect();
+            let message = format!(
+                "{} {}: {}.",
+                count_of(partitions.len(), "partition"),
+                kind.state,
+                some_names(&partitions)
+            );
+            let next_step = format!("Bring back {}. {}", id_list("broker", &nodes), kind.advice);
+            let command = self.command("topics", &format!("--describe {}", kind.filter));
+            let finding = self.add(kind.severity, kind.check, message, next_step);
+            (finding.command, finding.nodes, finding.partitions) = (command, nodes, partitions);
+        }
+    }
+
+    fn check_transactions(&mut self) {
+        let snapshot = self.snapshot;
+        let coordinated = match &snapshot.transactions.coordinated {
+            Ok(coordinated) => coordinated,
+            Err(reason) => return self.skip("Hanging transactions", reason),
+        };
+        let idle = snapshot.transactions.idle.iter();
+        let mut hanging: Vec<_> = idle
+            .filter(|open| !coordinated.contains(&(open.producer_id, open.partition.clone())))
+            .collect();
+        hanging.sort_by_key(|open| (&open.partition, open.start_offset));
+        let Some(first) = hanging.first() else {
+            return;
+        };
+        // A coordinator that is offline lists nothing, and may still complete the transaction.
+        let mut partitions = snapshot.topology.partitions.iter();
+        if partitions
+            .any(|((topic, _), state)| topic == TRANSACTION_TOPIC && state.leader.is_none())
+        {
+            return self.skip("Hanging transactions", "a transaction coordinator is offline");
+        }
+        let mut partitions: Vec<_> = hanging.iter().map(|open| open.partition.clone()).collect();
+        partitions.dedup();
+        let message = format!(
+            "{} blocking read_committed consumers of {}.",
+            count_of(hanging.len(), "hanging transaction"),
+            some_names(&partitions)
+        );
+        let next_step = format!(
+            "No coordinator will complete them. Abort them one by one, starting with that of \
+             producer {} in {}.",
+            first.producer_id,
+            name(&first.partition)
+        );
+        let ((topic, index), offset) = (&first.partition, first.start_offset);
+        let abort = format!("abort --topic {topic} --partition {index} --start-offset {offset}");
+        let command = self.command("transactions", &abort);
+        let finding = self.add(Severity::Critical, "hanging-transactions", message, next_step);
+        (finding.command, finding.partitions) = (command, partitions);
+    }
+
+    fn check_reassignments(&mut self) {
+        let snapshot = self.snapshot;
+        let partitions: Vec<_> = match &snapshot.reassignments {
+            Ok(reassignments) if reassignments.is_empty() => return,
+            Ok(reassignments) => reassignments.keys().cloned().collect(),
+            Err(_) if snapshot.quorum == QuorumState::Missing => return,
+            Err(reason) => return self.skip("Reassignments", reason),
+        };
+        let message = format!(
+            "{} being reassigned, {} of {} copied: {}.",
+            count_of(partitions.len(), "partition"),
+            bytes(snapshot.transfer.copied_bytes),
+            bytes(snapshot.transfer.total_bytes),
+            some_names(&partitions)
+        );
+        let command = self.command("reassign-partitions", "--list --wait");
+        let finding = self.add(Severity::Info, "reassignments", message, "Follow the progress.");
+        (finding.command, finding.partitions) = (command, partitions);
+    }
+
+    fn check_leaders(&mut self) {
+        let snapshot = self.snapshot;
+        let partitions = snapshot.topology.partitions.iter().filter(|(partition, state)| {
+            condition(snapshot, partition, state) == Condition::InSync
+                && !state.is_degraded()
+                && state.leader != state.replicas.first().copied()
+        });
+        let partitions: Vec<_> = partitions.map(|(partition, _)| partition.clone()).collect();
+        if partitions.is_empty() {
+            return;
+        }
+        let count = count_of(partitions.len(), "partition");
+        let message = format!("{count} not led by the preferred leader.");
+        let next_step = "Wait for the automatic leader rebalance, or start an election.";
+        let command =
+            self.command("leader-election", "--election-type preferred --all-topic-partitions");
+        let finding = self.add(Severity::Info, "leader-imbalance", message, next_step);
+        (finding.command, finding.partitions) = (command, partitions);
+    }
+
+    fn skip(&mut self, subject: &str, reason: &str) {
+        let message = format!("{subject} could not be checked: {reason}");
+        let next_step = "Check the permissions of this client, or raise --timeout.";
+        self.add(Severity::Info, "not-checked", message, next_step);
+    }
+
+    fn add(
+        &mut self,
+        severity: Severity,
+        check: &'static str,
+        message: impl Into<String>,
+        next_step: impl Into<String>,
+    ) -> &mut Finding {
+        let index = self.found.len();
+        self.found.push(Finding {
+            severity,
+            check,
+            message: message.into(),
+            next_step: next_step.into(),
+            command: None,
+            nodes: Vec::new(),
+            partitions: Vec::new(),
+        });
+        &mut self.found[index]
+    }
+
+    fn command(&self, tool: &str, arguments: &str) -> Option<String> {
+        Some(format!("klamm {tool} {} {arguments}", self.connection))
+    }
+}
+
+const TRANSACTION_TOPIC: &str = "__transaction_state";
+
+/// The finding for the partitions in one condition.
+struct PartitionCheck {
+    condition: Condition,
+    severity: Severity,
+    check: &'static str,
+    state: &'static str,
+    advice: &'static str,
+    /// The option of `topics --describe` that lists them.
+    filter: &'static str,
+}
+
+const PARTITION_CHECKS: [PartitionCheck; 3] = [
+    PartitionCheck {
+        condition: Condition::Offline,
+        severity: Severity::Critical,
+        check: "offline-partitions",
+        state: "offline, without a leader that responds",
+        advice: "If no in-sync replica can come back, `klamm leader-election --election-type \
+                 unclean` elects another one and loses the records that it lacks.",
+        filter: "--unavailable-partitions",
+    },
+    PartitionCheck {
+        condition: Condition::UnderMinIsr,
+        severity: Severity::Critical,
+        check: "under-min-isr-partitions",
+        state: "below min.insync.replicas, rejecting writes with acks=all",
+        advice: "Writes resume when enough replicas have rejoined the ISR.",
+        filter: "--under-min-isr-partitions",
+    },
+    PartitionCheck {
+        condition: Condition::UnderReplicated,
+        severity: Severity::Warning,
+        check: "under-replicated-partitions",
+        state: "under-replicated",
+        advice: "A broker that runs rejoins the ISR when it has caught up; do not restart \
+                 another one until then.",
+        filter: "--under-replicated-partitions",
+    },
+];

@@ -1,0 +1,228 @@
+//! A snapshot and its findings, as one screen of text or as one JSON object.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::io;
+
+use serde_json::{Value, json};
+
+use super::findings::{Condition, Finding, Severity, condition, out_of_sync};
+use crate::cluster::quorum::{Quorum, QuorumState};
+use crate::inspection::{LogDir, Snapshot};
+use crate::json_line::{Object, array};
+use crate::measures::{bytes, count_of};
+use crate::shell::output::{Cell, Column, Layout, MISSING, Output, Table, Width};
+use crate::shell::terminal::{self, Style};
+use crate::shell::words::wrap;
+
+/// The width of the severity before a finding.
+const INDENT: usize = 10;
+
+/// The replicas on one broker.
+#[derive(Debug, Clone, Copy, Default)]
+struct Load {
+    leaders: usize,
+    replicas: usize,
+    out_of_sync: usize,
+}
+
+/// Prints the report. `findings` are ordered by severity.
+///
+/// # Errors
+/// When it cannot be written.
+pub(super) fn print(
+    snapshot: &Snapshot,
+    findings: &[Finding],
+    now_ms: i64,
+    out: &mut dyn Output,
+) -> io::Result<()> {
+    if let Some(objects) = out.objects() {
+        return objects.print(object(snapshot, findings, now_ms));
+    }
+    writeln!(out, "Cluster {}: {}", snapshot.topology.cluster_id, status(findings))?;
+    let shows_colours = out.is_terminal() && terminal::shows_colours(&io::stdout());
+    for finding in findings {
+        write!(out, "\n{}", paragraph(finding, shows_colours))?;
+    }
+    out.table(&broker_table(snapshot))?;
+    if let Some(quorum) = snapshot.quorum.active() {
+        out.table(&voter_table(quorum))?;
+    }
+    write!(out, "\n{}", summary(snapshot))
+}
+
+fn status(findings: &[Finding]) -> &'static str {
+    match findings.first().map(|finding| finding.severity) {
+        Some(Severity::Critical) => "critical",
+        Some(Severity::Warning) => "degraded",
+        Some(Severity::Info) | None => "healthy",
+    }
+}
+
+const fn label(severity: Severity) -> (&'static str, Style) {
+    match severity {
+        Severity::Critical => ("critical", Style::Failure),
+        Severity::Warning => ("warning", Style::Warning),
+        Severity::Info => ("info", Style::Heading),
+    }
+}
+
+/// The text of a finding. Its command stays on one line, to be copied.
+fn paragraph(finding: &Finding, shows_colours: bool) -> String {
+    let (label, style) = label(finding.severity);
+    let label = format!("{:INDENT$}", label.to_uppercase());
+    let label = if shows_colours { style.paint(&label) } else { label };
+    let message = wrap(&finding.message, INDENT);
+    let next_step = wrap(&format!("Next: {}", finding.next_step), INDENT);
+    let command = finding.command.as_ref().map(|command| format!("{:INDENT$}{command}\n", ""));
+    format!("{label}{message}\n{:INDENT$}{next_step}\n{}", "", command.unwrap_or_default())
+}
+
+fn summary(snapshot: &Snapshot) -> String {
+    let controller = match &snapshot.quorum {
+        QuorumState::Active(quorum) => {
+            format!("{} (epoch {})", quorum.leader_id, quorum.leader_epoch)
+        }
+        QuorumState::Missing => "none".to_owned(),
+        QuorumState::Unknown(_) => "unknown".to_owned(),
+    };
+    let [offline, under_min_isr, under_replicated] = condition_counts(snapshot);
+    let reassignments = snapshot.reassignments.as_ref();
+    format!(
+        "Active controller: {controller}\n\
+         Partitions:        {} in {}\n\
+         \x20                  {offline} offline, {under_min_isr} under min ISR, \
+         {under_replicated} under-replicated\n\
+         Reassignments:     {}\n",
+        snapshot.topology.partitions.len(),
+        count_of(topic_count(snapshot), "topic"),
+        reassignments.map_or_else(|_| "unknown".to_owned(), |all| all.len().to_string()),
+    )
+}
+
+fn condition_counts(snapshot: &Snapshot) -> [usize; 3] {
+    [Condition::Offline, Condition::UnderMinIsr, Condition::UnderReplicated].map(|counted| {
+        let partitions = snapshot.topology.partitions.iter();
+        partitions.filter(|(it, state)| condition(snapshot, it, state) == counted).count()
+    })
+}
+
+fn topic_count(snapshot: &Snapshot) -> usize {
+    snapshot.topology.partitions.keys().map(|(topic, _)| topic).collect::<BTreeSet<_>>().len()
+}
+
+fn object(snapshot: &Snapshot, findings: &[Finding], now_ms: i64) -> Object {
+    let rows = |table: &Table| array(table.objects().map(Object::finish));
+    let quorum = snapshot.quorum.active();
+    let [offline, under_min_isr, under_replicated] = condition_counts(snapshot);
+    Object::new()
+        .with("timestamp", now_ms)
+        .with("status", status(findings))
+        .with("error", Value::Null)
+        .with("clusterId", snapshot.topology.cluster_id.as_str())
+        .with("metadataSource", snapshot.source.as_str())
+        .with_json("findings", &array(findings.iter().map(finding_json)))
+        .with("activeController", quorum.map(|quorum| quorum.leader_id))
+        .with_json("voters", &quorum.map_or("null".to_owned(), |it| rows(&voter_table(it))))
+        .with_json("brokers", &rows(&broker_table(snapshot)))
+        .with("topicCount", topic_count(snapshot))
+        .with("partitionCount", snapshot.topology.partitions.len())
+        .with("offlineCount", offline)
+        .with("underMinIsrCount", under_min_isr)
+        .with("underReplicatedCount", under_replicated)
+        .with("reassignmentCount", snapshot.reassignments.as_ref().ok().map(BTreeMap::len))
+}
+
+fn finding_json(finding: &Finding) -> String {
+    let partitions = finding.partitions.iter();
+    let partitions = partitions.map(|(topic, index)| json!({"topic": topic, "partition": index}));
+    Object::new()
+        .with("severity", label(finding.severity).0)
+        .with("check", finding.check)
+        .with("message", finding.message.as_str())
+        .with("nextStep", finding.next_step.as_str())
+        .with("command", finding.command.as_deref())
+        .with("nodes", json!(finding.nodes))
+        .with("partitions", partitions.collect::<Value>())
+        .finish()
+}
+
+fn broker_table(snapshot: &Snapshot) -> Table {
+    let mut loads: BTreeMap<i32, Load> = BTreeMap::new();
+    for (partition, state) in &snapshot.topology.partitions {
+        state.leader.iter().for_each(|id| loads.entry(*id).or_default().leaders += 1);
+        state.replicas.iter().for_each(|id| loads.entry(*id).or_default().replicas += 1);
+        let lagging = out_of_sync(snapshot, partition, state);
+        lagging.for_each(|id| loads.entry(id).or_default().out_of_sync += 1);
+    }
+    for id in snapshot.topology.brokers.keys() {
+        loads.entry(*id).or_default();
+    }
+    let rows = loads.into_iter().map(|(id, load)| {
+        let (broker, report) = (snapshot.topology.brokers.get(&id), snapshot.reports.get(&id));
+        let state = match (broker, report) {
+            (None, _) => "missing",
+            (Some(_), None) => "fenced",
+            (Some(_), Some(Err(_))) => "unreachable",
+            (Some(_), Some(Ok(_))) => "up",
+        };
+        let directories = report.and_then(|report| report.as_ref().ok()?.log_dirs.as_deref().ok());
+        vec![
+            Cell::of(id),
+            Cell::of(broker.map(|broker| broker.address.as_str())),
+            Cell::of(state).mark(Style::Failure, state != "up"),
+            Cell::of(load.leaders),
+            Cell::of(load.replicas),
+            Cell::of(load.out_of_sync).mark(Style::Warning, load.out_of_sync > 0),
+            directories.map_or_else(|| Cell::of(Value::Null), log_dirs_cell),
+        ]
+    });
+    let columns = vec![
+        Column::fitted("id", "BROKER"),
+        Column::fitted("address", "ADDRESS"),
+        Column::fitted("state", "STATE").essential(),
+        Column::fitted("leaderCount", "LEADERS"),
+        Column::fitted("replicaCount", "REPLICAS"),
+        Column::fitted("outOfSyncCount", "OUT-OF-SYNC"),
+        Column::new("logDirs", "DISK-FREE", Width::Fixed(0)),
+    ];
+    Table { layout: Layout::HEADED, columns, rows: rows.collect() }
+}
+
+/// All directories in JSON; in the text, the free space of the fullest.
+fn log_dirs_cell(directories: &[LogDir]) -> Cell {
+    let objects = directories.iter().map(|directory| {
+        json!({
+            "logDir": directory.path,
+            "isOffline": directory.is_offline,
+            "totalBytes": directory.total_bytes,
+            "usableBytes": directory.usable_bytes,
+        })
+    });
+    let least = directories.iter().filter_map(|directory| directory.usable_bytes).min();
+    Cell::with_text(objects.collect::<Value>(), least.map_or_else(|| MISSING.to_owned(), bytes))
+}
+
+fn voter_table(quorum: &Quorum) -> Table {
+    let rows = quorum.voters.iter().map(|voter| {
+        let state = match voter {
+            _ if voter.id == quorum.leader_id => "leader",
+            _ if voter.is_down() => "down",
+            _ => "follower",
+        };
+        let silence =
+            voter.silent_ms.map_or_else(|| MISSING.to_owned(), |ms| format!("{ms} ms ago"));
+        vec![
+            Cell::of(voter.id),
+            Cell::of(state).mark(Style::Failure, state == "down"),
+            Cell::of(voter.lag),
+            Cell::with_text(voter.silent_ms, silence),
+        ]
+    });
+    let columns = vec![
+        Column::fitted("id", "VOTER"),
+        Column::fitted("state", "STATE"),
+        Column::fitted("lag", "LAG"),
+        Column::new("msSinceLastFetch", "LAST-FETCH", Width::Fixed(0)),
+    ];
+    Table { layout: Layout::HEADED, columns, rows: rows.collect() }
+}

@@ -1,0 +1,138 @@
+//! `--wait`: reports the progress of reassignments until they are over.
+//!
+//! Invariant: interrupting the wait changes nothing in the cluster.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::io;
+use std::time::Duration;
+
+use anyhow::Result;
+use tokio::time::{Instant, sleep};
+
+use super::directories::directories_of;
+use super::plan::Plan;
+use super::progress::{Estimate, Meter, sample};
+use super::replicas;
+use crate::administration::{Administration, Reassignment};
+use crate::inspection::Destination;
+use crate::json_line::Object;
+use crate::listed_offsets::Partition;
+use crate::measures::count_of;
+use crate::shell::output::Output;
+use crate::shell::words::WIDTH;
+
+/// The backoff between polls doubles from the first value to the second.
+const BACKOFF_MIN: Duration = Duration::from_millis(100);
+const BACKOFF_MAX: Duration = Duration::from_secs(2);
+/// The time between two lines of progress; a terminal redraws one line after each poll.
+const REPORT_INTERVAL: Duration = Duration::from_secs(10);
+/// The time that brokers may take to apply what the controller has completed.
+const METADATA_TIMEOUT: Duration = Duration::from_secs(5);
+
+/// The unfinished part of a plan, or of all reassignments.
+pub(super) struct Remaining {
+    partition_count: usize,
+    pub(super) destinations: Vec<Destination>,
+}
+
+/// Waits until the moves of a plan are over, or without a plan all reassignments.
+///
+/// # Errors
+/// When the cluster refuses or does not respond.
+pub(super) async fn until_over(
+    cluster: &Administration<'_>,
+    plan: Option<&Plan>,
+    out: &mut dyn Output,
+) -> Result<()> {
+    let mut meter = Meter::default();
+    let mut backoff = BACKOFF_MIN;
+    let mut reported: Option<Instant> = None;
+    loop {
+        let remaining = Remaining::of(cluster, cluster.reassignments().await?, plan).await?;
+        if remaining.partition_count == 0 {
+            break;
+        }
+        let sample = sample(cluster, remaining.destinations).await;
+        let estimate = meter.record(Instant::now(), sample);
+        if out.is_terminal() || reported.is_none_or(|at| at.elapsed() >= REPORT_INTERVAL) {
+            reported = Some(Instant::now());
+            report(remaining.partition_count, &estimate, out)?;
+        }
+        sleep(backoff).await;
+        backoff = (2 * backoff).min(BACKOFF_MAX);
+    }
+    if out.is_terminal() && reported.is_some() {
+        write!(out, "\r{:1$}\r", "", WIDTH - 1)?;
+    }
+    Ok(())
+}
+
+/// The partitions of a finished plan whose replicas differ from it, as after a cancellation.
+///
+/// # Errors
+/// When the cluster refuses or does not respond.
+pub(super) async fn off_target(
+    cluster: &Administration<'_>,
+    plan: &Plan,
+) -> Result<Vec<Partition>> {
+    let topics = plan.partitions.iter().map(|((topic, _), _)| topic).collect();
+    let deadline = Instant::now() + METADATA_TIMEOUT;
+    loop {
+        let current = replicas::current(cluster, &topics).await?;
+        // A topic that was deleted meanwhile has nothing left to move.
+        let differing = plan.partitions.iter().filter(|(partition, target)| {
+            current.get(partition).is_some_and(|replicas| replicas != target)
+        });
+        let differing: Vec<_> = differing.map(|(partition, _)| partition.clone()).collect();
+        if differing.is_empty() || Instant::now() >= deadline {
+            return Ok(differing);
+        }
+        sleep(BACKOFF_MIN).await;
+    }
+}
+
+impl Remaining {
+    /// The part of `running` that belongs to the plan, and the plan's moves between log
+    /// directories.
+    ///
+    /// # Errors
+    /// When a broker refuses.
+    pub(super) async fn of(
+        cluster: &Administration<'_>,
+        mut running: BTreeMap<Partition, Reassignment>,
+        plan: Option<&Plan>,
+    ) -> Result<Self> {
+        let mut destinations = Vec::new();
+        if let Some(plan) = plan {
+            let planned: BTreeSet<_> = plan.partitions.iter().map(|(it, _)| it).collect();
+            running.retain(|partition, _| planned.contains(partition));
+            let replicas = plan.directories.keys().cloned().collect();
+            let directories = directories_of(cluster, &replicas).await?.into_iter();
+            let moving = directories.filter(|(_, directories)| directories.is_moving());
+            destinations.extend(moving.map(|(replica, _)| Destination {
+                partition: replica.partition,
+                broker: replica.broker,
+                is_local: true,
+            }));
+        }
+        let partitions = destinations.iter().map(|it| &it.partition).chain(running.keys());
+        let partition_count = partitions.collect::<BTreeSet<_>>().len();
+        destinations.extend(Destination::all_of(&running));
+        Ok(Self { partition_count, destinations })
+    }
+}
+
+fn report(partition_count: usize, estimate: &Estimate, out: &mut dyn Output) -> io::Result<()> {
+    let object = Object::new()
+        .with("remainingPartitionCount", partition_count)
+        .with("copiedBytes", estimate.transfer.copied_bytes)
+        .with("totalBytes", estimate.transfer.total_bytes)
+        .with("bytesPerSecond", estimate.bytes_per_second)
+        .with("secondsLeft", estimate.seconds_left);
+    let line = format!("{} to go: {}", count_of(partition_count, "partition"), estimate.text());
+    let is_terminal = out.is_terminal();
+    out.rows([object], || {
+        if is_terminal { format!("\r{line:0$.0$}", WIDTH - 1) } else { format!("{line}\n") }
+    })?;
+    out.flush()
+}

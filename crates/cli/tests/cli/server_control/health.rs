@@ -1,0 +1,149 @@
+//! Faults as the operator sees them: in `cluster health`, in `server status`, and in the warnings
+//! of other commands.
+
+use std::fs;
+use std::io::{BufRead, BufReader};
+use std::iter::repeat_with;
+use std::net::TcpListener;
+use std::process::Stdio;
+use std::time::Instant;
+
+use serde_json::{Value, json};
+
+use super::clusters::{free_ports, klamm};
+use super::stage::{Stage, ran};
+use crate::cluster::start_broker;
+use crate::node::process::{Node, TIMEOUT};
+use crate::program::{TestDirectory, objects};
+
+/// Repeats an attempt until it has a result.
+fn eventually<T>(mut attempt: impl FnMut() -> Option<T>) -> T {
+    let deadline = Instant::now() + TIMEOUT;
+    repeat_with(&mut attempt).take_while(|_| Instant::now() < deadline).flatten().next().unwrap()
+}
+
+/// The names of the findings, except notes and those about the disk of the test machine.
+fn checks(report: &Value) -> Vec<&str> {
+    let findings = report["findings"].as_array().into_iter().flatten();
+    let problems = findings.filter(|finding| finding["severity"] != "info");
+    let checks = problems.map(|finding| finding["check"].as_str().unwrap());
+    checks.filter(|check| *check != "log-dir-nearly-full").collect()
+}
+
+/// Waits until the cluster has exactly these problems, and returns the exit code and the report.
+fn expect_health(stage: &Stage, servers: &str, expected: &[&str]) -> (Option<i32>, Value) {
+    eventually(|| {
+        let checked = klamm(stage, &format!("cluster health {servers} --output json"));
+        let report = objects(&checked.out).remove(0);
+        (report["error"].is_null() && checks(&report) == expected).then_some((checked.code, report))
+    })
+}
+
+#[test]
+fn a_cluster_that_loses_its_nodes_says_so_in_every_tool() {
+    let stage = Stage::new("health-losses");
+    let port = free_ports();
+    let started = klamm(&stage, &format!("cluster start --port {port}")).succeeded();
+    let addresses = [0, 1, 2].map(|index| format!("127.0.0.1:{}", port + index));
+    let servers = format!("--bootstrap-server {}", addresses.join(","));
+    assert!(started.contains(&format!("klamm cluster health {servers}\n")), "{started}");
+    klamm(&stage, &format!("topics {servers} --create --topic t --partitions 3")).succeeded();
+    let (code, report) = expect_health(&stage, &servers, &[]);
+    assert_eq!(code == Some(0), report["status"] == "healthy");
+    assert_eq!(
+        (&report["partitionCount"], &report["brokers"][2]["replicaCount"]),
+        (&json!(3), &json!(3))
+    );
+
+    klamm(&stage, "cluster kill 1").succeeded();
+    let degraded = ["voter-down", "broker-fenced", "under-replicated-partitions"];
+    assert_eq!(expect_health(&stage, &servers, &degraded).0, Some(2));
+    let text = klamm(&stage, &format!("cluster health {servers}")).out;
+    assert!(text.find("WARNING   Broker 1 ").unwrap() < text.find("\nBROKER ").unwrap(), "{text}");
+    let restarted = klamm(&stage, "server restart --node-id 2");
+    assert_eq!(restarted.code, Some(0), "{restarted:?}");
+    for warning in ["takes the majority", "leaves 3 partitions below min.insync.replicas"] {
+        let warning = format!("WARN restarting node 2 {warning}");
+        assert!(restarted.errors.contains(&warning), "{restarted:?}");
+    }
+
+    klamm(&stage, "cluster kill 2").succeeded();
+    eventually(|| (stage.nodes()[0]["hasActiveController"] == false).then_some(()));
+    assert!(stage.server("status").out.contains("attention      no active controller"));
+    let described = klamm(&stage, &format!("topics {servers} --describe"));
+    assert!(described.out.starts_with("Topic: t\t"), "{described:?}");
+    assert!(described.errors.contains("no active controller"), "{described:?}");
+    assert!(described.errors.contains("metadata may be stale"), "{described:?}");
+    let checked = klamm(&stage, &format!("cluster health {servers} --output json"));
+    assert_eq!(
+        (checked.code, checks(&objects(&checked.out)[0])[0]),
+        (Some(3), "no-active-controller")
+    );
+
+    klamm(&stage, "cluster kill 3").succeeded();
+    let checked = klamm(&stage, &format!("cluster health {servers} --output json"));
+    assert_eq!(
+        (checked.code, &objects(&checked.out)[0]["status"]),
+        (Some(1), &json!("unreachable"))
+    );
+}
+
+/// The controller hears from the second broker, whose advertised address never responds.
+#[test]
+fn a_watch_reports_a_silent_broker_in_each_check() {
+    let directory = TestDirectory::new("health-silent", "unused");
+    let node = Node::start(&directory, &[]);
+    let silent = TcpListener::bind("127.0.0.1:0").unwrap();
+    let advertised = format!("advertised.listeners=PLAINTEXT://{}\n", silent.local_addr().unwrap());
+    let _other = start_broker(&directory, &node, 2, &advertised);
+    let mut watch = std::process::Command::new(env!("CARGO_BIN_EXE_klamm"));
+    let arguments =
+        format!("cluster health -b {} --watch --interval 1 --output json", node.address);
+    let mut watch = watch.args(arguments.split(' ')).stdout(Stdio::piped()).spawn().unwrap();
+    let lines = BufReader::new(watch.stdout.take().unwrap()).lines().take(2);
+    let reports: Vec<_> = lines.map(|line| objects(&line.unwrap()).remove(0)).collect();
+    watch.kill().unwrap();
+    watch.wait().unwrap();
+    let found: Vec<_> = reports.iter().map(checks).collect();
+    assert_eq!(found, [["broker-unreachable"]; 2]);
+}
+
+#[test]
+fn an_offline_log_directory_is_shown() {
+    let stage = Stage::new("health-directory");
+    ran(stage.launch(1, &["log.dirs=first,second"])).succeeded();
+    let node = stage.nodes().remove(0);
+    assert_eq!((&node["offlineLogDirs"], &node["isVoter"]), (&json!([]), &json!(true)));
+    let second = stage.folder().join("second");
+    fs::remove_dir_all(&second).unwrap();
+    fs::write(&second, "not a directory").unwrap();
+    let servers = format!("--bootstrap-server 127.0.0.1:{}", node["listeners"][0]["port"]);
+    klamm(&stage, &format!("topics {servers} --create --topic t --partitions 4")).succeeded();
+    eventually(|| (stage.nodes()[0]["offlineLogDirs"] == json!([second])).then_some(()));
+    let status = stage.server("status").succeeded();
+    assert!(status.contains(&format!("log directory {} is offline", second.display())), "{status}");
+    let checked = klamm(&stage, &format!("cluster health {servers} --output json"));
+    assert_eq!((checked.code, checks(&objects(&checked.out)[0])[0]), (Some(3), "log-dir-offline"));
+}
+
+#[test]
+fn a_controller_without_a_vote_is_shown() {
+    let stage = Stage::new("health-no-vote");
+    stage.start(1);
+    let first = stage.nodes().remove(0);
+    let config = format!(
+        "process.roles=controller\nnode.id=2\nlog.dirs=data-2\n\
+         listeners=CONTROLLER://127.0.0.1:0\ncontroller.listener.names=CONTROLLER\n\
+         controller.quorum.bootstrap.servers=127.0.0.1:{}\n",
+        first["listeners"][1]["port"]
+    );
+    stage.directory.write("2.properties", &config);
+    let id = first["clusterId"].as_str().unwrap();
+    let format = "storage format --no-initial-controllers --config 2.properties";
+    klamm(&stage, &format!("{format} --cluster-id={id}")).succeeded();
+    assert_eq!(stage.server("start -daemon 2.properties").code, Some(0));
+    assert_eq!(stage.nodes()[1]["isVoter"], false);
+    let status = stage.server("status --node-id 2").succeeded();
+    assert!(status.contains("attention      this controller has no vote"), "{status}");
+    assert!(!stage.server("status --node-id 1").succeeded().contains("attention"));
+}
