@@ -74,6 +74,8 @@ counters! {
     index_entries "index-entries" 500,
     /// Times that the power was cut.
     power_losses "power-losses" 50,
+    /// Times that all nodes of a cluster lost power at once.
+    power_outages "power-outages" 0,
     /// Times that the process was killed.
     kills "kills" 50,
     /// Clean stops before the last one.

@@ -4,6 +4,8 @@
 //!   from the durable part of the disk; of the rest a prefix. The recovery points on the disk
 //!   promise no more than that.
 //! - Power loss, topics with `flush.messages=1`: all acknowledged records are there.
+//! - In a cluster, all records that were acknowledged or read are there, also after all nodes have
+//!   lost power at once, which only happens where every topic has `flush.messages=1`.
 //! - Topics without retention begin at offset 0.
 
 use super::density::SeenRecord;
@@ -36,6 +38,13 @@ impl DiskAtEnd {
 }
 
 impl Checker {
+    /// All nodes of a cluster lose power; the next audit must find every acknowledged record.
+    pub(crate) fn power_outage_begins(&mut self) {
+        let known = self.partitions.values().flat_map(|partition| partition.known.values());
+        self.counters.kept_flushed += known.filter(|known| known.acked).count() as u64;
+        self.counters.power_outages += 1;
+    }
+
     /// Checks the recovery points before the power is cut.
     pub(crate) fn check_recovery_points(&mut self, disk: &DiskAtEnd) {
         let Some(checkpoint) = &disk.recovery_points else {
@@ -120,7 +129,7 @@ impl Checker {
                 self.violate(NAME, &name, &message);
             }
         } else if let Some((offset, known)) = lost.first_key_value() {
-            let message = format!("{} at {offset} is gone and no power was lost", known.content);
+            let message = format!("{} at {offset} is gone; no fault may lose it", known.content);
             self.violate(NAME, &name, &message);
         }
         self.check_once(id, seen);

@@ -4,8 +4,11 @@
 //! Records are promised to survive the loss of one machine's memory at a time. So in each phase
 //! either one broker alone may lose its power, and no other one is killed, or any may be killed.
 //! Controllers write to the disk before they answer, and any of them may lose its power.
+//!
+//! With `flush.messages=1` records must also survive when all nodes lose power at once. In runs with
+//! that setting, one fault of each phase is such an outage.
 
-use super::layout::{BROKERS, Layout, address};
+use super::layout::{BROKERS, Layout, address, has_power_outages};
 use super::machines::Machines;
 use crate::clients::{CLIENTS, ClientParts};
 use crate::faults::{calm, slow};
@@ -70,7 +73,9 @@ impl<'r> Faults<'r> {
 
     /// Lets so many faults happen, and ends them all.
     pub(super) async fn run(mut self, machines: &mut Machines, count: u32) {
-        for _ in 0..count {
+        let outage_step =
+            has_power_outages(self.parts.seed).then(|| self.random.below(count as usize));
+        for step in 0..count as usize {
             let next = Instant::now() + self.duration(5_000);
             while let Some(end) = self.next_end().filter(|end| *end < next) {
                 sleep_until(end).await;
@@ -79,6 +84,10 @@ impl<'r> Faults<'r> {
             }
             sleep_until(next).await;
             machines.tend().await;
+            if outage_step == Some(step) {
+                self.cut_all_power(machines);
+                continue;
+            }
             let fault = self.draw();
             self.parts.record("faults", &format!("{fault:?}"));
             self.begin(&fault, machines);
@@ -92,6 +101,16 @@ impl<'r> Faults<'r> {
             *end = Instant::now();
         }
         self.end_due(machines);
+    }
+
+    /// Cuts the power of all machines at the same instant; each gets it back at its own time.
+    fn cut_all_power(&mut self, machines: &mut Machines) {
+        self.parts.record("faults", "all nodes lose power");
+        self.parts.checker.lock().power_outage_begins();
+        for id in self.nodes.clone() {
+            machines.cut_power(id);
+            self.under_way.push((Instant::now() + self.duration(LASTS_MS), Fault::PowerLoss(id)));
+        }
     }
 
     fn duration(&self, longest_ms: u64) -> Duration {

@@ -55,6 +55,12 @@ pub(super) enum Layout {
     Separate,
 }
 
+/// Whether all topics of a run have `flush.messages=1`, the internal ones included, and all nodes
+/// lose power at once in each phase. That is every fourth seed.
+pub(super) const fn has_power_outages(seed: u64) -> bool {
+    seed % 4 == 3
+}
+
 pub(super) fn address(id: i32) -> IpAddr {
     Ipv4Addr::new(10, 0, 0, id as u8).into()
 }
@@ -83,7 +89,7 @@ impl Layout {
     }
 
     /// The content of a node's `server.properties`.
-    pub(super) fn properties(self, id: i32) -> String {
+    pub(super) fn properties(self, seed: u64, id: i32) -> String {
         let host = address(id);
         let (client, controller) = (
             format!("PLAINTEXT://{host}:{PORT}"),
@@ -96,9 +102,10 @@ impl Layout {
         };
         let quorum = self.controllers().map(|id| format!("{}:{CONTROLLER_PORT}", address(id)));
         let quorum = quorum.join(",");
+        let flush = if has_power_outages(seed) { "log.flush.interval.messages=1\n" } else { "" };
         format!(
             "process.roles={roles}\nnode.id={id}\nlog.dirs={DATA}\nlisteners={listeners}\n\
-             controller.quorum.bootstrap.servers={quorum}\n{PROPERTIES}"
+             controller.quorum.bootstrap.servers={quorum}\n{flush}{PROPERTIES}"
         )
     }
 

@@ -74,7 +74,7 @@ impl Machines {
             let disk = Arc::new(SimulatedDisk::new(random::number(seed, &format!("disk {id}"))));
             let formatted = format(disk.as_ref(), &format_options(seed, layout, id)).await;
             formatted.expect("an empty disk on which nothing fails can be formatted");
-            let file = layout.properties(id);
+            let file = layout.properties(seed, id);
             machines.insert(
                 id,
                 Machine { disk, file, is_wanted: false, is_cache_wrong: false, life: None },
