@@ -67,8 +67,8 @@ pub struct FetchedRecords<'a> {
 
 impl Absence {
     /// Passes a fetch response to the partition and returns its effects. If deletions may be
-    /// missing from the records, [`Effect::TruncateFullyAndStartAt`] or [`Effect::BackOff`] replaces
-    /// the append. `registration` is only called then.
+    /// missing from the records, [`Effect::TruncateFullyAndStartAt`] or [`Effect::BackOff`]
+    /// replaces the append. `registration` is only called then.
     pub fn on_response(
         &mut self,
         partition: &mut Partition,
@@ -176,7 +176,7 @@ impl LastCaughtUp {
     }
 }
 
-/// Whether a response shows that the follower lacks committed records, or has others in their place.
+/// Whether a response shows that the follower lacks committed records, or has diverged.
 fn is_behind(response: &LeaderAnswer) -> bool {
     response.result.as_ref().is_ok_and(|LeaderData { diverging, high_watermark, .. }| {
         diverging.is_some() || *high_watermark > response.fetch.fetch_offset

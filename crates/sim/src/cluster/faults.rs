@@ -5,8 +5,8 @@
 //! either one broker alone may lose its power, and no other one is killed, or any may be killed.
 //! Controllers write to the disk before they answer, and any of them may lose its power.
 //!
-//! With `flush.messages=1` records must also survive when all nodes lose power at once. In runs with
-//! that setting, one fault of each phase is such an outage.
+//! With `flush.messages=1` records must also survive when all nodes lose power at once. In runs
+//! with that setting, one fault of each phase is such an outage.
 
 use super::layout::{BROKERS, Layout, address, has_power_outages};
 use super::machines::Machines;

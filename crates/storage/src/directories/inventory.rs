@@ -98,7 +98,7 @@ impl LogDirectories {
             Box::pin(async move {
                 let mut checkpoints = directory.checkpoints.lock().await;
                 let is_registered = |id: &Uuid| registered_ids.contains(id);
-                // After a full disk the next append retries; other errors take the directory offline.
+                // The next append retries after a full disk; other errors fail the directory.
                 let _ = self.save_inventory(&directory, &mut checkpoints, &is_registered).await;
             })
         };
