@@ -1,5 +1,6 @@
 //! Rules that the compiler and Clippy do not check: layers and fences between crates, import cycles
-//! inside them, sizes, headers and names of files, pages, blobs, and the list of dependencies.
+//! inside them, sizes, headers and names of files, pages, wording, blobs, and the list of
+//! dependencies.
 //!
 //! Each rule is one function from a file, a crate or the whole list to its [`Finding`]s. The whole
 //! check also runs as a test of this crate, so `cargo test --workspace` sees it.
@@ -8,11 +9,12 @@ mod crates;
 mod cycles;
 mod dependencies;
 mod fences;
-mod files;
+pub(crate) mod files;
 mod layers;
 mod naming;
 mod pages;
 mod source;
+mod wording;
 
 use std::fmt;
 use std::path::Path;
@@ -44,6 +46,8 @@ const FILE_RULES: &[FileRule] = &[
     source::unfinished_work,
     source::ignored_test,
     source::sleeping_test,
+    wording::paraphrase,
+    wording::former_identifier,
 ];
 
 /// Prints all findings.
@@ -71,6 +75,7 @@ fn findings(root: &Path) -> Result<Vec<Finding>> {
     findings.extend(crates.iter().flat_map(|each| cycles::import_cycles(each, &files)));
     findings.extend(dependencies::not_as_used(&crates, &files));
     findings.extend(pages::broken_links(&files));
+    findings.extend(pages::broken_anchors(&files));
     Ok(findings)
 }
 

@@ -41,6 +41,33 @@ pub(super) fn broken_links(files: &[TrackedFile]) -> Vec<Finding> {
     findings
 }
 
+/// A link to a section of a page names one of its headings.
+pub(super) fn broken_anchors(files: &[TrackedFile]) -> Vec<Finding> {
+    let pages = || files.iter().filter(|file| file.path.ends_with(".md"));
+    let mut findings = Vec::new();
+    for page in pages() {
+        for (index, line) in prose(page.text()) {
+            let links = line.split("](").skip(1).filter_map(|rest| rest.split(')').next());
+            for (target, fragment) in links.filter_map(|link| link.split_once('#')) {
+                let path = resolve(&page.path, target);
+                let other = pages().find(|other| Path::new(&other.path) == path);
+                let Some(linked) = target.is_empty().then_some(page).or(other) else { continue };
+                if !headings(linked.text()).any(|(_, heading)| anchor(heading) == fragment) {
+                    let message = format!("links to `{target}#{fragment}`, which is not there");
+                    findings.push(Finding::at_line(&page.path, index, message));
+                }
+            }
+        }
+    }
+    findings
+}
+
+/// Anchor of a heading as GitHub derives it: lower case, hyphens for spaces, no punctuation.
+fn anchor(heading: &str) -> String {
+    let text = heading.trim_start_matches('#').trim().to_lowercase().replace(' ', "-");
+    text.chars().filter(|each| each.is_alphanumeric() || "-_".contains(*each)).collect()
+}
+
 /// Targets of the links in a line that are paths of the tree, without their fragments.
 fn link_targets(line: &str) -> impl Iterator<Item = &str> {
     let targets = line.split("](").skip(1);
@@ -115,6 +142,18 @@ mod tests {
         let found = findings.iter().map(|finding| finding.message.as_str());
         let expected = ["../c.md", "./b"].map(|to| format!("links to `{to}`, which is not there"));
         assert_eq!(found.collect::<Vec<_>>(), expected);
+    }
+
+    #[test]
+    fn a_link_to_a_section_names_a_heading() {
+        let text = "# A\n\n[a](#a) [a](b.md#the-bc-file) [a](https://example.org/#x)\n\
+                    [a](#b)\n[a](b.md#a)\n";
+        let files = [
+            TrackedFile::new("docs/a.md", text),
+            TrackedFile::new("docs/b.md", "# B\n\n## The `b.c` file\n"),
+        ];
+        let lines: Vec<usize> = broken_anchors(&files).iter().map(|finding| finding.line).collect();
+        assert_eq!(lines, [4, 5]);
     }
 
     #[test]
