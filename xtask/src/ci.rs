@@ -1,6 +1,8 @@
 //! All checks that have to pass before a merge, except for the comparison with Apache Kafka. At
 //! most ten minutes on two cores.
 
+mod lint;
+
 use std::path::Path;
 
 use anyhow::{Context, Result};
@@ -14,6 +16,7 @@ const STAGES: &[Stage] = &[
     Stage { name: "tidy", work: tidy::run },
     Stage { name: "generated code", work: |root| codegen::run(root, &["--check".to_owned()]) },
     Stage { name: "generated pages", work: compat_page::check },
+    Stage { name: "Python, Go, JavaScript", work: lint::run },
     Stage { name: "dependencies", work: check_dependencies },
     Stage { name: "lints", work: check_lints },
     Stage { name: "documentation", work: build_documentation },

@@ -11,14 +11,14 @@ use crate::workspace;
 const BLOB_BYTES_MAX: usize = 1 << 20;
 
 /// A file that git tracks, or would once it is added.
-pub(super) struct TrackedFile {
+pub(crate) struct TrackedFile {
     /// Relative to the root, with slashes.
-    pub(super) path: String,
+    pub(crate) path: String,
     bytes: Vec<u8>,
 }
 
 /// Every file that is tracked or new, but not ignored.
-pub(super) fn tracked(root: &Path) -> Result<Vec<TrackedFile>> {
+pub(crate) fn tracked(root: &Path) -> Result<Vec<TrackedFile>> {
     let listing = workspace::output(
         Command::new("git")
             .args(["ls-files", "-z", "--cached", "--others", "--exclude-standard", "--deduplicate"])
@@ -70,12 +70,12 @@ fn starts_a_path(line: &str, at: usize) -> bool {
 }
 
 impl TrackedFile {
-    pub(super) fn new(path: &str, bytes: impl Into<Vec<u8>>) -> Self {
+    pub(crate) fn new(path: &str, bytes: impl Into<Vec<u8>>) -> Self {
         Self { path: path.to_owned(), bytes: bytes.into() }
     }
 
     /// The content, or nothing if it is not text.
-    pub(super) fn text(&self) -> &str {
+    pub(crate) fn text(&self) -> &str {
         std::str::from_utf8(&self.bytes).unwrap_or_default()
     }
 
