@@ -16,7 +16,7 @@
 //!   returns.
 //! - Records of one leadership never count in another ([`AppendId`]).
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
 use protocol::ErrorCode;
 use protocol::ids::{LeaderEpoch, ProducerId};
@@ -27,16 +27,17 @@ use crate::append::{
     Append, AppendId, Continuation, ParkedResponse, PendingAppend, PendingAppends,
 };
 use crate::config::{ConsumerGroupSettings, GroupConfig};
-use crate::events::GroupEvents;
+use crate::events::{GroupEvents, PatternFailure};
 use crate::group::ClassicGroup;
 use crate::names::GroupId;
+use crate::offsets::deleted_topics::TopicCleanup;
 use crate::offsets::transactions::TransactionPart;
 use crate::record::Record;
 use crate::removed_member::RemovedMember;
-use crate::replicated::offsets::TransactionResult;
+use crate::replicated::offsets::{OffsetKey, TransactionResult};
 use crate::replicated::{ReplayError, ReplicatedState};
 use crate::response::{Completed, Effects, Response, Waiter, join_error, sync_error};
-use crate::timers::{Timer, Timers};
+use crate::timers::{TIMERS_AT_ONCE, Timer, Timers};
 use crate::topics::Topics;
 
 /// The group coordinator of one partition.
@@ -56,7 +57,13 @@ pub struct Coordinator {
     /// The version of the topics that each consumer group was last compared with.
     pub(crate) seen_topics: BTreeMap<GroupId, i64>,
     pub(crate) timers: Timers<Timer>,
+    /// The key at which the search for expired offsets continues; none between two searches.
+    pub(crate) expiry_cursor: Option<OffsetKey>,
+    /// Deleted topics that may still have offsets, oldest first.
+    pub(crate) topic_cleanups: VecDeque<TopicCleanup>,
     pending: PendingAppends,
+    /// The time at which commits were last expired, on the monotonic clock.
+    commits_expired_ms: u64,
     next_sequence: u64,
     uncommitted_tail: Option<UncommittedTail>,
     /// Collects the effects of the current call.
@@ -95,7 +102,10 @@ impl Coordinator {
             are_topics_known: false,
             seen_topics: BTreeMap::new(),
             timers: Timers::default(),
+            expiry_cursor: None,
+            topic_cleanups: VecDeque::new(),
             pending: PendingAppends::new(),
+            commits_expired_ms: 0,
             next_sequence: 0,
             uncommitted_tail: None,
             effects: Effects::default(),
@@ -220,8 +230,7 @@ impl Coordinator {
     /// The records of this append could not be written, and so none after them count. Ids of
     /// another leadership are ignored.
     pub fn on_append_failed(&mut self, now: Now, id: AppendId, error: ErrorCode) -> Effects {
-        let position = self.pending.iter().position(|append| append.id == id);
-        if let (Life::Active(_), Some(position)) = (self.life, position) {
+        if let (Life::Active(_), Some(position)) = (self.life, self.position_of(id)) {
             let failed = self.pending.split_off(position);
             let before = self.pending.back().map(|append| &append.view);
             self.uncommitted = before.unwrap_or(&self.committed).clone();
@@ -237,9 +246,13 @@ impl Coordinator {
         self.take_effects()
     }
 
-    /// Runs all timers that are due.
+    /// Runs timers that are due, with a bound on the work. If some remain,
+    /// [`Self::next_deadline_ms`] is not after `now`.
     pub fn expire(&mut self, now: Now) -> Effects {
-        while let Some(timer) = self.timers.pop_due(now.monotonic_ms) {
+        for _ in 0..TIMERS_AT_ONCE {
+            let Some(timer) = self.timers.pop_due(now.monotonic_ms) else {
+                break;
+            };
             match timer {
                 Timer::Session(group, member) => self.expire_session(now, &group, &member),
                 Timer::Rebalance(group) => self.expire_rebalance(now, &group),
@@ -254,8 +267,13 @@ impl Coordinator {
                 Timer::Commits => self.expire_commits(now),
                 Timer::OffsetRetention => {
                     self.expire_offsets(now);
-                    self.schedule_offset_retention(now);
+                    break;
                 }
+                Timer::TopicCleanup => {
+                    self.continue_topic_cleanups(now);
+                    break;
+                }
+                Timer::PatternBackoff(..) => {}
             }
         }
         self.take_effects()
@@ -271,6 +289,16 @@ impl Coordinator {
     #[must_use]
     pub fn uncommitted_tail_append(&self) -> Option<AppendId> {
         self.uncommitted_tail.as_ref()?.append
+    }
+
+    /// The first group that an uncommitted append changes, for log messages.
+    #[must_use]
+    pub fn group_of_append(&self, id: AppendId) -> Option<&GroupId> {
+        self.pending.get(self.position_of(id)?)?.groups.first()
+    }
+
+    fn position_of(&self, id: AppendId) -> Option<usize> {
+        self.pending.binary_search_by_key(&id, |append| append.id).ok()
     }
 
     /// The committed state, which a new coordinator would load.
@@ -312,6 +340,10 @@ impl Coordinator {
         self.effects.removed_members.push(member);
     }
 
+    pub(crate) fn report_pattern_failure(&mut self, failure: PatternFailure) {
+        self.effects.pattern_failures.push(failure);
+    }
+
     pub(crate) fn reply(&mut self, waiter: Waiter, response: Response) {
         self.effects.completed.push(Completed {
             waiter: waiter.id,
@@ -324,7 +356,10 @@ impl Coordinator {
         let deadline_ms = self.commit_deadline_ms(now);
         let tail = self.uncommitted_tail_append();
         match self.pending.back_mut().filter(|append| Some(append.id) != tail) {
-            Some(append) => append.parked.push(ParkedResponse { waiter, response, deadline_ms }),
+            Some(append) => {
+                append.parked.push(ParkedResponse { waiter, response, deadline_ms });
+                self.timers.schedule_if_absent(Timer::Commits, deadline_ms);
+            }
             None => self.reply(waiter, response),
         }
     }
@@ -400,27 +435,27 @@ impl Coordinator {
     /// committed later: they stay in both views.
     fn expire_commits(&mut self, now: Now) {
         let is_due = |deadline_ms: u64| deadline_ms <= now.monotonic_ms;
-        let mut expired = Vec::new();
-        for append in &mut self.pending {
-            let mut then = Continuation::Nothing;
-            if is_due(append.deadline_ms) {
-                std::mem::swap(&mut append.then, &mut then);
+        // Deadlines grow along the queue, and a response is parked at the last append. So of the
+        // appends that had expired at the previous call only the last can have anything left.
+        let previous_ms = std::mem::replace(&mut self.commits_expired_ms, now.monotonic_ms);
+        let first = self.pending.partition_point(|it| it.deadline_ms < previous_ms);
+        let (mut expired, mut next_ms) = (Vec::new(), None);
+        for append in self.pending.range_mut(first.saturating_sub(1)..) {
+            if !is_due(append.deadline_ms) {
+                next_ms = next_ms.or(Some(append.deadline_ms));
+                break;
             }
+            let then = std::mem::replace(&mut append.then, Continuation::Nothing);
             let count = append.parked.partition_point(|it| is_due(it.deadline_ms));
             let parked = append.parked.drain(..count);
-            let parked = parked.map(|it| (it.waiter, it.response)).collect();
-            expired.push((then, parked));
+            expired.push((then, parked.map(|it| (it.waiter, it.response)).collect()));
+            next_ms = next_ms.or(append.parked.first().map(|parked| parked.deadline_ms));
+        }
+        if let Some(deadline_ms) = next_ms {
+            self.timers.schedule(Timer::Commits, deadline_ms);
         }
         for (then, parked) in expired {
             self.fail(now, then, parked, ErrorCode::REQUEST_TIMED_OUT);
-        }
-        let deadlines = self.pending.iter().flat_map(|append| {
-            let parked = append.parked.first().map(|parked| parked.deadline_ms);
-            [Some(append.deadline_ms), parked]
-        });
-        let next = deadlines.flatten().filter(|it| !is_due(*it));
-        if let Some(deadline_ms) = next.min() {
-            self.timers.schedule(Timer::Commits, deadline_ms);
         }
     }
 
@@ -491,12 +526,6 @@ impl Coordinator {
         };
         self.groups.insert(id.clone(), group);
         self.start_sessions(now, id);
-    }
-
-    fn schedule_offset_retention(&mut self, now: Now) {
-        let interval_ms = self.config.offsets_retention_check_interval_ms.max(1);
-        let deadline_ms = now.monotonic_ms.saturating_add(interval_ms);
-        self.timers.schedule(Timer::OffsetRetention, deadline_ms);
     }
 }
 

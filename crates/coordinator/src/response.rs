@@ -14,7 +14,7 @@ use protocol::generated::offset_fetch_response::OffsetFetchResponseGroup;
 use protocol::generated::sync_group_response::SyncGroupResponse;
 
 use crate::append::Append;
-use crate::events::GroupEvents;
+use crate::events::{GroupEvents, PatternFailure};
 use crate::removed_member::RemovedMember;
 
 /// Identifies a request that waits for its response; assigned by the caller and never used twice.
@@ -45,6 +45,8 @@ pub struct Effects {
     pub events: GroupEvents,
     /// Members to name in the log.
     pub removed_members: Vec<RemovedMember>,
+    /// Regular expressions to name in the log.
+    pub pattern_failures: Vec<PatternFailure>,
 }
 
 #[derive(Debug, PartialEq)]

@@ -4,6 +4,7 @@
 //! Operations take logarithmic time, so that heartbeats stay cheap in groups with many members.
 
 use std::collections::BTreeMap;
+use std::sync::Arc;
 
 use crate::names::{GroupId, MemberId};
 
@@ -25,9 +26,16 @@ pub(crate) enum Timer {
     ModernSessions(GroupId),
     /// The time in which the replicas have to take records.
     Commits,
-    /// The next search for expired offsets.
+    /// The next step of the search for expired offsets.
     OffsetRetention,
+    /// The next step of deleting the offsets of deleted topics.
+    TopicCleanup,
+    /// The time in which a regular expression of a group is not refreshed again.
+    PatternBackoff(GroupId, Arc<str>),
 }
+
+/// Number of timers that a coordinator runs in one call; the rest stay due for the next.
+pub(crate) const TIMERS_AT_ONCE: usize = 100;
 
 #[derive(Debug, Clone)]
 pub(crate) struct Timers<T> {

@@ -5,8 +5,12 @@
 
 use imbl::OrdMap;
 use protocol::Uuid;
+use twox_hash::XxHash3_64;
 
 use crate::names::TopicName;
+
+/// The version of the hashed fields of a topic.
+const MAGIC: u8 = 0;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Topic {
@@ -17,16 +21,22 @@ pub struct Topic {
 /// All topics by name and by id.
 #[derive(Debug, Clone, Default)]
 pub struct Topics {
-    by_name: OrdMap<TopicName, Topic>,
+    /// Each topic with its part of the metadata hash of groups (KIP-1101).
+    by_name: OrdMap<TopicName, (Topic, [u8; 8])>,
     names: OrdMap<Uuid, TopicName>,
     version: i64,
 }
 
 impl Topics {
     /// Adds a topic, or replaces the one with its name. `version` is the offset in the metadata log
-    /// of the last change, which grows with each one.
+    /// of the last change, which grows with each one. Does nothing for an unchanged topic, so that
+    /// changes of leaders and ISRs cost groups no work.
     pub fn put(&mut self, name: TopicName, topic: Topic, version: i64) {
-        if let Some(before) = self.by_name.insert(name.clone(), topic) {
+        if self.with_name(name.as_str()) == Some(topic) {
+            return;
+        }
+        let hash = topic_hash(name.as_str(), topic);
+        if let Some((before, _)) = self.by_name.insert(name.clone(), (topic, hash)) {
             self.names.remove(&before.id);
         }
         self.names.insert(topic.id, name);
@@ -35,7 +45,7 @@ impl Topics {
 
     /// Removes a deleted topic. `version` as in [`Self::put`].
     pub fn remove(&mut self, name: &str, version: i64) {
-        if let Some(topic) = self.by_name.remove(name) {
+        if let Some((topic, _)) = self.by_name.remove(name) {
             self.names.remove(&topic.id);
         }
         self.version = version;
@@ -46,7 +56,11 @@ impl Topics {
     }
 
     pub(crate) fn with_name(&self, name: &str) -> Option<Topic> {
-        self.by_name.get(name).copied()
+        self.by_name.get(name).map(|(topic, _)| *topic)
+    }
+
+    pub(crate) fn hash_of(&self, name: &str) -> Option<[u8; 8]> {
+        self.by_name.get(name).map(|(_, hash)| *hash)
     }
 
     pub(crate) fn name_of(&self, id: &Uuid) -> Option<&TopicName> {
@@ -56,4 +70,21 @@ impl Topics {
     pub(crate) fn names(&self) -> impl Iterator<Item = &TopicName> {
         self.by_name.keys()
     }
+}
+
+/// Hashes the fields in the form of the library that Kafka uses: numbers in little-endian order,
+/// and text as UTF-16 before its length.
+fn topic_hash(name: &str, topic: Topic) -> [u8; 8] {
+    let mut fields = vec![MAGIC];
+    for half in topic.id.as_bytes().chunks(8) {
+        fields.extend(half.iter().rev());
+    }
+    let units: Vec<u16> = name.encode_utf16().collect();
+    fields.extend(units.iter().flat_map(|unit| unit.to_le_bytes()));
+    fields.extend(u32::try_from(units.len()).unwrap_or(u32::MAX).to_le_bytes());
+    fields.extend(topic.partition_count.to_le_bytes());
+    for partition in 0..topic.partition_count {
+        fields.extend(partition.to_le_bytes());
+    }
+    XxHash3_64::oneshot(&fields).to_le_bytes()
 }

@@ -8,11 +8,13 @@
 //!   some topics and a client.
 //! - [`transactions`] has a transaction coordinator that says what a test wants.
 //! - [`proxy`] holds requests back on their way to a node.
+//! - [`log`] captures log messages.
 
 pub(crate) mod broker;
 pub(crate) mod control_plane;
 pub(crate) mod environment;
 pub(crate) mod listener;
+pub(crate) mod log;
 pub(crate) mod node;
 pub(crate) mod partitions;
 pub(crate) mod proxy;

@@ -110,7 +110,8 @@ impl Draft {
         let wanted = wanted.map_or_else(Vec::new, |(subscription, _)| subscription.topics);
         let wanted: BTreeSet<&str> = wanted.iter().map(String::as_str).collect();
         let subscription = member.subscription.as_deref();
-        let wants_the_same = subscription.is_some_and(|it| self.group.names_of(it) == wanted);
+        let wants_the_same =
+            subscription.is_some_and(|it| self.group.subscriptions.names_of(it) == wanted);
         let mut details = ConsumerGroupMemberMetadataValue::clone(&member.details);
         details.classic_member_metadata = Some(classic);
         self.put_member(id, details);
@@ -155,19 +156,7 @@ impl ConsumerGroup {
 
     /// Whether one of the protocols is known to all members that use the classic one.
     pub(crate) fn supports_one_of(&self, names: &BTreeSet<&str>) -> bool {
-        let mut classic = self.members.values().filter_map(Member::classic).peekable();
-        match classic.peek() {
-            None => !names.is_empty(),
-            Some(first) => {
-                let known = first.supported_protocols.iter().map(|it| it.name.clone());
-                let mut common: Vec<String> =
-                    known.filter(|name| names.contains(name.as_str())).collect();
-                for member in classic {
-                    common.retain(|name| metadata_for(member, name).is_some());
-                }
-                !common.is_empty()
-            }
-        }
+        names.iter().any(|name| self.counts.is_common_protocol(name))
     }
 
     /// Whether a member has to join again: there is another target for it, it has to confirm that
@@ -206,13 +195,13 @@ impl ConsumerGroup {
         now_ms: i64,
         topics: &Topics,
     ) -> Option<GroupMetadataValue> {
-        let (_, first) = self.members.iter().next()?;
-        let all = || self.members.iter().map(|(id, member)| Some((id, member, member.classic()?)));
-        let protocol = first.classic()?.supported_protocols.iter().find(|offered| {
-            all().all(|it| it.is_some_and(|(_, _, it)| metadata_for(it, &offered.name).is_some()))
-        })?;
-        let members = all().map(|member| {
-            let (id, member, classic) = member?;
+        if self.counts.classic_count != self.members.len() {
+            return None;
+        }
+        let mut offered = self.members.values().next()?.classic()?.supported_protocols.iter();
+        let protocol = offered.find(|offered| self.counts.is_common_protocol(&offered.name))?;
+        let members = self.members.iter().map(|(id, member)| {
+            let classic = member.classic()?;
             let metadata = metadata_for(classic, &protocol.name)?;
             let assignment = write_assignment(member.current.owned(), metadata, topics).ok()?;
             Some(MemberMetadata {

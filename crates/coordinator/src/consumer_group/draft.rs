@@ -96,7 +96,7 @@ impl Draft {
     /// Deletes the group with its members, in Kafka's order.
     pub(crate) fn delete(&mut self) {
         let members: Vec<MemberId> = self.group.members.keys().cloned().collect();
-        let patterns: Vec<String> = self.group.patterns.keys().cloned().collect();
+        let patterns: Vec<_> = self.group.subscriptions.resolved_patterns().cloned().collect();
         for id in &members {
             self.change(self.assignment_key(id), None);
         }

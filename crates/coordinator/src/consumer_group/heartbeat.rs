@@ -110,9 +110,7 @@ impl Draft {
         let is_assignor_new = assignor.is_some_and(|it| it != self.group.assignor(config));
         let is_pattern_new = self.update_pattern(before.pattern(), heartbeat)?;
         let is_subscription_new = are_names_new || is_pattern_new;
-        let has_refreshed = self.refresh_patterns(heartbeat);
-        let is_new_epoch =
-            self.group.epoch == 0 || is_subscription_new || is_assignor_new || has_refreshed;
+        let is_new_epoch = self.group.epoch == 0 || is_subscription_new || is_assignor_new;
         if is_new_epoch || heartbeat.are_topics_new {
             self.update_epoch(heartbeat.topics, is_new_epoch);
         }
@@ -123,7 +121,7 @@ impl Draft {
 
     /// Raises the group epoch if it has to be, or if the topics of the group have changed.
     pub(crate) fn update_epoch(&mut self, topics: &Topics, is_new_epoch: bool) {
-        let hash = metadata_hash(&self.group.names(), topics);
+        let hash = metadata_hash(self.group.subscriptions.names(), topics);
         if is_new_epoch || hash != self.group.metadata_hash {
             let epoch = self.group.epoch.saturating_add(1);
             self.put_epoch(epoch, hash);
@@ -163,7 +161,9 @@ impl super::ConsumerGroup {
     /// The topics that a member subscribes to and that exist.
     pub(super) fn topics_of(&self, member: &Member, topics: &Topics) -> BTreeSet<Uuid> {
         let subscription = member.subscription.as_ref();
-        let names = subscription.map_or_else(BTreeSet::new, |it| self.names_of(it)).into_iter();
+        let names = subscription
+            .map_or_else(BTreeSet::new, |it| self.subscriptions.names_of(it))
+            .into_iter();
         names.filter_map(|name| Some(topics.with_name(name)?.id)).collect()
     }
 }

@@ -28,6 +28,7 @@
 
 pub(crate) mod classic_members;
 pub(crate) mod commit;
+mod counts;
 pub(crate) mod describe;
 pub(crate) mod draft;
 pub(crate) mod error;
@@ -38,7 +39,7 @@ mod membership;
 mod metadata_hash;
 mod pattern_matcher;
 mod pattern_syntax;
-mod patterns;
+pub(crate) mod patterns;
 mod reconcile;
 pub(crate) mod state;
 mod subscription;
@@ -47,10 +48,11 @@ mod target;
 use std::sync::Arc;
 
 use imbl::OrdMap;
-use protocol::generated::group::{ConsumerGroupRegularExpressionValue, GroupKey, GroupValue};
+use protocol::generated::group::{GroupKey, GroupValue};
 
 use crate::names::MemberId;
 use crate::topic_partition::{PartitionSet, TopicPartition};
+use counts::MemberCounts;
 use member::{CurrentAssignment, Member};
 use subscription::Subscriptions;
 
@@ -75,7 +77,8 @@ pub(crate) struct ConsumerGroup {
     /// Hash of the topics that the group subscribed to in this epoch.
     metadata_hash: i64,
     members: OrdMap<MemberId, Member>,
-    /// Those of all members.
+    counts: MemberCounts,
+    /// The subscriptions of all members, with the topics that their regular expressions match.
     subscriptions: Subscriptions,
     /// The member of each instance id.
     static_members: OrdMap<String, MemberId>,
@@ -87,8 +90,6 @@ pub(crate) struct ConsumerGroup {
     targets: OrdMap<MemberId, Arc<PartitionSet>>,
     /// Members by the partitions that they have, or have not given up yet.
     owners: OrdMap<TopicPartition, MemberId>,
-    /// The topics that each regular expression of a member matches.
-    patterns: OrdMap<String, Arc<ConsumerGroupRegularExpressionValue>>,
     /// A record of Kafka before 4.1 lists the topics.
     has_topic_list: bool,
 }
@@ -113,14 +114,13 @@ impl ConsumerGroup {
             (GroupKey::ConsumerGroupPartitionMetadata(_), value) => {
                 self.has_topic_list = value.is_some();
             }
-            (GroupKey::ConsumerGroupRegularExpression(key), value) => match value {
-                Some(GroupValue::ConsumerGroupRegularExpression(value)) => {
-                    self.patterns.insert(key.regular_expression.clone(), Arc::new(value.clone()));
-                }
-                _ => {
-                    self.patterns.remove(&key.regular_expression);
-                }
-            },
+            (GroupKey::ConsumerGroupRegularExpression(key), value) => {
+                let resolved = match value {
+                    Some(GroupValue::ConsumerGroupRegularExpression(value)) => Some(value),
+                    _ => None,
+                };
+                self.subscriptions.replay_pattern(&key.regular_expression, resolved);
+            }
             (GroupKey::ConsumerGroupMemberMetadata(key), value) => {
                 self.replay_member(&key.member_id.as_str().into(), value);
             }
@@ -149,6 +149,9 @@ impl ConsumerGroup {
     }
 
     fn replay_member(&mut self, id: &MemberId, value: Option<&GroupValue>) {
+        if let Some(before) = self.members.get(id) {
+            self.counts.remove(before);
+        }
         let before = self.members.get(id).and_then(|member| member.details.instance_id.clone());
         if let Some(instance_id) = before
             && self.static_members.get(&instance_id) == Some(id)
@@ -162,6 +165,7 @@ impl ConsumerGroup {
             let subscription = self.subscriptions.add(details);
             let member = self.members.entry(id.clone()).or_default();
             member.details = Arc::new(details.clone());
+            self.counts.add(member);
             if let Some(before) = member.subscription.replace(subscription) {
                 self.subscriptions.remove(&before);
             }
@@ -201,6 +205,15 @@ impl ConsumerGroup {
     /// Kafka it is that of the last assignment.
     pub(crate) fn empty_since_ms(&self) -> Option<i64> {
         (!self.has_members() && self.target_timestamp_ms > 0).then_some(self.target_timestamp_ms)
+    }
+
+    /// Whether a member subscribes to the topic, by name or by a regular expression.
+    pub(crate) fn is_subscribed(&self, topic: &str) -> bool {
+        self.subscriptions.has_topic(topic)
+    }
+
+    pub(crate) fn member_count(&self) -> usize {
+        self.members.len()
     }
 
     pub(crate) fn member_ids(&self) -> impl Iterator<Item = &MemberId> {

@@ -1,33 +1,56 @@
 //! The topics that regular expressions of members match.
 //!
 //! An expression is resolved with the heartbeat that brings it; Kafka does so in the background and
-//! gives the member its partitions with a later heartbeat. When topics are created or deleted, all
-//! expressions of the group are resolved again together, at most every ten seconds, so that many
-//! new topics cause one rebalance.
+//! gives the member its partitions with a later heartbeat.
+//!
+//! A refresh is a decision of its own, on one expression, after a heartbeat of a member that has
+//! it: the work and the batch are those of one expression, with the permissions of a member that
+//! uses it. Kafka refreshes all expressions of a group in one batch.
 
 use protocol::ErrorCode;
 use protocol::generated::group::ConsumerGroupRegularExpressionValue;
+use protocol::time::Now;
 
+use super::ConsumerGroup;
 use super::draft::Draft;
 use super::error::GroupError;
 use super::heartbeat::Heartbeat;
 use super::pattern_syntax::compile;
+use crate::names::TopicName;
+use crate::topics::Topics;
 
-/// The shortest time between two looks at all topics, as in Kafka.
-const REFRESH_INTERVAL_MS_MIN: i64 = 10_000;
+/// The shortest time between two refreshes of an expression, as in Kafka, so that many new topics
+/// cause one rebalance.
+pub(crate) const REFRESH_INTERVAL_MS_MIN: i64 = 10_000;
+
+/// The topics that regular expressions are matched against.
+#[derive(Clone, Copy)]
+pub(crate) struct PatternResolver<'a> {
+    pub(crate) topics: &'a Topics,
+    /// Whether the member may know of a topic.
+    pub(crate) may_describe: &'a dyn Fn(&TopicName) -> bool,
+    /// Milliseconds since 1970.
+    pub(crate) now_ms: i64,
+}
 
 impl Draft {
-    /// Resolves the regular expression of a member if it is new to the group, and forgets the one
-    /// before if nobody else has it. Returns whether the member has another one now.
+    /// Resolves the regular expression that a member changes to if it is new to the group, and
+    /// removes the previous one if no other member has it. Returns whether it has changed.
     pub(super) fn update_pattern(
         &mut self,
         before: &str,
         heartbeat: &Heartbeat<'_>,
     ) -> Result<bool, GroupError> {
         let member = self.group.members.get(heartbeat.member_id);
-        let pattern = member.map_or("", |member| member.pattern()).to_owned();
-        if !pattern.is_empty() && !self.group.patterns.contains_key(&pattern) {
-            let resolved = heartbeat.resolve(&pattern).map_err(|reason| {
+        let pattern = member.map_or("", |member| member.pattern());
+        if pattern == before {
+            return Ok(false);
+        }
+        if !pattern.is_empty() && self.group.subscriptions.resolved(pattern).is_none() {
+            let (pattern, &Heartbeat { topics, may_describe, now_ms, .. }) =
+                (pattern.to_owned(), heartbeat);
+            let resolver = PatternResolver { topics, may_describe, now_ms };
+            let resolved = resolver.resolve(&pattern).map_err(|reason| {
                 let message = format!(
                     "SubscribedTopicRegex `{pattern}` is not a valid regular expression: {reason}."
                 );
@@ -35,54 +58,61 @@ impl Draft {
             })?;
             self.put_pattern(&pattern, resolved);
         }
-        if pattern == before {
-            return Ok(false);
-        }
         self.forget_pattern(before);
         Ok(true)
     }
 
     /// Removes a regular expression that no member has any more.
     pub(super) fn forget_pattern(&mut self, pattern: &str) {
-        let group = &self.group;
-        if group.patterns.contains_key(pattern) && !group.subscriptions.has_pattern(pattern) {
+        let subscriptions = &self.group.subscriptions;
+        if subscriptions.resolved(pattern).is_some() && !subscriptions.has_pattern(pattern) {
             self.remove_pattern(pattern);
         }
     }
 
-    /// Resolves all regular expressions again if that is due; returns whether one of them matches
-    /// other topics than before.
-    pub(super) fn refresh_patterns(&mut self, heartbeat: &Heartbeat<'_>) -> bool {
-        // Members of the classic protocol have no regular expressions, and see none of the topics.
-        let patterns = self.group.patterns.values().filter(|_| heartbeat.classic.is_none());
-        let Some(last_ms) = patterns.map(|resolved| resolved.timestamp).max() else {
-            return false;
-        };
-        let since_last_ms = heartbeat.now_ms.saturating_sub(last_ms);
-        let mut patterns = self.group.patterns.values();
-        let are_outdated = patterns.any(|it| it.version < heartbeat.topics.version())
-            || since_last_ms > heartbeat.config.pattern_refresh_interval_ms;
-        if !are_outdated || (0..=REFRESH_INTERVAL_MS_MIN).contains(&since_last_ms) {
-            return false;
+    /// Resolves a regular expression again. Bumps the group epoch if it matches other topics than
+    /// before, or was unresolved: Kafka writes a member before its expression.
+    ///
+    /// # Errors
+    /// The reason why the expression cannot be resolved; the draft is unchanged.
+    pub(crate) fn refresh_pattern(
+        &mut self,
+        pattern: &str,
+        resolver: PatternResolver<'_>,
+    ) -> Result<(), &'static str> {
+        let resolved = resolver.resolve(pattern)?;
+        let before = self.group.subscriptions.resolved(pattern);
+        let has_changed = before.is_none_or(|before| before.topics != resolved.topics);
+        self.put_pattern(pattern, resolved);
+        if has_changed {
+            self.update_epoch(resolver.topics, true);
         }
-        let mut has_changed = false;
-        for (pattern, before) in self.group.patterns.clone() {
-            // One that Kafka has accepted and that cannot be read here, or that takes too much work
-            // by now, keeps its topics. Its time moves on, or each heartbeat would try again.
-            let resolved = heartbeat.resolve(&pattern).unwrap_or_else(|_| {
-                let timestamp = heartbeat.now_ms;
-                ConsumerGroupRegularExpressionValue { timestamp, ..(*before).clone() }
-            });
-            has_changed |= resolved.topics != before.topics;
-            self.put_pattern(&pattern, resolved);
-        }
-        has_changed
+        Ok(())
     }
 }
 
-impl Heartbeat<'_> {
-    /// The topics that a regular expression matches and that the sender may know of.
-    fn resolve(&self, pattern: &str) -> Result<ConsumerGroupRegularExpressionValue, &'static str> {
+impl ConsumerGroup {
+    /// Whether a member's regular expression is unresolved, or older than the topics or than
+    /// `refresh_interval_ms`.
+    pub(crate) fn is_refresh_due(
+        &self,
+        now: Now,
+        pattern: &str,
+        topics: &Topics,
+        refresh_interval_ms: i64,
+    ) -> bool {
+        let Some(resolved) = self.subscriptions.resolved(pattern) else {
+            return !pattern.is_empty();
+        };
+        let age_ms = now.wall_ms.saturating_sub(resolved.timestamp);
+        let is_outdated = resolved.version < topics.version() || age_ms > refresh_interval_ms;
+        is_outdated && !(0..=REFRESH_INTERVAL_MS_MIN).contains(&age_ms)
+    }
+}
+
+impl PatternResolver<'_> {
+    /// The topics that a regular expression matches and that the member may know of.
+    fn resolve(self, pattern: &str) -> Result<ConsumerGroupRegularExpressionValue, &'static str> {
         let mut matcher = compile(pattern)?;
         let mut topics = Vec::new();
         for name in self.topics.names() {

@@ -66,13 +66,7 @@ impl Draft {
 impl ConsumerGroup {
     /// The assignor that most members ask for, or the first one of the configuration.
     pub(super) fn assignor(&self, config: &ConsumerGroupConfig) -> ServerAssignor {
-        let mut votes: BTreeMap<&str, usize> = BTreeMap::new();
-        for member in self.members.values() {
-            if let Some(name) = member.details.server_assignor.as_deref() {
-                *votes.entry(name).or_default() += 1;
-            }
-        }
-        let votes_of = |assignor: &ServerAssignor| votes.get(assignor.name()).copied().unwrap_or(0);
+        let votes_of = |assignor: &ServerAssignor| self.counts.assignors.count(assignor.name());
         let mut chosen = config.default_assignor();
         for assignor in &config.assignors {
             if votes_of(assignor) > votes_of(&chosen) {
@@ -97,8 +91,7 @@ impl ConsumerGroup {
             (id, subscriber)
         };
         let members = self.members.iter().map(&mut subscriber).collect();
-        let names = self.names().into_iter();
-        let existing = names.filter_map(|name| topics.with_name(name));
+        let existing = self.subscriptions.names().filter_map(|name| topics.with_name(name));
         let topics = existing.map(|topic| (topic.id, topic.partition_count)).collect();
         Subscriptions { topics, members }
     }

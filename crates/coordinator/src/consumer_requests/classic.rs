@@ -4,6 +4,8 @@
 //! Departs from Kafka in that their heartbeats also have the topics compared and the target
 //! assignment computed: in a group without members of the new protocol nobody else would.
 
+use std::collections::BTreeSet;
+
 use protocol::ErrorCode;
 use protocol::generated::consumer_group_heartbeat_request::{
     ConsumerGroupHeartbeatRequest, TopicPartitions,
@@ -315,7 +317,7 @@ impl Coordinator {
             ..3 => &only[..],
             _ => request.members.as_slice(),
         };
-        let mut left: Vec<MemberId> = Vec::new();
+        let mut left: BTreeSet<MemberId> = BTreeSet::new();
         let mut response = LeaveGroupResponse::default();
         for member in leaving {
             let group = self.uncommitted.consumer_group(id.as_str());
@@ -338,7 +340,7 @@ impl Coordinator {
             let member = response.members.pop();
             response.error_code = member.map_or(ErrorCode::NONE, |member| member.error_code);
         }
-        let response = Response::Leave(response);
+        let (response, left) = (Response::Leave(response), Vec::from_iter(left));
         match left.is_empty() {
             true => self.reply_when_committed(now, caller.waiter(), response),
             false => self.remove_consumers(now, &id, &left, vec![(caller.waiter(), response)]),

@@ -72,6 +72,7 @@ impl Coordinator {
                 self.carry_out(now, caller, &id, &member_id, decision);
                 if request.member_epoch >= 0 {
                     self.note_topics(&id);
+                    self.refresh_pattern_of(now, &id, &member_id, may_describe);
                 }
             }
         }

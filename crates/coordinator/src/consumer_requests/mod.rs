@@ -6,6 +6,7 @@
 mod classic;
 mod describe;
 mod heartbeat;
+mod patterns;
 mod removal;
 mod sessions;
 

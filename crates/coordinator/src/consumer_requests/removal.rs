@@ -76,7 +76,7 @@ impl Coordinator {
     ) -> Option<Record> {
         let group = draft.group();
         if !self.consumer_groups.config.can_downgrade
-            || group.member_ids().count() > self.config.group_size_max
+            || group.member_count() > self.config.group_size_max
         {
             return None;
         }

@@ -1,5 +1,8 @@
 //! ListGroups: the groups of this partition, by state (KIP-518) and type (KIP-848).
 
+use std::borrow::Cow;
+use std::collections::BTreeSet;
+
 use protocol::generated::list_groups_request::ListGroupsRequest;
 use protocol::generated::list_groups_response::{ListGroupsResponse, ListedGroup};
 
@@ -13,8 +16,10 @@ impl Coordinator {
         if let Err(error_code) = self.check_active() {
             return ListGroupsResponse { error_code, ..ListGroupsResponse::default() };
         }
-        let passes = |filter: &[std::borrow::Cow<'_, str>], name: &str| {
-            filter.is_empty() || filter.iter().any(|it| it.trim().eq_ignore_ascii_case(name))
+        let states = lowercase_names(&request.states_filter);
+        let types = lowercase_names(&request.types_filter);
+        let passes = |filter: &BTreeSet<String>, name: &str| {
+            filter.is_empty() || filter.contains(&name.to_ascii_lowercase())
         };
         let classic = self.groups.iter().map(|(id, group)| ListedGroup {
             group_id: id.as_str().to_owned().into(),
@@ -32,9 +37,12 @@ impl Coordinator {
             group_type: group.group_type().name().into(),
         });
         let groups = classic.chain(modern).filter(|group| {
-            passes(&request.states_filter, &group.group_state)
-                && passes(&request.types_filter, &group.group_type)
+            passes(&states, &group.group_state) && passes(&types, &group.group_type)
         });
         ListGroupsResponse { groups: groups.collect(), ..ListGroupsResponse::default() }
     }
+}
+
+fn lowercase_names(filter: &[Cow<'_, str>]) -> BTreeSet<String> {
+    filter.iter().map(|name| name.trim().to_ascii_lowercase()).collect()
 }

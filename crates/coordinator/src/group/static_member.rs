@@ -4,6 +4,8 @@
 //! topics than before, or it was restarted when it had to give up partitions and to join again, so
 //! that others get them (KIP-429).
 
+use std::collections::{BTreeMap, BTreeSet};
+
 use protocol::ErrorCode;
 use protocol::generated::join_group_response::JoinGroupResponse;
 use protocol::time::Now;
@@ -153,12 +155,14 @@ impl ClassicGroup {
             Some((read_subscription(metadata)?.0, read_assignment(&member.assignment)?))
         });
         told.is_some_and(|(subscription, assignment)| {
-            let assigned = &assignment.assigned_partitions;
-            let is_assigned = |topic: &str, partition: &i32| {
-                assigned.iter().any(|it| it.topic == topic && it.partitions.contains(partition))
-            };
-            let mut owned = subscription.owned_partitions.iter();
-            owned.any(|it| !it.partitions.iter().all(|partition| is_assigned(&it.topic, partition)))
+            let mut assigned: BTreeMap<&str, BTreeSet<i32>> = BTreeMap::new();
+            for topic in &assignment.assigned_partitions {
+                assigned.entry(&topic.topic).or_default().extend(&topic.partitions);
+            }
+            subscription.owned_partitions.iter().any(|owned| {
+                let assigned = assigned.get(owned.topic.as_str());
+                owned.partitions.iter().any(|it| assigned.is_none_or(|all| !all.contains(it)))
+            })
         })
     }
 

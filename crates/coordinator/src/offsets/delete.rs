@@ -1,27 +1,21 @@
-//! OffsetDelete (KIP-496), and the offsets of deleted topics.
+//! OffsetDelete (KIP-496): deletes committed offsets on request.
 
+use protocol::ErrorCode;
 use protocol::generated::offset_delete_request::{OffsetDeleteRequest, OffsetDeleteRequestTopic};
 use protocol::generated::offset_delete_response::{
     OffsetDeleteResponse, OffsetDeleteResponsePartition, OffsetDeleteResponseTopic,
 };
 use protocol::time::Now;
 use protocol::wire::EncodeError;
-use protocol::{ErrorCode, Uuid};
 
 use crate::append::Continuation;
 use crate::coordinator::Coordinator;
 use crate::group::state::GroupState;
-use crate::names::{GroupId, TopicName};
+use crate::names::GroupId;
 use crate::record::Record;
 use crate::replicated::modern::ModernGroupType;
 use crate::replicated::offsets::OffsetKey;
 use crate::response::{Caller, Effects, Response};
-
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub struct DeletedTopic {
-    pub name: TopicName,
-    pub id: Uuid,
-}
 
 impl Coordinator {
     /// Deletes committed offsets of topics that the group does not consume.
@@ -48,42 +42,7 @@ impl Coordinator {
         self.take_effects()
     }
 
-    /// Deletes the offsets of deleted topics, so that a new topic with the name starts without
-    /// them. Offsets of another topic with that name stay.
-    pub fn on_topics_deleted(&mut self, now: Now, topics: &[DeletedTopic]) -> Effects {
-        self.delete_offsets_where(now, |name, id| {
-            topics.iter().any(|topic| topic.name == *name && (id.is_zero() || topic.id == id))
-        })
-    }
-
-    /// Deletes the offsets of topics that do not exist. Called after loading: the deletion together
-    /// with the topic may have failed, as on a full disk, or may not have survived a power failure.
-    /// `exists` is given a name, and the id that the offset was committed for, or zero.
-    pub fn keep_offsets_of(
-        &mut self,
-        now: Now,
-        exists: impl Fn(&TopicName, Uuid) -> bool,
-    ) -> Effects {
-        self.delete_offsets_where(now, |name, id| !exists(name, id))
-    }
-
-    fn delete_offsets_where(
-        &mut self,
-        now: Now,
-        is_gone: impl Fn(&TopicName, Uuid) -> bool,
-    ) -> Effects {
-        if self.check_active().is_ok() {
-            let offsets = self.uncommitted.offsets.all();
-            let offsets = offsets.filter(|(key, offset)| is_gone(&key.topic, offset.topic_id));
-            let mut keys: Vec<OffsetKey> = offsets.map(|(key, _)| key.clone()).collect();
-            keys.sort();
-            keys.dedup();
-            self.append_offset_tombstones(now, keys, Vec::new());
-        }
-        self.take_effects()
-    }
-
-    fn append_offset_tombstones(
+    pub(super) fn append_offset_tombstones(
         &mut self,
         now: Now,
         keys: Vec<OffsetKey>,

@@ -4,11 +4,15 @@
 //! groups that never had members, and for topics that a stable consumer group does not consume any
 //! more. Offsets with an expiry time from the client expire then.
 //!
+//! A search goes through the groups in the order of their ids, in bounded steps with one append
+//! each.
+//!
 //! Departs from Kafka for consumer groups (KIP-848): there the time starts with the commit, and a
 //! group that has had nothing to commit for long loses its offsets as soon as it stops.
 
+use std::ops::Bound;
+
 use protocol::time::Now;
-use protocol::wire::EncodeError;
 
 use crate::append::Continuation;
 use crate::coordinator::Coordinator;
@@ -16,79 +20,110 @@ use crate::group::ClassicGroup;
 use crate::group::state::GroupState;
 use crate::names::GroupId;
 use crate::record::Record;
-use crate::replicated::modern::ModernGroupType;
-use crate::replicated::offsets::{CommittedOffset, OffsetKey};
+use crate::replicated::modern::{ModernGroup, ModernGroupType};
+use crate::replicated::offsets::{CommittedOffset, OffsetKey, first_key};
+use crate::step_budget::StepBudget;
+use crate::timers::Timer;
+
+/// The deletions of one step.
+#[derive(Default)]
+struct Expired {
+    budget: StepBudget,
+    tombstones: Vec<Record>,
+    offset_count: u64,
+    /// The groups that the tombstones change.
+    groups: Vec<GroupId>,
+    /// Those of them that are deleted.
+    deleted_groups: Vec<GroupId>,
+}
+
+/// A group whose offsets can expire.
+enum ExpiringGroup<'a> {
+    Classic(&'a ClassicGroup),
+    Modern(ModernGroup<'a>),
+}
 
 impl Coordinator {
+    pub(crate) fn schedule_offset_retention(&mut self, now: Now) {
+        let interval_ms = self.config.offsets_retention_check_interval_ms.max(1);
+        self.schedule(now, Timer::OffsetRetention, interval_ms);
+    }
+
+    /// Does one step of a search, and schedules the next step or the next search.
     pub(crate) fn expire_offsets(&mut self, now: Now) {
-        for id in self.groups.keys().cloned().collect::<Vec<_>>() {
-            let Some(group) = self.groups.get(&id) else {
-                continue;
-            };
-            let may_expire = |topic: &str| group.may_expire(topic);
-            let (expired, remain) =
-                self.expired_of_group(now, &id, may_expire, group.empty_since_ms());
-            let is_over = !remain && group.state() == GroupState::Empty;
-            self.append_expired(now, id, &expired, is_over);
+        let mut expired = Expired::default();
+        let mut next = self.expiry_cursor.take().or_else(|| self.first_group(Bound::Unbounded));
+        while let Some(first) = next.take_if(|_| !expired.budget.is_spent()) {
+            let rest = self.collect_expired(now, &first, &mut expired);
+            next = rest.or_else(|| self.first_group(Bound::Excluded(&first.group)));
         }
-        for id in self.expiring_modern_groups() {
-            let Some(group) = self.uncommitted.modern_group(id.as_str()) else {
-                continue;
-            };
-            let may_expire = |topic: &str| !group.is_subscribed(topic);
-            // Nobody knows when a group of Kafka became empty: not long ago, for all that is known.
-            let empty_since_ms = group.empty_since_ms().unwrap_or(self.loaded_ms);
-            let empty_since_ms = (!group.has_members()).then_some(empty_since_ms);
-            let (expired, remain) = self.expired_of_group(now, &id, may_expire, empty_since_ms);
-            let is_over = !remain && !group.has_members();
-            self.append_expired(now, id, &expired, is_over);
+        self.expiry_cursor = next;
+        if self.expiry_cursor.is_some() {
+            self.schedule(now, Timer::OffsetRetention, 0);
+        } else {
+            self.schedule_offset_retention(now);
         }
+        for id in &expired.deleted_groups {
+            self.forget_group(id);
+        }
+        if !expired.tombstones.is_empty() {
+            self.events().expired_offsets += expired.offset_count;
+            let (groups, tombstones) = (expired.groups, Ok(expired.tombstones));
+            self.append(now, groups, tombstones, Continuation::Nothing, Vec::new());
+        }
+    }
+
+    /// The first possible key of the first group from a bound on.
+    fn first_group(&self, from: Bound<&GroupId>) -> Option<OffsetKey> {
+        let classic = self.groups.range::<GroupId, _>((from, Bound::Unbounded)).next();
+        let classic = classic.map(|(id, _)| id);
+        classic.into_iter().chain(self.uncommitted.first_modern_group_id(from)).min().map(first_key)
+    }
+
+    /// Collects the expired offsets of a group from `first` on, and the group itself if it is empty
+    /// without them. Returns the key to continue at if the budget is spent within the group.
+    fn collect_expired(
+        &self,
+        now: Now,
+        first: &OffsetKey,
+        expired: &mut Expired,
+    ) -> Option<OffsetKey> {
+        let (id, offsets) = (&first.group, &self.uncommitted.offsets);
+        expired.budget.visit();
+        let group = self.expiring_group(id)?;
+        let empty_since_ms = group.empty_since_ms(self.loaded_ms);
+        let mut has_offsets = offsets.open_of_group(id).next().is_some()
+            || offsets.of_group(id).next().is_some_and(|(key, _)| key < first);
+        for (key, offset) in offsets.of_group_from(first.clone()) {
+            if expired.budget.is_spent() {
+                return Some(key.clone());
+            }
+            expired.budget.visit();
+            let is_expired = self.is_past_retention(now, empty_since_ms, offset)
+                && group.may_expire(key.topic.as_str())
+                && !offsets.is_unstable(key);
+            if is_expired && let Ok(tombstone) = Record::offset_tombstone(key) {
+                expired.offset_count += 1;
+                expired.add(id, vec![tombstone]);
+            } else {
+                has_offsets = true;
+            }
+        }
+        // A group whose id fits into no key has no records either.
+        if !has_offsets && group.is_empty() {
+            expired.add(id, self.append_group_tombstones(id, Vec::new()).unwrap_or_default());
+            expired.deleted_groups.push(id.clone());
+        }
+        None
     }
 
     /// Share groups have no committed offsets, and do not expire.
-    fn expiring_modern_groups(&self) -> Vec<GroupId> {
-        let groups = self.uncommitted.modern_groups();
-        let expiring = groups.filter(|group| group.group_type() != ModernGroupType::Share);
-        expiring.map(|group| group.id().clone()).collect()
-    }
-
-    /// Deletes expired offsets, and the group if it `is_over`.
-    fn append_expired(&mut self, now: Now, id: GroupId, expired: &[OffsetKey], is_over: bool) {
-        if expired.is_empty() && !is_over {
-            return;
+    fn expiring_group(&self, id: &GroupId) -> Option<ExpiringGroup<'_>> {
+        if let Some(group) = self.groups.get(id) {
+            return Some(ExpiringGroup::Classic(group));
         }
-        self.events().expired_offsets += expired.len() as u64;
-        let offsets = expired.iter().map(Record::offset_tombstone);
-        let mut records: Result<Vec<Record>, EncodeError> = offsets.collect();
-        if is_over {
-            records = records.and_then(|records| self.append_group_tombstones(&id, records));
-            self.forget_group(&id);
-        }
-        self.append(now, vec![id], records, Continuation::Nothing, Vec::new());
-    }
-
-    /// The expired offsets, and whether any others remain.
-    fn expired_of_group(
-        &self,
-        now: Now,
-        id: &GroupId,
-        may_expire: impl Fn(&str) -> bool,
-        empty_since_ms: Option<i64>,
-    ) -> (Vec<OffsetKey>, bool) {
-        let offsets = &self.uncommitted.offsets;
-        let mut remain = offsets.open_of_group(id).next().is_some();
-        let mut expired = Vec::new();
-        for (key, offset) in offsets.of_group(id) {
-            let is_expired = may_expire(key.topic.as_str())
-                && self.is_past_retention(now, empty_since_ms, offset)
-                && !offsets.is_unstable(key);
-            if is_expired {
-                expired.push(key.clone());
-            } else {
-                remain = true;
-            }
-        }
-        (expired, remain)
+        let group = self.uncommitted.modern_group(id.as_str())?;
+        (group.group_type() != ModernGroupType::Share).then_some(ExpiringGroup::Modern(group))
     }
 
     fn is_past_retention(
@@ -104,6 +139,43 @@ impl Coordinator {
         // reset or a consumer without a group protocol.
         let since_ms = offset.commit_timestamp_ms.max(empty_since_ms.unwrap_or(i64::MIN));
         now.wall_ms.saturating_sub(since_ms) >= self.config.offsets_retention_ms
+    }
+}
+
+impl Expired {
+    fn add(&mut self, id: &GroupId, tombstones: Vec<Record>) {
+        self.budget.delete_all(&tombstones);
+        self.tombstones.extend(tombstones);
+        if self.groups.last() != Some(id) {
+            self.groups.push(id.clone());
+        }
+    }
+}
+
+impl ExpiringGroup<'_> {
+    fn is_empty(&self) -> bool {
+        match self {
+            Self::Classic(group) => group.state() == GroupState::Empty,
+            Self::Modern(group) => !group.has_members(),
+        }
+    }
+
+    /// Kafka's records do not say when a group of the newer protocols became empty: the time of
+    /// loading counts then.
+    fn empty_since_ms(&self, loaded_ms: i64) -> Option<i64> {
+        match self {
+            Self::Classic(group) => group.empty_since_ms(),
+            Self::Modern(group) => {
+                self.is_empty().then(|| group.empty_since_ms().unwrap_or(loaded_ms))
+            }
+        }
+    }
+
+    fn may_expire(&self, topic: &str) -> bool {
+        match self {
+            Self::Classic(group) => group.may_expire(topic),
+            Self::Modern(group) => !group.is_subscribed(topic),
+        }
     }
 }
 

@@ -1,7 +1,8 @@
-//! Committed offsets: one file for each kind of request, and for expiry.
+//! Committed offsets: one file for each kind of request, for expiry, and for deleted topics.
 
 mod commit;
-pub(crate) mod delete;
+mod delete;
+pub(crate) mod deleted_topics;
 mod expire;
 mod fetch;
 pub(crate) mod transactions;

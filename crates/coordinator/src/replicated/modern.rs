@@ -5,6 +5,8 @@
 //! members. Invariant: each key of their records begins with the record type and the name of the
 //! group, so that they are found by ranges of keys.
 
+use std::ops::Bound;
+
 use imbl::OrdMap;
 use protocol::generated::group::GroupKey;
 
@@ -100,6 +102,14 @@ impl ReplicatedState {
         }
         let (id, group_type) = self.kept_groups.get_key_value(id)?;
         Some(ModernGroup { id, content: Content::Kept(*group_type, &self.kept) })
+    }
+
+    /// The first id of a group of the newer protocols from a bound on.
+    pub(crate) fn first_modern_group_id(&self, from: Bound<&GroupId>) -> Option<&GroupId> {
+        let range = (from, Bound::Unbounded);
+        let consumer = self.consumer_groups.range::<_, GroupId>(range).next().map(|(id, _)| id);
+        let kept = self.kept_groups.range::<_, GroupId>(range).next().map(|(id, _)| id);
+        consumer.into_iter().chain(kept).min()
     }
 
     pub(crate) fn modern_groups(&self) -> impl Iterator<Item = ModernGroup<'_>> {

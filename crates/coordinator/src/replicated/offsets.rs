@@ -1,7 +1,9 @@
 //! Committed offsets, and those that wait for the end of a transaction (KIP-447).
 //!
-//! Invariant: an offset is in `pending` for a producer exactly when the producer is in `open` for
-//! its key.
+//! Invariants:
+//! - An offset is in `pending` for a producer exactly when the producer is in `open` for its key.
+//! - A topic and a group are in `groups_by_topic` exactly when `committed` or `open` has a key with
+//!   them.
 
 use std::collections::BTreeSet;
 
@@ -53,6 +55,7 @@ pub(crate) struct Offsets {
     committed: OrdMap<OffsetKey, CommittedOffset>,
     pending: OrdMap<(ProducerId, OffsetKey), CommittedOffset>,
     open: OrdMap<OffsetKey, OrdSet<ProducerId>>,
+    groups_by_topic: OrdSet<(TopicName, GroupId)>,
     next_order: u64,
 }
 
@@ -65,6 +68,10 @@ impl Offsets {
     ) {
         offset.order = self.next_order;
         self.next_order += 1;
+        let indexed = (key.topic.clone(), key.group.clone());
+        if !self.groups_by_topic.contains(&indexed) {
+            self.groups_by_topic.insert(indexed);
+        }
         if producer_id == ProducerId::NONE {
             self.committed.insert(key, offset);
         } else {
@@ -78,6 +85,7 @@ impl Offsets {
         for producer_id in self.open.remove(key).into_iter().flatten() {
             self.pending.remove(&(producer_id, key.clone()));
         }
+        self.unindex_if_last(key);
     }
 
     pub(crate) fn end_transaction(&mut self, producer_id: ProducerId, result: TransactionResult) {
@@ -94,8 +102,23 @@ impl Offsets {
                 self.committed.get(&key).is_none_or(|present| present.order < offset.order);
             if result == TransactionResult::Commit && is_later {
                 self.committed.insert(key, offset);
+            } else {
+                self.unindex_if_last(&key);
             }
         }
+    }
+
+    /// Updates the index after a key was removed.
+    fn unindex_if_last(&mut self, key: &OffsetKey) {
+        let first = OffsetKey { partition: i32::MIN, ..key.clone() };
+        if self.partitions_from(first).next().is_none() {
+            self.groups_by_topic.remove(&(key.topic.clone(), key.group.clone()));
+        }
+    }
+
+    /// The position of the next offset in the order of replay.
+    pub(crate) const fn next_order(&self) -> u64 {
+        self.next_order
     }
 
     pub(crate) fn count(&self) -> usize {
@@ -115,8 +138,53 @@ impl Offsets {
         &'a self,
         group: &GroupId,
     ) -> impl Iterator<Item = (&'a OffsetKey, &'a CommittedOffset)> {
-        let group = group.clone();
-        self.committed.range(first_key(&group)..).take_while(move |(key, _)| key.group == group)
+        self.of_group_from(first_key(group))
+    }
+
+    /// The committed offsets of a key's group, from that key on.
+    pub(crate) fn of_group_from(
+        &self,
+        first: OffsetKey,
+    ) -> impl Iterator<Item = (&OffsetKey, &CommittedOffset)> {
+        let group = first.group.clone();
+        self.committed.range(first..).take_while(move |(key, _)| key.group == group)
+    }
+
+    /// The keys of a key's topic in all groups, committed or in a transaction, from that key on.
+    pub(crate) fn of_topic_from(&self, first: OffsetKey) -> impl Iterator<Item = &OffsetKey> {
+        let topic = first.topic.clone();
+        let groups = self.groups_by_topic.range((topic.clone(), first.group.clone())..);
+        groups.take_while(move |(name, _)| *name == topic).flat_map(move |(topic, group)| {
+            let partition = if *group == first.group { first.partition } else { i32::MIN };
+            self.partitions_from(OffsetKey {
+                group: group.clone(),
+                topic: topic.clone(),
+                partition,
+            })
+        })
+    }
+
+    /// The keys of a key's group and topic, committed or in a transaction, sorted, from that key on.
+    fn partitions_from(&self, first: OffsetKey) -> impl Iterator<Item = &OffsetKey> {
+        let range = first.clone()..=OffsetKey { partition: i32::MAX, ..first };
+        let mut committed = self.committed.range(range.clone()).map(|(key, _)| key).peekable();
+        let mut open = self.open.range(range).map(|(key, _)| key).peekable();
+        std::iter::from_fn(move || {
+            let next = committed.peek().into_iter().chain(open.peek()).min().copied()?;
+            committed.next_if_eq(&next);
+            open.next_if_eq(&next);
+            Some(next)
+        })
+    }
+
+    /// The committed offset of a key, and its offsets in open transactions.
+    pub(crate) fn of_key<'a>(
+        &'a self,
+        key: &'a OffsetKey,
+    ) -> impl Iterator<Item = &'a CommittedOffset> {
+        let producers = self.open.get(key).into_iter().flatten();
+        let pending = producers.filter_map(|id| self.pending.get(&(*id, key.clone())));
+        self.committed.get(key).into_iter().chain(pending)
     }
 
     /// The keys of a group that open transactions have written to.
@@ -171,6 +239,20 @@ impl Offsets {
     }
 }
 
+impl OffsetKey {
+    /// Size of the group id and the topic name.
+    pub(crate) fn name_bytes(&self) -> usize {
+        self.group.as_str().len() + self.topic.as_str().len()
+    }
+}
+
+impl CommittedOffset {
+    /// The position in the order of replay.
+    pub(crate) const fn order(&self) -> u64 {
+        self.order
+    }
+}
+
 impl From<OffsetCommitValue> for CommittedOffset {
     fn from(value: OffsetCommitValue) -> Self {
         let expire_timestamp_ms = Some(value.expire_timestamp).filter(|timestamp| *timestamp >= 0);
@@ -189,6 +271,6 @@ impl From<OffsetCommitValue> for CommittedOffset {
 }
 
 /// The first possible key of the group.
-fn first_key(group: &GroupId) -> OffsetKey {
+pub(crate) fn first_key(group: &GroupId) -> OffsetKey {
     OffsetKey { group: group.clone(), topic: "".into(), partition: i32::MIN }
 }

@@ -37,6 +37,8 @@ pub(crate) struct Harness {
     pub(crate) answers: BTreeMap<u64, Response>,
     /// Members that were removed although they had not left.
     pub(crate) removed: Vec<(String, RemovalCause)>,
+    /// The reasons why regular expressions could not be refreshed.
+    pub(crate) pattern_failures: Vec<&'static str>,
     pub(crate) asked: u64,
     pub(crate) api_version: i16,
     pub(crate) client_id: &'static str,
@@ -80,6 +82,7 @@ impl Harness {
             commits_at_once: true,
             answers: BTreeMap::new(),
             removed: Vec::new(),
+            pattern_failures: Vec::new(),
             asked: 0,
             api_version: 9,
             client_id: "c",
@@ -92,6 +95,7 @@ impl Harness {
     }
 
     pub(crate) fn carry_out(&mut self, effects: Effects) {
+        self.pattern_failures.extend(effects.pattern_failures.iter().map(|it| it.reason));
         let removed = effects.removed_members.into_iter();
         self.removed.extend(removed.map(|it| (it.member.as_str().to_owned(), it.cause)));
         for completed in effects.completed {

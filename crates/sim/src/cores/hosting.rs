@@ -349,7 +349,7 @@ impl Askers {
 }
 
 impl From<Effects> for Outcome {
-    fn from(Effects { appends, completed, events: _, removed_members: _ }: Effects) -> Self {
+    fn from(Effects { appends, completed, .. }: Effects) -> Self {
         Self { appends: appends.into(), completed, ..Self::default() }
     }
 }

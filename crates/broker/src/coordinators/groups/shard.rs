@@ -6,12 +6,13 @@
 use std::sync::Arc;
 
 use coordinator::{
-    AppendId, Completed, Coordinator, Effects, Record, ReplayError, Response, TopicName,
-    TransactionResult,
+    AppendId, Completed, Coordinator, Effects, GroupId, PatternFailure, Record, ReplayError,
+    Response, TopicName, TransactionResult,
 };
 use protocol::ids::{LeaderEpoch, ProducerId};
 use protocol::time::Now;
 use protocol::{ErrorCode, Uuid};
+use tracing::warn;
 
 use super::command::Command;
 use super::gauges::EventCounters;
@@ -41,6 +42,7 @@ impl GroupShard {
     fn dispatch(&mut self, effects: Effects) -> Vec<ShardAppend> {
         self.events.add(effects.events);
         removed_members::log(&effects.removed_members);
+        effects.pattern_failures.iter().for_each(log_pattern_failure);
         for Completed { waiter, response } in effects.completed {
             self.waiters.respond(waiter, response);
         }
@@ -132,6 +134,10 @@ impl CoordinatorShard for GroupShard {
         self.dispatch(effects)
     }
 
+    fn key_of(&self, id: AppendId) -> Option<&str> {
+        self.coordinator.group_of_append(id).map(GroupId::as_str)
+    }
+
     fn expire(&mut self, now: Now) -> Vec<ShardAppend> {
         let effects = self.coordinator.expire(now);
         self.dispatch(effects)
@@ -146,4 +152,13 @@ impl CoordinatorShard for GroupShard {
         let effects = self.coordinator.on_unloaded();
         self.dispatch(effects);
     }
+}
+
+fn log_pattern_failure(PatternFailure { group, pattern, reason }: &PatternFailure) {
+    // Clients choose both, and they may be long or contain line breaks.
+    let (group, pattern) = (group.as_str(), pattern.chars().take(200).collect::<String>());
+    warn!(
+        "failed to refresh the regular expression {pattern:?} of group {group:?}: {reason}; \
+         its members are not assigned new topics"
+    );
 }

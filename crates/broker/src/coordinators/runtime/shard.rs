@@ -48,7 +48,10 @@ pub(crate) trait CoordinatorShard: Replays + Send + 'static {
 
     fn on_append_failed(&mut self, now: Now, id: AppendId, error: ErrorCode) -> Vec<ShardAppend>;
 
-    /// Runs timers that are due.
+    /// The group id or transactional id of an uncommitted append, for log messages.
+    fn key_of(&self, id: AppendId) -> Option<&str>;
+
+    /// Runs timers that are due, with a bound on the work; the rest stay due.
     fn expire(&mut self, now: Now) -> Vec<ShardAppend>;
 
     /// The time of the next call to [`Self::expire`], on the monotonic clock.

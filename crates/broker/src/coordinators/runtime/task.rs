@@ -32,7 +32,7 @@ use storage::log::{AppendOrigin, Codecs};
 use tokio::select;
 use tokio::sync::mpsc::UnboundedReceiver;
 use tokio::task::JoinHandle;
-use tracing::info;
+use tracing::{error, info};
 
 use super::RuntimeSettings;
 use super::acknowledgements::{Acknowledgement, is_committed, oldest_append, wait_for_alarm};
@@ -44,6 +44,9 @@ use super::shard::{CoordinatorShard, ShardAppend};
 use crate::environment::Environment;
 use crate::partitions::{Ack, LocalPartition, ProduceAppend};
 use crate::producers::transaction_markers;
+
+/// The shortest time between two log messages about batches that are too large: clients retry.
+const TOO_LARGE_LOG_INTERVAL_MS: u64 = 10_000;
 
 /// The parts of the node that the task of one partition works with.
 pub(super) struct TaskParts {
@@ -63,6 +66,8 @@ pub(super) struct ShardTask<S: CoordinatorShard> {
     /// Appends that wait for the high watermark, oldest first.
     in_flight: VecDeque<(AppendId, Acknowledgement)>,
     alarm: Option<Sleep>,
+    /// The time from which a batch that is too large is logged again, on the monotonic clock.
+    next_too_large_log_ms: u64,
     compressor: Compressor,
     codecs: Codecs,
 }
@@ -86,6 +91,7 @@ impl<S: CoordinatorShard> ShardTask<S> {
             deferred: Vec::new(),
             in_flight: VecDeque::new(),
             alarm: None,
+            next_too_large_log_ms: 0,
             compressor: Compressor::new(),
             codecs: Codecs::default(),
         }
@@ -250,6 +256,10 @@ impl<S: CoordinatorShard> ShardTask<S> {
         }
         let appends = self.shard.expire(self.now());
         self.append_all(appends).await;
+        if self.shard.next_deadline_ms().is_some_and(|ms| ms <= self.now().monotonic_ms) {
+            // Lets connections deliver requests between two steps of long work.
+            tokio::task::yield_now().await;
+        }
         Ok(())
     }
 
@@ -314,8 +324,36 @@ impl<S: CoordinatorShard> ShardTask<S> {
         match appended.await {
             Ok((_, ack)) => Ok(ack),
             Err(failure) if is_committed(failure.error_code) => Ok(Ack::Ready),
-            Err(failure) => Err(failure.error_code),
+            Err(failure) => {
+                if let ErrorCode::MESSAGE_TOO_LARGE | ErrorCode::RECORD_LIST_TOO_LARGE =
+                    failure.error_code
+                {
+                    self.log_too_large(&append, batches.len(), failure.error_code);
+                }
+                Err(failure.error_code)
+            }
         }
+    }
+
+    /// Logs the cause, since clients get only UNKNOWN_SERVER_ERROR.
+    fn log_too_large(&mut self, append: &Append, size: usize, error_code: ErrorCode) {
+        let now_ms = self.now().monotonic_ms;
+        if now_ms < self.next_too_large_log_ms {
+            return;
+        }
+        self.next_too_large_log_ms = now_ms.saturating_add(TOO_LARGE_LOG_INTERVAL_MS);
+        let partition = self.parts.partition.topic_partition();
+        let (key, count) = (self.shard.key_of(append.id).unwrap_or(""), append.records.len());
+        let limit = match error_code {
+            ErrorCode::MESSAGE_TOO_LARGE => "max.message.bytes",
+            _ => "segment.bytes",
+        };
+        error!(
+            "{} failed to append {count} records of {key:?} to {partition}: the batch of {size} \
+             bytes is too large; increase {limit} of the topic {}",
+            S::NAME,
+            S::TOPIC,
+        );
     }
 
     fn batches(&mut self, append: &Append) -> Result<Vec<u8>, BuildError> {

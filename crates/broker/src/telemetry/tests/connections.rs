@@ -2,61 +2,20 @@
 
 use super::scrape;
 use crate::telemetry::Telemetry;
+use crate::testing::log::CapturedLog;
 use net::framing::FrameError;
 use net::request_context::{
     ConnectionContext, ConnectionId, ListenerName, Principal, RequestContext,
 };
 use net::server::{CloseReason, Observer, Refusal, RequestSizes, RequestTimes};
 use protocol::ApiKey;
-use std::fmt::Write;
 use std::io;
 use std::net::SocketAddr;
-use std::sync::{Arc, LazyLock, Mutex, OnceLock};
+use std::sync::{Arc, Mutex, OnceLock};
 use std::time::Duration;
 use tokio::time::Instant;
-use tracing::field::{Field, Visit};
-use tracing::span::{Attributes, Id, Record};
-use tracing::{Dispatch, Event, Metadata, Subscriber};
 
 const MILLISECOND: Duration = Duration::from_millis(1);
-
-/// Keeps the lines of the log: level, message, fields.
-#[derive(Clone, Default)]
-struct Log {
-    lines: Arc<Mutex<Vec<String>>>,
-}
-
-struct Line(String);
-
-impl Subscriber for Log {
-    fn enabled(&self, _: &Metadata<'_>) -> bool {
-        true
-    }
-
-    fn new_span(&self, _: &Attributes<'_>) -> Id {
-        Id::from_u64(1)
-    }
-
-    fn record(&self, _: &Id, _: &Record<'_>) {}
-
-    fn record_follows_from(&self, _: &Id, _: &Id) {}
-
-    fn event(&self, event: &Event<'_>) {
-        let mut line = Line(event.metadata().level().to_string());
-        event.record(&mut line);
-        self.lines.lock().unwrap().push(line.0);
-    }
-
-    fn enter(&self, _: &Id) {}
-
-    fn exit(&self, _: &Id) {}
-}
-
-impl Visit for Line {
-    fn record_debug(&mut self, field: &Field, value: &dyn std::fmt::Debug) {
-        write!(self.0, " {}={value:?}", field.name()).unwrap();
-    }
-}
 
 fn peer() -> SocketAddr {
     "10.0.0.1:5000".parse().unwrap()
@@ -77,13 +36,7 @@ fn connection() -> Arc<ConnectionContext> {
     })
 }
 
-/// With a single subscriber, `tracing` lets the first thread that reaches a line decide whether it
-/// is ever logged. These two unused subscribers keep other tests from deciding that.
-static OTHER_SUBSCRIBERS: LazyLock<[Dispatch; 2]> =
-    LazyLock::new(|| [Dispatch::new(Log::default()), Dispatch::new(Log::default())]);
-
 fn observer(telemetry: &Telemetry) -> Arc<dyn Observer> {
-    LazyLock::force(&OTHER_SUBSCRIBERS);
     telemetry.observer(&listener())
 }
 
@@ -209,10 +162,10 @@ async fn connections_are_counted_by_listener_and_reason() {
 }
 
 fn check_logged(tell: impl FnOnce(&dyn Observer), expected: &str) {
-    let log = Log::default();
     let observer = observer(&Telemetry::default());
-    tracing::subscriber::with_default(log.clone(), || tell(&*observer));
-    assert_eq!(*log.lines.lock().unwrap(), [expected]);
+    let log = CapturedLog::start();
+    tell(&*observer);
+    assert_eq!(log.lines(), [expected]);
 }
 
 fn check_close_logged(reason: CloseReason, expected: &str) {

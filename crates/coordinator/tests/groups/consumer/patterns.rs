@@ -1,9 +1,10 @@
 //! Members that subscribe with a regular expression.
 
+use coordinator::Topic;
 use protocol::ErrorCode;
 
-use super::{Consumer, harness_with, topics};
-use crate::harness::Harness;
+use super::{Consumer, harness_with, topic_id, topics};
+use crate::harness::{Harness, config};
 
 fn subscriber(id: &str, pattern: &'static str) -> Consumer {
     Consumer { topics: Vec::new(), pattern: Some(pattern), ..Consumer::new(id) }
@@ -21,6 +22,8 @@ fn a_topic_that_is_created_later_is_matched() {
     consumer.beat(&mut harness);
     assert_eq!(consumer.reads(), "t0", "new topics are taken together");
     harness.pass(5_001);
+    consumer.beat(&mut harness);
+    assert_eq!(consumer.reads(), "t0", "the refresh follows the response");
     consumer.beat(&mut harness);
     assert_eq!((consumer.epoch, consumer.reads()), (2, "t0 t20".to_owned()));
     let written = harness.log.len();
@@ -40,7 +43,7 @@ fn an_expression_goes_with_its_last_member() {
     second.says_everything = true;
     harness.settle(&mut [&mut first, &mut second]);
     let tombstones = |harness: &Harness| {
-        let patterns = harness.log.iter().filter(|record| record.key[1] == 16);
+        let patterns = harness.log.iter().filter(|record| record.key[1] == PATTERN_RECORD);
         patterns.filter(|record| record.value.is_none()).count()
     };
     assert_eq!(tombstones(&harness), 0);
@@ -62,6 +65,60 @@ fn an_expression_that_is_none_is_refused_and_changes_nothing() {
     let message = "SubscribedTopicRegex `t(` is not a valid regular expression: missing closing ).";
     assert_eq!(response.error_message.as_deref(), Some(message));
     assert_eq!(harness.log, []);
+}
+
+/// The record type of a resolved regular expression.
+const PATTERN_RECORD: u8 = 16;
+
+#[test]
+fn each_expression_is_refreshed_in_a_batch_of_its_own_that_no_response_waits_for() {
+    let mut harness = harness_with(2);
+    let (mut first, mut second) = (subscriber("a", "t.*"), subscriber("b", "t.*|b"));
+    harness.settle(&mut [&mut first, &mut second]);
+    harness.coordinator.on_topics_changed(topics(&[("t", 2), ("t2", 1)], 2));
+    harness.pass(11_000);
+    harness.commits_at_once = false;
+    for consumer in [&mut first, &mut second] {
+        assert_eq!(consumer.beat(&mut harness), ErrorCode::NONE);
+        let [(_, records)] = &harness.unwritten[..] else { panic!("{:?}", harness.unwritten) };
+        assert_eq!(records.iter().filter(|it| it.key[1] == PATTERN_RECORD).count(), 1);
+        harness.fail_appends(ErrorCode::MESSAGE_TOO_LARGE);
+        assert_eq!(consumer.beat(&mut harness), ErrorCode::NONE);
+        assert_eq!(harness.unwritten, [], "the retry waits for its backoff");
+    }
+    harness.commits_at_once = true;
+    harness.pass(10_000);
+    harness.settle(&mut [&mut first, &mut second]);
+    assert_eq!(first.owned.len() + second.owned.len(), 3);
+}
+
+#[test]
+fn an_expression_that_kafka_left_unresolved_is_resolved_in_a_new_epoch() {
+    // The hash of the topics does not change: the other member subscribes to the topic by name.
+    let mut harness = harness_with(2);
+    let (mut named, mut matching) = (Consumer::new("a"), subscriber("b", "t.*"));
+    harness.settle(&mut [&mut named, &mut matching]);
+    let epoch = harness.group_state().1;
+    harness.log.retain(|record| record.key[1] != PATTERN_RECORD);
+    let mut harness = Harness::load_at(config(), &harness.log, harness.now);
+    harness.coordinator.on_topics_changed(topics(&[("t", 2)], 1));
+    harness.settle(&mut [&mut named, &mut matching]);
+    assert_eq!(matching.epoch, epoch + 1);
+    assert_eq!(harness.log.iter().filter(|it| it.key[1] == PATTERN_RECORD).count(), 1);
+}
+
+#[test]
+fn a_change_of_leaders_causes_no_refresh() {
+    let mut harness = harness_with(1);
+    let mut consumer = subscriber("a", "t.*");
+    harness.settle(&mut [&mut consumer]);
+    let mut same = topics(&[("t", 1)], 1);
+    same.put("t".into(), Topic { id: topic_id("t"), partition_count: 1 }, 2);
+    harness.coordinator.on_topics_changed(same);
+    let written = harness.log.len();
+    harness.pass(11_000);
+    consumer.beat(&mut harness);
+    assert_eq!(harness.log.len(), written);
 }
 
 /// Names that have little in common.
@@ -99,11 +156,11 @@ fn an_expression_that_comes_to_take_too_much_work_keeps_its_topics() {
     let all: Vec<_> = names.iter().map(|name| (name.as_str(), 1)).chain([("t", 1)]).collect();
     harness.coordinator.on_topics_changed(topics(&all, 2));
     harness.pass(11_000);
-    let written = harness.log.len();
     for _ in 0..2 {
         assert_eq!(consumer.beat(&mut harness), ErrorCode::NONE);
         assert_eq!(consumer.reads(), "t0");
-        assert_eq!(harness.log.len(), written + 1, "one attempt is noted");
+        assert_eq!(harness.pattern_failures, ["expression is too complex"], "one attempt");
+        harness.pass(11_000);
     }
 }
 

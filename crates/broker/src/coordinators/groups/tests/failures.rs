@@ -4,7 +4,8 @@ use std::time::Duration;
 
 use protocol::ErrorCode;
 
-use super::node::{Node, TOPIC_ID, commit_error, join_answer, remove, set_on_offsets};
+use super::node::{Node, PARTITION, TOPIC_ID, commit_error, join_answer, remove, set_on_offsets};
+use crate::testing::log::CapturedLog;
 
 #[tokio::test(start_paused = true)]
 async fn a_full_disk_fails_what_was_asked_and_nothing_after_there_is_room_again() {
@@ -36,6 +37,38 @@ async fn a_batch_that_is_too_large_for_the_topic_changes_nothing() {
     assert_eq!(node.committed("g").await, Ok(-1));
     assert_eq!(commit_error(node.commit("g", 2)).await, ErrorCode::NONE);
     assert_eq!(node.committed("g").await, Ok(2));
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_batch_that_is_too_large_is_logged_with_its_group_but_not_for_each_retry() {
+    let node = Node::alone().await;
+    node.apply(&[set_on_offsets("max.message.bytes", "500")]).await;
+    let log = CapturedLog::start();
+    for _ in 0..2 {
+        let commit = node.commit_many("g", 200, 1);
+        assert_eq!(commit_error(commit).await, ErrorCode::UNKNOWN_SERVER_ERROR);
+    }
+    let errors: Vec<String> =
+        log.lines().into_iter().filter(|it| it.starts_with("ERROR")).collect();
+    let [error] = &errors[..] else { panic!("{errors:?}") };
+    assert!(error.contains("200 records of \"g\" to __consumer_offsets-0"), "{error}");
+    assert!(
+        error.ends_with("increase max.message.bytes of the topic __consumer_offsets"),
+        "{error}"
+    );
+}
+
+#[tokio::test(start_paused = true)]
+async fn offsets_of_a_deleted_topic_go_step_by_step_without_time_passing() {
+    let node = Node::alone().await;
+    assert_eq!(commit_error(node.commit_many("g", 5_000, 1)).await, ErrorCode::NONE);
+    node.apply(&[remove(TOPIC_ID)]).await;
+    let mut counts = Vec::new();
+    while counts.last() != Some(&0) {
+        let count = node.groups.look(PARTITION, |it| it.counts().unwrap().offsets);
+        counts.push(count.await.unwrap());
+    }
+    assert!(counts[0] > 0, "requests are served between the steps");
 }
 
 #[tokio::test(start_paused = true)]
