@@ -224,6 +224,10 @@ impl ConsumerProtocolMember {
             ErrorCode::FENCED_MEMBER_EPOCH | ErrorCode::UNKNOWN_MEMBER_ID => {
                 return self.lose().await;
             }
+            // The member was removed and its group deleted since; a join creates the group again.
+            ErrorCode::GROUP_ID_NOT_FOUND if self.identity.generation != JOIN => {
+                return self.lose().await;
+            }
             _ if is_retriable(&error) => {}
             _ => self.context.notify(RebalanceEvent::Fail(error)).await,
         }
@@ -314,5 +318,39 @@ mod tests {
             }
         }
         while seen.recv().await.unwrap() != LEAVE {}
+    }
+
+    #[tokio::test]
+    async fn a_member_whose_group_was_deleted_joins_again() {
+        let (epochs, mut seen) = mpsc::unbounded_channel();
+        let kafka = mock_node::start(move |request| {
+            let RequestBody::ConsumerGroupHeartbeat(request) = request else {
+                return Reaction::HangUp;
+            };
+            epochs.send(request.member_epoch).unwrap();
+            let response = ConsumerGroupHeartbeatResponse {
+                error_code: match request.member_epoch {
+                    JOIN => ErrorCode::NONE,
+                    _ => ErrorCode::GROUP_ID_NOT_FOUND,
+                },
+                member_epoch: 2,
+                heartbeat_interval_ms: 1,
+                ..ConsumerGroupHeartbeatResponse::default()
+            };
+            Reaction::Answer(ResponseBody::ConsumerGroupHeartbeat(response))
+        });
+        let mut properties = Properties::new();
+        properties.extend([("group.id", "group"), ("group.protocol", "consumer")]);
+        let mut consumer = Consumer::new(&kafka.await, &properties, Arc::new(())).unwrap();
+        consumer.subscribe(BTreeSet::from(["topic".to_owned()])).unwrap();
+        let mut sent = Vec::new();
+        while sent.len() < 3 {
+            tokio::select! {
+                biased;
+                Some(epoch) = seen.recv() => sent.push(epoch),
+                polled = consumer.poll(PAUSE) => drop(polled.unwrap()),
+            }
+        }
+        assert_eq!(sent, [JOIN, 2, JOIN]);
     }
 }

@@ -44,20 +44,19 @@ impl Heartbeat<'_> {
     /// Checks the request by itself.
     pub(crate) fn check(&self, api_version: i16) -> Result<(), GroupError> {
         let request = self.request;
-        let is_empty = |text: Option<&str>| text == Some("");
         let epoch = request.member_epoch;
         let refuse = |message| Err(GroupError::invalid_request(message));
         // Since version 1 members make their own ids (KIP-1082).
-        if (api_version >= 1 || epoch > 0 || epoch == -1) && request.member_id.is_empty() {
+        if (api_version >= 1 || epoch > 0 || epoch == -1) && is_blank(&request.member_id) {
             return refuse("MemberId can't be empty.");
         }
-        if request.group_id.is_empty() {
+        if is_blank(&request.group_id) {
             return refuse("GroupId can't be empty.");
         }
-        if is_empty(request.instance_id.as_deref()) {
+        if request.instance_id.as_deref().is_some_and(is_blank) {
             return refuse("InstanceId can't be empty.");
         }
-        if is_empty(request.rack_id.as_deref()) {
+        if request.rack_id.as_deref().is_some_and(is_blank) {
             return refuse("RackId can't be empty.");
         }
         if epoch == 0 {
@@ -110,6 +109,7 @@ impl Draft {
         let is_assignor_new = assignor.is_some_and(|it| it != self.group.assignor(config));
         let is_pattern_new = self.update_pattern(before.pattern(), heartbeat)?;
         let is_subscription_new = are_names_new || is_pattern_new;
+        // A classic group can be upgraded in generation 0, which is no valid member epoch.
         let is_new_epoch = self.group.epoch == 0 || is_subscription_new || is_assignor_new;
         if is_new_epoch || heartbeat.are_topics_new {
             self.update_epoch(heartbeat.topics, is_new_epoch);
@@ -207,4 +207,9 @@ impl Heartbeat<'_> {
             ..ConsumerGroupHeartbeatResponse::default()
         }
     }
+}
+
+/// Whether Java's `String.trim` leaves nothing of the text.
+fn is_blank(text: &str) -> bool {
+    text.bytes().all(|byte| byte <= b' ')
 }

@@ -35,7 +35,8 @@ impl Draft {
     }
 
     /// Removes members, which raises the group epoch: others are to get their partitions. After the
-    /// last one, the time of the target assignment is that from which the group is empty.
+    /// last one, the target assignment is empty in that epoch, and its time is that from which the
+    /// group is empty.
     pub(crate) fn remove_members(&mut self, ids: &[MemberId], topics: &Topics, now_ms: i64) {
         let members = ids.iter().filter_map(|id| self.group.members.get(id));
         let patterns: Vec<String> = members.map(|member| member.pattern().to_owned()).collect();
@@ -47,7 +48,7 @@ impl Draft {
         }
         self.update_epoch(topics, true);
         if !self.group.has_members() {
-            self.put_target_epoch(self.group.target_epoch, now_ms);
+            self.put_target_epoch(self.group.epoch, now_ms);
         }
     }
 

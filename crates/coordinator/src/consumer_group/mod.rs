@@ -71,7 +71,7 @@ pub(crate) fn group_of(key: &GroupKey) -> Option<&str> {
 }
 
 /// A group with everything that its records say. Correctness depends on every field.
-#[derive(Debug, Clone, Default, PartialEq)]
+#[derive(Debug, Clone, PartialEq)]
 pub(crate) struct ConsumerGroup {
     epoch: i32,
     /// Hash of the topics that the group subscribed to in this epoch.
@@ -92,6 +92,26 @@ pub(crate) struct ConsumerGroup {
     owners: OrdMap<TopicPartition, MemberId>,
     /// A record of Kafka before 4.1 lists the topics.
     has_topic_list: bool,
+}
+
+/// A group before its first record. As in Kafka it is in epoch 1, with an empty target assignment,
+/// so the first subscription gives epoch 2.
+impl Default for ConsumerGroup {
+    fn default() -> Self {
+        Self {
+            epoch: 1,
+            metadata_hash: 0,
+            members: OrdMap::new(),
+            counts: MemberCounts::default(),
+            subscriptions: Subscriptions::default(),
+            static_members: OrdMap::new(),
+            target_epoch: 1,
+            target_timestamp_ms: 0,
+            targets: OrdMap::new(),
+            owners: OrdMap::new(),
+            has_topic_list: false,
+        }
+    }
 }
 
 impl ConsumerGroup {

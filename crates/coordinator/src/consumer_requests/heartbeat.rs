@@ -1,8 +1,8 @@
 //! ConsumerGroupHeartbeat: a member joins, stays or leaves, and gets its partitions.
 //!
-//! Departs from Kafka where a member was removed and its group has been deleted or become a classic
-//! one since: it is told to join again. Kafka says that there is no such group, on which Java's
-//! consumer ends and librdkafka repeats its heartbeat for ever.
+//! Departs from Kafka where a member was removed and its group has become a classic one since: it
+//! gets UNKNOWN_MEMBER_ID and rejoins. Kafka responds with GROUP_ID_NOT_FOUND, which is fatal for
+//! Java's consumer, while librdkafka repeats its heartbeat for ever.
 
 use protocol::generated::consumer_group_heartbeat_request::ConsumerGroupHeartbeatRequest;
 use protocol::generated::consumer_group_heartbeat_response::ConsumerGroupHeartbeatResponse;
@@ -115,8 +115,8 @@ impl Coordinator {
         let Some(group) = self.groups.get(id) else {
             return match request.member_epoch {
                 0 => Ok((new(), Vec::new())),
-                1.. => Err(GroupError::unknown_member(&request.member_id, id.as_str())),
-                _ => refuse(format!("Consumer group {id} not found.")),
+                1.. => refuse(format!("Consumer group {id} not found.")),
+                _ => refuse(format!("Group {id} not found.")),
             };
         };
         let may_have_been_its_group =

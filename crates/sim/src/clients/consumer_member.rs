@@ -106,6 +106,7 @@ impl ConsumerMember {
         self.parts.record(&self.group, &format!("{}: {}", self.name, error.name()));
         match error {
             ErrorCode::UNKNOWN_MEMBER_ID
+            | ErrorCode::GROUP_ID_NOT_FOUND
             | ErrorCode::FENCED_MEMBER_EPOCH
             | ErrorCode::FENCED_INSTANCE_ID => {
                 self.give_up_all();

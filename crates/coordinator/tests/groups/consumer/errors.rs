@@ -49,12 +49,8 @@ fn bad_input_is_refused() {
             ErrorCode::UNSUPPORTED_ASSIGNOR,
             "ServerAssignor sticky is not supported. Supported assignors: uniform, range.",
         ),
-        (
-            |it| it.member_epoch = 1,
-            ErrorCode::UNKNOWN_MEMBER_ID,
-            "Member a is not a member of group g.",
-        ),
-        (|it| it.member_epoch = -1, ErrorCode::GROUP_ID_NOT_FOUND, "Consumer group g not found."),
+        (|it| it.member_epoch = 1, ErrorCode::GROUP_ID_NOT_FOUND, "Consumer group g not found."),
+        (|it| it.member_epoch = -1, ErrorCode::GROUP_ID_NOT_FOUND, "Group g not found."),
     ];
     let mut harness = harness_with(1);
     for (change, code, message) in refused {
@@ -75,6 +71,24 @@ fn bad_input_is_refused() {
     assert_eq!(response.error_code, ErrorCode::UNKNOWN_MEMBER_ID);
     let message = "Member b is not a member of group g.";
     assert_eq!(response.error_message.as_deref(), Some(message));
+}
+
+#[test]
+fn blank_ids_count_as_empty() {
+    let blank: [Change; 4] = [
+        |it| it.group_id = "   ".into(),
+        |it| it.member_id = " \t".into(),
+        |it| it.instance_id = Some("\n".into()),
+        |it| it.rack_id = Some(" ".into()),
+    ];
+    let mut harness = harness_with(1);
+    for change in blank {
+        let mut request = Consumer::new("a").request();
+        change(&mut request);
+        assert_eq!(harness.consumer_heartbeat(&request).error_code, ErrorCode::INVALID_REQUEST);
+    }
+    assert_eq!(harness.log, []);
+    assert_eq!(Consumer::new(" a ").beat(&mut harness), ErrorCode::NONE);
 }
 
 #[test]
@@ -105,19 +119,16 @@ fn a_coordinator_that_is_not_active_sends_members_elsewhere() {
 }
 
 #[test]
-fn a_member_whose_group_was_deleted_meanwhile_joins_again() {
-    for has_offsets_again in [false, true] {
-        let mut harness = harness_with(1);
-        let mut consumer = Consumer::new("a");
-        consumer.beat(&mut harness);
-        harness.pass(1_200_000);
-        assert_eq!(harness.described().error_code, ErrorCode::GROUP_ID_NOT_FOUND);
-        if has_offsets_again {
-            let asked = harness.commit("", -1, 7);
-            assert_eq!(harness.commit_error(asked), ErrorCode::NONE);
-        }
-        assert_eq!(consumer.beat(&mut harness), ErrorCode::UNKNOWN_MEMBER_ID);
-        assert_eq!(consumer.beat(&mut harness), ErrorCode::NONE);
-        assert_eq!(consumer.reads(), "t0");
-    }
+fn a_member_of_a_deleted_group_rejoins_only_if_a_classic_group_has_the_id() {
+    let mut harness = harness_with(1);
+    let mut consumer = Consumer::new("a");
+    consumer.beat(&mut harness);
+    harness.pass(1_200_000);
+    assert_eq!(harness.described().error_code, ErrorCode::GROUP_ID_NOT_FOUND);
+    assert_eq!(consumer.beat(&mut harness), ErrorCode::GROUP_ID_NOT_FOUND);
+    let asked = harness.commit("", -1, 7);
+    assert_eq!(harness.commit_error(asked), ErrorCode::NONE);
+    assert_eq!(consumer.beat(&mut harness), ErrorCode::UNKNOWN_MEMBER_ID);
+    assert_eq!(consumer.beat(&mut harness), ErrorCode::NONE);
+    assert_eq!(consumer.reads(), "t0");
 }

@@ -13,21 +13,32 @@ fn state(name: &str, epoch: i32, assignment_epoch: i32) -> (String, i32, i32) {
 }
 
 #[test]
+fn a_first_member_without_a_subscription_stays_in_the_initial_epoch() {
+    let mut harness = harness_with(1);
+    let mut consumer = Consumer { topics: Vec::new(), ..Consumer::new("a") };
+    assert_eq!(consumer.beat(&mut harness), ErrorCode::NONE);
+    assert_eq!((consumer.epoch, harness.group_state()), (1, state("Stable", 1, 1)));
+    assert_eq!(harness.replayed(), *harness.coordinator.committed_state());
+    assert_eq!(consumer.leave(&mut harness, -1), ErrorCode::NONE);
+    assert_eq!(harness.group_state(), state("Empty", 2, 2));
+}
+
+#[test]
 fn the_first_member_gets_all_partitions_at_once() {
     let mut harness = harness_with(3);
     let mut consumer = Consumer::new("a");
     let response = harness.consumer_heartbeat(&consumer.request());
     assert_eq!(response.member_id.as_deref(), Some("a"));
-    assert_eq!((response.member_epoch, response.heartbeat_interval_ms), (1, 5_000));
+    assert_eq!((response.member_epoch, response.heartbeat_interval_ms), (2, 5_000));
     consumer.obey(&response);
     assert_eq!(consumer.reads(), "t0 t1 t2");
-    assert_eq!(harness.group_state(), state("Stable", 1, 1));
+    assert_eq!(harness.group_state(), state("Stable", 2, 2));
     // Nothing is written, or said, while nothing changes.
     let written = harness.log.len();
     let mut steady = consumer.request();
     steady.topic_partitions = None;
     let response = harness.consumer_heartbeat(&steady);
-    assert_eq!((response.member_epoch, response.assignment), (1, None));
+    assert_eq!((response.member_epoch, response.assignment), (2, None));
     assert_eq!(harness.log.len(), written);
 }
 
@@ -46,12 +57,12 @@ fn records_are_written_as_kafka_writes_them() {
     let expected = [
         "0005000167000161 \
          0000000002630b2f3132372e302e302e31020274010000ea600001000100",
-        "0003000167 00000000000101000836d7b9f805e48481",
+        "0003000167 00000000000201000836d7b9f805e48481",
         "0007000167000161 0000020000000000000000000000000000007402000000000000",
-        "0006000167 000000000001010008000001a3185c5000",
+        "0006000167 000000000002010008000001a3185c5000",
         "0008000167000161 \
-         00000000000100000000000200000000000000000000000000000074\
-         020000000001000502000000010100",
+         00000000000200000000000200000000000000000000000000000074\
+         020000000001000502000000020100",
     ];
     assert_eq!(written.collect::<Vec<_>>(), expected);
 }
@@ -63,23 +74,23 @@ fn a_second_member_gets_its_half_when_the_first_has_given_it_up() {
     first.beat(&mut harness);
     harness.pass(1_000);
     second.beat(&mut harness);
-    assert_eq!((second.epoch, second.reads()), (2, String::new()));
-    assert_eq!(harness.group_state(), state("Reconciling", 2, 2));
+    assert_eq!((second.epoch, second.reads()), (3, String::new()));
+    assert_eq!(harness.group_state(), state("Reconciling", 3, 3));
     let counts = harness.coordinator.counts().unwrap();
     assert_eq!((counts.groups(), counts.consumer_groups.reconciling), (0, 1));
     // The first is told to give up half, and stays in its epoch until it has.
     first.beat(&mut harness);
-    assert_eq!((first.epoch, first.reads()), (1, "t0 t1".to_owned()));
+    assert_eq!((first.epoch, first.reads()), (2, "t0 t1".to_owned()));
     second.beat(&mut harness);
     assert_eq!(second.reads(), "");
     let given_up: Vec<i32> =
         harness.described().members[0].assignment.topic_partitions[0].partitions.clone();
     assert_eq!(given_up, [0, 1, 2, 3], "its own until it says so");
     first.beat(&mut harness);
-    assert_eq!(first.epoch, 2);
+    assert_eq!(first.epoch, 3);
     second.beat(&mut harness);
     assert_eq!(second.reads(), "t2 t3");
-    assert_eq!(harness.group_state(), state("Stable", 2, 2));
+    assert_eq!(harness.group_state(), state("Stable", 3, 3));
     assert_eq!(harness.replayed(), *harness.coordinator.committed_state());
 }
 
@@ -97,7 +108,7 @@ fn a_group_is_described_with_what_its_members_have_and_are_to_have() {
     };
     assert_eq!((&*one.member_id, one.instance_id.as_deref()), ("a", Some("one")));
     assert_eq!((&*one.client_id, &*one.client_host), ("c", "/127.0.0.1"));
-    assert_eq!((one.member_epoch, one.member_type, other.member_epoch), (1, 1, 2));
+    assert_eq!((one.member_epoch, one.member_type, other.member_epoch), (2, 1, 3));
     assert_eq!(
         (one.subscribed_topic_names[0].as_ref(), one.subscribed_topic_regex.as_deref()),
         ("t", Some(""))
@@ -124,11 +135,11 @@ fn members_that_join_together_cause_one_assignment() {
     for consumer in &mut consumers {
         consumer.beat(&mut harness);
     }
-    assert_eq!(harness.group_state(), state("Assigning", 4, 1));
-    assert_eq!(consumers[1].epoch, 1, "a member without partitions in the last assignment");
+    assert_eq!(harness.group_state(), state("Assigning", 5, 2));
+    assert_eq!(consumers[1].epoch, 2, "a member without partitions in the last assignment");
     harness.pass(1_000);
     consumers[3].beat(&mut harness);
-    assert_eq!(harness.group_state(), state("Reconciling", 4, 4));
+    assert_eq!(harness.group_state(), state("Reconciling", 5, 5));
     let [a, b, c, d] = &mut consumers;
     harness.settle(&mut [a, b, c, d]);
     assert_eq!(consumers.map(|consumer| consumer.reads()), ["t0", "t1", "t2", "t3"]);
@@ -140,7 +151,7 @@ fn a_clock_that_was_set_back_does_not_delay_assignments() {
     Consumer::new("a").beat(&mut harness);
     harness.now.wall_ms -= 3_600_000;
     Consumer::new("b").beat(&mut harness);
-    assert_eq!(harness.group_state(), state("Reconciling", 2, 2));
+    assert_eq!(harness.group_state(), state("Reconciling", 3, 3));
 }
 
 #[test]
@@ -236,18 +247,18 @@ fn more_partitions_and_deleted_topics_reach_the_group_with_a_heartbeat() {
     harness.coordinator.on_topics_changed(topics(&[("t", 2), ("u", 1)], 2));
     harness.pass(1_000);
     consumer.beat(&mut harness);
-    assert_eq!((consumer.epoch, consumer.reads()), (2, "t0 t1 u0".to_owned()));
+    assert_eq!((consumer.epoch, consumer.reads()), (3, "t0 t1 u0".to_owned()));
     harness.coordinator.on_topics_changed(topics(&[("u", 1), ("v", 1)], 3));
     harness.pass(1_000);
     consumer.beat(&mut harness);
     assert_eq!(consumer.reads(), "u0");
     consumer.beat(&mut harness);
-    assert_eq!(harness.group_state(), state("Stable", 3, 3));
+    assert_eq!(harness.group_state(), state("Stable", 4, 4));
     // A topic that nobody consumes changes nothing.
     harness.coordinator.on_topics_changed(topics(&[("u", 1), ("v", 2)], 4));
     harness.pass(1_000);
     consumer.beat(&mut harness);
-    assert_eq!(consumer.epoch, 3);
+    assert_eq!(consumer.epoch, 4);
 }
 
 #[test]
@@ -260,9 +271,9 @@ fn a_member_changes_its_topics() {
     consumer.says_everything = true;
     // Too early for another assignment, but what it has left is taken away at once.
     consumer.beat(&mut harness);
-    assert_eq!((consumer.epoch, consumer.reads()), (1, String::new()));
+    assert_eq!((consumer.epoch, consumer.reads()), (2, String::new()));
     harness.settle(&mut [&mut consumer]);
-    assert_eq!((consumer.epoch, consumer.reads()), (2, "u0".to_owned()));
+    assert_eq!((consumer.epoch, consumer.reads()), (3, "u0".to_owned()));
 }
 
 #[test]
@@ -359,7 +370,7 @@ fn a_response_waits_for_its_records_and_a_failed_append_leaves_no_trace() {
     harness.commits_at_once = true;
     first.says_everything = true;
     first.beat(&mut harness);
-    assert_eq!((first.epoch, first.reads()), (1, "t0 t1".to_owned()));
+    assert_eq!((first.epoch, first.reads()), (2, "t0 t1".to_owned()));
     // Its session goes on.
     harness.pass(45_000);
     assert_eq!(harness.group_state().0, "Empty");
@@ -379,8 +390,8 @@ fn another_coordinator_goes_on_where_the_last_one_ended() {
     harness.coordinator.on_topics_changed(topics(&[("t", 4)], 1));
     assert_eq!(harness.described(), described);
     harness.settle(&mut [&mut first, &mut second]);
-    assert_eq!((first.epoch, first.reads()), (2, "t0 t1".to_owned()));
-    assert_eq!((second.epoch, second.reads()), (2, "t2 t3".to_owned()));
+    assert_eq!((first.epoch, first.reads()), (3, "t0 t1".to_owned()));
+    assert_eq!((second.epoch, second.reads()), (3, "t2 t3".to_owned()));
 }
 
 #[test]

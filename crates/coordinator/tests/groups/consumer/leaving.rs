@@ -74,7 +74,7 @@ fn a_group_is_deleted_when_it_has_no_members() {
     consumer.says_everything = true;
     consumer.epoch = 0;
     consumer.beat(&mut harness);
-    assert_eq!((consumer.epoch, consumer.reads()), (1, "t0 t1".to_owned()));
+    assert_eq!((consumer.epoch, consumer.reads()), (2, "t0 t1".to_owned()));
 }
 
 #[test]

@@ -157,17 +157,17 @@ fn a_new_classic_member_joins_a_consumer_group() {
     consumer.beat(&mut harness);
     harness.api_version = 9;
     let (classic, joined) = harness.join_new();
-    assert_eq!(harness.join_answer(joined).generation_id, 2);
+    assert_eq!(harness.join_answer(joined).generation_id, 3);
     assert_eq!(harness.join_answer(joined).protocol_name.as_deref(), Some("range"));
-    let synced = harness.sync(&classic, 2, &[]);
+    let synced = harness.sync(&classic, 3, &[]);
     assert_eq!(harness.sync_answer(synced).error_code, ErrorCode::NONE);
-    assert_eq!(harness.heartbeat(&classic, 2), ErrorCode::NONE, "what it waits for is not free");
+    assert_eq!(harness.heartbeat(&classic, 3), ErrorCode::NONE, "what it waits for is not free");
     consumer.beat(&mut harness);
     consumer.beat(&mut harness);
     assert_eq!(consumer.owned.len(), 1);
-    assert_eq!(harness.heartbeat(&classic, 2), ErrorCode::REBALANCE_IN_PROGRESS);
+    assert_eq!(harness.heartbeat(&classic, 3), ErrorCode::REBALANCE_IN_PROGRESS);
     assert_eq!(rejoin(&mut harness, &classic).1.len(), 1);
-    assert_eq!(harness.heartbeat(&classic, 2), ErrorCode::NONE);
+    assert_eq!(harness.heartbeat(&classic, 3), ErrorCode::NONE);
     // One that has no common protocol stays out.
     let asked = harness.join_with("", None, &["other"]);
     let error = harness.join_answer(asked).error_code;
@@ -399,7 +399,7 @@ fn the_last_static_member_that_comes_back_for_other_topics_gets_them() {
     harness.subscription = b"\0\0\0\0\0\x02\0\x01t\0\x01u\xff\xff\xff\xff".into();
     let joined = harness.join_as("", Some("one"));
     let answer = harness.join_answer(joined);
-    assert_eq!((answer.generation_id, answer.skip_assignment), (2, false));
+    assert_eq!((answer.generation_id, answer.skip_assignment), (3, false));
     assert_eq!(answer.leader, answer.member_id);
     // The coordinator moves before the member has synced.
     assert_eq!(Harness::load(config(), &harness.log).state(), "PreparingRebalance");
@@ -415,5 +415,5 @@ fn partitions_that_are_created_while_the_last_static_member_is_away_are_assigned
     harness.api_version = 9;
     let joined = harness.join_as("", Some("one"));
     let answer = harness.join_answer(joined);
-    assert_eq!((answer.generation_id, answer.skip_assignment), (2, false));
+    assert_eq!((answer.generation_id, answer.skip_assignment), (3, false));
 }

@@ -53,21 +53,21 @@ fn a_member_commits_what_it_has_also_when_it_has_missed_an_epoch() {
     second.beat(&mut harness);
     first.beat(&mut harness);
     // It still has what it is to give up.
-    assert_eq!(commit(&mut harness, "a", 1, &[0, 1]), ErrorCode::NONE);
+    assert_eq!(commit(&mut harness, "a", 2, &[0, 1]), ErrorCode::NONE);
     assert_eq!(harness.committed_offset(), 7);
     first.beat(&mut harness);
     second.beat(&mut harness);
-    assert_eq!((first.epoch, second.reads()), (2, "t1".to_owned()));
-    assert_eq!(commit(&mut harness, "a", 1, &[0]), ErrorCode::NONE);
+    assert_eq!((first.epoch, second.reads()), (3, "t1".to_owned()));
+    assert_eq!(commit(&mut harness, "a", 2, &[0]), ErrorCode::NONE);
     let stale = ErrorCode::STALE_MEMBER_EPOCH;
-    assert_eq!(commit(&mut harness, "a", 1, &[0, 1]), stale, "another has it now");
-    assert_eq!(commit(&mut harness, "b", 1, &[1]), stale, "it got it later");
-    assert_eq!(commit(&mut harness, "b", 2, &[1]), ErrorCode::NONE);
-    assert_eq!(commit(&mut harness, "a", 3, &[0]), stale);
-    assert_eq!(commit(&mut harness, "c", 2, &[0]), ErrorCode::UNKNOWN_MEMBER_ID);
+    assert_eq!(commit(&mut harness, "a", 2, &[0, 1]), stale, "another has it now");
+    assert_eq!(commit(&mut harness, "b", 2, &[1]), stale, "it got it later");
+    assert_eq!(commit(&mut harness, "b", 3, &[1]), ErrorCode::NONE);
+    assert_eq!(commit(&mut harness, "a", 4, &[0]), stale);
+    assert_eq!(commit(&mut harness, "c", 3, &[0]), ErrorCode::UNKNOWN_MEMBER_ID);
     assert_eq!(commit(&mut harness, "", -1, &[0]), ErrorCode::UNKNOWN_MEMBER_ID);
     harness.api_version = 8;
-    assert_eq!(commit(&mut harness, "a", 2, &[0]), ErrorCode::UNSUPPORTED_VERSION);
+    assert_eq!(commit(&mut harness, "a", 3, &[0]), ErrorCode::UNSUPPORTED_VERSION);
     first.leave(&mut harness, -1);
     second.leave(&mut harness, -1);
     assert_eq!(commit(&mut harness, "", -1, &[0]), ErrorCode::NONE);
@@ -90,11 +90,11 @@ fn a_member_commits_in_a_transaction_what_it_has() {
     for (version, stale) in [(5, ErrorCode::ILLEGAL_GENERATION), (6, ErrorCode::STALE_MEMBER_EPOCH)]
     {
         let mut error_of = |member_id, epoch, index| error_in(version, member_id, epoch, index);
+        assert_eq!(error_of("a", 3, 0), ErrorCode::NONE);
         assert_eq!(error_of("a", 2, 0), ErrorCode::NONE);
-        assert_eq!(error_of("a", 1, 0), ErrorCode::NONE);
-        assert_eq!(error_of("a", 1, 1), stale);
-        assert_eq!(error_of("a", 3, 0), stale);
-        assert_eq!(error_of("c", 2, 0), ErrorCode::UNKNOWN_MEMBER_ID);
+        assert_eq!(error_of("a", 2, 1), stale);
+        assert_eq!(error_of("a", 4, 0), stale);
+        assert_eq!(error_of("c", 3, 0), ErrorCode::UNKNOWN_MEMBER_ID);
         assert_eq!(error_of("", -1, 0), ErrorCode::NONE, "it names no member");
     }
 }
@@ -113,9 +113,9 @@ fn a_member_that_fetches_offsets_has_to_know_its_epoch() {
         harness.coordinator.fetch_offsets(&request).error_code
     };
     assert_eq!(error_of(None, -1), ErrorCode::NONE);
-    assert_eq!(error_of(Some("a"), 1), ErrorCode::NONE);
-    assert_eq!(error_of(Some("a"), 0), ErrorCode::STALE_MEMBER_EPOCH);
-    assert_eq!(error_of(Some("b"), 1), ErrorCode::UNKNOWN_MEMBER_ID);
+    assert_eq!(error_of(Some("a"), 2), ErrorCode::NONE);
+    assert_eq!(error_of(Some("a"), 1), ErrorCode::STALE_MEMBER_EPOCH);
+    assert_eq!(error_of(Some("b"), 2), ErrorCode::UNKNOWN_MEMBER_ID);
 }
 
 #[test]
@@ -146,7 +146,7 @@ fn offsets_are_kept_for_their_retention_after_the_last_member_has_left() {
     harness.api_version = 10;
     let mut consumer = Consumer::new("a");
     consumer.beat(&mut harness);
-    commit(&mut harness, "a", 1, &[0]);
+    commit(&mut harness, "a", 2, &[0]);
     // Nothing new comes for longer than the retention.
     for _ in 0..8 * 24 * 120 {
         consumer.beat(&mut harness);

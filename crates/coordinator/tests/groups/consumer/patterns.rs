@@ -15,7 +15,7 @@ fn a_topic_that_is_created_later_is_matched() {
     let mut harness = harness_with(1);
     let mut consumer = subscriber("a", "t.*");
     consumer.beat(&mut harness);
-    assert_eq!((consumer.epoch, consumer.reads()), (1, "t0".to_owned()));
+    assert_eq!((consumer.epoch, consumer.reads()), (2, "t0".to_owned()));
     let all = [("t", 1), ("t2", 1), ("x", 1), ("tsecret", 1)];
     harness.coordinator.on_topics_changed(topics(&all, 2));
     harness.pass(5_000);
@@ -25,7 +25,7 @@ fn a_topic_that_is_created_later_is_matched() {
     consumer.beat(&mut harness);
     assert_eq!(consumer.reads(), "t0", "the refresh follows the response");
     consumer.beat(&mut harness);
-    assert_eq!((consumer.epoch, consumer.reads()), (2, "t0 t20".to_owned()));
+    assert_eq!((consumer.epoch, consumer.reads()), (3, "t0 t20".to_owned()));
     let written = harness.log.len();
     harness.pass(11_000);
     consumer.beat(&mut harness);

@@ -15,7 +15,7 @@ fn a_classic_group_without_members_becomes_a_consumer_group_with_its_offsets() {
     assert_eq!(harness.state(), "Empty");
     let mut consumer = Consumer::new("a");
     consumer.beat(&mut harness);
-    assert_eq!((consumer.epoch, consumer.reads()), (1, "t0".to_owned()));
+    assert_eq!((consumer.epoch, consumer.reads()), (2, "t0".to_owned()));
     assert_eq!(harness.committed_offset(), 7);
     assert_eq!(harness.replayed(), *harness.coordinator.committed_state());
     // And back.

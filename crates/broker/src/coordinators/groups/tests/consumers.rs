@@ -50,13 +50,13 @@ fn group_config(name: &str, value: &str) -> MetadataRecord {
 #[tokio::test(start_paused = true)]
 async fn settings_change_while_groups_are_coordinated() {
     let node = Node::alone().await;
-    assert_eq!(node.consumer_heartbeat("a", 0).await.member_epoch, 1);
+    assert_eq!(node.consumer_heartbeat("a", 0).await.member_epoch, 2);
     let early = node.consumer_heartbeat("b", 0).await;
-    assert_eq!((early.error_code, early.member_epoch), (ErrorCode::NONE, 1));
+    assert_eq!((early.error_code, early.member_epoch), (ErrorCode::NONE, 2));
     let mut settings = config().groups.consumer;
     settings.assignment_interval_ms = 0;
     node.groups.configure(&settings);
-    assert_eq!(node.consumer_heartbeat("c", 0).await.member_epoch, 3);
+    assert_eq!(node.consumer_heartbeat("c", 0).await.member_epoch, 4);
     // What the group has of its own stays within the bounds of the node, and does not hold on to
     // the other settings of that time.
     let own = group_config("consumer.heartbeat.interval.ms", "99000");
@@ -64,5 +64,5 @@ async fn settings_change_while_groups_are_coordinated() {
     settings.assignment_interval_ms = 1_000;
     node.groups.configure(&settings);
     let response = node.consumer_heartbeat("d", 0).await;
-    assert_eq!((response.heartbeat_interval_ms, response.member_epoch), (15_000, 3));
+    assert_eq!((response.heartbeat_interval_ms, response.member_epoch), (15_000, 4));
 }
