@@ -30,7 +30,7 @@ use tokio::sync::mpsc::{self, UnboundedSender};
 use tokio::task::JoinHandle;
 
 use crate::environment::Environment;
-use crate::partitions::{AppliedReplicas, Partitions};
+use crate::partitions::{AppliedReplicas, ElectedReplica, Partitions};
 use load_times::LoadTimes;
 use task::{ShardTask, TaskParts};
 
@@ -104,25 +104,7 @@ impl<S: CoordinatorShard, G: Default> CoordinatorRuntime<S, G> {
         table.remove_lost(delta, self.settings.broker_id);
         let led = applied.led.iter();
         for elected in led.filter(|it| it.topic_partition.topic.as_str() == S::TOPIC) {
-            let id = elected.id;
-            table.led.remove(&id.partition);
-            // An offline replica has no coordinator.
-            let Ok(partition) = partitions.find(id) else {
-                continue;
-            };
-            let (commands, receiver) = mpsc::unbounded_channel();
-            let parts = TaskParts {
-                settings: self.settings,
-                environment: self.environment.clone(),
-                partition,
-                leader_epoch: elected.leader_epoch,
-                load_times: Arc::clone(&self.load_times),
-            };
-            let task = ShardTask::new(parts, new_shard(&commands), receiver);
-            let previous = table.tasks.remove(&id.partition);
-            table.tasks.insert(id.partition, self.handle.spawn(task.run(previous)));
-            let led = LedPartition { topic_id: id.topic_id, commands, gauges: G::default() };
-            table.led.insert(id.partition, led);
+            self.start(&mut table, elected, partitions, &new_shard);
         }
         let topic = image.topics().by_name(S::TOPIC);
         table.partition_count = topic.and_then(|topic| topic.partitions.len().try_into().ok());
@@ -172,6 +154,35 @@ impl<S: CoordinatorShard, G: Default> CoordinatorRuntime<S, G> {
 
     pub(super) fn load_times(&self) -> &LoadTimes {
         &self.load_times
+    }
+
+    /// Starts the shard of a new leadership, in place of an earlier one.
+    fn start(
+        &self,
+        table: &mut Table<S::Command, G>,
+        elected: &ElectedReplica,
+        partitions: &Partitions,
+        new_shard: impl Fn(&UnboundedSender<S::Command>) -> S,
+    ) {
+        let id = elected.id;
+        table.led.remove(&id.partition);
+        // An offline replica has no coordinator.
+        let Ok(partition) = partitions.find(id) else {
+            return;
+        };
+        let (commands, receiver) = mpsc::unbounded_channel();
+        let parts = TaskParts {
+            settings: self.settings,
+            environment: self.environment.clone(),
+            partition,
+            leader_epoch: elected.leader_epoch,
+            load_times: Arc::clone(&self.load_times),
+        };
+        let task = ShardTask::new(parts, new_shard(&commands), receiver);
+        let previous = table.tasks.remove(&id.partition);
+        table.tasks.insert(id.partition, self.handle.spawn(task.run(previous)));
+        let led = LedPartition { topic_id: id.topic_id, commands, gauges: G::default() };
+        table.led.insert(id.partition, led);
     }
 
     fn lock(&self) -> MutexGuard<'_, Table<S::Command, G>> {
