@@ -285,7 +285,7 @@ impl Coordinator {
         self.timers.next_deadline_ms()
     }
 
-    /// The append that stands for the records from [`Self::begin_uncommitted_tail`] on, until it is committed.
+    /// The append that stands for the uncommitted tail of the loaded log, until it is committed.
     #[must_use]
     pub fn uncommitted_tail_append(&self) -> Option<AppendId> {
         self.uncommitted_tail.as_ref()?.append

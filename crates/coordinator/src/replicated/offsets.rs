@@ -164,7 +164,7 @@ impl Offsets {
         })
     }
 
-    /// The keys of a key's group and topic, committed or in a transaction, sorted, from that key on.
+    /// The keys of a key's group and topic, committed or in a transaction, in order from that key.
     fn partitions_from(&self, first: OffsetKey) -> impl Iterator<Item = &OffsetKey> {
         let range = first.clone()..=OffsetKey { partition: i32::MAX, ..first };
         let mut committed = self.committed.range(range.clone()).map(|(key, _)| key).peekable();
