@@ -8,12 +8,13 @@
 //!   belong to the transaction are TRANSACTION_ABORTABLE then.
 
 use super::transactional::{
-    NEW_CLIENTS, OLD_CLIENTS, ask, check_connection, check_id, check_partition, error_of,
-    known_to_clients, producer,
+    NEW_CLIENTS, OLD_CLIENTS, TIMEOUT_MS, ask_within, check_connection, check_id, check_partition,
+    error_of, known_to_clients, producer,
 };
 use crate::api::{Call, Unanswerable, answer, later};
 use crate::authorisation::{Operation, Resource};
 use crate::broker::Broker;
+use coordinator::TopicName;
 use coordinator::transactions::{Producer, TransactionOperation, TransactionPartition};
 use net::server::Handled;
 use protocol::ErrorCode;
@@ -30,8 +31,13 @@ use std::sync::Arc;
 const FIRST_OF_BROKERS: i16 = 4;
 const FIRST_WITH_FENCED: i16 = 2;
 
-/// The outcome for each partition of a transaction, in the order of their names.
-type Outcomes = BTreeMap<TransactionPartition, ErrorCode>;
+/// The longest wait for a busy transactional id in a request of a broker. The other producers of
+/// that broker wait in the same request or behind it, so this covers only markers that take the
+/// usual millisecond or two; the broker retries after CONCURRENT_TRANSACTIONS.
+const BATCH_TIMEOUT_MS: u64 = 10;
+
+/// The outcome for each partition of a transaction, by topic.
+type Outcomes = BTreeMap<TopicName, BTreeMap<i32, ErrorCode>>;
 
 pub(super) async fn handle(broker: Arc<Broker>, call: Call) -> Result<Handled, Unanswerable> {
     let request: AddPartitionsToTxnRequest<'_> = call.decode()?;
@@ -58,7 +64,7 @@ pub(super) async fn handle(broker: Arc<Broker>, call: Call) -> Result<Handled, U
                 Ok(joining) => joining.await,
                 Err(refused) => refused,
             };
-            for error_code in outcomes.values_mut() {
+            for (.., error_code) in each(&mut outcomes) {
                 *error_code = known_to_clients(*error_code, version, FIRST_WITH_FENCED);
             }
             let response = AddPartitionsToTxnResponse {
@@ -107,47 +113,50 @@ fn join(
 ) -> impl Future<Output = Outcomes> + Send + use<> {
     let is_of_client = call.context.api_version < FIRST_OF_BROKERS;
     let image = &broker.metadata.current().image;
-    let mut outcomes = all(&asked.topics, ErrorCode::NONE);
-    for (partition, outcome) in &mut outcomes {
-        let name = (partition.topic.as_str(), partition.partition);
-        if let Err(error_code) = check_partition(broker, call, image, is_of_client, name) {
-            *outcome = error_code;
-        }
-    }
     let id = &*asked.transactional_id;
-    if id.is_empty() {
-        outcomes.values_mut().for_each(|outcome| *outcome = ErrorCode::INVALID_REQUEST);
-    }
-    let is_refused = outcomes.values().any(|outcome| *outcome != ErrorCode::NONE);
-    let producer = producer(asked.producer_id, asked.producer_epoch);
-    let coming = (!is_refused).then(|| match asked.verify_only {
-        true => Coming::Verified(Box::pin(verify(broker, id, producer, outcomes.clone()))),
-        false => {
-            let client_version = if is_of_client { OLD_CLIENTS } else { NEW_CLIENTS };
-            let partitions = outcomes.keys().cloned().collect();
-            let operation =
-                TransactionOperation::AddPartitions { producer, partitions, client_version };
-            Coming::Added(Box::pin(ask(broker, id, operation)))
+    let mut outcomes = all(&asked.topics, ErrorCode::NONE);
+    for (topic, partition, outcome) in each(&mut outcomes) {
+        let checked =
+            check_partition(broker, call, image, is_of_client, (topic.as_str(), partition));
+        *outcome = checked.err().unwrap_or(ErrorCode::NONE);
+        if id.is_empty() {
+            *outcome = ErrorCode::INVALID_REQUEST;
         }
+    }
+    let is_refused = each(&mut outcomes).any(|(.., outcome)| *outcome != ErrorCode::NONE);
+    let producer = producer(asked.producer_id, asked.producer_epoch);
+    let coming = (!is_refused).then(|| {
+        if asked.verify_only {
+            return Coming::Verified(Box::pin(verify(broker, id, producer, outcomes.clone())));
+        }
+        let (client_version, max_wait_ms) =
+            if is_of_client { (OLD_CLIENTS, TIMEOUT_MS) } else { (NEW_CLIENTS, BATCH_TIMEOUT_MS) };
+        let partitions = each(&mut outcomes)
+            .map(|(topic, partition, _)| TransactionPartition { topic: topic.clone(), partition })
+            .collect();
+        let operation =
+            TransactionOperation::AddPartitions { producer, partitions, client_version };
+        Coming::Added(Box::pin(ask_within(broker, id, operation, max_wait_ms)))
     });
     async move {
-        match coming {
-            Some(Coming::Verified(verified)) => return verified.await,
-            Some(Coming::Added(added)) => {
-                let added = added.await.map_err(error_of);
-                let outcome = added.err().unwrap_or(ErrorCode::NONE);
-                outcomes.values_mut().for_each(|each| *each = outcome);
-            }
-            None => {
-                let others = outcomes.values_mut().filter(|each| **each == ErrorCode::NONE);
-                others.for_each(|each| *each = ErrorCode::OPERATION_NOT_ATTEMPTED);
+        let error_code = match coming {
+            Some(Coming::Verified(verified)) => match verified.await {
+                Ok(verified) => return verified,
+                Err(error_code) => error_code,
+            },
+            Some(Coming::Added(added)) => added.await.map_or_else(error_of, |_| ErrorCode::NONE),
+            None => ErrorCode::OPERATION_NOT_ATTEMPTED,
+        };
+        for (.., outcome) in each(&mut outcomes) {
+            if *outcome == ErrorCode::NONE {
+                *outcome = error_code;
             }
         }
         outcomes
     }
 }
 
-/// The answer that comes from the coordinator.
+/// The pending response of the coordinator.
 enum Coming<V, A> {
     Verified(V),
     Added(A),
@@ -158,47 +167,43 @@ fn verify(
     transactional_id: &str,
     producer: Producer,
     mut outcomes: Outcomes,
-) -> impl Future<Output = Outcomes> + Send + use<> {
+) -> impl Future<Output = Result<Outcomes, ErrorCode>> + Send + use<> {
     let partition = broker.transactions.partition_for(transactional_id);
     let id = transactional_id.to_owned();
-    let verified =
-        broker.transactions.look(partition, move |coordinator| coordinator.verify(&id, producer));
-    async move {
-        let verified = verified.await;
-        for (partition, outcome) in &mut outcomes {
-            *outcome = match &verified {
-                Ok(partitions) if partitions.contains(partition) => ErrorCode::NONE,
-                Ok(_) => ErrorCode::TRANSACTION_ABORTABLE,
-                Err(error_code) => *error_code,
-            };
+    broker.transactions.look(partition, move |coordinator| {
+        let added = coordinator.verify(&id, producer)?;
+        for (topic, partition, outcome) in each(&mut outcomes) {
+            if !added.contains(&TransactionPartition { topic: topic.clone(), partition }) {
+                *outcome = ErrorCode::TRANSACTION_ABORTABLE;
+            }
         }
-        outcomes
-    }
+        Ok(outcomes)
+    })
 }
 
 fn all(topics: &[AddPartitionsToTxnTopic<'_>], error_code: ErrorCode) -> Outcomes {
-    let partitions = topics.iter().flat_map(|topic| {
-        let partitions = topic.partitions.iter();
-        partitions
-            .map(|&partition| TransactionPartition { topic: (&*topic.name).into(), partition })
-    });
-    partitions.map(|partition| (partition, error_code)).collect()
+    let mut outcomes = Outcomes::new();
+    for topic in topics.iter().filter(|topic| !topic.partitions.is_empty()) {
+        let partitions = topic.partitions.iter().map(|&partition| (partition, error_code));
+        outcomes.entry((&*topic.name).into()).or_default().extend(partitions);
+    }
+    outcomes
+}
+
+fn each(outcomes: &mut Outcomes) -> impl Iterator<Item = (&TopicName, i32, &mut ErrorCode)> {
+    outcomes.iter_mut().flat_map(|(topic, partitions)| {
+        partitions.iter_mut().map(move |(partition, outcome)| (topic, *partition, outcome))
+    })
 }
 
 fn to_results(outcomes: Outcomes) -> Vec<AddPartitionsToTxnTopicResult<'static>> {
-    let mut topics: Vec<AddPartitionsToTxnTopicResult<'_>> = Vec::new();
-    for (partition, partition_error_code) in outcomes {
-        let result = AddPartitionsToTxnPartitionResult {
-            partition_index: partition.partition,
-            partition_error_code,
-        };
-        match topics.last_mut().filter(|topic| topic.name == partition.topic.as_str()) {
-            Some(topic) => topic.results_by_partition.push(result),
-            None => topics.push(AddPartitionsToTxnTopicResult {
-                name: partition.topic.as_str().to_owned().into(),
-                results_by_partition: vec![result],
-            }),
-        }
-    }
-    topics
+    let result = |(partition_index, partition_error_code)| AddPartitionsToTxnPartitionResult {
+        partition_index,
+        partition_error_code,
+    };
+    let topics = outcomes.into_iter().map(|(topic, partitions)| AddPartitionsToTxnTopicResult {
+        name: topic.as_str().to_owned().into(),
+        results_by_partition: partitions.into_iter().map(result).collect(),
+    });
+    topics.collect()
 }

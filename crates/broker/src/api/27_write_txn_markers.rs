@@ -3,10 +3,11 @@
 //!
 //! CLUSTER_ACTION on the cluster, or ALTER.
 //!
-//! - Each partition is answered when the in-sync replicas have its marker, as with acks=all. One
-//!   that takes long is NOT_LEADER_OR_FOLLOWER, after which coordinators and administrators ask
-//!   again: the others in the request, and those behind it, do not wait for it. Kafka holds the
-//!   whole answer back.
+//! - A partition succeeds when the ISR has its marker, as with acks=all. If that takes long, the
+//!   response has NOT_LEADER_OR_FOLLOWER for it, so that the other partitions and the requests
+//!   behind this one do not wait. The write continues, and the retry of the coordinator or
+//!   administrator gets its result ([`transaction_markers::MarkerWrites`]). Kafka holds the whole
+//!   response back.
 //! - Version 2 names the version of the transaction, which decides what epochs of the producer its
 //!   marker may have (KIP-1228).
 //! - A producer is answered once, with the partitions of all its markers.
@@ -28,6 +29,7 @@ use std::time::Duration;
 
 use coordinator::transactions::Producer;
 use coordinator::{TransactionMarker, TransactionResult};
+use metadata::image::TopicImage;
 use net::request_context::RequestContext;
 use net::server::Handled;
 use net::timers::Sleep;
@@ -52,13 +54,15 @@ use crate::partitions::{LocalPartition, ProduceAppend};
 use crate::producers::transaction_markers::{self, MarkerWrite};
 use crate::topic_names::CONSUMER_OFFSETS;
 
-/// The longest wait for markers. The replicas mostly have them within a few milliseconds.
+/// The longest time that a slow partition delays the response; it does not limit the write.
 const TIMEOUT: Duration = Duration::from_millis(100);
+/// The most writes that one request starts, each in a task; the sender retries the rest.
+const WRITE_COUNT_MAX: usize = 10_000;
 /// A coordinator asks for the markers of all producers over one connection.
 const NO_PRODUCER: Producer = Producer { id: ProducerId::NONE, epoch: ProducerEpoch(-1) };
 
 /// The partitions that markers are being written to, by producer and topic.
-type Markers = BTreeMap<i64, BTreeMap<String, Vec<(i32, MarkerWrite)>>>;
+type Markers = BTreeMap<i64, BTreeMap<String, Vec<(i32, Result<MarkerWrite, ErrorCode>)>>>;
 
 pub(super) async fn handle(broker: Arc<Broker>, call: Call) -> Result<Handled, Unanswerable> {
     let request: WriteTxnMarkersRequest<'_> = call.decode()?;
@@ -69,31 +73,31 @@ pub(super) async fn handle(broker: Arc<Broker>, call: Call) -> Result<Handled, U
         check_connection(&broker, connections, &call, sender, NO_PRODUCER)?;
     }
     let context = Arc::new(call.context.clone());
-    let mut markers = Markers::new();
+    let published = broker.metadata.current();
+    let (mut markers, mut write_count) = (Markers::new(), 0);
     for asked in &request.markers {
         let marker = marker(asked);
         let topics = markers.entry(asked.producer_id).or_default();
         for topic in &asked.topics {
             let partitions = topics.entry(topic.name.to_string()).or_default();
+            let known = published.image.topics().by_name(&topic.name).map(Arc::as_ref);
             for &index in &topic.partition_indexes {
-                if !is_allowed {
-                    let refused = MarkerWrite::refused(ErrorCode::CLUSTER_AUTHORIZATION_FAILED);
-                    partitions.push((index, refused));
-                    continue;
-                }
-                let (writer, context) = (Arc::clone(&broker), Arc::clone(&context));
-                let name = topic.name.to_string();
-                let writing = async move {
-                    let written = write(&writer, &context, marker, &name, index).await;
-                    written.err().unwrap_or(ErrorCode::NONE)
+                let write = if !is_allowed {
+                    Err(ErrorCode::CLUSTER_AUTHORIZATION_FAILED)
+                } else if write_count == WRITE_COUNT_MAX {
+                    Err(ErrorCode::NOT_LEADER_OR_FOLLOWER)
+                } else {
+                    begin(&broker, &context, marker, known, index)
                 };
-                let writing = broker.marker_writes.begin(&topic.name, index, marker, writing);
-                partitions.push((index, writing));
+                write_count += usize::from(write.is_ok());
+                partitions.push((index, write));
             }
         }
     }
     let (throttle, max_wait) = (call.throttle, broker.environment.timers.sleep(TIMEOUT));
-    Ok(later(async move { answer(&context, &response(markers, max_wait).await, throttle) }))
+    Ok(later(
+        async move { answer(&context, &response(&broker, markers, max_wait).await, throttle) },
+    ))
 }
 
 fn marker(asked: &WritableTxnMarker<'_>) -> TransactionMarker {
@@ -111,23 +115,38 @@ fn marker(asked: &WritableTxnMarker<'_>) -> TransactionMarker {
     }
 }
 
-/// Writes a marker to a partition, and waits until it is committed.
-async fn write(
+/// Starts to write a marker to a partition.
+fn begin(
+    broker: &Arc<Broker>,
+    context: &Arc<RequestContext>,
+    marker: TransactionMarker,
+    topic: Option<&TopicImage>,
+    partition: i32,
+) -> Result<MarkerWrite, ErrorCode> {
+    let unknown = ErrorCode::UNKNOWN_TOPIC_OR_PARTITION;
+    let topic = topic.ok_or(unknown)?;
+    let id = TopicIdPartition { topic_id: topic.id, partition };
+    // Kafka says the same of partitions that other brokers have.
+    let found = broker.partitions.find(id).map_err(|_| unknown)?;
+    let is_offsets_topic = &*topic.name == CONSUMER_OFFSETS;
+    let (writer, context, local) = (Arc::clone(broker), Arc::clone(context), Arc::clone(&found));
+    let writing = async move {
+        let written = if is_offsets_topic {
+            write_to_group_coordinator(&writer, &context, marker, partition).await
+        } else {
+            append(&writer, &local, marker).await
+        };
+        written.err().unwrap_or(ErrorCode::NONE)
+    };
+    Ok(broker.marker_writes.begin((id, &found), marker, &broker.environment.timers, writing))
+}
+
+async fn write_to_group_coordinator(
     broker: &Broker,
     context: &RequestContext,
     marker: TransactionMarker,
-    topic: &str,
     partition: i32,
 ) -> Result<(), ErrorCode> {
-    let published = broker.metadata.current();
-    let unknown = ErrorCode::UNKNOWN_TOPIC_OR_PARTITION;
-    let topic_id = published.image.topics().by_name(topic).ok_or(unknown)?.id;
-    // Kafka says the same of partitions that other brokers have.
-    let found = broker.partitions.find(TopicIdPartition { topic_id, partition });
-    let found = found.map_err(|_| unknown)?;
-    if topic != CONSUMER_OFFSETS {
-        return append(broker, &found, marker).await;
-    }
     let written = ask(broker, context, partition, move |coordinator, now, caller| {
         coordinator.write_marker(now, caller, marker)
     });
@@ -168,17 +187,24 @@ async fn append(
     ack.wait().await
 }
 
-async fn response(markers: Markers, mut max_wait: Sleep) -> WriteTxnMarkersResponse<'static> {
+async fn response(
+    broker: &Broker,
+    markers: Markers,
+    mut max_wait: Sleep,
+) -> WriteTxnMarkersResponse<'static> {
     let mut response = WriteTxnMarkersResponse::default();
     for (producer_id, topics) in markers {
         let mut marker = WritableTxnMarkerResult { producer_id, topics: Vec::new() };
         for (name, written) in topics {
             let mut partitions = Vec::new();
-            for (partition_index, mut written) in written {
-                let error_code = select! {
-                    biased;
-                    error_code = written.finished() => error_code,
-                    () = &mut max_wait => ErrorCode::NOT_LEADER_OR_FOLLOWER,
+            for (partition_index, write) in written {
+                let error_code = match write {
+                    Ok(write) => select! {
+                        biased;
+                        error_code = broker.marker_writes.collect(write) => error_code,
+                        () = &mut max_wait => ErrorCode::NOT_LEADER_OR_FOLLOWER,
+                    },
+                    Err(error_code) => error_code,
                 };
                 partitions.push(WritableTxnMarkerPartitionResult { partition_index, error_code });
             }

@@ -15,9 +15,9 @@ use metadata::image::MetadataImage;
 use protocol::ErrorCode;
 use protocol::ids::{ProducerEpoch, ProducerId};
 
-/// The longest wait for a transaction that is being ended: as long as most leaders need for their
-/// markers. Answers to other requests of the connection wait behind it. Kafka has clients ask
-/// again, after pauses of 20 ms.
+/// The longest wait of a producer's request for the markers of its previous transaction; only its
+/// own connection waits. CONCURRENT_TRANSACTIONS follows and the client retries. Kafka returns that
+/// error at once, which costs the client a backoff of 20 ms.
 pub(super) const TIMEOUT_MS: u64 = 100;
 
 /// The transaction version of clients that say with each request what belongs to a transaction.
@@ -109,16 +109,26 @@ pub(super) fn check_partition(
     }
 }
 
-/// Brings a request before its coordinator, after those that were brought before.
+/// Queues a request of a producer at its coordinator.
 pub(super) fn ask(
     broker: &Broker,
     transactional_id: &str,
     operation: TransactionOperation,
+) -> impl Future<Output = Answer> + Send + use<> {
+    ask_within(broker, transactional_id, operation, TIMEOUT_MS)
+}
+
+/// As [`ask`], with another limit on the wait for a busy transactional id.
+pub(super) fn ask_within(
+    broker: &Broker,
+    transactional_id: &str,
+    operation: TransactionOperation,
+    max_wait_ms: u64,
 ) -> impl Future<Output = Answer> + Send + use<> {
     let request = TransactionRequest {
         transactional_id: transactional_id.into(),
         operation,
         is_leadership_uncertain: !broker.has_recent_heartbeat(),
     };
-    broker.transactions.ask(request, TIMEOUT_MS)
+    broker.transactions.ask(request, max_wait_ms)
 }

@@ -12,9 +12,12 @@ use protocol::generated::add_partitions_to_txn_response::{
 };
 use protocol::generated::api_versions_response::ApiVersion;
 use protocol::generated::metadata::{FeatureLevelRecord, MetadataRecord, RegisterBrokerRecord};
+use protocol::generated::write_txn_markers_response::{
+    WritableTxnMarkerPartitionResult, WritableTxnMarkerResult, WritableTxnMarkerTopicResult,
+};
 use protocol::generated::{
     AddPartitionsToTxnRequest, AddPartitionsToTxnResponse, ApiVersionsResponse,
-    WriteTxnMarkersResponse,
+    WriteTxnMarkersRequest, WriteTxnMarkersResponse,
 };
 use protocol::records::{BatchTemplate, ProducerFields};
 use protocol::{ApiKey, ErrorCode, Uuid};
@@ -154,14 +157,27 @@ fn add_partitions(coordinator: Arc<ScriptedCoordinator>, call: Call) -> HandlerF
     })
 }
 
-/// Notes who asks, writes no marker, and says so once it answers.
+/// Records the client id, and responds with the next error; without one, with no result at all.
 fn write_markers(coordinator: Arc<ScriptedCoordinator>, call: Call) -> HandlerFuture {
     Box::pin(async move {
         let client_id = call.context.client_id.as_deref().unwrap_or_default();
         coordinator.asked.lock().unwrap().push(client_id.to_owned());
         let mut is_holding = coordinator.is_holding.subscribe();
         let _ = is_holding.wait_for(|is_holding| !is_holding).await;
-        call.answer(&WriteTxnMarkersResponse::default())
+        let Some(error_code) = coordinator.errors.lock().unwrap().pop_front() else {
+            return call.answer(&WriteTxnMarkersResponse::default());
+        };
+        let request: WriteTxnMarkersRequest<'_> = call.decode()?;
+        let result =
+            |&partition_index| WritableTxnMarkerPartitionResult { partition_index, error_code };
+        let markers = request.markers.iter().map(|marker| {
+            let topics = marker.topics.iter().map(|topic| WritableTxnMarkerTopicResult {
+                name: topic.name.clone(),
+                partitions: topic.partition_indexes.iter().map(result).collect(),
+            });
+            WritableTxnMarkerResult { producer_id: marker.producer_id, topics: topics.collect() }
+        });
+        call.answer(&WriteTxnMarkersResponse { markers: markers.collect() })
     })
 }
 

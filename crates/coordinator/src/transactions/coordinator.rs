@@ -60,6 +60,8 @@ pub(super) struct Entry {
     pub(super) unmarked: BTreeSet<TransactionPartition>,
     /// The reason to abort the present transaction, until its end is committed.
     abort_cause: Option<AbortCause>,
+    /// The start of the pending append, or of the markers, on the monotonic clock.
+    busy_since_ms: u64,
     /// Requests that wait for the present change or transaction, in their order.
     waiting: VecDeque<Waiting>,
 }
@@ -70,6 +72,7 @@ struct Waiting {
     request: TransactionRequest,
     /// The end of its timeout, on the monotonic clock.
     deadline_ms: u64,
+    max_wait_ms: u64,
 }
 
 /// An append that is not committed yet.
@@ -175,7 +178,7 @@ impl TransactionCoordinator {
     }
 
     /// Carries out a request. If it has to wait for the present transaction, it does so for at most
-    /// `max_wait_ms`.
+    /// `max_wait_ms`, and not at all if the awaited append or markers have already taken that long.
     pub fn ask(
         &mut self,
         now: Now,
@@ -187,7 +190,7 @@ impl TransactionCoordinator {
             Err(error_code) => self.answer(waiter, Err(error_code.into())),
             Ok(()) => {
                 let deadline_ms = now.monotonic_ms.saturating_add(max_wait_ms);
-                self.attempt(now, Waiting { waiter, request, deadline_ms });
+                self.attempt(now, Waiting { waiter, request, deadline_ms, max_wait_ms });
             }
         }
         self.take_effects()
@@ -307,7 +310,9 @@ impl TransactionCoordinator {
             return;
         };
         for (id, _) in &changes {
-            self.ids.entry(id.clone()).or_default().is_changing = true;
+            let entry = self.ids.entry(id.clone()).or_default();
+            entry.is_changing = true;
+            entry.busy_since_ms = now.monotonic_ms;
         }
         let id = AppendId { leader_epoch, sequence: self.next_sequence };
         self.next_sequence += 1;
@@ -356,7 +361,10 @@ impl TransactionCoordinator {
 
     fn wait(&mut self, now: Now, asked: Waiting) {
         let id = &asked.request.transactional_id;
-        let entry = self.ids.get_mut(id).filter(|_| asked.deadline_ms > now.monotonic_ms);
+        let entry = self.ids.get_mut(id).filter(|entry| {
+            let overdue_ms = entry.busy_since_ms.saturating_add(asked.max_wait_ms);
+            now.monotonic_ms < asked.deadline_ms.min(overdue_ms)
+        });
         let Some(entry) = entry else {
             return self.answer(asked.waiter, Err(ErrorCode::CONCURRENT_TRANSACTIONS.into()));
         };
@@ -404,6 +412,7 @@ impl TransactionCoordinator {
             && let Life::Active(coordinator_epoch) = self.life
         {
             entry.unmarked = transaction.partitions.clone();
+            entry.busy_since_ms = now.monotonic_ms;
             if entry.unmarked.is_empty() {
                 return self.complete(now, id);
             }

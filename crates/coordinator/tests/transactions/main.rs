@@ -496,10 +496,12 @@ fn replicas_that_take_long_cost_the_answer_and_not_the_change() {
     let waiter = it.ask(it.end_operation(first, Commit));
     it.pass(30_000);
     assert_eq!(it.answer(waiter), Some(error(ErrorCode::COORDINATOR_NOT_AVAILABLE)));
+    // The append is overdue, so a retry does not wait for it.
     let again = it.ask(it.end_operation(first, Commit));
+    assert_eq!(it.answer(again), Some(error(ErrorCode::CONCURRENT_TRANSACTIONS)));
     it.commits_at_once = true;
     it.commit_all();
-    assert_eq!(it.answer(again), Some(Ok(producer(1_001, 1))));
+    assert_eq!(it.end(first, Commit), Ok(producer(1_001, 1)));
     assert_eq!(it.described(), "CompleteCommit 1001/1");
 }
 

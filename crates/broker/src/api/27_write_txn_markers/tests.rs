@@ -18,8 +18,10 @@ use tokio::time::Instant;
 use crate::testing::control_plane::NODE;
 use crate::testing::node::{Node, T, batch_from, partition};
 use crate::testing::records;
+use crate::testing::transactions::transactional_batch;
 
 const PRODUCER: i64 = 7;
+const SLOW: Uuid = Uuid::from_u128(800);
 
 /// A marker for partitions of `t`.
 fn marker(epoch: i16, coordinator_epoch: i32, partitions: &[i32]) -> WritableTxnMarker<'static> {
@@ -151,15 +153,53 @@ async fn a_producer_is_answered_once_and_only_those_who_may_act_on_the_cluster_w
     assert_eq!(write(&node, 1, markers()).await, [(0, ErrorCode::NONE), (1, ErrorCode::NONE)]);
 }
 
-#[tokio::test(start_paused = true)]
-async fn a_partition_whose_replicas_stand_still_does_not_hold_up_others() {
-    const SLOW: Uuid = Uuid::from_u128(800);
+/// A node that leads `u-0`, whose other in-sync replica does not fetch.
+async fn node_with_slow_partition() -> Node {
     let node = Node::start().await;
     node.rights.cluster.store(true, Ordering::Relaxed);
     node.apply(&[records::broker(9), records::topic("u", SLOW), partition(SLOW, 0, &[NODE, 9])])
         .await;
+    node
+}
+
+fn slow_marker() -> WritableTxnMarker<'static> {
+    let topics = vec![WritableTxnMarkerTopic { name: "u".into(), partition_indexes: vec![0] }];
+    WritableTxnMarker { topics, ..marker(3, 5, &[]) }
+}
+
+/// Removes the slow replica from the ISR, which commits the marker.
+async fn shrink_isr(node: &Node, leader: i32) {
+    let alone = PartitionChangeRecord {
+        partition_id: 0,
+        topic_id: SLOW,
+        leader,
+        isr: Some(vec![NODE]),
+        ..PartitionChangeRecord::default()
+    };
+    node.apply(&[MetadataRecord::PartitionChange(alone)]).await;
+    node.pass_ms(400).await;
+}
+
+/// A node whose marker in `u-0` was committed after the response, and before the retry.
+async fn node_with_uncollected_marker() -> Node {
+    let node = node_with_slow_partition().await;
+    let written = write(&node, 1, vec![slow_marker()]).await;
+    assert_eq!(written, [(0, ErrorCode::NOT_LEADER_OR_FOLLOWER)]);
+    shrink_isr(&node, NO_LEADER_CHANGE).await;
+    node
+}
+
+/// Writes the marker to `u-0`, and returns the log end offset.
+async fn end_after_write(node: &Node) -> Offset {
+    assert_eq!(write(node, 1, vec![slow_marker()]).await, [(0, ErrorCode::NONE)]);
+    node.partition(SLOW, 0).log().log_end_offset()
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_partition_whose_replicas_stand_still_does_not_hold_up_others() {
+    let node = node_with_slow_partition().await;
     let mut both = marker(3, 5, &[0]);
-    both.topics.push(WritableTxnMarkerTopic { name: "u".into(), partition_indexes: vec![0] });
+    both.topics.append(&mut slow_marker().topics);
     let begin = Instant::now();
     let late = ErrorCode::NOT_LEADER_OR_FOLLOWER;
     for _ in 0..3 {
@@ -169,15 +209,31 @@ async fn a_partition_whose_replicas_stand_still_does_not_hold_up_others() {
     assert!(begin.elapsed() < Duration::from_secs(1));
     let log = node.partition(SLOW, 0);
     assert_eq!(log.log().log_end_offset(), Offset(1), "it is written once");
-    // The controller has the replica that stands still no longer in sync.
-    let alone = PartitionChangeRecord {
-        partition_id: 0,
-        topic_id: SLOW,
-        leader: NO_LEADER_CHANGE,
-        isr: Some(vec![NODE]),
-        ..PartitionChangeRecord::default()
-    };
-    node.apply(&[MetadataRecord::PartitionChange(alone)]).await;
+    shrink_isr(&node, NO_LEADER_CHANGE).await;
     let written = write(&node, 2, vec![both]).await;
     assert_eq!(written, [(0, ErrorCode::NONE), (0, ErrorCode::NONE)]);
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_retry_gets_the_result_of_a_slow_write_once() {
+    let node = node_with_uncollected_marker().await;
+    assert_eq!(end_after_write(&node).await, Offset(1), "the retry appends nothing");
+    assert_eq!(end_after_write(&node).await, Offset(2), "the next transaction has its own marker");
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_result_that_was_not_collected_does_not_end_a_later_transaction() {
+    let node = node_with_uncollected_marker().await;
+    let mut records = transactional_batch(3, 0, "a");
+    node.append(SLOW, 0, AppendOrigin::Replication, &mut records).await;
+    assert_eq!(end_after_write(&node).await, Offset(3));
+
+    // Another leader may have ended the transaction meanwhile.
+    let node = node_with_uncollected_marker().await;
+    shrink_isr(&node, NODE).await;
+    assert_eq!(end_after_write(&node).await, Offset(2));
+
+    let node = node_with_uncollected_marker().await;
+    node.pass_ms(61_000).await;
+    assert_eq!(end_after_write(&node).await, Offset(2));
 }

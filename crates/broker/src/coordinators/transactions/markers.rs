@@ -8,7 +8,8 @@
 //!   coordinator has ended; then the next one asks for it.
 //! - There is one request to each broker at a time; what comes meanwhile is in the next.
 //! - Markers do not wait for a partition that takes them late, as while one of its replicas stands
-//!   still: those for such partitions have requests and connections of their own.
+//!   still or is far away: those for such partitions have requests and connections of their own,
+//!   until the partition takes a marker at the first attempt.
 //! - A request without an answer is sent again under the same client id, so that the broker refuses
 //!   the first one if it arrives after all ([`super::connections`]).
 
@@ -271,7 +272,11 @@ impl MarkerWriter {
             Ok(response) => self.take(&mut asked, &response),
             Err(error) => warn!(%broker, error, "markers of transactions are not written yet"),
         }
-        for unmarked in asked.into_values().filter(|unmarked| !unmarked.partitions.is_empty()) {
+        asked.retain(|_, unmarked| !unmarked.partitions.is_empty());
+        if !asked.is_empty() {
+            self.forget_deleted();
+        }
+        for unmarked in asked.into_values() {
             self.lock_late().extend(unmarked.partitions.iter().cloned());
             self.write_later(Unmarked { unanswered_in, ..unmarked }, false);
         }
@@ -294,7 +299,9 @@ impl MarkerWriter {
             });
             let marked: BTreeSet<_> = marked.collect();
             unmarked.partitions.retain(|partition| !marked.contains(partition));
-            self.forget_late(&marked);
+            if unmarked.failure_count == 0 {
+                self.forget_late(&marked);
+            }
             unmarked.report(marked);
         }
     }
@@ -307,7 +314,17 @@ impl MarkerWriter {
     }
 
     fn forget_late(&self, partitions: &BTreeSet<TransactionPartition>) {
-        self.lock_late().retain(|partition| !partitions.contains(partition));
+        let mut late = self.lock_late();
+        for partition in partitions {
+            late.remove(partition);
+        }
+    }
+
+    /// Keeps the set of late partitions from growing with topics that get no marker again.
+    fn forget_deleted(&self) {
+        let published = self.metadata.current();
+        let topics = published.image.topics();
+        self.lock_late().retain(|partition| topics.by_name(partition.topic.as_str()).is_some());
     }
 
     const fn lane(&self, pace: Pace) -> &Lane {
@@ -410,6 +427,25 @@ mod tests {
         cluster.end(2, 1, &coordinator);
         cluster.node.pass_ms(1_000).await;
         assert_eq!(cluster.leader.asked(), [PROMPT], "the other one at once");
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn a_partition_stays_in_the_late_lane_until_it_takes_a_marker_at_once() {
+        let cluster = Cluster::start().await;
+        let (coordinator, mut commands) = mpsc::unbounded_channel();
+        let (slow, written) = (ErrorCode::NOT_LEADER_OR_FOLLOWER, ErrorCode::NONE);
+        let transactions: [(&[ErrorCode], &[&str]); 4] = [
+            (&[slow, written], &[PROMPT, LATE]),
+            (&[slow, written], &[LATE, LATE]),
+            (&[written], &[LATE]),
+            (&[written], &[PROMPT]),
+        ];
+        for (errors, lanes) in transactions {
+            cluster.leader.errors.lock().unwrap().extend(errors);
+            cluster.end(1, 0, &coordinator);
+            assert!(matches!(commands.recv().await, Some(Command::Marked { .. })));
+            assert_eq!(cluster.leader.asked(), lanes);
+        }
     }
 
     #[tokio::test(start_paused = true)]

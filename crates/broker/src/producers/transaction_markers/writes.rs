@@ -1,81 +1,119 @@
-//! The markers that are being written to partitions of this broker.
+//! The marker writes of this broker whose result the coordinator has not received yet.
 //!
-//! Invariant: one that is asked for again, because it takes longer than the asker has waited, is
-//! not written a second time meanwhile.
+//! WriteTxnMarkers responds before a slow write is finished, and the coordinator retries. The retry
+//! joins that write or collects its result, however long the write and the round trip take.
+//!
+//! Invariants:
+//! - A retry does not append a second marker.
+//! - A stored result never stands in for the marker of a later transaction, which is equal before
+//!   transaction version 2: it is dropped once a response carries it, and it is ignored in another
+//!   leader epoch and while the producer has an open transaction in the log.
 
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::time::Duration;
 
 use coordinator::TransactionMarker;
+use net::timers::Timers;
 use protocol::ErrorCode;
-use protocol::ids::ProducerId;
+use protocol::ids::{LeaderEpoch, ProducerId};
+use storage::directories::TopicIdPartition;
 use tokio::sync::watch;
+use tokio::task::unconstrained;
+
+use crate::partitions::LocalPartition;
+
+/// The time for which a result waits for a retry; twice the request timeout of a coordinator.
+const RESULT_RETENTION: Duration = Duration::from_secs(60);
 
 #[derive(Debug, Default)]
 pub(crate) struct MarkerWrites {
-    under_way: Arc<Mutex<UnderWay>>,
+    table: Arc<Mutex<Table>>,
 }
 
-/// By topic, partition and producer.
-type UnderWay = BTreeMap<Place, (TransactionMarker, watch::Receiver<Option<ErrorCode>>)>;
-type Place = (String, i32, ProducerId);
+type Table = BTreeMap<Key, Entry>;
+type Key = (TopicIdPartition, ProducerId);
 
-/// A marker that is being written, or the error of one that was not.
-#[derive(Debug, Clone)]
-pub(crate) struct MarkerWrite(watch::Receiver<Option<ErrorCode>>);
+#[derive(Debug)]
+struct Entry {
+    marker: TransactionMarker,
+    leader_epoch: LeaderEpoch,
+    result: watch::Receiver<Option<ErrorCode>>,
+}
+
+/// A write that a request waits for.
+#[derive(Debug)]
+pub(crate) struct MarkerWrite {
+    key: Key,
+    result: watch::Receiver<Option<ErrorCode>>,
+}
 
 impl MarkerWrites {
-    /// Has `writing` write a marker, unless it is being written already. `writing` goes on when
-    /// nobody waits for it any more.
+    /// Runs `writing` in its own task, unless an earlier request has started the same write.
     ///
     /// # Panics
     /// Outside a tokio runtime.
     pub(crate) fn begin(
         &self,
-        topic: &str,
-        partition: i32,
+        (id, partition): (TopicIdPartition, &LocalPartition),
         marker: TransactionMarker,
+        timers: &Timers,
         writing: impl Future<Output = ErrorCode> + Send + 'static,
     ) -> MarkerWrite {
-        let place = (topic.to_owned(), partition, marker.producer.id);
-        let mut under_way = lock(&self.under_way);
-        // The sender is gone after a panic, which has been reported.
-        if let Some((present, written)) = under_way.get(&place)
-            && *present == marker
-            && written.has_changed().is_ok()
+        let (key, leader_epoch) = ((id, marker.producer.id), partition.leader_epoch());
+        let mut table = lock(&self.table);
+        if let Some(entry) = table.get(&key)
+            && (entry.marker, entry.leader_epoch) == (marker, leader_epoch)
+            && entry.is_current(partition)
         {
-            return MarkerWrite(written.clone());
+            return MarkerWrite { key, result: entry.result.clone() };
         }
-        let (result, written) = watch::channel(None);
-        under_way.insert(place.clone(), (marker, written.clone()));
-        let table = Arc::clone(&self.under_way);
+        let (sender, result) = watch::channel(None);
+        table.insert(key, Entry { marker, leader_epoch, result: result.clone() });
+        let (table, timers) = (Arc::clone(&self.table), timers.clone());
         tokio::spawn(async move {
-            let error_code = writing.await;
-            // An equal marker may be that of the next transaction as soon as this one has a result.
-            let mut under_way = lock(&table);
-            // Another coordinator may have sent its own.
-            if under_way.get(&place).is_some_and(|(present, _)| *present == marker) {
-                under_way.remove(&place);
+            sender.send_replace(Some(writing.await));
+            tokio::select! {
+                biased;
+                () = sender.closed() => {}
+                () = timers.sleep(RESULT_RETENTION) => remove(&table, key, &sender.subscribe()),
             }
-            result.send_replace(Some(error_code));
         });
-        MarkerWrite(written)
-    }
-}
-
-impl MarkerWrite {
-    pub(crate) fn refused(error_code: ErrorCode) -> Self {
-        Self(watch::channel(Some(error_code)).1)
+        MarkerWrite { key, result }
     }
 
-    /// Waits until the marker is committed, or cannot be any more.
-    pub(crate) async fn finished(&mut self) -> ErrorCode {
-        let finished = self.0.wait_for(Option::is_some).await;
+    /// Waits until the marker is committed or has failed, and drops the stored result. The result
+    /// stays for a retry if this future is dropped first.
+    pub(crate) async fn collect(&self, mut write: MarkerWrite) -> ErrorCode {
+        // Unconstrained: a finished write must not look pending once the task's budget is spent.
+        let finished = unconstrained(write.result.wait_for(Option::is_some)).await;
         let error_code = finished.ok().and_then(|finished| *finished);
+        remove(&self.table, write.key, &write.result);
+        // The sender is gone after a panic, which has been reported.
         error_code.unwrap_or(ErrorCode::UNKNOWN_SERVER_ERROR)
     }
 }
 
-fn lock(under_way: &Mutex<UnderWay>) -> MutexGuard<'_, UnderWay> {
-    under_way.lock().unwrap_or_else(PoisonError::into_inner)
+impl Entry {
+    /// Whether no transaction has begun since the marker was written.
+    fn is_current(&self, partition: &LocalPartition) -> bool {
+        let is_written = *self.result.borrow() == Some(ErrorCode::NONE);
+        !is_written
+            || partition.log().with_producers(|producers| {
+                let producer = producers.producer(self.marker.producer.id);
+                producer.is_none_or(|producer| producer.transaction_first_offset().is_none())
+            })
+    }
+}
+
+/// Removes the entry of a write, unless another write has replaced it.
+fn remove(table: &Mutex<Table>, key: Key, result: &watch::Receiver<Option<ErrorCode>>) {
+    let mut table = lock(table);
+    if table.get(&key).is_some_and(|entry| entry.result.same_channel(result)) {
+        table.remove(&key);
+    }
+}
+
+fn lock(table: &Mutex<Table>) -> MutexGuard<'_, Table> {
+    table.lock().unwrap_or_else(PoisonError::into_inner)
 }

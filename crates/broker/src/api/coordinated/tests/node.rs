@@ -34,6 +34,7 @@ const PARTITION_COUNT: i32 = 5;
 pub(super) struct Node {
     pub(super) client: RequestConnection,
     pub(super) broker: Arc<Broker>,
+    pub(super) rights: Arc<Rights>,
     followers: Arc<Followers>,
     plane: ControlPlane,
     _lifecycle: BrokerLifecycle,
@@ -69,6 +70,7 @@ impl Node {
         assert_eq!(plane.create(topic(TOPIC, 2)).await, ErrorCode::NONE);
         assert_eq!(plane.create(topic("secret", 1)).await, ErrorCode::NONE);
         plane.published().await;
+        let rights = Arc::new(Rights::default());
         let broker = Arc::new(broker(BrokerParts {
             config: config(),
             environment: environment.clone(),
@@ -76,7 +78,7 @@ impl Node {
             partitions,
             groups,
             controller: plane.channel(),
-            authorizer: Arc::new(Rights::default()),
+            authorizer: rights.clone(),
             quotas: Arc::new(Unlimited),
         }));
         let registered = plane.cache.current().image.cluster().broker(NODE).unwrap().epoch;
@@ -86,6 +88,7 @@ impl Node {
         Self {
             client: listener.connect("c").await,
             broker,
+            rights,
             followers,
             plane,
             _lifecycle: lifecycle,

@@ -8,6 +8,9 @@ use protocol::generated::{
     AddOffsetsToTxnRequest, AddPartitionsToTxnRequest, DescribeTransactionsRequest, EndTxnRequest,
     EndTxnResponse, InitProducerIdRequest, ListTransactionsRequest,
 };
+use std::sync::atomic::Ordering;
+use std::time::Duration;
+use tokio::time::Instant;
 
 use super::finding::{TRANSACTION, find};
 use super::node::{Node, TOPIC};
@@ -179,6 +182,26 @@ async fn a_transaction_without_partitions_ends_at_once() {
     assert_eq!((ended.producer_id, ended.producer_epoch), (producer.0, producer.1 + 1));
     assert_eq!(end(&node, 1, producer, true).await.error_code, ErrorCode::INVALID_PRODUCER_EPOCH);
     assert_eq!(end(&node, 4, producer, true).await.error_code, ErrorCode::PRODUCER_FENCED);
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_producer_whose_markers_are_stuck_does_not_hold_up_the_requests_of_a_broker() {
+    let node = started().await;
+    let producer = begin(&node).await;
+    added(&node, 3, producer, TOPIC, &[0]).await;
+    // Nothing listens at the registered address of this broker, so the marker is never written.
+    let ended = end(&node, 5, producer, true).await;
+    node.rights.cluster.store(true, Ordering::Relaxed);
+    let next = add(5, (ended.producer_id, ended.producer_epoch), TOPIC, &[0]);
+    let before = Instant::now();
+    for _ in 0..10 {
+        let answer = node.ask(5, &next).await;
+        let topic =
+            answer.decode().unwrap().results_by_transaction.remove(0).topic_results.remove(0);
+        let error_code = topic.results_by_partition[0].partition_error_code;
+        assert_eq!(error_code, ErrorCode::CONCURRENT_TRANSACTIONS);
+    }
+    assert!(before.elapsed() < Duration::from_millis(20), "only the first request waits, briefly");
 }
 
 #[tokio::test(start_paused = true)]
