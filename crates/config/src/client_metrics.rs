@@ -4,7 +4,7 @@
 
 use std::collections::BTreeMap;
 
-use regex::Regex;
+use regex::RegexBuilder;
 
 use crate::keys::client_metrics_key;
 use crate::value::Value;
@@ -18,6 +18,11 @@ const MATCH_NAMES: &[&str] = &[
     "client_source_address",
     "client_source_port",
 ];
+
+/// Limits on the patterns of one subscription, which the controller compiles while other requests
+/// wait. Brokers do not use a larger pattern either.
+const PATTERN_COUNT_MAX: usize = 32;
+const PATTERN_BYTES_MAX: usize = 1 << 20;
 
 /// Settings for metrics that clients push.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -56,6 +61,12 @@ pub(super) fn check_client_metrics(
                 )));
             }
             Value::List(patterns) if name == "match" => {
+                if patterns.len() > PATTERN_COUNT_MAX {
+                    return Err(ClientMetricsError::Config(format!(
+                        "A subscription may have at most {PATTERN_COUNT_MAX} client matching \
+                         patterns"
+                    )));
+                }
                 if let Some(pattern) = patterns.iter().find(|pattern| !is_match(pattern)) {
                     let text = format!("Illegal client matching pattern: {pattern}");
                     return Err(ClientMetricsError::Config(text));
@@ -69,6 +80,9 @@ pub(super) fn check_client_metrics(
 
 fn is_match(pattern: &str) -> bool {
     let parts: Vec<&str> = pattern.split('=').collect();
-    let is_pattern = |value: &str| !value.is_empty() && Regex::new(value.trim()).is_ok();
+    let is_pattern = |value: &str| {
+        !value.is_empty()
+            && RegexBuilder::new(value.trim()).size_limit(PATTERN_BYTES_MAX).build().is_ok()
+    };
     matches!(parts[..], [name, value] if MATCH_NAMES.contains(&name.trim()) && is_pattern(value))
 }

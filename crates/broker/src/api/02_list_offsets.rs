@@ -21,6 +21,7 @@
 #[path = "02_list_offsets/tests.rs"]
 mod tests;
 
+use super::seen_partitions::SeenPartitions;
 use crate::api::{Call, Unanswerable};
 use crate::authorisation::{Operation, Resource};
 use crate::broker::Broker;
@@ -35,7 +36,6 @@ use protocol::generated::list_offsets_response::{
 use protocol::generated::{ListOffsetsRequest, ListOffsetsResponse};
 use protocol::ids::LeaderEpoch;
 use replica::Isolation;
-use std::collections::BTreeSet;
 use std::sync::Arc;
 use storage::directories::TopicIdPartition;
 
@@ -53,7 +53,7 @@ struct Lookups<'a> {
     image: &'a MetadataImage,
     isolation: Option<Isolation>,
     /// Those named more than once.
-    duplicates: BTreeSet<(&'a str, i32)>,
+    duplicates: SeenPartitions<'a>,
 }
 
 pub(super) async fn handle(broker: Arc<Broker>, call: Call) -> Result<Handled, Unanswerable> {
@@ -75,7 +75,7 @@ pub(super) async fn handle(broker: Arc<Broker>, call: Call) -> Result<Handled, U
         return lookups.error_response(&request.topics, ErrorCode::UNKNOWN_SERVER_ERROR);
     }
     let mut topics = Vec::with_capacity(request.topics.len());
-    let mut seen = BTreeSet::new();
+    let mut seen = SeenPartitions::default();
     for topic in &request.topics {
         let answered = lookups.topic(topic, &mut seen).await;
         topics.extend(Some(answered).filter(|answered| !answered.partitions.is_empty()));
@@ -83,13 +83,13 @@ pub(super) async fn handle(broker: Arc<Broker>, call: Call) -> Result<Handled, U
     call.answer(&ListOffsetsResponse { throttle_time_ms: call.throttle_time_ms(), topics })
 }
 
-fn duplicates_of<'a>(topics: &'a [ListOffsetsTopic<'_>]) -> BTreeSet<(&'a str, i32)> {
-    let (mut seen, mut duplicates) = (BTreeSet::new(), BTreeSet::new());
+fn duplicates_of<'a>(topics: &'a [ListOffsetsTopic<'_>]) -> SeenPartitions<'a> {
+    let (mut seen, mut duplicates) = (SeenPartitions::default(), SeenPartitions::default());
     for topic in topics {
+        let (seen, duplicates) = (seen.of(&topic.name), duplicates.of(&topic.name));
         for partition in &topic.partitions {
-            let named = (&*topic.name, partition.partition_index);
-            if !seen.insert(named) {
-                duplicates.insert(named);
+            if !seen.insert(partition.partition_index) {
+                duplicates.insert(partition.partition_index);
             }
         }
     }
@@ -112,12 +112,13 @@ impl Lookups<'_> {
     async fn topic<'m>(
         &self,
         asked: &'m ListOffsetsTopic<'_>,
-        seen: &mut BTreeSet<(&'m str, i32)>,
+        seen: &mut SeenPartitions<'m>,
     ) -> ListOffsetsTopicResponse<'m> {
         let may_describe = self.may_describe(asked);
         let mut partitions = Vec::with_capacity(asked.partitions.len());
+        let seen = seen.of(&asked.name);
         for partition in &asked.partitions {
-            if !seen.insert((&*asked.name, partition.partition_index)) {
+            if !seen.insert(partition.partition_index) {
                 continue;
             }
             let lookup = if may_describe {
@@ -187,7 +188,7 @@ impl Lookups<'_> {
         asked: &ListOffsetsPartition,
     ) -> Result<(Arc<LocalPartition>, OffsetLookup), ErrorCode> {
         let version = self.call.context.api_version;
-        if self.duplicates.contains(&(topic, asked.partition_index)) {
+        if self.duplicates.contains(topic, asked.partition_index) {
             return Err(ErrorCode::INVALID_REQUEST);
         }
         let query = OffsetQuery::of_timestamp(asked.timestamp)

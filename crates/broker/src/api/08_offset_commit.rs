@@ -16,6 +16,7 @@ use std::sync::Arc;
 use metadata::image::TopicsImage;
 use net::request_context::RequestContext;
 use net::server::Handled;
+use protocol::compression::Codec;
 use protocol::generated::offset_commit_request::{
     OffsetCommitRequestPartition, OffsetCommitRequestTopic,
 };
@@ -24,14 +25,18 @@ use protocol::generated::offset_commit_response::{
 };
 use protocol::generated::{OffsetCommitRequest, OffsetCommitResponse};
 use protocol::{ErrorCode, Uuid};
+use storage::directories::TopicIdPartition;
 
 use super::coordinated::{ask, later};
 use crate::api::{Call, Unanswerable};
 use crate::authorisation::{Operation, Resource};
 use crate::broker::Broker;
+use crate::topic_names::CONSUMER_OFFSETS;
 
 const FIRST_KEPT_BY_GROUPS: i16 = 1;
 const FIRST_WITH_TOPIC_IDS: i16 = 10;
+/// The factor by which the keys of a commit may exceed a batch if offsets are compressed.
+const COMPRESSION_RATIO_MAX: usize = 32;
 
 /// The results of partitions, by the id and name of their topic.
 #[derive(Debug, Default)]
@@ -55,8 +60,12 @@ pub(super) async fn handle(broker: Arc<Broker>, call: Call) -> Result<Handled, U
     if call.context.api_version < FIRST_KEPT_BY_GROUPS {
         return refuse_all(&request, ErrorCode::UNSUPPORTED_VERSION);
     }
-    request.topics = accepted;
     let partition = broker.groups.partition_for(&request.group_id);
+    if let Err(error) = check_size(&broker, partition, &request.group_id, &accepted) {
+        outcomes.add(Outcomes::refusing(&accepted, error).into_response(throttle_time_ms));
+        return call.answer(&outcomes.into_response(throttle_time_ms));
+    }
+    request.topics = accepted;
     let response = ask::<OffsetCommitResponse<'_>, _>(
         &broker,
         &call.context,
@@ -90,6 +99,33 @@ pub(super) fn check(
         }
     }
     (accepted, outcomes)
+}
+
+/// Rejects a commit whose record keys alone exceed a batch of `__consumer_offsets`, before the
+/// records are built: each key repeats the group id and the topic name. The error is the one that
+/// the coordinator returns when the log rejects the batch.
+pub(super) fn check_size(
+    broker: &Broker,
+    partition: i32,
+    group_id: &str,
+    topics: &[OffsetCommitRequestTopic],
+) -> Result<(), ErrorCode> {
+    let published = broker.metadata.current();
+    let offsets_topic = published.image.topics().by_name(CONSUMER_OFFSETS);
+    let id = offsets_topic.map(|topic| TopicIdPartition { topic_id: topic.id, partition });
+    // Without the partition there is no coordinator, and no record is built.
+    let Some(local) = id.and_then(|id| broker.partitions.find(id).ok()) else {
+        return Ok(());
+    };
+    let mut bytes_max = local.log().config().max_message_bytes as usize;
+    if broker.config.current().config().internal_topics.offsets.codec != Codec::None {
+        bytes_max = bytes_max.saturating_mul(COMPRESSION_RATIO_MAX);
+    }
+    let key_bytes = topics.iter().map(|it| it.partitions.len() * (group_id.len() + it.name.len()));
+    if key_bytes.sum::<usize>() > bytes_max {
+        return Err(ErrorCode::UNKNOWN_SERVER_ERROR);
+    }
+    Ok(())
 }
 
 /// Name and id of a topic that may be committed to, or the name as far as it is known, and why not.

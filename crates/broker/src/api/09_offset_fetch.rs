@@ -105,14 +105,14 @@ fn groups(request: OffsetFetchRequest, version: i16) -> Vec<OffsetFetchRequestGr
 /// any size.
 fn each_once(mut groups: Vec<OffsetFetchRequestGroup>) -> Vec<OffsetFetchRequestGroup> {
     let mut whole = BTreeSet::new();
-    let mut seen = BTreeMap::<_, BTreeSet<i32>>::new();
+    let mut seen = BTreeMap::<_, BTreeMap<_, BTreeSet<i32>>>::new();
     groups.retain_mut(|group| {
         let Some(topics) = &mut group.topics else {
             return whole.insert(group.group_id.clone());
         };
+        let seen = seen.entry(group.group_id.clone()).or_default();
         for topic in topics {
-            let key = (group.group_id.clone(), topic.name.clone(), topic.topic_id);
-            let seen = seen.entry(key).or_default();
+            let seen = seen.entry((topic.name.clone(), topic.topic_id)).or_default();
             topic.partition_indexes.retain(|index| seen.insert(*index));
         }
         true

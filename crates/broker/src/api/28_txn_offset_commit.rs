@@ -36,7 +36,7 @@ use storage::directories::TopicIdPartition;
 use storage::producer_state::{TransactionGuard, TransactionalWrite};
 
 use super::coordinated::{ask_in_transaction, later};
-use super::offset_commit::{Outcomes, check};
+use super::offset_commit::{Outcomes, check, check_size};
 use super::transactional::check_connection;
 use crate::api::{Call, Unanswerable};
 use crate::authorisation::{Operation, Resource};
@@ -75,7 +75,10 @@ pub(super) async fn handle(broker: Arc<Broker>, call: Call) -> Result<Handled, U
     let connections = &broker.transactions.offset_connections;
     check_connection(&broker, connections, &call, &request.transactional_id, producer)?;
     let partition = broker.groups.partition_for(&request.group_id);
-    let confirmed = confirm(&broker, &request, version, partition).await;
+    let confirmed = match check_size(&broker, partition, &request.group_id, &accepted) {
+        Ok(()) => confirm(&broker, &request, version, partition).await,
+        Err(error) => Err(error),
+    };
     let guard = match confirmed {
         Ok(guard) => guard,
         Err(error) => {

@@ -7,7 +7,7 @@
 //! - Listeners of controllers answer in the same way.
 //! - Synonyms and documentation come when they are asked for.
 //! - A resource that is named several times for the same keys is described once; Kafka describes it
-//!   each time.
+//!   each time. Resources beyond the [`Limits`] of one request are INVALID_REQUEST.
 //! - Loggers have the level that holds for them, and nothing else (KIP-412).
 
 #[cfg(test)]
@@ -28,8 +28,21 @@ use protocol::generated::describe_configs_response::{
 };
 use protocol::generated::{DescribeConfigsRequest, DescribeConfigsResponse};
 use std::borrow::Cow;
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
+
+/// The most key lists for which one resource is described.
+const MENTIONS_MAX: usize = 8;
+/// The most groups and subscriptions without a configuration: any name has the defaults.
+const UNCONFIGURED_COUNT_MAX: usize = 10_000;
+
+/// Bounds a response by the stored configurations: a description takes kilobytes, its entry in the
+/// request a few bytes.
+#[derive(Default)]
+struct Limits<'a> {
+    mentions: BTreeMap<(ResourceKind, &'a str), usize>,
+    unconfigured_count: usize,
+}
 
 pub(super) async fn handle(node: Arc<NodeContext>, call: Call) -> Result<Handled, Unanswerable> {
     let request: DescribeConfigsRequest<'_> = call.decode()?;
@@ -40,14 +53,41 @@ pub(super) async fn handle(node: Arc<NodeContext>, call: Call) -> Result<Handled
         let keys = asked.configuration_keys.as_deref();
         seen.insert((asked.resource_type, &*asked.resource_name, keys))
     });
+    let mut limits = Limits::default();
     let results = once.map(|resource| {
-        let described = describe(&node, &call, resource, &published.image);
+        let admitted = limits.admit(resource, &published.image);
+        let described = admitted.and_then(|()| describe(&node, &call, resource, &published.image));
         result(resource, &request, described)
     });
     call.answer(&DescribeConfigsResponse {
         throttle_time_ms: call.throttle_time_ms(),
         results: results.collect(),
     })
+}
+
+impl<'a> Limits<'a> {
+    fn admit(
+        &mut self,
+        asked: &'a DescribeConfigsResource<'_>,
+        image: &MetadataImage,
+    ) -> Result<(), ApiError> {
+        let (kind, name) = (ResourceKind(asked.resource_type), &*asked.resource_name);
+        let mentions = self.mentions.entry((kind, name)).or_default();
+        *mentions += 1;
+        if *mentions > MENTIONS_MAX {
+            return Err(invalid("The resource is named too many times."));
+        }
+        if matches!(kind, ResourceKind::GROUP | ResourceKind::CLIENT_METRICS) {
+            let resource = ConfigResource { kind, name: name.to_owned() };
+            if image.configs().of(&resource).is_none() {
+                self.unconfigured_count += 1;
+                if self.unconfigured_count > UNCONFIGURED_COUNT_MAX {
+                    return Err(invalid("The request names too many resources."));
+                }
+            }
+        }
+        Ok(())
+    }
 }
 
 fn describe(
@@ -144,10 +184,10 @@ fn result<'a>(
         resource_name: asked.resource_name.clone(),
         ..DescribeConfigsResult::default()
     };
-    let keys = asked.configuration_keys.as_deref();
+    let keys = asked.configuration_keys.iter().flatten();
+    let keys: BTreeSet<&str> = keys.map(|key| &**key).collect();
     // No keys and an empty list of keys both mean all.
-    let is_asked =
-        |name: &str| keys.is_none_or(|keys| keys.is_empty() || keys.iter().any(|key| *key == name));
+    let is_asked = |name: &str| keys.is_empty() || keys.contains(name);
     match described {
         Ok(entries) => DescribeConfigsResult {
             configs: entries

@@ -23,6 +23,9 @@ use protocol::topic::TopicPartition;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
+/// No directory has a longer path (`PATH_MAX`).
+const PATH_BYTES_MAX: usize = 4_096;
+
 pub(super) async fn handle(broker: Arc<Broker>, call: Call) -> Result<Handled, Unanswerable> {
     let request: AlterReplicaLogDirsRequest<'_> = call.decode()?;
     let mut asked: BTreeMap<&str, BTreeMap<i32, &str>> = BTreeMap::new();
@@ -58,6 +61,10 @@ pub(super) async fn handle(broker: Arc<Broker>, call: Call) -> Result<Handled, U
 async fn alter(broker: &Broker, topic: &str, partition: i32, path: &str) -> Result<(), ErrorCode> {
     let unknown = |_| ErrorCode::UNKNOWN_TOPIC_OR_PARTITION;
     let topic = topic.parse().map_err(unknown)?;
+    // Looking a path up copies it, here for each partition.
+    if path.len() > PATH_BYTES_MAX {
+        return Err(ErrorCode::LOG_DIR_NOT_FOUND);
+    }
     let partition = TopicPartition { topic, partition };
     broker.partitions.alter_log_directory(&partition, path).await
 }

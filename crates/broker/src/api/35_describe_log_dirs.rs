@@ -10,6 +10,7 @@
 //! - Version 4: bytes of the file system in all, and those that this broker may still use
 //!   (KIP-827). Version 5: whether a directory is closed to new partitions (KIP-1066).
 
+use super::seen_partitions::SeenPartitions;
 use crate::api::{Call, Unanswerable};
 use crate::authorisation::{Operation, Resource};
 use crate::broker::Broker;
@@ -20,14 +21,14 @@ use protocol::generated::describe_log_dirs_response::{
 };
 use protocol::generated::{DescribeLogDirsRequest, DescribeLogDirsResponse};
 use protocol::topic::TopicPartition;
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::sync::Arc;
 use storage::directories::{LogDirectory, PartitionLog};
 
 const NO_LAG: i64 = -1;
 
 /// The partitions that are asked about; none for all.
-type Asked<'a> = Option<BTreeSet<(&'a str, i32)>>;
+type Asked<'a> = Option<SeenPartitions<'a>>;
 
 pub(super) async fn handle(broker: Arc<Broker>, call: Call) -> Result<Handled, Unanswerable> {
     let request: DescribeLogDirsRequest<'_> = call.decode()?;
@@ -40,11 +41,11 @@ pub(super) async fn handle(broker: Arc<Broker>, call: Call) -> Result<Handled, U
         });
     }
     let asked: Asked<'_> = request.topics.as_ref().map(|topics| {
-        let named = topics.iter().flat_map(|topic| {
-            let indexes = topic.partitions.iter();
-            indexes.map(|index| (&*topic.topic, *index))
-        });
-        named.collect()
+        let mut named = SeenPartitions::default();
+        for topic in topics {
+            named.of(&topic.topic).extend(&topic.partitions);
+        }
+        named
     });
     let logs = broker.partitions.logs();
     let mut results = Vec::with_capacity(logs.directories().len());
@@ -92,8 +93,8 @@ fn topics_in(
 ) -> Vec<DescribeLogDirsTopic<'static>> {
     let mut topics: BTreeMap<String, Vec<DescribeLogDirsPartition>> = BTreeMap::new();
     let is_asked = |partition: &TopicPartition| {
-        let named = (partition.topic.as_str(), partition.partition);
-        asked.as_ref().is_none_or(|asked| asked.contains(&named))
+        let (topic, index) = (partition.topic.as_str(), partition.partition);
+        asked.as_ref().is_none_or(|asked| asked.contains(topic, index))
     };
     let logs = broker.partitions.logs();
     let current = logs.partitions().into_iter().map(|log| (log, false));

@@ -2,7 +2,7 @@
 //! consume (KIP-496).
 //!
 //! - An error of the group stands alone; the topics are left out then, as in Kafka.
-//! - Topics are answered in the order of their names, each once.
+//! - The response has topics in the order of their names, and each topic and partition once.
 
 use std::borrow::Cow;
 use std::collections::BTreeMap;
@@ -19,6 +19,7 @@ use protocol::generated::offset_delete_response::{
 use protocol::generated::{OffsetDeleteRequest, OffsetDeleteResponse};
 
 use super::coordinated::{ask, later};
+use super::seen_partitions::SeenPartitions;
 use crate::api::{Call, Unanswerable};
 use crate::authorisation::{Operation, Resource};
 use crate::broker::Broker;
@@ -74,12 +75,18 @@ fn check(
 ) -> Vec<OffsetDeleteRequestTopic> {
     let published = broker.metadata.current();
     let mut accepted = Vec::new();
+    // Each accepted partition becomes a tombstone that repeats the group id.
+    let mut seen = SeenPartitions::default();
     for topic in &request.topics {
         let may_read =
             broker.authorise(&call.context, Operation::Read, Resource::Topic(&topic.name));
         let known = published.image.topics().by_name(&topic.name);
-        let mut partitions = Vec::new();
+        let (mut partitions, mut refused) = (Vec::new(), Vec::new());
+        let seen = seen.of(&topic.name);
         for &OffsetDeleteRequestPartition { partition_index } in &topic.partitions {
+            if !seen.insert(partition_index) {
+                continue;
+            }
             let exists = known.is_some_and(|it| it.partitions.contains_key(&partition_index));
             let error_code = match (may_read, exists) {
                 (false, _) => ErrorCode::TOPIC_AUTHORIZATION_FAILED,
@@ -89,8 +96,10 @@ fn check(
                     continue;
                 }
             };
-            let refused = outcomes.entry(topic.name.clone().into()).or_default();
             refused.push(OffsetDeleteResponsePartition { partition_index, error_code });
+        }
+        if !refused.is_empty() {
+            outcomes.entry(topic.name.clone().into()).or_default().append(&mut refused);
         }
         if !partitions.is_empty() {
             let name = topic.name.clone();

@@ -1,8 +1,10 @@
 //! DescribeProducers (key 61), version 0: who writes idempotently or in transactions to partitions
 //! (KIP-664).
 //!
-//! READ on the topic. Any replica answers, from its own log.
+//! - READ on the topic. Any replica responds, from its own log.
+//! - A partition that is named several times is described once; Kafka describes it each time.
 
+use super::seen_partitions::SeenPartitions;
 use crate::api::{Call, Unanswerable};
 use crate::authorisation::{Operation, Resource};
 use crate::broker::Broker;
@@ -21,25 +23,31 @@ use std::sync::Arc;
 use storage::directories::TopicIdPartition;
 use storage::producer_state::ProducerEntry;
 
+/// Errors after so many have no message, which is far larger than the index that it responds to.
+const MESSAGE_COUNT_MAX: usize = 10_000;
+
 pub(super) async fn handle(broker: Arc<Broker>, call: Call) -> Result<Handled, Unanswerable> {
     let request: DescribeProducersRequest<'_> = call.decode()?;
     let published = broker.metadata.current();
     let image = &published.image;
+    let mut seen = SeenPartitions::default();
+    let mut messages_left = MESSAGE_COUNT_MAX;
     let topics = request.topics.iter().map(|asked| {
         let topic_id = check(&broker, &call, image, asked);
-        let partitions = asked.partition_indexes.iter().map(|&index| match &topic_id {
-            Ok(topic_id) => {
-                let partition = index;
-                let topic_id = *topic_id;
-                let id = TopicIdPartition { topic_id, partition };
-                describe(&broker, id)
+        let seen = seen.of(&asked.name);
+        let indexes = asked.partition_indexes.iter().filter(|index| seen.insert(**index));
+        let partitions = indexes.map(|&partition| match &topic_id {
+            Ok(topic_id) => describe(&broker, TopicIdPartition { topic_id: *topic_id, partition }),
+            Err(error) => {
+                let message = error.message.as_ref().filter(|_| messages_left > 0);
+                messages_left = messages_left.saturating_sub(1);
+                PartitionResponse {
+                    partition_index: partition,
+                    error_code: error.code,
+                    error_message: message.cloned().map(Cow::Owned),
+                    ..PartitionResponse::default()
+                }
             }
-            Err(error) => PartitionResponse {
-                partition_index: index,
-                error_code: error.code,
-                error_message: error.message.clone().map(Cow::Owned),
-                ..PartitionResponse::default()
-            },
         });
         TopicResponse { name: asked.name.clone(), partitions: partitions.collect() }
     });

@@ -1,7 +1,8 @@
 //! DescribeTransactions (key 65), version 0: the last transaction of each transactional id, by its
 //! coordinator (KIP-664).
 //!
-//! DESCRIBE on the transactional id, and on the topics that are named.
+//! - DESCRIBE on the transactional id, and on the topics that are named.
+//! - An id that is named several times is described once; Kafka describes it each time.
 
 use crate::api::{Call, Unanswerable, answer, later};
 use crate::authorisation::{Operation, Resource};
@@ -11,6 +12,7 @@ use net::server::Handled;
 use protocol::ErrorCode;
 use protocol::generated::describe_transactions_response::{TopicData, TransactionState};
 use protocol::generated::{DescribeTransactionsRequest, DescribeTransactionsResponse};
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
 pub(super) async fn handle(broker: Arc<Broker>, call: Call) -> Result<Handled, Unanswerable> {
@@ -19,7 +21,9 @@ pub(super) async fn handle(broker: Arc<Broker>, call: Call) -> Result<Handled, U
     let may_describe = |id: &str| {
         broker.authorise(&call.context, Operation::Describe, Resource::TransactionalId(id))
     };
-    let ids = request.transactional_ids.iter().map(|id| id.clone().into_owned());
+    let mut seen = BTreeSet::new();
+    let ids = request.transactional_ids.iter().filter(|id| seen.insert(&***id));
+    let ids = ids.map(|id| id.clone().into_owned());
     let coming = ids.map(|id| {
         let described = match id.is_empty() {
             true => Err(ErrorCode::INVALID_REQUEST),

@@ -3,19 +3,19 @@
 //!
 //! - They can be filtered by state and producer id, from version 1 on by the age of the transaction
 //!   (KIP-994), and from 2 on by a pattern for the whole transactional id (KIP-1152).
+//! - A pattern that takes too much work to match is INVALID_REGULAR_EXPRESSION.
 //! - As long as one partition is loading the answer is COORDINATOR_LOAD_IN_PROGRESS without any.
 //! - Only ids that the client may describe are listed.
 
 use crate::api::{Call, Unanswerable, answer, later};
 use crate::authorisation::{Operation, Resource};
 use crate::broker::Broker;
-use coordinator::transactions::{TransactionFilter, TransactionState};
+use coordinator::transactions::{TransactionFilter, TransactionState, TransactionalIdPattern};
 use net::server::Handled;
 use protocol::ErrorCode;
 use protocol::generated::list_transactions_response::TransactionState as Listed;
 use protocol::generated::{ListTransactionsRequest, ListTransactionsResponse};
 use protocol::ids::ProducerId;
-use regex::Regex;
 use std::sync::Arc;
 
 /// States that Kafka knows as well, and that no transaction is ever seen in.
@@ -30,8 +30,7 @@ pub(super) async fn handle(broker: Arc<Broker>, call: Call) -> Result<Handled, U
         ..ListTransactionsResponse::default()
     };
     let pattern = request.transactional_id_pattern.as_deref().filter(|text| !text.is_empty());
-    let pattern = pattern.map(|text| Regex::new(&format!(r"\A(?:{text})\z"))).transpose();
-    let Ok(pattern) = pattern else {
+    let Ok(mut pattern) = pattern.map(TransactionalIdPattern::new).transpose() else {
         return call.answer(&refusal(ErrorCode::INVALID_REGULAR_EXPRESSION));
     };
     let states = request.state_filters.iter();
@@ -64,10 +63,14 @@ pub(super) async fn handle(broker: Arc<Broker>, call: Call) -> Result<Handled, U
                 }
             }
         }
+        if let Some(pattern) = &mut pattern
+            && pattern.retain_matches(&mut listed).is_err()
+        {
+            let refusal = refusal(ErrorCode::INVALID_REGULAR_EXPRESSION);
+            return answer(&call.context, &refusal, call.throttle);
+        }
         let is_shown = |id: &str| {
-            let resource = Resource::TransactionalId(id);
-            pattern.as_ref().is_none_or(|pattern| pattern.is_match(id))
-                && broker.authorise(&call.context, Operation::Describe, resource)
+            broker.authorise(&call.context, Operation::Describe, Resource::TransactionalId(id))
         };
         let shown = listed.into_iter().filter(|it| is_shown(it.transactional_id.as_str()));
         let transaction_states = shown.map(|it| Listed {

@@ -56,9 +56,9 @@ impl Call {
     /// Reads the body.
     ///
     /// # Errors
-    /// When it is not what its version says it is.
+    /// When it is malformed, or has too many array elements.
     pub(crate) fn decode<'a, M: Message<'a>>(&'a self) -> Result<M, Unanswerable> {
-        let mut reader = Reader::new(self.body());
+        let mut reader = Reader::for_request(self.body());
         Ok(M::decode(&mut reader, self.context.api_version)?)
     }
 

@@ -120,6 +120,7 @@ mod offset_for_leader_epoch;
 mod produce;
 #[path = "72_push_telemetry.rs"]
 mod push_telemetry;
+mod seen_partitions;
 mod service;
 #[path = "14_sync_group.rs"]
 mod sync_group;

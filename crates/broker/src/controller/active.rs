@@ -42,6 +42,9 @@ pub(super) enum WriteError {
     /// The records do not fit, or the disk is full; the controller goes on.
     #[error(transparent)]
     Refused(QuorumError),
+    /// The records of a request cannot be encoded or replayed; the controller continues.
+    #[error("append decision: its records are invalid")]
+    InvalidRecords,
     /// The voters cannot be changed at present; the controller goes on.
     #[error(transparent)]
     SameVoters(VoterChangeFailure),
@@ -253,7 +256,7 @@ impl WriteError {
             Self::Refused(QuorumError::Append(AppendError::Log(_))) => {
                 ErrorCode::KAFKA_STORAGE_ERROR
             }
-            Self::Refused(_) => ErrorCode::UNKNOWN_SERVER_ERROR,
+            Self::Refused(_) | Self::InvalidRecords => ErrorCode::UNKNOWN_SERVER_ERROR,
             Self::SameVoters(failure) => failure.code(),
             Self::LogHasGrown | Self::LeadLost | Self::Ended | Self::Fatal(_) => {
                 ErrorCode::NOT_CONTROLLER

@@ -87,7 +87,7 @@ impl<'a> ControllerRequest<'a> {
     /// # Errors
     /// The error of the envelope, when it is not what its version says it is.
     pub(super) fn decode<M: Message<'a>>(&self) -> Result<M, ErrorCode> {
-        let mut reader = Reader::new(self.body);
+        let mut reader = Reader::for_request(self.body);
         M::decode(&mut reader, self.version).map_err(|_| ErrorCode::INVALID_REQUEST)
     }
 

@@ -44,7 +44,9 @@ pub(super) async fn run(
         match ended {
             Ok(()) | Err(WriteError::Ended) => return,
             Err(WriteError::LeadLost) => info!("the controller has lost the lead of the quorum"),
-            Err(WriteError::LogHasGrown | WriteError::SameVoters(_)) => {}
+            Err(
+                WriteError::LogHasGrown | WriteError::InvalidRecords | WriteError::SameVoters(_),
+            ) => {}
             Err(WriteError::Refused(error)) => return parts.fatal.report("controller", error),
             Err(WriteError::Fatal(error)) => return parts.fatal.report("controller", error),
         }

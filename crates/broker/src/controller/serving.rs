@@ -3,7 +3,7 @@
 
 use super::Events;
 use super::activation::register;
-use super::active::{Active, Batching, Decision, WriteError};
+use super::active::{Active, Batching, ControllerError, Decision, WriteError};
 use super::api;
 use super::broker_changes::{self, FencingReason};
 use super::broker_watch::DeadBrokers;
@@ -23,6 +23,7 @@ use tokio::select;
 use tokio::sync::mpsc;
 use tokio::task::JoinHandle;
 use tokio::time::sleep_until;
+use tracing::error;
 
 /// The pause in writes without a request after the disk was full.
 const WAIT_FOR_SPACE_MS: u64 = 500;
@@ -154,6 +155,7 @@ impl Serving {
                 // It was taken for another offset, which may be in it.
                 Err(WriteError::LogHasGrown) => self.active.liveness = liveness.clone(),
                 Err(error) => {
+                    let error = error.for_request();
                     refuse(call.answer, error.error_code());
                     self.active.liveness = liveness;
                     return error.unless_refused();
@@ -311,10 +313,22 @@ impl Serving {
 }
 
 impl WriteError {
-    /// The error, unless the controller goes on in its epoch.
-    fn unless_refused(self) -> Result<(), Self> {
+    /// Turns invalid records into a rejection of their request. They are replayed and encoded
+    /// before the append, so nothing has changed; stopping would let a retry stop each controller.
+    pub(super) fn for_request(self) -> Self {
         match self {
-            Self::Refused(_) | Self::SameVoters(_) => Ok(()),
+            Self::Fatal(error @ (ControllerError::Encode(_) | ControllerError::Replay(_))) => {
+                error!("controller rejects a request whose records are invalid: {error}");
+                Self::InvalidRecords
+            }
+            other => other,
+        }
+    }
+
+    /// The error, unless the controller goes on in its epoch.
+    pub(super) fn unless_refused(self) -> Result<(), Self> {
+        match self {
+            Self::Refused(_) | Self::InvalidRecords | Self::SameVoters(_) => Ok(()),
             other => Err(other),
         }
     }

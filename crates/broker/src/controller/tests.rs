@@ -475,3 +475,21 @@ async fn records_that_do_not_fit_into_a_batch_are_divided_where_they_may_be() {
     let published = plane.cache.wait_until_applied(begin.plus(600)).await;
     assert_eq!(count(&published.image), before + 600);
 }
+
+#[tokio::test(start_paused = true)]
+async fn a_record_that_cannot_be_encoded_rejects_its_request_and_changes_nothing() {
+    let plane = ControlPlane::start(&formatted_disk().await).await;
+    plane.controller.stop().await;
+    let mut active = activate(&plane.controller_parts).await.unwrap();
+    let too_long = VersionedRecord::first(MetadataRecord::Config(ConfigRecord {
+        resource_type: ConfigResource::all_brokers().kind.0,
+        value: Some("x".repeat(40_000)),
+        ..ConfigRecord::default()
+    }));
+    let before = (active.next_offset, active.state.clone());
+    let written = active.write(&[too_long], Batching::Whole, plane.environment.clock.now()).await;
+    let error = written.unwrap_err().for_request();
+    assert_eq!(error.error_code(), ErrorCode::UNKNOWN_SERVER_ERROR);
+    assert!(error.unless_refused().is_ok());
+    assert_eq!((active.next_offset, active.state), before);
+}

@@ -160,6 +160,9 @@ fn client_metrics_are_checked() {
         let text = format!("Illegal client matching pattern: {pattern}");
         check_invalid(&metrics, &[("match", pattern)], ErrorCode::INVALID_CONFIG, &text);
     }
+    let many: Vec<String> = (0..33).map(|number| format!("client_id=a{number}")).collect();
+    let text = "A subscription may have at most 32 client matching patterns";
+    check_invalid(&metrics, &[("match", &many.join(","))], ErrorCode::INVALID_CONFIG, text);
 }
 
 #[test]

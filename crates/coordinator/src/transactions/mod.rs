@@ -16,9 +16,9 @@
 //! clocks.
 //!
 //! Invariants:
-//! - A transaction changes only by a record that is committed, and one record at a time. What else
-//!   is asked for meanwhile waits for it, for as long as the asker has timeout, and then gets
-//!   CONCURRENT_TRANSACTIONS.
+//! - A transaction changes only by a record that is committed, and one record at a time. Other
+//!   requests for the id wait, and get CONCURRENT_TRANSACTIONS after their timeout. They get it
+//!   at once if the awaited step has already taken that long, so retries do not wait again.
 //! - Markers are written only after the decision is committed, and the next transaction of the id
 //!   begins only after all of them are.
 //! - With transaction version 2 each transaction has a producer epoch of its own, so that a request
@@ -35,6 +35,7 @@ mod config;
 mod coordinator;
 mod decisions;
 mod expiry;
+mod id_pattern;
 mod record;
 mod transaction;
 mod views;
@@ -46,6 +47,7 @@ pub use answers::{
 pub use config::TransactionConfig;
 pub use coordinator::TransactionCoordinator;
 pub use decisions::{TransactionOperation, TransactionRequest};
+pub use id_pattern::{InvalidPattern, TransactionalIdPattern};
 pub use record::TransactionReplayError;
 pub use transaction::{Producer, Transaction, TransactionPartition, TransactionState};
 pub use views::{ListedTransaction, TransactionFilter};

@@ -1,5 +1,9 @@
 //! Operations on the values of configuration keys (KIP-339), and the lists that result from them.
 
+use std::collections::BTreeSet;
+
+use super::counts;
+
 /// The change of one key.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum ConfigOperation {
@@ -37,22 +41,22 @@ impl ConfigOperation {
 /// Adds those of `items` that the list does not have yet.
 pub fn append_to_list(list: &str, items: &str) -> String {
     let mut parts = parts(list);
-    for item in items.split(',') {
-        if !parts.contains(&item) {
-            parts.push(item);
-        }
-    }
+    let mut present: BTreeSet<&str> = parts.iter().copied().collect();
+    parts.extend(items.split(',').filter(|item| present.insert(item)));
     parts.join(",")
 }
 
 /// Removes each of `items` once, as Kafka's controller does.
 pub fn subtract_from_list(list: &str, items: &str) -> String {
     let mut parts = parts(list);
-    for item in items.split(',') {
-        if let Some(position) = parts.iter().position(|part| *part == item) {
-            parts.remove(position);
-        }
-    }
+    let mut removals = counts(items.split(','));
+    parts.retain(|part| {
+        let Some(left) = removals.get_mut(part).filter(|left| **left > 0) else {
+            return true;
+        };
+        *left -= 1;
+        false
+    });
     parts.join(",")
 }
 

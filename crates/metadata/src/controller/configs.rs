@@ -2,7 +2,7 @@
 //!
 //! Not the job of this module: the valid values, which [`ConfigRules`] checks.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use protocol::ErrorCode;
@@ -21,6 +21,8 @@ pub(super) const MIN_INSYNC_REPLICAS: &str = "min.insync.replicas";
 /// Allows elections of replicas that are not in sync.
 pub const UNCLEAN_LEADER_ELECTION_ENABLE: &str = "unclean.leader.election.enable";
 const CORDONED_LOG_DIRS: &str = "cordoned.log.dirs";
+/// Leading zeros would otherwise make a valid id of any length, which each record repeats.
+const NODE_ID_SIZE_MAX: usize = 20;
 
 /// The table of configuration keys.
 pub trait ConfigRules {
@@ -94,8 +96,9 @@ impl Controller<'_> {
             self.check_existence(&each.resource)?;
             let mut updates = each.updates.clone();
             let known = self.image().configs().of(&each.resource);
+            let named: BTreeSet<&String> = each.updates.iter().map(|update| &update.name).collect();
             for name in known.into_iter().flat_map(|values| values.keys()) {
-                if !each.updates.iter().any(|update| update.name == *name) {
+                if !named.contains(name) {
                     updates.push(ConfigUpdate {
                         name: name.clone(),
                         operation: ConfigOperation::Delete,
@@ -119,29 +122,32 @@ impl Controller<'_> {
             .into_iter()
             .flat_map(|values| values.iter().map(|(name, value)| (name.clone(), value.clone())))
             .collect();
-        let mut records = Vec::new();
+        let mut changes = Vec::new();
         for update in updates {
             let old = values.get(&update.name);
             let new = self.new_value(resource, update, old)?;
             // An unchanged value of a broker is written too: brokers then reload the files it
             // names.
             if old != new.as_ref() || resource.kind == ResourceKind::BROKER {
-                records.push(ConfigRecord {
-                    resource_type: resource.kind.0,
-                    resource_name: resource.name.clone(),
-                    name: update.name.clone(),
-                    value: new.clone(),
-                });
+                changes.push((&update.name, new.clone()));
             }
             match new {
                 Some(new) => values.insert(update.name.clone(), new),
                 None => values.remove(&update.name),
             };
         }
-        for record in &records {
-            self.check_transition(record)?;
+        for (name, value) in &changes {
+            self.check_transition(resource, name, value.as_deref())?;
         }
         self.rules.check(resource, &values)?;
+        // Each record copies the resource name, so they are built only for validated keys.
+        let records = changes.into_iter().map(|(name, value)| ConfigRecord {
+            resource_type: resource.kind.0,
+            resource_name: resource.name.clone(),
+            name: name.clone(),
+            value,
+        });
+        let records: Vec<ConfigRecord> = records.collect();
         let clear_elr = self.clear_elr_records(&records);
         let records = records.into_iter().map(MetadataRecord::Config);
         Ok(records.map(VersionedRecord::first).chain(clear_elr).collect())
@@ -153,6 +159,8 @@ impl Controller<'_> {
         validate_only: bool,
         alter: impl Fn(&ResourceUpdate) -> Result<Vec<VersionedRecord>, ApiError>,
     ) -> Result<Outcome<Vec<ResourceResult>>, ApiError> {
+        // Before validation, which takes long enough to delay heartbeats for a million resources.
+        check_record_count(resources.len())?;
         let mut counts: BTreeMap<&ConfigResource, usize> = BTreeMap::new();
         for each in resources {
             *counts.entry(&each.resource).or_default() += 1;
@@ -205,30 +213,33 @@ impl Controller<'_> {
     }
 
     /// Checks values independently of the table of keys.
-    fn check_transition(&self, record: &ConfigRecord) -> Result<(), ApiError> {
+    fn check_transition(
+        &self,
+        resource: &ConfigResource,
+        name: &str,
+        value: Option<&str>,
+    ) -> Result<(), ApiError> {
         let invalid = |message: String| Err(ApiError::new(ErrorCode::INVALID_CONFIG, message));
-        let is_broker = record.resource_type == ResourceKind::BROKER.0;
-        let is_minimum = is_broker && record.name == MIN_INSYNC_REPLICAS;
+        let is_broker = resource.kind == ResourceKind::BROKER;
+        let is_minimum = is_broker && name == MIN_INSYNC_REPLICAS;
         let keeps_eligible = self.image().features().keeps_eligible_leader_replicas();
-        if keeps_eligible && is_minimum && !record.resource_name.is_empty() {
-            let name = MIN_INSYNC_REPLICAS;
+        if keeps_eligible && is_minimum && !resource.name.is_empty() {
             return invalid(format!("Broker-level {name} cannot be altered while ELR is enabled."));
         }
-        if keeps_eligible && is_minimum && record.value.is_none() {
-            let name = MIN_INSYNC_REPLICAS;
+        if keeps_eligible && is_minimum && value.is_none() {
             return invalid(format!(
                 "Cluster-level {name} cannot be removed while ELR is enabled."
             ));
         }
         let has_cordoning = self.metadata_version().has_cordoned_directories();
-        if is_broker && record.name == CORDONED_LOG_DIRS && !has_cordoning {
+        if is_broker && name == CORDONED_LOG_DIRS && !has_cordoning {
             return invalid(format!(
                 "The {CORDONED_LOG_DIRS} configuration value cannot be set because it requires \
                  metadata.version >= 4.3-IV0"
             ));
         }
-        let units = record.value.as_ref().map_or(0, |value| value.encode_utf16().count());
-        if units > i16::MAX as usize {
+        // Records limit the UTF-8 bytes of a string, not its characters.
+        if value.is_some_and(|value| value.len() > i16::MAX as usize) {
             return invalid(format!(
                 "The configuration value cannot be added because it exceeds the maximum value \
                  size of {} bytes.",
@@ -252,7 +263,8 @@ impl Controller<'_> {
             return Err(ApiError::new(ErrorCode::UNKNOWN_TOPIC_OR_PARTITION, message));
         }
         if resource.kind == ResourceKind::BROKER && !name.is_empty() {
-            let id = name.parse::<i32>().map_err(|_| {
+            let id = name.parse::<i32>().ok().filter(|_| name.len() <= NODE_ID_SIZE_MAX);
+            let id = id.ok_or_else(|| {
                 let message = format!("Node id must be an integer, but it is: {name}");
                 ApiError::new(ErrorCode::INVALID_REQUEST, message)
             })?;

@@ -1,5 +1,7 @@
 //! CreatePartitions, and the state of new partitions in general.
 
+use std::collections::BTreeMap;
+
 use protocol::generated::create_partitions_request::{
     CreatePartitionsRequest, CreatePartitionsTopic,
 };
@@ -8,7 +10,7 @@ use protocol::{ErrorCode, Uuid};
 
 use super::create_topics::PARTITIONS_PER_REQUEST_MAX;
 use super::reassignment::Reassignment;
-use super::{ApiError, Controller, Outcome, Random, check_record_count, counts};
+use super::{ApiError, Controller, Outcome, Random, check_record_count};
 use crate::image::{LeaderRecoveryState, PartitionRegistration};
 use crate::record::VersionedRecord;
 
@@ -30,12 +32,14 @@ impl Controller<'_> {
         random: &mut dyn Random,
     ) -> Result<Outcome<Vec<PartitionsResult>>, ApiError> {
         self.check_total(&request.topics)?;
-        let counts = counts(request.topics.iter().map(|topic| &*topic.name));
+        let mut by_name: BTreeMap<&str, Vec<_>> = BTreeMap::new();
+        for topic in &request.topics {
+            by_name.entry(&topic.name).or_default().push(topic);
+        }
         let mut outcome = Outcome::none(Vec::new());
-        for (name, count) in counts {
-            let topics = || request.topics.iter().filter(|topic| topic.name == name);
-            let created = match topics().next() {
-                Some(topic) if count == 1 => self.more_partitions(topic, random),
+        for (name, mentions) in by_name {
+            let created = match mentions[..] {
+                [topic] => self.more_partitions(topic, random),
                 _ => Err(ApiError::new(ErrorCode::INVALID_REQUEST, "Duplicate topic name.")),
             };
             outcome.response.push(PartitionsResult {

@@ -8,6 +8,7 @@ use protocol::generated::elect_leaders_request::TopicPartitions;
 
 use super::leadership::TopicElections;
 use super::partition_change::{Election, PartitionChange};
+use super::topic_name::abbreviate;
 use super::{ApiError, Controller, Outcome, check_record_count};
 use crate::image::{DIRECTORY_LOST, NO_LEADER, PartitionRegistration};
 use crate::record::VersionedRecord;
@@ -83,8 +84,11 @@ impl Controller<'_> {
     ) -> Result<Outcome<Vec<ElectionResult>>, ApiError> {
         let mut outcome = Outcome::none(Vec::new());
         let records = &mut outcome.records;
+        let mut position = 0;
         let mut elect = |topic: &str, index: i32| {
             let elected = self.elect_leader(kind, topic, index);
+            let elected = elected.map_err(|error| error.for_position(position));
+            position += usize::from(named.is_some());
             (index, elected.map(|record| records.push(record)))
         };
         outcome.response = match named {
@@ -155,6 +159,7 @@ impl Controller<'_> {
     ) -> Result<VersionedRecord, ApiError> {
         let unknown = |what: String| ApiError::new(ErrorCode::UNKNOWN_TOPIC_OR_PARTITION, what);
         let topic = self.image().topics().by_name(topic_name);
+        let topic_name = abbreviate(topic_name);
         let topic = topic.ok_or_else(|| unknown(format!("No such topic as {topic_name}")))?;
         let partition = topic
             .partitions

@@ -75,6 +75,8 @@ use crate::record::VersionedRecord;
 
 /// The most records for one request, as in Kafka.
 const RECORDS_PER_REQUEST_MAX: usize = 10_000;
+/// Partitions after so many get an error code without a message.
+const MESSAGES_PER_RESPONSE_MAX: usize = 10_000;
 
 /// The result of a request: records to be appended as one batch, and the answer once they are
 /// committed.
@@ -147,6 +149,12 @@ impl ApiError {
     /// An error without a message.
     pub fn bare(code: ErrorCode) -> Self {
         Self { code, message: None }
+    }
+
+    /// Drops the message of a partition far down in a request: a partition takes four bytes there,
+    /// and its message a hundred times as many.
+    fn for_position(self, position: usize) -> Self {
+        if position < MESSAGES_PER_RESPONSE_MAX { self } else { Self::bare(self.code) }
     }
 }
 

@@ -11,9 +11,11 @@ use protocol::generated::list_partition_reassignments_request::ListPartitionReas
 
 use super::partition_change::PartitionChange;
 use super::reassignment::{Reassignment, keeps_enough};
-use super::{ApiError, Controller, Outcome, check_record_count, counts};
+use super::topic_name::abbreviate;
+use super::{ApiError, Controller, Outcome, check_record_count};
 use crate::image::{MetadataImage, PartitionRegistration, TopicImage};
 use crate::record::VersionedRecord;
+use std::collections::BTreeMap;
 use std::sync::Arc;
 
 /// The results for the partitions of one topic.
@@ -75,18 +77,26 @@ impl Controller<'_> {
         request: &AlterPartitionReassignmentsRequest<'_>,
     ) -> Result<Outcome<Vec<ReassignmentResult>>, ApiError> {
         let mut outcome = Outcome::none(Vec::new());
-        let counts = counts(request.topics.iter().flat_map(|topic| {
-            topic.partitions.iter().map(|partition| (&*topic.name, partition.partition_index))
-        }));
+        let mut counts: BTreeMap<&str, BTreeMap<i32, usize>> = BTreeMap::new();
         for topic in &request.topics {
+            let counts = counts.entry(&topic.name).or_default();
+            for partition in &topic.partitions {
+                *counts.entry(partition.partition_index).or_default() += 1;
+            }
+        }
+        let mut position = 0;
+        for topic in &request.topics {
+            let counts = &counts[&*topic.name];
             let mut result =
                 ReassignmentResult { topic: topic.name.to_string(), partitions: Vec::new() };
             for partition in &topic.partitions {
                 let may_resize = request.allow_replication_factor_change;
-                let altered = match counts[&(&*topic.name, partition.partition_index)] {
+                let altered = match counts[&partition.partition_index] {
                     1 => self.alter_reassignment(&topic.name, partition, may_resize),
                     _ => Err(ApiError::new(ErrorCode::INVALID_REQUEST, "Duplicate partition.")),
                 };
+                let altered = altered.map_err(|error| error.for_position(position));
+                position += 1;
                 let altered = altered.map(|record| outcome.records.extend(record));
                 result.partitions.push((partition.partition_index, altered));
             }
@@ -112,11 +122,10 @@ impl Controller<'_> {
     ) -> Result<Option<VersionedRecord>, ApiError> {
         let unknown = |what: String| ApiError::new(ErrorCode::UNKNOWN_TOPIC_OR_PARTITION, what);
         let index = target.partition_index;
-        let topic = self
-            .image()
-            .topics()
-            .by_name(topic_name)
-            .ok_or_else(|| unknown(format!("Unable to find a topic named {topic_name}.")))?;
+        let topic = self.image().topics().by_name(topic_name);
+        let topic_name = abbreviate(topic_name);
+        let topic =
+            topic.ok_or_else(|| unknown(format!("Unable to find a topic named {topic_name}.")))?;
         let partition = topic
             .partitions
             .get(&index)

@@ -1,9 +1,14 @@
 //! The check of topic names.
 
+use std::borrow::Cow;
+
 use protocol::ErrorCode;
 use protocol::topic::{InvalidTopicName, TopicName};
 
 use super::ApiError;
+
+/// Slightly above the longest valid name, so that near misses are quoted whole, as in Kafka.
+const QUOTED_BYTES_MAX: usize = 300;
 
 /// Checks a topic name, with Kafka's messages.
 ///
@@ -13,6 +18,7 @@ pub fn check_topic_name(name: &str) -> Result<(), ApiError> {
     let Err(error) = name.parse::<TopicName>() else {
         return Ok(());
     };
+    let name = abbreviate(name);
     let reason = match error {
         InvalidTopicName::Empty => "the empty string is not allowed".to_owned(),
         InvalidTopicName::Dots => format!("'{name}' is not allowed"),
@@ -27,6 +33,15 @@ pub fn check_topic_name(name: &str) -> Result<(), ApiError> {
     };
     let message = format!("Topic name is invalid: {reason}");
     Err(ApiError::new(ErrorCode::INVALID_TOPIC_EXCEPTION, message))
+}
+
+/// Shortens a name for an error message. Responses repeat the message for each partition, and a
+/// name of the maximum string length would leave no room for the rest of it.
+pub(super) fn abbreviate(name: &str) -> Cow<'_, str> {
+    if name.len() <= QUOTED_BYTES_MAX {
+        return name.into();
+    }
+    format!("{}...", &name[..name.floor_char_boundary(QUOTED_BYTES_MAX)]).into()
 }
 
 #[cfg(test)]

@@ -1,5 +1,6 @@
 //! Errors of decoding and encoding.
 
+use super::Reader;
 use std::ops::RangeInclusive;
 use thiserror::Error;
 
@@ -31,6 +32,9 @@ pub enum DecodeError {
     /// More memory than a frame of this size may take.
     #[error("read array: the frame would take more memory than its size allows")]
     MemoryBudget,
+    /// More array elements than one request may have.
+    #[error("read array: a request may have at most {} elements", Reader::REQUEST_ELEMENTS_MAX)]
+    TooManyElements,
     /// A variable-length integer with more bits than its type.
     #[error("read varint: more than {0} bits")]
     VarintTooLong(u32),

@@ -13,6 +13,7 @@ use crate::uuid::Uuid;
 pub struct Reader<'a> {
     rest: &'a [u8],
     memory_left: usize,
+    elements_left: usize,
 }
 
 /// The tagged fields of one struct that were not read yet (KIP-482).
@@ -39,12 +40,20 @@ impl<'a> Reader<'a> {
     /// The most memory that the arrays of a frame may take for each byte of it. Kafka's densest
     /// real requests (lists of short names) stay below 8.
     pub const MEMORY_PER_BYTE: usize = 8;
+    /// The most elements that all arrays of one request may have together. A handler spends up to a
+    /// few hundred bytes on an element of four, so the frame size alone is no useful bound.
+    pub const REQUEST_ELEMENTS_MAX: usize = 1_000_000;
     const MEMORY_FLOOR: usize = 1 << 20;
 
     /// A reader at the start of `bytes`.
     pub const fn new(bytes: &'a [u8]) -> Self {
         let memory_left = Self::MEMORY_FLOOR + bytes.len().saturating_mul(Self::MEMORY_PER_BYTE);
-        Self { rest: bytes, memory_left }
+        Self { rest: bytes, memory_left, elements_left: usize::MAX }
+    }
+
+    /// A reader for the body of a request, limited to [`Self::REQUEST_ELEMENTS_MAX`].
+    pub const fn for_request(bytes: &'a [u8]) -> Self {
+        Self { elements_left: Self::REQUEST_ELEMENTS_MAX, ..Self::new(bytes) }
     }
 
     /// Number of bytes left.
@@ -270,18 +279,25 @@ impl<'a> Reader<'a> {
         count: usize,
         mut element: impl FnMut(&mut Self) -> Result<T, DecodeError>,
     ) -> Result<Vec<T>, DecodeError> {
-        // Every element of every array takes at least one byte on the wire.
-        if count > self.remaining() {
-            return Err(DecodeError::ArrayTooLong { count, remaining: self.remaining() });
-        }
-        let memory = count.saturating_mul(size_of::<T>());
-        let memory_left = self.memory_left.checked_sub(memory);
-        self.memory_left = memory_left.ok_or(DecodeError::MemoryBudget)?;
+        self.charge(count, size_of::<T>())?;
         let mut array = Vec::with_capacity(count);
         for _ in 0..count {
             array.push(element(self)?);
         }
         Ok(array)
+    }
+
+    /// Charges an array on the budgets before it is allocated.
+    fn charge(&mut self, count: usize, element_bytes: usize) -> Result<(), DecodeError> {
+        // Every element of every array takes at least one byte on the wire.
+        if count > self.remaining() {
+            return Err(DecodeError::ArrayTooLong { count, remaining: self.remaining() });
+        }
+        let memory_left = self.memory_left.checked_sub(count.saturating_mul(element_bytes));
+        self.memory_left = memory_left.ok_or(DecodeError::MemoryBudget)?;
+        let elements_left = self.elements_left.checked_sub(count);
+        self.elements_left = elements_left.ok_or(DecodeError::TooManyElements)?;
+        Ok(())
     }
 
     /// Reads the marker in front of a struct that may be null.
@@ -327,14 +343,15 @@ impl<'a> Reader<'a> {
         Ok(TaggedFields { left: self.unsigned_varint()? as usize, previous_tag: None })
     }
 
-    /// Takes a separate reader over the next `count` bytes; the memory budget moves with it and
-    /// returns with [`Self::rejoin`].
+    /// Takes a separate reader over the next `count` bytes; the budgets move with it and return
+    /// with [`Self::rejoin`].
     fn split(&mut self, count: usize) -> Result<Self, DecodeError> {
-        Ok(Self { rest: self.take(count)?, memory_left: self.memory_left })
+        Ok(Self { rest: self.take(count)?, ..*self })
     }
 
     fn rejoin(&mut self, part: &Self) {
         self.memory_left = part.memory_left;
+        self.elements_left = part.elements_left;
     }
 }
 

@@ -53,6 +53,19 @@ fn a_frame_of_tiny_elements_stays_within_its_memory_budget() {
 }
 
 #[test]
+fn the_arrays_of_a_request_share_one_element_limit() {
+    let count = Reader::REQUEST_ELEMENTS_MAX / 2;
+    let array = [&(count as i32).to_be_bytes()[..], &vec![0; count]].concat();
+    let bytes = array.repeat(3);
+    let lengths = |mut reader: Reader<'_>| {
+        [(); 3].map(|()| reader.array(false, Reader::i8).map(|array| array.len()))
+    };
+    let limited = [Ok(count), Ok(count), Err(DecodeError::TooManyElements)];
+    assert_eq!(lengths(Reader::for_request(&bytes)), limited);
+    assert_eq!(lengths(Reader::new(&bytes)), [Ok(count), Ok(count), Ok(count)]);
+}
+
+#[test]
 fn null_and_empty_differ_in_both_forms() {
     for flexible in [false, true] {
         let mut writer = Writer::new();

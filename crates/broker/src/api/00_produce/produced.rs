@@ -14,6 +14,7 @@ use protocol::generated::produce_response::{
     TopicProduceResponse,
 };
 use protocol::records::{InvalidRecord, RecordViolation};
+use protocol::topic::TopicName;
 use protocol::{ErrorCode, Uuid};
 use replica::Acks;
 use std::fmt::Write;
@@ -30,6 +31,8 @@ const FIRST_WITH_LEADER_HINTS: i16 = 10;
 const UNKNOWN: i64 = -1;
 /// The number of refused records that a message lists.
 const RECORD_ERRORS_SHOWN_MAX: usize = 3;
+/// The number of failed partitions that the log lists for a request with `acks=0`.
+const PARTITION_ERRORS_SHOWN_MAX: usize = 10;
 
 /// The time after which a wait looks whether this broker is cut off.
 const TIMEOUT: Duration = Duration::from_secs(1);
@@ -113,19 +116,22 @@ impl Produced {
 
     /// A client that wants no answer (`acks=0`) is disconnected after an error.
     fn no_answer(&self, throttle: Duration) -> Result<Answer, Unanswerable> {
-        let mut errors = String::new();
-        for topic in &self.topics {
-            for partition in &topic.partitions {
-                if let Some(error) = partition.outcome.error() {
-                    let (name, index) = (&topic.name, partition.index);
-                    let _ = write!(errors, " {name}-{index}: {}", error.name());
-                }
-            }
+        let mut errors = self.topics.iter().flat_map(|topic| {
+            let partitions = topic.partitions.iter();
+            partitions.filter_map(|it| Some((&topic.name, it.index, it.outcome.error()?)))
+        });
+        let mut listed = String::new();
+        for (name, index, error) in errors.by_ref().take(PARTITION_ERRORS_SHOWN_MAX) {
+            let _ = write!(listed, " {name:.0$}-{index}: {1}", TopicName::SIZE_MAX, error.name());
         }
-        if errors.is_empty() {
+        if listed.is_empty() {
             return Ok(Answer { outcome: ServerOutcome::NoReply, throttle });
         }
-        let cause = format!("produce without acknowledgement:{errors}");
+        let more_count = errors.count();
+        if more_count > 0 {
+            let _ = write!(listed, " and {more_count} more");
+        }
+        let cause = format!("produce without acknowledgement:{listed}");
         Err(Unanswerable::Refused(cause))
     }
 

@@ -31,7 +31,7 @@ use crate::broker::Broker;
 #[derive(Debug, Clone)]
 struct Client {
     api_version: i16,
-    client_id: String,
+    client_id: Option<Arc<str>>,
     host: String,
 }
 
@@ -39,7 +39,7 @@ impl Client {
     fn of(context: &RequestContext) -> Self {
         Self {
             api_version: context.api_version,
-            client_id: context.client_id.as_deref().unwrap_or_default().to_owned(),
+            client_id: context.client_id.clone(),
             host: java_host(context.connection.peer.ip()),
         }
     }
@@ -48,7 +48,7 @@ impl Client {
         Caller {
             waiter,
             api_version: self.api_version,
-            client_id: &self.client_id,
+            client_id: self.client_id.as_deref().unwrap_or_default(),
             client_host: &self.host,
         }
     }

@@ -313,6 +313,27 @@ async fn partitions_are_added_to_topics_that_the_client_may_alter() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn a_list_cannot_grow_beyond_the_bytes_of_a_string() {
+    const APPEND: i8 = 2;
+    let plane = plane_for_alice(&[(Operation::AlterConfigs, "")]).await;
+    let (accepted, too_long) = (ErrorCode::NONE, ErrorCode::INVALID_CONFIG);
+    for (item, expected) in
+        [("ä".repeat(9_000), accepted), ("ö".repeat(9_000), too_long), ("ü".into(), accepted)]
+    {
+        let (name, value) = ("config.providers".into(), Some(item.into()));
+        let resources = vec![IncrementalResource {
+            resource_type: BROKER,
+            resource_name: "".into(),
+            configs: vec![AlterableConfig { name, config_operation: APPEND, value }],
+        }];
+        let request = IncrementalAlterConfigsRequest { resources, validate_only: false };
+        let body = forward(&plane.channel(), &request, 1).await.unwrap();
+        let response: IncrementalAlterConfigsResponse<'_> = decode(&body, 1);
+        assert_eq!(response.responses[0].error_code, expected);
+    }
+}
+
+#[tokio::test(start_paused = true)]
 async fn configurations_are_altered_key_by_key() {
     let may = &[(Operation::AlterConfigs, "t"), (Operation::AlterConfigs, "")];
     let plane = plane_for_alice(may).await;
