@@ -32,7 +32,7 @@ mod value;
 mod workload;
 mod world;
 
-pub use cluster::run_cluster;
+pub use cluster::{run_cluster, run_cluster_with_latency};
 pub use cores::{CoresCounters, CoresOutcome, run_cores};
 pub use counters::Counters;
 pub use history::Violation;

@@ -102,6 +102,7 @@ impl<'a> Life<'a> {
             timers: Timers::start(),
             checker: run.checker.clone(),
             healed: Arc::new(AtomicBool::new(false)),
+            round_trip_ms: None,
             wall_base_ms: run.world.wall_ms,
             began: Instant::now(),
         };

@@ -1,5 +1,5 @@
-//! `cargo run -p sim -- [--cluster | --cores] --seed N [--steps M] [--count K]`: runs seeds, one
-//! line for each.
+//! `cargo run -p sim -- [--cluster | --latency | --cores] --seed N [--steps M] [--count K]`: runs
+//! seeds, one line for each.
 //!
 //! Exit code 1 when a promise is broken, with a report; when runs did nothing; or for wrong
 //! arguments.
@@ -15,8 +15,9 @@ use sim::{CoresCounters, Counters, Violation};
 use std::ops::Range;
 use std::process::ExitCode;
 
-const USAGE: &str = "usage: sim [--cluster | --cores] --seed N [--steps M] [--count K]
+const USAGE: &str = "usage: sim [--cluster | --latency | --cores] --seed N [--steps M] [--count K]
   --cluster  three brokers and three controllers instead of one node
+  --latency  that cluster without faults, with a round trip of 100 to 400 ms
   --cores    only the cores of several brokers and controllers
   --seed N   the first seed
   --steps M  faults in each run; 12 if not given; the cores have their own number
@@ -30,6 +31,7 @@ const GATE_RUNS_MIN: u64 = 20;
 enum Subject {
     Node,
     Cluster,
+    Latency,
     Cores,
 }
 
@@ -50,6 +52,7 @@ fn main() -> ExitCode {
     match arguments.subject {
         Subject::Node => run_nodes(seeds, &arguments),
         Subject::Cluster => run_clusters(seeds, arguments.steps),
+        Subject::Latency => run_with_latency(seeds),
         Subject::Cores => run_cores(seeds, arguments.count),
     }
 }
@@ -90,6 +93,18 @@ fn run_clusters(seeds: Range<u64>, steps: u32) -> ExitCode {
     ExitCode::FAILURE
 }
 
+fn run_with_latency(seeds: Range<u64>) -> ExitCode {
+    for seed in seeds {
+        let outcome = sim::run_cluster_with_latency(seed);
+        println!("seed={seed} hash={:016x}{}", outcome.hash, outcome.counters);
+        if let Some(violation) = outcome.violation {
+            report(&format!("--latency --seed {seed}"), &violation);
+            return ExitCode::FAILURE;
+        }
+    }
+    ExitCode::SUCCESS
+}
+
 fn run_cores(seeds: Range<u64>, count: u64) -> ExitCode {
     let mut total = CoresCounters::default();
     for seed in seeds {
@@ -120,6 +135,7 @@ fn parse(arguments: &[String]) -> Option<Arguments> {
     let mut seed = None;
     let (subject, arguments) = match arguments.split_first() {
         Some((first, rest)) if first == "--cluster" => (Subject::Cluster, rest),
+        Some((first, rest)) if first == "--latency" => (Subject::Latency, rest),
         Some((first, rest)) if first == "--cores" => (Subject::Cores, rest),
         _ => (Subject::Node, arguments),
     };

@@ -57,6 +57,16 @@ fn nothing_is_broken_and_enough_happens_in_a_cluster() {
     assert!(each.iter().all(|count| *count >= 10 * CLUSTERS), "{total}");
 }
 
+/// The seeds have round trips of 400, 100, 200 and 300 ms.
+#[test]
+fn every_client_makes_progress_with_a_long_round_trip() {
+    for seed in 0..4 {
+        let counted = counters(seed, sim::run_cluster_with_latency(seed));
+        let is_enough = counted.acked >= 100 && counted.transactions_committed >= 4;
+        assert!(is_enough && counted.copies_read > 0, "seed {seed}:{counted}");
+    }
+}
+
 /// In this seed a broker loses its power while its disk is full, and starts with a torn log.
 #[test]
 fn a_replica_keeps_no_hole_when_its_disk_is_full_after_a_power_loss() {

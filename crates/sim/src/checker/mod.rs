@@ -18,6 +18,7 @@ mod last_stable_offset;
 mod metadata_quorum;
 mod once;
 mod one_leader;
+mod one_marker;
 mod one_owner;
 mod progress;
 mod replicas;

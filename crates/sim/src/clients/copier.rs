@@ -3,14 +3,14 @@
 //!
 //! Some transactions are aborted, some are left alone until their time is over. Now and then
 //! another instance takes over while the former one still works, perhaps in another transaction
-//! version.
+//! version. In the latency profile a transaction takes seconds, so all are small and committed.
 
 use super::ClientParts;
 use super::batch::Target;
 use super::connection::ClientConnections;
 use super::reading::{Isolation, Reading};
 use super::routes::{Coordinated, Receiver};
-use super::transactional_producer::{Offsets, TIMEOUT_MS, TransactionalProducer, Trouble, Version};
+use super::transactional_producer::{Offsets, TransactionalProducer, Trouble, Version};
 use crate::checker::{Fate, PartitionId, TransactionKey};
 use crate::random::{between, happens};
 use crate::value::Value;
@@ -80,7 +80,7 @@ impl Copier {
         for count in 0.. {
             let mut instance = self.instance(count);
             while instance.copy().await.is_ok() {
-                if happens(&self.random, 4) {
+                if self.parts.round_trip_ms.is_none() && happens(&self.random, 4) {
                     self.parts.checker.lock().counters.producers_replaced += 1;
                     instance.is_replaced = true;
                     former.spawn(async move {
@@ -98,10 +98,12 @@ impl Copier {
 
     fn instance(&self, count: u32) -> Instance {
         let name = format!("{} instance {count}", copier_name(self.number));
-        let version = match happens(&self.random, 35) {
-            true => Version::One,
-            false => Version::Two,
+        let is_old = match self.parts.round_trip_ms {
+            // Instances are not replaced there, and each run should have both versions.
+            Some(_) => self.number == 0,
+            None => happens(&self.random, 35),
         };
+        let version = if is_old { Version::One } else { Version::Two };
         self.parts.record(&copier_name(self.number), &format!("instance {count}: {version:?}"));
         let id = copier_name(self.number);
         Instance {
@@ -131,6 +133,7 @@ impl Instance {
         );
         let steps = self.steps(key, &read);
         let plan = match self.random.below(20) {
+            _ if self.parts.round_trip_ms.is_some() => Plan::Commit,
             0 | 1 => Plan::Abort(self.random.below(steps.len() + 1)),
             2 => Plan::Abandon(self.random.below(steps.len() + 1)),
             _ => Plan::Commit,
@@ -175,7 +178,8 @@ impl Instance {
         }
         if matches!(plan, Plan::Abandon(_)) {
             self.parts.checker.lock().counters.transactions_abandoned += 1;
-            self.parts.sleep_ms(TIMEOUT_MS as u64 + between(&self.random, 0, 500)).await;
+            let timeout_ms = self.parts.transaction_timeout_ms();
+            self.parts.sleep_ms(timeout_ms + between(&self.random, 0, 500)).await;
         }
         self.end(key, plan == Plan::Commit).await
     }
@@ -215,11 +219,12 @@ impl Instance {
         }
         let known = self.positions.clone()?;
         let mut read = Read { inputs: Vec::new(), positions: BTreeMap::new() };
+        let bytes_max = if self.parts.round_trip_ms.is_some() { 400 } else { 2_000 };
         for id in sources {
             let offset = known.get(&id).copied().unwrap_or(0);
             let reading = Reading {
                 wait_ms: between(&self.random, 0, 100) as i32,
-                bytes_max: between(&self.random, 200, 2_000) as i32,
+                bytes_max: between(&self.random, 200, bytes_max) as i32,
                 ..Reading::new(id, offset, Isolation::ReadCommitted)
             };
             let Some(piece) = reading.send(&self.parts, &mut self.connections).await else {

@@ -51,6 +51,8 @@ pub(crate) struct ClientParts {
     pub(crate) checker: SharedChecker,
     /// Whether all faults have ended, so that no request may fail.
     pub(crate) healed: Arc<AtomicBool>,
+    /// The constant round trip of the latency profile; none in the other profiles.
+    pub(crate) round_trip_ms: Option<u64>,
     pub(crate) wall_base_ms: i64,
     pub(crate) began: tokio::time::Instant,
 }
@@ -84,6 +86,11 @@ impl ClientParts {
     pub(crate) fn copier_count(&self) -> u32 {
         let is_durable = random::happens(&random::stream(self.seed, "coordinators"), 70);
         if is_durable || self.only_broker().is_none() { COPIER_COUNT } else { 0 }
+    }
+
+    /// `transaction.timeout.ms`, with room for the round trips of a transaction.
+    pub(crate) fn transaction_timeout_ms(&self) -> u64 {
+        5_000 + 60 * self.round_trip_ms.unwrap_or(0)
     }
 
     pub(crate) fn is_healed(&self) -> bool {

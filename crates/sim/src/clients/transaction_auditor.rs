@@ -6,18 +6,18 @@ use super::auditor::PAUSE_MS;
 use super::connection::ClientConnections;
 use super::copier::{self, COPIES, SOURCE, copier_name};
 use super::reading::{Isolation, Reading};
-use super::transactional_producer::TIMEOUT_MS;
 use crate::checker::{Committed, PartitionId};
 use crate::value::Value;
 use std::time::Duration;
 use tokio::time::Instant;
 
-/// The longest time of a transaction, and what its markers need.
-const LONGEST: Duration = Duration::from_millis(TIMEOUT_MS as u64 + 5_000);
+/// Time for the markers of a transaction that has timed out.
+const MARKERS_MS: u64 = 5_000;
 
 /// Reads what copiers have committed.
 pub(super) async fn audit(parts: &ClientParts, connections: &mut ClientConnections) {
-    let began = Instant::now();
+    let longest = Duration::from_millis(parts.transaction_timeout_ms() + MARKERS_MS);
+    let deadline = Instant::now() + longest;
     let (copies, sources) = {
         let topics = &parts.checker.lock().topics;
         (topics.partitions_of(COPIES), topics.partitions_of(SOURCE))
@@ -28,7 +28,7 @@ pub(super) async fn audit(parts: &ClientParts, connections: &mut ClientConnectio
     }
     let mut committed = Committed::default();
     for id in copies {
-        let Some(values) = read_all(parts, connections, id, began).await else { return };
+        let Some(values) = read_all(parts, connections, id, deadline).await else { return };
         committed.copies.insert(id, values);
     }
     for number in 0..parts.copier_count() {
@@ -37,7 +37,7 @@ pub(super) async fn audit(parts: &ClientParts, connections: &mut ClientConnectio
             let found = copier::committed_positions(connections, &name, &sources).await;
             match found {
                 Some(positions) => break positions,
-                None if began.elapsed() > LONGEST => {
+                None if Instant::now() > deadline => {
                     let mut checker = parts.checker.lock();
                     return checker.stuck(&format!("the offsets of {name} do not get stable"));
                 }
@@ -56,7 +56,7 @@ async fn read_all(
     parts: &ClientParts,
     connections: &mut ClientConnections,
     id: PartitionId,
-    began: Instant,
+    deadline: Instant,
 ) -> Option<Vec<Value>> {
     let (mut next, mut end) = (0, 0);
     let mut values = Vec::new();
@@ -70,7 +70,7 @@ async fn read_all(
                 return Some(values);
             }
         }
-        if began.elapsed() > LONGEST {
+        if Instant::now() > deadline {
             parts.checker.lock().transaction_hangs(id, next, end);
             return None;
         }

@@ -29,8 +29,6 @@ use protocol::records::ProducerFields;
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-/// The time that a transaction has.
-pub(crate) const TIMEOUT_MS: i32 = 5_000;
 /// Before a request is sent again.
 const PAUSE_MS: u64 = 30;
 const NO_PRODUCER: (i64, i16) = (-1, -1);
@@ -205,7 +203,7 @@ impl TransactionalProducer {
         let id = self.id.clone();
         let request = InitProducerIdRequest {
             transactional_id: Some(id.as_str().into()),
-            transaction_timeout_ms: TIMEOUT_MS,
+            transaction_timeout_ms: self.parts.transaction_timeout_ms() as i32,
             producer_id,
             producer_epoch,
             ..InitProducerIdRequest::default()

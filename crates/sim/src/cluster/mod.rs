@@ -16,6 +16,7 @@
 //! here several nodes wait for the controller.
 
 mod faults;
+mod latency;
 mod layout;
 mod machines;
 mod recovery;
@@ -63,6 +64,15 @@ struct Cluster {
 
 /// Runs a seed with this number of faults.
 pub fn run_cluster(seed: u64, steps: u32) -> Outcome {
+    run(seed, async |cluster| cluster.live(steps).await)
+}
+
+/// Runs a seed without faults, with a constant round trip of 100 to 400 ms.
+pub fn run_cluster_with_latency(seed: u64) -> Outcome {
+    run(seed, Cluster::live_with_latency)
+}
+
+fn run(seed: u64, live: impl AsyncFnOnce(&mut Cluster) -> Result<(), String>) -> Outcome {
     panics::listen();
     let mut runtime = tokio::runtime::Builder::new_current_thread();
     #[cfg(tokio_unstable)]
@@ -72,7 +82,7 @@ pub fn run_cluster(seed: u64, steps: u32) -> Outcome {
     let checker = SharedChecker::default();
     runtime.block_on(async {
         let mut cluster = Cluster::new(seed, &checker).await;
-        if let Err(message) = cluster.live(steps).await {
+        if let Err(message) = live(&mut cluster).await {
             cluster.parts.tell_time();
             checker.lock().violate("progress", "node", &message);
         }
@@ -100,6 +110,7 @@ impl Cluster {
             timers: Timers::start(),
             checker: checker.clone(),
             healed: Arc::new(AtomicBool::new(false)),
+            round_trip_ms: None,
             wall_base_ms: WALL_ORIGIN_MS,
             began: Instant::now(),
         };
@@ -111,13 +122,7 @@ impl Cluster {
     /// # Errors
     /// When something does not start, recover or stop in time.
     async fn live(&mut self, steps: u32) -> Result<(), String> {
-        for id in self.layout.nodes() {
-            self.machines.start(id);
-        }
-        recovery::wait(&self.parts, &mut self.machines).await?;
-        if !Workload::prepare(&self.parts).await {
-            return Err("the first topics cannot be created".to_owned());
-        }
+        self.start().await?;
         let random = random::stream(self.parts.seed, "faults");
         let mut left = steps;
         while left > 0 && !self.is_broken() {
@@ -138,6 +143,18 @@ impl Cluster {
         self.stop().await
     }
 
+    /// Starts all nodes, and creates the first topics.
+    async fn start(&mut self) -> Result<(), String> {
+        for id in self.layout.nodes() {
+            self.machines.start(id);
+        }
+        recovery::wait(&self.parts, &mut self.machines).await?;
+        if !Workload::prepare(&self.parts).await {
+            return Err("the first topics cannot be created".to_owned());
+        }
+        Ok(())
+    }
+
     fn is_broken(&self) -> bool {
         self.parts.checker.lock().history.violation().is_some()
     }
@@ -146,9 +163,13 @@ impl Cluster {
     async fn watch_progress(&self) {
         sleep(SETTLING).await;
         self.parts.healed.store(true, Ordering::Relaxed);
-        self.parts.checker.lock().watch_progress();
-        sleep(PROGRESS).await;
+        self.expect_progress(PROGRESS).await;
         self.parts.healed.store(false, Ordering::Relaxed);
+    }
+
+    async fn expect_progress(&self, within: Duration) {
+        self.parts.checker.lock().watch_progress();
+        sleep(within).await;
         self.parts.tell_time();
         self.parts.checker.lock().check_progress(&self.workload.names(&self.parts));
     }
