@@ -55,6 +55,13 @@ pub enum Effect {
     BackOff,
 }
 
+impl Effect {
+    /// Wakes waiters whose condition holds.
+    pub(crate) fn satisfy(waiters: Vec<WaiterId>) -> impl Iterator<Item = Self> {
+        waiters.into_iter().map(|id| Self::Wake(id, Wake::Satisfied))
+    }
+}
+
 /// Tells a proposal from those before it, so that a late answer is not taken for another's.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub struct ProposalId(pub u64);

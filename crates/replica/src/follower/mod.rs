@@ -212,7 +212,7 @@ impl Follower {
         effects: &mut Vec<Effect>,
     ) {
         if self.step == Step::Truncating {
-            self.waiters.unpark_all(effects);
+            effects.extend(Effect::satisfy(self.waiters.take_parked()));
             self.step = Step::Fetching;
             mutant!(high_watermark_stays_when_the_log_starts_over { return });
             // A log that starts over has nothing below its start (KAFKA-9491).
@@ -295,7 +295,7 @@ impl Follower {
 
     /// Notes that retention may have moved the log start offset.
     pub(crate) fn on_moved(&mut self, context: &Context<'_>, effects: &mut Vec<Effect>) {
-        self.waiters.on_log_start(context.log.log_start_offset(), effects);
+        effects.extend(Effect::satisfy(self.waiters.take_outdated(context.log.log_start_offset())));
     }
 
     pub(crate) const fn has_leader(&self) -> bool {
@@ -350,7 +350,7 @@ impl Follower {
         let start = log_start_offset.min(state.high_watermark);
         if start > context.log.log_start_offset() {
             effects.push(Effect::AdvanceLogStart(start));
-            self.waiters.unpark_all(effects);
+            effects.extend(Effect::satisfy(self.waiters.take_parked()));
         }
         let bounds = bounds(context.log, state.high_watermark);
         for (watched, offset) in [

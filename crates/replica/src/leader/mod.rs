@@ -96,9 +96,7 @@ impl Leader {
             follower.begin_epoch(context.now.monotonic_ms, self.epoch_start, is_in_sync);
         }
         // Those who fetch did so under the epoch before; they must be told (KIP-320).
-        for id in self.waiters.take_fetches() {
-            effects.push(Effect::Wake(id, Wake::Satisfied));
-        }
+        effects.extend(Effect::satisfy(self.waiters.take_fetches()));
         self.settle(context, state, effects);
     }
 
@@ -233,7 +231,7 @@ impl Leader {
         self.wake(context, Watched::HighWatermark, bounds.high_watermark, effects);
         self.wake(context, Watched::LastStableOffset, bounds.last_stable_offset, effects);
         self.wake(context, Watched::LogEnd, log_end, effects);
-        self.waiters.on_log_start(bounds.log_start_offset, effects);
+        effects.extend(Effect::satisfy(self.waiters.take_outdated(bounds.log_start_offset)));
         self.unpark_outside_isr(effects);
     }
 

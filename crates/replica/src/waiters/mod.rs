@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use protocol::ErrorCode;
 use protocol::ids::Offset;
 
-use crate::{Effect, Isolation, ReadBounds};
+use crate::{Isolation, ReadBounds};
 
 /// The deadline of a waiter that has none.
 const NO_DEADLINE_MS: u64 = u64::MAX;
@@ -124,18 +124,18 @@ impl Waiters {
         self.add(watched, bounds.high_watermark.next(), Purpose::Parked, NO_DEADLINE_MS)
     }
 
-    /// Wakes the parked fetches if they know another log start offset.
-    pub(crate) fn on_log_start(&mut self, log_start_offset: Offset, effects: &mut Vec<Effect>) {
-        if self.parked_at_start.is_some_and(|known| known != log_start_offset) {
-            self.unpark_all(effects);
+    /// Takes out the parked fetches if they know another log start offset.
+    pub(crate) fn take_outdated(&mut self, log_start_offset: Offset) -> Vec<WaiterId> {
+        if self.parked_at_start.is_none_or(|known| known == log_start_offset) {
+            return Vec::new();
         }
+        self.take_parked()
     }
 
-    /// Wakes all parked fetches.
-    pub(crate) fn unpark_all(&mut self, effects: &mut Vec<Effect>) {
+    /// Takes out all parked fetches.
+    pub(crate) fn take_parked(&mut self) -> Vec<WaiterId> {
         self.parked_at_start = None;
-        let parked = self.take_where(|purpose| purpose == Purpose::Parked);
-        effects.extend(parked.into_iter().map(|id| Effect::Wake(id, Wake::Satisfied)));
+        self.take_where(|purpose| purpose == Purpose::Parked)
     }
 
     /// Lets a waiter that was just taken out wait for another offset under its old id.
