@@ -94,6 +94,6 @@ impl BrokerPeers {
             let transport = Arc::clone(&self.environment.transport);
             CurrentPeer::new(transport, &self.environment.timers, self.options.clone())
         });
-        Some(peer.at(&address))
+        Some(peer.node_at(&address, self.metadata.expected_node(broker)))
     }
 }

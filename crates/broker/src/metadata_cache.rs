@@ -6,6 +6,7 @@
 
 use crate::lost_brokers::LostBrokers;
 use metadata::image::MetadataImage;
+use net::peer::ExpectedNode;
 use net::timers::Timers;
 use net::transport::Address;
 use protocol::ids::{BrokerId, Offset};
@@ -17,6 +18,8 @@ use tokio::sync::watch;
 /// The latest image; readers take it whole and never wait.
 #[derive(Debug)]
 pub(crate) struct MetadataCache {
+    /// None in tests of parts, whose peers are not checked.
+    cluster_id: Option<Arc<str>>,
     published: watch::Sender<Arc<Published>>,
     /// The end of the image that is being applied, or was last.
     applied_end: AtomicI64,
@@ -52,6 +55,7 @@ impl Default for Published {
 impl Default for MetadataCache {
     fn default() -> Self {
         Self {
+            cluster_id: None,
             published: watch::Sender::new(Arc::new(Published::default())),
             applied_end: AtomicI64::new(0),
             lost_brokers: LostBrokers::default(),
@@ -60,6 +64,16 @@ impl Default for MetadataCache {
 }
 
 impl MetadataCache {
+    /// An empty cache for a node of this cluster.
+    pub(crate) fn of_cluster(cluster_id: &str) -> Self {
+        Self { cluster_id: Some(cluster_id.into()), ..Self::default() }
+    }
+
+    /// The identity that a connection to this broker has to verify.
+    pub(crate) fn expected_node(&self, broker: BrokerId) -> Option<ExpectedNode> {
+        Some(ExpectedNode { cluster_id: self.cluster_id.clone()?, node_id: broker.0 })
+    }
+
     /// The metadata in effect.
     pub(crate) fn current(&self) -> Arc<Published> {
         Arc::clone(&self.published.borrow())

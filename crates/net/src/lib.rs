@@ -12,6 +12,7 @@
 #![forbid(unsafe_code)]
 
 pub mod byte_budget;
+mod connector;
 pub mod file_slice;
 pub mod frame_budget;
 pub mod framing;

@@ -1,14 +1,17 @@
-//! Another node, as this one asks it: a connection that is opened when it is needed, the versions
-//! of APIs that both nodes know, and pauses after failures.
+//! The connection to another node: opened on demand, with negotiated API versions, a check of the
+//! node's identity, and a backoff after failures.
 //!
-//! Not the job of this module: finding the node to ask, and sending a request again.
+//! Not the job of this module: choosing the node, and retrying requests.
 //!
 //! Invariants:
 //! - Requests that find no connection share one attempt to open it. After a failed attempt they
-//!   fail at once until its pause is over.
-//! - The connection of a request that has no answer in time, or whose asker has given up, is not
-//!   used again, because the peer answers in order: the next request would wait behind it.
+//!   fail at once until the backoff has elapsed.
+//! - A connection is not reused after a request has timed out or was cancelled, because responses
+//!   arrive in order: the next request would wait behind it.
+//! - If the caller names the node that it expects, no request is sent to another node that
+//!   supports the check (KIP-1242). Kafka up to 4.3 does not, and is accepted unchecked.
 
+use crate::connector::{self, AttemptError};
 use crate::request_connection::{
     RequestConnection, RequestConnectionOptions, RequestError, ResponseBytes,
 };
@@ -18,6 +21,7 @@ use protocol::api_key::Request;
 use protocol::generated::ApiVersionsRequest;
 use protocol::{ApiKey, ErrorCode};
 use std::collections::BTreeMap;
+use std::io;
 use std::ops::RangeInclusive;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, PoisonError};
@@ -26,9 +30,14 @@ use thiserror::Error;
 use tokio::sync::Mutex;
 use tokio::time::Instant;
 
-/// All nodes with a metadata quorum know this version of ApiVersions.
-const API_VERSIONS_VERSION: i16 = 3;
-const SOFTWARE_NAME: &str = "klamm";
+/// The version of ApiVersions that all KRaft nodes support.
+const BASE_VERSION: i16 = 3;
+/// The first version of ApiVersions that names the expected cluster and node.
+const VERSION_WITH_NODE: i16 = 5;
+/// The software name that nodes send to each other in ApiVersions.
+pub const NODE_SOFTWARE_NAME: &str = "klamm";
+/// The number of IP addresses that are remembered as the last ones to try.
+const DEMOTED_COUNT_MAX: usize = 64;
 
 /// Settings of the connections to a node.
 #[derive(Debug, Clone)]
@@ -39,27 +48,45 @@ pub struct PeerOptions {
     pub pause_max: Duration,
 }
 
+/// The node that is expected at an address.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct ExpectedNode {
+    pub cluster_id: Arc<str>,
+    pub node_id: i32,
+}
+
 /// Another node.
 #[derive(Debug)]
 pub struct Peer {
     transport: Arc<dyn Transport>,
     timers: Timers,
     address: Address,
+    expected: Option<ExpectedNode>,
+    /// IP addresses that are tried after all others, in this order.
+    demoted: Vec<Address>,
     options: PeerOptions,
     state: Mutex<State>,
 }
 
-/// Reasons why another node has not answered.
+/// Reasons why there is no response from another node.
 #[derive(Debug, Clone, Error)]
 pub enum PeerError {
     #[error(transparent)]
     Request(#[from] RequestError),
-    /// The node refuses to name the versions that it knows.
-    #[error("ask {address} for its API versions: {error:?}")]
+    /// The node rejected the ApiVersions request.
+    #[error("request API versions from {address}: {error:?}")]
     Versions { address: Address, error: ErrorCode },
-    /// No version of the API is known to both nodes.
-    #[error("ask {address}: it knows no version of {key:?} that this node knows")]
+    /// No version of the API is supported by both nodes.
+    #[error("send {key:?} to {address}: no version is supported by both nodes")]
     Unsupported { address: Address, key: ApiKey },
+    /// Another node than the expected one listens at the address.
+    #[error(
+        "connect to {address}: the node at {ip} is not node {} of cluster {}; check \
+         advertised.listeners and DNS",
+        expected.node_id,
+        expected.cluster_id
+    )]
+    WrongNode { address: Address, ip: String, expected: ExpectedNode },
 }
 
 /// The node that is asked at present, such as the leader of the quorum. Another address takes the
@@ -69,7 +96,14 @@ pub struct CurrentPeer {
     transport: Arc<dyn Transport>,
     timers: Timers,
     options: PeerOptions,
-    peer: std::sync::Mutex<Option<Arc<Peer>>>,
+    current: std::sync::Mutex<Current>,
+}
+
+#[derive(Debug, Default)]
+struct Current {
+    peer: Option<Arc<Peer>>,
+    /// See [`CurrentPeer::disconnect`]; the most recent one is last.
+    demoted: Vec<Address>,
 }
 
 #[derive(Debug)]
@@ -87,6 +121,8 @@ enum State {
 #[derive(Debug)]
 struct Open {
     connection: RequestConnection,
+    /// The IP address that is connected.
+    resolved: Address,
     versions: BTreeMap<i16, RangeInclusive<i16>>,
     /// Whether an answer is missing.
     is_spent: AtomicBool,
@@ -103,7 +139,22 @@ impl Peer {
         options: PeerOptions,
     ) -> Self {
         let (timers, state) = (timers.clone(), Mutex::new(State::Closed));
-        Self { transport, timers, address, options, state }
+        Self { transport, timers, address, expected: None, demoted: Vec::new(), options, state }
+    }
+
+    /// Rejects connections that reach any other node.
+    #[must_use]
+    pub fn expecting(self, node: ExpectedNode) -> Self {
+        Self { expected: Some(node), ..self }
+    }
+
+    /// Connects unless there is a connection, and returns a future that completes when it closes.
+    ///
+    /// # Errors
+    /// When the node is unreachable or is not the expected one.
+    pub async fn watch_connection(&self) -> Result<impl Future<Output = ()> + use<>, PeerError> {
+        let open = self.open().await?;
+        Ok(async move { open.connection.closed().await })
     }
 
     /// Sends a request in the highest version that both nodes know and waits for its answer, for at
@@ -170,44 +221,113 @@ impl Peer {
     }
 
     async fn connect(&self) -> Result<Open, PeerError> {
-        let options = self.options.connection.clone();
-        let timeout = options.connect_timeout;
-        let transport = &*self.transport;
-        let connection =
-            RequestConnection::open(transport, &self.address, options, &self.timers).await?;
-        let request = ApiVersionsRequest {
-            client_software_name: SOFTWARE_NAME.into(),
+        let mut candidates = connector::resolve(&*self.transport, &self.address).await?;
+        candidates.sort_by_key(|candidate| self.demoted.iter().position(|it| it == candidate));
+        connector::first_success(candidates, &self.timers, |it| self.connect_resolved(it)).await
+    }
+
+    /// Connects to one of the node's IP addresses and exchanges ApiVersions.
+    async fn connect_resolved(&self, resolved: Address) -> Result<Open, PeerError> {
+        let Self { transport, address, options, timers, .. } = self;
+        let (transport, options) = (&**transport, &options.connection);
+        let opened =
+            RequestConnection::open_resolved(transport, address, resolved.clone(), options, timers);
+        let connection = opened.await?;
+        let response = self.request_versions(&connection).await?;
+        let response = response.decode().map_err(RequestError::from)?;
+        let address = address.clone();
+        match (response.error_code, self.expected.clone()) {
+            (ErrorCode::NONE, _) => {}
+            (ErrorCode::REBOOTSTRAP_REQUIRED, Some(expected)) => {
+                return Err(PeerError::WrongNode { address, ip: resolved.host, expected });
+            }
+            (error, _) => return Err(PeerError::Versions { address, error }),
+        }
+        let keys = response.api_keys.iter();
+        let versions = keys.map(|key| (key.api_key, key.min_version..=key.max_version)).collect();
+        Ok(Open { connection, resolved, versions, is_spent: AtomicBool::new(false) })
+    }
+
+    async fn request_versions(
+        &self,
+        connection: &RequestConnection,
+    ) -> Result<ResponseBytes<ApiVersionsRequest<'static>>, RequestError> {
+        let timeout = self.options.connection.connect_timeout;
+        let unchecked = ApiVersionsRequest {
+            client_software_name: NODE_SOFTWARE_NAME.into(),
             client_software_version: env!("CARGO_PKG_VERSION").into(),
             ..ApiVersionsRequest::default()
         };
-        let answer = connection.send(API_VERSIONS_VERSION, &request, timeout).await?;
-        let answer = answer.decode().map_err(RequestError::from)?;
-        if answer.error_code != ErrorCode::NONE {
-            let (address, error) = (self.address.clone(), answer.error_code);
-            return Err(PeerError::Versions { address, error });
+        if let Some(expected) = &self.expected {
+            let checked = ApiVersionsRequest {
+                cluster_id: Some(expected.cluster_id.to_string().into()),
+                node_id: expected.node_id,
+                ..unchecked.clone()
+            };
+            let response = connection.send(VERSION_WITH_NODE, &checked, timeout).await?;
+            // An older node responds in version 0 (KIP-511); all versions begin with the error.
+            if !response.body().starts_with(&ErrorCode::UNSUPPORTED_VERSION.0.to_be_bytes()) {
+                return Ok(response);
+            }
         }
-        let keys = answer.api_keys.iter();
-        let versions = keys.map(|key| (key.api_key, key.min_version..=key.max_version)).collect();
-        Ok(Open { connection, versions, is_spent: AtomicBool::new(false) })
+        connection.send(BASE_VERSION, &unchecked, timeout).await
+    }
+
+    /// The IP address of the connection, unless one is being opened.
+    fn resolved_address(&self) -> Option<Address> {
+        match &*self.state.try_lock().ok()? {
+            State::Open(open) => Some(open.resolved.clone()),
+            State::Closed | State::Paused { .. } => None,
+        }
     }
 }
 
 impl CurrentPeer {
-    /// Knows no node yet.
+    /// Starts without a node.
     pub fn new(transport: Arc<dyn Transport>, timers: &Timers, options: PeerOptions) -> Self {
-        Self { transport, timers: timers.clone(), options, peer: std::sync::Mutex::new(None) }
+        Self { transport, timers: timers.clone(), options, current: std::sync::Mutex::default() }
     }
 
-    /// The node at this address.
+    /// Any node at this address, such as a bootstrap server. Use [`Self::node_at`] if the node's id
+    /// is known.
     pub fn at(&self, address: &Address) -> Arc<Peer> {
-        let mut current = self.peer.lock().unwrap_or_else(PoisonError::into_inner);
-        match &*current {
-            Some(peer) if peer.address == *address => Arc::clone(peer),
+        self.node_at(address, None)
+    }
+
+    /// The node at this address, which has to be the expected one if there is one.
+    pub fn node_at(&self, address: &Address, expected: Option<ExpectedNode>) -> Arc<Peer> {
+        let mut current = self.current.lock().unwrap_or_else(PoisonError::into_inner);
+        match &current.peer {
+            Some(peer) if peer.address == *address && peer.expected == expected => Arc::clone(peer),
             _ => {
                 let (transport, options) = (Arc::clone(&self.transport), self.options.clone());
                 let peer = Peer::new(transport, &self.timers, address.clone(), options);
-                Arc::clone(current.insert(Arc::new(peer)))
+                let peer = Peer { expected, demoted: current.demoted.clone(), ..peer };
+                Arc::clone(current.peer.insert(Arc::new(peer)))
             }
+        }
+    }
+
+    /// Drops the connection to a node that could not serve a request. The next request resolves the
+    /// name again and tries its other IP addresses first.
+    pub fn disconnect(&self) {
+        let mut current = self.current.lock().unwrap_or_else(PoisonError::into_inner);
+        let Some(resolved) = current.peer.take().and_then(|peer| peer.resolved_address()) else {
+            return;
+        };
+        current.demoted.retain(|demoted| *demoted != resolved);
+        if current.demoted.len() == DEMOTED_COUNT_MAX {
+            current.demoted.remove(0);
+        }
+        current.demoted.push(resolved);
+    }
+}
+
+impl AttemptError for PeerError {
+    fn connect_error(&self) -> Option<&io::Error> {
+        match self {
+            Self::Request(error) => error.connect_error(),
+            Self::Versions { .. } | Self::Unsupported { .. } | Self::WrongNode { .. } => None,
         }
     }
 }

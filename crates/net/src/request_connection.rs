@@ -6,6 +6,7 @@
 //! Invariant: answers come in the order of requests, as Kafka promises; one that does not ends the
 //! connection.
 
+use crate::connector;
 use crate::frame_budget::FrameBudget;
 use crate::framing::{FrameError, FrameReader, Progress};
 use crate::timers::Timers;
@@ -33,6 +34,7 @@ pub struct RequestConnectionOptions {
     pub response_bytes_max: usize,
     /// The most requests without an answer, at least 1; further ones wait.
     pub in_flight_count_max: usize,
+    /// The timeout for each IP address of the host. It excludes the DNS lookup.
     pub connect_timeout: Duration,
 }
 
@@ -93,19 +95,33 @@ struct Expected {
 }
 
 impl RequestConnection {
-    /// Connects.
+    /// Connects to the first IP address of the host that accepts the connection.
     ///
     /// # Errors
-    /// When there is no connection within the timeout.
+    /// When the host cannot be resolved, or no address accepts within the timeout.
     pub async fn open(
         transport: &dyn Transport,
         address: &Address,
         options: RequestConnectionOptions,
         timers: &Timers,
     ) -> Result<Self, RequestError> {
+        let candidates = connector::resolve(transport, address).await?;
+        let attempt =
+            |candidate| Self::open_resolved(transport, address, candidate, &options, timers);
+        connector::first_success(candidates, timers, attempt).await
+    }
+
+    /// Connects to `resolved`, one of the IP addresses of `address`.
+    pub(crate) async fn open_resolved(
+        transport: &dyn Transport,
+        address: &Address,
+        resolved: Address,
+        options: &RequestConnectionOptions,
+        timers: &Timers,
+    ) -> Result<Self, RequestError> {
         let connected = tokio::select! {
             biased;
-            connected = transport.connect(address) => connected,
+            connected = transport.connect(&resolved) => connected,
             () = timers.sleep(options.connect_timeout) => Err(io::ErrorKind::TimedOut.into()),
         };
         let connection = connected.map_err(|source| RequestError::Connect {
@@ -118,7 +134,7 @@ impl RequestConnection {
         let failed = Arc::clone(&failure);
         let task = tokio::spawn(run(connection, queue, options.response_bytes_max, failed));
         Ok(Self {
-            client_id: options.client_id,
+            client_id: options.client_id.clone(),
             timers: timers.clone(),
             outgoing,
             in_flight_permits: Arc::new(Semaphore::new(count_max)),
@@ -233,6 +249,11 @@ impl<R> ResponseBytes<R> {
         (self.frame, self.body_position, self.version)
     }
 
+    /// The body of the response.
+    pub(crate) fn body(&self) -> &[u8] {
+        &self.frame[self.body_position..]
+    }
+
     /// Decodes the answer.
     ///
     /// # Errors
@@ -241,7 +262,7 @@ impl<R> ResponseBytes<R> {
     where
         R: Request<'a>,
     {
-        let mut reader = Reader::new(&self.frame[self.body_position..]);
+        let mut reader = Reader::new(self.body());
         let response = R::Response::decode(&mut reader, self.version)?;
         reader.expect_end()?;
         Ok(response)

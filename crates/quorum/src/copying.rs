@@ -17,7 +17,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use net::BoxFuture;
-use net::peer::{CurrentPeer, Peer, PeerError, PeerOptions};
+use net::peer::{CurrentPeer, ExpectedNode, Peer, PeerError, PeerOptions};
 use net::request_connection::{RequestConnectionOptions, RequestError};
 use net::timers::Timers;
 use net::transport::{Address, Transport};
@@ -30,7 +30,7 @@ use protocol::topic::METADATA_TOPIC;
 use protocol::wire::Records;
 use protocol::{ErrorCode, Uuid};
 use raft::{
-    FetchAnswer, FetchContent, LeaderAndEpoch, NextFetch, OffsetAndEpoch, ReplicaKey, Voter,
+    FetchAnswer, FetchContent, LeaderAndEpoch, NextFetch, OffsetAndEpoch, ReplicaKey, Role, Voter,
 };
 use storage::disk::DiskError;
 use thiserror::Error;
@@ -130,6 +130,8 @@ pub(crate) struct Fetcher {
     tried: Vec<Address>,
     /// Those at which nobody has answered.
     silent: Vec<Address>,
+    /// The leader's address, if another node was found there by the last attempt.
+    misdirected: Option<Address>,
 }
 
 impl CopyError {
@@ -177,6 +179,11 @@ impl ObserverOptions {
         }
     }
 
+    /// The identity that a connection to this controller has to verify.
+    pub(crate) fn expected_node(&self, node_id: i32) -> ExpectedNode {
+        ExpectedNode { cluster_id: self.cluster_id.as_str().into(), node_id }
+    }
+
     /// The way from this node to another one.
     pub(crate) fn peer(&self, local_id: i32, in_flight_count_max: usize) -> CurrentPeer {
         let bytes_max = self.fetch_bytes_max.max(self.snapshot_bytes_max);
@@ -211,6 +218,7 @@ impl Fetcher {
             failure_count: 0,
             tried: Vec::new(),
             silent: Vec::new(),
+            misdirected: None,
         }
     }
 
@@ -239,6 +247,7 @@ impl Fetcher {
         self.failure_count = 0;
         self.tried.clear();
         self.silent.clear();
+        self.misdirected = None;
     }
 
     /// Asks for a snapshot of the leader.
@@ -257,7 +266,8 @@ impl Fetcher {
         let Some(address) = self.address() else {
             return;
         };
-        let asked = request(self.peer.at(&address));
+        let expected = self.expected_at(&address);
+        let asked = request(self.peer.node_at(&address, expected));
         let pause = self.options.pause(self.failure_count, PAUSE_MAX);
         let timers = self.options.timers.clone();
         self.request.spawn(async move {
@@ -266,6 +276,22 @@ impl Fetcher {
             }
             (address, asked.await)
         });
+    }
+
+    /// The leader if this is its address; any node will do at a bootstrap address. An address that
+    /// is both is tried as a bootstrap address after each mismatch, since the leader may be gone.
+    fn expected_at(&mut self, address: &Address) -> Option<ExpectedNode> {
+        let was_misdirected = self.misdirected.take_if(|it| it == address).is_some();
+        if was_misdirected && self.options.bootstrap.contains(address) {
+            return None;
+        }
+        let state = self.replica.lock();
+        match state.raft.role() {
+            Role::Follower(follower) if state.leader_address.as_ref() == Some(address) => {
+                Some(self.options.expected_node(follower.leader_id))
+            }
+            _ => None,
+        }
     }
 
     /// The leader's address, and after failures those of the configuration.
@@ -327,6 +353,11 @@ impl Fetcher {
         if reason.is_silence() {
             self.silent.push(address.clone());
         }
+        if matches!(reason, CopyError::Peer(PeerError::WrongNode { .. })) {
+            self.misdirected = Some(address.clone());
+        }
+        // The name may stand for several controllers, or may have moved.
+        self.peer.disconnect();
         self.fetch_failure.send_replace(Some(FetchFailure { address, reason }));
     }
 

@@ -107,7 +107,7 @@ impl VoterRequests {
             (way.listed, way.found) = (listed.clone(), None);
         }
         let address = way.address(&request, &options.bootstrap);
-        let peer = way.peer.at(&address);
+        let peer = way.peer.node_at(&address, Some(options.expected_node(voter_id)));
         let pause = options.pause(way.failure_count, PAUSE_MAX);
         let endpoints = Arc::clone(&self.endpoints);
         self.under_way.push((voter_id, request.clone()));

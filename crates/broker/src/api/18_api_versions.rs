@@ -4,14 +4,15 @@
 //! - A version that does not exist is answered in version 0 with UNSUPPORTED_VERSION and the
 //!   versions of this API (KIP-511), so that a newer client can come down.
 //! - From version 3 on the client names its software; a name that is none is INVALID_REQUEST.
-//! - From version 5 on the client says which node of which cluster it means to ask (KIP-1242). A
-//!   broker that is another one has it look for the cluster anew, with REBOOTSTRAP_REQUIRED; a
-//!   controller answers.
+//! - From version 5 on the client names the node and cluster that it expects (KIP-1242). Any other
+//!   broker responds with REBOOTSTRAP_REQUIRED. Departure from Kafka, whose controllers never
+//!   check: a controller does if the client is a Klamm node.
 //! - Versions up to 3 cannot say a lowest feature level of 0, and leave out features with such.
 
 use crate::api::{Call, ListenerKind, Unanswerable};
 use crate::node_context::{Identity, NodeContext};
 use metadata::features::{KRAFT_VERSION, supported_ranges};
+use net::peer::NODE_SOFTWARE_NAME;
 use net::request_context::ClientSoftware;
 use net::server::{Handled, Reply};
 use protocol::generated::api_versions_response::{
@@ -51,7 +52,9 @@ pub(super) async fn handle(node: Arc<NodeContext>, call: Call) -> Result<Handled
             version: version.to_string(),
         });
     }
-    if call.listener == ListenerKind::Broker && is_meant_for_another(&request, &node.identity) {
+    let is_checked =
+        call.listener == ListenerKind::Broker || request.client_software_name == NODE_SOFTWARE_NAME;
+    if is_checked && is_meant_for_another(&request, &node.identity) {
         return call.answer(&refusal(&call, ErrorCode::REBOOTSTRAP_REQUIRED));
     }
     call.answer(&response(&node, &call))
@@ -171,6 +174,23 @@ mod tests {
             assert_eq!(asked(Some("another"), node_id).await, elsewhere);
             assert_eq!(asked(None, node_id).await, ErrorCode::INVALID_REQUEST);
             assert_eq!(asked(Some(&cluster_id), NO_NODE).await, ErrorCode::INVALID_REQUEST);
+        }
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn a_controller_rejects_a_node_that_expects_another_controller() {
+        let node = Node::serving(ListenerKind::Controller).await;
+        let Identity { cluster_id, node_id } = node.broker.identity.clone();
+        for (node_id, expected) in
+            [(node_id, ErrorCode::NONE), (node_id + 1, ErrorCode::REBOOTSTRAP_REQUIRED)]
+        {
+            let request = ApiVersionsRequest {
+                client_software_name: NODE_SOFTWARE_NAME.into(),
+                client_software_version: "1".into(),
+                cluster_id: Some(cluster_id.clone().into()),
+                node_id,
+            };
+            assert_eq!(node.send(5, &request).await.decode().unwrap().error_code, expected);
         }
     }
 

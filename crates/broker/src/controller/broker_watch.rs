@@ -5,6 +5,7 @@
 //! Invariants:
 //! - Who was never reached is not taken for dead: a firewall refuses connections, too.
 //! - Who does not answer is not taken for dead either. Its session decides, as in Kafka.
+//! - Another node at a broker's address does not count as that broker.
 //! - Who is reached again is alive. A controller on standby may have had nobody to tell, and fences
 //!   nobody for that when it becomes active much later.
 
@@ -13,12 +14,13 @@ use crate::environment::Environment;
 use crate::metadata_log::{CommittedMetadata, CommittedState};
 use metadata::controller::BrokerSession;
 use metadata::image::BrokerRegistration;
-use net::request_connection::{RequestConnection, RequestConnectionOptions, RequestError};
+use net::peer::{ExpectedNode, Peer, PeerError, PeerOptions};
+use net::request_connection::{RequestConnectionOptions, RequestError};
 use net::transport::Address;
-use protocol::generated::ApiVersionsRequest;
 use std::collections::BTreeMap;
 use std::io::ErrorKind;
 use std::mem::replace;
+use std::sync::Arc;
 use std::time::Duration;
 use tokio::sync::watch;
 use tokio::task::JoinSet;
@@ -31,8 +33,6 @@ const PAUSE_MAX: Duration = Duration::from_secs(1);
 /// ends closes its connections before its listeners, so that one more may seem to open.
 const PAUSE_MIN: Duration = Duration::from_millis(5);
 const RESPONSE_BYTES_MAX: usize = 1 << 20;
-/// A version that all brokers know.
-const API_VERSIONS_VERSION: i16 = 0;
 
 /// Dead brokers: the epoch of the incarnation that has died, by broker id.
 pub(super) type DeadBrokers = BTreeMap<i32, i64>;
@@ -41,6 +41,7 @@ pub(super) type DeadBrokers = BTreeMap<i32, i64>;
 pub(super) struct BrokerWatch {
     environment: Environment,
     node_id: i32,
+    cluster_id: Arc<str>,
     /// The listener between brokers.
     listener: String,
     dead: watch::Sender<DeadBrokers>,
@@ -55,7 +56,8 @@ impl BrokerWatch {
     ) -> (Self, watch::Receiver<DeadBrokers>) {
         let (dead, told) = watch::channel(DeadBrokers::new());
         let (environment, listener) = (environment.clone(), listener.to_owned());
-        (Self { environment, node_id: settings.decisions.node_id, listener, dead }, told)
+        let (node_id, cluster_id) = (settings.decisions.node_id, &*settings.decisions.cluster_id);
+        (Self { environment, node_id, cluster_id: cluster_id.into(), listener, dead }, told)
     }
 
     /// Follows the metadata for ever.
@@ -75,12 +77,10 @@ impl BrokerWatch {
             for (id, (session, address)) in alive {
                 watched.entry(id).or_insert_with(|| {
                     let mut task = JoinSet::new();
-                    task.spawn(watch(
-                        self.environment.clone(),
-                        address,
-                        session,
-                        self.dead.clone(),
-                    ));
+                    let expected =
+                        ExpectedNode { cluster_id: Arc::clone(&self.cluster_id), node_id: id };
+                    let peer = peer(&self.environment, address).expecting(expected);
+                    task.spawn(watch(peer, session, self.dead.clone()));
                     // Dropping the set ends the task.
                     (session, task)
                 });
@@ -107,21 +107,16 @@ fn session_of(broker: &BrokerRegistration) -> BrokerSession {
 }
 
 /// Watches one incarnation of a broker, dead or not.
-async fn watch(
-    environment: Environment,
-    address: Address,
-    session: BrokerSession,
-    dead: watch::Sender<DeadBrokers>,
-) {
+async fn watch(peer: Peer, session: BrokerSession, dead: watch::Sender<DeadBrokers>) {
     let BrokerSession { broker_id, broker_epoch } = session;
     let mut was_reached = false;
     let mut pause = PAUSE_MAX;
     loop {
-        match connect(&environment, &address).await {
-            Ok(connection) => {
+        match peer.watch_connection().await {
+            Ok(closed) => {
                 dead.send_if_modified(|dead| dead.remove(&broker_id).is_some());
                 let (opened, is_first) = (Instant::now(), !replace(&mut was_reached, true));
-                connection.closed().await;
+                closed.await;
                 // The next connection shows whether the broker is dead.
                 if is_first || opened.elapsed() >= PAUSE_MAX {
                     pause = PAUSE_MIN;
@@ -140,28 +135,24 @@ async fn watch(
     }
 }
 
-/// A connection that the broker has answered on: one on which nothing comes in is closed.
-async fn connect(
-    environment: &Environment,
-    address: &Address,
-) -> Result<RequestConnection, RequestError> {
-    let options = RequestConnectionOptions {
+/// A broker without a backoff of its own: [`watch`] spaces the attempts.
+fn peer(environment: &Environment, address: Address) -> Peer {
+    let connection = RequestConnectionOptions {
         client_id: "controller".to_owned(),
         response_bytes_max: RESPONSE_BYTES_MAX,
         in_flight_count_max: 1,
         connect_timeout: TIMEOUT,
     };
-    let transport = environment.transport.as_ref();
-    let opened = RequestConnection::open(transport, address, options, &environment.timers).await?;
-    opened.send(API_VERSIONS_VERSION, &ApiVersionsRequest::default(), TIMEOUT).await?;
-    Ok(opened)
+    let options = PeerOptions { connection, pause_min: Duration::ZERO, pause_max: Duration::ZERO };
+    Peer::new(Arc::clone(&environment.transport), &environment.timers, address, options)
 }
 
-fn is_refused(error: &RequestError) -> bool {
-    match error {
-        RequestError::Connect { source, .. } => source.kind() == ErrorKind::ConnectionRefused,
-        _ => false,
-    }
+fn is_refused(error: &PeerError) -> bool {
+    matches!(
+        error,
+        PeerError::Request(RequestError::Connect { source, .. })
+            if source.kind() == ErrorKind::ConnectionRefused
+    )
 }
 
 #[cfg(test)]
@@ -169,7 +160,6 @@ mod tests {
     use super::*;
     use crate::testing::environment::{NOON_MS, StoppedClock, environment};
     use net::transport::Acceptor;
-    use std::sync::Arc;
     use storage::disk::simulated::SimulatedDisk;
     use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
     use tokio::time::timeout;
@@ -178,13 +168,14 @@ mod tests {
     /// The correlation id in a request, after its length, key and version.
     const CORRELATION: std::ops::Range<usize> = 8..12;
 
-    /// Takes a connection, and answers its first request with an empty response.
+    /// Takes a connection, and responds to its ApiVersions request without any API.
     async fn accept(acceptor: &dyn Acceptor) -> net::transport::Connection {
         let mut connection = acceptor.accept().await.unwrap();
         let mut request = [0; CORRELATION.end];
         connection.reader.read_exact(&mut request).await.unwrap();
-        let mut response = vec![0, 0, 0, 4];
-        response.extend(&request[CORRELATION]);
+        // Error code, array of APIs, throttle time, tagged fields.
+        let body = [0, 0, 1, 0, 0, 0, 0, 0];
+        let response = [&[0, 0, 0, 12], &request[CORRELATION], &body].concat();
         connection.writer.write_all(&response).await.unwrap();
         connection
     }
@@ -195,7 +186,7 @@ mod tests {
         let acceptor = environment.transport.listen(&Address::new("127.0.0.1", 0)).await.unwrap();
         let address = acceptor.local_address().into();
         let (dead, mut told) = watch::channel(DeadBrokers::new());
-        tokio::spawn(watch(environment, address, SESSION, dead));
+        tokio::spawn(watch(peer(&environment, address), SESSION, dead));
         let lasting = accept(acceptor.as_ref()).await;
         sleep(2 * PAUSE_MAX).await;
         let died = Instant::now();
@@ -214,7 +205,7 @@ mod tests {
         let acceptor = transport.listen(&Address::new("127.0.0.1", 0)).await.unwrap();
         let address: Address = acceptor.local_address().into();
         let (dead, mut told) = watch::channel(DeadBrokers::new());
-        tokio::spawn(watch(environment, address.clone(), SESSION, dead));
+        tokio::spawn(watch(peer(&environment, address.clone()), SESSION, dead));
         drop(accept(acceptor.as_ref()).await);
         drop(acceptor);
         told.wait_for(|dead| !dead.is_empty()).await.unwrap();

@@ -30,6 +30,7 @@ mod connection_limits;
 mod cordoning;
 mod directories;
 mod directory_watch;
+mod duplicate_addresses;
 mod error;
 mod gauges;
 mod listeners;

@@ -4,6 +4,7 @@
 use super::broker_half::BrokerHalf;
 use super::connection_limits::NodeLimits;
 use super::directory_watch::{DirectoryWatch, WatchParts};
+use super::duplicate_addresses::DuplicateAddresses;
 use super::listeners::{self, ListenerParts, OpenListener};
 use super::publisher::NodePublisher;
 use super::start_broker::other_cluster;
@@ -214,7 +215,7 @@ impl Starting {
             environment,
             config,
             cluster_id: cluster_id.to_owned(),
-            metadata: Arc::default(),
+            metadata: Arc::new(MetadataCache::of_cluster(cluster_id)),
             telemetry: Arc::default(),
             effective,
             quotas,
@@ -348,7 +349,8 @@ impl Starting {
     }
 
     fn remote_controller(&self, quorum: &Arc<Quorum>) -> RemoteController {
-        RemoteController::new(Arc::clone(quorum), &self.environment, self.config.node.id.0)
+        let node_id = self.config.node.id.0;
+        RemoteController::new(Arc::clone(quorum), &self.environment, node_id, &self.cluster_id)
     }
 
     fn context(&self, controller: Option<&LocalController>, quorum: &Arc<Quorum>) -> NodeContext {
@@ -416,7 +418,10 @@ impl Starting {
             committed: metadata_log.committed(),
             cache: Arc::clone(&self.metadata),
             clock: self.environment.clock.clone(),
-            publishers: [of_node].into_iter().chain(of_broker).collect(),
+            publishers: [of_node, Arc::new(DuplicateAddresses::default())]
+                .into_iter()
+                .chain(of_broker)
+                .collect(),
         })
     }
 

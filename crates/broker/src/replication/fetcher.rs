@@ -320,7 +320,7 @@ impl Fetcher {
         };
         let address = address(&published);
         let unknown = || FetchError::Unknown { listener: listener.clone() };
-        Ok(self.peer.at(&address.ok_or_else(unknown)?))
+        Ok(self.peer.node_at(&address.ok_or_else(unknown)?, metadata.expected_node(self.id.source)))
     }
 
     async fn take(

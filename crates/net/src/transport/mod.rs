@@ -36,7 +36,8 @@ pub trait Transport: Debug + Send + Sync {
     /// Connects to an address.
     fn connect<'a>(&'a self, address: &'a Address) -> BoxFuture<'a, io::Result<Connection>>;
 
-    /// Resolves a host to at least one address; an IP address is its own.
+    /// Resolves a host to at least one address; an IP address is its own. A lookup has a timeout
+    /// of its own.
     fn resolve<'a>(&'a self, host: &'a str) -> BoxFuture<'a, io::Result<Vec<IpAddr>>>;
 
     /// The name of this machine, by which others may know it.

@@ -1,4 +1,6 @@
-//! Another node as it is asked: versions, pauses after failures, requests without an answer.
+//! Connections to other nodes: versions, backoff, timeouts, DNS names and the identity check.
+
+mod names;
 
 use crate::node::{Record, SECOND, config, memory};
 use net::BoxFuture;
@@ -13,7 +15,10 @@ use net::timers::Timers;
 use net::transport::memory::MemoryTransport;
 use net::transport::{Address, Transport};
 use protocol::generated::api_versions_response::ApiVersion;
-use protocol::generated::{ApiVersionsResponse, DescribeQuorumRequest, VoteRequest, VoteResponse};
+use protocol::generated::{
+    ApiVersionsRequest, ApiVersionsResponse, DescribeQuorumRequest, VoteRequest, VoteResponse,
+};
+use protocol::wire::{Message, Reader};
 use protocol::{ApiKey, ErrorCode};
 use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicU64, AtomicUsize, Ordering};
@@ -30,6 +35,8 @@ const PAUSE: Duration = Duration::from_millis(50);
 struct Voter {
     greeting_count: AtomicUsize,
     vote_count: AtomicUsize,
+    /// The id that ApiVersions 5 is checked against; without one, that version is unsupported.
+    node_id: Option<i32>,
 }
 
 struct Node {
@@ -47,9 +54,11 @@ impl Service for Voter {
                     self.greeting_count.fetch_add(1, Ordering::Relaxed);
                     let (api_key, max_version) = (ApiKey::Vote.id(), 1);
                     let vote = ApiVersion { api_key, max_version, ..ApiVersion::default() };
+                    let (error_code, version) = self.check_identity(&request);
+                    let api_keys = vec![vote];
                     let response =
-                        ApiVersionsResponse { api_keys: vec![vote], ..Default::default() };
-                    Reply::new(context, &response, Vec::new())
+                        ApiVersionsResponse { error_code, api_keys, ..Default::default() };
+                    Reply::in_version(context, version, &response, Vec::new())
                 }
                 key => {
                     assert_eq!((key, context.api_version), (ApiKey::Vote, 1));
@@ -64,9 +73,28 @@ impl Service for Voter {
     }
 }
 
+impl Voter {
+    /// The error code and the version of the response to an ApiVersions request.
+    fn check_identity(&self, request: &Request) -> (ErrorCode, i16) {
+        let version = request.context.api_version;
+        let expected = ApiVersionsRequest::decode(&mut Reader::new(request.body()), version);
+        match self.node_id {
+            None if version == 5 => (ErrorCode::UNSUPPORTED_VERSION, 0),
+            Some(id) if version == 5 && id != expected.unwrap().node_id => {
+                (ErrorCode::REBOOTSTRAP_REQUIRED, version)
+            }
+            _ => (ErrorCode::NONE, version),
+        }
+    }
+}
+
 /// A voter that has got so many votes before.
 async fn start(transport: &MemoryTransport, timers: &Timers, vote_count: usize) -> Node {
-    let voter = Arc::new(Voter { vote_count: vote_count.into(), ..Voter::default() });
+    serve(transport, timers, Voter { vote_count: vote_count.into(), ..Voter::default() }).await
+}
+
+async fn serve(transport: &MemoryTransport, timers: &Timers, voter: Voter) -> Node {
+    let voter = Arc::new(voter);
     let (sender, events) = mpsc::channel(100);
     let record = Arc::new(Record { events: sender, times: Mutex::default() });
     let limits =
@@ -80,20 +108,23 @@ async fn start(transport: &MemoryTransport, timers: &Timers, vote_count: usize) 
         connection_ids: Arc::new(AtomicU64::new(0)),
         timers: timers.clone(),
     };
-    let acceptor = transport.listen(&Address::new(ADDRESS.0, ADDRESS.1)).await.unwrap();
+    let acceptor = transport.listen(&Address::new("", ADDRESS.1)).await.unwrap();
     Node { voter, _server: Server::start(acceptor, parts), _events: events }
 }
 
-fn peer(transport: &Arc<MemoryTransport>, timers: &Timers) -> Peer {
+fn options() -> PeerOptions {
     let connection = RequestConnectionOptions {
         client_id: "1".to_owned(),
         response_bytes_max: 1 << 20,
         in_flight_count_max: 10,
         connect_timeout: SECOND,
     };
-    let options = PeerOptions { connection, pause_min: PAUSE, pause_max: 4 * PAUSE };
+    PeerOptions { connection, pause_min: PAUSE, pause_max: 4 * PAUSE }
+}
+
+fn peer(transport: &Arc<MemoryTransport>, timers: &Timers) -> Peer {
     let transport = Arc::clone(transport) as Arc<dyn Transport>;
-    Peer::new(transport, timers, Address::new(ADDRESS.0, ADDRESS.1), options)
+    Peer::new(transport, timers, Address::new(ADDRESS.0, ADDRESS.1), options())
 }
 
 async fn vote(peer: &Peer) -> Result<ErrorCode, PeerError> {

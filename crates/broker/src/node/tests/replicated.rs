@@ -4,6 +4,7 @@ mod away;
 mod metrics;
 mod replaced_disk;
 mod silent_controller;
+mod stale_dns;
 mod stalled_directory;
 mod throttling;
 

@@ -3,11 +3,13 @@
 //! Not the job of this module: frames, limits, or TLS.
 
 mod listen;
+mod resolver;
 mod send_file;
 
 use super::{Address, Binding, Connection, Transport, WriteHalf};
 use crate::BoxFuture;
 use crate::file_slice::FileSlice;
+use resolver::Resolver;
 use rustix::system::uname;
 use std::io::{self, ErrorKind};
 use std::net::{IpAddr, SocketAddr};
@@ -20,6 +22,9 @@ use tokio::net::{TcpSocket, TcpStream, lookup_host};
 #[derive(Debug, Clone)]
 pub struct TcpTransport {
     options: TcpOptions,
+    resolver: Resolver,
+    /// Overrides the host name that the kernel has.
+    host_name: Option<String>,
 }
 
 /// Settings of sockets.
@@ -39,8 +44,14 @@ struct TcpWriteHalf {
 }
 
 impl TcpTransport {
-    pub const fn new(options: TcpOptions) -> Self {
-        Self { options }
+    pub fn new(options: TcpOptions) -> Self {
+        Self { options, resolver: Resolver::system(), host_name: None }
+    }
+
+    /// Sets the name of this machine, such as its fully qualified domain name.
+    #[must_use]
+    pub fn with_host_name(self, host_name: String) -> Self {
+        Self { host_name: Some(host_name), ..self }
     }
 
     async fn open(&self, address: &Address) -> io::Result<TcpStream> {
@@ -82,18 +93,12 @@ impl Transport for TcpTransport {
     }
 
     fn resolve<'a>(&'a self, host: &'a str) -> BoxFuture<'a, io::Result<Vec<IpAddr>>> {
-        Box::pin(async move {
-            let found = lookup_host((host, 0)).await?;
-            let addresses: Vec<_> = found.map(|address| address.ip()).collect();
-            match addresses.is_empty() {
-                true => Err(without_address(host)),
-                false => Ok(addresses),
-            }
-        })
+        Box::pin(self.resolver.resolve(host))
     }
 
     fn host_name(&self) -> String {
-        uname().nodename().to_string_lossy().into_owned()
+        let of_kernel = || uname().nodename().to_string_lossy().into_owned();
+        self.host_name.clone().unwrap_or_else(of_kernel)
     }
 }
 
