@@ -26,12 +26,16 @@ pub fn parse_properties(bytes: &[u8]) -> Result<BTreeMap<String, String>, Config
     Ok(pairs.into_iter().collect())
 }
 
-/// Writes what is not ASCII as `\uXXXX`, which Java's format takes everywhere.
+/// Writes non-ASCII characters as `\uXXXX`, which Java's format takes everywhere. A byte-order mark
+/// at the start of a line is left for the parser to skip.
 fn escape(text: &str) -> String {
     let mut escaped = String::with_capacity(text.len());
     let mut is_escaped = false;
     for character in text.chars() {
-        if !character.is_ascii() {
+        let is_line_start = escaped.is_empty() || escaped.ends_with(['\n', '\r']);
+        if character == '\u{feff}' && is_line_start {
+            escaped.push(character);
+        } else if !character.is_ascii() {
             if is_escaped {
                 escaped.pop();
             }

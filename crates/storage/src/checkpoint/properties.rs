@@ -2,10 +2,14 @@
 //!
 //! Not the job of this module: what keys mean. As with Java's reader of bytes, bytes are
 //! ISO-8859-1; everything else is written as `\uXXXX`, which every reader of the format takes.
+//! Unlike in Java, a UTF-8 byte-order mark at the start of a line is skipped: editors write one, and
+//! concatenated files have several.
 
 use std::fmt::Write as _;
 
 use super::MalformedFile;
+
+const BYTE_ORDER_MARK: &[u8] = "\u{feff}".as_bytes();
 
 /// The keys and values of a file, in its order; a key can occur more than once, and the last one
 /// counts.
@@ -47,7 +51,7 @@ fn logical_lines(bytes: &[u8]) -> Vec<LogicalLine> {
     let mut lines: Vec<LogicalLine> = Vec::new();
     let mut is_continued = false;
     for (line, number) in natural_lines(bytes).zip(1..) {
-        let text = trim_start(line);
+        let text = trim_start(line.strip_prefix(BYTE_ORDER_MARK).unwrap_or(line));
         if !is_continued {
             if matches!(text.first(), None | Some(b'#' | b'!')) {
                 continue;
@@ -163,6 +167,7 @@ mod tests {
         check("a=one,\\\n   two,\\\n  # three", &[("a", "one,two,# three")]);
         check("a=b\\\\\nc=d", &[("a", "b\\"), ("c", "d")]);
         check("a=b\\", &[("a", "b")]);
+        check("\u{feff}a=b\n\u{feff}# c\n\u{feff}d=e", &[("a", "b"), ("d", "e")]);
         check("a=\\t\\n\\r\\f\\q\\u00e4\\uD83D\\uDE00", &[("a", "\t\n\r\u{c}qä😀")]);
         assert_eq!(parse(b"a=\xe4").unwrap(), [("a".to_owned(), "ä".to_owned())]);
     }

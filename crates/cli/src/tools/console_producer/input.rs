@@ -6,6 +6,8 @@
 //! Invariants:
 //! - Lines end as Java's `readLine` ends them: with LF, CR or CR LF, and the last one with the
 //!   input.
+//! - A UTF-8 byte-order mark at the start of the input is not part of the first line. Kafka's tool
+//!   keeps it, so that the first key differs from its equals and goes to another partition.
 //! - Read ahead are at most [`PIECES_MAX`] pieces of [`PIECE_BYTES`]; a line is as long as it is.
 
 use std::io::{self, Read};
@@ -16,6 +18,7 @@ use tokio::sync::mpsc::{Receiver, Sender, channel};
 
 const PIECE_BYTES: usize = 64 << 10;
 const PIECES_MAX: usize = 8;
+const BYTE_ORDER_MARK: &[u8] = "\u{feff}".as_bytes();
 
 /// Lines to come.
 #[derive(Debug)]
@@ -101,6 +104,8 @@ struct Splitter {
     searched: usize,
     /// Whether the last line ended with CR, so that an LF belongs to it.
     is_after_cr: bool,
+    /// Whether the input is known not to begin with a byte-order mark, or that was skipped.
+    is_past_mark: bool,
 }
 
 impl Splitter {
@@ -109,6 +114,10 @@ impl Splitter {
         self.searched -= self.start;
         self.start = 0;
         self.bytes.extend_from_slice(piece);
+        if !self.is_past_mark && self.bytes.starts_with(BYTE_ORDER_MARK) {
+            (self.start, self.searched) = (BYTE_ORDER_MARK.len(), BYTE_ORDER_MARK.len());
+        }
+        self.is_past_mark |= self.start > 0 || !BYTE_ORDER_MARK.starts_with(&self.bytes);
     }
 
     fn next(&mut self) -> Option<Vec<u8>> {
@@ -173,6 +182,19 @@ mod tests {
         }
         assert_eq!(lines(&["a\r\n"]), ["a"]);
         assert!(lines(&[""]).is_empty());
+    }
+
+    #[test]
+    fn a_byte_order_mark_is_dropped_at_the_start_only() {
+        assert_eq!(lines(&["\u{feff}k:v\n", "\u{feff}k:v"]), ["k:v", "\u{feff}k:v"]);
+        assert_eq!(lines(&["\n", "\u{feff}k"]), ["", "\u{feff}k"]);
+        assert!(lines(&["\u{feff}"]).is_empty());
+        let mut splitter = Splitter::default();
+        let bytewise = "\u{feff}k\n".bytes().filter_map(|byte| {
+            splitter.add(&[byte]);
+            splitter.next()
+        });
+        assert_eq!(bytewise.collect::<Vec<_>>(), [b"k"]);
     }
 
     #[tokio::test]
