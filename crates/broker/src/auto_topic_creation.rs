@@ -9,13 +9,15 @@
 //! - Topics of clients are created in the name of the client, those of the brokers in the broker's.
 //! - Clients ask again and again for a topic that cannot be created. The log says so when it
 //!   begins, when the reason is another one, and when it is over.
+//! - The single replica that is preset for a node without a file is a minimum: if other brokers have
+//!   joined, an internal topic gets up to Kafka's default of three.
 
 use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
-use config::{BrokerConfig, InternalTopicsConfig};
+use config::{BrokerConfig, InternalTopicConfig, InternalTopicsConfig};
 use metadata::controller::check_topic_name;
 use net::request_context::RequestContext;
 use protocol::ErrorCode;
@@ -24,18 +26,53 @@ use protocol::generated::{CreateTopicsRequest, CreateTopicsResponse};
 use tracing::{info, warn};
 
 use crate::controller::ControllerChannel;
+use crate::metadata_cache::MetadataCache;
 use crate::topic_names::{CONSUMER_OFFSETS, SHARE_GROUP_STATE, TRANSACTION_STATE};
 
 /// The version of CreateTopics that is sent.
 const VERSION: i16 = 7;
 /// Clients may ask for any number of names.
 const REFUSALS_MAX: usize = 1000;
+/// Kafka's default for all internal topics.
+const INTERNAL_REPLICATION_FACTOR: i16 = 3;
+
+/// The keys that set the replication of an internal topic.
+struct InternalKeys {
+    topic: &'static str,
+    /// The feature that does not work without the topic.
+    needed_for: &'static str,
+    replication_factor: &'static str,
+    min_isr: Option<&'static str>,
+}
+
+const INTERNAL_KEYS: [InternalKeys; 3] = [
+    InternalKeys {
+        topic: CONSUMER_OFFSETS,
+        needed_for: "consumer groups",
+        replication_factor: "offsets.topic.replication.factor",
+        min_isr: None,
+    },
+    InternalKeys {
+        topic: TRANSACTION_STATE,
+        needed_for: "transactions",
+        replication_factor: "transaction.state.log.replication.factor",
+        min_isr: Some("transaction.state.log.min.isr"),
+    },
+    InternalKeys {
+        topic: SHARE_GROUP_STATE,
+        needed_for: "share groups",
+        replication_factor: "share.coordinator.state.topic.replication.factor",
+        min_isr: Some("share.coordinator.state.topic.min.isr"),
+    },
+];
 
 /// The configuration of topics that are created automatically.
 #[derive(Debug, Clone)]
 pub(crate) struct AutoTopicSettings {
     /// The brokers' own.
     pub internal: InternalTopicsConfig,
+    /// The internal topics whose replication factor is a preset, not the operator's choice.
+    pub with_preset_factor: Vec<&'static str>,
     /// `num.partitions` where this broker was given it; else -1, and the controller's counts.
     pub partition_count: i32,
     /// `default.replication.factor`, likewise.
@@ -48,6 +85,7 @@ pub(crate) struct AutoTopicSettings {
 pub(crate) struct AutoTopicCreation {
     settings: AutoTopicSettings,
     controller: ControllerChannel,
+    metadata: Arc<MetadataCache>,
     /// Topics that the controller was asked for and has not answered.
     under_way: Arc<Mutex<BTreeSet<String>>>,
     refusals: Arc<Refusals>,
@@ -75,8 +113,10 @@ impl From<&BrokerConfig> for AutoTopicSettings {
         let (has_count, has_factor) =
             (is_given("num.partitions"), is_given("default.replication.factor"));
         let topics = &config.topics;
+        let is_preset = |keys: &&InternalKeys| config.settings().is_preset(keys.replication_factor);
         Self {
             internal: config.internal_topics.clone(),
+            with_preset_factor: INTERNAL_KEYS.iter().filter(is_preset).map(|it| it.topic).collect(),
             partition_count: if has_count { topics.partition_count } else { -1 },
             replication_factor: if has_factor { topics.replication_factor } else { -1 },
             request_timeout_ms: i32::try_from(config.network.request_timeout_ms)
@@ -87,8 +127,13 @@ impl From<&BrokerConfig> for AutoTopicSettings {
 
 impl AutoTopicCreation {
     /// Asks through `controller`.
-    pub(crate) fn new(settings: AutoTopicSettings, controller: ControllerChannel) -> Self {
-        Self { settings, controller, under_way: Arc::default(), refusals: Arc::default() }
+    pub(crate) fn new(
+        settings: AutoTopicSettings,
+        controller: ControllerChannel,
+        metadata: &Arc<MetadataCache>,
+    ) -> Self {
+        let metadata = Arc::clone(metadata);
+        Self { settings, controller, metadata, under_way: Arc::default(), refusals: Arc::default() }
     }
 
     /// Begins to create topics in the name of a client, and does not wait for it. Topics that are
@@ -172,7 +217,7 @@ impl AutoTopicCreation {
                 let replicas =
                     replicas.map(|count| config("min.insync.replicas", count.to_string()));
                 let configs = configs.into_iter().chain([segment_bytes]).chain(replicas);
-                (own.partition_count, own.replication_factor, configs.collect())
+                (own.partition_count, self.replication_factor(name, own), configs.collect())
             }
             None => (settings.partition_count, settings.replication_factor, Vec::new()),
         };
@@ -183,6 +228,15 @@ impl AutoTopicCreation {
             configs,
             ..CreatableTopic::default()
         }
+    }
+
+    fn replication_factor(&self, name: &str, topic: &InternalTopicConfig) -> i16 {
+        if !self.settings.with_preset_factor.contains(&name) {
+            return topic.replication_factor;
+        }
+        let broker_count = self.metadata.current().image.cluster().alive_brokers().count();
+        let broker_count = i16::try_from(broker_count).unwrap_or(i16::MAX);
+        broker_count.min(INTERNAL_REPLICATION_FACTOR).max(topic.replication_factor)
     }
 }
 
@@ -215,10 +269,10 @@ impl Refusals {
         }
         match refusal {
             Some(Refusal { error_code, message }) => {
-                let message = message.as_deref();
-                warn!(name, ?error_code, message, "topic cannot be created; it is tried again");
+                let (message, advice) = (message.as_deref(), advice(name, error_code));
+                warn!(name, ?error_code, message, "topic cannot be created; retrying{advice}");
             }
-            None => info!(name, "topic is created after all"),
+            None => info!(name, "topic was created after earlier failures"),
         }
     }
 
@@ -232,6 +286,22 @@ impl Refusals {
         }
         refusals.insert(name.to_owned(), refusal.clone()).as_ref() != Some(refusal)
     }
+}
+
+/// The end of the log message about a topic that cannot be created: the keys to change, if any.
+fn advice(name: &str, error_code: ErrorCode) -> String {
+    if error_code != ErrorCode::INVALID_REPLICATION_FACTOR {
+        return String::new();
+    }
+    let Some(keys) = INTERNAL_KEYS.iter().find(|keys| keys.topic == name) else {
+        return "; start more brokers, or lower default.replication.factor".to_owned();
+    };
+    let InternalKeys { needed_for, replication_factor, min_isr, .. } = keys;
+    let min_isr = min_isr.map(|key| format!(" and {key}=1")).unwrap_or_default();
+    format!(
+        "; {needed_for} do not work until then: start more brokers, or on a single node set \
+         {replication_factor}=1{min_isr} and restart it"
+    )
 }
 
 fn config(
@@ -264,139 +334,4 @@ impl fmt::Debug for AutoTopicCreation {
 }
 
 #[cfg(test)]
-mod tests {
-    use super::*;
-    use crate::testing::control_plane::{ControlPlane, formatted_disk};
-    use metadata::image::ConfigResource;
-    use std::path::Path;
-
-    fn creation(plane: &ControlPlane) -> AutoTopicCreation {
-        let config = BrokerConfig::standalone(Path::new("/data")).unwrap();
-        let settings = AutoTopicSettings { partition_count: 3, ..AutoTopicSettings::from(&config) };
-        AutoTopicCreation::new(settings, plane.channel())
-    }
-
-    /// Lets what is under way end.
-    async fn wait_until_ended(creation: &AutoTopicCreation) {
-        for _ in 0..1000 {
-            if lock(&creation.under_way).is_empty() {
-                return;
-            }
-            tokio::task::yield_now().await;
-        }
-        panic!("topics are under way for ever: {creation:?}");
-    }
-
-    #[tokio::test(start_paused = true)]
-    async fn what_a_broker_was_not_given_the_controller_chooses() {
-        let config = BrokerConfig::standalone(Path::new("/data")).unwrap();
-        let settings = AutoTopicSettings::from(&config);
-        assert_eq!((settings.partition_count, settings.replication_factor), (-1, -1));
-        let plane = ControlPlane::start(&formatted_disk().await).await;
-        let broker = plane.running_broker().await;
-        let creation = AutoTopicCreation::new(settings, plane.channel());
-        creation.begin(None, ["t"]);
-        wait_until_ended(&creation).await;
-        let published = plane.published().await;
-        let topic = published.image.topics().by_name("t").unwrap();
-        assert_eq!((topic.partitions.len(), &topic.partitions[&0].replicas[..]), (1, &[1][..]));
-        drop(broker);
-    }
-
-    #[tokio::test(start_paused = true)]
-    async fn the_topic_of_the_groups_is_created_as_kafka_does() {
-        let plane = ControlPlane::start(&formatted_disk().await).await;
-        let broker = plane.running_broker().await;
-        let creation = creation(&plane);
-        creation.begin_internal(CONSUMER_OFFSETS);
-        creation.begin_internal(CONSUMER_OFFSETS);
-        assert_eq!(lock(&creation.under_way).len(), 1);
-        wait_until_ended(&creation).await;
-        // A broker that does not know of it yet does no harm.
-        creation.begin_internal(CONSUMER_OFFSETS);
-        wait_until_ended(&creation).await;
-        let published = plane.published().await;
-        let topic = published.image.topics().by_name(CONSUMER_OFFSETS).unwrap();
-        assert_eq!(topic.partitions.len(), 50);
-        let resource = ConfigResource::topic(CONSUMER_OFFSETS);
-        let value = |key| published.image.configs().value(&resource, key);
-        assert_eq!(value("cleanup.policy"), Some("compact"));
-        assert_eq!(value("compression.type"), Some("producer"));
-        assert_eq!(value("segment.bytes"), Some("104857600"));
-        drop(broker);
-    }
-
-    #[tokio::test(start_paused = true)]
-    async fn the_topics_of_other_coordinators_are_created_as_kafka_does_whoever_asks() {
-        let plane = ControlPlane::start(&formatted_disk().await).await;
-        let broker = plane.running_broker().await;
-        let creation = creation(&plane);
-        creation.begin(None, [TRANSACTION_STATE, SHARE_GROUP_STATE]);
-        wait_until_ended(&creation).await;
-        let published = plane.published().await;
-        let image = &published.image;
-        for (topic, key, expected) in [
-            (TRANSACTION_STATE, "cleanup.policy", "compact"),
-            (TRANSACTION_STATE, "compression.type", "uncompressed"),
-            (TRANSACTION_STATE, "unclean.leader.election.enable", "false"),
-            (TRANSACTION_STATE, "min.insync.replicas", "1"),
-            (TRANSACTION_STATE, "segment.bytes", "104857600"),
-            (SHARE_GROUP_STATE, "cleanup.policy", "delete"),
-            (SHARE_GROUP_STATE, "compression.type", "producer"),
-            (SHARE_GROUP_STATE, "retention.ms", "-1"),
-            (SHARE_GROUP_STATE, "min.insync.replicas", "1"),
-            (SHARE_GROUP_STATE, "segment.bytes", "104857600"),
-        ] {
-            let partitions = &image.topics().by_name(topic).unwrap().partitions;
-            assert_eq!(partitions.len(), 50, "{topic}");
-            let value = image.configs().value(&ConfigResource::topic(topic), key);
-            assert_eq!(value, Some(expected), "{topic} {key}");
-        }
-        drop(broker);
-    }
-
-    #[test]
-    fn a_topic_that_cannot_be_created_is_news_once() {
-        let refusals = Refusals::default();
-        let refusal = |error_code| Refusal { error_code, message: None };
-        let few = refusal(ErrorCode::INVALID_REPLICATION_FACTOR);
-        let check = |name: &str, refusal: Option<&Refusal>, expected: bool| {
-            assert_eq!(refusals.is_news(name, refusal), expected, "{name} {refusal:?}");
-        };
-        check(CONSUMER_OFFSETS, None, false);
-        check(CONSUMER_OFFSETS, Some(&few), true);
-        check(CONSUMER_OFFSETS, Some(&few), false);
-        check("t", Some(&few), true);
-        check(CONSUMER_OFFSETS, Some(&refusal(ErrorCode::NOT_CONTROLLER)), true);
-        check(CONSUMER_OFFSETS, None, true);
-        check(CONSUMER_OFFSETS, None, false);
-        check("t", Some(&few), false);
-        for index in 0..2 * REFUSALS_MAX {
-            check(&format!("t{index}"), Some(&few), true);
-        }
-        assert!(refusals.0.lock().unwrap().len() <= REFUSALS_MAX);
-    }
-
-    #[tokio::test(start_paused = true)]
-    async fn topics_without_a_possible_name_or_enough_brokers_are_given_up() {
-        let plane = ControlPlane::start(&formatted_disk().await).await;
-        let creation = creation(&plane);
-        creation.begin(None, ["a b", "."]);
-        assert!(lock(&creation.under_way).is_empty());
-        // No broker has registered.
-        creation.begin(None, ["orphan"]);
-        wait_until_ended(&creation).await;
-        let published = plane.published().await;
-        assert!(published.image.topics().by_name("orphan").is_none());
-        let refused = || creation.refusals.0.lock().unwrap().keys().cloned().collect::<Vec<_>>();
-        assert_eq!(refused(), ["orphan"]);
-        let broker = plane.running_broker().await;
-        creation.begin(None, ["orphan", "other"]);
-        wait_until_ended(&creation).await;
-        let published = plane.published().await;
-        let topic = published.image.topics().by_name("orphan").unwrap();
-        assert_eq!(topic.partitions.len(), 3);
-        assert!(refused().is_empty());
-        drop(broker);
-    }
-}
+mod tests;

@@ -73,6 +73,7 @@ impl BrokerConfig {
         let (settings, mut warnings) = Settings::collect(sources)?;
         let config = Self::from_settings(settings).map_err(|error| explained(error, &warnings))?;
         config.replication.warn(&mut warnings);
+        warnings.extend(config.node.literal_paths().map(ConfigWarning::LiteralPath));
         Ok((config, warnings))
     }
 

@@ -15,6 +15,7 @@ use crate::keys::{
     base_name, broker_key, broker_keys, client_metrics_keys, dynamic_broker_key, group_keys,
     group_synonym, same_meaning, topic_keys, topic_synonyms,
 };
+use crate::replication::SESSION_TIMEOUT;
 use crate::settings::{Settings, known_key};
 use crate::topic::default_topic_value;
 use crate::value::Value;
@@ -101,6 +102,11 @@ impl DynamicConfig {
         for (name, text) in effective.all() {
             let entry = || self.broker_entry(name, Some(text.to_owned()));
             entries.entry(name).or_insert_with(entry);
+        }
+        // Its default adapts to the heartbeat interval.
+        if let Some(entry) = entries.get_mut(SESSION_TIMEOUT) {
+            entry.value =
+                Some(self.config().replication.effective_session_timeout_ms().to_string());
         }
         entries.into_values().collect()
     }

@@ -29,6 +29,7 @@ const SCRIPT_VARIABLES: &[&str] = &[
     "GC_LOG_OPTS",
     "HEAP_OPTS",
     "HOME",
+    "INITIAL_CONTROLLERS",
     "JMX_HOSTNAME",
     "JMX_OPTS",
     "JMX_PORT",
@@ -62,6 +63,12 @@ pub(super) fn recognise(variable: &str) -> Variable {
         return Variable::Foreign;
     }
     Variable::Unknown(spelt_out(rest))
+}
+
+/// Whether Kubernetes has set this variable for a service such as `kafka-headless`.
+pub(super) fn is_service_link(variable: &str, value: &str) -> bool {
+    ["_SERVICE_HOST", "_SERVICE_PORT"].iter().any(|part| variable.contains(part))
+        || variable.contains("_PORT") && (variable.contains("_TCP") || value.starts_with("tcp://"))
 }
 
 fn known_key(rest: &str) -> Option<String> {

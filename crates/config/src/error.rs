@@ -3,6 +3,7 @@
 use thiserror::Error;
 
 use crate::key::Reason;
+use crate::literal_path::LiteralPath;
 
 /// An error for which a configuration or a change of one is refused.
 ///
@@ -33,6 +34,13 @@ pub enum ConfigError {
         /// The key, or the listener that asks for it.
         key: String,
     },
+    /// An environment variable that asks for security and does not apply beside a file.
+    #[error(
+        "environment variable {variable} asks for security, but KAFKA_ variables are ignored \
+         beside a configuration file, so the node would start unsecured; security is not \
+         implemented yet: unset the variable to start without it"
+    )]
+    SecurityIgnored { variable: String },
     /// A file that is for Apache Kafka with ZooKeeper.
     #[error(
         "zookeeper.connect is set and process.roles is not: the file is for Apache Kafka with \
@@ -108,11 +116,7 @@ pub enum ConfigWarning {
         setting: String,
     },
     /// Listeners made of `advertised.listeners`.
-    #[error(
-        "configuration listeners is not set, and advertised.listeners is: listening on all \
-         addresses of this machine for clients, and for the controller on this machine only, with \
-         listeners={listeners}"
-    )]
+    #[error("listeners is not set: listening on the advertised ports with listeners={listeners}")]
     ListensAsAdvertised {
         /// The value of `listeners`.
         listeners: String,
@@ -125,6 +129,15 @@ pub enum ConfigWarning {
         /// The value of `listeners`.
         listeners: String,
     },
+    /// An environment for Kafka with ZooKeeper, which cannot name the other nodes.
+    #[error(
+        "zookeeper.connect is set and controller.quorum.voters is not: this node forms a cluster \
+         of its own; set controller.quorum.voters on every node to form one cluster of several"
+    )]
+    OwnCluster,
+    /// A directory name that looks like shell syntax.
+    #[error(transparent)]
+    LiteralPath(LiteralPath),
     /// The key changes nothing here.
     #[error("configuration {key} has no meaning here: {}", .reason.text())]
     WithoutMeaning { key: String, reason: Reason },

@@ -20,6 +20,7 @@
 
 mod broker;
 mod change;
+mod client_keys;
 mod client_metrics;
 mod coordinators;
 mod describe;
@@ -28,9 +29,11 @@ mod endpoint;
 mod environment;
 mod error;
 mod group;
+mod ignored_security;
 mod key;
 mod keys;
 mod listeners;
+mod literal_path;
 mod logs;
 mod nearest;
 mod network;
@@ -55,6 +58,7 @@ mod voters;
 
 pub use broker::{BrokerConfig, TopicsConfig};
 pub use change::ConfigChange;
+pub use client_keys::unknown_topic_key_message;
 pub use client_metrics::ClientTelemetrySettings;
 pub use coordinators::{
     ConsumerGroupsConfig, GroupsConfig, InternalTopicConfig, InternalTopicsConfig,
@@ -67,6 +71,7 @@ pub use error::{ConfigError, ConfigWarning};
 pub use key::{ConfigKey, DefaultValue, Kind, Reason, Support, UpdateMode, Valid};
 pub use keys::{broker_keys, client_metrics_keys, group_keys, topic_keys};
 pub use listeners::{Listener, ListenersConfig};
+pub use literal_path::LiteralPath;
 pub use logs::{CompactionSettings, LogsConfig};
 pub use nearest::nearest;
 pub use network::{ListenerAllowance, MetricsConfig, NetworkConfig};

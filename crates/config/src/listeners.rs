@@ -258,6 +258,11 @@ impl SecurityProtocol {
     }
 }
 
+/// Whether this is the name of a protocol with TLS or SASL.
+pub(super) fn is_secured_protocol(name: &str) -> bool {
+    SecurityProtocol::from_name(name).is_some_and(|it| it != SecurityProtocol::Plaintext)
+}
+
 /// The security protocol of each listener. Without a map of the user's, the controller's listeners
 /// speak
 /// `PLAINTEXT`, unless a listener is named after another protocol.
@@ -285,12 +290,8 @@ fn protocol_map(
         return Ok(map);
     }
     let of_listener = |text: &String| text.split(':').next().unwrap_or_default().to_uppercase();
-    let is_secured = |name: &str| {
-        let protocol = SecurityProtocol::from_name(name);
-        protocol.is_some_and(|protocol| protocol != SecurityProtocol::Plaintext)
-    };
     let names = controller_names.iter().cloned();
-    if !names.chain(listeners.iter().map(of_listener)).any(|name| is_secured(&name)) {
+    if !names.chain(listeners.iter().map(of_listener)).any(|name| is_secured_protocol(&name)) {
         for name in controller_names {
             map.insert(name.clone(), SecurityProtocol::Plaintext);
         }

@@ -13,8 +13,8 @@ use crate::settings::Settings;
 pub struct NetworkConfig {
     /// `socket.send.buffer.bytes`; `None` leaves it to the system.
     pub send_buffer_bytes: Option<u32>,
-    /// `socket.receive.buffer.bytes`; `None` leaves it to the system, also where it is not set:
-    /// Kafka's default keeps the system from widening the buffer for a fast producer.
+    /// `socket.receive.buffer.bytes`; `None`, the default, leaves it to the system: Kafka's
+    /// default keeps the system from widening the buffer for a fast producer.
     pub receive_buffer_bytes: Option<u32>,
     /// `socket.request.max.bytes`.
     pub request_bytes_max: u32,
@@ -72,7 +72,7 @@ impl NetworkConfig {
         let queued_bytes: i64 = settings.number("queued.max.request.bytes")?;
         let config = Self {
             send_buffer_bytes: settings.limit("socket.send.buffer.bytes")?,
-            receive_buffer_bytes: limit_if_set(settings, "socket.receive.buffer.bytes")?,
+            receive_buffer_bytes: settings.limit("socket.receive.buffer.bytes")?,
             request_bytes_max: settings.number("socket.request.max.bytes")?,
             listen_backlog_size: limit_if_set(settings, "socket.listen.backlog.size")?,
             connections_max: settings.number(CONNECTIONS)?,

@@ -5,6 +5,7 @@ use std::path::{Path, PathBuf};
 use protocol::ids::BrokerId;
 
 use crate::error::ConfigError;
+use crate::literal_path::LiteralPath;
 use crate::settings::Settings;
 
 /// The node's id, roles and directories.
@@ -40,6 +41,12 @@ impl NodeConfig {
         for path in of_partitions.chain([&mut self.metadata_log_dir]) {
             *path = working_directory.join(&*path);
         }
+    }
+
+    /// The directories whose names look like shell syntax.
+    pub fn literal_paths(&self) -> impl Iterator<Item = LiteralPath> {
+        let separate = Some(&self.metadata_log_dir).filter(|path| !self.log_dirs.contains(path));
+        self.log_dirs.iter().chain(separate).filter_map(|path| LiteralPath::find(path))
     }
 
     pub(super) fn new(settings: &Settings) -> Result<Self, ConfigError> {

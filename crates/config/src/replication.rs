@@ -6,18 +6,17 @@ use crate::settings::Settings;
 /// Replicas and the life of brokers.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct ReplicationConfig {
-    /// `replica.lag.time.max.ms`; 10 s while it is not set.
+    /// `replica.lag.time.max.ms`.
     pub lag_ms_max: u64,
     pub fetching: FetchingConfig,
     pub replica_selector: ReplicaSelector,
     /// `replica.high.watermark.checkpoint.interval.ms`.
     pub high_watermark_checkpoint_interval_ms: u64,
-    /// `broker.heartbeat.interval.ms`; 0.5 s while it is not set.
+    /// `broker.heartbeat.interval.ms`.
     pub heartbeat_interval_ms: u64,
-    /// `broker.session.timeout.ms`.
+    /// `broker.session.timeout.ms`; if it is not set, the upper limit of the adaptive timeout.
     pub session_timeout_ms: u64,
-    /// The shortest time after which a broker that misses heartbeats is given up; none while a
-    /// session timeout is set, which counts alone then.
+    /// The lower limit of the adaptive session timeout; none if `broker.session.timeout.ms` is set.
     pub silence_ms_min: Option<u64>,
     /// `initial.broker.registration.timeout.ms`.
     pub registration_timeout_ms: u64,
@@ -60,40 +59,28 @@ pub struct FetchingConfig {
     pub timeout_ms: u64,
 }
 
-/// The longest time for which a follower that lives and does not fetch holds up acknowledgements.
-/// Kafka waits three times as long unless it is told otherwise.
-const LAG_MS_MAX: u64 = 10_000;
 const LAG: &str = "replica.lag.time.max.ms";
-/// Kafka's is 2 seconds; the sooner a silent broker is missed, the sooner others lead.
-const HEARTBEAT_INTERVAL_MS: u64 = 500;
-const SILENCE_MS_MIN: u64 = 2000;
-const SESSION_TIMEOUT: &str = "broker.session.timeout.ms";
-
-/// The value of a key, or another one than Kafka's default while the key is not set.
-fn given_or(settings: &Settings, key: &'static str, default: u64) -> Result<u64, ConfigError> {
-    match settings.given(key) {
-        Some(_) => settings.number(key),
-        None => Ok(default),
-    }
-}
+pub(super) const SESSION_TIMEOUT: &str = "broker.session.timeout.ms";
+/// The upper limit of a session timeout that adapts to the heartbeats: Kafka's default.
+const ADAPTIVE_SESSION_MS_MAX: u64 = 9000;
+/// The number of missed heartbeats that ends an adaptive session.
+const MISSED_BEATS: u64 = 4;
 
 impl ReplicationConfig {
     pub(super) fn new(settings: &Settings) -> Result<Self, ConfigError> {
         let checkpoint_interval = "replica.high.watermark.checkpoint.interval.ms";
         let balance_interval: u64 = settings.number("leader.imbalance.check.interval.seconds")?;
         let balances_leaders = settings.boolean("auto.leader.rebalance.enable")?;
+        let session_ms = settings.number(SESSION_TIMEOUT)?;
+        let is_adaptive = settings.given(SESSION_TIMEOUT).is_none();
         let config = Self {
-            lag_ms_max: given_or(settings, LAG, LAG_MS_MAX)?,
+            lag_ms_max: settings.number(LAG)?,
             fetching: FetchingConfig::new(settings)?,
             replica_selector: ReplicaSelector::new(settings.text("replica.selector.class")?),
             high_watermark_checkpoint_interval_ms: settings.number(checkpoint_interval)?,
-            heartbeat_interval_ms: given_or(
-                settings,
-                "broker.heartbeat.interval.ms",
-                HEARTBEAT_INTERVAL_MS,
-            )?,
-            session_timeout_ms: settings.number(SESSION_TIMEOUT)?,
-            silence_ms_min: settings.given(SESSION_TIMEOUT).is_none().then_some(SILENCE_MS_MIN),
+            heartbeat_interval_ms: settings.number("broker.heartbeat.interval.ms")?,
+            session_timeout_ms: if is_adaptive { ADAPTIVE_SESSION_MS_MAX } else { session_ms },
+            silence_ms_min: is_adaptive.then_some(session_ms),
             registration_timeout_ms: settings.number("initial.broker.registration.timeout.ms")?,
             log_directory_move_count: settings.limit("num.replica.alter.log.dirs.threads")?,
             controlled_shutdown: settings.boolean("controlled.shutdown.enable")?,
@@ -107,12 +94,21 @@ impl ReplicationConfig {
                         replica.fetch.wait.max.ms to prevent unnecessary socket timeouts";
             return Err(ConfigError::Conflict(text.to_owned()));
         }
-        if wait_ms > settings.number(LAG)? {
-            let text = "replica.fetch.wait.max.ms should always be less than or equal to \
-                        replica.lag.time.max.ms to prevent frequent changes in ISR";
-            return Err(ConfigError::Conflict(text.to_owned()));
+        if wait_ms > config.lag_ms_max {
+            return Err(ConfigError::Conflict(format!(
+                "replica.fetch.wait.max.ms should always be less than or equal to {LAG} to prevent \
+                 frequent changes in ISR ({wait_ms} ms and {} ms)",
+                config.lag_ms_max
+            )));
         }
         Ok(config)
+    }
+
+    /// The time after which a broker with this heartbeat interval is fenced if it falls silent.
+    pub(super) fn effective_session_timeout_ms(&self) -> u64 {
+        let missed_ms = self.heartbeat_interval_ms.saturating_mul(MISSED_BEATS);
+        let adaptive_ms = self.silence_ms_min.map(|min| missed_ms.max(min));
+        adaptive_ms.unwrap_or(u64::MAX).min(self.session_timeout_ms)
     }
 
     pub(super) fn warn(&self, warnings: &mut Vec<ConfigWarning>) {
@@ -122,12 +118,13 @@ impl ReplicationConfig {
                  consumers read from leaders"
             )));
         }
-        let (interval_ms, timeout_ms) = (self.heartbeat_interval_ms, self.session_timeout_ms);
+        let (interval_ms, timeout_ms) =
+            (self.heartbeat_interval_ms, self.effective_session_timeout_ms());
         if interval_ms.saturating_mul(2) > timeout_ms {
             warnings.push(ConfigWarning::Unwise(format!(
                 "broker.heartbeat.interval.ms ({interval_ms} ms) is more than half of \
-                 broker.session.timeout.ms ({timeout_ms} ms): one heartbeat that is lost fences \
-                 the broker"
+                 broker.session.timeout.ms ({timeout_ms} ms): one lost heartbeat fences the \
+                 broker"
             )));
         }
     }

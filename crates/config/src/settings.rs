@@ -6,17 +6,19 @@
 //! Invariants:
 //! - A key of the command line wins over the environment, that over the file. Over a file only
 //!   variables that begin with `KAFKA_CFG_` count: the others may be for applications, such as
-//!   `KAFKA_COMPRESSION_TYPE` for a producer, and Kafka's start script ignores them.
+//!   `KAFKA_COMPRESSION_TYPE` for a producer, and Kafka's start script ignores them. One
+//!   that asks for security is an error instead.
 //! - Values of passwords, of unknown keys, and what came from a provider are never shown.
 //!
 //! Departure from Kafka: a file may be UTF-8 or UTF-16 (Java reads ISO-8859-1 only).
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 use std::path::Path;
 
 use crate::environment::{self, Variable};
 use crate::error::{ConfigError, ConfigWarning};
+use crate::ignored_security::{self, IgnoredVariable};
 use crate::key::{ConfigKey, DefaultValue, Reason, Support};
 use crate::keys::{self, OF_LISTENERS, base_name, broker_key, broker_keys, names_elsewhere};
 use crate::nearest::nearest;
@@ -40,7 +42,10 @@ pub struct Sources<'a> {
 pub enum Base<'a> {
     /// The content of a `server.properties`.
     File(&'a [u8]),
-    /// No file: one node on this machine, with its data in this directory.
+    /// The content of a `server.properties` that is mounted into a container. All `KAFKA_`
+    /// variables override it, as in the apache/kafka image.
+    Mounted(&'a [u8]),
+    /// No file: presets, with the data in this directory.
     Standalone(&'a Path),
 }
 
@@ -50,6 +55,8 @@ pub struct Settings {
     values: BTreeMap<String, String>,
     /// The values with variables in them, as they were before a provider was asked.
     variables: BTreeMap<String, String>,
+    /// The keys that were filled in for a node without a file.
+    presets: BTreeSet<&'static str>,
 }
 
 impl Settings {
@@ -61,10 +68,10 @@ impl Settings {
     pub fn collect(sources: &Sources<'_>) -> Result<(Self, Vec<ConfigWarning>), ConfigError> {
         let mut warnings = Vec::new();
         let mut given = match sources.base {
-            Base::File(bytes) => parse_properties(bytes)?,
+            Base::File(bytes) | Base::Mounted(bytes) => parse_properties(bytes)?,
             Base::Standalone(_) => BTreeMap::new(),
         };
-        add_environment(&mut given, sources, &mut warnings);
+        let ignored = add_environment(&mut given, sources, &mut warnings);
         for text in sources.overrides {
             let Some((key, value)) = text.split_once('=') else {
                 let reason = "an override is key=value".to_owned();
@@ -72,6 +79,10 @@ impl Settings {
             };
             given.insert(key.trim().to_owned(), value.to_owned());
         }
+        if let Some(variable) = ignored_security::find(&given, &ignored) {
+            return Err(ConfigError::SecurityIgnored { variable: variable.to_owned() });
+        }
+        let mut presets = BTreeSet::new();
         if let Base::Standalone(directory) = sources.base {
             let is_one = |name: &&str| !name.contains(',');
             let Some(name) = directory.to_str().filter(is_one) else {
@@ -79,19 +90,19 @@ impl Settings {
                 let shown = directory.to_string_lossy();
                 return Err(ConfigError::value("log.dirs", &shown, reason));
             };
-            standalone::complete(&mut given, name, &mut warnings);
+            presets = standalone::complete(&mut given, name, &mut warnings);
         }
         if let Some(lines) = standalone::missing_in_zookeeper_file(&given) {
             return Err(ConfigError::OfZookeeper { lines });
         }
         let variables = providers::resolve(&mut given, sources.environment)?;
-        let settings = Self { values: given, variables };
+        let settings = Self { values: given, variables, presets };
         settings.warn(&mut warnings);
         Ok((settings, warnings))
     }
 
     pub(super) fn new(values: BTreeMap<String, String>) -> Self {
-        Self { values, variables: BTreeMap::new() }
+        Self { values, ..Self::default() }
     }
 
     /// Sets one key, in place of what has the same meaning in other units.
@@ -106,6 +117,11 @@ impl Settings {
     /// The text of a key that is set.
     pub fn given(&self, name: &str) -> Option<&str> {
         self.values.get(name).map(String::as_str)
+    }
+
+    /// Whether the value of a key is a preset for a node without a file, not the operator's choice.
+    pub fn is_preset(&self, name: &str) -> bool {
+        self.presets.contains(name)
     }
 
     /// All that was set. Values may be secrets.
@@ -271,6 +287,7 @@ impl fmt::Debug for Base<'_> {
         match self {
             // A file can hold passwords.
             Self::File(bytes) => write!(formatter, "File({} bytes)", bytes.len()),
+            Self::Mounted(bytes) => write!(formatter, "Mounted({} bytes)", bytes.len()),
             Self::Standalone(directory) => write!(formatter, "Standalone({})", directory.display()),
         }
     }
@@ -289,7 +306,7 @@ pub(super) fn known_key(name: &str) -> Option<&'static ConfigKey> {
 }
 
 /// Whether a value that nothing here carries out differs from doing nothing.
-fn asks_for_something(key: &ConfigKey, value: &Value) -> bool {
+pub(super) fn asks_for_something(key: &ConfigKey, value: &Value) -> bool {
     let is_empty = match value {
         Value::Text(text) => text.is_empty(),
         Value::List(parts) => parts.is_empty(),
@@ -299,16 +316,16 @@ fn asks_for_something(key: &ConfigKey, value: &Value) -> bool {
     !is_empty && Value::default_of(key).as_ref() != Some(value)
 }
 
-/// Puts the keys that environment variables name over the others.
-fn add_environment(
+/// Applies the environment variables, and returns those that a file takes precedence over.
+fn add_environment<'a>(
     given: &mut BTreeMap<String, String>,
-    sources: &Sources<'_>,
+    sources: &Sources<'a>,
     warnings: &mut Vec<ConfigWarning>,
-) {
+) -> Vec<IgnoredVariable<'a>> {
     let has_file = matches!(sources.base, Base::File(_));
     let mut environment: Vec<_> = sources.environment.iter().collect();
     environment.sort_unstable();
-    let mut effective = Vec::new();
+    let (mut effective, mut ignored) = (Vec::new(), Vec::new());
     for (variable, value) in environment {
         let overrides = !has_file || variable.starts_with(environment::EXPLICIT_PREFIX);
         match environment::recognise(variable) {
@@ -327,8 +344,11 @@ fn add_environment(
                 if overrides {
                     effective.push(&**variable);
                     given.insert(key, value.clone());
+                } else if given.get(&key) != Some(value) {
+                    ignored.push(IgnoredVariable { name: variable, key, value });
                 }
             }
+            Variable::Unknown(_) if environment::is_service_link(variable, value) => {}
             Variable::Unknown(key) if overrides => warnings.push(ConfigWarning::UnknownVariable {
                 variable: variable.clone(),
                 nearest: nearest_key(&key),
@@ -340,6 +360,7 @@ fn add_environment(
         let variables = effective.join(", ");
         warnings.push(ConfigWarning::FromEnvironment { variables });
     }
+    ignored
 }
 
 /// `name=value` for a message, with the value hidden if it may be a secret.

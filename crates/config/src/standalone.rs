@@ -1,10 +1,12 @@
-//! The configuration of one node on one machine: Kafka's own `server.properties` for that, fitted
-//! to the keys that are given. So the environment of containers that was written for Apache Kafka
-//! with ZooKeeper starts a node.
+//! Presets for a node without a configuration file, fitted to the keys that are set.
+//!
+//! A single node gets the values of Kafka's own `server.properties`, so an environment that was
+//! written for Kafka with ZooKeeper also starts one. A member of a larger cluster keeps Kafka's
+//! defaults, as in the apache/kafka image: three replicas for internal topics, and no `node.id`.
 //!
 //! Not the job of this module: formatting the log directories.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use crate::error::ConfigWarning;
 
@@ -16,22 +18,30 @@ const ADVERTISED: &str = "advertised.listeners";
 const CONTROLLER_NAMES: &str = "controller.listener.names";
 const PROTOCOLS: &str = "listener.security.protocol.map";
 const BOOTSTRAP_SERVERS: &str = "controller.quorum.bootstrap.servers";
+const VOTERS: &str = "controller.quorum.voters";
+const NODE_ID: &str = "node.id";
 /// The name of the controller's listener unless one is given.
 const CONTROLLER: &str = "CONTROLLER";
 /// The port of the controller, or the first free one behind it.
 const CONTROLLER_PORT: u16 = 9093;
 
 /// Keys that say the same in two ways: when one of them is set, the other's preset gives way.
-const ALTERNATIVES: &[[&str; 2]] = &[
-    ["log.dirs", "log.dir"],
-    ["node.id", "broker.id"],
-    [BOOTSTRAP_SERVERS, "controller.quorum.voters"],
+const ALTERNATIVES: &[[&str; 2]] =
+    &[["log.dirs", "log.dir"], [NODE_ID, "broker.id"], [BOOTSTRAP_SERVERS, VOTERS]];
+
+const SINGLE_NODE_PRESETS: &[(&str, &str)] = &[
+    ("group.initial.rebalance.delay.ms", "0"),
+    ("offsets.topic.replication.factor", "1"),
+    ("share.coordinator.state.topic.min.isr", "1"),
+    ("share.coordinator.state.topic.replication.factor", "1"),
+    ("transaction.state.log.min.isr", "1"),
+    ("transaction.state.log.replication.factor", "1"),
 ];
 
 /// Keys without which a file of Apache Kafka with ZooKeeper starts no node.
 const MISSING_IN_ZOOKEEPER_FILES: &[&str] = &[
     ROLES,
-    "node.id",
+    NODE_ID,
     CONTROLLER_NAMES,
     LISTENERS,
     PROTOCOLS,
@@ -39,8 +49,19 @@ const MISSING_IN_ZOOKEEPER_FILES: &[&str] = &[
     "offsets.topic.replication.factor",
 ];
 
-/// Adds what one node needs to the keys that are given; its data is in `directory`.
-pub(super) fn complete(given: &mut Given, directory: &str, warnings: &mut Vec<ConfigWarning>) {
+/// Adds the keys that the node needs, with its data in `directory`, and returns their names.
+pub(super) fn complete(
+    given: &mut Given,
+    directory: &str,
+    warnings: &mut Vec<ConfigWarning>,
+) -> BTreeSet<&'static str> {
+    // Templates leave these empty where they do not apply.
+    let may_be_blank = [LISTENERS, ADVERTISED, VOTERS, BOOTSTRAP_SERVERS];
+    given.retain(|key, value| !may_be_blank.contains(&&**key) || !value.trim().is_empty());
+    if given.contains_key("zookeeper.connect") && !has_quorum(given) {
+        warnings.push(ConfigWarning::OwnCluster);
+    }
+    let mut presets = BTreeSet::new();
     for (key, value) in missing(given, directory) {
         if key == LISTENERS {
             let listeners = value.clone();
@@ -51,7 +72,9 @@ pub(super) fn complete(given: &mut Given, directory: &str, warnings: &mut Vec<Co
             }
         }
         given.insert(key.to_owned(), value);
+        presets.insert(key);
     }
+    presets
 }
 
 /// The lines that have a file of Apache Kafka with ZooKeeper start one node; none if it is no such
@@ -68,22 +91,18 @@ pub(super) fn missing_in_zookeeper_file(given: &Given) -> Option<String> {
 /// The keys that have to be set, or set in another way, with their values.
 fn missing(given: &Given, directory: &str) -> Vec<(&'static str, String)> {
     let (listeners, controller_port) = listeners(given);
-    let presets = [
-        (ROLES, "broker,controller"),
-        ("node.id", "1"),
-        (CONTROLLER_NAMES, CONTROLLER),
-        ("log.dirs", directory),
-        ("group.initial.rebalance.delay.ms", "0"),
-        ("offsets.topic.replication.factor", "1"),
-        ("share.coordinator.state.topic.min.isr", "1"),
-        ("share.coordinator.state.topic.replication.factor", "1"),
-        ("transaction.state.log.min.isr", "1"),
-        ("transaction.state.log.replication.factor", "1"),
-    ];
-    let presets = presets.map(|(key, value)| (key, value.to_owned()));
+    let mut presets =
+        vec![(ROLES, "broker,controller"), (CONTROLLER_NAMES, CONTROLLER), ("log.dirs", directory)];
+    if !has_remote_controllers(given) {
+        presets.push((NODE_ID, "1"));
+    }
+    if is_single_node(given) {
+        presets.extend(SINGLE_NODE_PRESETS);
+    }
     let bootstrap_servers = format!("127.0.0.1:{controller_port}");
     let mut missing: Vec<_> = presets
         .into_iter()
+        .map(|(key, value)| (key, value.to_owned()))
         .chain([(BOOTSTRAP_SERVERS, bootstrap_servers)])
         .filter(|(key, _)| {
             let mut alternatives = ALTERNATIVES.iter().filter(|pair| pair[0] == *key);
@@ -101,28 +120,64 @@ fn missing(given: &Given, directory: &str) -> Vec<(&'static str, String)> {
     missing
 }
 
-/// The listeners, with one for the controller, and its port. Without `listeners` they are those
-/// that are advertised, on all addresses of the machine, as in the images of Apache Kafka.
+/// Whether nothing suggests that the cluster has other nodes.
+fn is_single_node(given: &Given) -> bool {
+    let factor = given.get("default.replication.factor");
+    let factor = factor.and_then(|text| text.trim().parse::<i16>().ok());
+    let expects_brokers = has_quorum(given) && factor.is_some_and(|factor| factor > 1);
+    has_role(given, "controller") && !has_remote_controllers(given) && !expects_brokers
+}
+
+/// Whether the configured quorum has a controller other than this node.
+fn has_remote_controllers(given: &Given) -> bool {
+    let own_count = usize::from(has_role(given, "controller"));
+    [VOTERS, BOOTSTRAP_SERVERS].iter().any(|key| entries(given, key).count() > own_count)
+}
+
+fn has_quorum(given: &Given) -> bool {
+    given.contains_key(VOTERS) || given.contains_key(BOOTSTRAP_SERVERS)
+}
+
+fn has_role(given: &Given, role: &str) -> bool {
+    given.get(ROLES).is_none_or(|roles| roles.contains(role))
+}
+
+fn entries<'a>(given: &'a Given, key: &str) -> impl Iterator<Item = &'a str> + use<'a> {
+    let entries = given.get(key).into_iter().flat_map(|list| list.split(','));
+    entries.map(str::trim).filter(|entry| !entry.is_empty())
+}
+
+/// The port of this node in `controller.quorum.voters`.
+fn voter_port(given: &Given) -> Option<u16> {
+    let id = given.get(NODE_ID).or_else(|| given.get("broker.id"))?.trim();
+    let address = entries(given, VOTERS).find_map(|it| it.strip_prefix(id)?.strip_prefix('@'))?;
+    address.rsplit(':').next()?.parse().ok()
+}
+
+/// The listeners, with one for the controller, and its port. Without `listeners` they are the
+/// advertised ones on all addresses of the machine, as in the apache/kafka image.
 fn listeners(given: &Given) -> (String, u16) {
-    let names = given.get(CONTROLLER_NAMES);
-    let name = names.and_then(|names| names.split(',').next());
-    let name = name.map_or(CONTROLLER, str::trim);
+    let name = entries(given, CONTROLLER_NAMES).next().unwrap_or(CONTROLLER);
+    let is_local = !has_remote_controllers(given);
+    let host = if is_local { "127.0.0.1" } else { "" };
     let mut listeners = match (given.get(LISTENERS), given.get(ADVERTISED)) {
         (Some(listeners), _) => listeners.clone(),
         (None, Some(advertised)) => on_all_addresses(advertised),
-        (None, None) => "PLAINTEXT://127.0.0.1:9092".to_owned(),
+        (None, None) if has_role(given, "broker") => format!("PLAINTEXT://{host}:9092"),
+        (None, None) => String::new(),
     };
     let ports = ports(&listeners);
     if let Some(port) = ports.get(&name.to_uppercase()) {
         return (listeners, *port);
     }
     let is_free = |port: &u16| ports.values().all(|taken| taken != port);
-    let port = (CONTROLLER_PORT..).find(is_free).unwrap_or(CONTROLLER_PORT);
-    let is_controller = given.get(ROLES).is_none_or(|roles| roles.contains("controller"));
-    // Two keys that contradict each other are refused, not mended.
-    let is_explicit = given.contains_key(LISTENERS) && names.is_some();
-    if is_controller && !is_explicit {
-        listeners.push_str(&format!(",{name}://127.0.0.1:{port}"));
+    let port = voter_port(given).filter(|_| !is_local);
+    let port = port.or_else(|| (CONTROLLER_PORT..).find(is_free)).unwrap_or(CONTROLLER_PORT);
+    // Two keys that contradict each other are rejected, not corrected.
+    let is_explicit = given.contains_key(LISTENERS) && given.contains_key(CONTROLLER_NAMES);
+    if has_role(given, "controller") && !is_explicit {
+        let separator = if listeners.is_empty() { "" } else { "," };
+        listeners.push_str(&format!("{separator}{name}://{host}:{port}"));
     }
     (listeners, port)
 }

@@ -7,6 +7,7 @@ use std::collections::BTreeMap;
 use protocol::compression::{Codec, Compression};
 use storage::config::LogConfig;
 
+use crate::client_keys::unknown_topic_key_message;
 use crate::error::{ConfigError, ConfigWarning};
 use crate::key::ConfigKey;
 use crate::keys::{broker_key, topic_key, topic_keys, topic_synonyms};
@@ -84,7 +85,7 @@ impl TopicDefaults {
         let mut values = self.values.clone();
         for (name, text) in own {
             let Some(key) = topic_key(name) else {
-                return Err(ConfigError::Conflict(format!("Unknown topic config name: {name}")));
+                return Err(ConfigError::Conflict(unknown_topic_key_message(name)));
             };
             values.0.insert(key.name, Value::parse(key, text)?);
         }

@@ -114,8 +114,8 @@ pub struct LifeIsOver;
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Error)]
 pub(crate) enum ControlledShutdownError {
     #[error(
-        "no controller has answered for {session_timeout_ms} ms (broker.session.timeout.ms), after \
-         which the broker counts as dead anyway; going on without its consent"
+        "no controller has responded for {session_timeout_ms} ms, so the broker's session has \
+         expired; continuing without a controlled shutdown"
     )]
     Unanswered { session_timeout_ms: u128 },
     #[error("the controller did not let the broker go in time")]

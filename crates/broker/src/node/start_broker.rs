@@ -239,7 +239,11 @@ impl Starting {
             partitions: Arc::clone(partitions),
             groups,
             transactions,
-            topic_creation: AutoTopicCreation::new((&*self.config).into(), node.controller.clone()),
+            topic_creation: AutoTopicCreation::new(
+                (&*self.config).into(),
+                node.controller.clone(),
+                &self.metadata,
+            ),
             transaction_membership: TransactionMembership::new(
                 &self.config,
                 &self.environment,

@@ -64,7 +64,11 @@ pub(crate) fn broker(parts: BrokerParts) -> Broker {
         codecs: CodecPool::new(1),
         converted_bytes: ByteBudget::new(1 << 20),
         fetch_bytes_max: 1 << 20,
-        topic_creation: AutoTopicCreation::new((&config).into(), parts.controller.clone()),
+        topic_creation: AutoTopicCreation::new(
+            (&config).into(),
+            parts.controller.clone(),
+            &parts.metadata,
+        ),
         partitions: parts.partitions,
         groups: parts.groups,
         transactions: Arc::new(Transactions::new((&config).into(), &environment, &parts.metadata)),

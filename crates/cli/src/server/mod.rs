@@ -5,13 +5,16 @@
 mod addresses;
 mod arguments;
 mod background;
+mod bootstrap_servers;
+mod c_library;
 mod catching_up;
 pub(crate) mod cluster;
+mod container;
 mod control;
 mod descriptors;
+mod host_name;
 mod log_levels;
 mod logging;
-mod memory;
 mod occupants;
 mod panics;
 mod ports;

@@ -1,6 +1,9 @@
-//! A node that begins without a configuration file formats its directories itself, as
-//! `klamm storage format --standalone` does. The cluster gets the id that `CLUSTER_ID` names, as
-//! with the images of Apache Kafka, or a random one.
+//! A node that is started without a file argument formats its directories itself, as the
+//! apache/kafka image does: a container has no other opportunity.
+//!
+//! Invariants:
+//! - All nodes with a configured quorum get the same cluster id, with or without `CLUSTER_ID`.
+//! - A controller makes itself the only voter only if its configuration names no other controller.
 
 use std::path::Path;
 
@@ -8,29 +11,39 @@ use anyhow::{Context, Result, bail};
 use broker::node::NodeDirectories;
 use broker::random::Random;
 use config::BrokerConfig;
+use net::transport::Transport;
 use quorum::InitialVoters;
 use storage::directories::{LOCK_FILE, create_directory, read_meta_properties};
 use storage::disk::{Disk, DiskError, DiskErrorKind, DiskLock};
 
-use crate::tools::storage::{FormatPlan, InitialLevels, standalone};
+use super::bootstrap_servers::has_other_controllers;
+use super::container::variable;
+use crate::tools::storage::{
+    FormatPlan, InitialLevels, check_directory_names, listed_voters, standalone,
+};
 
 /// Environment variables for the id of a new cluster, of Apache Kafka's image and of others.
 const CLUSTER_IDS: [&str; 3] = ["CLUSTER_ID", "KAFKA_CLUSTER_ID", "KAFKA_KRAFT_CLUSTER_ID"];
+/// The id that the apache/kafka image uses without `CLUSTER_ID`.
+const DEFAULT_CLUSTER_ID: &str = "5L6g3nShT-eMCtK--X86sw";
+/// The variable for `--initial-controllers`, as in Bitnami's image.
+const INITIAL_CONTROLLERS: &str = "KAFKA_INITIAL_CONTROLLERS";
 
 /// Formats the directories unless that of the metadata log is formatted, and says whether it did.
 ///
 /// # Errors
-/// When another process uses the directory, the node is not one that may begin a cluster, or the
-/// disk fails.
+/// When another process uses the directory, the node's cluster or first voters are unknown, or
+/// the disk fails.
 pub(super) async fn format_if_new(
     disk: &dyn Disk,
+    transport: &dyn Transport,
     config: &BrokerConfig,
     variables: &[(String, String)],
     random: &Random,
     now_ms: i64,
 ) -> Result<bool> {
-    let wanted =
-        variables.iter().find(|(name, value)| CLUSTER_IDS.contains(&&**name) && !value.is_empty());
+    check_directory_names(config)?;
+    let wanted = CLUSTER_IDS.into_iter().find_map(|name| Some((name, variable(variables, name)?)));
     let directory = &config.node.metadata_log_dir;
     NodeDirectories::check_location(disk, config).await?;
     // Two nodes that begin at once must not both write.
@@ -43,22 +56,16 @@ pub(super) async fn format_if_new(
         }
         return Ok(false);
     }
-    if !config.node.roles.controller {
-        bail!(
-            "format log directory {}: a node that is no controller cannot begin a cluster; \
-             `klamm storage format` says which one it belongs to",
-            directory.display()
-        );
-    }
-    let voters = match config.quorum.voters.is_empty() {
-        true => standalone(config)?,
-        false => InitialVoters::Static,
+    let formatting = || format!("format log directory {}", directory.display());
+    let cluster_id = match wanted {
+        Some((_, id)) => id.to_owned(),
+        None => default_cluster_id(config, random).with_context(formatting)?,
     };
     let plan = FormatPlan {
         config,
-        cluster_id: wanted.map_or_else(|| random.uuid().to_string(), |(_, id)| id.clone()),
+        cluster_id,
         levels: InitialLevels::of_new_clusters(),
-        voters,
+        voters: initial_voters(transport, config, variables).await.with_context(formatting)?,
         ignore_formatted: false,
     };
     let formatted = quorum::format(disk, &plan.options(random, now_ms)?).await?;
@@ -75,6 +82,57 @@ pub(super) async fn format_if_new(
     Ok(true)
 }
 
+/// The cluster id of a node without `CLUSTER_ID`: random only if no other node can be meant to
+/// share it.
+fn default_cluster_id(config: &BrokerConfig, random: &Random) -> Result<String> {
+    if !config.settings().is_preset("controller.quorum.bootstrap.servers") {
+        tracing::info!("CLUSTER_ID is not set: using {DEFAULT_CLUSTER_ID}, as apache/kafka does");
+        return Ok(DEFAULT_CLUSTER_ID.to_owned());
+    }
+    if !config.node.roles.controller {
+        bail!(
+            "a node that is no controller needs the id of the cluster to join: set CLUSTER_ID to \
+             the output of `klamm cluster cluster-id --bootstrap-server HOST:PORT`"
+        );
+    }
+    Ok(random.uuid().to_string())
+}
+
+async fn initial_voters(
+    transport: &dyn Transport,
+    config: &BrokerConfig,
+    variables: &[(String, String)],
+) -> Result<InitialVoters> {
+    let quorum = &config.quorum;
+    let listed = variable(variables, INITIAL_CONTROLLERS);
+    if listed.is_some() && !quorum.voters.is_empty() {
+        bail!(
+            "{INITIAL_CONTROLLERS} cannot be combined with controller.quorum.voters; use \
+             controller.quorum.bootstrap.servers for a dynamic quorum"
+        );
+    }
+    if !quorum.voters.is_empty() || !config.node.roles.controller {
+        return Ok(InitialVoters::Static);
+    }
+    if let Some(text) = listed {
+        return listed_voters(config, text).context(INITIAL_CONTROLLERS);
+    }
+    if !has_other_controllers(transport, config).await {
+        return standalone(config);
+    }
+    if !quorum.joins {
+        bail!(
+            "controller.quorum.bootstrap.servers names other controllers, and the first voters are \
+             unknown; for a new cluster set KAFKA_CONTROLLER_QUORUM_VOTERS or \
+             {INITIAL_CONTROLLERS} on every node; to join a running one set \
+             KAFKA_CONTROLLER_QUORUM_AUTO_JOIN_ENABLE=true; for a single controller set \
+             KAFKA_CONTROLLER_QUORUM_BOOTSTRAP_SERVERS to its own advertised address"
+        );
+    }
+    // As `--no-initial-controllers`: the voters come from the leader's log.
+    Ok(InitialVoters::Static)
+}
+
 async fn lock(disk: &dyn Disk, directory: &Path) -> Result<Box<dyn DiskLock>> {
     create_directory(disk, directory).await?;
     let locked = disk.lock(&directory.join(LOCK_FILE)).await;
@@ -87,3 +145,6 @@ async fn lock(disk: &dyn Disk, directory: &Path) -> Result<Box<dyn DiskLock>> {
         locked => Ok(locked?),
     }
 }
+
+#[cfg(test)]
+mod tests;

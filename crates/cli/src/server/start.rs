@@ -13,8 +13,9 @@ use broker::environment::Environment;
 use broker::loggers::Loggers;
 use broker::node::{DirectoriesError, Node, NodeDirectories};
 use broker::random::Random;
-use config::{Base, BrokerConfig, HostPort, Listener, Sources};
+use config::{Base, BrokerConfig, Sources};
 use net::timers::Timers;
+use net::transport::Transport;
 use net::transport::tcp::{TcpOptions, TcpTransport};
 use quorum::METADATA_DIRECTORY;
 use storage::directories::ClaimError;
@@ -22,13 +23,13 @@ use storage::disk::{Disk, RealDisk};
 use tokio::runtime::Handle;
 
 use super::arguments::StartArguments;
+use super::bootstrap_servers::has_other_controllers;
 use super::log_levels::LogLevels;
 use super::runtimes::Runtimes;
-use super::{descriptors, logging, memory, panics, request_memory, standalone};
+use super::{
+    c_library, container, descriptors, host_name, logging, panics, request_memory, standalone,
+};
 use crate::shell::words::quote;
-
-/// Where the data of a node without a configuration file is.
-const DATA_DIRECTORY: &str = "klamm-data";
 
 /// A process that is fit for a node.
 #[derive(Debug)]
@@ -59,7 +60,7 @@ impl Process {
     pub(crate) fn begin(variables: &[(String, String)], is_log_json: bool) -> Result<Self> {
         panics::abort_at_panics();
         let log_levels = logging::install(variables, is_log_json)?;
-        memory::share_heaps();
+        c_library::share_heaps();
         Ok(Self {
             log_levels,
             runtimes: Runtimes::start().context("start runtimes")?,
@@ -82,7 +83,8 @@ impl Process {
         let invocation = Invocation {
             arguments,
             variables,
-            data_directory: Path::new(DATA_DIRECTORY),
+            data_directory: container::data_directory(variables, &working_directory),
+            mounted_file: Path::new(container::MOUNTED_FILE),
             working_directory: &working_directory,
         };
         let loggers = self.log_levels.clone();
@@ -109,14 +111,16 @@ pub(super) async fn check(
     let invocation = Invocation {
         arguments,
         variables,
-        data_directory: Path::new(DATA_DIRECTORY),
+        data_directory: container::data_directory(variables, directory),
+        mounted_file: Path::new(container::MOUNTED_FILE),
         working_directory: directory,
     };
     let written = invocation.load_config()?;
     let mut config = written.clone();
     config.node.place_directories(directory);
-    let checked = NodeDirectories::check(disk, &config).await;
-    checked.map_err(|error| refusal(error, &invocation, &written))?;
+    if let Err(error) = NodeDirectories::check(disk, &config).await {
+        return Err(refusal(error, &invocation, &written).await);
+    }
     Node::check_roles(disk, &config).await?;
     Ok(config)
 }
@@ -127,6 +131,8 @@ struct Invocation<'a> {
     variables: &'a [(String, String)],
     /// For a node without a file.
     data_directory: &'a Path,
+    /// Used if it exists and no file is named.
+    mounted_file: &'a Path,
     /// Relative paths of the configuration begin there.
     working_directory: &'a Path,
 }
@@ -147,27 +153,26 @@ async fn prepare(
     let config = invocation.load_config()?;
     let random = Random::from_system().context("seed the random source")?;
     let clock = Clock::system();
+    let transport = transport(&config);
     let is_new = match &invocation.arguments.file {
         Some(_) => false,
         None => {
             let now_ms = clock.now().wall_ms;
-            let variables = invocation.variables;
-            standalone::format_if_new(disk.as_ref(), &config, variables, &random, now_ms).await?
+            let (disk, variables) = (disk.as_ref(), invocation.variables);
+            standalone::format_if_new(disk, &transport, &config, variables, &random, now_ms).await?
         }
     };
-    let directories = NodeDirectories::claim(&disk, &config, &random).await;
-    let directories = directories.map_err(|error| refusal(error, invocation, &config))?;
-    let network = &config.network;
-    let transport = TcpTransport::new(TcpOptions {
-        send_buffer_bytes: network.send_buffer_bytes,
-        receive_buffer_bytes: network.receive_buffer_bytes,
-        listen_backlog_size: network.listen_backlog_size,
-    });
+    let directories = match NodeDirectories::claim(&disk, &config, &random).await {
+        Ok(directories) => directories,
+        Err(error) => return Err(refusal(error, invocation, &config).await),
+    };
+    let name =
+        host_name::advertised(&config.listeners, transport.host_name(), c_library::canonical_name);
     let environment = Environment {
         disk,
         connections_max: room.connections_max,
         request_bytes_max: room.request_bytes_max,
-        transport: Arc::new(transport),
+        transport: Arc::new(transport.with_host_name(name.await)),
         clock,
         random,
         timers: Timers::start(),
@@ -177,14 +182,27 @@ async fn prepare(
     Ok(Prepared { environment, config, directories, is_new })
 }
 
+fn transport(config: &BrokerConfig) -> TcpTransport {
+    let network = &config.network;
+    TcpTransport::new(TcpOptions {
+        send_buffer_bytes: network.send_buffer_bytes,
+        receive_buffer_bytes: network.receive_buffer_bytes,
+        listen_backlog_size: network.listen_backlog_size,
+    })
+}
+
 /// The error of a start whose log directories are refused.
-fn refusal(error: DirectoriesError, invocation: &Invocation<'_>, config: &BrokerConfig) -> Error {
-    name_format_command(error, invocation, config).context("prepare log directories")
+async fn refusal(
+    error: DirectoriesError,
+    invocation: &Invocation<'_>,
+    config: &BrokerConfig,
+) -> Error {
+    name_format_command(error, invocation, config).await.context("prepare log directories")
 }
 
 /// Adds to the error of a directory that is not formatted the command that formats it, from
 /// wherever it is run. The paths of `config` are those of the file.
-fn name_format_command(
+async fn name_format_command(
     error: DirectoriesError,
     invocation: &Invocation<'_>,
     config: &BrokerConfig,
@@ -200,7 +218,7 @@ fn name_format_command(
     let has_lost_meta =
         path == here.join(&node.metadata_log_dir) && path.join(METADATA_DIRECTORY).is_dir();
     let is_dynamic = node.roles.controller && config.quorum.voters.is_empty();
-    let joins = is_dynamic && has_other_controllers(config);
+    let joins = is_dynamic && has_other_controllers(&transport(config), config).await;
     let voters = match is_dynamic {
         true if joins => "--no-initial-controllers ",
         true => "--standalone ",
@@ -257,28 +275,22 @@ fn name_format_command(
     }
 }
 
-/// Whether the bootstrap servers are not this node alone: it must not begin a cluster of its own
-/// beside theirs.
-fn has_other_controllers(config: &BrokerConfig) -> bool {
-    let own = &config.listeners.controller_advertised;
-    let is_own = |server: &HostPort| {
-        let is_at = |it: &Listener| it.host.as_ref().is_none_or(|host| *host == server.host);
-        own.iter().any(|listener| listener.port == server.port && is_at(listener))
-    };
-    !config.quorum.bootstrap_servers.iter().all(is_own)
-}
-
 impl Invocation<'_> {
     /// Reads the configuration and logs what is odd about it.
     fn load_config(&self) -> Result<BrokerConfig> {
-        let file = self.arguments.file.as_deref();
+        let named = self.arguments.file.as_deref();
+        let file = named.or_else(|| Some(self.mounted_file).filter(|file| file.exists()));
         let shown = || match file {
             Some(file) => format!("read configuration {}", file.display()),
             None => "read configuration".to_owned(),
         };
         let content = file.map(fs::read).transpose().with_context(shown)?;
         let base = match &content {
-            Some(content) => Base::File(content),
+            Some(content) if named.is_some() => Base::File(content),
+            Some(content) => {
+                tracing::info!("using configuration {}", self.mounted_file.display());
+                Base::Mounted(content)
+            }
             None => Base::Standalone(self.data_directory),
         };
         let sources =

@@ -65,8 +65,9 @@ pub(super) const NETWORK_KEYS: &[ConfigKey] = keys! {
     "socket.listen.backlog.size", Int, Is("50"), AtLeast(1), ReadOnly, Used,
         "Maximum number of connections waiting to be accepted. If unset, the operating system's \
          limit applies.";
-    "socket.receive.buffer.bytes", Int, Is("102400"), Any, ReadOnly, Used,
-        "Size of the socket receive buffer. If unset or -1, the operating system chooses it.";
+    "socket.receive.buffer.bytes", Int, Is("-1"), Any, ReadOnly, Used,
+        "Size of the socket receive buffer. If -1, the operating system chooses it. Kafka's \
+         default is 102400.";
     "socket.request.max.bytes", Int, Is("104857600"), AtLeast(1), ReadOnly, Used,
         "Maximum size of a request.";
     "socket.send.buffer.bytes", Int, Is("102400"), Any, ReadOnly, Used,

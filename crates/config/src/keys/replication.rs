@@ -10,10 +10,11 @@ pub(super) const REPLICATION_KEYS: &[ConfigKey] = keys! {
         "Duration of one sample for the throttle on moves between log directories.";
     "auto.leader.rebalance.enable", Boolean, Is("true"), Any, ReadOnly, Used,
         "Whether the controller periodically moves leadership back to preferred replicas.";
-    "broker.heartbeat.interval.ms", Int, Is("2000"), Any, ReadOnly, Used,
-        "Interval between a broker's heartbeats to the controller.";
-    "broker.session.timeout.ms", Int, Is("9000"), Any, ReadOnly, Used,
-        "Time without a heartbeat after which the controller fences a broker.";
+    "broker.heartbeat.interval.ms", Int, Is("500"), Any, ReadOnly, Used,
+        "Interval between a broker's heartbeats to the controller. Kafka's default is 2000.";
+    "broker.session.timeout.ms", Int, Is("2000"), Any, ReadOnly, Used,
+        "Time without a heartbeat after which the controller fences a broker. If unset, it is \
+         four of the broker's heartbeat intervals, from 2000 up to Kafka's default of 9000.";
     "controlled.shutdown.enable", Boolean, Is("true"), Any, ReadOnly, Used,
         "Whether a broker transfers its leaderships before it shuts down.";
     "initial.broker.registration.timeout.ms", Int, Is("60000"), Any, ReadOnly, Used,
@@ -38,8 +39,9 @@ pub(super) const REPLICATION_KEYS: &[ConfigKey] = keys! {
         "Maximum time that a follower's fetch waits for records.";
     "replica.high.watermark.checkpoint.interval.ms", Long, Is("5000"), Any, ReadOnly, Used,
         "Interval at which high watermarks are checkpointed to disk.";
-    "replica.lag.time.max.ms", Long, Is("30000"), Any, ReadOnly, Used,
-        "Time without catching up after which the leader removes a follower from the ISR.";
+    "replica.lag.time.max.ms", Long, Is("10000"), Any, ReadOnly, Used,
+        "Time without catching up after which the leader removes a follower from the ISR. Kafka's \
+         default is 30000.";
     "replica.selector.class", Text, Null, Any, ReadOnly, Used,
         "Name of the Java class that selects the replica from which a consumer fetches.";
     "replica.socket.receive.buffer.bytes", Int, Is("65536"), Any, ReadOnly, NotYet,

@@ -10,6 +10,14 @@ use crate::value::Value;
 /// Apache Kafka's own definitions, a line a key.
 const KAFKA: &str = include_str!("kafka-4.4.0.tsv");
 
+/// The keys whose default deliberately differs from Kafka's.
+const OWN_DEFAULTS: [&str; 4] = [
+    "broker.heartbeat.interval.ms",
+    "broker.session.timeout.ms",
+    "replica.lag.time.max.ms",
+    "socket.receive.buffer.bytes",
+];
+
 fn ours() -> BTreeMap<(&'static str, &'static str), &'static ConfigKey> {
     let tables: [(&str, Vec<&ConfigKey>); 5] = [
         ("broker", broker_keys().collect()),
@@ -80,7 +88,11 @@ fn every_key_of_kafka_is_in_the_table_as_kafka_defines_it() {
         };
         let key = ours.remove(&(resource, name)).expect(name);
         assert_eq!(key.kind.name().to_ascii_lowercase(), kind, "{name}");
-        assert_eq!(default_text(key), default, "{name}");
+        if OWN_DEFAULTS.contains(&name) {
+            assert!(default_text(key) != default && key.doc.contains(default), "{name}");
+        } else {
+            assert_eq!(default_text(key), default, "{name}");
+        }
         // Only a text for people: authorizer.class.name takes every text.
         if valid != "non-null string" {
             assert_eq!(valid_text(key), valid, "{name}");

@@ -137,3 +137,20 @@ fn sources_are_numbered_as_on_the_wire() {
     assert_eq!(ConfigSource::Group.code(), 8);
     assert_eq!(Kind::Password.code(), 9);
 }
+
+#[test]
+fn the_timeouts_shown_are_those_in_force() {
+    let value = |lines: &str, name: &str| {
+        let entry = shown(&dynamic(lines, &[], &[]).describe_broker(), name);
+        entry.split(' ').next().unwrap().parse::<u64>().unwrap()
+    };
+    let (session, defaults) = ("broker.session.timeout.ms", config("").replication);
+    assert_eq!(value("", "broker.heartbeat.interval.ms"), defaults.heartbeat_interval_ms);
+    assert_eq!(value("", "replica.lag.time.max.ms"), defaults.lag_ms_max);
+    assert_eq!(Some(value("", session)), defaults.silence_ms_min);
+    assert_eq!((defaults.heartbeat_interval_ms, defaults.lag_ms_max), (500, 10_000));
+    assert_eq!(value("broker.heartbeat.interval.ms=100", session), 2000);
+    assert_eq!(value("broker.heartbeat.interval.ms=1000", session), 4000);
+    assert_eq!(value("broker.heartbeat.interval.ms=3000", session), 9000);
+    assert_eq!(value("broker.session.timeout.ms=18000", session), 18_000);
+}

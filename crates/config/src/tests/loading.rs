@@ -180,7 +180,11 @@ fn a_file_may_be_saved_by_windows() {
     let file = BASE.replace('\n', "\r\n");
     let mark = format!("\u{feff}{file}");
     let utf_16: Vec<_> = mark.encode_utf16().flat_map(u16::to_le_bytes).collect();
-    for bytes in [file.as_bytes(), mark.as_bytes(), &utf_16] {
+    let concatenated = format!("\u{feff}{}", file.replace("node.id", "\u{feff}node.id"));
+    let twice = format!("\u{feff}{mark}");
+    for bytes in
+        [file.as_bytes(), mark.as_bytes(), &utf_16, concatenated.as_bytes(), twice.as_bytes()]
+    {
         let (config, warnings) = load_over(Base::File(bytes), &[], &[]).unwrap();
         assert_eq!((config, warnings), load_file(BASE).unwrap());
     }
@@ -320,6 +324,7 @@ fn values_that_cannot_be_together_are_refused() {
     check_refused("log.retention.ms=0", "log.retention.ms must be unlimited (-1) or");
     check_refused("log.cleaner.threads=128", "at least 1MB per cleaner thread");
     check_refused("replica.fetch.wait.max.ms=30001", "replica.socket.timeout.ms should always be");
+    check_refused("replica.fetch.wait.max.ms=10001", "(10001 ms and 10000 ms)");
     check_refused("replica.lag.time.max.ms=499", "replica.lag.time.max.ms to prevent frequent");
 }
 
@@ -353,6 +358,13 @@ fn groups_quorums_and_lags_that_cannot_be_are_refused() {
         "default.replication.factor=40000",
         "Invalid value 40000 for configuration default.replication.factor",
     );
+}
+
+#[test]
+fn a_directory_named_like_shell_syntax_gets_a_warning() {
+    let warned = warnings("log.dirs=/data,~/more\nmetadata.log.dir=/meta # fast");
+    let names: Vec<_> = warned.iter().filter_map(|text| text.split('`').nth(1)).collect();
+    assert_eq!(names, ["~/more", "/meta # fast"]);
 }
 
 #[test]

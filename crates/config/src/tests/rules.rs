@@ -33,6 +33,10 @@ fn topics_are_checked_in_kafkas_words() {
     for (pairs, text) in [
         (&[("nope", "1")][..], "Unknown topic config name: nope"),
         (
+            &[("retries", "1")],
+            "Unknown topic config name: retries. It is a producer config: set it in the producer.",
+        ),
+        (
             &[("retention.ms", "-5")],
             "Invalid value -5 for configuration retention.ms: Value must be at least -1",
         ),

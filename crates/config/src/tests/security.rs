@@ -1,5 +1,6 @@
 //! A secured configuration is never served open.
 
+use super::loading::load_over;
 use super::*;
 use crate::Password;
 
@@ -93,6 +94,35 @@ fn the_environment_is_held_to_the_same() {
             overrides: &[],
         });
         assert!(matches!(loaded, Err(ConfigError::NotImplemented { .. })), "{environment:?}");
+    }
+}
+
+#[test]
+fn an_ignored_variable_that_asks_for_security_prevents_the_start() {
+    let check = |environment: &[(&str, &str)], expected: Option<&str>| {
+        let error = load_over(Base::File(BASE.as_bytes()), environment, &[]).err();
+        let expected = expected.map(|it| ConfigError::SecurityIgnored { variable: it.to_owned() });
+        assert_eq!(error, expected, "{environment:?}");
+    };
+    let map = "KAFKA_LISTENER_SECURITY_PROTOCOL_MAP";
+    for variable in [
+        ("KAFKA_AUTHORIZER_CLASS_NAME", "com.example.Authorizer"),
+        ("KAFKA_LISTENERS", "PLAINTEXT://:1, sasl_ssl://:2"),
+        ("KAFKA_ADVERTISED_LISTENERS", "SSL://kafka:2"),
+        ("KAFKA_SECURITY_INTER_BROKER_PROTOCOL", "SASL_PLAINTEXT"),
+        (map, "PLAINTEXT:PLAINTEXT,CONTROLLER:SSL"),
+    ] {
+        check(&[variable], Some(variable.0));
+    }
+    check(&[("KAFKA_LISTENERS", "OUTSIDE://:1"), (map, "OUTSIDE:SSL")], Some("KAFKA_LISTENERS"));
+    for harmless in [
+        ("KAFKA_AUTHORIZER_CLASS_NAME", ""),
+        ("KAFKA_LISTENERS", "PLAINTEXT://:1"),
+        (map, "PLAINTEXT:PLAINTEXT,CONTROLLER:PLAINTEXT,SSL:SSL"),
+        ("KAFKA_SECURITY_PROTOCOL", "SASL_SSL"),
+        ("KAFKA_SSL_TRUSTSTORE_LOCATION", "/store"),
+    ] {
+        check(&[harmless], None);
     }
 }
 

@@ -1,5 +1,5 @@
-//! Environments and files of Apache Kafka with ZooKeeper, and listeners without one of the
-//! controller.
+//! Nodes without a file: members of a cluster, environments for Kafka with ZooKeeper, and derived
+//! listeners.
 
 use std::path::Path;
 
@@ -47,8 +47,7 @@ fn listeners_that_were_not_given_so_are_named_with_that_of_the_controller() {
     };
     check(
         &[("KAFKA_ADVERTISED_LISTENERS", "PLAINTEXT://kafka:29092")],
-        "configuration listeners is not set, and advertised.listeners is: listening on all \
-         addresses of this machine for clients, and for the controller on this machine only, with \
+        "listeners is not set: listening on the advertised ports with \
          listeners=PLAINTEXT://:29092,CONTROLLER://127.0.0.1:9093",
     );
     check(
@@ -97,4 +96,73 @@ fn a_file_of_zookeeper_times_is_refused_with_the_lines_that_start_it() {
          listener.security.protocol.map=IN:PLAINTEXT,OUT:PLAINTEXT\n\
          inter.broker.listener.name=IN\nadvertised.listeners=IN://k:9092,OUT://k:9093\n",
     );
+}
+
+const THREE_VOTERS: (&str, &str) = ("KAFKA_CONTROLLER_QUORUM_VOTERS", "1@a:7,12@b:8,2@c:9");
+const SOLE_VOTER: (&str, &str) = ("KAFKA_CONTROLLER_QUORUM_VOTERS", "2@c:9");
+const NODE_2: (&str, &str) = ("KAFKA_NODE_ID", "2");
+
+fn load_container(environment: &[(&str, &str)]) -> (BrokerConfig, Vec<String>) {
+    let (config, warnings) =
+        load_over(Base::Standalone(Path::new("/d")), environment, &[]).unwrap();
+    let warnings = warnings.iter().filter(|warning| !warning.is_notice());
+    (config, warnings.map(ToString::to_string).collect())
+}
+
+#[test]
+fn only_a_single_node_gets_one_replica_for_internal_topics() {
+    let check = |environment: &[(&str, &str)], expected: (i16, i16, Option<i32>)| {
+        let topics = load_container(environment).0.internal_topics;
+        let (offsets, transactions) = (topics.offsets, topics.transactions);
+        let found = (
+            offsets.replication_factor,
+            transactions.replication_factor,
+            transactions.min_insync_replicas,
+        );
+        assert_eq!(found, expected, "{environment:?}");
+    };
+    let (single, kafka) = ((1, 1, Some(1)), (3, 3, Some(2)));
+    check(&[NODE_2, SOLE_VOTER], single);
+    check(&[NODE_2, THREE_VOTERS], kafka);
+    check(&[NODE_2, ("KAFKA_CONTROLLER_QUORUM_BOOTSTRAP_SERVERS", "a:1,b:1")], kafka);
+    check(&[("KAFKA_NODE_ID", "5"), ("KAFKA_PROCESS_ROLES", "broker"), SOLE_VOTER], kafka);
+    check(&[NODE_2, SOLE_VOTER, ("KAFKA_DEFAULT_REPLICATION_FACTOR", "3")], kafka);
+}
+
+#[test]
+fn a_member_of_a_cluster_needs_a_node_id() {
+    let error = load_over(Base::Standalone(Path::new("/d")), &[THREE_VOTERS], &[]).unwrap_err();
+    assert_eq!(error, ConfigError::Missing("node.id"));
+}
+
+#[test]
+fn derived_listeners_of_a_member_are_reachable_from_other_machines() {
+    assert_eq!(listeners(&[NODE_2, THREE_VOTERS], &[]), "PLAINTEXT://:9092,CONTROLLER://:9");
+    let blank = ("KAFKA_ADVERTISED_LISTENERS", "");
+    let controller = [NODE_2, THREE_VOTERS, ("KAFKA_PROCESS_ROLES", "controller"), blank];
+    assert_eq!(listeners(&controller, &[]), "CONTROLLER://:9");
+}
+
+#[test]
+fn variables_that_kubernetes_sets_for_services_cause_no_warning() {
+    let (_, warnings) = load_container(&[
+        ("KAFKA_UI_SERVICE_HOST", "10.0.0.1"),
+        ("KAFKA_0_EXTERNAL_PORT", "tcp://10.0.0.1:9092"),
+        ("KAFKA_0_EXTERNAL_PORT_9092_TCP_PROTO", "tcp"),
+    ]);
+    assert_eq!(warnings, [""; 0]);
+}
+
+#[test]
+fn an_environment_for_zookeeper_is_told_that_it_forms_its_own_cluster() {
+    let (_, warnings) = load_container(&[("KAFKA_ZOOKEEPER_CONNECT", "z:2181")]);
+    assert!(warnings[0].contains("forms a cluster of its own"), "{warnings:?}");
+}
+
+#[test]
+fn all_variables_override_a_mounted_file() {
+    let environment = [("KAFKA_NUM_PARTITIONS", "7")];
+    let (config, _) = load_over(Base::Mounted(BASE.as_bytes()), &environment, &[]).unwrap();
+    assert_eq!(config.topics.partition_count, 7);
+    assert_eq!(config.node.log_dirs, [Path::new("/data")]);
 }

@@ -22,6 +22,7 @@ async fn prepare_with(disk: &Arc<dyn Disk>, overrides: &[&str]) -> Result<Prepar
         arguments: &arguments,
         variables: &[("KAFKA_NUM_PARTITIONS".to_owned(), "7".to_owned())],
         data_directory: Path::new("/data"),
+        mounted_file: Path::new("/nowhere/mounted.properties"),
         working_directory: Path::new("/"),
     };
     prepare(&invocation, Arc::clone(disk), ROOM, Handle::current(), Arc::new(NoLoggers)).await
@@ -113,6 +114,7 @@ async fn check_format_advice(name: &str, content: &str, expected: &str) {
         arguments: &arguments,
         variables: &[],
         data_directory: Path::new("/unused"),
+        mounted_file: Path::new("/nowhere/mounted.properties"),
         working_directory: Path::new("/"),
     };
     let disk = empty_disk();
@@ -163,6 +165,24 @@ async fn a_broker_is_formatted_for_the_cluster_that_there_is() {
     .await;
 }
 
+#[test]
+fn a_mounted_file_is_read_if_no_file_is_named() {
+    let file = env::temp_dir().join(format!("klamm-mounted-{}", std::process::id()));
+    let content = "process.roles=broker\nnode.id=5\ncontroller.listener.names=CONTROLLER\n\
+                   controller.quorum.voters=1@controller:9093\n";
+    fs::write(&file, content).unwrap();
+    let invocation = Invocation {
+        arguments: &StartArguments { file: None, overrides: Vec::new() },
+        variables: &[("KAFKA_NODE_ID".to_owned(), "7".to_owned())],
+        data_directory: Path::new("/unused"),
+        mounted_file: &file,
+        working_directory: Path::new("/"),
+    };
+    let node = invocation.load_config().unwrap().node;
+    fs::remove_file(&file).unwrap();
+    assert_eq!((node.id.0, node.roles.controller), (7, false));
+}
+
 #[tokio::test]
 async fn a_configuration_that_is_refused_names_its_source() {
     let disk = empty_disk();
@@ -177,6 +197,7 @@ async fn a_configuration_that_is_refused_names_its_source() {
         arguments: &arguments,
         variables: &[],
         data_directory: Path::new("/unused"),
+        mounted_file: Path::new("/nowhere/mounted.properties"),
         working_directory: Path::new("/"),
     };
     let prepared = prepare(&invocation, disk, ROOM, Handle::current(), Arc::new(NoLoggers)).await;

@@ -16,7 +16,6 @@ use quorum::{FormatError, Formatted, InitialVoters, Restored};
 
 use super::levels::{self, InitialLevels};
 use super::plan::FormatPlan;
-use super::voters;
 use crate::json_line::Object;
 use crate::shell::arguments::Values;
 use crate::shell::output::Output;
@@ -25,6 +24,7 @@ use crate::system;
 /// Formats the directories, and prints the result.
 pub(super) fn run(config: &Path, values: &Values, out: &mut dyn Output) -> Result<ExitCode> {
     let config = configuration(config)?;
+    super::plan::check_directory_names(&config)?;
     let release = values.last("release-version").map(levels::release);
     let release = release.transpose()?;
     let voters = initial_voters(&config, values)?;
@@ -79,10 +79,7 @@ fn initial_voters(config: &BrokerConfig, values: &Values) -> Result<InitialVoter
         );
     }
     if let Some(text) = listed {
-        let names = &config.listeners.controller_names;
-        let listener = names.first().map_or("", String::as_str);
-        let voters = voters::parse(text, listener)?;
-        return Ok(InitialVoters::Listed { voters });
+        return super::plan::listed_voters(config, text);
     }
     if is_standalone {
         return super::plan::standalone(config);

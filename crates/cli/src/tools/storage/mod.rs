@@ -22,7 +22,7 @@ use crate::shell::output::Output;
 pub(crate) use features::{Dependencies, Unknown, print_defaults};
 pub(crate) use format::{configuration, directories};
 pub(crate) use levels::{InitialLevels, release};
-pub(crate) use plan::{FormatPlan, standalone};
+pub(crate) use plan::{FormatPlan, check_directory_names, listed_voters, standalone};
 
 pub(crate) const TOOL: Tool = Tool {
     about: "Prepares log directories for a node, and tells what is in them.",

@@ -12,6 +12,7 @@ use storage::directories::NodeIdentity;
 
 use super::format::directories;
 use super::levels::InitialLevels;
+use super::voters;
 
 /// The new cluster, and this node's part of it.
 #[derive(Debug)]
@@ -37,6 +38,26 @@ pub(crate) fn standalone(config: &BrokerConfig) -> Result<InitialVoters> {
     let endpoint =
         Endpoint { name: listener.name.clone(), host: host.to_owned(), port: listener.port };
     Ok(InitialVoters::Standalone { endpoints: vec![endpoint] })
+}
+
+/// A quorum of the voters in `text`, which has the format of `--initial-controllers`.
+///
+/// # Errors
+/// When the text is malformed.
+pub(crate) fn listed_voters(config: &BrokerConfig, text: &str) -> Result<InitialVoters> {
+    let listener = config.listeners.controller_names.first().map_or("", String::as_str);
+    Ok(InitialVoters::Listed { voters: voters::parse(text, listener)? })
+}
+
+/// Checks that formatting would not create a directory such as `~` or `$HOME`.
+///
+/// # Errors
+/// When a directory with such a name does not exist yet.
+pub(crate) fn check_directory_names(config: &BrokerConfig) -> Result<()> {
+    match config.node.literal_paths().find(|literal| !literal.path.is_dir()) {
+        Some(literal) => bail!("{literal}, or create the directory first if the name is intended"),
+        None => Ok(()),
+    }
 }
 
 impl FormatPlan<'_> {

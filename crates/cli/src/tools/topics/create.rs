@@ -9,7 +9,7 @@ use client::exception::Exception;
 use client::krafka::KrafkaError;
 use client::krafka::admin::{CreateTopicsOptions, NewTopic};
 use client::krafka::error::ErrorCode;
-use config::{Value, topic_keys};
+use config::{Value, topic_keys, unknown_topic_key_message};
 
 use super::assignment;
 use crate::shell::arguments::jopt::Parsed;
@@ -124,7 +124,7 @@ fn configs<'a>(
         let key = topic_keys().iter().find(|key| key.name == name);
         let key = key.ok_or_else(|| Exception {
             class: "InvalidConfigurationException",
-            message: format!("Unknown topic config name: {name}"),
+            message: unknown_topic_key_message(name),
         })?;
         Value::parse(key, value).map_err(|error| Exception {
             class: "org.apache.kafka.common.config.ConfigException",
@@ -190,6 +190,7 @@ mod tests {
         check("retention.ms=", format);
         check("a=b=c", format);
         check("no.such=1", "Unknown topic config name: no.such");
+        check("acks=all", &unknown_topic_key_message("acks"));
         check(
             "retention.ms=x",
             "Invalid value x for configuration retention.ms: Not a number of type LONG",

@@ -1,0 +1,60 @@
+//! Tells whether `controller.quorum.bootstrap.servers` names this controller alone.
+//!
+//! Invariant: a server counts as another node unless it is shown to be this one. A wrong "own"
+//! would start a second cluster with the same id; a wrong "other" only causes an error message.
+
+use std::net::IpAddr;
+
+use config::{BrokerConfig, HostPort, Listener};
+use net::transport::{Address, Transport};
+
+/// Whether any bootstrap server is not this node.
+pub(super) async fn has_other_controllers(
+    transport: &dyn Transport,
+    config: &BrokerConfig,
+) -> bool {
+    if config.settings().is_preset("controller.quorum.bootstrap.servers") {
+        return false;
+    }
+    for server in &config.quorum.bootstrap_servers {
+        if !is_own(transport, config, server).await {
+            return true;
+        }
+    }
+    false
+}
+
+async fn is_own(transport: &dyn Transport, config: &BrokerConfig, server: &HostPort) -> bool {
+    let listeners = &config.listeners;
+    let has_host = |listener: &Listener| {
+        listener.host.as_ref().is_some_and(|host| host.eq_ignore_ascii_case(&server.host))
+    };
+    let has_port = |listener: &&Listener| listener.port == server.port;
+    if listeners.controller_advertised.iter().filter(has_port).any(has_host) {
+        return true;
+    }
+    let Some(listener) = listeners.of_controller().find(has_port) else {
+        return false;
+    };
+    let is_wildcard = |host: &str| host.parse().is_ok_and(|ip: IpAddr| ip.is_unspecified());
+    let named = transport.resolve(&server.host).await.unwrap_or_default();
+    // A listener that was derived for a single node is on loopback, whatever the server's name.
+    let is_derived = config.settings().is_preset("listeners");
+    if let Some(bound) = listener.host.as_deref().filter(|host| !is_wildcard(host) && !is_derived) {
+        let bound = transport.resolve(bound).await.unwrap_or_default();
+        return named.iter().any(|ip| bound.contains(ip));
+    }
+    let mut local_count = 0;
+    for ip in &named {
+        local_count += usize::from(transport.bind(&Address::new(ip.to_string(), 0)).await.is_ok());
+    }
+    // A headless service resolves to this pod among others.
+    if local_count > 0 {
+        return local_count == named.len() || named.iter().all(IpAddr::is_loopback);
+    }
+    // A pod's name may not resolve before it is ready, and a service has an address of its own.
+    let first_label = |name: &str| name.split('.').next().unwrap_or(name).to_ascii_lowercase();
+    let is_host_name = first_label(&server.host) == first_label(&transport.host_name());
+    named.is_empty() && (is_host_name || server.host == "localhost")
+        || listeners.advertised.iter().any(has_host)
+}

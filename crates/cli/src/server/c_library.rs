@@ -1,0 +1,61 @@
+//! Calls into the C library that the standard library does not offer. The only module of this crate
+//! with unsafe code.
+//!
+//! Invariant: nothing here decides what the node allocates; its budgets do.
+
+use std::ffi::{CStr, CString};
+use std::{mem, ptr};
+
+/// Has all threads share as many heaps as there are processors; called before there are others.
+///
+/// By default glibc gives threads up to eight heaps for each processor, and the buffers of
+/// requests, up to a mebibyte each, stay in the one of the thread that had them. Disk operations
+/// come with threads of their own, so a node of two processors kept six times what it used.
+#[cfg(target_env = "gnu")]
+#[expect(unsafe_code, reason = "the C library has no safe call for its settings")]
+pub(crate) fn share_heaps() {
+    let processors = std::thread::available_parallelism().map_or(1, |count| count.get());
+    let heaps = i32::try_from(processors).unwrap_or(i32::MAX);
+    // SAFETY: `mallopt` takes two numbers and touches nothing of ours; there is no other thread.
+    let is_set = unsafe { libc::mallopt(libc::M_ARENA_MAX, heaps) };
+    if is_set == 0 {
+        tracing::warn!("share heaps: the C library refuses");
+    }
+}
+
+/// Other C libraries have one heap for all.
+#[cfg(not(target_env = "gnu"))]
+pub(crate) fn share_heaps() {}
+
+/// The canonical name of a host, as `hostname --fqdn` prints it. Blocks during the lookup.
+#[expect(unsafe_code, reason = "the standard library does not return canonical names")]
+pub(super) fn canonical_name(host: &str) -> Option<String> {
+    let host = CString::new(host).ok()?;
+    // SAFETY: `addrinfo` consists of integers and pointers, for which zero is valid.
+    let mut hints: libc::addrinfo = unsafe { mem::zeroed() };
+    hints.ai_flags = libc::AI_CANONNAME;
+    let mut found = ptr::null_mut();
+    // SAFETY: `host` ends with NUL, and all pointers are valid during the call.
+    if unsafe { libc::getaddrinfo(host.as_ptr(), ptr::null(), &hints, &mut found) } != 0 {
+        return None;
+    }
+    // SAFETY: after a success `found` points to a list with at least one entry, whose name is null
+    // or a C string. The name is copied before the list is freed, once.
+    unsafe {
+        let name = (*found).ai_canonname;
+        let name = (!name.is_null()).then(|| CStr::from_ptr(name).to_string_lossy().into_owned());
+        libc::freeaddrinfo(found);
+        name
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn an_ip_address_is_its_own_canonical_name() {
+        assert_eq!(canonical_name("127.0.0.1").as_deref(), Some("127.0.0.1"));
+        assert_eq!(canonical_name("a\0b"), None);
+    }
+}

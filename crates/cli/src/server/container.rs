@@ -1,0 +1,47 @@
+//! Paths of the apache/kafka image that a node without a file argument honours.
+
+use std::path::Path;
+
+/// The image reads this file if it exists, and applies the `KAFKA_` variables over it.
+pub(super) const MOUNTED_FILE: &str = "/mnt/shared/config/server.properties";
+/// The default log directory of a node without a file.
+const DATA_DIRECTORY: &str = "klamm-data";
+
+/// The log directory to use if `log.dirs` is not set.
+///
+/// The image reads `KAFKA_LOG_DIR` as `log.dir`, but elsewhere it often names the directory of
+/// application logs. So it counts only beside `KAFKA_PROCESS_ROLES`, and never hides existing data.
+pub(super) fn data_directory<'a>(
+    variables: &'a [(String, String)],
+    working_directory: &Path,
+) -> &'a Path {
+    let has_data = working_directory.join(DATA_DIRECTORY).exists();
+    let is_for_image = variable(variables, "KAFKA_PROCESS_ROLES").is_some();
+    let log_dir = variable(variables, "KAFKA_LOG_DIR").filter(|_| is_for_image && !has_data);
+    Path::new(log_dir.unwrap_or(DATA_DIRECTORY))
+}
+
+/// The value of an environment variable, unless it is blank.
+pub(super) fn variable<'a>(variables: &'a [(String, String)], name: &str) -> Option<&'a str> {
+    let (_, value) = variables.iter().find(|(each, _)| each == name)?;
+    Some(value.trim()).filter(|value| !value.is_empty())
+}
+
+#[cfg(test)]
+mod tests {
+    use std::{env, fs, process};
+
+    use super::*;
+
+    #[test]
+    fn the_images_log_dir_is_used_unless_there_is_data_in_the_default_directory() {
+        let here = env::temp_dir().join(format!("klamm-container-{}", process::id()));
+        let variables = [("KAFKA_LOG_DIR", "/volume"), ("KAFKA_PROCESS_ROLES", "broker")];
+        let variables = variables.map(|(name, value)| (name.to_owned(), value.to_owned()));
+        assert_eq!(data_directory(&variables, &here), Path::new("/volume"));
+        assert_eq!(data_directory(&variables[..1], &here), Path::new(DATA_DIRECTORY));
+        fs::create_dir_all(here.join(DATA_DIRECTORY)).unwrap();
+        assert_eq!(data_directory(&variables, &here), Path::new(DATA_DIRECTORY));
+        fs::remove_dir_all(&here).unwrap();
+    }
+}
