@@ -9,8 +9,8 @@
 //! - Topics of clients are created in the name of the client, those of the brokers in the broker's.
 //! - Clients ask again and again for a topic that cannot be created. The log says so when it
 //!   begins, when the reason is another one, and when it is over.
-//! - The single replica that is preset for a node without a file is a minimum: if other brokers have
-//!   joined, an internal topic gets up to Kafka's default of three.
+//! - The single replica that is preset for a node without a file is a minimum: if other brokers
+//!   have joined, an internal topic gets up to Kafka's default of three.
 
 use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet};

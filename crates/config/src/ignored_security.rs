@@ -8,9 +8,9 @@
 use std::collections::BTreeMap;
 
 use crate::key::Support;
-use crate::listeners::is_secured_protocol;
-use crate::settings::{asks_for_something, known_key};
-use crate::value::Value;
+use crate::keys::{base_name, broker_key};
+use crate::security_protocol::is_secured_protocol;
+use crate::value::{Value, asks_for_something};
 
 const PROTOCOL_MAP: &str = "listener.security.protocol.map";
 /// The keys whose entries begin with the name of a listener.
@@ -43,7 +43,7 @@ pub(super) fn find<'a>(
         key if LISTENER_KEYS.contains(&key) => has_secured(variable.value),
         // Not implemented either, but no matter of security.
         "remote.log.storage.system.enable" => false,
-        key => known_key(key).is_some_and(|key| {
+        key => broker_key(base_name(key)).is_some_and(|key| {
             let value = Value::parse(key, variable.value).ok();
             key.support == Support::Refused && value.is_none_or(|it| asks_for_something(key, &it))
         }),

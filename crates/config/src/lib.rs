@@ -45,6 +45,7 @@ mod quotas;
 mod reconfiguration;
 mod replication;
 mod rules;
+mod security_protocol;
 mod served_versions;
 mod settings;
 mod standalone;

@@ -12,6 +12,7 @@ use crate::endpoint::split_address;
 use crate::error::ConfigError;
 use crate::node::NodeConfig;
 use crate::quorum::QuorumConfig;
+use crate::security_protocol::{SecurityProtocol, is_secured_protocol};
 use crate::settings::Settings;
 
 /// The listeners of the node and their advertised addresses.
@@ -39,14 +40,6 @@ pub struct Listener {
     pub host: Option<String>,
     /// The port; zero lets the system choose.
     pub port: u16,
-}
-
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-enum SecurityProtocol {
-    Plaintext,
-    Ssl,
-    SaslPlaintext,
-    SaslSsl,
 }
 
 type ProtocolMap = BTreeMap<String, SecurityProtocol>;
@@ -238,29 +231,6 @@ impl ListenersConfig {
             None => Ok(()),
         }
     }
-}
-
-impl SecurityProtocol {
-    const ALL: [Self; 4] = [Self::Plaintext, Self::Ssl, Self::SaslPlaintext, Self::SaslSsl];
-
-    fn from_name(name: &str) -> Option<Self> {
-        let name = name.to_ascii_uppercase();
-        Self::ALL.into_iter().find(|protocol| protocol.name() == name)
-    }
-
-    fn name(self) -> &'static str {
-        match self {
-            Self::Plaintext => "PLAINTEXT",
-            Self::Ssl => "SSL",
-            Self::SaslPlaintext => "SASL_PLAINTEXT",
-            Self::SaslSsl => "SASL_SSL",
-        }
-    }
-}
-
-/// Whether this is the name of a protocol with TLS or SASL.
-pub(super) fn is_secured_protocol(name: &str) -> bool {
-    SecurityProtocol::from_name(name).is_some_and(|it| it != SecurityProtocol::Plaintext)
 }
 
 /// The security protocol of each listener. Without a map of the user's, the controller's listeners

@@ -25,7 +25,7 @@ use crate::nearest::nearest;
 use crate::properties::parse_properties;
 use crate::providers;
 use crate::standalone;
-use crate::value::{Password, Value};
+use crate::value::{Password, Value, asks_for_something};
 
 /// The sources of a node's configuration.
 #[derive(Debug, Clone, Copy)]
@@ -303,17 +303,6 @@ pub(super) fn known_key(name: &str) -> Option<&'static ConfigKey> {
         };
         broker_keys().find(is_of_mechanism)
     })
-}
-
-/// Whether a value that nothing here carries out differs from doing nothing.
-pub(super) fn asks_for_something(key: &ConfigKey, value: &Value) -> bool {
-    let is_empty = match value {
-        Value::Text(text) => text.is_empty(),
-        Value::List(parts) => parts.is_empty(),
-        Value::Password(password) => password.reveal().is_empty(),
-        Value::Boolean(_) | Value::Integer(_) | Value::Double(_) => false,
-    };
-    !is_empty && Value::default_of(key).as_ref() != Some(value)
 }
 
 /// Applies the environment variables, and returns those that a file takes precedence over.

@@ -261,3 +261,14 @@ fn is_offset_reset(text: &str) -> bool {
         Some((name, duration)) => name == "by_duration" && parse_duration(duration).is_some(),
     }
 }
+
+/// Whether the value of an unimplemented key is neither empty nor its default.
+pub(super) fn asks_for_something(key: &ConfigKey, value: &Value) -> bool {
+    let is_empty = match value {
+        Value::Text(text) => text.is_empty(),
+        Value::List(parts) => parts.is_empty(),
+        Value::Password(password) => password.reveal().is_empty(),
+        Value::Boolean(_) | Value::Integer(_) | Value::Double(_) => false,
+    };
+    !is_empty && Value::default_of(key).as_ref() != Some(value)
+}

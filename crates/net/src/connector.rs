@@ -7,14 +7,12 @@
 //! - "Connection refused" is reported only if no address may have a live process, because callers
 //!   take it as proof that the node is down.
 
-use crate::request_connection::RequestError;
 use crate::timers::Timers;
 use crate::transport::{Address, Transport};
 use std::future::poll_fn;
 use std::io::{self, ErrorKind};
 use std::net::IpAddr;
 use std::pin::Pin;
-use std::sync::Arc;
 use std::task::Poll;
 use std::time::Duration;
 
@@ -26,29 +24,16 @@ pub(crate) trait AttemptError {
     fn connect_error(&self) -> Option<&io::Error>;
 }
 
-impl AttemptError for RequestError {
-    fn connect_error(&self) -> Option<&io::Error> {
-        match self {
-            Self::Connect { source, .. } => Some(source),
-            _ => None,
-        }
-    }
-}
-
 /// The IP addresses of a host, each with the port; at least one.
 pub(crate) async fn resolve(
     transport: &dyn Transport,
     address: &Address,
-) -> Result<Vec<Address>, RequestError> {
+) -> io::Result<Vec<Address>> {
     // An IPv6 address would lose its zone (`%eth0`).
     if address.host.contains('%') || address.host.parse::<IpAddr>().is_ok() {
         return Ok(vec![address.clone()]);
     }
-    let resolved = transport.resolve(&address.host).await;
-    let resolved = resolved.map_err(|source| RequestError::Connect {
-        address: address.clone(),
-        source: Arc::new(source),
-    })?;
+    let resolved = transport.resolve(&address.host).await?;
     Ok(resolved.iter().map(|ip| Address::new(ip.to_string(), address.port)).collect())
 }
 

@@ -221,7 +221,7 @@ impl Peer {
     }
 
     async fn connect(&self) -> Result<Open, PeerError> {
-        let mut candidates = connector::resolve(&*self.transport, &self.address).await?;
+        let mut candidates = RequestConnection::resolve(&*self.transport, &self.address).await?;
         candidates.sort_by_key(|candidate| self.demoted.iter().position(|it| it == candidate));
         connector::first_success(candidates, &self.timers, |it| self.connect_resolved(it)).await
     }

@@ -6,7 +6,7 @@
 //! Invariant: answers come in the order of requests, as Kafka promises; one that does not ends the
 //! connection.
 
-use crate::connector;
+use crate::connector::{self, AttemptError};
 use crate::frame_budget::FrameBudget;
 use crate::framing::{FrameError, FrameReader, Progress};
 use crate::timers::Timers;
@@ -105,10 +105,19 @@ impl RequestConnection {
         options: RequestConnectionOptions,
         timers: &Timers,
     ) -> Result<Self, RequestError> {
-        let candidates = connector::resolve(transport, address).await?;
+        let candidates = Self::resolve(transport, address).await?;
         let attempt =
             |candidate| Self::open_resolved(transport, address, candidate, &options, timers);
         connector::first_success(candidates, timers, attempt).await
+    }
+
+    /// The IP addresses of the host, each with the port.
+    pub(crate) async fn resolve(
+        transport: &dyn Transport,
+        address: &Address,
+    ) -> Result<Vec<Address>, RequestError> {
+        let resolved = connector::resolve(transport, address).await;
+        resolved.map_err(|it| RequestError::Connect { address: address.clone(), source: it.into() })
     }
 
     /// Connects to `resolved`, one of the IP addresses of `address`.
@@ -233,6 +242,15 @@ impl RequestConnection {
         match &*failure {
             Some(failure) => RequestError::Failed(Arc::clone(failure)),
             None => RequestError::Closed,
+        }
+    }
+}
+
+impl AttemptError for RequestError {
+    fn connect_error(&self) -> Option<&io::Error> {
+        match self {
+            Self::Connect { source, .. } => Some(source),
+            _ => None,
         }
     }
 }

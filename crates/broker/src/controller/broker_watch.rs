@@ -5,7 +5,6 @@
 //! Invariants:
 //! - Who was never reached is not taken for dead: a firewall refuses connections, too.
 //! - Who does not answer is not taken for dead either. Its session decides, as in Kafka.
-//! - Another node at a broker's address does not count as that broker.
 //! - Who is reached again is alive. A controller on standby may have had nobody to tell, and fences
 //!   nobody for that when it becomes active much later.
 

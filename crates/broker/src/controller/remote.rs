@@ -12,7 +12,7 @@
 use super::channel::ControllerResponse;
 use super::commits::Answered;
 use crate::environment::Environment;
-use net::peer::{CurrentPeer, ExpectedNode, Peer, PeerError, PeerOptions};
+use net::peer::{CurrentPeer, Peer, PeerError, PeerOptions};
 use net::request_connection::{RequestConnectionOptions, ResponseBytes};
 use protocol::api_key::Request;
 use protocol::generated::describe_quorum_request::{PartitionData, TopicData};
@@ -44,18 +44,12 @@ const IN_FLIGHT_COUNT_MAX: usize = 5;
 #[derive(Debug)]
 pub(crate) struct RemoteController {
     quorum: Arc<Quorum>,
-    cluster_id: Arc<str>,
     peer: CurrentPeer,
 }
 
 impl RemoteController {
     /// The controller that leads this quorum.
-    pub(crate) fn new(
-        quorum: Arc<Quorum>,
-        environment: &Environment,
-        node_id: i32,
-        cluster_id: &str,
-    ) -> Self {
+    pub(crate) fn new(quorum: Arc<Quorum>, environment: &Environment, node_id: i32) -> Self {
         let connection = RequestConnectionOptions {
             client_id: node_id.to_string(),
             response_bytes_max: RESPONSE_BYTES_MAX,
@@ -64,11 +58,7 @@ impl RemoteController {
         };
         let options = PeerOptions { connection, pause_min: PAUSE_MIN, pause_max: PAUSE_MAX };
         let transport = Arc::clone(&environment.transport);
-        Self {
-            quorum,
-            cluster_id: cluster_id.into(),
-            peer: CurrentPeer::new(transport, &environment.timers, options),
-        }
+        Self { quorum, peer: CurrentPeer::new(transport, &environment.timers, options) }
     }
 
     /// Whether another node is known to lead the quorum.
@@ -141,10 +131,7 @@ impl RemoteController {
 
     fn leader(&self) -> Result<Arc<Peer>, ErrorCode> {
         let address = self.quorum.leader_address().ok_or(ErrorCode::NOT_CONTROLLER)?;
-        let leader = self.quorum.status().borrow().leader;
-        let cluster_id = Arc::clone(&self.cluster_id);
-        let expected = leader.map(|leader| ExpectedNode { cluster_id, node_id: leader.id });
-        Ok(self.peer.node_at(&address, expected))
+        Ok(self.peer.at(&address))
     }
 }
 

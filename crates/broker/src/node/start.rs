@@ -349,8 +349,7 @@ impl Starting {
     }
 
     fn remote_controller(&self, quorum: &Arc<Quorum>) -> RemoteController {
-        let node_id = self.config.node.id.0;
-        RemoteController::new(Arc::clone(quorum), &self.environment, node_id, &self.cluster_id)
+        RemoteController::new(Arc::clone(quorum), &self.environment, self.config.node.id.0)
     }
 
     fn context(&self, controller: Option<&LocalController>, quorum: &Arc<Quorum>) -> NodeContext {

@@ -2,8 +2,8 @@
 //!
 //! Not the job of this module: what keys mean. As with Java's reader of bytes, bytes are
 //! ISO-8859-1; everything else is written as `\uXXXX`, which every reader of the format takes.
-//! Unlike in Java, a UTF-8 byte-order mark at the start of a line is skipped: editors write one, and
-//! concatenated files have several.
+//! Unlike in Java, a UTF-8 byte-order mark at the start of a line is skipped: editors write one,
+//! and concatenated files have several.
 
 use std::fmt::Write as _;
 

@@ -16,6 +16,7 @@ struct Dns {
     transport: MemoryTransport,
     machines: Mutex<Vec<u8>>,
     delay: Duration,
+    timers: Timers,
 }
 
 struct Setup {
@@ -36,7 +37,7 @@ impl Transport for Dns {
 
     fn resolve<'a>(&'a self, _: &'a str) -> BoxFuture<'a, io::Result<Vec<IpAddr>>> {
         Box::pin(async move {
-            tokio::time::sleep(self.delay).await;
+            self.timers.sleep(self.delay).await;
             Ok(self.machines.lock().unwrap().iter().copied().map(ip).collect())
         })
     }
@@ -50,7 +51,12 @@ impl Setup {
     fn new(machines: &[u8], delay: Duration) -> Self {
         let (network, timers) = (MemoryNetwork::new(1, MemoryFaults::default()), Timers::start());
         let transport = network.node("client", ip(CLIENT));
-        let dns = Arc::new(Dns { transport, machines: Mutex::new(machines.to_vec()), delay });
+        let dns = Arc::new(Dns {
+            transport,
+            machines: Mutex::new(machines.to_vec()),
+            delay,
+            timers: timers.clone(),
+        });
         let peer = CurrentPeer::new(Arc::clone(&dns) as Arc<dyn Transport>, &timers, options());
         Self { network, timers, dns, peer }
     }
