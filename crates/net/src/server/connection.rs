@@ -3,7 +3,7 @@
 //!
 //! Invariants:
 //! - No more requests than allowed are in flight; beyond that nothing is read.
-//! - A request starts after the previous response is complete, unless both are of one pipelined API.
+//! - A request starts once the previous response is complete, unless both are of a pipelined API.
 //! - Behind a waiting request that is not pipelined only the size of the next frame is read, so a
 //!   long poll cannot hold on to the frame budget.
 //! - While the budget is used up, nothing is read, and the client does not time out for it.

@@ -1,4 +1,4 @@
-//! Reads the partitions of a fetch, in the order of the session and within the limits of the request.
+//! Reads the partitions of a fetch, in the session's order and within the request's limits.
 //!
 //! Not the job of this file: waiting, moving bytes, and the response.
 
@@ -185,8 +185,8 @@ impl Fetch {
         self.session.told_high_watermark(place).filter(|_| self.tells_high_watermarks)
     }
 
-    /// Whether a follower must get the high watermark at once. Consumers do not read from a follower
-    /// whose records are held back.
+    /// Whether a follower must get the high watermark at once. Consumers do not read from a
+    /// follower whose records are held back.
     fn is_high_watermark_news(&self, place: usize, part: &Part) -> bool {
         let told = self.told_high_watermark(place).zip(part.bounds);
         told.is_some_and(|(told, bounds)| bounds.high_watermark > told) && !part.is_held_back
