@@ -24,6 +24,7 @@ const WORD_GAP: &str = r"(?:\s|//[/!]?|\\)+";
 /// Case-insensitive patterns of whole words, each with its replacement.
 const PARAPHRASES: &[(&str, &str)] = &[
     ("(?:im)?patience", "timeout"),
+    ("whoever", "the noun that is meant"),
     ("(?:go|goes|going|gone|went) on", "continues, resumes or keeps running"),
     ("(?:give|gives|giving|given|gave) way", "abdicates or resigns"),
     ("(?:the|its|their) lead", "leadership"),
