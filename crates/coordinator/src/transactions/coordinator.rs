@@ -6,6 +6,7 @@
 //! [`TransactionCoordinator::on_unloaded`] closes it for good.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::ops::Bound;
 
 use protocol::ids::LeaderEpoch;
 use protocol::time::Now;
@@ -22,7 +23,7 @@ use crate::append::{Append, AppendId};
 use crate::names::TransactionalId;
 use crate::record::Record;
 use crate::response::WaiterId;
-use crate::timers::Timers;
+use crate::timers::{TIMERS_AT_ONCE, Timers};
 
 /// The pause before the coordinator tries again to append what nobody else asks for.
 const RETRY_MS: u64 = 100;
@@ -36,7 +37,11 @@ pub struct TransactionCoordinator {
     version: i16,
     pub(super) ids: BTreeMap<TransactionalId, Entry>,
     pub(super) timers: Timers<Timer>,
+    /// The id at which the search for expired ids continues; none between two searches.
+    pub(super) expiry_cursor: Option<TransactionalId>,
     pending: BTreeMap<AppendId, Pending>,
+    /// The last append that was checked for its commit timeout; no earlier one has a waiter.
+    last_expired_append: Option<AppendId>,
     next_sequence: u64,
     /// Collects the effects of the current call.
     effects: TransactionEffects,
@@ -99,7 +104,7 @@ pub(super) enum Timer {
     MaxWait(TransactionalId),
     /// The time in which the replicas have to take records.
     Commits,
-    /// The next search for transactional ids that nobody uses.
+    /// The next step of the search for expired transactional ids.
     Expiry,
 }
 
@@ -114,7 +119,9 @@ impl TransactionCoordinator {
             version,
             ids: BTreeMap::new(),
             timers: Timers::default(),
+            expiry_cursor: None,
             pending: BTreeMap::new(),
+            last_expired_append: None,
             next_sequence: 0,
             effects: TransactionEffects::default(),
         }
@@ -249,7 +256,9 @@ impl TransactionCoordinator {
         partitions: &BTreeSet<TransactionPartition>,
     ) -> TransactionEffects {
         if let Some(entry) = self.ids.get_mut(id).filter(|entry| entry.awaits_marker_of(producer)) {
-            entry.unmarked.retain(|partition| !partitions.contains(partition));
+            for partition in partitions {
+                entry.unmarked.remove(partition);
+            }
             if entry.unmarked.is_empty() {
                 self.complete(now, id);
             }
@@ -257,9 +266,13 @@ impl TransactionCoordinator {
         self.take_effects()
     }
 
-    /// Runs all timers that are due.
+    /// Runs timers that are due, with a bound on the work. If some remain,
+    /// [`Self::next_deadline_ms`] is not after `now`.
     pub fn expire(&mut self, now: Now) -> TransactionEffects {
-        while let Some(timer) = self.timers.pop_due(now.monotonic_ms) {
+        for _ in 0..TIMERS_AT_ONCE {
+            let Some(timer) = self.timers.pop_due(now.monotonic_ms) else {
+                break;
+            };
             match timer {
                 Timer::Transaction(id) => self.abort(now, &id, AbortCause::Timeout),
                 Timer::Completion(id) => self.complete(now, &id),
@@ -267,7 +280,7 @@ impl TransactionCoordinator {
                 Timer::Commits => self.expire_commits(now),
                 Timer::Expiry => {
                     self.expire_ids(now);
-                    self.schedule_expiry(now);
+                    break;
                 }
             }
         }
@@ -278,6 +291,12 @@ impl TransactionCoordinator {
     #[must_use]
     pub fn next_deadline_ms(&self) -> Option<u64> {
         self.timers.next_deadline_ms()
+    }
+
+    /// The first transactional id that an uncommitted append changes, for log messages.
+    #[must_use]
+    pub fn id_of_append(&self, append: AppendId) -> Option<&TransactionalId> {
+        self.pending.get(&append)?.changes.first().map(|(id, _)| id)
     }
 
     /// The error for all requests while the coordinator is not active.
@@ -497,15 +516,17 @@ impl TransactionCoordinator {
     fn expire_commits(&mut self, now: Now) {
         let mut over = Vec::new();
         let mut next_ms = None;
-        for pending in self.pending.values_mut() {
-            match pending.waiter {
-                Some((waiter, _, deadline_ms)) if deadline_ms <= now.monotonic_ms => {
-                    pending.waiter = None;
-                    over.push(waiter);
-                }
-                Some((.., deadline_ms)) if next_ms.is_none() => next_ms = Some(deadline_ms),
-                _ => {}
+        let first = self.last_expired_append.map_or(Bound::Unbounded, Bound::Excluded);
+        // Deadlines grow in the order of the appends.
+        for (id, pending) in self.pending.range_mut((first, Bound::Unbounded)) {
+            if let Some((.., deadline_ms)) = pending.waiter
+                && deadline_ms > now.monotonic_ms
+            {
+                next_ms = Some(deadline_ms);
+                break;
             }
+            over.extend(pending.waiter.take().map(|(waiter, ..)| waiter));
+            self.last_expired_append = Some(*id);
         }
         if let Some(next_ms) = next_ms {
             self.timers.schedule(Timer::Commits, next_ms);

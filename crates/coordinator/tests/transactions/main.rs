@@ -9,9 +9,10 @@ mod transcript;
 mod transcripts;
 
 use coordinator::TransactionResult::{Abort, Commit};
+use coordinator::WaiterId;
 use coordinator::transactions::{
     AbandonedTransaction, AbortCause, Answer, Producer, Refusal, TransactionFilter,
-    TransactionState,
+    TransactionRequest, TransactionState,
 };
 use harness::{Harness, ID, MAX_WAIT_MS, TIMEOUT_MS, error, producer};
 use protocol::ErrorCode;
@@ -566,6 +567,31 @@ fn ids_that_nobody_uses_are_forgotten() {
     assert_eq!(it.end(first, Abort), error(ErrorCode::INVALID_PRODUCER_ID_MAPPING));
     let next = Harness::load(2, &it.log, 0);
     assert_eq!(next.described(), "TRANSACTIONAL_ID_NOT_FOUND");
+}
+
+#[test]
+fn many_ids_expire_in_bounded_steps() {
+    let mut it = Harness::new(2);
+    for number in 0..5_000 {
+        let padding = "x".repeat(if number < 100 { 30_000 } else { 0 });
+        let request = TransactionRequest {
+            transactional_id: format!("{number:04}{padding}").as_str().into(),
+            operation: it.init_operation(None),
+            is_leadership_uncertain: false,
+        };
+        let effects = it.coordinator.ask(it.now, WaiterId(number), request, 0);
+        it.carry_out(effects);
+    }
+    it.now.monotonic_ms += harness::config().id_expiration_ms.unsigned_abs();
+    it.now.wall_ms += harness::config().id_expiration_ms;
+    while it.coordinator.next_deadline_ms().is_some_and(|ms| ms <= it.now.monotonic_ms) {
+        let effects = it.coordinator.expire(it.now);
+        let records = effects.appends.iter().flat_map(|append| &append.records);
+        assert!(records.clone().count() <= 1_000);
+        assert!(records.map(|record| record.key.len()).sum::<usize>() < 1 << 20);
+        it.carry_out(effects);
+    }
+    assert_eq!(it.log.iter().filter(|record| record.value.is_none()).count(), 5_000);
 }
 
 #[test]

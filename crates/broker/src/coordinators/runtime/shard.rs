@@ -49,9 +49,7 @@ pub(crate) trait CoordinatorShard: Replays + Send + 'static {
     fn on_append_failed(&mut self, now: Now, id: AppendId, error: ErrorCode) -> Vec<ShardAppend>;
 
     /// The group id or transactional id of an uncommitted append, for log messages.
-    fn key_of(&self, _id: AppendId) -> Option<&str> {
-        None
-    }
+    fn key_of(&self, id: AppendId) -> Option<&str>;
 
     /// Runs timers that are due, with a bound on the work; the rest stay due.
     fn expire(&mut self, now: Now) -> Vec<ShardAppend>;

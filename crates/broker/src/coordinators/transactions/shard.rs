@@ -9,7 +9,7 @@ use coordinator::transactions::{
     AbandonedTransaction, AbortCause, Answer, Answered, Producer, TransactionCoordinator,
     TransactionEffects, TransactionReplayError,
 };
-use coordinator::{AppendId, Record, TransactionResult};
+use coordinator::{AppendId, Record, TransactionResult, TransactionalId};
 use protocol::ErrorCode;
 use protocol::ids::{LeaderEpoch, Offset, ProducerId};
 use protocol::time::Now;
@@ -115,6 +115,10 @@ impl CoordinatorShard for TransactionShard {
     fn on_append_failed(&mut self, now: Now, id: AppendId, error: ErrorCode) -> Vec<ShardAppend> {
         let effects = self.coordinator.on_append_failed(now, id, error);
         self.dispatch(effects)
+    }
+
+    fn key_of(&self, id: AppendId) -> Option<&str> {
+        self.coordinator.id_of_append(id).map(TransactionalId::as_str)
     }
 
     fn expire(&mut self, now: Now) -> Vec<ShardAppend> {
