@@ -76,7 +76,9 @@ func runLatency(ctx context.Context, arguments []string) (any, error) {
 	if ctx.Err() != nil {
 		return nil, context.Cause(ctx)
 	}
-	return summarize(latencies[plan.uncounted():], acked[plan.uncounted():])
+	summary, err := summarize(latencies[plan.uncounted():], acked[plan.uncounted():])
+	summary.Sent = plan.total()
+	return summary, err
 }
 
 // send sends each record when it is due, and late ones at once. What it returns fills up until the

@@ -9,6 +9,8 @@ import (
 
 // latencies summarises the records after the warm-up.
 type latencies struct {
+	// All records of the run, including the warm-up.
+	Sent     int     `json:"sent"`
 	Records  int     `json:"records"`
 	Lost     int     `json:"lost"`
 	P50Ms    float64 `json:"p50_ms"`

@@ -46,7 +46,7 @@ const USAGE: &str = "usage: cargo xtask <chore>
   compat clients-kafka [client]... [--record]
                            ask Apache Kafka what the clients ask Klamm; record what they see
   bench [--rounds N] [--quick] [--page]
-        [--slow-disk | --scale | --recovery | --build | --again]
+        [txn | cluster | rates | failover | --slow-disk | --scale | --recovery | --build | --again]
                            measure beside Apache Kafka; needs Java 17, Maven, Go
   bench --beside PROGRAM [--rounds N] [--quick]
                            measure beside another build of klamm; needs Go

@@ -13,11 +13,12 @@ use super::servers::Server;
 pub(super) const SERVERS: [Server; 2] = [Server::Klamm, Server::Beside];
 
 /// Scenario, measure, and title of the rows.
-const ROWS: [(&str, &str, &str); 15] = [
+const ROWS: &[(&str, &str, &str)] = &[
     ("produce", "cpu_s_per_gb", "produce: server CPU, s per GB"),
     ("consume", "cpu_s_per_gb", "consume: server CPU, s per GB"),
     ("latency", "p99_ms", "end to end, p99, ms"),
     ("latency", "ack_p99_ms", "acknowledgement, p99, ms"),
+    ("latency", "cpu_us", "CPU per record, µs"),
     ("cold", "p99_ms", "beside cold data: end to end, p99, ms"),
     ("cold", "ack_p99_ms", "beside cold data: acknowledgement, p99, ms"),
     ("cluster-produce", "cpu_s_per_gb", "three brokers, produce: CPU, s per GB"),
@@ -25,6 +26,13 @@ const ROWS: [(&str, &str, &str); 15] = [
     ("cluster-latency", "cpu_s", "three brokers at a steady rate: CPU, s"),
     ("cluster-catch-up", "p99_ms", "beside a broker that catches up: p99, ms"),
     ("cluster-catch-up", "mb_per_s", "a broker that catches up, MB/s"),
+    ("idle-partitions", "some_cpu_ratio", "beside 3,000 idle partitions: CPU per record, times"),
+    ("idle-partitions", "some_p50_ratio", "beside 3,000 idle partitions: p50, times"),
+    ("idle-partitions", "some_idle_percent", "3,000 idle partitions alone: CPU, %"),
+    ("spread", "p99_ms", "records over 3,000 partitions: p99, ms"),
+    ("record-cost", "cpu_us", "three brokers: CPU per record, µs"),
+    ("sustained", "p99_ms", "20,000 records/s: p99, ms"),
+    ("small-records", "cpu_s_per_gb", "100-byte records: CPU, s per GB"),
     ("failover-kill", "java_ms", "a node is killed: longest wait, ms"),
     ("failover-restart", "java_ms", "a node is restarted: longest wait, ms"),
     ("failover-suspend", "java_ms", "a leader is silent: longest wait, ms"),
@@ -35,7 +43,7 @@ const ROWS: [(&str, &str, &str); 15] = [
 pub(super) fn table(results: &Results) -> Result<String> {
     let mut table = String::from("| | this tree | beside | ratio |\n|---|---|---|---|\n");
     let is_measured = |row: &(&str, _, _)| results.date(row.0).is_some();
-    for (scenario, measure, title) in ROWS.into_iter().filter(is_measured) {
+    for (scenario, measure, title) in ROWS.iter().copied().filter(is_measured) {
         let [ours, theirs] = SERVERS.map(|each| results.summary(scenario, each.name(), measure));
         let (ratio, ours, theirs) = (ratio(ours, theirs), cell(ours, 2), cell(theirs, 2));
         writeln!(table, "| {title} | {ours} | {theirs} | {ratio} |")?;

@@ -14,14 +14,14 @@ use crate::workspace;
 pub(super) const BUILD_AND_RUN: &str = "benches/load/run";
 /// The built client, called directly: Go's check for changes would disturb the measurement.
 const CLIENT: &str = "benches/load/.bin/load";
-/// Time limit of a call.
-const SECONDS_MAX: &str = "240";
+/// Time limit of a call; the longest one runs for ten minutes.
+const SECONDS_MAX: &str = "720";
 /// Size of a record's value; key and headers are empty.
 pub(super) const RECORD_BYTES: &str = "1024";
 /// More records than are produced while anything is measured.
 const ENDLESS: &str = "1000000000";
 /// Records per second of the latency measurement of one server.
-const RATE: u32 = 2000;
+pub(super) const RATE: u32 = 2000;
 /// Records per second of a consumer that reads as fast as it can.
 const UNLIMITED: &str = "0";
 /// Records per second that fit through 125 MB/s.
@@ -53,6 +53,8 @@ pub(super) struct Committed {
 
 /// Milliseconds from the time a record was due.
 pub(super) struct Latency {
+    /// All records of the run, including those of the warm-up.
+    pub(super) sent_count: f64,
     pub(super) p50: f64,
     pub(super) p99: f64,
     pub(super) p999: f64,
@@ -76,8 +78,22 @@ impl<'a> Load<'a> {
     /// # Errors
     /// When not all of them are acknowledged.
     pub(super) fn produce(&self, topic: &str, records: u64, acks: &str) -> Result<Transfer> {
+        self.produce_sized(topic, records, RECORD_BYTES, acks)
+    }
+
+    /// The same with values of `size` bytes.
+    ///
+    /// # Errors
+    /// When not all of them are acknowledged.
+    pub(super) fn produce_sized(
+        &self,
+        topic: &str,
+        records: u64,
+        size: &str,
+        acks: &str,
+    ) -> Result<Transfer> {
         let number = records.to_string();
-        let arguments = ["--records", &number, "--size", RECORD_BYTES, "--acks", acks];
+        let arguments = ["--records", &number, "--size", size, "--acks", acks];
         transfer(&self.call(CLIENT, "produce", topic, &arguments)?, records)
     }
 
@@ -261,6 +277,7 @@ fn latency(line: &str) -> Result<Latency> {
     let lost = number(&answer, "lost")?;
     ensure!(lost == 0.0, "measure latency: {lost} records are lost");
     Ok(Latency {
+        sent_count: number(&answer, "sent")?,
         p50: number(&answer, "p50_ms")?,
         p99: number(&answer, "p99_ms")?,
         p999: number(&answer, "p999_ms")?,
@@ -297,7 +314,7 @@ mod tests {
 
     #[test]
     fn a_lost_record_or_a_missing_number_is_an_error() {
-        let line = r#"{"records":9,"lost":0,"p50_ms":1,"p99_ms":2.5,"p999_ms":3,"max_ms":4,
+        let line = r#"{"sent":9,"lost":0,"p50_ms":1,"p99_ms":2.5,"p999_ms":3,"max_ms":4,
             "ack_p99_ms":2,"ack_max_ms":3}"#;
         assert_eq!(latency(line).unwrap().p99, 2.5);
         assert!(latency(&line.replace("\"lost\":0", "\"lost\":1")).is_err());

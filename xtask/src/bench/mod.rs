@@ -18,6 +18,7 @@ mod options;
 mod page;
 mod plot;
 mod process;
+mod rates;
 mod results;
 mod scale;
 mod servers;
@@ -25,6 +26,7 @@ mod slow_disk;
 mod statistics;
 mod targets;
 mod traffic;
+mod warm_up;
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -188,6 +190,7 @@ fn measure(root: &Path, options: &Options) -> Result<Results> {
     let pair = if options.beside.is_some() { beside::SERVERS } else { Server::REAL };
     match chosen {
         Chosen::Cluster => bench.rounds(options.rounds, pair, cluster::visit, &mut record)?,
+        Chosen::Rates => bench.rounds(options.rounds, pair, rates::visit, &mut record)?,
         Chosen::Failover => bench.rounds(options.rounds, pair, failover::visit, &mut record)?,
         _ if options.beside.is_some() => {
             bench.rounds(options.rounds, pair, visit, &mut record)?;

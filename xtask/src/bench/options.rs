@@ -19,6 +19,8 @@ pub(super) enum Chosen {
     Transactions,
     /// Three brokers that hold every record, in rounds.
     Cluster,
+    /// Single records at steady rates, in rounds.
+    Rates,
     /// Three nodes of which one fails, in rounds.
     Failover,
     /// A clean release build.
@@ -48,6 +50,7 @@ pub(super) struct Size {
     pub(super) kills: u32,
     pub(super) suspensions: u32,
     pub(super) busy_seconds: u64,
+    pub(super) sustained_seconds: u64,
 }
 
 /// Size of the measurements on the page.
@@ -69,6 +72,7 @@ pub(super) const FULL: Size = Size {
     kills: 20,
     suspensions: 5,
     busy_seconds: 600,
+    sustained_seconds: 600,
 };
 
 /// Only tries whether everything works.
@@ -90,6 +94,7 @@ const QUICK: Size = Size {
     kills: 3,
     suspensions: 2,
     busy_seconds: 20,
+    sustained_seconds: 10,
 };
 
 /// The arguments of one run.
@@ -137,6 +142,7 @@ impl Options {
                 }
                 "txn" => options.choose(Chosen::Transactions)?,
                 "cluster" => options.choose(Chosen::Cluster)?,
+                "rates" => options.choose(Chosen::Rates)?,
                 "failover" => options.choose(Chosen::Failover)?,
                 "--recovery" => options.choose(Chosen::Recovery)?,
                 "--slow-disk" => options.choose(Chosen::SlowDisk)?,
@@ -150,14 +156,18 @@ impl Options {
         let usual = if options.chosen == Chosen::Failover { 1 } else { options.rounds };
         options.rounds = rounds.unwrap_or(usual);
         ensure!(options.rounds > 0, "read --rounds: at least one is needed");
-        let can_choose = options.only.is_none() || options.chosen == Chosen::Failover;
-        ensure!(can_choose, "read --only: it is for failover");
+        let can_choose =
+            options.only.is_none() || matches!(options.chosen, Chosen::Failover | Chosen::Rates);
+        ensure!(can_choose, "read --only: it is for failover and rates");
         let is_small = options.writes_page && options.size == QUICK;
         ensure!(!is_small, "write page: --quick measures too little for it");
         if options.beside.is_some() {
-            use Chosen::{Cluster, Failover, Rounds};
-            let is_possible = matches!(options.chosen, Rounds | Cluster | Failover);
-            ensure!(is_possible, "measure another build: only alone, or cluster or failover");
+            use Chosen::{Cluster, Failover, Rates, Rounds};
+            let is_possible = matches!(options.chosen, Rounds | Cluster | Rates | Failover);
+            ensure!(
+                is_possible,
+                "measure another build: only alone, or cluster, rates or failover"
+            );
             ensure!(!options.writes_page, "write page: it has no place for another build");
         }
         Ok(options)
@@ -167,8 +177,8 @@ impl Options {
         let is_first = self.chosen == Chosen::Rounds;
         ensure!(
             is_first,
-            "read arguments: one of txn, cluster, failover, --recovery, --slow-disk, --scale, \
-             --build, --again"
+            "read arguments: one of txn, cluster, rates, failover, --recovery, --slow-disk, \
+             --scale, --build, --again"
         );
         self.chosen = chosen;
         Ok(())

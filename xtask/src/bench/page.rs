@@ -31,8 +31,12 @@ Three servers are measured in one run on one machine by the same client,
 
 Kafka and Klamm have the same configuration: Kafka's defaults, except for the replication factors of
 a single node. In each round each server is started on an empty directory, one after the other, each
-round with another one first, and warmed up with 100,000 records that are written and read before
-anything is counted. Before processor time is counted, a quarter of the free memory is touched and
+round with another one first, and warmed up with 100,000 records that are written and read. A
+transfer, latency or transaction workload is then repeated, up to five times, until the server's CPU
+time falls by less than a tenth, and the last run counts. Figures from before 2026-12-26 are those
+of a first run, in which Kafka's JVM is still compiling.
+
+Before processor time is counted, a quarter of the free memory is touched and
 released: the first touch of a page that the hypervisor has taken away counts as system time of the
 server that gets the page. Values are medians of the rounds, with the smallest and the largest in
 parentheses. The client runs on the same machine and uses its share of the cores. A GB is 10^9 bytes
@@ -46,6 +50,7 @@ const COMMANDS: &str = "
 cargo xtask bench --page             # all rounds
 cargo xtask bench txn --page         # transactions and consumer groups
 cargo xtask bench cluster --page     # three brokers
+cargo xtask bench rates --page       # steady rates; with --only sustained one scenario
 cargo xtask bench failover --page    # three nodes, one of which fails; with --only kill one kind
 cargo xtask bench --slow-disk --page # beside a slow disk
 cargo xtask bench --scale --page     # partitions, groups, compaction
@@ -53,12 +58,12 @@ cargo xtask bench --recovery --page  # the start after a kill
 cargo xtask bench --build --page     # the clean build
 ```
 
-They need Linux, Java 17, Maven and Go, about 10 GB of disk, and an otherwise idle machine; the slow
+They need Linux, Java 17, Maven and Go, about 40 GB of disk, and an otherwise idle machine; the slow
 disk needs FUSE and the right to mount.
 Without `--page` the page goes to the terminal; `--quick` shows that everything works.
 `cargo xtask bench --beside PROGRAM` measures another build of `klamm` in the same rounds and prints
-the ratios, `bench cluster --beside PROGRAM` and `bench failover --beside PROGRAM` those of three
-nodes; they need Go only, the last one Java too.
+the ratios; so do `bench cluster`, `bench rates` and `bench failover` with `--beside PROGRAM`. They
+need Go only, the last one Java too.
 ";
 
 /// A scenario's part of the page.
@@ -100,7 +105,19 @@ const LATENCY: &[Measure] = &[
     row("max_ms", "end to end, largest, ms", 2),
     row("ack_p99_ms", "acknowledgement, p99, ms", 2),
     row("ack_max_ms", "acknowledgement, largest, ms", 2),
+    row("cpu_us", "server CPU per record, µs", 0),
     row("anonymous_mib", "anonymous memory, MiB", 1),
+];
+
+const IDLE_PARTITIONS: &[Measure] = &[
+    row("cpu_us", "no idle partitions: CPU per record, µs", 0),
+    row("p50_ms", "no idle partitions: end to end, p50, ms", 2),
+    row("some_cpu_ratio", "3,000: CPU per record, relative to none", 2),
+    row("some_p50_ratio", "3,000: p50, relative to none", 2),
+    row("some_idle_percent", "3,000: CPU without clients, % of a core", 1),
+    row("all_cpu_ratio", "10,000: CPU per record, relative to none", 2),
+    row("all_p50_ratio", "10,000: p50, relative to none", 2),
+    row("all_idle_percent", "10,000: CPU without clients, % of a core", 1),
 ];
 
 const COLD: &[Measure] = &[
@@ -309,6 +326,41 @@ const SECTIONS: &[Section] = &[
         measures: CATCH_UP,
     },
     Section {
+        scenario: "idle-partitions",
+        title: "Three brokers: idle partitions",
+        counted: "500 records of 1 KiB per second, acks=all, 6 partitions, for 15 s: alone, then \
+            beside 3,000 and\n10,000 partitions with three replicas that nobody writes to. Klamm \
+            is compared with itself.",
+        measures: IDLE_PARTITIONS,
+    },
+    Section {
+        scenario: "record-cost",
+        title: "Three brokers: cost of a record",
+        counted: "2,000 records of 1 KiB per second, acks=all, 6 partitions, for 15 s.",
+        measures: LATENCY,
+    },
+    Section {
+        scenario: "sustained",
+        title: "Three brokers: ten minutes",
+        counted: "20,000 records of 1 KiB per second, acks=all, 6 partitions, for ten minutes. \
+            Segments and\n`retention.bytes` are 128 MiB, so logs are rolled and deleted \
+            throughout.",
+        measures: LATENCY,
+    },
+    Section {
+        scenario: "small-records",
+        title: "Three brokers: small records",
+        counted: "5,000,000 records of 100 bytes, acks=all, 6 partitions, as fast as they go.",
+        measures: TRANSFER,
+    },
+    Section {
+        scenario: "spread",
+        title: "Records over many partitions",
+        counted: "One node and one consumer; 1,000 records of 1 KiB per second go to 3,000 \
+            partitions in turn.",
+        measures: LATENCY,
+    },
+    Section {
         scenario: "failover-kill",
         title: "Three nodes: kill -9",
         counted: "Three nodes that are broker and controller, three replicas of each partition, \
@@ -457,6 +509,9 @@ fn table(results: &Results, section: &Section) -> Result<String> {
     for measure in section.measures {
         let of = |server: Server| results.summary(section.scenario, server.name(), measure.name);
         let [kafka, klamm, null] = Server::ALL.map(of);
+        if klamm.is_none() {
+            continue;
+        }
         let cell = |summary| cell(summary, measure.decimals);
         writeln!(
             table,

@@ -89,6 +89,18 @@ pub(super) fn watch<T>(ids: &[u32], work: impl FnOnce() -> Result<T>) -> Result<
     Ok((outcome?, used))
 }
 
+/// Waits, and returns the CPU that the processes use meanwhile; 100 % is one core.
+///
+/// # Errors
+/// When there is no such process.
+pub(super) fn watch_idle(ids: &[u32], time: Duration) -> Result<(f64, Used)> {
+    let ((), used) = watch(ids, || {
+        thread::sleep(time);
+        Ok(())
+    })?;
+    Ok((used.cpu_seconds / time.as_secs_f64() * 100.0, used))
+}
+
 fn sample(ids: &[u32], is_over: &AtomicBool) -> Result<Memory> {
     let memory_of = |id| memory(&read(id, "status")?);
     let mut largest: Memory = sum(ids, memory_of)?;

@@ -10,7 +10,12 @@ const RECOVERY_MS_MAX: f64 = 1000.0;
 const BUILD_SECONDS_MAX: f64 = 360.0;
 const LIST_MS_MAX: f64 = 50.0;
 const LOADED_MS_MAX: f64 = 200.0;
-const CATCH_UP_MB_PER_S_MIN: f64 = 50.0;
+const ROUND_COUNT_MIN: usize = 5;
+const IDLE_PARTITIONS_CPU_RATIO_MAX: f64 = 1.25;
+const IDLE_PARTITIONS_P50_RATIO_MAX: f64 = 1.5;
+const IDLE_PARTITIONS_CPU_PERCENT_MAX: f64 = 2.0;
+const RECORD_CPU_US_MAX: f64 = 87.0;
+const REPLICATED_RECORD_CPU_US_MAX: f64 = 245.0;
 const KILL_MS_MAX: f64 = 500.0;
 const KILL_WORST_MS_MAX: f64 = 1000.0;
 const RESTART_MS_MAX: f64 = 300.0;
@@ -126,19 +131,52 @@ pub(super) const TARGETS: &[Target] = &[
         outcome: |results| latency(&results.values("cluster-latency", OURS, "p99_ms")),
     },
     Target {
-        aim: "a broker that was away catches up at 50 MB/s or more",
-        outcome: |results| {
-            let measured = results.summary("cluster-catch-up", OURS, "mb_per_s")?.median;
-            Some(Outcome {
-                measured: format!("{measured:.0} MB/s"),
-                is_met: measured >= CATCH_UP_MB_PER_S_MIN,
-            })
-        },
+        aim: "a broker that was away catches up at least as fast as Kafka's",
+        outcome: |results| at_least_kafkas(results, "cluster-catch-up", "mb_per_s"),
     },
     Target {
         aim: "meanwhile the end-to-end p99 of other records is at most 10 ms in four of five \
               rounds",
         outcome: |results| latency(&results.values("cluster-catch-up", OURS, "p99_ms")),
+    },
+    Target {
+        aim: "3,000 and 10,000 idle partitions raise the CPU per record at most 1.25 times",
+        outcome: |results| {
+            beside_idle(results, ["some_cpu_ratio", "all_cpu_ratio"], IDLE_PARTITIONS_CPU_RATIO_MAX)
+        },
+    },
+    Target {
+        aim: "they raise the p50 at most 1.5 times",
+        outcome: |results| {
+            beside_idle(results, ["some_p50_ratio", "all_p50_ratio"], IDLE_PARTITIONS_P50_RATIO_MAX)
+        },
+    },
+    Target {
+        aim: "without clients those clusters use at most 2 % of a core",
+        outcome: |results| {
+            let measures = ["some_idle_percent", "all_idle_percent"];
+            beside_idle(results, measures, IDLE_PARTITIONS_CPU_PERCENT_MAX)
+        },
+    },
+    Target {
+        aim: "1,000 records/s over 3,000 partitions: p99 at most 10 ms in four of five rounds",
+        outcome: |results| latency(&results.values("spread", OURS, "p99_ms")),
+    },
+    Target {
+        aim: "CPU per record at 2,000 records/s on one node at most 87 µs",
+        outcome: |results| at_most(results, "latency", "cpu_us", RECORD_CPU_US_MAX),
+    },
+    Target {
+        aim: "CPU per record at 2,000 records/s on three brokers at most 245 µs",
+        outcome: |results| at_most(results, "record-cost", "cpu_us", REPLICATED_RECORD_CPU_US_MAX),
+    },
+    Target {
+        aim: "20,000 records/s for ten minutes on three brokers: p99 at most 10 ms",
+        outcome: |results| worst(results, "sustained", "p99_ms", LATENCY_MS_MAX),
+    },
+    Target {
+        aim: "CPU of three brokers for 100-byte records at most a fifth of Kafka's",
+        outcome: |results| beside_kafka(results, "small-records", "cpu_s_per_gb", 0.2),
     },
     Target {
         aim: "a node dies that leads and has the active controller: no record of the Java client \
@@ -193,6 +231,13 @@ fn kill(results: &Results, measure: &str) -> Option<Outcome> {
     })
 }
 
+/// Compares the medians with 3,000 and with 10,000 idle partitions with one limit.
+fn beside_idle(results: &Results, measures: [&str; 2], max: f64) -> Option<Outcome> {
+    let [some, all] = measures.map(|measure| results.summary("idle-partitions", OURS, measure));
+    let (some, all) = (some?.median, all?.median);
+    Some(Outcome { measured: format!("{some:.2} and {all:.2}"), is_met: some.max(all) <= max })
+}
+
 fn worst(results: &Results, scenario: &str, measure: &str, max: f64) -> Option<Outcome> {
     let worst = results.summary(scenario, OURS, measure)?.max;
     Some(Outcome { measured: format!("{worst:.1}"), is_met: worst <= max })
@@ -227,10 +272,10 @@ fn medians(results: &Results, scenario: &str, measure: &str) -> Option<[f64; 2]>
     Some([median(OURS)?, median(Server::Kafka.name())?])
 }
 
-/// Met if four of five rounds are within the limit.
+/// Met if four of five rounds are within the limit; none before five rounds were measured.
 fn latency(values: &[f64]) -> Option<Outcome> {
     let met = values.iter().filter(|value| **value <= LATENCY_MS_MAX).count();
-    (!values.is_empty()).then(|| Outcome {
+    (values.len() >= ROUND_COUNT_MIN).then(|| Outcome {
         measured: format!("in {met} of {} rounds", values.len()),
         is_met: met * 5 >= values.len() * 4,
     })
@@ -272,7 +317,7 @@ mod tests {
     fn four_of_five_rounds_are_enough_and_three_are_not() {
         assert!(latency(&[1.0, 2.0, 3.0, 10.0, 50.0]).unwrap().is_met);
         assert!(!latency(&[1.0, 2.0, 3.0, 10.1, 50.0]).unwrap().is_met);
-        assert_eq!(latency(&[]), None);
+        assert_eq!(latency(&[1.0, 1.0, 1.0, 1.0]), None);
     }
 
     #[test]

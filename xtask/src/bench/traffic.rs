@@ -1,7 +1,7 @@
 //! Scenarios on a running server: produce, consume, and the latency of records.
 //!
-//! Each is counted from the start of the client's run to its end; the server was warmed up before,
-//! and, where the processor's time counts, the free memory was touched.
+//! Each is counted from the start of the client's run to its end, and repeated until it is steady.
+//! Before a transfer, the free memory is touched.
 
 use std::fs::{self, File};
 use std::path::Path;
@@ -13,6 +13,7 @@ use anyhow::{Context, Result};
 
 use super::load::{Latency, Transfer};
 use super::process::{self, Used};
+use super::warm_up::steady;
 use super::{Figure, Visit, machine};
 use crate::workspace;
 
@@ -21,13 +22,16 @@ pub(super) const PARTITIONS: u32 = 6;
 const TOPIC: &str = "stream";
 const GIGABYTE: f64 = 1e9;
 const MEGABYTE: f64 = 1e6;
+const MICROSECONDS: f64 = 1e6;
 
 /// Produces many records as fast as possible.
 pub(super) fn produce(visit: &Visit) -> Result<Vec<Figure>> {
     visit.load.create(TOPIC, PARTITIONS)?;
-    machine::touch_free_memory()?;
-    let work = || visit.load.produce(TOPIC, visit.size.records, "1");
-    let (transfer, used) = process::watch(&[visit.server.id()], work)?;
+    let (transfer, used) = steady(|| {
+        sync_logs(visit.server.data(), TOPIC)?;
+        machine::touch_free_memory()?;
+        process::watch(&[visit.server.id()], || visit.load.produce(TOPIC, visit.size.records, "1"))
+    })?;
     Ok(transfer_figures(&transfer, &used))
 }
 
@@ -35,16 +39,16 @@ pub(super) fn produce(visit: &Visit) -> Result<Vec<Figure>> {
 pub(super) fn consume(visit: &Visit) -> Result<Vec<Figure>> {
     machine::touch_free_memory()?;
     let work = || visit.load.consume(TOPIC, visit.size.records);
-    let (transfer, used) = process::watch(&[visit.server.id()], work)?;
+    let (transfer, used) = steady(|| process::watch(&[visit.server.id()], work))?;
     Ok(transfer_figures(&transfer, &used))
 }
 
 /// Measures latency at a steady rate. Earlier records are synced first, so that the disk is idle.
 pub(super) fn latency(visit: &Visit) -> Result<Vec<Figure>> {
-    each_log(visit.server.data(), TOPIC, &|log| File::open(log)?.sync_all().context("sync a log"))?;
+    sync_logs(visit.server.data(), TOPIC)?;
     visit.load.create("latency", PARTITIONS)?;
     let work = || visit.load.latency("latency", visit.size.latency_seconds);
-    let (latency, used) = process::watch(&[visit.server.id()], work)?;
+    let (latency, used) = steady(|| process::watch(&[visit.server.id()], work))?;
     Ok(latency_figures(&latency, &used))
 }
 
@@ -85,8 +89,13 @@ pub(super) fn transfer_figures(transfer: &Transfer, used: &Used) -> Vec<Figure> 
 
 pub(super) fn latency_figures(latency: &Latency, used: &Used) -> Vec<Figure> {
     let mut figures = delays(latency);
+    figures.push(("cpu_us", cpu_us_per_record(latency, used)));
     figures.extend(used.memory.figures());
     figures
+}
+
+pub(super) fn cpu_us_per_record(latency: &Latency, used: &Used) -> f64 {
+    used.cpu_seconds * MICROSECONDS / latency.sent_count
 }
 
 pub(super) fn delays(latency: &Latency) -> Vec<Figure> {
@@ -98,6 +107,11 @@ pub(super) fn delays(latency: &Latency) -> Vec<Figure> {
         ("ack_p99_ms", latency.ack_p99),
         ("ack_max_ms", latency.ack_max),
     ]
+}
+
+/// Writes the records of a topic to the disk, so that it is idle afterwards.
+pub(super) fn sync_logs(data: &Path, topic: &str) -> Result<()> {
+    each_log(data, topic, &|log| File::open(log)?.sync_all().context("sync a log"))
 }
 
 /// Calls `work` for each segment of a topic in a log directory.

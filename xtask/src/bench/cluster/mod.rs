@@ -15,8 +15,9 @@ use super::options::Size;
 use super::process::{self, Used};
 use super::servers::Server;
 use super::traffic::{self, PARTITIONS};
+use super::warm_up::steady;
 use super::{Bench, Figure, Keep, machine};
-use nodes::{BROKERS, Cluster};
+pub(super) use nodes::{BROKERS, Cluster};
 
 const TOPIC: &str = "stream";
 /// Records per second of the latency measurement.
@@ -29,7 +30,7 @@ const MEGABYTE: f64 = 1e6;
 /// When a server or the client fails.
 pub(super) fn visit(bench: &Bench, server: Server, keep: Keep) -> Result<()> {
     let folder = bench.fresh_folder()?;
-    let cluster = Cluster::format_and_start(bench.program(server), &folder)?;
+    let cluster = Cluster::format_and_start(bench.program(server), &folder, "")?;
     let visit = Visit { load: Load::new(bench.root, cluster.address()), cluster, size: bench.size };
     visit.load.create("warm-up", PARTITIONS)?;
     let records = visit.size.warm_up_records;
@@ -50,9 +51,11 @@ struct Visit<'a> {
 impl Visit<'_> {
     fn produce(&self) -> Result<Vec<Figure>> {
         self.load.create(TOPIC, PARTITIONS)?;
-        machine::touch_free_memory()?;
-        let work = || self.load.produce(TOPIC, self.size.records, "all");
-        let (transfer, used) = self.watch(work)?;
+        let (transfer, used) = steady(|| {
+            self.cluster.sync_logs(TOPIC)?;
+            machine::touch_free_memory()?;
+            self.watch(|| self.load.produce(TOPIC, self.size.records, "all"))
+        })?;
         Ok(traffic::transfer_figures(&transfer, &used))
     }
 
@@ -60,7 +63,8 @@ impl Visit<'_> {
         self.cluster.sync_logs(TOPIC)?;
         self.load.create("latency", PARTITIONS)?;
         let seconds = self.size.latency_seconds;
-        let (latency, used) = self.watch(|| self.load.latency_at(RATE, "latency", seconds, &[]))?;
+        let work = || self.load.latency_at(RATE, "latency", seconds, &[]);
+        let (latency, used) = steady(|| self.watch(work))?;
         let mut figures = traffic::latency_figures(&latency, &used);
         figures.push(("cpu_s", used.cpu_seconds));
         Ok(figures)

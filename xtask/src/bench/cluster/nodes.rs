@@ -1,7 +1,7 @@
 //! The processes of a cluster: a controller and three brokers of one program, with the same
 //! configuration for Apache Kafka and Klamm.
 
-use std::fs::{self, File};
+use std::fs;
 use std::net::SocketAddr;
 use std::path::{Path, PathBuf};
 
@@ -11,22 +11,26 @@ use crate::bench::servers::{Program, Running, Voters};
 use crate::bench::traffic;
 use crate::workspace;
 
-pub(super) const BROKERS: usize = 3;
+pub(crate) const BROKERS: usize = 3;
 const CONTROLLER: usize = 100;
 
 /// The processes, which are killed when this is dropped.
-pub(super) struct Cluster<'a> {
+pub(in crate::bench) struct Cluster<'a> {
     program: &'a Program,
     brokers: Vec<Running>,
     _controller: Running,
 }
 
 impl<'a> Cluster<'a> {
-    /// Starts all nodes on empty, formatted folders below `folder`.
+    /// Starts all nodes on empty, formatted folders below `folder`, with further `properties`.
     ///
     /// # Errors
     /// When one does not answer in time.
-    pub(super) fn format_and_start(program: &'a Program, folder: &Path) -> Result<Self> {
+    pub(in crate::bench) fn format_and_start(
+        program: &'a Program,
+        folder: &Path,
+        properties: &str,
+    ) -> Result<Self> {
         let (controller_port, _) = workspace::free_ports()?;
         let start = |id: usize| {
             let is_controller = id == CONTROLLER;
@@ -34,7 +38,7 @@ impl<'a> Cluster<'a> {
             let home = folder.join(id.to_string());
             fs::create_dir_all(home.join("data")).context("create a folder for a node")?;
             let configuration = home.join("server.properties");
-            let properties = properties(&home, id, port, controller_port);
+            let properties = base_properties(&home, id, port, controller_port) + properties;
             fs::write(&configuration, properties).context("write server.properties")?;
             let voters = if is_controller { Voters::ItAlone } else { Voters::Others };
             program.format(&configuration, voters)?;
@@ -46,12 +50,12 @@ impl<'a> Cluster<'a> {
     }
 
     /// The first broker's, for clients.
-    pub(super) fn address(&self) -> SocketAddr {
+    pub(in crate::bench) fn address(&self) -> SocketAddr {
         self.brokers[0].address()
     }
 
     /// Process ids of the brokers.
-    pub(super) fn broker_ids(&self) -> Vec<u32> {
+    pub(in crate::bench) fn broker_ids(&self) -> Vec<u32> {
         self.brokers.iter().map(Running::id).collect()
     }
 
@@ -60,8 +64,7 @@ impl<'a> Cluster<'a> {
     /// # Errors
     /// When a disk fails.
     pub(super) fn sync_logs(&self, topic: &str) -> Result<()> {
-        let sync = |log: &Path| File::open(log)?.sync_all().context("sync a log");
-        self.brokers.iter().try_for_each(|broker| traffic::each_log(broker.data(), topic, &sync))
+        self.brokers.iter().try_for_each(|broker| traffic::sync_logs(broker.data(), topic))
     }
 
     /// Stops the last broker cleanly.
@@ -92,7 +95,7 @@ pub(super) struct Stopped {
 }
 
 /// Kafka's defaults, except for what three replicas need.
-fn properties(home: &Path, id: usize, port: u16, controller_port: u16) -> String {
+fn base_properties(home: &Path, id: usize, port: u16, controller_port: u16) -> String {
     let (role, listener) =
         if id == CONTROLLER { ("controller", "CONTROLLER") } else { ("broker", "PLAINTEXT") };
     format!(

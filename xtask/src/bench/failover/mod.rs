@@ -88,13 +88,8 @@ impl Visit<'_> {
         // What a start has left to do.
         thread::sleep(REST);
         let time = Duration::from_secs(self.size.idle_seconds);
-        let wait = || {
-            thread::sleep(time);
-            Ok(())
-        };
-        let ((), used) = process::watch(&self.nodes.ids(), wait)?;
+        let (percent, used) = process::watch_idle(&self.nodes.ids(), time)?;
         let [(_, anonymous), ..] = used.memory.figures();
-        let percent = used.cpu_seconds / time.as_secs_f64() * 100.0;
         keep(vec![("cpu_percent", percent), ("anonymous_mib", anonymous)]);
         Ok(())
     }

@@ -5,6 +5,7 @@ use anyhow::Result;
 use crate::bench::load::Load;
 use crate::bench::process;
 use crate::bench::servers::{Program, Running};
+use crate::bench::warm_up::steady;
 use crate::bench::{Bench, Figure};
 
 const TOPIC: &str = "transactions";
@@ -17,9 +18,8 @@ pub(super) fn measure(bench: &Bench, program: &Program) -> Result<Vec<Figure>> {
     let load = Load::new(bench.root, running.address());
     load.create(TOPIC, PARTITIONS)?;
     let count = bench.size.transactions;
-    // Whatever a server does only once is not counted.
-    load.transact(TOPIC, count / 10)?;
-    let (committed, used) = process::watch(&[running.id()], || load.transact(TOPIC, count))?;
+    let work = || load.transact(TOPIC, count);
+    let (committed, used) = steady(|| process::watch(&[running.id()], work))?;
     running.stop()?;
     let [(_, anonymous_mib), ..] = used.memory.figures();
     Ok(vec![
