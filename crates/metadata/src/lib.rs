@@ -18,5 +18,6 @@ pub mod controller;
 pub mod features;
 pub mod image;
 mod record;
+pub mod restore;
 
 pub use record::VersionedRecord;

@@ -166,6 +166,10 @@ impl QuorumTask {
             Err(AppendError::Batch(_) | AppendError::UnexpectedOffset { .. }) => {
                 return Ok(Some(CopyError::DamagedRecords));
             }
+            // The next response names the later epoch.
+            Err(AppendError::LaterLeaderEpoch { .. }) => {
+                return Ok(Some(CopyError::Refused(ErrorCode::FENCED_LEADER_EPOCH)));
+            }
             appended => appended?,
         };
         let raft = &mut self.replica.lock().raft;

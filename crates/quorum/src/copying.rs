@@ -230,7 +230,7 @@ impl Fetcher {
     /// Asks for what follows on the log, unless something was asked already.
     pub(crate) fn begin(&mut self, next: NextFetch) {
         if self.is_idle() {
-            let (options, local) = (Arc::clone(&self.options), self.local());
+            let (options, local) = (Arc::clone(&self.options), self.replica.fetching_key());
             self.ask(move |peer| {
                 Box::pin(async move { Copied::Log(fetch(&peer, &options, local, &next).await) })
             });
@@ -366,10 +366,6 @@ impl Fetcher {
         let state = self.replica.lock();
         state.raft.voters().voter(leader_id).and_then(|voter| self.options.address_of(voter))
     }
-
-    fn local(&self) -> ReplicaKey {
-        self.replica.lock().raft.local().key
-    }
 }
 
 /// Asks for the records behind the end of the log.
@@ -468,7 +464,7 @@ async fn fetch_snapshot(
     replica: &LocalReplica,
     heard: &Notify,
 ) -> Result<u64, CopyError> {
-    let local = replica.lock().raft.local().key;
+    let local = replica.fetching_key();
     let disk = replica.disk.as_ref();
     let path = snapshot_files::path(&replica.log.directory(), asked.id);
     let mut file = SnapshotFile::create(disk, path).await?;

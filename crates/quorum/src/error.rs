@@ -40,8 +40,9 @@ pub enum QuorumError {
     /// The leader of the quorum has lost records that were committed.
     #[error(
         "copy metadata log: records from offset {offset} on were committed, and the active \
-         controller does not have them; it has begun with another directory, or an old copy: stop \
-         it, and give it a copy of the `{METADATA_DIRECTORY}` of this node"
+         controller does not have them; it started with an empty directory or an old copy: stop \
+         all nodes, and run `klamm storage restore-metadata` on it with a copy of the \
+         `{METADATA_DIRECTORY}` of this node"
     )]
     LeaderLacksRecords { offset: Offset },
     /// The quorum was closed, or has failed and said why.

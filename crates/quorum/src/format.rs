@@ -140,7 +140,16 @@ pub async fn format(disk: &dyn Disk, options: &FormatOptions) -> Result<Formatte
     }
     let paths: Vec<_> = options.log_dirs.iter().map(|(path, _)| path.clone()).collect();
     if options.is_controller {
-        check_metadata_location(disk, &paths, &options.metadata_log_dir).await?;
+        // An operator that moves the metadata log formats first and deletes the old log afterwards.
+        // That is harmless if the format begins no log; the start checks the location again.
+        let is_reformat = options.ignore_formatted && !outcome.ignored.is_empty();
+        let keeps_log = options.voters == InitialVoters::Static
+            || outcome.ignored.contains(&options.metadata_log_dir);
+        match check_metadata_location(disk, &paths, &options.metadata_log_dir).await {
+            Err(LocationError::Elsewhere { .. }) if is_reformat && keeps_log => {}
+            Err(LocationError::Missing { .. }) if is_reformat && empty.is_empty() => {}
+            checked => checked?,
+        }
     }
     if let Some(path) = outcome.ignored.first().filter(|_| !options.ignore_formatted) {
         return Err(FormatError::AlreadyFormatted { path: path.clone() });

@@ -13,7 +13,7 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use net::transport::Address;
 use protocol::ids::Offset;
 use protocol::time::Now;
-use raft::{Context, OffsetAndEpoch, Raft, SnapshotSchedule};
+use raft::{Context, OffsetAndEpoch, Raft, ReplicaKey, SnapshotSchedule};
 use storage::disk::{Disk, DiskError};
 use storage::log::Log;
 
@@ -42,6 +42,8 @@ pub(crate) struct State {
     pub(crate) leader_address: Option<Address>,
     /// Whether the disk has no space for what the state machine has decided.
     pub(crate) is_held_up: bool,
+    /// Whether fetches leave out the node id, so that the leader counts them for no replica.
+    pub(crate) is_anonymous: bool,
     /// As they were last written down.
     saved: Checkpoints,
 }
@@ -55,8 +57,15 @@ impl LocalReplica {
         snapshots: Snapshots,
         saved: Checkpoints,
     ) -> Self {
-        let state =
-            State { raft, schedule, snapshots, leader_address: None, is_held_up: false, saved };
+        let state = State {
+            raft,
+            schedule,
+            snapshots,
+            leader_address: None,
+            is_held_up: false,
+            is_anonymous: false,
+            saved,
+        };
         Self {
             disk,
             log,
@@ -74,6 +83,15 @@ impl LocalReplica {
     pub(crate) fn call<T>(&self, now: Now, call: impl FnOnce(&mut Raft, &Context<'_>) -> T) -> T {
         let State { raft, snapshots, .. } = &mut *self.lock();
         call(raft, &Context { now, log: &StoredLogView { log: &self.log, snapshots } })
+    }
+
+    /// The replica that this node names in Fetch and FetchSnapshot.
+    pub(crate) fn fetching_key(&self) -> ReplicaKey {
+        let state = self.lock();
+        if state.is_anonymous {
+            return ReplicaKey { id: -1, directory_id: None };
+        }
+        state.raft.local().key
     }
 
     /// The latest snapshot, other than that of formatting.

@@ -56,8 +56,9 @@ pub enum LocationError {
     #[error(
         "find metadata log in {}: there is none, but {} has partitions such as {partition}, which \
          a new one would not know; perhaps its disk is not mounted, or metadata.log.dir or \
-         log.dirs named another directory before; if it is lost, move the partitions elsewhere to \
-         begin a new cluster",
+         log.dirs named another directory before; if its disk was replaced, copy \
+         {METADATA_DIRECTORY} there from the active controller, or run `klamm storage \
+         restore-metadata` if there is none; to begin a new cluster, move the partitions elsewhere",
         configured.display(),
         directory.display()
     )]
@@ -129,6 +130,19 @@ pub async fn check_metadata_location(
             check_no_partitions(disk, log_dirs, metadata_log_dir).await
         }
     }
+}
+
+/// Whether there are partitions, and neither a metadata log nor initial voters.
+pub async fn is_metadata_log_lost(
+    disk: &dyn Disk,
+    log_dirs: &[PathBuf],
+    metadata_log_dir: &Path,
+) -> bool {
+    content(disk, metadata_log_dir).await == Some(Content::Nothing)
+        && matches!(
+            check_metadata_location(disk, log_dirs, metadata_log_dir).await,
+            Err(LocationError::Missing { .. })
+        )
 }
 
 async fn check_no_partitions(

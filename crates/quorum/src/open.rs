@@ -45,6 +45,11 @@ pub struct QuorumOptions {
     pub observer: Option<ObserverOptions>,
 }
 
+/// The advice for a metadata log that lacks records.
+const REPAIR: &str = "on a node that is only a broker, remove the directory, and it is fetched \
+                      again; on a controller, replace it with a copy of the active controller's, \
+                      or, if no other node has the metadata, run `klamm storage restore-metadata`";
+
 /// Reasons why a quorum cannot be opened.
 #[derive(Debug, Clone, Error)]
 pub enum OpenError {
@@ -58,9 +63,8 @@ pub enum OpenError {
     Read(#[from] ReadLogError),
     /// A record behind the latest snapshot is damaged, and nothing replaces it.
     #[error(
-        "{source}; no snapshot has these records: put an earlier copy of {log} back (`klamm \
-         dump-log --cluster-metadata-decoder --files {log}/*.log` shows what can be read), or, on \
-         a node that is only a broker, remove it, and it is fetched again",
+        "{source}; no snapshot has these records (`klamm dump-log --cluster-metadata-decoder \
+         --files {log}/*.log` shows what can be read): {REPAIR}",
         log = directory.display()
     )]
     Damaged { directory: PathBuf, source: ReadLogError },
@@ -82,9 +86,8 @@ pub enum OpenError {
     LostVote { path: PathBuf, source: MalformedQuorumState },
     /// The log begins behind records that no snapshot has.
     #[error(
-        "open metadata log: it begins at offset {start}, and no snapshot has what came before: put \
-         an earlier copy of {log} back, or, on a node that is only a broker, remove it, and it is \
-         fetched again",
+        "open metadata log {log}: it begins at offset {start}, and no snapshot has what came \
+         before: {REPAIR}",
         log = directory.display()
     )]
     NoSnapshot { directory: PathBuf, start: Offset },

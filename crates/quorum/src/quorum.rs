@@ -7,8 +7,8 @@ use net::transport::Address;
 use protocol::ids::{LeaderEpoch, Offset};
 use protocol::time::Now;
 use raft::{
-    KraftVersion, OffsetAndEpoch, Raft, RetainedSnapshot, Role, SnapshotRetention, SnapshotStart,
-    first_to_keep,
+    KraftVersion, MissingVote, OffsetAndEpoch, Raft, RetainedSnapshot, Role, SnapshotRetention,
+    SnapshotStart, first_to_keep,
 };
 use storage::disk;
 use storage::log::LogError;
@@ -30,6 +30,8 @@ const REQUESTS_WAITING_MAX: usize = 16;
 #[derive(Debug)]
 pub struct Quorum {
     pub(crate) replica: Arc<LocalReplica>,
+    /// The settings for connections to other nodes; none if there are no others.
+    pub(crate) others: Option<Arc<ObserverOptions>>,
     retention: SnapshotRetention,
     file_delete_delay_ms: i64,
     requests: mpsc::Sender<Request>,
@@ -54,11 +56,13 @@ impl Quorum {
             .as_ref()
             .filter(|_| !replica.lock().raft.is_observer())
             .map(|others| VoterRequests::new(Arc::clone(others), replica.lock().raft.local()));
-        let fetcher = others.map(|options| Fetcher::new(options, Arc::clone(&replica), told));
+        let fetcher =
+            others.clone().map(|options| Fetcher::new(options, Arc::clone(&replica), told));
         let channels = TaskChannels { requests: received, status: sender, log_end: log_end_sender };
         let task = QuorumTask::new(Arc::clone(&replica), channels, fetcher, voters);
         let quorum = Self {
             replica,
+            others,
             retention: config.retention,
             file_delete_delay_ms: config.file_delete_delay_ms,
             requests,
@@ -307,6 +311,28 @@ impl Quorum {
     /// Whether this node votes: one that follows is an observer otherwise.
     pub fn is_voter(&self) -> bool {
         self.raft(Raft::is_voter)
+    }
+
+    /// The reason why this controller does not vote; none for a voter and for a broker.
+    pub fn missing_vote(&self, now: Now) -> Option<MissingVote> {
+        self.replica.call(now, |raft, context| raft.missing_vote(context))
+    }
+
+    /// Waits until this node has everything that its leader last reported as committed.
+    pub async fn caught_up(&self) {
+        let mut status = self.status.clone();
+        while !self.raft(Raft::has_caught_up) && status.changed().await.is_ok() {}
+    }
+
+    /// See [`Raft::abstain_until_caught_up`]. To be called before the task runs.
+    pub fn abstain_until_caught_up(&self) {
+        self.replica.lock().raft.abstain_until_caught_up();
+    }
+
+    /// Sets whether fetches leave out the node id. The leader of a static quorum knows voters by id
+    /// alone, so a broker is anonymous until it knows that no voter has its id.
+    pub fn set_anonymous(&self, is_anonymous: bool) {
+        self.replica.lock().is_anonymous = is_anonymous;
     }
 
     /// The role of this node in its epoch.

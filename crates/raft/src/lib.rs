@@ -55,7 +55,8 @@ pub use context::{Context, LogView};
 pub use effect::{Effect, Handled};
 pub use election_state::ElectionState;
 pub use machine::{
-    Raft, Replica, SoleVoterError, VoterChange, VoterChangeError, VoterChangeFailure, VoterKeys,
+    MissingVote, Raft, Replica, SoleVoterError, VoterChange, VoterChangeError, VoterChangeFailure,
+    VoterKeys,
 };
 pub use messages::{
     BeginEpoch, EndEpoch, FetchAnswer, FetchContent, FetchPosition, Fetchable, Join,

@@ -7,6 +7,7 @@
 //! - Controllers tell only those who may ALTER the cluster, and only where the cluster has agreed
 //!   on a metadata version in which controllers register.
 //! - The controller that brokers name is a broker that passes requests on to it, as in Kafka.
+//!   Controllers name the leader of the quorum, or -1 if they know of none.
 
 #[cfg(test)]
 #[path = "60_describe_cluster/tests.rs"]
@@ -27,6 +28,7 @@ use std::sync::Arc;
 
 const BROKERS: i8 = 1;
 const CONTROLLERS: i8 = 2;
+const NO_CONTROLLER: i32 = -1;
 
 pub(super) async fn handle(node: Arc<NodeContext>, call: Call) -> Result<Handled, Unanswerable> {
     let request: DescribeClusterRequest = call.decode()?;
@@ -46,8 +48,11 @@ pub(super) async fn handle(node: Arc<NodeContext>, call: Call) -> Result<Handled
         ListenerKind::Broker => {
             (super::metadata::controller_id(&node, image), brokers(image, &request, &call))
         }
-        // The quorum has no other voter.
-        ListenerKind::Controller => (node.identity.node_id, controllers(image, &call)),
+        ListenerKind::Controller => {
+            let controllers = controllers(image, &call);
+            let is_listed = |id: &i32| controllers.iter().any(|it| it.broker_id == *id);
+            (node.controller.leader_id().filter(is_listed).unwrap_or(NO_CONTROLLER), controllers)
+        }
     };
     let mut response = DescribeClusterResponse {
         throttle_time_ms: call.throttle_time_ms(),

@@ -74,8 +74,9 @@ pub(super) async fn forward_body(
         ListenerKind::Broker => controller.forward(context, body).await?,
         ListenerKind::Controller => controller.forward_at_once(context, body).await?,
     };
-    // What only nodes ask is not forwardable.
-    if context.api_key.is_forwardable() {
+    // Requests of nodes are not forwardable. DescribeQuorum changes nothing, and starting brokers
+    // send it to controllers that may not apply metadata yet.
+    if context.api_key.is_forwardable() && context.api_key != ApiKey::DescribeQuorum {
         let in_effect = node.metadata.wait_until_applied(forwarded.end_offset);
         // Late or not, what was asked for is done.
         let _ = timeout(IN_EFFECT_WITHIN, in_effect).await;

@@ -15,7 +15,7 @@ use protocol::records::BuildError;
 use protocol::time::Now;
 use protocol::wire::EncodeError;
 use quorum::QuorumError;
-use raft::{VoterChange, VoterChangeFailure};
+use raft::{Voter, VoterChange, VoterChangeFailure};
 use storage::log::AppendError;
 use thiserror::Error;
 
@@ -85,6 +85,8 @@ pub(super) struct Decision {
     pub(super) fencing_reason: FencingReason,
     /// To be changed before the records are appended.
     pub(super) of_quorum: Option<QuorumChange>,
+    /// A replica to probe first; the request is then decided again, and the rest is ignored.
+    pub(super) probe: Option<Voter>,
     /// Whether the answer leaves before the records are committed.
     pub(super) is_answered_at_once: bool,
 }
@@ -117,6 +119,7 @@ impl Decision {
             shutting_down: None,
             fencing_reason: FencingReason::Asked,
             of_quorum: None,
+            probe: None,
             is_answered_at_once: false,
         }
     }

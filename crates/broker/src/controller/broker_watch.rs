@@ -3,10 +3,10 @@
 //! refused, nothing listens there any more.
 //!
 //! Invariants:
-//! - Who was never reached is not taken for dead: a firewall refuses connections, too.
-//! - Who does not answer is not taken for dead either. Its session decides, as in Kafka.
-//! - Who is reached again is alive. A controller on standby may have had nobody to tell, and fences
-//!   nobody for that when it becomes active much later.
+//! - A broker that was never reached is not dead: a firewall refuses connections, too.
+//! - A broker that does not respond is not dead either. Its session decides, as in Kafka.
+//! - A broker that is reached again is alive. A standby controller that becomes active much later
+//!   does not fence it for the earlier refusal.
 
 use super::ControllerSettings;
 use crate::environment::Environment;
@@ -109,7 +109,8 @@ fn session_of(broker: &BrokerRegistration) -> BrokerSession {
 async fn watch(peer: Peer, session: BrokerSession, dead: watch::Sender<DeadBrokers>) {
     let BrokerSession { broker_id, broker_epoch } = session;
     let mut was_reached = false;
-    let mut pause = PAUSE_MAX;
+    // A broker starts to listen just after it is unfenced.
+    let mut pause = PAUSE_MIN;
     loop {
         match peer.watch_connection().await {
             Ok(closed) => {
@@ -198,7 +199,19 @@ mod tests {
     }
 
     #[tokio::test(start_paused = true)]
-    async fn who_is_reached_again_is_not_dead() {
+    async fn a_broker_that_listens_just_after_it_is_unfenced_is_reached_soon() {
+        let environment = environment(&Arc::new(SimulatedDisk::new(1)), StoppedClock(NOON_MS));
+        let binding = environment.transport.bind(&Address::new("127.0.0.1", 0)).await.unwrap();
+        let (dead, told) = watch::channel(DeadBrokers::new());
+        tokio::spawn(watch(peer(&environment, binding.local_address().into()), SESSION, dead));
+        sleep(4 * PAUSE_MIN).await;
+        assert!(told.borrow().is_empty());
+        let acceptor = binding.listen().unwrap();
+        timeout(PAUSE_MAX / 10, accept(acceptor.as_ref())).await.expect("it is tried again");
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn a_broker_that_is_reached_again_is_not_dead() {
         let environment = environment(&Arc::new(SimulatedDisk::new(1)), StoppedClock(NOON_MS));
         let transport = Arc::clone(&environment.transport);
         let acceptor = transport.listen(&Address::new("127.0.0.1", 0)).await.unwrap();

@@ -10,6 +10,7 @@
 //!   who asks has a pace of its own.
 
 use super::commits::Answered;
+use super::queue::CallSender;
 use super::remote::RemoteController;
 use crate::clock::Clock;
 use net::request_connection::ResponseBytes;
@@ -23,7 +24,7 @@ use protocol::{ApiKey, ErrorCode};
 use std::net::{IpAddr, Ipv4Addr};
 use std::sync::Arc;
 use std::time::Duration;
-use tokio::sync::{mpsc, oneshot};
+use tokio::sync::oneshot;
 use tokio::time::{sleep, timeout};
 
 /// The longest wait for an answer over all tries of a call, as in Kafka.
@@ -39,7 +40,7 @@ const PRINCIPAL_VERSION: i16 = 0;
 #[derive(Debug, Clone)]
 pub(crate) struct ControllerChannel {
     /// To the controller of this node, if it has one.
-    local: Option<mpsc::Sender<Call>>,
+    local: Option<CallSender>,
     /// To the controller of the node that leads the quorum; none in tests with one node.
     remote: Option<Arc<RemoteController>>,
     clock: Clock,
@@ -91,11 +92,7 @@ struct Requester<'a> {
 
 impl ControllerChannel {
     /// To the controller of this node, or to one of `others` while that one is active.
-    pub(super) fn new(
-        calls: mpsc::Sender<Call>,
-        others: Option<RemoteController>,
-        clock: Clock,
-    ) -> Self {
+    pub(super) fn new(calls: CallSender, others: Option<RemoteController>, clock: Clock) -> Self {
         Self { local: Some(calls), remote: others.map(Arc::new), clock }
     }
 
@@ -107,7 +104,7 @@ impl ControllerChannel {
     /// A channel without a controller, for tests.
     #[cfg(test)]
     pub(crate) fn to_nobody(clock: Clock) -> Self {
-        Self::new(mpsc::channel(1).0, None, clock)
+        Self::new(super::queue::new().0, None, clock)
     }
 
     /// Passes a client's request on as it is.
@@ -278,7 +275,12 @@ impl ControllerChannel {
 
     /// Whether the controller of this node has ended, and the node with it.
     fn has_ended(&self) -> bool {
-        self.local.as_ref().is_some_and(mpsc::Sender::is_closed)
+        self.local.as_ref().is_some_and(CallSender::is_closed)
+    }
+
+    /// The node that leads the quorum, as far as this node knows.
+    pub(crate) fn leader_id(&self) -> Option<i32> {
+        self.remote.as_ref()?.leader_id()
     }
 
     /// Whether another node is known to have the active controller.
@@ -316,8 +318,7 @@ impl ControllerChannel {
         };
         let (answer, answered) = oneshot::channel();
         let call = Call { envelope: Arc::clone(envelope), origin, sent_ms, answer };
-        // Who is gone has dropped the call, or will not take it.
-        let _ = calls.send(call).await;
+        calls.send(call).await;
         answered.await.unwrap_or_else(|_| Answered::refusal(ErrorCode::NOT_CONTROLLER))
     }
 }

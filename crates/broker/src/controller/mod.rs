@@ -1,5 +1,6 @@
 //! The controller of a node: one task that is active while its node leads the quorum. It owns the
-//! controller's state then, and answers what comes through [`ControllerChannel`], in order.
+//! controller's state then, and answers what comes through [`ControllerChannel`]: requests that
+//! keep brokers alive first, the others in order.
 //!
 //! ```text
 //! call ──> decode, authorise ──> decide ──> append ──> replay ──> (first come, first served)
@@ -17,7 +18,7 @@
 //! - While it is not active, it answers every call with NOT_CONTROLLER, at once.
 //! - The loss of the lead ends nothing but the epoch: what waits for a commit is answered with
 //!   NOT_CONTROLLER, and the next epoch begins with what is committed.
-//! - Nobody is fenced before all calls that had arrived are heard: a busy controller must not take
+//! - Nobody is fenced before all heartbeats that had arrived are read: a busy controller must not take
 //!   its own lateness for a broker's silence.
 //! - All of it runs on the control runtime.
 //!
@@ -34,16 +35,18 @@ mod broker_watch;
 mod channel;
 mod commits;
 mod elections;
+mod queue;
 mod registration;
 mod remote;
 mod request;
 mod run;
 mod serving;
+mod voter_probes;
 
 pub(crate) use activation::read_bootstrap_records;
 pub(crate) use api::list_reassignments;
 pub(crate) use channel::ControllerChannel;
-pub(crate) use remote::RemoteController;
+pub(crate) use remote::{RemoteController, describe_quorum_request};
 
 use crate::authorisation::Authorizer;
 use crate::environment::Environment;
@@ -52,18 +55,15 @@ use crate::metadata_log::CommittedMetadata;
 use crate::quotas::Quotas;
 use crate::telemetry::ControllerMetrics;
 use broker_watch::{BrokerWatch, DeadBrokers};
-use channel::Call;
 use config::{AdvertisedListener, BrokerConfig};
 use metadata::VersionedRecord;
 use metadata::controller::SessionRules;
 use protocol::Uuid;
+use queue::CallQueue;
 use quorum::Quorum;
 use std::sync::Arc;
-use tokio::sync::{mpsc, oneshot, watch};
+use tokio::sync::{oneshot, watch};
 use tokio::task::{JoinHandle, JoinSet};
-
-/// The capacity of the queue of calls.
-const CALLS_WAITING_MAX: usize = 1024;
 
 /// The keys of `server.properties` that the controller uses, and facts about its node.
 #[derive(Debug, Clone)]
@@ -89,7 +89,7 @@ pub(crate) struct ControllerSettings {
 
 /// The events that a controller reacts to, from other tasks.
 struct Events {
-    calls: mpsc::Receiver<Call>,
+    calls: CallQueue,
     dead: watch::Receiver<DeadBrokers>,
     stopped: oneshot::Receiver<()>,
 }
@@ -129,7 +129,7 @@ impl LocalController {
     /// Starts on the control runtime; it becomes active when its node leads the quorum. `others` is
     /// the way to the controllers of other nodes.
     pub(crate) fn start(parts: ControllerParts, others: Option<RemoteController>) -> Self {
-        let (sender, calls) = mpsc::channel::<Call>(CALLS_WAITING_MAX);
+        let (sender, calls) = queue::new();
         let channel = ControllerChannel::new(sender, others, parts.environment.clock.clone());
         let (activity, is_active) = watch::channel(false);
         let (stop, stopped) = oneshot::channel();

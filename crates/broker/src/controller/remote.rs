@@ -1,10 +1,12 @@
-//! The active controller as a node without one reaches it: over a connection to the leader of the
+//! The active controller as a node without one reaches it: over connections to the leader of the
 //! quorum that it follows.
 //!
 //! Not the job of this module: finding the leader (crate `quorum`), and trying again.
 //!
 //! Invariants:
 //! - The broker's own requests go as they are, those of clients in envelopes.
+//! - Each [`Purpose`] has its own connection. A connection serves one request at a time, so a
+//!   heartbeat would otherwise wait behind a burst of forwarded requests.
 //! - A client's request is answered with the offset up to which the controller had committed then,
 //!   so that its next request finds what it has changed. Answers do not have it, and Kafka's
 //!   brokers do not wait for it.
@@ -44,7 +46,37 @@ const IN_FLIGHT_COUNT_MAX: usize = 5;
 #[derive(Debug)]
 pub(crate) struct RemoteController {
     quorum: Arc<Quorum>,
-    peer: CurrentPeer,
+    /// Indexed by [`Purpose`]. A connection is opened on first use.
+    peers: [CurrentPeer; Purpose::COUNT],
+}
+
+/// The kinds of requests that must not wait for each other.
+#[derive(Debug, Clone, Copy)]
+enum Purpose {
+    Lifecycle,
+    AlterPartition,
+    ProducerIds,
+    Directories,
+    DescribeQuorum,
+    /// Forwarded requests and automatic topic creation.
+    Administration,
+}
+
+impl Purpose {
+    const COUNT: usize = Self::Administration as usize + 1;
+
+    const fn of(key: ApiKey) -> Self {
+        match key {
+            ApiKey::BrokerRegistration
+            | ApiKey::BrokerHeartbeat
+            | ApiKey::ControllerRegistration => Self::Lifecycle,
+            ApiKey::AlterPartition => Self::AlterPartition,
+            ApiKey::AllocateProducerIds => Self::ProducerIds,
+            ApiKey::AssignReplicasToDirs => Self::Directories,
+            ApiKey::DescribeQuorum => Self::DescribeQuorum,
+            _ => Self::Administration,
+        }
+    }
 }
 
 impl RemoteController {
@@ -57,8 +89,16 @@ impl RemoteController {
             connect_timeout: CONNECT_TIMEOUT,
         };
         let options = PeerOptions { connection, pause_min: PAUSE_MIN, pause_max: PAUSE_MAX };
-        let transport = Arc::clone(&environment.transport);
-        Self { quorum, peer: CurrentPeer::new(transport, &environment.timers, options) }
+        let peer = |_| {
+            let transport = Arc::clone(&environment.transport);
+            CurrentPeer::new(transport, &environment.timers, options.clone())
+        };
+        Self { quorum, peers: std::array::from_fn(peer) }
+    }
+
+    /// The node that leads the quorum, which may be this one.
+    pub(super) fn leader_id(&self) -> Option<i32> {
+        self.quorum.status().borrow().leader.map(|leader| leader.id)
     }
 
     /// Whether another node is known to lead the quorum.
@@ -89,7 +129,7 @@ impl RemoteController {
         &self,
         envelope: &EnvelopeRequest<'static>,
     ) -> Result<Answered, ErrorCode> {
-        let leader = self.leader()?;
+        let leader = self.leader(ApiKey::Envelope)?;
         let (key, version) = requested(envelope).ok_or(ErrorCode::INVALID_REQUEST)?;
         leader.check_known(key, version).await.map_err(|error| code_of(&error))?;
         let answer = self.ask_leader(|_| envelope.clone()).await?;
@@ -97,7 +137,7 @@ impl RemoteController {
         let response_data = answer.response_data.map(|data| Cow::Owned(data.into_owned()));
         let end_offset = match answer.error_code {
             // What was asked for is done, whether this is known or not.
-            ErrorCode::NONE => committed(&leader).await.unwrap_or(Offset::ZERO),
+            ErrorCode::NONE => self.high_watermark().await.unwrap_or(Offset::ZERO),
             _ => Offset::ZERO,
         };
         let envelope = EnvelopeResponse { response_data, error_code: answer.error_code };
@@ -112,7 +152,7 @@ impl RemoteController {
     ) -> Result<ResponseBytes<Q>, ErrorCode> {
         let mut status = self.quorum.status();
         let asked = status.borrow().leader;
-        let leader = self.leader()?;
+        let leader = self.leader(Q::KEY)?;
         let is_replaced =
             |it: &QuorumStatus| asked.is_some() && it.leader.is_some() && it.leader != asked;
         let replaced = async {
@@ -129,34 +169,39 @@ impl RemoteController {
         }
     }
 
-    fn leader(&self) -> Result<Arc<Peer>, ErrorCode> {
+    /// The offset up to which the leader of the quorum has committed.
+    async fn high_watermark(&self) -> Option<Offset> {
+        let response = self.ask_leader(|_| describe_quorum_request()).await.ok()?;
+        let response = response.decode().ok()?;
+        let partition = response.topics.first()?.partitions.first()?;
+        Some(Offset(partition.high_watermark)).filter(|offset| *offset >= Offset::ZERO)
+    }
+
+    /// The connection to the leader for requests of this API.
+    fn leader(&self, key: ApiKey) -> Result<Arc<Peer>, ErrorCode> {
         let address = self.quorum.leader_address().ok_or(ErrorCode::NOT_CONTROLLER)?;
-        Ok(self.peer.at(&address))
+        Ok(self.peers[Purpose::of(key) as usize].at(&address))
     }
 }
 
 /// The API and the version of the request in an envelope, with which its header begins.
-fn requested(envelope: &EnvelopeRequest<'_>) -> Option<(ApiKey, i16)> {
+pub(super) fn requested(envelope: &EnvelopeRequest<'_>) -> Option<(ApiKey, i16)> {
     let [key, key_end, version, version_end] = *envelope.request_data.first_chunk()?;
     let key = ApiKey::from_id(i16::from_be_bytes([key, key_end]))?;
     Some((key, i16::from_be_bytes([version, version_end])))
 }
 
-/// The offset up to which the leader of the quorum has committed.
-async fn committed(leader: &Peer) -> Option<Offset> {
-    let request = DescribeQuorumRequest {
+/// The DescribeQuorum request for the metadata log.
+pub(crate) fn describe_quorum_request() -> DescribeQuorumRequest<'static> {
+    DescribeQuorumRequest {
         topics: vec![TopicData {
             topic_name: METADATA_TOPIC.into(),
             partitions: vec![PartitionData { partition_index: 0 }],
         }],
-    };
-    let answer = leader.ask(TIMEOUT, |_| request).await.ok()?;
-    let answer = answer.decode().ok()?;
-    let partition = answer.topics.first()?.partitions.first()?;
-    Some(Offset(partition.high_watermark)).filter(|offset| *offset >= Offset::ZERO)
+    }
 }
 
-/// Whoever does not answer is taken for no controller any more, which has the asker try again.
+/// A missing response becomes NOT_CONTROLLER, so that the caller retries.
 const fn code_of(error: &PeerError) -> ErrorCode {
     match error {
         PeerError::Unsupported { .. } => ErrorCode::UNSUPPORTED_VERSION,

@@ -1,6 +1,7 @@
 //! The content of an envelope: the request with its sender and address (KIP-590).
 
 use super::channel::{Call, Origin};
+use super::voter_probes::Probed;
 use crate::authorisation::{Authorizer, Operation, Resource};
 use crate::quotas::{Quotas, throttle_time_ms};
 use config::ServedVersions;
@@ -22,6 +23,8 @@ pub(super) struct ControllerRequest<'a> {
     pub(super) version: i16,
     /// When it is handled.
     pub(super) now: Now,
+    /// The result of probing the voter that the request adds, once there is one.
+    pub(super) probed: Option<Probed>,
     correlation_id: i32,
     body: &'a [u8],
     principal: Principal,
@@ -72,6 +75,7 @@ impl<'a> ControllerRequest<'a> {
             key,
             version,
             now,
+            probed: None,
             correlation_id: header.correlation_id,
             client_id: header.client_id.unwrap_or_default().into_owned(),
             body: reader.rest(),

@@ -7,13 +7,13 @@
 
 use super::activation::activate;
 use super::active::WriteError;
-use super::channel::Call;
 use super::commits::refuse;
+use super::queue::CallQueue;
 use super::serving::Serving;
 use super::{ControllerParts, Events};
 use protocol::ErrorCode;
 use tokio::select;
-use tokio::sync::{mpsc, watch};
+use tokio::sync::watch;
 use tracing::info;
 
 /// Runs until it is stopped, or until the quorum has ended.
@@ -43,7 +43,9 @@ pub(super) async fn run(
         };
         match ended {
             Ok(()) | Err(WriteError::Ended) => return,
-            Err(WriteError::LeadLost) => info!("the controller has lost the lead of the quorum"),
+            Err(WriteError::LeadLost) => {
+                info!("the controller has lost the leadership of the quorum");
+            }
             Err(
                 WriteError::LogHasGrown | WriteError::InvalidRecords | WriteError::SameVoters(_),
             ) => {}
@@ -53,9 +55,9 @@ pub(super) async fn run(
     }
 }
 
-/// Answers all calls at once: who asks finds the active controller sooner than by waiting here.
-async fn refuse_all(calls: &mut mpsc::Receiver<Call>) {
-    while let Some(call) = calls.recv().await {
+/// Rejects all calls at once, so that callers look for the active controller elsewhere.
+async fn refuse_all(calls: &mut CallQueue) {
+    while let Some(call) = calls.next().await {
         refuse(call.answer, ErrorCode::NOT_CONTROLLER);
     }
 }

@@ -10,7 +10,9 @@ use super::broker_watch::DeadBrokers;
 use super::channel::Call;
 use super::commits::{self, Answer, Waiting, refuse};
 use super::elections::ElectionTimes;
+use super::queue::CallQueue;
 use super::request::ControllerRequest;
+use super::voter_probes::{Probed, VoterProbes};
 use crate::clock::Clock;
 use metadata::VersionedRecord;
 use metadata::controller::{BrokerSession, ElectionKind};
@@ -36,6 +38,7 @@ pub(super) struct Serving {
     committing: JoinHandle<()>,
     clock: Clock,
     elections: ElectionTimes,
+    probes: VoterProbes,
     /// When something was last written or tried, on the monotonic clock.
     written_ms: u64,
     /// Before that, nothing is written unasked.
@@ -46,6 +49,8 @@ pub(super) struct Serving {
 
 enum Event {
     Call(Call),
+    /// The probe of the voter that a call adds has ended.
+    Probed(Call, Probed),
     /// A broker has died, or is no more among the dead.
     Dead,
     Deadline,
@@ -64,6 +69,7 @@ impl Serving {
         let now_ms = clock.now().monotonic_ms;
         Self {
             elections: ElectionTimes::new(&parts.settings, now_ms),
+            probes: VoterProbes::default(),
             active,
             commits,
             committing: tokio::spawn(committing),
@@ -94,7 +100,8 @@ impl Serving {
             let event = self.next_event(events).await;
             self.pass_over_standstill();
             match event {
-                Event::Call(call) => self.take(call).await?,
+                Event::Call(call) => self.take(call, None).await?,
+                Event::Probed(call, probed) => self.take(call, Some(probed)).await?,
                 Event::Dead => {
                     let dead = events.dead.borrow_and_update().clone();
                     self.fence_dead(&dead).await?;
@@ -132,21 +139,27 @@ impl Serving {
             () = self.active.parts.quorum.lead_lost(self.active.epoch) => Event::LeadLost,
             () = deadline => Event::Deadline,
             Ok(()) = events.dead.changed() => Event::Dead,
-            call = events.calls.recv() => call.map_or(Event::End, Event::Call),
+            (call, probed) = self.probes.next() => Event::Probed(call, probed),
+            call = events.calls.next() => call.map_or(Event::End, Event::Call),
         }
     }
 
-    async fn take(&mut self, call: Call) -> Result<(), WriteError> {
+    async fn take(&mut self, call: Call, probed: Option<Probed>) -> Result<(), WriteError> {
         let liveness = self.active.liveness.clone();
         loop {
             let now = self.clock.now();
-            let decision = match self.decide(&call, now) {
+            let decision = match self.decide(&call, probed.clone(), now) {
                 Ok(decision) => decision,
                 Err(error_code) => {
                     refuse(call.answer, error_code);
                     return Ok(());
                 }
             };
+            if let Some(voter) = decision.probe {
+                let quorum = Arc::clone(&self.active.parts.quorum);
+                self.probes.begin(call, voter, quorum, self.active.epoch);
+                return Ok(());
+            }
             match self.write_decision(&decision, now).await {
                 Ok(end_offset) => {
                     self.answer(call, decision, end_offset).await;
@@ -164,10 +177,16 @@ impl Serving {
         }
     }
 
-    fn decide(&mut self, call: &Call, now: Now) -> Result<Decision, ErrorCode> {
+    fn decide(
+        &mut self,
+        call: &Call,
+        probed: Option<Probed>,
+        now: Now,
+    ) -> Result<Decision, ErrorCode> {
         let parts = &self.active.parts;
         let served = parts.config.network.served_versions;
-        let request = ControllerRequest::open(call, served, &parts.authorizer, now)?;
+        let mut request = ControllerRequest::open(call, served, &parts.authorizer, now)?;
+        request.probed = probed;
         api::decide(&mut self.active, &request)
     }
 
@@ -203,12 +222,10 @@ impl Serving {
         Ok(())
     }
 
-    async fn meet_deadlines(&mut self, calls: &mut mpsc::Receiver<Call>) -> Result<(), WriteError> {
+    async fn meet_deadlines(&mut self, calls: &mut CallQueue) -> Result<(), WriteError> {
         // Heartbeats that had arrived count, however late this task is.
-        for _ in 0..calls.len() {
-            if let Ok(call) = calls.try_recv() {
-                self.take(call).await?;
-            }
+        for call in calls.take_urgent() {
+            self.take(call, None).await?;
         }
         let now = self.clock.now();
         while let Some(session) = self.active.liveness.expired(now) {

@@ -184,8 +184,8 @@ impl Heartbeats {
         if !std::mem::replace(&mut self.has_warned, true) {
             self.status.send_modify(|status| status.is_unregistered = true);
             warn!(
-                "broker {} is not registered any more, and leads and copies nothing: stop it, or \
-                 restart it to have it register again",
+                "broker {} is not registered any more, and neither leads nor replicates any \
+                 partition: stop it; its next start says how to add it to the cluster again",
                 self.parts.settings.broker_id
             );
         }

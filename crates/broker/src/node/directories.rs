@@ -5,7 +5,7 @@
 use crate::random::Random;
 use config::BrokerConfig;
 use protocol::Uuid;
-use quorum::{LocationError, check_metadata_location};
+use quorum::{LocationError, check_metadata_location, is_metadata_log_lost};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use storage::directories::{
@@ -74,8 +74,8 @@ impl NodeDirectories {
         Ok(())
     }
 
-    /// Checks that the metadata log of a controller is where the configuration has it. Other nodes
-    /// copy it, wherever it begins.
+    /// Checks that the metadata log of a controller is where the configuration has it. Brokers
+    /// fetch it, and so does a controller that has lost it if there are other controllers.
     ///
     /// # Errors
     /// When it is elsewhere, or missing.
@@ -84,10 +84,14 @@ impl NodeDirectories {
         config: &BrokerConfig,
     ) -> Result<(), LocationError> {
         let node = &config.node;
-        match node.roles.controller {
-            false => Ok(()),
-            true => check_metadata_location(disk, &node.log_dirs, &node.metadata_log_dir).await,
+        let (log_dirs, metadata_log_dir) = (&node.log_dirs, &node.metadata_log_dir);
+        let fetches_log = !node.roles.controller
+            || has_several_controllers(config)
+                && is_metadata_log_lost(disk, log_dirs, metadata_log_dir).await;
+        if fetches_log {
+            return Ok(());
         }
+        check_metadata_location(disk, log_dirs, metadata_log_dir).await
     }
 
     /// The cluster they belong to.
@@ -100,6 +104,14 @@ impl NodeDirectories {
         let metadata = self.metadata.iter().flat_map(|claimed| claimed.directories());
         let mut all = self.data.directories().iter().chain(metadata);
         all.find(|directory| directory.path() == path)
+    }
+}
+
+/// Whether the configuration names more than one controller.
+fn has_several_controllers(config: &BrokerConfig) -> bool {
+    match config.quorum.voters.len() {
+        0 => config.quorum.bootstrap_servers.len() > 1,
+        count => count > 1,
     }
 }
 

@@ -1,5 +1,6 @@
 //! Errors for which a node does not start.
 
+use super::admission::AdmissionError;
 use super::connection_limits::UnknownHost;
 use super::directories::DirectoriesError;
 use crate::fatal::FatalError;
@@ -40,6 +41,9 @@ pub enum StartError {
     /// The bootstrap records of a new cluster cannot be read.
     #[error(transparent)]
     Metadata(#[from] MetadataLogError),
+    /// The broker must not register.
+    #[error(transparent)]
+    Admission(#[from] AdmissionError),
     /// The logs cannot be loaded.
     #[error(transparent)]
     Load(#[from] LoadError),

@@ -48,8 +48,8 @@ impl GaugeSource for MembershipGauge {
     fn collect(&self, _exposition: &mut Exposition) {}
 
     fn fetch_failure(&self) -> Option<String> {
-        let what = "the broker is not registered any more: stop it, or restart it to have it \
-                    register again";
+        let what = "the broker is not registered any more: stop it; its next start says how to add \
+                    it to the cluster again";
         self.0.is_lost().then(|| what.to_owned())
     }
 }

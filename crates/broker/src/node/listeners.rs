@@ -1,6 +1,7 @@
-//! The listeners of a node: opened first, so that an address that is taken stops the start before
-//! anything else begins, and served last, when the node can answer. Those of controllers are served
-//! on the control runtime, so that votes and heartbeats never queue behind records.
+//! The listeners of a node: bound first, so that an address that is taken stops the start before
+//! anything else begins. They listen only when the node can serve them, so that clients are refused
+//! at once and try another broker. Those of controllers are served on the control runtime, so that
+//! votes and heartbeats never queue behind records.
 //!
 //! Not the job of this module: connections (crate `net`) and requests (`api`).
 
@@ -12,7 +13,7 @@ use net::frame_budget::FrameBudget;
 use net::request_context::ListenerName;
 use net::server::{Server, ServerConfig, ServerParts, Service, TimeoutConfig};
 use net::timers::Timers;
-use net::transport::{Acceptor, Address, Transport};
+use net::transport::{Address, Binding, Transport};
 use std::net::SocketAddr;
 use std::sync::Arc;
 use std::sync::atomic::AtomicU64;
@@ -33,11 +34,11 @@ const FIRST_BYTE_WAIT: Duration = Duration::from_secs(60);
 const FRAME_WINDOW: Duration = Duration::from_secs(30);
 const FRAME_BYTES_MIN: usize = 16 << 10;
 
-/// A listener whose address is taken, and that does not accept yet.
+/// A listener whose address is taken, and that refuses connections.
 pub(super) struct OpenListener {
     name: ListenerName,
     is_controllers: bool,
-    acceptor: Box<dyn Acceptor>,
+    binding: Box<dyn Binding>,
     /// Accepts connections and handles their requests.
     runtime: Handle,
 }
@@ -76,16 +77,11 @@ pub(super) async fn open(
             true => environment.control.clone(),
             false => Handle::current(),
         };
-        let transport = Arc::clone(&environment.transport);
-        let acceptor = runtime.spawn({
-            let address = address.clone();
-            async move { transport.listen(&address).await }
-        });
-        let acceptor = acceptor.await.unwrap_or_else(|ended| Err(ended.into()));
+        let binding = environment.transport.bind(&address).await;
         open.push(OpenListener {
             name: ListenerName::new(&listener.name),
             is_controllers,
-            acceptor: acceptor.map_err(|source| StartError::Listen {
+            binding: binding.map_err(|source| StartError::Listen {
                 name: listener.name.clone(),
                 address,
                 source,
@@ -107,7 +103,7 @@ pub(super) async fn advertised(
     for listener in listeners {
         let name = &listener.name;
         let of_name = open.iter().find(|each| each.name.as_str() == name);
-        let bound = of_name.map_or(0, |each| each.acceptor.local_address().port());
+        let bound = of_name.map_or(0, |each| each.binding.local_address().port());
         let host = match &listener.host {
             Some(host) => host.clone(),
             None => {
@@ -140,7 +136,7 @@ impl OpenListener {
     pub(super) fn bound(&self) -> BoundListener {
         BoundListener {
             name: self.name.clone(),
-            address: self.acceptor.local_address(),
+            address: self.binding.local_address(),
             is_controllers: self.is_controllers,
         }
     }
@@ -174,13 +170,16 @@ impl ListenerParts {
         &self.for_clients
     }
 
-    /// Begins to accept.
+    /// Starts to listen and to accept.
+    ///
+    /// # Errors
+    /// When the system refuses to listen.
     pub(super) fn serve(
         &self,
         open: OpenListener,
         service: Arc<dyn Service>,
         observer: Arc<dyn net::server::Observer>,
-    ) -> Server {
+    ) -> Result<Server, StartError> {
         let (budget, timers) = match open.is_controllers {
             true => (&self.reserve, &self.control_timers),
             false => (&self.for_clients, &self.environment.timers),
@@ -195,7 +194,11 @@ impl ListenerParts {
             timers: timers.clone(),
         };
         let _entered = open.runtime.enter();
-        Server::start(open.acceptor, parts)
+        let address = open.binding.local_address().into();
+        let name = open.name.as_str().to_owned();
+        let acceptor = open.binding.listen();
+        let acceptor = acceptor.map_err(|source| StartError::Listen { name, address, source })?;
+        Ok(Server::start(acceptor, parts))
     }
 
     /// The callers of a listener. That between brokers is one for clients if there is no other.

@@ -1,9 +1,9 @@
 //! A node, put together: what starts after what, and what stops before what.
 //!
 //! ```text
-//! addresses taken ─> quorum ─> controller and its listeners ─> broker registered
-//!     ─> registration read ─> logs loaded ─> partitions ─> coordinators ─> metadata followed
-//!     ─> broker let in ─> its listeners ─> ready
+//! addresses taken ─> quorum ─> controller and its listeners ─> admission
+//!     ─> broker registered ─> registration read ─> logs loaded ─> partitions ─> coordinators
+//!     ─> metadata followed ─> broker unfenced ─> its listeners ─> ready
 //! ```
 //!
 //! A node without `controller` in `process.roles` copies the metadata log of the one that has it,
@@ -16,7 +16,7 @@
 //! Not the job of this module: the command line, formatting, and what any part does.
 //!
 //! Invariants:
-//! - Nothing is accepted before the node can answer it. Other nodes can ask the controller before
+//! - A listener refuses connections until the node can serve it. The controller serves before
 //!   the broker beside it is ready: theirs may have to start first.
 //! - No log is touched before the node has read its own registration: older metadata may lack its
 //!   topics.
@@ -24,6 +24,7 @@
 //! - A node that has failed does not ask the controller before it stops: the controller may be what
 //!   has failed.
 
+mod admission;
 mod broker_half;
 mod condition;
 mod connection_limits;
@@ -35,16 +36,20 @@ mod error;
 mod gauges;
 mod listeners;
 mod load_report;
+mod missing_vote;
 mod publisher;
+mod restore;
 mod settings;
 mod start;
 mod start_broker;
 mod stop;
 
+pub use admission::AdmissionError;
 pub use condition::{Condition, ConditionWatch};
 pub use directories::{DirectoriesError, NodeDirectories};
 pub use error::StartError;
 pub use listeners::BoundListener;
+pub use restore::{MetadataRestore, RestoreMetadataError, restore_metadata};
 
 use crate::controller::LocalController;
 use crate::environment::Environment;
@@ -79,6 +84,8 @@ pub struct Node {
     metadata_log: MetadataLog,
     failures: FatalErrors,
     has_failed: bool,
+    /// The reason why the broker of a combined node was not started.
+    removal: Option<AdmissionError>,
     /// Keeps directories locked that no partition is in.
     _held: [Option<ClaimedDirectories>; 2],
 }
@@ -120,6 +127,16 @@ impl Node {
         &self.context.identity
     }
 
+    /// Problems that leave the node running with less than its configuration asks for. The log has
+    /// them, too.
+    pub fn warnings(&self) -> Vec<String> {
+        let joins = self.context.config.current().config().quorum.joins;
+        let now = self.context.environment.clock.now();
+        let missing_vote = self.metadata_log.quorum().missing_vote(now).filter(|_| !joins);
+        let removal = self.removal.iter().map(ToString::to_string);
+        removal.chain(missing_vote.map(|reason| reason.to_string())).collect()
+    }
+
     /// Waits until it cannot go on; it is to be stopped then.
     pub async fn wait_for_failure(&mut self) -> FatalError {
         let failure = self.failures.next().await;
@@ -130,9 +147,11 @@ impl Node {
     /// Completes when the cluster removes its broker. It goes on, and serves nobody.
     pub fn unregistered(&self) -> impl Future<Output = ()> + Send + use<> {
         let membership = self.broker.as_ref().map(|half| half.lifecycle.membership());
-        async {
+        let is_removed = self.removal.is_some();
+        async move {
             match membership {
                 Some(membership) => membership.lost().await,
+                None if is_removed => {}
                 None => std::future::pending().await,
             }
         }

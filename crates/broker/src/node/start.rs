@@ -1,6 +1,7 @@
 //! The start of a node, step by step; see the module above for the order and its reasons. What only
 //! a broker needs is in [`super::start_broker`].
 
+use super::admission::{Admission, AdmissionError};
 use super::broker_half::BrokerHalf;
 use super::connection_limits::NodeLimits;
 use super::directory_watch::{DirectoryWatch, WatchParts};
@@ -8,7 +9,7 @@ use super::duplicate_addresses::DuplicateAddresses;
 use super::listeners::{self, ListenerParts, OpenListener};
 use super::publisher::NodePublisher;
 use super::start_broker::other_cluster;
-use super::{Node, NodeDirectories, StartError, settings};
+use super::{Node, NodeDirectories, StartError, missing_vote, settings};
 use crate::api::{DirectoryShares, NodeService};
 use crate::authorisation::AllowAll;
 use crate::client_telemetry::ClientTelemetry;
@@ -35,13 +36,17 @@ use net::server::{Server, Service};
 use net::transport::Address;
 use protocol::Uuid;
 use protocol::ids::{BrokerEpoch, BrokerId};
-use quorum::{Quorum, QuorumLeader, QuorumOptions};
+use quorum::{Quorum, QuorumLeader, QuorumOptions, is_metadata_log_lost};
 use std::future::pending;
-use std::sync::atomic::AtomicI64;
+use std::sync::atomic::{AtomicI64, Ordering};
 use std::sync::{Arc, Weak};
 use std::time::Duration;
 use storage::directories::{ClaimedDirectories, LogDirectory};
+use tokio::time::timeout;
 use tracing::{info, warn};
+
+/// The longest time that a controller without a vote delays its start to catch up.
+const CATCH_UP_WAIT: Duration = Duration::from_secs(5);
 
 /// The state that the steps of the start share.
 pub(super) struct Starting {
@@ -82,6 +87,8 @@ struct StartedRoles {
     broker: Option<BrokerHalf>,
     /// The log directories of a node that keeps no partitions in them.
     held_data: Option<ClaimedDirectories>,
+    /// The reason why the broker of a combined node was not started.
+    removal: Option<AdmissionError>,
 }
 
 pub(super) async fn start(
@@ -90,7 +97,7 @@ pub(super) async fn start(
     directories: NodeDirectories,
 ) -> Result<Node, StartError> {
     let open = listeners::open(&environment, &config).await?;
-    let bound = open.iter().map(OpenListener::bound).collect();
+    let mut bound: Vec<_> = open.iter().map(OpenListener::bound).collect();
     let mut starting = Starting::new(environment, config, directories.cluster_id()).await?;
     starting.telemetry.set_broker_state(BrokerState::Starting);
     let (advertised, of_controller) = starting.advertised(&open).await;
@@ -103,7 +110,7 @@ pub(super) async fn start(
     let parts = ListenerParts::new(&starting.environment, &starting.config, &starting.limits);
     let (of_controllers, of_brokers) = open.into_iter().partition(OpenListener::is_controllers);
     let controller_servers =
-        starting.serve_controllers(&parts, of_controllers, &context, metadata_log.quorum());
+        starting.serve_controllers(&parts, of_controllers, &context, metadata_log.quorum())?;
     let start = RolesStart {
         context: Arc::clone(&context),
         controller: controller.as_ref(),
@@ -125,6 +132,7 @@ pub(super) async fn start(
     if let Some(committed) = metadata_log.committed().latest() {
         warn_of_unused_minimum(&starting.config, committed.image());
     }
+    bound.retain(|listener| listener.is_controllers || started.broker.is_some());
     starting.telemetry.set_broker_state(BrokerState::Running);
     // Testcontainers and start scripts wait for this line of Apache Kafka's server.
     info!("[KafkaRaftServer nodeId={}] Kafka Server started", context.identity.node_id);
@@ -141,6 +149,7 @@ pub(super) async fn start(
         metadata_log,
         failures: starting.failures,
         has_failed: false,
+        removal: started.removal,
         _held: [started.held_data, directories.metadata],
     })
 }
@@ -251,15 +260,60 @@ impl Starting {
             }
         }
         let metrics = self.serve_metrics(start.metadata_log, start.controller).await?;
+        let mut removal = None;
         if self.config.node.roles.broker {
-            let (broker, follower, watch) = self.start_broker(start, data).await?;
-            let broker = Some(broker);
-            return Ok(StartedRoles { metrics, watch, follower, broker, held_data: None });
+            let context = Arc::clone(&start.context);
+            let config = Arc::clone(&self.config);
+            let admission = Admission::new(&context, &config, start.metadata_log);
+            match self.admit(&admission, start.metadata_log.quorum()).await {
+                // The quorum may need the vote of this node.
+                Err(StartError::Admission(error @ AdmissionError::Removed { .. }))
+                    if start.controller.is_some() =>
+                {
+                    warn!("{error}; this node runs as a controller only");
+                    removal = Some(error);
+                }
+                admitted => {
+                    admitted?;
+                    let (broker, follower, watch) = self.start_broker(start, data).await?;
+                    admission.record(self.broker_epoch.load(Ordering::Acquire)).await;
+                    let (broker, held_data) = (Some(broker), None);
+                    return Ok(StartedRoles {
+                        metrics,
+                        watch,
+                        follower,
+                        broker,
+                        held_data,
+                        removal,
+                    });
+                }
+            }
+        }
+        let quorum = start.metadata_log.quorum();
+        if !quorum.is_voter() {
+            // Until then it is not known whether this controller has a vote.
+            let _ = timeout(CATCH_UP_WAIT, quorum.caught_up()).await;
         }
         let follower = self.follow(start.metadata_log, Vec::new());
         let directories = data.directories().to_vec();
         let watch = self.watch_directories(directories, start.metadata_directory, Weak::new());
-        Ok(StartedRoles { metrics, watch, follower, broker: None, held_data: Some(data) })
+        Ok(StartedRoles { metrics, watch, follower, broker: None, held_data: Some(data), removal })
+    }
+
+    /// Checks that the broker may register, unless the node fails first.
+    async fn admit(
+        &mut self,
+        admission: &Admission<'_>,
+        quorum: &Quorum,
+    ) -> Result<(), StartError> {
+        tokio::select! {
+            biased;
+            failure = self.failures.next() => Err(failure.into()),
+            controller = other_cluster(quorum) => {
+                Err(StartError::OtherCluster { controller, cluster_id: self.cluster_id.clone() })
+            }
+            checked = admission.check() => Ok(checked?),
+        }
     }
 
     /// The addresses that this node registers, of its broker's listeners and of its controller's.
@@ -303,7 +357,10 @@ impl Starting {
         let options = self.quorum_options(&directory, listeners);
         let (disk, health) = (Arc::clone(&self.environment.disk), Arc::clone(directory.health()));
         let now = self.environment.clock.now();
-        let opened = match self.config.node.roles.controller {
+        let node = &self.config.node;
+        let has_lost_log = node.roles.controller
+            && is_metadata_log_lost(disk.as_ref(), &node.log_dirs, &node.metadata_log_dir).await;
+        let opened = match node.roles.controller {
             true => {
                 let voter = settings::voter(&self.config, &self.cluster_id, &self.environment);
                 Quorum::open_voter(disk, health, options, voter, now).await?
@@ -314,8 +371,18 @@ impl Starting {
             warn!(%error, "a metadata snapshot is damaged; earlier ones and the log replace it");
         }
         warn_of_metadata_damage(&opened.0);
+        if has_lost_log {
+            opened.0.abstain_until_caught_up();
+        }
+        // The admission of the broker ends this.
+        opened.0.set_anonymous(!node.roles.controller);
         let Environment { clock, control, .. } = &self.environment;
-        Ok(MetadataLog::start(opened, clock, control, &self.fatal))
+        let metadata_log = MetadataLog::start(opened, clock, control, &self.fatal);
+        if node.roles.controller {
+            let (quorum, joins) = (metadata_log.quorum(), self.config.quorum.joins);
+            control.spawn(missing_vote::log(Arc::downgrade(quorum), joins, clock.clone()));
+        }
+        Ok(metadata_log)
     }
 
     async fn controller(
@@ -381,7 +448,7 @@ impl Starting {
         open: Vec<OpenListener>,
         context: &Arc<NodeContext>,
         quorum: &Arc<Quorum>,
-    ) -> Vec<Server> {
+    ) -> Result<Vec<Server>, StartError> {
         let node = ControllerNode { node: Arc::clone(context), quorum: Arc::clone(quorum) };
         let service = NodeService::new(Arc::new(node), DirectoryShares::default());
         self.serve(parts, open, service)
@@ -392,7 +459,7 @@ impl Starting {
         parts: &ListenerParts,
         open: Vec<OpenListener>,
         service: Arc<dyn Service>,
-    ) -> Vec<Server> {
+    ) -> Result<Vec<Server>, StartError> {
         let serve = |open: OpenListener| {
             let observer = self.telemetry.observer(open.name());
             parts.serve(open, Arc::clone(&service), observer)

@@ -126,7 +126,7 @@ impl Starting {
         self.let_in(&lifecycle, settled).await?;
         let shares = DirectoryShares::new(listeners.budget_for_clients(), directories.len());
         let service = NodeService::new(Arc::clone(&broker), shares);
-        let servers = self.serve(listeners, open, service);
+        let servers = self.serve(listeners, open, service)?;
         // As Apache Kafka says it, for those who wait for this line.
         info!(
             "[BrokerLifecycleManager id={}] The broker has been unfenced. Transitioning from \

@@ -1,9 +1,11 @@
 //! A whole node on a simulated disk.
 
+mod admission;
 mod advertising;
 mod clocks;
 mod cluster;
 mod control_runtime;
+mod controllers;
 mod cordoning;
 mod full_disk;
 mod full_replicas;
@@ -14,6 +16,7 @@ mod metadata_location;
 mod moves;
 mod registration;
 mod replicated;
+mod restore;
 mod slow_directory;
 mod transactions;
 

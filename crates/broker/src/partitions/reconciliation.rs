@@ -133,8 +133,10 @@ impl Partitions {
                 ),
             };
             warn!(
-                "{found}: they begin empty; to have their records, stop this node and add it again \
-                 before anything is written to them"
+                "{found}: replicated partitions are fetched from their leaders again, and those \
+                 without another replica begin empty; if the disk was replaced, no action is \
+                 needed; if it still has the data, stop this node and add the directory to \
+                 log.dirs before anything is written to them"
             );
         }
     }

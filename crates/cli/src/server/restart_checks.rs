@@ -29,7 +29,9 @@ const ROOM_BYTES: usize = 1 << 20;
 pub(super) fn check(node: &RunningNode, invocation: &Invocation) -> Result<()> {
     let config = check_start(invocation)?;
     check_locks(node, &config)?;
-    ports::check_listeners(&config, |port| occupants::listens(node.pid, port))?;
+    // A starting node holds ports on which it does not listen yet, and /proc does not show those.
+    let is_starting = node.statement.serving.is_none();
+    ports::check_listeners(&config, |port| is_starting || occupants::listens(node.pid, port))?;
     check_room(&config.node.metadata_log_dir)
 }
 

@@ -2,6 +2,7 @@
 //!
 //! Not the job of this module: what comes before (`start`), and what the node does.
 
+use std::io::{self, Write};
 use std::path::absolute;
 use std::pin::pin;
 use std::process::ExitCode;
@@ -94,6 +95,10 @@ impl Running<'_> {
         // The output may be closed or full; the node runs without it, as it does without its log.
         let _ = status::print_ready(getpid(), &format!("{line}\n"), out);
         if let Some(starter) = self.starter.take() {
+            // The starter shows standard error, and not the log.
+            for warning in node.warnings() {
+                let _ = writeln!(io::stderr(), "warning: node {}: {warning}", config.node.id);
+            }
             starter.release(&line)?;
         }
         let caught = {

@@ -116,8 +116,8 @@ fn paragraph(node: &RunningNode, now_ms: u64) -> String {
     let serving = statement.serving.as_ref();
     let path = |path: &Path| path.display().to_string();
     let ran = duration(now_ms.saturating_sub(statement.started_ms) / 1000);
-    let advice = "the cluster has removed this broker: stop it, or restart it to have it register \
-                  again";
+    let advice = "the cluster has removed this broker: stop it; its next start says how to add \
+                  it again";
     let rows = [
         ("attention", (statement.phase == Phase::Unregistered).then(|| advice.to_owned())),
         ("process", Some(node.pid.as_raw_pid().to_string())),

@@ -66,7 +66,10 @@ impl Controller<'_> {
                 BrokerState::Fenced | BrokerState::ShutdownNow => {
                     self.add_fencing(registration, &mut records);
                 }
-                BrokerState::Unfenced => self.add_unfencing(registration, &mut records),
+                BrokerState::Unfenced => {
+                    liveness.note_unfenced(id, epoch);
+                    self.add_unfencing(registration, &mut records);
+                }
                 BrokerState::ControlledShutdown => {
                     self.add_controlled_shutdown(registration, &mut records);
                 }

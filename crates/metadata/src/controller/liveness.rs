@@ -4,6 +4,8 @@
 //! - A session belongs to one incarnation; a heartbeat of an earlier one does not extend it.
 //! - No session is over before its broker has missed [`MISSED_BEATS`] heartbeats, at the longest
 //!   interval of its last ones: where all are slow, nobody is silent.
+//! - Heartbeats from before a broker was unfenced do not shorten its session: Kafka's brokers send
+//!   one every 10 ms while they start, and every 2 s afterwards.
 
 use std::collections::BTreeMap;
 
@@ -54,6 +56,8 @@ struct Session {
     heard_ms: u64,
     /// The times between the last heartbeats, the latest first.
     intervals_ms: [Option<u64>; KNOWN_BEATS],
+    /// The number of those intervals that date from before the broker was unfenced.
+    start_up_interval_count: usize,
     metadata_offset: i64,
     controlled_shutdown_offset: Option<i64>,
 }
@@ -85,10 +89,18 @@ impl BrokerLiveness {
             is_inherited: false,
             heard_ms: 0,
             intervals_ms: [None; KNOWN_BEATS],
+            start_up_interval_count: 0,
             metadata_offset: -1,
             controlled_shutdown_offset: None,
         });
         session.heard_ms = now.monotonic_ms;
+    }
+
+    /// Notes that the last heartbeat has unfenced the broker, so its interval may change now.
+    pub(super) fn note_unfenced(&mut self, id: i32, epoch: i64) {
+        if let Some(session) = self.sessions.get_mut(&(id, epoch)) {
+            session.start_up_interval_count = KNOWN_BEATS;
+        }
     }
 
     /// Stores the offset up to which the broker has read the metadata.
@@ -164,6 +176,9 @@ impl BrokerLiveness {
     /// The longest silence of a broker that is known to beat more often; none if it is not known.
     fn silence_ms_max(&self, broker_id: i32, session: &Session) -> Option<u64> {
         let silence_ms_min = self.rules.silence_ms_min?;
+        if session.start_up_interval_count > 0 {
+            return None;
+        }
         if !session.has_beaten() {
             let mut others = self.sessions.iter().filter(|(key, _)| key.0 != broker_id);
             let is_alone_silent = others.all(|(_, other)| other.has_beaten());
@@ -197,6 +212,7 @@ impl Session {
     fn note_interval(&mut self, now: Now) {
         self.intervals_ms.rotate_right(1);
         self.intervals_ms[0] = Some(now.monotonic_ms.saturating_sub(self.heard_ms));
+        self.start_up_interval_count = self.start_up_interval_count.saturating_sub(1);
         self.is_inherited = false;
     }
 

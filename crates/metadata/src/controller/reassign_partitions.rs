@@ -149,10 +149,15 @@ impl Controller<'_> {
         partition: &PartitionRegistration,
         target: &[i32],
     ) -> Option<VersionedRecord> {
-        let reassignment = Reassignment::of(partition).towards(target);
         let elections = self.elections_of(topic);
+        let mut current = Reassignment::of(partition);
+        current.drop_abandoned(target, partition, elections.eligible_below.unwrap_or(1));
+        let reassignment = current.towards(target);
+        let mut target_isr = partition.isr.clone();
+        target_isr.retain(|replica| reassignment.replicas.contains(replica));
         let can_lead = |id| self.can_lead(partition, id);
         let change = PartitionChange {
+            target_isr,
             target_replicas: reassignment.replicas,
             target_removing: reassignment.removing,
             target_adding: reassignment.adding,

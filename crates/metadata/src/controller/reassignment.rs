@@ -7,14 +7,20 @@
 //!                                    replicas 3 4
 //! ```
 //!
-//! Another target may be given before that, and counts from then on:
+//! A new target replaces the old one. An added replica that it does not name is dropped at once:
 //!
 //! ```text
 //! replicas 3 4 1 2, adding 4, removing 1 2
 //!                   │ target 3 5
 //!                   v
-//! replicas 3 5 1 2 4, adding 4 5, removing 1 2 4  ── 5 in sync ──>  replicas 3 5
+//! replicas 3 5 1 2, adding 5, removing 1 2  ── 5 in sync ──>  replicas 3 5
 //! ```
+//!
+//! If it may be needed for committed records, it is listed as removing instead. As in Kafka, it
+//! then counts as an original replica if the reassignment is cancelled.
+//!
+//! Invariant: no replica is listed as both adding and removing. A Kafka controller that takes over
+//! would never complete such a reassignment.
 //!
 //! Departures from Kafka:
 //! - No replica that has all committed records goes, be it in sync or eligible, before
@@ -27,7 +33,7 @@
 
 use std::collections::BTreeSet;
 
-use crate::image::PartitionRegistration;
+use crate::image::{NO_LEADER, PartitionRegistration};
 
 /// A partition's reassignment.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -64,16 +70,41 @@ impl Reassignment {
         }
     }
 
-    /// The same partition on its way to other replicas. What an earlier reassignment has added
-    /// stays marked as added, even where this one removes it: the rest is what to go back to.
+    /// The reassignment of the same partition to `target`. Replicas that an earlier reassignment
+    /// added stay listed as adding if the target names them.
     pub(super) fn towards(&self, target: &[i32]) -> Self {
         let removing = difference(&self.replicas, target);
-        let mut adding = difference(target, &self.replicas);
-        adding.extend(&self.adding);
-        adding.sort_unstable();
+        let adding = difference(target, &difference(&self.replicas, &self.adding));
         let mut replicas = target.to_vec();
         replicas.extend(&removing);
         Self { removing, adding, replicas }
+    }
+
+    /// Drops the added replicas that `target` does not name, as far as no committed record depends
+    /// on them. `minimum` is the number of replicas that acknowledge a record.
+    pub(super) fn drop_abandoned(
+        &mut self,
+        target: &[i32],
+        partition: &PartitionRegistration,
+        minimum: usize,
+    ) {
+        // Without a leader, any replica may be the last one with the records.
+        if partition.leader == NO_LEADER {
+            return;
+        }
+        let complete = partition.complete_replicas();
+        for abandoned in difference(&self.adding, target) {
+            let mut replicas = self.replicas.clone();
+            replicas.retain(|replica| *replica != abandoned);
+            let mut isr = partition.isr.clone();
+            isr.retain(|replica| replicas.contains(replica));
+            let is_needed =
+                complete.contains(&abandoned) && !keeps_enough(&complete, &isr, &replicas, minimum);
+            if abandoned != partition.leader && !is_needed {
+                self.replicas = replicas;
+                self.adding.retain(|replica| *replica != abandoned);
+            }
+        }
     }
 
     pub(super) fn is_in_progress(&self) -> bool {
@@ -94,6 +125,7 @@ impl Reassignment {
         };
         let (replicas, isr) = (remaining(&self.replicas), remaining(in_sync));
         let has_all = |wanted: &[i32]| wanted.iter().all(|replica| isr.contains(replica));
+        // Stored metadata may list a replica as both.
         let added = difference(&self.adding, &self.removing);
         let removes_nobody = self.removing.is_empty();
         let is_possible = removes_nobody || (!isr.is_empty() && !replicas.is_empty());

@@ -35,6 +35,7 @@ mod elections;
 mod features;
 mod partitions;
 mod reassignments;
+mod sessions;
 
 struct Rules;
 

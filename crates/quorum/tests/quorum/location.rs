@@ -145,3 +145,24 @@ fn a_broker_that_has_lost_its_copy_of_the_metadata_log_is_formatted_beside_its_p
     assert_eq!(formatted.formatted, [PathBuf::from("/data")]);
     assert_eq!(formatted.ignored, [PathBuf::from("/other")]);
 }
+
+#[test]
+fn formatting_again_allows_moving_the_metadata_log() {
+    let options = FormatOptions {
+        log_dirs: vec![
+            ("/data".into(), Uuid::from_u128(500)),
+            ("/other".into(), Uuid::from_u128(501)),
+        ],
+        voters: InitialVoters::Static,
+        ignore_formatted: true,
+        ..format_options(1000)
+    };
+    let meta = format!("version=1\nnode.id=1\ncluster.id={CLUSTER}\n");
+    let (records, partition) = (format!("/other/{RECORDS}"), format!("/other/{PARTITION}"));
+    let disk = disk_with(&[("/other/meta.properties", &meta), (&records, "x"), (&partition, "x")]);
+    let formatted = || run(format(&disk, &options)).unwrap().formatted;
+    assert_eq!(formatted(), [PathBuf::from("/data")]);
+    assert!(formatted().is_empty());
+    run(disk.remove_file(Path::new(&records))).unwrap();
+    assert!(formatted().is_empty());
+}

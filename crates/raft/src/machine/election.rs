@@ -48,7 +48,7 @@ impl Raft {
             return self.answer(ErrorCode::INVALID_VOTER_KEY, false);
         }
         // It has lost its log, and would vote for one that lacks what it had (KAFKA-14205).
-        if self.voters().count() == 0 {
+        if self.voters().count() == 0 || self.abstains {
             return self.answer(ErrorCode::NONE, false);
         }
         let is_up_to_date = asked.log_end >= context.log.end();

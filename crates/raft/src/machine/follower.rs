@@ -164,6 +164,7 @@ impl Raft {
         {
             self.commit(high_watermark.min(context.log.end().offset));
         }
+        self.abstains &= !self.has_caught_up();
         self.take_effects()
     }
 

@@ -8,6 +8,7 @@
 mod election;
 mod follower;
 mod leader;
+mod missing_vote;
 mod requests;
 mod sole_voter;
 mod voter_changes;
@@ -27,6 +28,7 @@ use crate::timeouts::{Random, Timeouts};
 use crate::voter_history::VoterHistory;
 use crate::voters::{KraftVersion, Voter, VoterSet};
 
+pub use missing_vote::MissingVote;
 pub use sole_voter::SoleVoterError;
 pub use voter_changes::{VoterChange, VoterChangeError, VoterChangeFailure, VoterKeys};
 
@@ -63,6 +65,8 @@ pub struct Raft {
     local: Voter,
     is_observer: bool,
     joins: bool,
+    /// Whether it neither votes nor stands for election, because it has lost its log.
+    abstains: bool,
     timeouts: Timeouts,
     random: Random,
     election: ElectionState,
@@ -93,6 +97,7 @@ impl Raft {
             local: replica.local,
             is_observer,
             joins: replica.joins && !is_observer,
+            abstains: false,
             timeouts: replica.timeouts,
             random: Random::from_seed(replica.seed),
             election,
@@ -305,7 +310,7 @@ impl Raft {
             let before = self.history.voters_before(changed_at)?;
             Some(changed_at >= self.committed && before.has(self.local.key))
         };
-        self.is_voter() || !self.is_observer && is_leaving() == Some(true)
+        !self.abstains && (self.is_voter() || !self.is_observer && is_leaving() == Some(true))
     }
 
     fn is_only_voter(&self) -> bool {

@@ -68,7 +68,7 @@ async fn a_controllers_listener_names_the_controllers_that_have_it() {
     assert_eq!(describe(&node, 1, CONTROLLERS).await, unauthorized);
     node.rights.cluster.store(true, Ordering::Relaxed);
     let controllers = vec![(1, "c1".to_owned(), 9093)];
-    let expected = (controllers, node.broker.identity.node_id, CONTROLLERS);
+    let expected = (controllers, NO_CONTROLLER, CONTROLLERS);
     for version in 1..=2 {
         let described = describe(&node, version, CONTROLLERS).await;
         assert_eq!(described, Ok(expected.clone()), "version {version}");

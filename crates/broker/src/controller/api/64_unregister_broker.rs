@@ -1,7 +1,7 @@
 //! UnregisterBroker (key 64), version 0: forgets a broker that does not come back (KIP-631).
 //!
-//! ALTER on the cluster. A broker that is alive is forgotten as well; it can register again when it
-//! is started again.
+//! ALTER on the cluster. A broker that is alive is unregistered as well. The metadata keeps no
+//! trace of it, so a broker checks by itself that it stays removed (`node::admission`).
 
 use super::{check_cluster, code_and_message};
 use crate::authorisation::Operation;

@@ -2,12 +2,12 @@
 //!
 //! - ALTER on the cluster.
 //! - Version 1 can be answered before the change is committed, for a controller that adds itself.
-//! - Departure from Kafka: who is to vote is not called before it is known to follow the log. So a
-//!   client cannot have this node connect to any address that it likes.
+//! - The controller must respond at the address in the request. Departure from Kafka: it is probed
+//!   only after it is known to follow the log.
 
 use super::code_and_message;
 use super::voter_changes::{replica, settle};
-use crate::controller::active::{Active, Decision};
+use crate::controller::active::{Active, Decision, QuorumChange};
 use crate::controller::request::ControllerRequest;
 use metadata::controller::ApiError;
 use protocol::ErrorCode;
@@ -20,7 +20,19 @@ pub(super) fn decide(
 ) -> Result<Decision, ErrorCode> {
     let asked: AddRaftVoterRequest<'_> = request.decode()?;
     let added = described_voter(active, &asked).map(VoterChange::Add);
-    let (of_quorum, error) = settle(active, request, asked.cluster_id.as_deref(), added);
+    let (mut of_quorum, mut error) = settle(active, request, asked.cluster_id.as_deref(), added);
+    if let Some(QuorumChange::Voters(VoterChange::Add(voter))) = &of_quorum {
+        let Some(probed) = &request.probed else {
+            return Ok(Decision {
+                probe: Some(voter.clone()),
+                ..Decision::answer_only(Vec::new())
+            });
+        };
+        if let Err(failure) = probed {
+            let message = format!("Aborted add voter operation for {} since {failure}", voter.key);
+            (of_quorum, error) = (None, Some(ApiError::new(ErrorCode::REQUEST_TIMED_OUT, message)));
+        }
+    }
     let (error_code, error_message) = code_and_message(error);
     let response =
         request.encode(&AddRaftVoterResponse { throttle_time_ms: 0, error_code, error_message })?;

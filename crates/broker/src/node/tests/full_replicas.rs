@@ -5,6 +5,7 @@ use super::replicated::{Cluster, append, configure, replica};
 use super::*;
 use crate::testing::control_plane::pass;
 use metadata::image::ConfigResource;
+use protocol::generated::{AlterPartitionRequest, AssignReplicasToDirsRequest};
 use protocol::ids::Offset;
 use replica::Acks;
 
@@ -187,6 +188,10 @@ async fn a_leader_without_room_acknowledges_nothing_that_the_next_one_may_lack()
     configure(&cluster, topic, "unclean.leader.election.enable", Some("true")).await;
     assert_eq!(cluster.produce().await, Ok(Offset(0)));
     let (first, _) = cluster.registered();
+    // Open the connections to the controller, which is not possible once the way back is cut.
+    let controller = &cluster.node(first).context.controller;
+    controller.ask_by_version(|_| AlterPartitionRequest::default()).await.unwrap();
+    controller.ask_by_version(|_| AssignReplicasToDirsRequest::default()).await.unwrap();
     let network = &cluster.machines.network;
     let others = IDS.into_iter().filter(|id| *id != first);
     others.clone().for_each(|other| network.hold(address(other), address(first)));

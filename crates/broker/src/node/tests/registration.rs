@@ -32,6 +32,7 @@ async fn a_node_that_the_controller_does_not_take_leaves_its_logs_as_they_are() 
     });
     other.become_ready().await.unwrap();
     plane.stop().await;
+    disk.remove_file(Path::new("/data/broker-registration")).await.unwrap();
     let before = contents(&disk).await;
     let refused = start(&disk, &[]).await.unwrap_err().to_string();
     assert!(refused.contains("INVALID_REGISTRATION"), "{refused}");

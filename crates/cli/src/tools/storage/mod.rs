@@ -1,10 +1,11 @@
-//! `klamm storage` (`kafka-storage`): formats and shows log directories before a node uses them.
+//! `klamm storage` (`kafka-storage`): formats and shows log directories, and restores the metadata.
 
 mod features;
 mod format;
 mod info;
 mod levels;
 mod plan;
+mod restore;
 mod voters;
 
 use std::path::Path;
@@ -104,6 +105,23 @@ pub(crate) const TOOL: Tool = Tool {
             exclusive: &["standalone", "no-initial-controllers", "initial-controllers"],
         },
         Subcommand {
+            name: "restore-metadata",
+            about: "Restore the cluster metadata on a stopped controller from a backup, and \
+                    advance producer ids and epochs so that none is reused.",
+            options: &[
+                CONFIG,
+                OptionSpec {
+                    long: "from",
+                    short: None,
+                    value: Some("DIRECTORY"),
+                    is_required: false,
+                    help: "A copy of __cluster_metadata-0 from any node; it is not changed. \
+                           Without it, the readable part of this node's own metadata log.",
+                },
+            ],
+            exclusive: &[],
+        },
+        Subcommand {
             name: "version-mapping",
             about: "Print the levels of all features that a release begins with.",
             options: &[OptionSpec {
@@ -166,6 +184,7 @@ pub(crate) fn run(call: &Call, out: &mut dyn Output) -> Result<ExitCode> {
     match subcommand {
         "info" => return info::run(config, out),
         "format" => return format::run(config, &values, out),
+        "restore-metadata" => restore::run(config, values.last("from").map(Path::new), out)?,
         "version-mapping" => print_defaults(values.last("release-version"), out)?,
         "feature-dependencies" => features::print_dependencies(values.all("feature"), out)?,
         "random-uuid" => {

@@ -191,3 +191,23 @@ fn a_lost_meta_properties_is_written_again_by_the_command_that_the_start_names()
     assert_eq!(stage.directory.read("data/meta.properties"), meta);
     stage.server(start).succeeded();
 }
+
+#[test]
+fn metadata_is_restored_from_a_backup_while_the_node_is_stopped() {
+    let stage = Stage::new("restore-metadata");
+    stage.format(1);
+    let start = || stage.server("start -daemon server.properties");
+    start().succeeded();
+    let (log, backup) = ("data/__cluster_metadata-0", "backup");
+    std::fs::create_dir(stage.directory.path(backup)).unwrap();
+    let segment = |directory| stage.directory.path(directory).join("00000000000000000000.log");
+    std::fs::copy(segment(log), segment(backup)).unwrap();
+    let restore = "storage restore-metadata --config server.properties --from backup";
+    let refused = stage.directory.klamm(restore).failed();
+    assert!(refused.contains("stop all nodes of the cluster first"), "{refused}");
+    stage.server("stop").succeeded();
+    let restored = stage.directory.klamm(&format!("{restore} --output json")).objects();
+    assert_eq!(restored[0]["replacedFiles"], format!("{log}/before-restore.1"));
+    assert!(restored[0]["nextProducerId"].as_i64() > Some(1_000_000), "{restored:?}");
+    start().succeeded();
+}

@@ -31,6 +31,17 @@ impl Moves {
         }
         self.node.reassign("t", 0, Some(target)).unwrap();
         self.target = target.to_vec();
+        let partition = self.node.partition("t", 0);
+        for replica in &partition.removing_replicas {
+            assert!(!partition.adding_replicas.contains(replica), "{partition:?}");
+        }
+        // An added replica that had to stay counts as an original one from now on.
+        for replica in &partition.removing_replicas {
+            if !self.origin.contains(replica) {
+                assert!(partition.leader < 0 || partition.complete_replicas().contains(replica));
+                self.origin.push(*replica);
+            }
+        }
     }
 
     /// Has the leader propose a replica as in sync, or as not.
@@ -88,6 +99,23 @@ fn replicas_that_are_not_wanted_any_more_are_not_waited_for() {
     moves.reassign(&[1, 2, 6]);
     moves.reassign(&[1, 2, 5]);
     assert_eq!(moves.replicas(), [1, 2, 5]);
+}
+
+#[test]
+fn a_new_target_drops_an_added_replica_unless_it_is_needed() {
+    let lists = |moves: &Moves| {
+        let partition = moves.node.partition("t", 0);
+        [moves.replicas(), partition.adding_replicas.clone(), partition.removing_replicas.clone()]
+    };
+    let mut moves = Moves::from(&[1]);
+    moves.reassign(&[1, 2]);
+    moves.reassign(&[1, 3, 4]);
+    assert_eq!(lists(&moves), [vec![1, 3, 4], vec![3, 4], vec![]]);
+    moves.propose(3, true);
+    moves.node.fence(1);
+    moves.reassign(&[1, 5]);
+    assert_eq!(moves.node.leader("t", 0), (3, vec![3]));
+    assert_eq!(lists(&moves), [vec![1, 5, 3], vec![5], vec![3]]);
 }
 
 #[test]

@@ -149,6 +149,13 @@ pub(super) fn check_fetched(
             Err(error) => return Err(error.into()),
         };
         let header = batch.header();
+        if taken == 0 && header.partition_leader_epoch > leader_epoch.0 {
+            return Err(AppendError::LaterLeaderEpoch {
+                base_offset: Offset(header.base_offset),
+                batch_epoch: LeaderEpoch(header.partition_leader_epoch),
+                leader_epoch,
+            });
+        }
         if !(epoch..=leader_epoch.0).contains(&header.partition_leader_epoch) {
             break;
         }

@@ -1,7 +1,7 @@
 //! Errors of appends.
 
 use protocol::ErrorCode;
-use protocol::ids::Offset;
+use protocol::ids::{LeaderEpoch, Offset};
 use protocol::records::{BatchError, ProduceError};
 
 use crate::log::LogError;
@@ -44,6 +44,13 @@ pub enum AppendError {
         /// The offset it must not be below.
         log_end_offset: Offset,
     },
+    /// The first batch from a leader has a later epoch than the follower knows of.
+    #[error(
+        "append batches: offset {base_offset} has leader epoch {batch_epoch}, but the partition \
+         is at leader epoch {leader_epoch}; if this persists, the cluster metadata is older than \
+         the records (see `klamm storage restore-metadata`)"
+    )]
+    LaterLeaderEpoch { base_offset: Offset, batch_epoch: LeaderEpoch, leader_epoch: LeaderEpoch },
     /// Batches that are copied from another log are not sound there.
     #[error("copy records: those at offset {offset} are damaged: {source}")]
     Damaged {
@@ -64,6 +71,7 @@ impl AppendError {
             Self::Produce(error) => error.error_code(),
             Self::Producer(error) => error.error_code(),
             Self::Log(error) => error.error_code(),
+            Self::LaterLeaderEpoch { .. } => ErrorCode::FENCED_LEADER_EPOCH,
             Self::RecordTooLarge { .. } => ErrorCode::MESSAGE_TOO_LARGE,
             Self::RecordListTooLarge { .. } => ErrorCode::RECORD_LIST_TOO_LARGE,
             Self::Batch(_) | Self::UnexpectedOffset { .. } | Self::Damaged { .. } => {

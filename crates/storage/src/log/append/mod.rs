@@ -122,8 +122,8 @@ impl Log {
     /// again from the next one.
     ///
     /// # Errors
-    /// When they are not sound, or their offsets do not continue the log. Unless the disk fails,
-    /// nothing was appended then.
+    /// When they are not sound, their offsets do not continue the log, or the first one has such
+    /// an epoch. Unless the disk fails, nothing was appended then.
     pub async fn append_as_follower(
         &self,
         batches: &[u8],

@@ -266,6 +266,25 @@ fn a_log_with_nothing_but_deleted_records_begins_with_that_batch_too() {
 }
 
 #[test]
+fn a_follower_reports_a_batch_of_a_later_epoch_that_it_cannot_get_past() {
+    let mut leader = Fixture::new(small());
+    for epoch in [1, 7] {
+        leader.leader_epoch = LeaderEpoch(epoch);
+        leader.append(Records::plain(&[NOW_MS]).build()).unwrap();
+    }
+    let follower = Fixture::new(small());
+    let fetch = |offset| {
+        let bytes = leader.read_from(Offset(offset), 1 << 20);
+        run(follower.log.append_as_follower(&bytes, LeaderEpoch(5), NOW_MS))
+    };
+    assert_eq!(fetch(0).unwrap().last_offset, Offset(0));
+    let refused = fetch(1).unwrap_err().to_string();
+    assert!(
+        refused.contains("offset 1 has leader epoch 7, but the partition is at leader epoch 5")
+    );
+}
+
+#[test]
 fn a_follower_takes_no_earlier_epoch_behind_a_later_one() {
     let mut leader = Fixture::new(small());
     for _ in 0..2 {

@@ -1,0 +1,197 @@
+//! The checks of a broker against the cluster before it registers:
+//! - A broker-only node must not have the id of a static voter. The leader would count its fetches
+//!   towards a majority, so it fetches anonymously until this is known.
+//! - A broker that was unregistered stays removed.
+//! - The metadata must not be older than the broker's last registration. It would hand out producer
+//!   ids and leader epochs a second time.
+//!
+//! The last two depend on a file in `metadata.log.dir` that records the last registration. Kafka
+//! ignores the file, and deleting it turns both checks off for one start.
+//!
+//! Departure from Kafka, which makes none of these checks.
+
+use crate::controller::describe_quorum_request;
+use crate::metadata_log::MetadataLog;
+use crate::node_context::NodeContext;
+use config::BrokerConfig;
+use protocol::ErrorCode;
+use protocol::generated::DescribeQuorumResponse;
+use protocol::ids::Offset;
+use std::path::PathBuf;
+use std::time::Duration;
+use storage::disk::{self, DiskError};
+use thiserror::Error;
+use tokio::select;
+use tokio::time::{sleep, timeout};
+use tracing::warn;
+
+const FILE_NAME: &str = "broker-registration";
+const FILE_BYTES_MAX: usize = 4096;
+const VERSION_LINE: &str = "version=0";
+/// The longest backoff between two requests; a new leader ends it.
+const BACKOFF: Duration = Duration::from_millis(50);
+
+/// Reasons why a broker does not register.
+#[derive(Debug, Error)]
+pub enum AdmissionError {
+    #[error("register broker: no active controller after {waited_ms} ms: {reason}")]
+    NoController { waited_ms: u64, reason: String },
+    #[error(
+        "register broker: node.id {id} belongs to a controller of the static quorum; give this \
+         broker another node.id and log directories that are formatted for it"
+    )]
+    VoterId { id: i32 },
+    #[error(
+        "broker {id} was removed from the cluster (`klamm cluster unregister`); to add it again, \
+         delete {} and restart the node",
+        path.display()
+    )]
+    Removed { id: i32, path: PathBuf },
+    #[error(
+        "register broker: the cluster metadata is older than this broker's last registration \
+         (broker epoch {epoch}), so producer ids and leader epochs would be reused; stop all \
+         nodes and run `klamm storage restore-metadata` on a controller, or, if this is a new \
+         cluster, delete {}",
+        path.display()
+    )]
+    OlderMetadata { epoch: i64, path: PathBuf },
+    #[error("read {}: it is malformed or of a later version; it can be deleted", path.display())]
+    Malformed { path: PathBuf },
+    #[error(transparent)]
+    Disk(#[from] DiskError),
+}
+
+/// The admission of one node's broker.
+pub(super) struct Admission<'a> {
+    node: &'a NodeContext,
+    config: &'a BrokerConfig,
+    metadata_log: &'a MetadataLog,
+    path: PathBuf,
+}
+
+/// The quorum as the active controller describes it.
+struct Described {
+    high_watermark: Offset,
+    /// Whether a voter that is known by its id alone has the id of this node.
+    is_static_voter_id: bool,
+}
+
+impl<'a> Admission<'a> {
+    pub(super) fn new(
+        node: &'a NodeContext,
+        config: &'a BrokerConfig,
+        metadata_log: &'a MetadataLog,
+    ) -> Self {
+        Self { node, config, metadata_log, path: config.node.metadata_log_dir.join(FILE_NAME) }
+    }
+
+    /// Makes the checks; waits for an active controller if they need one.
+    ///
+    /// # Errors
+    /// When the broker must not register.
+    pub(super) async fn check(&self) -> Result<(), AdmissionError> {
+        let (id, is_controller) = (self.node.identity.node_id, self.config.node.roles.controller);
+        let recorded = self.recorded_epoch().await?;
+        if is_controller && recorded.is_none() {
+            return Ok(());
+        }
+        let described = self.wait_for_description().await?;
+        if !is_controller && described.as_ref().is_some_and(|it| it.is_static_voter_id) {
+            return Err(AdmissionError::VoterId { id });
+        }
+        self.metadata_log.quorum().set_anonymous(false);
+        let (Some(epoch), Some(Described { high_watermark, .. })) = (recorded, described) else {
+            return Ok(());
+        };
+        let committed = self.metadata_log.committed();
+        let current = committed.until(|state| state.end_offset >= high_watermark).await;
+        let path = self.path.clone();
+        match current.image().cluster().broker(id) {
+            Some(registration) if registration.epoch >= epoch => Ok(()),
+            // A broker epoch is the offset of the registration.
+            None if epoch < high_watermark.0 => Err(AdmissionError::Removed { id, path }),
+            _ => Err(AdmissionError::OlderMetadata { epoch, path }),
+        }
+    }
+
+    /// Records the registration for the next start. A failure only weakens that start's checks.
+    pub(super) async fn record(&self, broker_epoch: i64) {
+        let text = format!("{}{broker_epoch}\n", self.file_prefix());
+        let disk = self.node.environment.disk.as_ref();
+        if let Err(error) = disk::replace_whole(disk, &self.path, text.as_bytes()).await {
+            warn!("record the registration of this broker: {error}");
+        }
+    }
+
+    /// The epoch of the last registration; none if there was none with this cluster and node id.
+    async fn recorded_epoch(&self) -> Result<Option<i64>, AdmissionError> {
+        let disk = self.node.environment.disk.as_ref();
+        let Some(bytes) = disk::read_whole(disk, &self.path, FILE_BYTES_MAX).await? else {
+            return Ok(None);
+        };
+        let text = String::from_utf8_lossy(&bytes);
+        let malformed = || AdmissionError::Malformed { path: self.path.clone() };
+        if text.lines().next() != Some(VERSION_LINE) {
+            return Err(malformed());
+        }
+        let epoch = text.strip_prefix(&self.file_prefix());
+        epoch.map(|epoch| epoch.trim_end().parse().map_err(|_| malformed())).transpose()
+    }
+
+    /// The contents of the file up to the value of the epoch.
+    fn file_prefix(&self) -> String {
+        let (cluster_id, node_id) = (&self.node.identity.cluster_id, self.node.identity.node_id);
+        format!("{VERSION_LINE}\ncluster.id={cluster_id}\nnode.id={node_id}\nbroker.epoch=")
+    }
+
+    /// Retries DescribeQuorum until the registration timeout; none if it is not authorised.
+    async fn wait_for_description(&self) -> Result<Option<Described>, AdmissionError> {
+        let quorum = self.metadata_log.quorum();
+        let mut status = quorum.status();
+        let mut last = ErrorCode::REQUEST_TIMED_OUT;
+        let waited_ms = self.config.replication.registration_timeout_ms;
+        let described = timeout(Duration::from_millis(waited_ms), async {
+            loop {
+                match self.describe().await {
+                    Ok(described) => return Some(described),
+                    Err(ErrorCode::CLUSTER_AUTHORIZATION_FAILED) => return None,
+                    Err(error) => last = error,
+                }
+                select! {
+                    biased;
+                    Ok(()) = status.changed() => {}
+                    () = sleep(BACKOFF) => {}
+                }
+            }
+        });
+        let described = described.await;
+        described.map_err(|_| {
+            let failure = quorum.fetch_failure().borrow().as_ref().map(ToString::to_string);
+            let reason = failure.unwrap_or_else(|| format!("the last response was {last}"));
+            AdmissionError::NoController { waited_ms, reason }
+        })
+    }
+
+    async fn describe(&self) -> Result<Described, ErrorCode> {
+        let response = self.node.controller.ask_by_version(|_| describe_quorum_request()).await?;
+        let response: DescribeQuorumResponse<'_> = response.decode()?;
+        if response.error_code != ErrorCode::NONE {
+            return Err(response.error_code);
+        }
+        let partition = response.topics.first().and_then(|topic| topic.partitions.first());
+        let partition = partition.ok_or(ErrorCode::UNKNOWN_SERVER_ERROR)?;
+        if partition.error_code != ErrorCode::NONE {
+            return Err(partition.error_code);
+        }
+        if partition.high_watermark < 0 {
+            return Err(ErrorCode::LEADER_NOT_AVAILABLE);
+        }
+        let id = self.node.identity.node_id;
+        let mut voters = partition.current_voters.iter();
+        Ok(Described {
+            high_watermark: Offset(partition.high_watermark),
+            is_static_voter_id: voters
+                .any(|voter| voter.replica_id == id && voter.replica_directory_id.is_zero()),
+        })
+    }
+}

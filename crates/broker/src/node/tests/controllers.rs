@@ -1,0 +1,196 @@
+//! Quorums of several controllers: who is named as active, who may vote, and who says that it does
+//! not.
+
+use super::cluster::{Machines, SECOND, address, create_replicated};
+use super::*;
+use crate::testing::control_plane::{CLUSTER, formatted_node, pass};
+use crate::testing::environment::directory_id;
+use metadata::features::MetadataVersion;
+use protocol::generated::add_raft_voter_request::Listener;
+use protocol::generated::{AddRaftVoterRequest, DescribeClusterRequest};
+use quorum::{InitialVoters, METADATA_DIRECTORY};
+use raft::{Endpoint, KraftVersionRange, Voter, VoterSet};
+use tokio::time::timeout;
+
+const COMBINED: &str = "process.roles=broker,controller\n\
+                        listeners=PLAINTEXT://{address}:1,CONTROLLER://{address}:2\n";
+const SERVERS: &str = "controller.quorum.bootstrap.servers=10.0.0.1:2,10.0.0.2:2,10.0.0.3:2\n";
+const VOTERS: &str = "controller.quorum.voters=1@10.0.0.1:2,2@10.0.0.2:2,3@10.0.0.3:2\n";
+
+async fn formatted(id: i32, directory: usize, voters: InitialVoters) -> Arc<SimulatedDisk> {
+    let log_dirs = vec![("/data".into(), directory_id(directory))];
+    formatted_node(id, true, MetadataVersion::LATEST, voters, log_dirs).await
+}
+
+/// The first `count` nodes as the initial voters of a dynamic quorum.
+fn listed(count: i32) -> InitialVoters {
+    let voter = |id: i32| Voter {
+        key: ReplicaKey { id, directory_id: Some(directory_id(id as usize)) },
+        endpoints: vec![Endpoint {
+            name: "CONTROLLER".to_owned(),
+            host: address(id).to_string(),
+            port: 2,
+        }],
+        kraft_versions: KraftVersionRange::SUPPORTED,
+    };
+    InitialVoters::Listed { voters: VoterSet::new((1..=count).map(voter)) }
+}
+
+/// Starts the combined nodes 1 to 3; there is a fourth machine.
+async fn three(voters: InitialVoters, keys: &str) -> (Machines, Vec<Node>) {
+    let mut machines = Machines::new(4).await;
+    for id in 1..=3 {
+        machines.insert_disk(id, formatted(id, id as usize, voters.clone()).await);
+    }
+    let keys = format!("{COMBINED}{SERVERS}{keys}");
+    let start = |id| machines.start(id, &keys);
+    let (one, two, three) = tokio::join!(start(1), start(2), start(3));
+    let nodes = [one, two, three].map(Result::unwrap).into();
+    pass(2 * SECOND).await;
+    (machines, nodes)
+}
+
+async fn stop(nodes: Vec<Node>) {
+    for node in nodes {
+        node.stop().await;
+    }
+}
+
+async fn delete_metadata_log(disk: &SimulatedDisk) {
+    let directory = Path::new("/data").join(METADATA_DIRECTORY);
+    for entry in disk.list(&directory).await.unwrap() {
+        disk.remove_file(&directory.join(entry.name)).await.unwrap();
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn every_controller_names_the_active_one() {
+    let (_machines, nodes) = three(InitialVoters::Static, VOTERS).await;
+    let is_active = |node: &&Node| *node.controller.as_ref().unwrap().activity().borrow();
+    let active_id = nodes.iter().find(is_active).unwrap().identity().node_id;
+    for node in &nodes {
+        let client = connect(node, &node.listeners()[1].address.into()).await;
+        let request = DescribeClusterRequest { endpoint_type: 2, ..Default::default() };
+        let response = client.send(1, &request, SECOND).await.unwrap();
+        assert_eq!(response.decode().unwrap().controller_id, active_id);
+        assert_eq!(node.warnings(), [] as [&str; 0]);
+    }
+    stop(nodes).await;
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_broker_with_the_id_of_a_static_voter_is_refused_and_never_counts_as_that_voter() {
+    let (mut machines, mut nodes) = three(InitialVoters::Static, VOTERS).await;
+    let leads = |node: &Node| matches!(node.metadata_log.quorum().role(), raft::Role::Leader(_));
+    let standby = nodes.remove(nodes.iter().position(|node| !leads(node)).unwrap());
+    let id = standby.identity().node_id;
+    standby.stop().await;
+    pass(SECOND).await;
+    let leader = nodes.iter().find(|node| leads(node)).unwrap();
+    let progress = || {
+        let described =
+            leader.metadata_log.quorum().describe(leader.context.environment.clock.now());
+        described.unwrap().voters.into_iter().find(|it| it.key.id == id).unwrap().log_end_offset
+    };
+    let before = progress();
+    machines.insert_disk(id, formatted(id, 50, InitialVoters::Static).await);
+    let refused = machines.start(id, SERVERS).await.unwrap_err().to_string();
+    assert!(refused.contains("belongs to a controller of the static quorum"), "{refused}");
+    assert_eq!(progress(), before);
+    nodes.push(machines.start(4, SERVERS).await.unwrap());
+    pass(SECOND).await;
+    let quorum = nodes.iter().find(|node| leads(node)).unwrap().metadata_log.quorum();
+    let observers = quorum.describe(nodes[0].context.environment.clock.now()).unwrap().observers;
+    assert_eq!(observers.iter().map(|it| it.key.id).collect::<Vec<_>>(), [4]);
+    stop(nodes).await;
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_controller_becomes_a_voter_only_at_an_address_that_reaches_it() {
+    let mut machines = Machines::new(2).await;
+    machines.insert_disk(1, formatted(1, 1, listed(1)).await);
+    machines.insert_disk(2, formatted(2, 2, InitialVoters::Static).await);
+    let keys = format!("{COMBINED}{SERVERS}");
+    let first = machines.start(1, &keys).await.unwrap();
+    let second = machines.start(2, &keys).await.unwrap();
+    assert!(second.warnings()[0].contains("it is an observer"));
+    pass(SECOND).await;
+    let client = machines.connect(1).await;
+    let add = async |host: i32, port| {
+        let listener =
+            Listener { name: "CONTROLLER".into(), host: address(host).to_string().into(), port };
+        let request = AddRaftVoterRequest {
+            cluster_id: Some(CLUSTER.into()),
+            timeout_ms: 1000,
+            voter_id: 2,
+            voter_directory_id: directory_id(2),
+            listeners: vec![listener],
+            ..Default::default()
+        };
+        let response = client.send(0, &request, 60 * SECOND).await.unwrap();
+        let response = response.decode().unwrap();
+        (response.error_code, response.error_message.unwrap_or_default().into_owned())
+    };
+    machines.network.hold(address(1), address(9));
+    let wrong = [(2, 7, "not reachable"), (9, 2, "not reachable"), (1, 2, "not this controller")];
+    for (host, port, reason) in wrong {
+        let (code, message) = add(host, port).await;
+        assert!(code == ErrorCode::REQUEST_TIMED_OUT && message.contains(reason), "{message}");
+        assert_eq!(first.metadata_log.quorum().voter_count(), 1);
+    }
+    assert_eq!(add(2, 2).await.0, ErrorCode::NONE);
+    assert_eq!(second.warnings(), [] as [&str; 0]);
+    stop(vec![second, first]).await;
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_controller_with_a_new_disk_says_how_to_restore_its_vote() {
+    let (mut machines, mut nodes) = three(listed(3), "").await;
+    nodes.pop().unwrap().stop().await;
+    let controller_only = "process.roles=controller\nlisteners=CONTROLLER://{address}:2\n";
+    for (directory, roles) in [(50, COMBINED), (51, controller_only)] {
+        machines.insert_disk(3, formatted(3, directory, InitialVoters::Static).await);
+        let replaced = machines.start(3, &format!("{roles}{SERVERS}")).await.unwrap();
+        let advice = format!("--controller-id 3 --controller-directory-id {}", directory_id(3));
+        assert!(replaced.warnings()[0].contains(&advice), "{:?}", replaced.warnings());
+        replaced.stop().await;
+    }
+    stop(nodes).await;
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_controller_of_a_static_quorum_without_its_voters_names_the_key() {
+    let (machines, mut nodes) = three(InitialVoters::Static, VOTERS).await;
+    nodes.pop().unwrap().stop().await;
+    let node = machines.start(3, &format!("{COMBINED}{SERVERS}")).await.unwrap();
+    assert!(node.warnings()[0].contains("set controller.quorum.voters on every controller"));
+    nodes.push(node);
+    stop(nodes).await;
+}
+
+#[tokio::test(start_paused = true)]
+async fn controllers_with_partitions_and_no_metadata_log_fetch_it_and_start_no_new_cluster() {
+    let (machines, mut nodes) = three(InitialVoters::Static, VOTERS).await;
+    assert_eq!(create_replicated(&machines.connect(1).await, "t", 1, 3).await, ErrorCode::NONE);
+    pass(SECOND).await;
+    let keys = format!("{COMBINED}{VOTERS}");
+    nodes.pop().unwrap().stop().await;
+    delete_metadata_log(machines.disk(3)).await;
+    let third = machines.start(3, &keys).await.unwrap();
+    assert_eq!(third.warnings(), [] as [&str; 0]);
+    assert_eq!(broker(&third).partitions.all().len(), 1);
+    nodes.push(third);
+    stop(nodes).await;
+    for id in [2, 3] {
+        delete_metadata_log(machines.disk(id)).await;
+    }
+    let majority = async {
+        tokio::select! {
+            biased;
+            started = machines.start(2, &keys) => started,
+            started = machines.start(3, &keys) => started,
+        }
+    };
+    let started = timeout(30 * SECOND, majority).await;
+    assert!(started.is_err(), "{started:?}");
+}

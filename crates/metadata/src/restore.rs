@@ -1,0 +1,168 @@
+//! Restoring a backup of the metadata: every counter is advanced past the values that the cluster
+//! may have used since the backup was taken.
+//!
+//! A reused producer id makes a partition drop new records as duplicates, and a reused leader epoch
+//! stops replication. The values used since the backup are not known, so each counter advances by
+//! the age of the backup times a rate that no cluster sustains.
+//!
+//! Invariant: a later restore yields higher values than an earlier one, even from the same backup.
+
+use protocol::generated::metadata::{MetadataRecord, ProducerIdsRecord};
+
+use crate::features::MetadataVersion;
+use crate::image::{MetadataImage, Provenance};
+use crate::record::VersionedRecord;
+
+/// Added to the age of the backup, for clock skew.
+const MARGIN_MS: i64 = 24 * 60 * 60 * 1000;
+/// Leader, partition and quorum epochs advance by one for each such period of the age.
+const MS_PER_EPOCH: i64 = 100;
+const OFFSETS_PER_MS: i64 = 100;
+const PRODUCER_IDS_PER_MS: i64 = 1000;
+
+/// The snapshot that replaces a backup.
+#[derive(Debug, Clone, PartialEq)]
+pub struct RestoredSnapshot {
+    pub records: Vec<VersionedRecord>,
+    /// The offset at which the log continues; it determines future broker epochs.
+    pub end_offset: i64,
+    pub quorum_epoch: i32,
+    pub next_producer_id: i64,
+    /// The amount added to every leader epoch and partition epoch.
+    pub epoch_increase: i32,
+}
+
+/// Reasons why a backup cannot be restored.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
+pub enum RestoreError {
+    #[error("the backup has no cluster metadata")]
+    Empty,
+    #[error(
+        "the backup is too old: an epoch would exceed its range; check the clock of this machine"
+    )]
+    Exhausted,
+    #[error("the backup is newer than the current time; check the clock of this machine")]
+    FromTheFuture,
+}
+
+/// The snapshot of `image`, whose last record is at `last`, with all counters advanced.
+///
+/// # Errors
+/// When the image is empty, or the age of the backup is implausible.
+pub fn advance(
+    image: &MetadataImage,
+    last: Provenance,
+    now_ms: i64,
+) -> Result<RestoredSnapshot, RestoreError> {
+    let version = image.features().metadata_version().ok_or(RestoreError::Empty)?;
+    let age_ms = now_ms.saturating_sub(last.appended_wall_ms);
+    if age_ms < -MARGIN_MS / 2 {
+        return Err(RestoreError::FromTheFuture);
+    }
+    advance_by(image, version, last, age_ms.saturating_add(MARGIN_MS))
+        .ok_or(RestoreError::Exhausted)
+}
+
+fn advance_by(
+    image: &MetadataImage,
+    version: MetadataVersion,
+    last: Provenance,
+    period_ms: i64,
+) -> Option<RestoredSnapshot> {
+    let epoch_increase = i32::try_from(period_ms / MS_PER_EPOCH).ok()?;
+    let end_offset = last.offset.checked_add(period_ms * OFFSETS_PER_MS)?;
+    let next_producer_id =
+        image.producer_ids().next().0.checked_add(period_ms * PRODUCER_IDS_PER_MS)?;
+    let mut advanced = image.clone();
+    let producer_ids = ProducerIdsRecord { broker_id: -1, broker_epoch: -1, next_producer_id };
+    advanced.replay(&MetadataRecord::ProducerIds(producer_ids)).expect("the next id has grown");
+    let mut records = advanced.to_records(version).records;
+    for each in &mut records {
+        match &mut each.record {
+            MetadataRecord::Partition(partition) => {
+                partition.leader_epoch = partition.leader_epoch.checked_add(epoch_increase)?;
+                partition.partition_epoch =
+                    partition.partition_epoch.checked_add(epoch_increase)?;
+            }
+            MetadataRecord::RegisterBroker(broker) => broker.broker_epoch = end_offset - 1,
+            _ => {}
+        }
+    }
+    let quorum_epoch = last.epoch.checked_add(epoch_increase)?;
+    Some(RestoredSnapshot { records, end_offset, quorum_epoch, next_producer_id, epoch_increase })
+}
+
+#[cfg(test)]
+mod tests {
+    use protocol::Uuid;
+    use protocol::generated::metadata::{
+        FeatureLevelRecord, PartitionRecord, RegisterBrokerRecord, TopicRecord,
+    };
+
+    use super::*;
+    use crate::features::METADATA_VERSION;
+
+    const TOPIC: Uuid = Uuid::from_u128(500);
+    const LAST: Provenance = Provenance { offset: 40, epoch: 3, appended_wall_ms: 10 * MARGIN_MS };
+
+    fn image_of(records: impl IntoIterator<Item = MetadataRecord>) -> MetadataImage {
+        let mut image = MetadataImage::default();
+        records.into_iter().for_each(|record| image.replay(&record).unwrap());
+        image
+    }
+
+    fn backup() -> MetadataImage {
+        let name = METADATA_VERSION.to_owned();
+        let feature_level = MetadataVersion::LATEST.level();
+        let broker = RegisterBrokerRecord { broker_id: 1, broker_epoch: 9, ..Default::default() };
+        let partition = PartitionRecord {
+            topic_id: TOPIC,
+            partition_id: 0,
+            replicas: vec![1],
+            isr: vec![1],
+            leader: 1,
+            leader_epoch: 4,
+            partition_epoch: 6,
+            ..Default::default()
+        };
+        image_of([
+            MetadataRecord::FeatureLevel(FeatureLevelRecord { name, feature_level }),
+            MetadataRecord::RegisterBroker(broker),
+            MetadataRecord::Topic(TopicRecord { name: "t".to_owned(), topic_id: TOPIC }),
+            MetadataRecord::Partition(partition),
+        ])
+    }
+
+    /// All counters after a restore of a backup of this age.
+    fn counters(age_ms: i64) -> [i64; 6] {
+        let restored = advance(&backup(), LAST, LAST.appended_wall_ms + age_ms).unwrap();
+        let image = image_of(restored.records.into_iter().map(|each| each.record));
+        let partition = image.topics().partition(TOPIC, 0).unwrap();
+        [
+            restored.end_offset,
+            restored.quorum_epoch.into(),
+            image.producer_ids().next().0,
+            image.cluster().broker(1).unwrap().epoch,
+            partition.leader_epoch.into(),
+            partition.partition_epoch.into(),
+        ]
+    }
+
+    #[test]
+    fn every_counter_advances_and_a_second_restore_advances_it_further() {
+        let (first, second) = (counters(0), counters(60_000));
+        for (first, second) in first.into_iter().zip(second) {
+            assert!(first > 500_000 && second > first + 500, "{first}, {second}");
+        }
+    }
+
+    #[test]
+    fn an_empty_backup_and_a_wrong_clock_are_refused() {
+        let check = |image, now_ms, expected| {
+            assert_eq!(advance(&image, LAST, now_ms), Err(expected));
+        };
+        check(MetadataImage::default(), LAST.appended_wall_ms, RestoreError::Empty);
+        check(backup(), 0, RestoreError::FromTheFuture);
+        check(backup(), i64::MAX, RestoreError::Exhausted);
+    }
+}

@@ -1,0 +1,99 @@
+//! Controllers without a vote: the reason, and the steps that give them one.
+//!
+//! Invariant: a follower that is still catching up reports nothing, because the voters in its part
+//! of the log may have changed since.
+
+use protocol::Uuid;
+use protocol::ids::Offset;
+use thiserror::Error;
+
+use super::Raft;
+use crate::context::Context;
+use crate::role::RoleState;
+use crate::voters::KraftVersion;
+
+/// Reasons why a controller does not vote.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Error)]
+pub enum MissingVote {
+    /// Neither the configuration nor the log names a voter, and the log is empty.
+    #[error(
+        "this controller knows no voters and waits for an active controller; to start a new \
+         cluster, set controller.quorum.voters, or format the controllers with \
+         --initial-controllers or --standalone"
+    )]
+    NoVoters,
+    /// The log belongs to a static quorum, and `controller.quorum.voters` is not set.
+    #[error(
+        "this controller knows no voters and cannot vote: the cluster has a static quorum \
+         (kraft.version 0), for which controller.quorum.bootstrap.servers is not enough; set \
+         controller.quorum.voters on every controller"
+    )]
+    StaticVotersNotConfigured,
+    /// The voter with this node id has another directory, as after a disk replacement.
+    #[error(
+        "this controller has no vote: voter {id} is directory {directory_id}, and the metadata \
+         log is in another directory now; to restore the vote, run `klamm metadata-quorum \
+         --bootstrap-server HOST:PORT remove-controller --controller-id {id} \
+         --controller-directory-id {directory_id}`, then `klamm metadata-quorum \
+         --bootstrap-server HOST:PORT --command-config FILE add-controller` with the \
+         server.properties of this node"
+    )]
+    OtherDirectory { id: i32, directory_id: Uuid },
+    /// The voters do not include this node id.
+    #[error(
+        "this controller has no vote: it is an observer; to make it a voter, run `klamm \
+         metadata-quorum --bootstrap-server HOST:PORT --command-config FILE add-controller` with \
+         the server.properties of this node"
+    )]
+    Observer,
+    /// See [`Raft::abstain_until_caught_up`].
+    #[error(
+        "this controller has partitions but no metadata log, so it does not vote until it has \
+         fetched the log from an active controller; if no other controller has the log, restore \
+         it with `klamm storage restore-metadata`"
+    )]
+    LostLog,
+}
+
+impl Raft {
+    /// Keeps this replica from voting and from standing for election until it has caught up with a
+    /// leader. For a node that is known to have lost its log: a majority of such nodes would start
+    /// an empty cluster. To be called before [`Self::start`].
+    pub fn abstain_until_caught_up(&mut self) {
+        self.abstains = !self.is_only_voter();
+    }
+
+    /// Whether this replica follows a leader and has everything that the leader last reported as
+    /// committed.
+    pub fn has_caught_up(&self) -> bool {
+        let RoleState::Follower(following) = &self.role else {
+            return false;
+        };
+        following.high_watermark.is_some() && self.high_watermark >= following.high_watermark
+    }
+
+    /// The reason why this controller does not vote; none for a voter and for a broker.
+    pub fn missing_vote(&self, context: &Context<'_>) -> Option<MissingVote> {
+        let is_catching_up = !self.has_caught_up()
+            && matches!(&self.role, RoleState::Follower(it) if it.high_watermark.is_some());
+        if self.is_observer || is_catching_up || self.leadership().is_some() {
+            return None;
+        }
+        if self.abstains {
+            return Some(MissingVote::LostLog);
+        }
+        let (id, voters) = (self.local.key.id, self.voters());
+        let has_begun = context.log.end().offset > Offset::ZERO;
+        let is_static = self.history.kraft_version() == KraftVersion::Zero;
+        match voters.voter(id) {
+            Some(voter) if voter.is(self.local.key) => None,
+            Some(voter) => {
+                let directory_id = voter.key.directory_id?;
+                Some(MissingVote::OtherDirectory { id, directory_id })
+            }
+            None if voters.count() > 0 => Some(MissingVote::Observer),
+            None if is_static && has_begun => Some(MissingVote::StaticVotersNotConfigured),
+            None => Some(MissingVote::NoVoters),
+        }
+    }
+}
