@@ -18,8 +18,8 @@
 //! - While it is not active, it answers every call with NOT_CONTROLLER, at once.
 //! - The loss of the lead ends nothing but the epoch: what waits for a commit is answered with
 //!   NOT_CONTROLLER, and the next epoch begins with what is committed.
-//! - Nobody is fenced before all heartbeats that had arrived are read: a busy controller must not take
-//!   its own lateness for a broker's silence.
+//! - No broker is fenced before all heartbeats that had arrived are read: a busy controller must
+//!   not take its own lateness for a broker's silence.
 //! - All of it runs on the control runtime.
 //!
 //! Departure from Kafka: a broker that an earlier process of this node has left registered is
