@@ -14,7 +14,7 @@
 use super::channel::ControllerResponse;
 use super::commits::Answered;
 use crate::environment::Environment;
-use net::peer::{CurrentPeer, Peer, PeerError, PeerOptions};
+use net::peer::{CurrentPeer, ExpectedNode, Peer, PeerError, PeerOptions};
 use net::request_connection::{RequestConnectionOptions, ResponseBytes};
 use protocol::api_key::Request;
 use protocol::generated::describe_quorum_request::{PartitionData, TopicData};
@@ -46,6 +46,7 @@ const IN_FLIGHT_COUNT_MAX: usize = 5;
 #[derive(Debug)]
 pub(crate) struct RemoteController {
     quorum: Arc<Quorum>,
+    cluster_id: Arc<str>,
     /// Indexed by [`Purpose`]. A connection is opened on first use.
     peers: [CurrentPeer; Purpose::COUNT],
 }
@@ -81,7 +82,12 @@ impl Purpose {
 
 impl RemoteController {
     /// The controller that leads this quorum.
-    pub(crate) fn new(quorum: Arc<Quorum>, environment: &Environment, node_id: i32) -> Self {
+    pub(crate) fn new(
+        quorum: Arc<Quorum>,
+        environment: &Environment,
+        cluster_id: Arc<str>,
+        node_id: i32,
+    ) -> Self {
         let connection = RequestConnectionOptions {
             client_id: node_id.to_string(),
             response_bytes_max: RESPONSE_BYTES_MAX,
@@ -93,7 +99,7 @@ impl RemoteController {
             let transport = Arc::clone(&environment.transport);
             CurrentPeer::new(transport, &environment.timers, options.clone())
         };
-        Self { quorum, peers: std::array::from_fn(peer) }
+        Self { quorum, cluster_id, peers: std::array::from_fn(peer) }
     }
 
     /// The node that leads the quorum, which may be this one.
@@ -180,7 +186,8 @@ impl RemoteController {
     /// The connection to the leader for requests of this API.
     fn leader(&self, key: ApiKey) -> Result<Arc<Peer>, ErrorCode> {
         let address = self.quorum.leader_address().ok_or(ErrorCode::NOT_CONTROLLER)?;
-        Ok(self.peers[Purpose::of(key) as usize].at(&address))
+        let expected = |node_id| ExpectedNode { cluster_id: Arc::clone(&self.cluster_id), node_id };
+        Ok(self.peers[Purpose::of(key) as usize].node_at(&address, self.leader_id().map(expected)))
     }
 }
 

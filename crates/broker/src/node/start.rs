@@ -416,7 +416,8 @@ impl Starting {
     }
 
     fn remote_controller(&self, quorum: &Arc<Quorum>) -> RemoteController {
-        RemoteController::new(Arc::clone(quorum), &self.environment, self.config.node.id.0)
+        let (cluster_id, node_id) = (self.cluster_id.as_str().into(), self.config.node.id.0);
+        RemoteController::new(Arc::clone(quorum), &self.environment, cluster_id, node_id)
     }
 
     fn context(&self, controller: Option<&LocalController>, quorum: &Arc<Quorum>) -> NodeContext {
