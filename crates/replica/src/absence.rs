@@ -34,10 +34,10 @@ const STALL_MS_MAX: u64 = 3_600_000;
 
 /// The time since which a follower may lack committed records.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
-pub struct Absence(LastCaughtUp);
+pub struct LastCaughtUp(Progress);
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
-enum LastCaughtUp {
+enum Progress {
     /// It has not fetched since the node started, or since it led: the log tells.
     #[default]
     Unknown,
@@ -65,7 +65,7 @@ pub struct FetchedRecords<'a> {
     pub appended_ms: i64,
 }
 
-impl Absence {
+impl LastCaughtUp {
     /// Passes a fetch response to the partition and returns its effects. If deletions may be
     /// missing from the records, [`Effect::TruncateFullyAndStartAt`] or [`Effect::BackOff`]
     /// replaces the append. `registration` is only called then.
@@ -80,7 +80,7 @@ impl Absence {
         let effects = partition.on_leader_answer(context, response);
         if !is_behind(response) {
             if response.result.is_ok() {
-                self.0 = LastCaughtUp::Since { complete_at: fetched.sent_at, goal: None };
+                self.0 = Progress::Since { complete_at: fetched.sent_at, goal: None };
             }
             return effects;
         }
@@ -128,7 +128,7 @@ impl Absence {
     }
 }
 
-impl LastCaughtUp {
+impl Progress {
     /// Takes from the log what no response has told.
     fn complete_from_log(&mut self, context: &Context<'_>, fetched: &FetchedRecords<'_>) {
         if context.log.log_end_offset() == context.log.log_start_offset() {
@@ -208,7 +208,7 @@ mod tests {
 
     /// The first hour at which a follower is away for too long that copies `pace` records an hour,
     /// while its leader, 100 ahead at first, commits 10.
-    fn overdue_at(mut absence: LastCaughtUp, pace: i64) -> Option<i64> {
+    fn overdue_at(mut absence: Progress, pace: i64) -> Option<i64> {
         (1..1000).find(|&count| {
             let is_overdue = absence.is_longer_than(DAY_MS, hour(count));
             absence.on_appended(Offset(count * pace), Offset(100 + count * 10), hour(count));
@@ -218,14 +218,14 @@ mod tests {
 
     #[test]
     fn a_follower_that_never_catches_up_is_absent_by_its_lag() {
-        let absence = LastCaughtUp::Since { complete_at: hour(0), goal: None };
+        let absence = Progress::Since { complete_at: hour(0), goal: None };
         assert_eq!(overdue_at(absence, 10), None);
         assert_eq!(overdue_at(absence, 1), Some(24));
     }
 
     #[test]
     fn a_copy_from_the_beginning_starts_over_only_if_it_stands_still() {
-        let absence = LastCaughtUp::Copying { advanced_at: hour(0) };
+        let absence = Progress::Copying { advanced_at: hour(0) };
         assert_eq!(overdue_at(absence, 1), None);
         assert!(absence.is_longer_than(DAY_MS, hour(24)));
         assert!(!absence.is_longer_than(0, Now { monotonic_ms: 60_000, wall_ms: 60_000 }));
@@ -233,7 +233,7 @@ mod tests {
 
     #[test]
     fn either_clock_tells_of_an_absence() {
-        let absence = LastCaughtUp::Since { complete_at: hour(100), goal: None };
+        let absence = Progress::Since { complete_at: hour(100), goal: None };
         let check = |monotonic, wall| {
             absence.is_longer_than(DAY_MS, Now { wall_ms: hour(wall).wall_ms, ..hour(monotonic) })
         };
@@ -243,7 +243,7 @@ mod tests {
 
     #[test]
     fn appends_that_are_truncated_do_not_count() {
-        let mut absence = LastCaughtUp::Since { complete_at: hour(100), goal: None };
+        let mut absence = Progress::Since { complete_at: hour(100), goal: None };
         absence.on_truncated(hour(50).wall_ms);
         assert!(absence.is_longer_than(DAY_MS, hour(100)));
     }

@@ -6,7 +6,7 @@
 //! order. The log is the shell's: the partition looks at it through [`LogView`] and asks for
 //! changes.
 //!
-//! Beside it, a [`Candidacy`] decides whether the replica may lead, and an [`Absence`] when a
+//! Beside it, a [`Candidacy`] decides whether the replica may lead, and a [`LastCaughtUp`] when a
 //! follower discards its log.
 //!
 //! Not the job of this crate: the log, the network, reading clocks, counting bytes, quotas, and
@@ -51,7 +51,7 @@ mod read;
 mod registration;
 mod waiters;
 
-pub use absence::{Absence, FetchedRecords};
+pub use absence::{FetchedRecords, LastCaughtUp};
 pub use assignment::{InvalidAssignment, PartitionAssignment};
 pub use candidacy::{Candidacy, CandidacyContext, CandidacyEffect};
 pub use context::{BrokerState, Brokers, Context, EpochEnd, LogView};

@@ -45,7 +45,7 @@ const FORMER_IDENTIFIERS: &[(&str, &str)] = &[
     ("LedCoordinators", "CoordinatorRuntime"),
     ("gives_way", "abdicate"),
     ("is_inferior", "is_impaired"),
-    ("enum Absence", "LastCaughtUp"),
+    ("(?:enum|struct) Absence", "LastCaughtUp"),
     ("is_surely_in", "has_recent_heartbeat"),
     ("sends_away", "redirect_client"),
     ("NotLetGo", "ControlledShutdownError"),

@@ -1,4 +1,4 @@
-//! Passes fetch responses through a follower's [`replica::Absence`], which decides when a compacted
+//! Passes fetch responses through a follower's [`replica::LastCaughtUp`], which decides when a compacted
 //! log is discarded and fetched again.
 
 use protocol::time::Now;

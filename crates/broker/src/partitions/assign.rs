@@ -9,7 +9,7 @@ use std::sync::atomic::Ordering;
 use metadata::image::{MetadataImage, PartitionRegistration};
 use protocol::ErrorCode;
 use protocol::ids::LeaderEpoch;
-use replica::{Absence, Context, InvalidAssignment, OfflineReason};
+use replica::{Context, InvalidAssignment, LastCaughtUp, OfflineReason};
 use tokio::sync::RwLockReadGuard;
 
 use super::apply::{ElectedReplica, ReplicaError};
@@ -116,7 +116,7 @@ impl LocalPartition {
         }
         let effects = state.core.apply(context, &assignment_of(registration))?;
         if state.core.is_leader() {
-            state.absence = Absence::default();
+            state.absence = LastCaughtUp::default();
         }
         Ok(state.carry_out(effects))
     }

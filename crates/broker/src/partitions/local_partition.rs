@@ -25,8 +25,8 @@ use protocol::ErrorCode;
 use protocol::ids::{LeaderEpoch, Offset};
 use protocol::topic::TopicPartition;
 use replica::{
-    Absence, AlterPartition, Candidacy, Context, Effect, LogIntegrity, OfflineReason, Partition,
-    WaiterId, Wake,
+    AlterPartition, Candidacy, Context, Effect, LastCaughtUp, LogIntegrity, OfflineReason,
+    Partition, WaiterId, Wake,
 };
 use storage::directories::{LogDirectory, PartitionLog, TopicIdPartition};
 use storage::log::{Log, LogError};
@@ -69,7 +69,7 @@ pub(super) struct State {
     /// A change of the in-sync replicas that is to be proposed to the controller.
     proposed: Option<AlterPartition>,
     pub(super) candidacy: Candidacy,
-    pub(super) absence: Absence,
+    pub(super) absence: LastCaughtUp,
 }
 
 /// A task that waits for a condition that the core watches.
@@ -108,7 +108,7 @@ impl LocalPartition {
                 scheduled_ms: None,
                 proposed: None,
                 candidacy: Candidacy::new(integrity),
-                absence: Absence::default(),
+                absence: LastCaughtUp::default(),
             }),
         }
     }

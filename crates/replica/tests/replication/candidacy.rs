@@ -10,9 +10,9 @@ use protocol::ids::{BrokerEpoch, BrokerId, LeaderEpoch, Offset, PartitionEpoch};
 use protocol::records::{BatchBuilder, BatchTemplate, NewRecord};
 use protocol::time::Now;
 use replica::{
-    Absence, BrokerState, Brokers, Candidacy, CandidacyContext, CandidacyEffect, Context, Effect,
-    FetchedRecords, FoundLog, LeaderAnswer, LeaderData, Leadership, LogIntegrity, LogView,
-    Partition, PartitionAssignment, RegisteredDirectory, ReplicaRegistration,
+    BrokerState, Brokers, Candidacy, CandidacyContext, CandidacyEffect, Context, Effect,
+    FetchedRecords, FoundLog, LastCaughtUp, LeaderAnswer, LeaderData, Leadership, LogIntegrity,
+    LogView, Partition, PartitionAssignment, RegisteredDirectory, ReplicaRegistration,
 };
 
 use crate::toy_log::ToyLog;
@@ -38,7 +38,7 @@ struct Scene {
     log: ToyLog,
     partition: Partition,
     candidacy: Candidacy,
-    absence: Absence,
+    absence: LastCaughtUp,
     registration: ReplicaRegistration,
     is_disk_full: bool,
 }
@@ -58,7 +58,7 @@ fn scene() -> impl FnMut(&'static str) -> Vec<String> {
         log: ToyLog::default(),
         partition: Partition::new(LOCAL, Offset::ZERO),
         candidacy: Candidacy::new(LogIntegrity::Intact),
-        absence: Absence::default(),
+        absence: LastCaughtUp::default(),
         registration: registration(&Arguments::new()),
         is_disk_full: false,
     };
