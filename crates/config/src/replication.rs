@@ -63,8 +63,6 @@ const LAG: &str = "replica.lag.time.max.ms";
 pub(super) const SESSION_TIMEOUT: &str = "broker.session.timeout.ms";
 /// The upper limit of a session timeout that adapts to the heartbeats: Kafka's default.
 const ADAPTIVE_SESSION_MS_MAX: u64 = 9000;
-/// The number of missed heartbeats that ends an adaptive session.
-const MISSED_BEATS: u64 = 4;
 
 impl ReplicationConfig {
     pub(super) fn new(settings: &Settings) -> Result<Self, ConfigError> {
@@ -106,7 +104,8 @@ impl ReplicationConfig {
 
     /// The time after which a broker with this heartbeat interval is fenced if it falls silent.
     pub(super) fn effective_session_timeout_ms(&self) -> u64 {
-        let missed_ms = self.heartbeat_interval_ms.saturating_mul(MISSED_BEATS);
+        let missed_ms =
+            self.heartbeat_interval_ms.saturating_mul(metadata::controller::MISSED_BEATS);
         let adaptive_ms = self.silence_ms_min.map(|min| missed_ms.max(min));
         adaptive_ms.unwrap_or(u64::MAX).min(self.session_timeout_ms)
     }

@@ -14,7 +14,7 @@ use protocol::time::Now;
 use super::ControllerState;
 
 /// The number of missed heartbeats that ends a session early.
-const MISSED_BEATS: u64 = 4;
+pub const MISSED_BEATS: u64 = 4;
 /// The number of heartbeats by which the interval of a broker is known.
 const KNOWN_BEATS: usize = 4;
 

@@ -55,7 +55,7 @@ pub use create_partitions::PartitionsResult;
 pub use create_topics::{CreatedTopic, TopicResult};
 pub use delete_topics::{DeletionResult, TopicSelector};
 pub use elect_leaders::{ElectionKind, ElectionNeed, ElectionResult};
-pub use liveness::{BrokerLiveness, BrokerSession, SessionRules};
+pub use liveness::{BrokerLiveness, BrokerSession, MISSED_BEATS, SessionRules};
 pub use placement::{Random, UsableBroker, place};
 pub use producer_ids::ProducerIdBlock;
 pub use reassign_partitions::{OngoingReassignment, ReassignmentResult};
