@@ -26,18 +26,18 @@ pub(crate) use levels::{InitialLevels, release};
 pub(crate) use plan::{FormatPlan, check_directory_names, listed_voters, standalone};
 
 pub(crate) const TOOL: Tool = Tool {
-    about: "Prepares log directories for a node, and tells what is in them.",
+    about: "Formats and inspects the log directories of a node.",
     before: Subcommand::NONE,
     subcommands: &[
         Subcommand {
             name: "info",
-            about: "Say which log directories there are, whose they are, and what is wrong.",
+            about: "Show the log directories, their cluster and node ids, and any problems.",
             options: &[CONFIG],
             exclusive: &[],
         },
         Subcommand {
             name: "format",
-            about: "Make the log directories those of a node of a new cluster.",
+            about: "Format the log directories of a node.",
             options: &[
                 CONFIG,
                 OptionSpec {
@@ -45,24 +45,22 @@ pub(crate) const TOOL: Tool = Tool {
                     short: Some('t'),
                     value: Some("CLUSTER_ID"),
                     is_required: true,
-                    help: "The id of the cluster, the same on all of its nodes; `random-uuid` \
-                           prints a new one.",
+                    help: "The cluster id, which is the same on all nodes. `random-uuid` \
+                           generates one.",
                 },
                 OptionSpec {
                     long: "add-scram",
                     short: Some('S'),
                     value: Some("ADD_SCRAM"),
                     is_required: false,
-                    help: "A SCRAM credential that the cluster begins with. Not implemented yet, \
-                           and refused.",
+                    help: "An initial SCRAM credential. Not supported yet, and rejected.",
                 },
                 OptionSpec {
                     long: "ignore-formatted",
                     short: Some('g'),
                     value: None,
                     is_required: false,
-                    help: "Leave directories that are formatted already as they are and format \
-                           the others, instead of refusing.",
+                    help: "Skip directories that are already formatted, instead of failing.",
                 },
                 OptionSpec {
                     long: "release-version",
@@ -76,30 +74,31 @@ pub(crate) const TOOL: Tool = Tool {
                     short: Some('f'),
                     value: Some("FEATURE"),
                     is_required: false,
-                    help: "The level that one feature begins with, such as `group.version=1`; \
-                           may be given several times.",
+                    help: "The initial level of a feature, such as `group.version=1`. Can be \
+                           repeated.",
                 },
                 OptionSpec {
                     long: "standalone",
                     short: Some('s'),
                     value: None,
                     is_required: false,
-                    help: "This controller alone is the quorum to begin with; others may join.",
+                    help: "Make this controller the only initial voter. Others can be added \
+                           later.",
                 },
                 OptionSpec {
                     long: "no-initial-controllers",
                     short: Some('N'),
                     value: None,
                     is_required: false,
-                    help: "The quorum is not named: this node joins one that exists.",
+                    help: "Name no initial voters: this node joins an existing quorum.",
                 },
                 OptionSpec {
                     long: "initial-controllers",
                     short: Some('I'),
                     value: Some("INITIAL_CONTROLLERS"),
                     is_required: false,
-                    help: "The quorum to begin with, the same on all nodes: \
-                           id@host:port:directory-id, separated by commas.",
+                    help: "The initial voters, the same on all nodes: a comma-separated list of \
+                           id@host:port:directory-id.",
                 },
             ],
             exclusive: &["standalone", "no-initial-controllers", "initial-controllers"],
@@ -123,7 +122,7 @@ pub(crate) const TOOL: Tool = Tool {
         },
         Subcommand {
             name: "version-mapping",
-            about: "Print the levels of all features that a release begins with.",
+            about: "Print the default feature levels of a release.",
             options: &[OptionSpec {
                 long: "release-version",
                 short: Some('r'),
@@ -135,20 +134,19 @@ pub(crate) const TOOL: Tool = Tool {
         },
         Subcommand {
             name: "feature-dependencies",
-            about: "Print what levels of features need.",
+            about: "Print the dependencies of feature levels.",
             options: &[OptionSpec {
                 long: "feature",
                 short: Some('f'),
                 value: Some("FEATURE"),
                 is_required: true,
-                help: "A feature and its level, such as `metadata.version=30`; may be given \
-                       several times.",
+                help: "A feature and its level, such as `metadata.version=30`. Can be repeated.",
             }],
             exclusive: &[],
         },
         Subcommand {
             name: "random-uuid",
-            about: "Print a new id, for a cluster or a directory.",
+            about: "Generate an id for a cluster or a directory.",
             options: &[],
             exclusive: &[],
         },
@@ -160,7 +158,7 @@ const CONFIG: OptionSpec = OptionSpec {
     short: Some('c'),
     value: Some("CONFIG"),
     is_required: true,
-    help: "The configuration of the node, a server.properties.",
+    help: "The node's configuration file.",
 };
 
 const RELEASE_VERSION_HELP: &str = "The release whose features count, from 3.3-IV3 to 4.4-IV2; \
