@@ -67,15 +67,19 @@ impl PartitionLog {
 ///
 /// A follower checkpoints its lower recovery point after a truncation, so a crash in between looks
 /// the same. Such a truncation never goes below the high watermark, which therefore has to confirm
-/// the loss after an unclean shutdown.
+/// the loss after an unclean shutdown. With `flush.messages=1` every committed record was flushed,
+/// so the high watermark proves a loss even before the recovery point is checkpointed.
 pub(super) fn has_lost_tail(
     log: &Log,
     is_clean_stop: bool,
     high_watermark: Option<Offset>,
 ) -> bool {
     let end = log.log_end_offset();
-    log.missing().iter().any(|missing| missing.end > end)
-        && (is_clean_stop || high_watermark > Some(end))
+    let lacks_committed = high_watermark > Some(end);
+    let ends_before_recovery_point = log.missing().iter().any(|missing| missing.end > end);
+    let flushes_every_record = log.config().flush_messages.is_some_and(|count| count <= 1);
+    ends_before_recovery_point && (is_clean_stop || lacks_committed)
+        || flushes_every_record && lacks_committed
 }
 
 pub(super) async fn exists(disk: &dyn Disk, partition_path: &Path) -> Result<bool, DiskError> {

@@ -6,6 +6,7 @@ use std::sync::Arc;
 
 use protocol::Uuid;
 use protocol::ids::Offset;
+use storage::config::LogConfig;
 use storage::directories::{LogDirectories, TopicIdPartition};
 use storage::disk::simulated::SimulatedDisk;
 use storage::disk::{Disk, OpenMode};
@@ -80,6 +81,22 @@ fn a_checkpointed_high_watermark_outweighs_the_inventory() {
         write(disk.as_ref(), &checkpoint, "0\n1\nt 0 7\n").await;
         assert!(!is_never_written(&load(&disk, &PATHS).await).await);
     });
+}
+
+#[test]
+fn the_high_watermark_proves_a_lost_tail_if_every_record_is_flushed() {
+    for (flush_messages, is_marked) in [(Some(1), true), (None, false)] {
+        run(async {
+            let (simulated, disk, node) = started().await;
+            node.create("t-0", 500).await.unwrap();
+            node.logs.checkpoint_high_watermarks(&|_| Some(Offset(2))).await;
+            simulated.crash();
+            let claimed = claim(&disk, &PATHS.map(|path| configured(Path::new(path)))).await;
+            let config = |_: &_| LogConfig { flush_messages, ..config() };
+            let loaded = claimed.unwrap().load(settings(), &config, &|_| true, NOW_MS).await;
+            assert_eq!(loaded.unwrap().0.partitions()[0].is_incomplete(), is_marked);
+        });
+    }
 }
 
 #[test]
