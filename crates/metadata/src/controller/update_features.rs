@@ -16,7 +16,7 @@ use crate::features::{
     ELIGIBLE_LEADER_REPLICAS_VERSION, Feature, KRAFT_VERSION, METADATA_VERSION, MetadataVersion,
     supported_ranges,
 };
-use crate::image::{ConfigResource, ResourceKind};
+use crate::image::{ConfigResource, DIRECTORY_LOST, ResourceKind};
 use crate::record::VersionedRecord;
 
 /// The allowed direction of a change.
@@ -242,7 +242,8 @@ impl Controller<'_> {
     }
 
     /// Without ELR, only the ISR says who may lead next. So each partition with an empty one gets
-    /// the replica into it that would have been elected, preferably the last leader.
+    /// the replica into it that would have been elected, preferably the last leader, and
+    /// one that has not reported its log as lost.
     fn isr_records_for_leaderless_partitions(&self) -> Vec<VersionedRecord> {
         let version = self.metadata_version().partition_record_version();
         let mut records = Vec::new();
@@ -253,7 +254,9 @@ impl Controller<'_> {
                     partition.replicas.contains(id)
                         && (eligible.is_empty() || eligible.contains(id))
                 });
-                let Some(&successor) = last_leader.or(eligible.first()) else {
+                let candidates = last_leader.into_iter().chain(eligible);
+                let has_lost_log = |id: &&i32| partition.directory(**id) == Some(DIRECTORY_LOST);
+                let Some(&successor) = candidates.min_by_key(has_lost_log) else {
                     continue;
                 };
                 let record = MetadataRecord::PartitionChange(PartitionChangeRecord {

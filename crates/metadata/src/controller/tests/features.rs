@@ -229,3 +229,15 @@ fn the_last_leader_leads_again_if_elr_is_disabled_while_it_is_down() {
     node.update_features(&[to(ELIGIBLE_LEADER_REPLICAS_VERSION, 0, SafeDowngrade)]).unwrap();
     assert_last_leader_is_elected(node);
 }
+
+#[test]
+fn a_replica_with_its_log_is_preferred_if_elr_is_disabled_while_all_are_down() {
+    let mut node = Node::with_brokers(2);
+    node.create_needing_two("t", &[2, 1]);
+    node.fence(2);
+    node.fence(1);
+    node.report_directory("t", 1, crate::image::DIRECTORY_LOST);
+    node.update_features(&[to(ELIGIBLE_LEADER_REPLICAS_VERSION, 0, SafeDowngrade)]).unwrap();
+    node.heartbeat(2, |_| ()).unwrap();
+    assert_eq!(node.leader("t", 0), (2, vec![2]));
+}

@@ -145,7 +145,7 @@ impl Node {
     }
 
     /// The same with `min.insync.replicas=2`.
-    fn create_needing_two(&mut self, name: &'static str, replicas: &[i32]) {
+    pub(super) fn create_needing_two(&mut self, name: &'static str, replicas: &[i32]) {
         let minimum =
             CreatableTopicConfig { name: MIN_INSYNC_REPLICAS.into(), value: Some("2".into()) };
         let assignment =
@@ -163,7 +163,7 @@ impl Node {
     }
 
     /// Has a broker report the directory of its replica.
-    fn report_directory(&mut self, name: &str, broker: i32, directory: Uuid) {
+    pub(super) fn report_directory(&mut self, name: &str, broker: i32, directory: Uuid) {
         let topic_id = self.image().topics().by_name(name).unwrap().id;
         assert_eq!(assign(self, broker, topic_id, directory), Ok(ErrorCode::NONE));
     }
