@@ -15,7 +15,6 @@ use std::future::poll_fn;
 use std::task::Poll;
 use std::time::Duration;
 use tokio::sync::mpsc::{self, error::TryRecvError};
-use tokio::sync::watch;
 use tokio::time::Instant;
 
 /// A request whose answer has not been sent.
@@ -37,7 +36,6 @@ struct Outgoing<'a> {
     shared: &'a Shared,
     flow: &'a Flow,
     output: Output<'a>,
-    reading_end: watch::Receiver<bool>,
     /// Answers in the output that were not flushed yet.
     unflushed: Vec<(RequestContext, RequestTimes, RequestSizes)>,
 }
@@ -53,7 +51,6 @@ pub(super) async fn write(
         shared,
         flow,
         output: Output::new(writer, &shared.timers, shared.config.timeouts.idle),
-        reading_end: flow.reading_end(),
         unflushed: Vec::new(),
     };
     loop {
@@ -130,8 +127,8 @@ impl Outgoing<'_> {
         Ok(true)
     }
 
-    /// Waits for a response, and sends the earlier ones first if it is not ready. Returns none if
-    /// reading ends before it is complete.
+    /// Waits for a response, and sends the earlier ones meanwhile if it is not ready. Returns none
+    /// if reading ends before it is complete.
     async fn complete(
         &mut self,
         mut later: BoxFuture<'static, Answer>,
@@ -140,12 +137,17 @@ impl Outgoing<'_> {
         if let Poll::Ready(answer) = first_poll {
             return Ok(Some(answer));
         }
-        self.flush().await?;
-        tokio::select! {
-            biased;
-            answer = later => Ok(Some(answer)),
-            () = is_set(&mut self.reading_end) => Ok(None),
-        }
+        let mut reading_end = self.flow.reading_end();
+        let waiting = async {
+            tokio::select! {
+                biased;
+                answer = later => Ok(Some(answer)),
+                () = is_set(&mut reading_end) => Ok(None),
+            }
+        };
+        // Concurrently: a client that does not read must not suspend a handler that holds a lock.
+        let ((), answer) = tokio::try_join!(biased; self.flush(), waiting)?;
+        Ok(answer)
     }
 
     async fn flush(&mut self) -> Result<(), CloseReason> {

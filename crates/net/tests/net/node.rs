@@ -27,7 +27,8 @@ use tokio::sync::mpsc;
 pub(crate) const SECOND: Duration = Duration::from_secs(1);
 
 /// Answers ApiVersions; the name says how: `now`, `later <ms>`, `silent`, `close`, `throttle <ms>`,
-/// `hold` (keeps its frame for ever). Answers Fetch with its slice.
+/// `keep <ms>` (as `later`, but keeps its frame), `hold` (keeps it forever). Answers Fetch with
+/// its slice.
 pub(crate) struct Script {
     pub(crate) timers: Timers,
     pub(crate) begun: Mutex<Vec<i32>>,
@@ -179,10 +180,12 @@ impl Service for Script {
                     let _request = request;
                     std::future::pending().await
                 })),
-                "later" => {
+                "later" | "keep" => {
+                    let kept = (verb == "keep").then_some(request);
                     let (sleep, reply) = (self.timers.sleep(duration), reply());
                     Handled::Later(Box::pin(async move {
                         sleep.await;
+                        drop(kept);
                         reply
                     }))
                 }

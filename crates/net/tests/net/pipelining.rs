@@ -1,7 +1,8 @@
 //! Any mixture of requests sent at once begins, and is answered, in order.
 
-use crate::node::{command, config, memory, start};
+use crate::node::{SECOND, command, config, memory, start};
 use net::transport::Transport;
+use net::transport::memory::{MemoryFaults, MemoryNetwork};
 use proptest::prelude::*;
 use protocol::ApiKey;
 use protocol::generated::RequestHeader;
@@ -63,6 +64,23 @@ async fn answered(
     assert_eq!(rest, [0; 0]);
     let begun = node.script.begun.lock().unwrap();
     assert!(begun.iter().copied().eq(0..commands.len() as i32));
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_waiting_handler_finishes_while_the_client_does_not_read() {
+    let faults = MemoryFaults { window_bytes: 4, ..MemoryFaults::default() };
+    let transport = MemoryNetwork::new(1, faults).node("here", [127, 0, 0, 1].into());
+    let node = start(&transport, config()).await;
+    node.script.is_pipelined.store(true, Ordering::Relaxed);
+    let available_bytes = || node.budget.of(1).available_bytes();
+    let before = available_bytes();
+    let mut connection = transport.connect(&node.address).await.unwrap();
+    let requests = [framed(0, "later 100"), framed(1, "keep 1500")].concat();
+    connection.writer.write_all(&requests).await.unwrap();
+    node.timers.sleep(SECOND).await;
+    assert!(available_bytes() < before);
+    node.timers.sleep(SECOND).await;
+    assert_eq!(available_bytes(), before);
 }
 
 proptest! {
