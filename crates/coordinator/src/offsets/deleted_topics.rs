@@ -7,11 +7,11 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use protocol::Uuid;
 use protocol::time::Now;
+use protocol::{ErrorCode, Uuid};
 
 use crate::coordinator::Coordinator;
-use crate::names::TopicName;
+use crate::names::{GroupId, TopicName};
 use crate::replicated::offsets::{OffsetKey, Offsets};
 use crate::response::Effects;
 use crate::step_budget::StepBudget;
@@ -56,6 +56,18 @@ impl Coordinator {
             }
         }
         self.begin_cleanups(now, missing.into_iter())
+    }
+
+    /// Has a group retry while a cleanup may still delete its offsets without a topic id. A new
+    /// topic with the same name would get them from a fetch, or keep them if a transaction that
+    /// overwrites them aborts.
+    pub(super) fn check_cleaned_up(&self, group: &GroupId) -> Result<(), ErrorCode> {
+        let lacks_topic_ids =
+            || self.uncommitted.offsets.of_group(group).any(|(_, it)| it.topic_id.is_zero());
+        if !self.topic_cleanups.is_empty() && lacks_topic_ids() {
+            return Err(ErrorCode::COORDINATOR_LOAD_IN_PROGRESS);
+        }
+        Ok(())
     }
 
     fn begin_cleanups(

@@ -55,7 +55,7 @@ impl Coordinator {
             group_id: request.group_id.clone().into(),
             ..OffsetFetchResponseGroup::default()
         };
-        if let Err(error) = self.check_known(&request.group_id) {
+        if let Err(error) = self.check_known(&request.group_id).and(self.check_cleaned_up(&group)) {
             response.error_code = error;
             return response;
         }

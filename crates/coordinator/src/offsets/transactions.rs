@@ -89,6 +89,7 @@ impl Coordinator {
             return Err(ErrorCode::INVALID_GROUP_ID);
         }
         self.check_active()?;
+        self.check_cleaned_up(id)?;
         let knows_errors = api_version >= FIRST_WITH_ERRORS_OF_COMMITS;
         let generation = request.generation_id_or_member_epoch;
         if let Some(group) = self.groups.get(id) {

@@ -5,20 +5,22 @@ use coordinator::{DeletedTopic, Effects};
 use protocol::generated::offset_commit_request::{
     OffsetCommitRequest, OffsetCommitRequestPartition, OffsetCommitRequestTopic,
 };
+use protocol::generated::offset_fetch_request::OffsetFetchRequestGroup;
 use protocol::{ErrorCode, Uuid};
 
 use crate::consumer::{Consumer, harness_with, topic_id};
 use crate::harness::{Harness, config};
+use crate::transactions::PRODUCER;
 
 /// The limit of a step, with room for the tombstones of its last group.
 const RECORDS_MAX: usize = 1_010;
 
-fn commit(harness: &mut Harness, group: &str, topic: (&str, Uuid), partition_count: i32) {
+fn commit_request(group: &str, topic: (&str, Uuid), partition_count: i32) -> OffsetCommitRequest {
     let partitions = (0..partition_count).map(|partition_index| OffsetCommitRequestPartition {
         partition_index,
         ..OffsetCommitRequestPartition::default()
     });
-    let request = OffsetCommitRequest {
+    OffsetCommitRequest {
         group_id: group.into(),
         generation_id_or_member_epoch: -1,
         retention_time_ms: -1,
@@ -28,7 +30,11 @@ fn commit(harness: &mut Harness, group: &str, topic: (&str, Uuid), partition_cou
             partitions: partitions.collect(),
         }],
         ..OffsetCommitRequest::default()
-    };
+    }
+}
+
+fn commit(harness: &mut Harness, group: &str, topic: (&str, Uuid), partition_count: i32) {
+    let request = commit_request(group, topic, partition_count);
     let asked = harness.ask(|it, now, caller| it.commit_offsets(now, caller, &request));
     assert_eq!(harness.commit_error(asked), ErrorCode::NONE);
 }
@@ -191,4 +197,27 @@ fn each_response_behind_a_stalled_log_times_out_at_its_own_deadline() {
     let refused = harness.commit("unknown", 1, 0);
     harness.pass(config().commit_timeout_ms);
     assert_eq!(harness.commit_error(refused), ErrorCode::COORDINATOR_NOT_AVAILABLE);
+}
+
+#[test]
+fn offsets_without_a_topic_id_are_not_served_or_overwritten_until_they_are_deleted() {
+    let mut harness = Harness::new();
+    commit(&mut harness, "first", ("t", Uuid::ZERO), 2_000);
+    commit(&mut harness, "last", ("t", Uuid::ZERO), 1);
+    commit(&mut harness, "modern", ("other", topic_id("other")), 1);
+    delete_topic(&mut harness, "t");
+    let fetch = |harness: &Harness, group: &str| {
+        let request =
+            OffsetFetchRequestGroup { group_id: group.into(), topics: None, ..Default::default() };
+        let response = harness.coordinator.fetch_offsets(&request);
+        (response.error_code, response.topics.len())
+    };
+    assert_eq!(fetch(&harness, "last"), (ErrorCode::COORDINATOR_LOAD_IN_PROGRESS, 0));
+    assert_eq!(fetch(&harness, "modern"), (ErrorCode::NONE, 1));
+    let request = commit_request("last", ("t", Uuid::from_u128(77)), 1);
+    let asked = harness
+        .ask(|it, now, caller| it.commit_offsets_in_transaction(now, caller, PRODUCER, &request));
+    assert_eq!(harness.commit_error(asked), ErrorCode::COORDINATOR_LOAD_IN_PROGRESS);
+    run_steps(&mut harness);
+    assert_eq!(fetch(&harness, "last"), (ErrorCode::NONE, 0));
 }

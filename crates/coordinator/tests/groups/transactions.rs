@@ -20,7 +20,7 @@ use protocol::time::Now;
 
 use crate::harness::{GROUP, Harness, WALL_MS, config};
 
-const PRODUCER: Producer = Producer { id: ProducerId(9), epoch: ProducerEpoch(2) };
+pub(crate) const PRODUCER: Producer = Producer { id: ProducerId(9), epoch: ProducerEpoch(2) };
 const NOW: Now = Now { monotonic_ms: 0, wall_ms: WALL_MS };
 
 /// A coordinator whose appends are committed when the test says so.
