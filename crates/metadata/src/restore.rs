@@ -5,7 +5,8 @@
 //! stops replication. The values used since the backup are not known, so each counter advances by
 //! the age of the backup times a rate that no cluster sustains.
 //!
-//! Invariant: a later restore yields higher values than an earlier one, even from the same backup.
+//! Invariant: a later restore yields higher values than an earlier one if it is from the same
+//! backup, or replaces the log that the earlier one wrote.
 
 use protocol::generated::metadata::{MetadataRecord, ProducerIdsRecord};
 
@@ -46,12 +47,14 @@ pub enum RestoreError {
 }
 
 /// The snapshot of `image`, whose last record is at `last`, with all counters advanced.
+/// `replaced_offset` is the last offset of the log that it replaces, if that is readable.
 ///
 /// # Errors
 /// When the image is empty, or the age of the backup is implausible.
 pub fn advance(
     image: &MetadataImage,
     last: Provenance,
+    replaced_offset: Option<i64>,
     now_ms: i64,
 ) -> Result<RestoredSnapshot, RestoreError> {
     let version = image.features().metadata_version().ok_or(RestoreError::Empty)?;
@@ -59,7 +62,9 @@ pub fn advance(
     if age_ms < -MARGIN_MS / 2 {
         return Err(RestoreError::FromTheFuture);
     }
-    advance_by(image, version, last, age_ms.saturating_add(MARGIN_MS))
+    // The offsets show how far earlier restores have advanced all counters.
+    let gap = replaced_offset.map_or(i64::MIN, |offset| offset.saturating_sub(last.offset));
+    advance_by(image, version, last, age_ms.max(gap / OFFSETS_PER_MS).saturating_add(MARGIN_MS))
         .ok_or(RestoreError::Exhausted)
 }
 
@@ -134,8 +139,9 @@ mod tests {
     }
 
     /// All counters after a restore of a backup of this age.
-    fn counters(age_ms: i64) -> [i64; 6] {
-        let restored = advance(&backup(), LAST, LAST.appended_wall_ms + age_ms).unwrap();
+    fn counters(age_ms: i64, replaced_offset: Option<i64>) -> [i64; 6] {
+        let now_ms = LAST.appended_wall_ms + age_ms;
+        let restored = advance(&backup(), LAST, replaced_offset, now_ms).unwrap();
         let image = image_of(restored.records.into_iter().map(|each| each.record));
         let partition = image.topics().partition(TOPIC, 0).unwrap();
         [
@@ -150,16 +156,25 @@ mod tests {
 
     #[test]
     fn every_counter_advances_and_a_second_restore_advances_it_further() {
-        let (first, second) = (counters(0), counters(60_000));
+        let (first, second) = (counters(0, None), counters(60_000, None));
         for (first, second) in first.into_iter().zip(second) {
             assert!(first > 500_000 && second > first + 500, "{first}, {second}");
         }
     }
 
     #[test]
+    fn a_recent_backup_advances_past_the_restore_of_an_old_one() {
+        let first = counters(7 * MARGIN_MS, None);
+        let second = counters(0, Some(first[0]));
+        for (first, second) in first.into_iter().zip(second) {
+            assert!(second > first + 500_000, "{first}, {second}");
+        }
+    }
+
+    #[test]
     fn an_empty_backup_and_a_wrong_clock_are_refused() {
         let check = |image, now_ms, expected| {
-            assert_eq!(advance(&image, LAST, now_ms), Err(expected));
+            assert_eq!(advance(&image, LAST, None, now_ms), Err(expected));
         };
         check(MetadataImage::default(), LAST.appended_wall_ms, RestoreError::Empty);
         check(backup(), 0, RestoreError::FromTheFuture);

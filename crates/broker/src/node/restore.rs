@@ -84,7 +84,11 @@ pub async fn restore_metadata(
     let backup = Backup::read(disk, source.unwrap_or(&directory)).await?;
     let reader = replay(&backup)?;
     let last = reader.provenance().ok_or(RestoreError::Empty)?;
-    let restored = restore::advance(reader.image(), last, now_ms)?;
+    let replaced_offset = match source {
+        Some(_) => last_offset(disk, &directory).await,
+        None => None,
+    };
+    let restored = restore::advance(reader.image(), last, replaced_offset, now_ms)?;
     let records = restored.records.iter().map(VersionedRecord::to_frame);
     let (offset, epoch) = (Offset(restored.end_offset), LeaderEpoch(restored.quorum_epoch));
     let snapshot = OffsetAndEpoch { offset, epoch };
@@ -103,6 +107,12 @@ pub async fn restore_metadata(
         next_producer_id: restored.next_producer_id,
         epoch_increase: restored.epoch_increase,
     })
+}
+
+/// The last offset of a metadata log; none if it is missing or unreadable.
+async fn last_offset(disk: &dyn Disk, directory: &Path) -> Option<i64> {
+    let log = Backup::read(disk, directory).await.ok()?;
+    Some(replay(&log).ok()?.provenance()?.offset)
 }
 
 fn replay(backup: &Backup) -> Result<MetadataReader, MetadataLogError> {
