@@ -19,6 +19,7 @@ const CONTROLLER_NAMES: &str = "controller.listener.names";
 const PROTOCOLS: &str = "listener.security.protocol.map";
 const BOOTSTRAP_SERVERS: &str = "controller.quorum.bootstrap.servers";
 const VOTERS: &str = "controller.quorum.voters";
+const AUTO_JOIN: &str = "controller.quorum.auto.join.enable";
 const NODE_ID: &str = "node.id";
 /// The name of the controller's listener unless one is given.
 const CONTROLLER: &str = "CONTROLLER";
@@ -128,10 +129,12 @@ fn is_single_node(given: &Given) -> bool {
     has_role(given, "controller") && !has_remote_controllers(given) && !expects_brokers
 }
 
-/// Whether the configured quorum has a controller other than this node.
+/// Whether the configured quorum has a controller other than this node, or is to get one.
 fn has_remote_controllers(given: &Given) -> bool {
     let own_count = usize::from(has_role(given, "controller"));
-    [VOTERS, BOOTSTRAP_SERVERS].iter().any(|key| entries(given, key).count() > own_count)
+    let joins = given.get(AUTO_JOIN).is_some_and(|text| text.trim().eq_ignore_ascii_case("true"));
+    joins && given.contains_key(BOOTSTRAP_SERVERS)
+        || [VOTERS, BOOTSTRAP_SERVERS].iter().any(|key| entries(given, key).count() > own_count)
 }
 
 fn has_quorum(given: &Given) -> bool {

@@ -42,19 +42,40 @@ async fn is_own(transport: &dyn Transport, config: &BrokerConfig, server: &HostP
     let is_derived = config.settings().is_preset("listeners");
     if let Some(bound) = listener.host.as_deref().filter(|host| !is_wildcard(host) && !is_derived) {
         let bound = transport.resolve(bound).await.unwrap_or_default();
-        return named.iter().any(|ip| bound.contains(ip));
+        return names_one_node(&named, named.iter().filter(|ip| bound.contains(ip)).count());
     }
     let mut local_count = 0;
     for ip in &named {
         local_count += usize::from(transport.bind(&Address::new(ip.to_string(), 0)).await.is_ok());
     }
-    // A headless service resolves to this pod among others.
     if local_count > 0 {
-        return local_count == named.len() || named.iter().all(IpAddr::is_loopback);
+        return names_one_node(&named, local_count);
     }
     // A pod's name may not resolve before it is ready, and a service has an address of its own.
     let first_label = |name: &str| name.split('.').next().unwrap_or(name).to_ascii_lowercase();
     let is_host_name = first_label(&server.host) == first_label(&transport.host_name());
-    named.is_empty() && (is_host_name || server.host == "localhost")
-        || listeners.advertised.iter().any(has_host)
+    // Containers behind port mappings share their advertised host, and differ only in the port.
+    let is_own_service = listeners.advertised.iter().any(has_host)
+        && !listeners.controller_advertised.iter().any(has_host)
+        && !config.quorum.joins;
+    named.is_empty() && (is_host_name || server.host == "localhost") || is_own_service
+}
+
+/// Whether a name with these addresses, of which `own_count` are this node's, names no other node.
+/// A headless service resolves to this pod among others.
+fn names_one_node(addresses: &[IpAddr], own_count: usize) -> bool {
+    own_count > 0 && (own_count == addresses.len() || addresses.iter().all(IpAddr::is_loopback))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_name_of_several_pods_is_not_this_node() {
+        let pods: [IpAddr; 2] = [[10, 0, 0, 1].into(), [10, 0, 0, 2].into()];
+        let loopback = ["127.0.0.1", "::1"].map(|address| address.parse().unwrap());
+        assert!(names_one_node(&pods[..1], 1) && names_one_node(&loopback, 1));
+        assert!(!names_one_node(&pods, 1) && !names_one_node(&[], 0));
+    }
 }

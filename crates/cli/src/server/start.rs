@@ -3,11 +3,11 @@
 //!
 //! Not the job of this module: the node.
 
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::{env, fs};
 
-use anyhow::{Context, Error, Result, anyhow};
+use anyhow::{Context, Error, Result, anyhow, ensure};
 use broker::clock::Clock;
 use broker::environment::Environment;
 use broker::loggers::Loggers;
@@ -18,6 +18,7 @@ use net::timers::Timers;
 use net::transport::Transport;
 use net::transport::tcp::{TcpOptions, TcpTransport};
 use quorum::METADATA_DIRECTORY;
+use storage::checkpoint::MetaProperties;
 use storage::directories::ClaimError;
 use storage::disk::{Disk, RealDisk};
 use tokio::runtime::Handle;
@@ -276,6 +277,22 @@ async fn name_format_command(
 }
 
 impl Invocation<'_> {
+    /// Refuses a mounted file that would start an empty cluster beside the data of a node that ran
+    /// without the file.
+    fn check_no_data_is_hidden(&self, config: &BrokerConfig) -> Result<()> {
+        let data = self.working_directory.join(self.data_directory);
+        let is_data = |directory: &PathBuf| self.working_directory.join(directory) == data;
+        ensure!(
+            !data.join(MetaProperties::FILE_NAME).exists()
+                || config.node.log_dirs.iter().any(is_data),
+            "{} has the data of a node, but log.dirs of {} does not name it; set log.dirs to this \
+             directory, or move the directory away",
+            data.display(),
+            self.mounted_file.display()
+        );
+        Ok(())
+    }
+
     /// Reads the configuration and logs what is odd about it.
     fn load_config(&self) -> Result<BrokerConfig> {
         let named = self.arguments.file.as_deref();
@@ -296,6 +313,9 @@ impl Invocation<'_> {
         let sources =
             Sources { base, environment: self.variables, overrides: &self.arguments.overrides };
         let (config, warnings) = BrokerConfig::load(&sources).with_context(shown)?;
+        if named.is_none() && content.is_some() {
+            self.check_no_data_is_hidden(&config)?;
+        }
         for warning in warnings {
             match warning.is_notice() {
                 true => tracing::info!("{warning}"),

@@ -136,6 +136,14 @@ fn a_member_of_a_cluster_needs_a_node_id() {
 }
 
 #[test]
+fn a_controller_that_joins_through_one_bootstrap_server_is_a_member() {
+    let bootstrap = ("KAFKA_CONTROLLER_QUORUM_BOOTSTRAP_SERVERS", "first:9093");
+    let joins = ("KAFKA_CONTROLLER_QUORUM_AUTO_JOIN_ENABLE", "true");
+    let error = load_over(Base::Standalone(Path::new("/d")), &[bootstrap, joins], &[]).unwrap_err();
+    assert_eq!(error, ConfigError::Missing("node.id"));
+}
+
+#[test]
 fn derived_listeners_of_a_member_are_reachable_from_other_machines() {
     assert_eq!(listeners(&[NODE_2, THREE_VOTERS], &[]), "PLAINTEXT://:9092,CONTROLLER://:9");
     let blank = ("KAFKA_ADVERTISED_LISTENERS", "");

@@ -74,6 +74,18 @@ async fn a_controller_is_the_only_voter_only_if_it_is_its_only_bootstrap_server(
 }
 
 #[tokio::test]
+async fn a_controller_on_another_port_of_the_advertised_host_is_another_node() {
+    let advertised =
+        ("KAFKA_ADVERTISED_LISTENERS", "PLAINTEXT://host:29092,CONTROLLER://host:9094");
+    let error = error_of(&[LISTENERS, advertised, (BOOTSTRAP, "host:9093")]).await;
+    assert!(error.contains("names other controllers"), "{error}");
+    let advertised = ("KAFKA_ADVERTISED_LISTENERS", "PLAINTEXT://host:29092");
+    let joins = ("KAFKA_CONTROLLER_QUORUM_AUTO_JOIN_ENABLE", "true");
+    let joined = format(2, &[LISTENERS, advertised, (BOOTSTRAP, "host:9093"), joins]).await;
+    assert!(!joined.unwrap().has_voters);
+}
+
+#[tokio::test]
 async fn a_dynamic_quorum_starts_from_initial_controllers_or_is_joined() {
     let bootstrap = (BOOTSTRAP, "kafka-0:9093,kafka-1:9093");
     let listed = format!("1@kafka-0:9093:{DIRECTORY_ID},2@kafka-1:9093:{DEFAULT_CLUSTER_ID}");

@@ -166,7 +166,7 @@ async fn a_broker_is_formatted_for_the_cluster_that_there_is() {
 }
 
 #[test]
-fn a_mounted_file_is_read_if_no_file_is_named() {
+fn a_mounted_file_is_read_if_no_file_is_named_and_hides_no_data() {
     let file = env::temp_dir().join(format!("klamm-mounted-{}", std::process::id()));
     let content = "process.roles=broker\nnode.id=5\ncontroller.listener.names=CONTROLLER\n\
                    controller.quorum.voters=1@controller:9093\n";
@@ -179,8 +179,14 @@ fn a_mounted_file_is_read_if_no_file_is_named() {
         working_directory: Path::new("/"),
     };
     let node = invocation.load_config().unwrap().node;
+    let earlier = file.with_extension("data");
+    fs::create_dir(&earlier).unwrap();
+    fs::write(earlier.join("meta.properties"), "").unwrap();
+    let beside_data = Invocation { data_directory: &earlier, ..invocation }.load_config();
     fs::remove_file(&file).unwrap();
+    fs::remove_dir_all(&earlier).unwrap();
     assert_eq!((node.id.0, node.roles.controller), (7, false));
+    assert!(beside_data.unwrap_err().to_string().contains("has the data of a node"));
 }
 
 #[tokio::test]
