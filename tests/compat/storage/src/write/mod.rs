@@ -61,6 +61,7 @@ async fn write_log_dir(directory: &Path, ending: Ending) -> Result<()> {
             topic_id: Uuid::from_u128(id),
             config: config(topic),
             is_new: true,
+            is_incomplete: false,
             directory: None,
         };
         let partition = node.directories.create(new, node::now_ms()).await?;
