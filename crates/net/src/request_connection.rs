@@ -70,7 +70,7 @@ pub enum RequestError {
     #[error("read response: {0}")]
     Decode(#[from] DecodeError),
     /// No answer came in time. The request may have been carried out; the connection stays usable.
-    #[error("wait for response of {0:?}: out of time")]
+    #[error("wait for response of {0:?}: timed out")]
     TimedOut(ApiKey),
     /// The connection failed. The request may have been carried out.
     #[error("request over a connection that failed: {0}")]
@@ -341,7 +341,7 @@ async fn read(
                 let _ = next.answer.send(frame);
             }
             _ => {
-                let message = "read response: it answers no request that is next";
+                let message = "read response: it does not match the next request";
                 return Err(io::Error::new(io::ErrorKind::InvalidData, message).into());
             }
         }

@@ -84,7 +84,7 @@ pub struct FetchFailure {
 pub enum CopyError {
     #[error(transparent)]
     Peer(#[from] PeerError),
-    #[error("it answers {0:?}")]
+    #[error("it returned {0:?}")]
     Refused(ErrorCode),
     /// It has no metadata log, as the listeners of brokers have none.
     #[error("it does not serve the metadata log; is it a listener of a controller?")]
@@ -529,6 +529,6 @@ impl fmt::Debug for Fetcher {
 
 impl fmt::Display for FetchFailure {
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(formatter, "ask {} for the metadata: {}", self.address, self.reason)
+        write!(formatter, "fetch metadata from {}: {}", self.address, self.reason)
     }
 }

@@ -52,7 +52,7 @@ pub(super) enum WriteError {
     #[error("append decision: the log has grown")]
     LogHasGrown,
     /// Another controller may be active by now.
-    #[error("append decision: the lead is lost")]
+    #[error("append decision: leadership was lost")]
     LeadLost,
     /// There is no quorum any more; it has reported why.
     #[error("append decision: the quorum has ended")]

@@ -61,7 +61,7 @@ fn registration_change(
 ) -> Option<String> {
     let change = match (record.fenced, record.in_controlled_shutdown) {
         (1, _) => match reason {
-            FencingReason::Asked => "was fenced, as it has asked for",
+            FencingReason::Asked => "was fenced at its own request",
             FencingReason::Leaves => "has left",
             FencingReason::SessionOver => "was fenced: its session is over",
             FencingReason::Died => "was fenced: it has died",

@@ -74,7 +74,10 @@ pub(super) async fn keep(
             let refusal = refusal.unwrap_or_else(|refusal| refusal);
             let is_news = refusal != last_refusal && refusal != ErrorCode::NOT_CONTROLLER;
             if refusal != ErrorCode::NONE && is_news {
-                warn!("register this controller: the active one answers {}", refusal.name());
+                warn!(
+                    "register this controller: the active controller returned {}",
+                    refusal.name()
+                );
             }
             last_refusal = refusal;
         }

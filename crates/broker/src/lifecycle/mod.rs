@@ -155,7 +155,7 @@ enum Phase {
 /// An error for which a broker cannot start.
 #[derive(Debug, Error)]
 enum LifecycleError {
-    #[error("register broker: not done after {waited_ms} ms, last answer {last}")]
+    #[error("register broker: not done after {waited_ms} ms, last response {last}")]
     NotRegistered { waited_ms: u64, last: ErrorCode },
     #[error("register broker: no active controller after {waited_ms} ms: {fetch_failure}")]
     NoController { waited_ms: u64, fetch_failure: FetchFailure },

@@ -48,7 +48,7 @@ pub(super) async fn log(mut fetch_failure: watch::Receiver<Option<FetchFailure>>
             Some(Line::Waits(reason)) => {
                 warn!("wait for the active controller: {reason}; trying again");
             }
-            Some(Line::Answers) => info!("the active controller answers"),
+            Some(Line::Answers) => info!("the active controller is responding again"),
             None => {}
         }
     }

@@ -178,7 +178,7 @@ impl Queue {
             self.directory.set_silent(true);
             let path = self.directory.path().display();
             warn!(
-                "log directory {path} does not answer: partitions in it follow the metadata when \
+                "log directory {path} is not responding: partitions in it follow the metadata when \
                  it does"
             );
         }
@@ -228,7 +228,7 @@ impl Queue {
         state.under_way.remove(&name);
         if state.is_empty() && self.directory.is_silent() {
             self.directory.set_silent(false);
-            info!("log directory {} answers again", self.directory.path().display());
+            info!("log directory {} is responding again", self.directory.path().display());
             changes.caught_up.notify_one();
         }
         drop(state);

@@ -112,7 +112,7 @@ enum FetchError {
     Unknown { listener: String },
     #[error(transparent)]
     Peer(#[from] PeerError),
-    #[error("it answers {0}")]
+    #[error("it returned {0}")]
     Refused(ErrorCode),
 }
 

@@ -146,8 +146,8 @@ fn pass_by(slow: &Arc<LogDirectory>, held_up: FetcherId, lanes: &Lanes, partitio
         return;
     }
     warn!(
-        "log directory {} does not answer and holds up replication from broker {}: partitions in \
-         other directories are copied on without it",
+        "log directory {} is not responding and blocks replication from broker {}: partitions in \
+         other directories replicate without it",
         slow.path().display(),
         held_up.source
     );

@@ -48,7 +48,7 @@ fn message(silent: &BTreeSet<i32>) -> String {
     let ids: Vec<String> = silent.iter().map(ToString::to_string).collect();
     let ids = ids.join(", ");
     match silent.len() {
-        1 => format!("broker {ids} does not answer and is left out"),
-        _ => format!("brokers {ids} do not answer and are left out"),
+        1 => format!("broker {ids} does not respond and is left out"),
+        _ => format!("brokers {ids} do not respond and are left out"),
     }
 }

@@ -128,7 +128,7 @@ async fn ask(node: &RunningNode) -> Result<BTreeSet<String>> {
         for address in &addresses {
             match ask_at(address, known.node_id).await {
                 Ok(partitions) => return Ok(partitions),
-                Err(error) => failure = Some(error.context(format!("ask it at {address}"))),
+                Err(error) => failure = Some(error.context(format!("query it at {address}"))),
             }
         }
         if node.wait(Some(std::time::Instant::now()))? {

@@ -74,7 +74,7 @@ fn interrupted(nodes: &[RunningNode], reason: &str) -> String {
     let commands = ids.map(|id| format!("`klamm server restart --node-id {id}`"));
     let commands: Vec<_> = commands.collect();
     format!(
-        "restart {}, which waits for the one before: {reason}; go on then, one by one, with {}",
+        "restart {}, which waits for the one before: {reason}; then continue, one by one, with {}",
         names.join(", "),
         commands.join(", ")
     )
@@ -86,7 +86,7 @@ fn restart(
     deadline: Option<Instant>,
     out: &mut dyn Output,
 ) -> Result<Result<Pid, ExitCode>> {
-    let context = || format!("restart {}, which goes on", node.statement.name());
+    let context = || format!("restart {}, which keeps running", node.statement.name());
     let invocation = node.invocation().context("read how it was started");
     let invocation = invocation.with_context(context)?;
     // What is refused now, or is gone, would leave no node at all.

@@ -76,7 +76,7 @@ fn a_broker_that_does_not_answer_is_left_out() {
         let arguments = format!("{arguments} --reassignment-json-file plan.json");
         let ran = cluster.run("reassign-partitions", &arguments);
         assert_eq!(ran.code, Some(0), "{ran:?}");
-        assert_eq!(ran.errors, "WARN broker 2 does not answer and is left out\n");
+        assert_eq!(ran.errors, "WARN broker 2 does not respond and is left out\n");
         ran.out
     };
     let executed = run("--execute --additional --throttle 1000000");

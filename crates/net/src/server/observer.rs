@@ -74,9 +74,9 @@ pub enum CloseReason {
     #[error("a frame comes in too slowly")]
     SlowFrame,
     /// The client does not take its answers.
-    #[error("the client does not take its answers")]
+    #[error("the client does not read its responses")]
     StalledWrite,
-    #[error("send answer: {0}")]
+    #[error("send response: {0}")]
     Write(io::Error),
     /// The handler closed the connection.
     #[error("closed by the handler: {0}")]

@@ -125,7 +125,7 @@ async fn a_client_that_takes_no_answers_is_given_up() {
     };
     tokio::join!(flood, async {
         let told = node.told("closed").await;
-        assert!(told.ends_with("does not take its answers"), "{told}");
+        assert!(told.ends_with("does not read its responses"), "{told}");
     });
     drop(deaf.reader);
 }

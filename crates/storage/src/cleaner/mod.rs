@@ -80,7 +80,7 @@ pub struct CleaningStatistics {
 #[derive(Debug, thiserror::Error)]
 pub enum CleaningError {
     /// It was stopped, or the log changed under it: another time.
-    #[error("clean log: it was given up")]
+    #[error("clean log: cleaning was aborted")]
     GivenUp,
     /// Segments have grown too large together: batches can take more bytes than before when they
     /// are compressed again.

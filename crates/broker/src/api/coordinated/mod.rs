@@ -165,7 +165,7 @@ pub(super) fn later<M: Message<'static>>(
     message: impl Future<Output = Result<M, RecvError>> + Send + 'static,
 ) -> Handled {
     api::later(async move {
-        let ended = "answer group request: the coordinator has ended";
+        let ended = "handle group request: the coordinator has stopped";
         let message = message.await;
         let message = message.map_err(|_| Unanswerable::Refused(ended.to_owned()))?;
         answer(&context, &message, throttle)

@@ -9,7 +9,7 @@ pub(super) fn log(members: &[RemovedMember]) {
         let why = match cause {
             RemovalCause::Silence => "it has sent no heartbeat within its session timeout",
             RemovalCause::Delay => "it has not followed a rebalance within its rebalance timeout",
-            RemovalCause::Replacement => "another one has joined with its group.instance.id",
+            RemovalCause::Replacement => "another member joined with its group.instance.id",
         };
         // Clients choose these names, which may contain line breaks.
         let (group, member, client_id) = (group.as_str(), member.as_str(), client_id.as_str());

@@ -164,7 +164,7 @@ impl Worker {
         if error.is_disk_full() {
             let next_at_ms = self.now_ms() + SPACE_RETRY_MS;
             if moves.plan().on_full_disk(ticket, next_at_ms) {
-                warn!("{error}; it goes on when there is space");
+                warn!("{error}; it resumes when there is space");
             }
             return;
         }

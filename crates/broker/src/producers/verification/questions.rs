@@ -94,7 +94,7 @@ impl Questions {
         let answer = match self.peers.ask(broker, self.timeout, request).await {
             Ok(answer) => answer,
             Err(error) => {
-                debug!(broker = broker.0, "ask transaction coordinator: {error}");
+                debug!(broker = broker.0, "request to the transaction coordinator: {error}");
                 return refused(match error {
                     BrokerPeerError::Unknown(_) => ErrorCode::COORDINATOR_NOT_AVAILABLE,
                     BrokerPeerError::Peer(_) => ErrorCode::NETWORK_EXCEPTION,

@@ -109,7 +109,7 @@ async fn serve(mut connection: Connection, context: Context) {
             }
         }
         None => {
-            debug!(%peer, "read request for metrics: out of time");
+            debug!(%peer, "read request for metrics: timed out");
             Response::plain(Status::RequestTimeout)
         }
     };
@@ -118,7 +118,7 @@ async fn serve(mut connection: Connection, context: Context) {
             within(timers, LINGER_TIME, linger(&mut connection)).await;
         }
         Some(Err(error)) => debug!(%peer, "send metrics: {error}"),
-        None => debug!(%peer, "send metrics: out of time"),
+        None => debug!(%peer, "send metrics: timed out"),
     }
 }
 

@@ -184,7 +184,7 @@ fn ends_of_connections_are_logged_as_loud_as_they_matter() {
     check_close_logged(CloseReason::PeerClosed, "DEBUG the client closed the connection");
     check_close_logged(CloseReason::Idle, "DEBUG idle for too long");
     check_close_logged(CloseReason::Drained, "DEBUG the server stops");
-    check_close_logged(CloseReason::Write(failed()), "DEBUG send answer: reset");
+    check_close_logged(CloseReason::Write(failed()), "DEBUG send response: reset");
     check_close_logged(FrameError::Io(failed()).into(), "DEBUG read frame: reset");
     check_close_logged(FrameError::NegativeSize(-1).into(), "INFO read frame: its size is -1");
     check_close_logged(CloseReason::Silent, "INFO nothing came in since the connection was opened");

@@ -112,7 +112,7 @@ fn replay(path: &Path, bytes: &[u8], start: Offset, reader: &mut MetadataReader)
         for batch in read_batches(batch.bytes()).with_context(reading)? {
             let replayed = replay_batch(&batch, |record, provenance| {
                 if let Err(error) = reader.replay(record, provenance) {
-                    cluster::warn(format_args!("pass over offset {}: {error}", provenance.offset));
+                    cluster::warn(format_args!("skip offset {}: {error}", provenance.offset));
                 }
                 Ok(())
             });

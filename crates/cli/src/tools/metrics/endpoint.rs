@@ -57,7 +57,7 @@ impl Endpoint {
         let (head, body) = answer.split_once("\r\n\r\n").unwrap_or_default();
         let status = head.lines().next().unwrap_or_default();
         if status.split(' ').nth(1) != Some("200") {
-            bail!("{}: it answers `{status}`", asking());
+            bail!("{}: it returned `{status}`", asking());
         }
         Ok(body.to_owned())
     }

@@ -106,7 +106,7 @@ fn a_node_whose_working_directory_is_gone_goes_on() {
     fs::remove_dir_all(&folder).unwrap();
     let before = stage.nodes();
     let failed = stage.server("restart").failed();
-    let expected = "restart node 1, which goes on: enter working directory ";
+    let expected = "restart node 1, which keeps running: enter working directory ";
     assert!(failed.starts_with(expected), "{failed}");
     assert_eq!(stage.nodes()[0]["pid"], before[0]["pid"]);
 }
@@ -121,7 +121,7 @@ fn a_node_whose_configuration_would_be_refused_now_goes_on() {
     assert_eq!(before[0]["configFile"], file.to_str().unwrap());
     stage.directory.write("server.properties", &format!("{config}num.partitions=x\n"));
     let failed = stage.server("restart --config server.properties").failed();
-    let expected = "restart node 4, which goes on: read configuration ";
+    let expected = "restart node 4, which keeps running: read configuration ";
     assert!(failed.starts_with(expected) && failed.contains("num.partitions"), "{failed}");
     assert_eq!(stage.nodes()[0]["pid"], before[0]["pid"]);
     stage.directory.write("server.properties", &config);
@@ -138,7 +138,7 @@ fn a_node_goes_on_that_could_not_start_again() {
     let folder = stage.folder();
     let check = |expected: &str| {
         let failed = stage.server("restart").failed();
-        assert!(failed.starts_with("restart node 4, which goes on: "), "{failed}");
+        assert!(failed.starts_with("restart node 4, which keeps running: "), "{failed}");
         assert!(failed.contains(expected), "{failed}");
         assert_eq!(stage.nodes()[0]["pid"], pid);
     };

@@ -425,7 +425,7 @@ const PARTITION_CHECKS: [PartitionCheck; 3] = [
         check: "offline-partitions",
         state: "offline, without a leader that responds",
         advice: "If no in-sync replica can come back, `klamm leader-election --election-type \
-                 unclean` elects another one and loses the records that it lacks.",
+                 unclean` elects another replica and loses the records that it lacks.",
         filter: "--unavailable-partitions",
     },
     PartitionCheck {
