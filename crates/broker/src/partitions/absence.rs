@@ -1,5 +1,5 @@
-//! Passes fetch responses through a follower's [`replica::LastCaughtUp`], which decides when a compacted
-//! log is discarded and fetched again.
+//! Passes fetch responses through a follower's [`replica::LastCaughtUp`], which decides when a
+//! compacted log is discarded and fetched again.
 
 use protocol::time::Now;
 use replica::{Context, Effect, FetchedRecords, LeaderAnswer};
