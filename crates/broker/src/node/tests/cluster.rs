@@ -316,8 +316,8 @@ async fn a_broker_that_comes_late_begins_with_a_snapshot() {
 async fn a_broker_that_reaches_no_controller_says_why() {
     let machines = Machines::new(1).await;
     let refused = machines.start(1, "").await.unwrap_err().to_string();
-    let expected = "register broker: no active controller after 60000 ms: ask 10.0.0.100:1 for the \
-                    metadata: ";
+    let expected = "register broker: no active controller after 60000 ms: fetch metadata from \
+                    10.0.0.100:1: ";
     assert!(refused.contains(expected), "{refused}");
 }
 
