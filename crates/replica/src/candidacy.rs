@@ -15,8 +15,8 @@
 //!   may have shrunk, and an unclean election could pick a replica without those records.
 //! - It resigns on that response and does not wait for the metadata, whose log may be on the full
 //!   disk.
-//! - A replica that has abdicated stays withdrawn while another one leads, so leadership does not
-//!   circulate when all disks are full.
+//! - A replica that has abdicated stays withdrawn while another replica leads, so leadership does
+//!   not circulate when all disks are full.
 //!
 //! Departure from Kafka: there a full disk takes the whole log directory offline until a restart,
 //! and corrupt offsets are unavailable while their broker leads.

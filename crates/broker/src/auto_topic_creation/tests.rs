@@ -64,7 +64,7 @@ async fn the_topic_of_the_groups_is_created_as_kafka_does() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn the_topics_of_other_coordinators_are_created_as_kafka_does_whoever_asks() {
+async fn the_topics_of_other_coordinators_are_created_as_kafka_does_for_any_client() {
     let plane = ControlPlane::start(&formatted_disk().await).await;
     let broker = plane.running_broker().await;
     let creation = creation(&plane);

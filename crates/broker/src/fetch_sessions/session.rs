@@ -81,7 +81,7 @@ impl SessionState {
         state
     }
 
-    /// Notes the sender of a request. Partitions were parked for one sender only, so another one,
+    /// Notes the sender of a request. Partitions are parked for one sender, so a new sender,
     /// such as the same broker in a new broker epoch, reads them all.
     pub(super) fn set_replica(&mut self, replica: Option<Replica>) {
         if std::mem::replace(&mut self.replica, replica) != replica {

@@ -50,7 +50,7 @@ impl Snapshot {
     pub(crate) async fn collect(probe: &Probe, idle_since_ms: i64) -> Result<Self> {
         let source = probe.responding_broker().await.context("no broker responds")?;
         let snapshot = Self::collect_from(probe, source, idle_since_ms).await?;
-        // A broker that is cut off from the controller has stale metadata; another one may not be.
+        // A broker that is cut off from the controller has stale metadata, so try other brokers.
         let current = snapshot.topology.unfenced().find(|(id, _)| {
             matches!(snapshot.reports.get(id), Some(Ok(report)) if report.quorum.active().is_some())
         });

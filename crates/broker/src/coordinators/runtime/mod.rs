@@ -42,7 +42,7 @@ pub(super) use waiters::Waiters;
 pub(super) struct CoordinatorRuntime<S: CoordinatorShard, G> {
     settings: RuntimeSettings,
     environment: Environment,
-    /// The tokio runtime of the requests; another one follows the metadata.
+    /// The tokio runtime that serves requests, not the one that applies metadata.
     handle: Handle,
     load_times: Arc<LoadTimes>,
     table: Mutex<Table<S::Command, G>>,

@@ -19,7 +19,7 @@ use crate::cores::hosting::{Asker, CoordinatorCore, Outcome};
 use crate::cores::messages::{Message, PartitionMessage};
 use crate::cores::world::World;
 
-/// The timeout of whoever waits for the end of a transaction.
+/// The timeout of a request that waits for the end of a transaction.
 const TIMEOUT_MS: u64 = 30;
 const MARK_AGAIN_MS: u64 = 40;
 

@@ -442,7 +442,7 @@ const PARTITION_CHECKS: [PartitionCheck; 3] = [
         check: "under-replicated-partitions",
         state: "under-replicated",
         advice: "A broker that runs rejoins the ISR when it has caught up; do not restart \
-                 another one until then.",
+                 another broker until then.",
         filter: "--under-replicated-partitions",
     },
 ];
