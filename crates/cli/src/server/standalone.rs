@@ -19,9 +19,7 @@ use storage::disk::{Disk, DiskError, DiskErrorKind, DiskLock};
 
 use super::bootstrap_servers::has_other_controllers;
 use super::container::variable;
-use crate::tools::storage::{
-    FormatPlan, InitialLevels, check_directory_names, listed_voters, standalone,
-};
+use crate::tools::storage::{FormatPlan, InitialLevels, listed_voters, standalone};
 
 /// Environment variables for the id of a new cluster, of Apache Kafka's image and of others.
 const CLUSTER_IDS: [&str; 3] = ["CLUSTER_ID", "KAFKA_CLUSTER_ID", "KAFKA_KRAFT_CLUSTER_ID"];
@@ -43,7 +41,6 @@ pub(super) async fn format_if_new(
     random: &Random,
     now_ms: i64,
 ) -> Result<bool> {
-    check_directory_names(config)?;
     let wanted = CLUSTER_IDS.into_iter().find_map(|name| Some((name, variable(variables, name)?)));
     let directory = &config.node.metadata_log_dir;
     NodeDirectories::check_location(disk, config).await?;

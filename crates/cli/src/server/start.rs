@@ -90,11 +90,12 @@ impl Process {
             working_directory: &working_directory,
         };
         let loggers = self.log_levels.clone();
-        let room = Room {
+        let system = OperatingSystem {
             connections_max: descriptors::for_connections(self.descriptors_max),
             request_bytes_max: request_memory::for_requests(),
+            canonical_name: c_library::canonical_name,
         };
-        prepare(&invocation, Arc::new(disk), room, control, loggers).await
+        prepare(&invocation, Arc::new(disk), system, control, loggers).await
     }
 }
 
@@ -121,7 +122,7 @@ pub(super) async fn check(
     let mut config = written.clone();
     config.node.place_directories(directory);
     if let Err(error) = NodeDirectories::check(disk, &config).await {
-        return Err(refusal(error, &invocation, &written).await);
+        return Err(refusal(error, &invocation, disk, &written).await);
     }
     Node::check_roles(disk, &config).await?;
     Ok(config)
@@ -139,16 +140,17 @@ struct Invocation<'a> {
     working_directory: &'a Path,
 }
 
-/// Limits that the operating system has for the process.
-struct Room {
+/// The limits of the process, and the resolver for the name of its machine.
+struct OperatingSystem {
     connections_max: usize,
     request_bytes_max: usize,
+    canonical_name: fn(&str) -> Option<String>,
 }
 
 async fn prepare(
     invocation: &Invocation<'_>,
     disk: Arc<dyn Disk>,
-    room: Room,
+    system: OperatingSystem,
     control: Handle,
     loggers: Arc<dyn Loggers>,
 ) -> Result<Prepared> {
@@ -167,23 +169,14 @@ async fn prepare(
     };
     let directories = match NodeDirectories::claim(&disk, &config, &random).await {
         Ok(directories) => directories,
-        Err(error) => {
-            let is_new = matches!(error, DirectoriesError::Claim(ClaimError::NotFormatted { .. }));
-            if is_new && config.node.roles.controller {
-                // Do not advise a format command that would be rejected.
-                let (log_dirs, path) = (&config.node.log_dirs, &config.node.metadata_log_dir);
-                let location = quorum::check_metadata_location(&*disk, log_dirs, path).await;
-                location.with_context(|| format!("prepare log directories: {error}"))?;
-            }
-            return Err(refusal(error, invocation, &config).await);
-        }
+        Err(error) => return Err(refusal(error, invocation, &*disk, &config).await),
     };
     let name =
-        host_name::advertised(&config.listeners, transport.host_name(), c_library::canonical_name);
+        host_name::advertised(&config.listeners, transport.host_name(), system.canonical_name);
     let environment = Environment {
         disk,
-        connections_max: room.connections_max,
-        request_bytes_max: room.request_bytes_max,
+        connections_max: system.connections_max,
+        request_bytes_max: system.request_bytes_max,
         transport: Arc::new(transport.with_host_name(name.await)),
         clock,
         random,
@@ -207,8 +200,20 @@ fn transport(config: &BrokerConfig) -> TcpTransport {
 async fn refusal(
     error: DirectoriesError,
     invocation: &Invocation<'_>,
+    disk: &dyn Disk,
     config: &BrokerConfig,
 ) -> Error {
+    let is_new = matches!(error, DirectoriesError::Claim(ClaimError::NotFormatted { .. }));
+    if is_new && config.node.roles.controller {
+        // Do not advise a format command that would be rejected.
+        let mut node = config.node.clone();
+        node.place_directories(invocation.working_directory);
+        let location =
+            quorum::check_metadata_location(disk, &node.log_dirs, &node.metadata_log_dir);
+        if let Err(cause) = location.await {
+            return Error::from(cause).context(format!("prepare log directories: {error}"));
+        }
+    }
     name_format_command(error, invocation, config).await.context("prepare log directories")
 }
 

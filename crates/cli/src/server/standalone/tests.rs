@@ -103,9 +103,3 @@ async fn a_seed_controller_with_auto_join_does_not_start_a_second_cluster() {
     let error = error_of(&[LISTENERS, (BOOTSTRAP, "kafka-0:9093"), joins]).await;
     assert!(error.contains("its own only bootstrap server"), "{error}");
 }
-
-#[tokio::test]
-async fn a_directory_named_like_shell_syntax_is_not_created() {
-    let error = error_of(&[("KAFKA_LOG_DIRS", "~/data")]).await;
-    assert!(error.starts_with("directory name `~/data` is taken literally: ~ is not"), "{error}");
-}

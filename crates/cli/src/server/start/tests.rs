@@ -10,7 +10,11 @@ use storage::disk::simulated::SimulatedDisk;
 use super::*;
 use crate::tools::storage::InitialLevels;
 
-const ROOM: Room = Room { connections_max: usize::MAX, request_bytes_max: 64 << 20 };
+const SYSTEM: OperatingSystem = OperatingSystem {
+    connections_max: usize::MAX,
+    request_bytes_max: 64 << 20,
+    canonical_name: |_| Some("kafka-0.kafka.svc".to_owned()),
+};
 
 /// An invocation without a file, with these overrides.
 async fn prepare_with(disk: &Arc<dyn Disk>, overrides: &[&str]) -> Result<Prepared> {
@@ -25,7 +29,7 @@ async fn prepare_with(disk: &Arc<dyn Disk>, overrides: &[&str]) -> Result<Prepar
         mounted_file: Path::new("/nowhere/mounted.properties"),
         working_directory: Path::new("/"),
     };
-    prepare(&invocation, Arc::clone(disk), ROOM, Handle::current(), Arc::new(NoLoggers)).await
+    prepare(&invocation, Arc::clone(disk), SYSTEM, Handle::current(), Arc::new(NoLoggers)).await
 }
 
 fn empty_disk() -> Arc<dyn Disk> {
@@ -57,6 +61,18 @@ async fn without_a_file_an_empty_directory_becomes_that_of_a_new_cluster() {
     let log = disk.list(Path::new("/data/__cluster_metadata-0")).await;
     let names: Vec<_> = log.unwrap().into_iter().map(|entry| entry.name).collect();
     assert_eq!(names, ["00000000000000000000-0000000000.checkpoint"]);
+}
+
+#[tokio::test]
+async fn a_listener_without_a_host_gets_the_canonical_name_of_the_machine() {
+    let prepared = prepare_with(&empty_disk(), &["listeners=PLAINTEXT://:9092"]).await.unwrap();
+    assert_eq!(prepared.environment.transport.host_name(), "kafka-0.kafka.svc");
+}
+
+#[tokio::test]
+async fn a_directory_named_like_shell_syntax_is_not_created() {
+    let error = error_with(&empty_disk(), &["log.dirs=~/data"]).await;
+    assert!(error.starts_with("directory name `~/data` is taken literally: ~ is not"), "{error}");
 }
 
 #[tokio::test]
@@ -119,7 +135,8 @@ async fn check_format_advice(name: &str, content: &str, expected: &str) {
     };
     let disk = empty_disk();
     let prepared =
-        prepare(&invocation, Arc::clone(&disk), ROOM, Handle::current(), Arc::new(NoLoggers)).await;
+        prepare(&invocation, Arc::clone(&disk), SYSTEM, Handle::current(), Arc::new(NoLoggers))
+            .await;
     fs::remove_dir_all(&folder).unwrap();
     let error = format!("{:#}", prepared.unwrap_err());
     let expected = expected.replace("FILE", &file.display().to_string());
@@ -206,7 +223,7 @@ async fn a_configuration_that_is_refused_names_its_source() {
         mounted_file: Path::new("/nowhere/mounted.properties"),
         working_directory: Path::new("/"),
     };
-    let prepared = prepare(&invocation, disk, ROOM, Handle::current(), Arc::new(NoLoggers)).await;
+    let prepared = prepare(&invocation, disk, SYSTEM, Handle::current(), Arc::new(NoLoggers)).await;
     let error = format!("{:#}", prepared.unwrap_err());
     assert!(error.starts_with("read configuration /nowhere/server.properties: No such"), "{error}");
 }
