@@ -15,6 +15,17 @@ use crate::workspace;
 
 const GOLDEN_MESSAGES: &str = "crates/protocol/tests/golden";
 const GOLDEN_BATCHES: &str = "crates/protocol/tests/golden_batches";
+const STORES: &str = "tests/certificates/stores";
+const JAAS_SEEDS: [&str; 3] = [
+    r#"a.Module required user="a\101" /* b */ password='c';"#,
+    "KafkaServer { // a\n a.Module optional user_a=\"${name}\"; };",
+    "RULE:^CN=(?<n>.*?),OU=(.*)$/${n}_$2\\//L,DEFAULT",
+];
+const SASL_SEEDS: [&str; 3] = [
+    "user\0user\0password",
+    "n,a=a=2C,n=a=2C,r=client,x=y\nc=biws,r=clientserver,p=AAAA",
+    "r=clientserver,s=c2FsdA==,i=4096\nv=AAAA",
+];
 const CORPUS: &str = "fuzz/corpus";
 /// Longer samples would slow every run down and show nothing more.
 const SEED_BYTES_MAX: usize = 4096;
@@ -50,11 +61,19 @@ fn seeds(root: &Path, target: &str) -> Result<Vec<Vec<u8>>> {
         "request" => message_seeds(root, request_seed)?,
         "response" => message_seeds(root, response_seed)?,
         "record_batches" => batch_seeds(root)?,
+        "jaas" => JAAS_SEEDS.map(Vec::from).into(),
+        "sasl" => SASL_SEEDS.map(Vec::from).into(),
+        "stores" => store_seeds(root)?,
         _ => Vec::new(),
     };
     seeds.retain(|seed| seed.len() <= SEED_BYTES_MAX);
     ensure!(!seeds.is_empty(), "find seeds: `{target}` is not a target that has any");
     Ok(seeds)
+}
+
+fn store_seeds(root: &Path) -> Result<Vec<Vec<u8>>> {
+    let entries = fs::read_dir(root.join(STORES)).with_context(|| format!("list {STORES}"))?;
+    entries.map(|entry| fs::read(entry?.path()).with_context(|| format!("read {STORES}"))).collect()
 }
 
 fn message_seeds(

@@ -6,8 +6,8 @@
 //! A broker answers the requests of a connection in their order. What may wait there for long, such
 //! as for replicas, gets a [`BrokerPeers`] of its own.
 
-use crate::environment::Environment;
 use crate::metadata_cache::MetadataCache;
+use net::connector::Connector;
 use net::peer::{CurrentPeer, Peer, PeerError, PeerOptions};
 use net::request_connection::{RequestConnectionOptions, ResponseBytes};
 use protocol::api_key::Request;
@@ -27,7 +27,7 @@ const IN_FLIGHT_COUNT_MAX: usize = 64;
 /// The connections to all brokers for one purpose.
 #[derive(Debug)]
 pub(crate) struct BrokerPeers {
-    environment: Environment,
+    connector: Connector,
     metadata: Arc<MetadataCache>,
     /// The listener on which brokers reach each other.
     listener: String,
@@ -47,7 +47,7 @@ pub(crate) enum BrokerPeerError {
 impl BrokerPeers {
     /// Connections of the broker `local`, named after their `purpose`.
     pub(crate) fn new(
-        environment: &Environment,
+        connector: &Connector,
         metadata: &Arc<MetadataCache>,
         listener: &str,
         local: BrokerId,
@@ -60,7 +60,7 @@ impl BrokerPeers {
             connect_timeout: CONNECT_TIMEOUT,
         };
         Self {
-            environment: environment.clone(),
+            connector: connector.clone(),
             metadata: Arc::clone(metadata),
             listener: listener.to_owned(),
             options: PeerOptions { connection, pause_min: PAUSE_MIN, pause_max: PAUSE_MAX },
@@ -90,10 +90,8 @@ impl BrokerPeers {
             peers.remove(&broker);
             return None;
         };
-        let peer = peers.entry(broker).or_insert_with(|| {
-            let transport = Arc::clone(&self.environment.transport);
-            CurrentPeer::new(transport, &self.environment.timers, self.options.clone())
-        });
+        let new = || CurrentPeer::new(self.connector.clone(), self.options.clone());
+        let peer = peers.entry(broker).or_insert_with(new);
         Some(peer.node_at(&address, self.metadata.expected_node(broker)))
     }
 }

@@ -4,6 +4,7 @@
 use crate::clock::Clock;
 use crate::loggers::Loggers;
 use crate::random::Random;
+use net::connector::Connector;
 use net::timers::Timers;
 use net::transport::Transport;
 use std::sync::Arc;
@@ -31,4 +32,11 @@ pub struct Environment {
     pub control: Handle,
     /// The levels of the log.
     pub loggers: Arc<dyn Loggers>,
+}
+
+impl Environment {
+    /// Opens connections without TLS and SASL.
+    pub(crate) fn plaintext_connector(&self) -> Connector {
+        Connector::new(Arc::clone(&self.transport), &self.timers)
+    }
 }

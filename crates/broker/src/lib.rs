@@ -22,6 +22,7 @@ mod fatal;
 mod fetch_sessions;
 mod file_slices;
 mod lifecycle;
+mod listener_security;
 pub mod loggers;
 mod lost_brokers;
 mod metadata_cache;

@@ -6,6 +6,7 @@ use crate::client_telemetry::ClientTelemetry;
 use crate::controller::ControllerChannel;
 use crate::effective_config::EffectiveConfig;
 use crate::environment::Environment;
+use crate::listener_security::NodeSecurity;
 use crate::metadata_cache::MetadataCache;
 use crate::quotas::Quotas;
 use config::ServedVersions;
@@ -25,6 +26,7 @@ pub(crate) struct NodeContext {
     /// `klamm.protocol.legacy`.
     pub served_versions: ServedVersions,
     pub client_telemetry: Arc<ClientTelemetry>,
+    pub security: Arc<NodeSecurity>,
     pub authorizer: Arc<dyn Authorizer>,
     pub quotas: Arc<dyn Quotas>,
 }

@@ -20,6 +20,7 @@ use crate::node::NodeConfig;
 use crate::quorum::{MetadataLogConfig, QuorumConfig};
 use crate::quotas::{QuotaSettings, quotas};
 use crate::replication::ReplicationConfig;
+use crate::security::SecurityConfig;
 use crate::settings::{Base, Settings, Sources};
 use crate::topic::{TopicConfig, TopicDefaults};
 
@@ -28,6 +29,7 @@ use crate::topic::{TopicConfig, TopicDefaults};
 pub struct BrokerConfig {
     pub node: NodeConfig,
     pub listeners: ListenersConfig,
+    pub security: SecurityConfig,
     pub quorum: QuorumConfig,
     pub metadata_log: MetadataLogConfig,
     /// Sockets, requests and fetches.
@@ -73,6 +75,7 @@ impl BrokerConfig {
         let (settings, mut warnings) = Settings::collect(sources)?;
         let config = Self::from_settings(settings).map_err(|error| explained(error, &warnings))?;
         config.replication.warn(&mut warnings);
+        warnings.extend(config.security.warnings(&config.settings, &config.listeners));
         warnings.extend(config.node.literal_paths().map(ConfigWarning::LiteralPath));
         Ok((config, warnings))
     }
@@ -98,6 +101,7 @@ impl BrokerConfig {
         let listeners = ListenersConfig::new(&settings, &node, &quorum)?;
         quorum.check(&node)?;
         Ok(Self {
+            security: SecurityConfig::new(&settings, &node, &quorum, &listeners)?,
             metadata_log: MetadataLogConfig::new(&settings)?,
             network: NetworkConfig::new(&settings)?,
             topics: TopicsConfig::new(&settings)?,

@@ -16,7 +16,7 @@ use crate::broker::BrokerConfig;
 use crate::error::{ConfigError, ConfigWarning};
 use crate::key::UpdateMode;
 use crate::keys::{base_name, broker_key, dynamic_broker_key};
-use crate::reconfiguration::{check_change, clamp_assignment_intervals};
+use crate::reconfiguration::{check_change, check_protocols, clamp_assignment_intervals};
 use crate::settings::Settings;
 use crate::value::Value;
 
@@ -91,7 +91,9 @@ impl DynamicConfig {
         let layers = [&self.of_cluster, &self.of_broker];
         let mut effective = overlay(&self.from_start, layers);
         warnings.extend(clamp_assignment_intervals(&mut effective));
-        match BrokerConfig::from_settings(effective) {
+        let next = BrokerConfig::from_settings(effective);
+        // A controller stores such a value without asking the broker.
+        match next.and_then(|next| check_protocols(&self.config, &next).map(|()| next)) {
             Ok(config) => self.config = config,
             Err(error) => warnings.push(ConfigWarning::Unwise(format!(
                 "dynamic configurations are ignored: {error}"
@@ -114,6 +116,18 @@ impl DynamicConfig {
         scope: Scope,
         values: &BTreeMap<String, String>,
     ) -> Result<(), ConfigError> {
+        self.checked(scope, values).map(drop)
+    }
+
+    /// As [`Self::check`], and returns the configuration that would be in effect.
+    ///
+    /// # Errors
+    /// As [`Self::check`].
+    pub fn checked(
+        &self,
+        scope: Scope,
+        values: &BTreeMap<String, String>,
+    ) -> Result<BrokerConfig, ConfigError> {
         check_keys(values, scope)?;
         let values = Settings::new(values.clone());
         let layers = match scope {
@@ -121,7 +135,8 @@ impl DynamicConfig {
             Scope::Broker => [&self.of_cluster, &values],
         };
         let next = BrokerConfig::from_settings(overlay(&self.from_start, layers))?;
-        check_change(&self.config, &next)
+        check_change(&self.config, &next)?;
+        Ok(next)
     }
 
     /// The dynamic values of a scope, without those that were ignored.

@@ -7,6 +7,7 @@
 //! underscores are a dash, two are one, and one is a dot, as in Apache Kafka's image.
 
 use crate::keys::{base_name, broker_keys, names_elsewhere};
+use crate::security_files::is_image_variable;
 
 /// The beginning of variables that are for a node and for nothing else.
 pub(super) const EXPLICIT_PREFIX: &str = "KAFKA_CFG_";
@@ -59,7 +60,7 @@ pub(super) fn recognise(variable: &str) -> Variable {
     let is_script = SCRIPT_VARIABLES.contains(&rest) || rest.starts_with("LOG4J_");
     // Kubernetes sets these for a service with the name kafka.
     let is_service = rest.starts_with("SERVICE_") || rest.starts_with("PORT");
-    if is_script || is_service {
+    if is_script || is_service || is_image_variable(variable) {
         return Variable::Foreign;
     }
     Variable::Unknown(spelt_out(rest))

@@ -1,5 +1,6 @@
 //! Errors and warnings about configurations.
 
+use security::SettingError;
 use thiserror::Error;
 
 use crate::key::Reason;
@@ -30,15 +31,15 @@ pub enum ConfigError {
         "start with {key}: not implemented, and serving without it would be less strict than \
          configured"
     )]
-    NotImplemented {
-        /// The key, or the listener that asks for it.
-        key: String,
-    },
+    NotImplemented { key: String },
+    /// A TLS or SASL setting that a listener cannot apply.
+    #[error("listener {listener}: {source}")]
+    Listener { listener: String, source: SettingError },
     /// An environment variable that asks for security and does not apply beside a file.
     #[error(
         "environment variable {variable} asks for security, but KAFKA_ variables are ignored \
-         beside a configuration file, so the node would start unsecured; security is not \
-         implemented yet: unset the variable to start without it"
+         beside a configuration file, so the node would start less secured; move the setting into \
+         the file, rename the variable to KAFKA_CFG_..., or unset it"
     )]
     SecurityIgnored { variable: String },
     /// A file that is for Apache Kafka with ZooKeeper.

@@ -2,14 +2,15 @@
 //! the node ignore. The apache/kafka image would apply them, so ignoring one would open a node
 //! that its operator believes to be secured.
 //!
-//! A variable counts if its key would prevent the start from a file. Keystores and JAAS
-//! configurations do not: they secure nothing by themselves, and client applications set them too.
+//! A variable counts if it secures a listener, demands client certificates, or names a feature that
+//! is not implemented. Key stores and JAAS configurations do not: they secure nothing by
+//! themselves, and client applications set them too.
 
 use std::collections::BTreeMap;
 
 use crate::key::Support;
 use crate::keys::{base_name, broker_key};
-use crate::security_protocol::is_secured_protocol;
+use crate::listeners::is_secured_protocol;
 use crate::value::{Value, asks_for_something};
 
 const PROTOCOL_MAP: &str = "listener.security.protocol.map";
@@ -41,6 +42,9 @@ pub(super) fn find<'a>(
     let asks = |variable: &&IgnoredVariable<'a>| match &*variable.key {
         PROTOCOL_MAP => LISTENER_KEYS.into_iter().filter_map(in_force).any(has_secured),
         key if LISTENER_KEYS.contains(&key) => has_secured(variable.value),
+        key if base_name(key) == "ssl.client.auth" => {
+            variable.value.trim() != "none" && in_force("listeners").is_some_and(has_secured)
+        }
         // Not implemented either, but no matter of security.
         "remote.log.storage.system.enable" => false,
         key => broker_key(base_name(key)).is_some_and(|key| {

@@ -45,7 +45,8 @@ mod quotas;
 mod reconfiguration;
 mod replication;
 mod rules;
-mod security_protocol;
+mod security;
+mod security_files;
 mod served_versions;
 mod settings;
 mod standalone;
@@ -57,6 +58,7 @@ mod topic;
 mod value;
 mod voters;
 
+pub use self::security::{ListenerTls, SecuredListener, SecurityConfig};
 pub use broker::{BrokerConfig, TopicsConfig};
 pub use change::ConfigChange;
 pub use client_keys::unknown_topic_key_message;

@@ -2,17 +2,17 @@
 //!
 //! Not the job of this module: opening sockets.
 //!
-//! Invariant: every listener here speaks `PLAINTEXT`; one that should speak anything else refuses
-//! the start. Names are in capitals.
+//! Invariant: names are in capitals, and every listener that the node uses has a protocol.
 
 use std::collections::BTreeMap;
 use std::net::IpAddr;
+
+use security::SecurityProtocol;
 
 use crate::endpoint::split_address;
 use crate::error::ConfigError;
 use crate::node::NodeConfig;
 use crate::quorum::QuorumConfig;
-use crate::security_protocol::{SecurityProtocol, is_secured_protocol};
 use crate::settings::Settings;
 
 /// The listeners of the node and their advertised addresses.
@@ -29,6 +29,8 @@ pub struct ListenersConfig {
     pub controller_names: Vec<String>,
     /// The listener that brokers talk to each other on.
     pub inter_broker_name: String,
+    /// The security protocols of the listeners that the node serves or connects to.
+    pub protocols: BTreeMap<String, SecurityProtocol>,
 }
 
 /// One listener.
@@ -71,6 +73,7 @@ impl ListenersConfig {
             advertised: of_brokers.cloned().collect(),
             controller_advertised: Vec::new(),
             inter_broker_name: inter_broker_name(settings, &protocols)?,
+            protocols: ProtocolMap::new(),
             listeners,
             controller_names,
         };
@@ -80,6 +83,9 @@ impl ListenersConfig {
         if !node.roles.broker {
             config.advertised.clear();
         }
+        let served = config.listeners.iter().map(|listener| &listener.name);
+        let used = served.chain(config.controller_names.first());
+        config.protocols = used.map(|name| (name.clone(), protocols[name])).collect();
         Ok(config)
     }
 
@@ -186,7 +192,7 @@ impl ListenersConfig {
                  routable IP address.",
             );
         }
-        self.refuse_security(protocols)
+        Ok(())
     }
 
     fn check_advertised(&self, names: &[&str]) -> Result<(), ConfigError> {
@@ -215,27 +221,15 @@ impl ListenersConfig {
         }
         Ok(())
     }
+}
 
-    /// Refuses the start when a listener that is used should speak more than `PLAINTEXT`.
-    fn refuse_security(&self, protocols: &ProtocolMap) -> Result<(), ConfigError> {
-        let listeners = self.listeners.iter().map(|listener| &listener.name);
-        let mut used = listeners.chain(&self.controller_names).chain([&self.inter_broker_name]);
-        let is_secured = |name: &&String| {
-            let protocol = protocols.get(*name);
-            protocol.is_some_and(|protocol| *protocol != SecurityProtocol::Plaintext)
-        };
-        match used.find(is_secured) {
-            Some(name) => Err(ConfigError::NotImplemented {
-                key: format!("{MAP}: {name}:{}", protocols[name].name()),
-            }),
-            None => Ok(()),
-        }
-    }
+/// Whether this is the name of a protocol with TLS or SASL.
+pub(super) fn is_secured_protocol(name: &str) -> bool {
+    SecurityProtocol::from_name(name).is_some_and(|it| it != SecurityProtocol::Plaintext)
 }
 
 /// The security protocol of each listener. Without a map of the user's, the controller's listeners
-/// speak
-/// `PLAINTEXT`, unless a listener is named after another protocol.
+/// use `PLAINTEXT`, unless a listener is named after another protocol.
 fn protocol_map(
     settings: &Settings,
     controller_names: &[String],

@@ -4,6 +4,8 @@
 //! Not the job of this module: carrying a change out. The words are Kafka's, which wraps those of
 //! the part that refuses.
 
+use security::SecurityProtocol;
+
 use crate::broker::BrokerConfig;
 use crate::error::{ConfigError, ConfigWarning};
 use crate::group::assignment_intervals;
@@ -36,6 +38,17 @@ pub(super) fn check_change(now: &BrokerConfig, next: &BrokerConfig) -> Result<()
         check_thread_count(name, now, next)?;
     }
     check_cleaner_threads(now, next)
+}
+
+/// Checks that the listeners keep their security protocols, which are fixed when the node starts.
+pub(super) fn check_protocols(now: &BrokerConfig, next: &BrokerConfig) -> Result<(), ConfigError> {
+    let (now, next) = (&now.listeners.protocols, &next.listeners.protocols);
+    let is_secured = |protocol: &SecurityProtocol| *protocol != SecurityProtocol::Plaintext;
+    if now != next && now.values().chain(next.values()).any(is_secured) {
+        let text = "change secured listeners: not implemented while the node runs";
+        return Err(ConfigError::Conflict(text.to_owned()));
+    }
+    Ok(())
 }
 
 /// Intervals between assignments of groups that lie outside of their bounds are cut to these, as in

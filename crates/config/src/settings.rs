@@ -24,6 +24,7 @@ use crate::keys::{self, OF_LISTENERS, base_name, broker_key, broker_keys, names_
 use crate::nearest::nearest;
 use crate::properties::parse_properties;
 use crate::providers;
+use crate::security_files::SecurityFiles;
 use crate::standalone;
 use crate::value::{Password, Value, asks_for_something};
 
@@ -57,6 +58,7 @@ pub struct Settings {
     variables: BTreeMap<String, String>,
     /// The keys that were filled in for a node without a file.
     presets: BTreeSet<&'static str>,
+    security_files: SecurityFiles,
 }
 
 impl Settings {
@@ -72,6 +74,10 @@ impl Settings {
             Base::Standalone(_) => BTreeMap::new(),
         };
         let ignored = add_environment(&mut given, sources, &mut warnings);
+        let mut security_files = SecurityFiles::of_java_options(sources.environment);
+        if !matches!(sources.base, Base::File(_)) {
+            security_files.apply_image_variables(sources.environment, &mut given);
+        }
         for text in sources.overrides {
             let Some((key, value)) = text.split_once('=') else {
                 let reason = "an override is key=value".to_owned();
@@ -96,7 +102,7 @@ impl Settings {
             return Err(ConfigError::OfZookeeper { lines });
         }
         let variables = providers::resolve(&mut given, sources.environment)?;
-        let settings = Self { values: given, variables, presets };
+        let settings = Self { values: given, variables, presets, security_files };
         settings.warn(&mut warnings);
         Ok((settings, warnings))
     }
@@ -122,6 +128,10 @@ impl Settings {
     /// Whether the value of a key is a preset for a node without a file, not the operator's choice.
     pub fn is_preset(&self, name: &str) -> bool {
         self.presets.contains(name)
+    }
+
+    pub(super) const fn security_files(&self) -> &SecurityFiles {
+        &self.security_files
     }
 
     /// All that was set. Values may be secrets.
@@ -246,7 +256,7 @@ impl Settings {
                 .is_some_and(|known| Value::parse(known, text).ok() == Value::default_of(known));
             let support = match known {
                 Some(known) if known.name != name && known.support == Support::Used => {
-                    match OF_LISTENERS.contains(&known.name) {
+                    match OF_LISTENERS.contains(&known.name) || keys::is_security_key(known.name) {
                         true => Some(Support::Used),
                         false => Some(Support::WithoutMeaning(Reason::AllListeners)),
                     }

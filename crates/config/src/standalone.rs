@@ -9,6 +9,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use crate::error::ConfigWarning;
+use crate::listeners::is_secured_protocol;
 
 type Given = BTreeMap<String, String>;
 
@@ -117,8 +118,24 @@ fn missing(given: &Given, directory: &str) -> Vec<(&'static str, String)> {
     let protocols = given.get(PROTOCOLS).filter(|_| !given.contains_key(CONTROLLER_NAMES));
     if let Some(protocols) = protocols.filter(|protocols| !has_protocol(protocols, CONTROLLER)) {
         missing.push((PROTOCOLS, format!("{protocols},{CONTROLLER}:PLAINTEXT")));
+    } else if !given.contains_key(PROTOCOLS) && !given.contains_key(CONTROLLER_NAMES) {
+        missing.extend(protocols_by_name(given).map(|protocols| (PROTOCOLS, protocols)));
     }
     missing
+}
+
+/// The protocol map for listeners such as `SSL://`, beside which Kafka assumes no protocol for the
+/// controller. Only a controller on loopback is left without security by default.
+fn protocols_by_name(given: &Given) -> Option<String> {
+    let names: Vec<String> = ports(&listeners(given).0).into_keys().collect();
+    let is_local = !has_remote_controllers(given) && !names_remote_host(given);
+    let has_own_address = given.values().any(|it| it.to_uppercase().contains("CONTROLLER://"));
+    let pair = |name: &String| match name.as_str() {
+        CONTROLLER => format!("{CONTROLLER}:PLAINTEXT"),
+        _ => format!("{name}:{name}"),
+    };
+    (is_local && !has_own_address && names.iter().any(|name| is_secured_protocol(name)))
+        .then(|| names.iter().map(pair).collect::<Vec<_>>().join(","))
 }
 
 /// Whether nothing suggests that the cluster has other nodes.

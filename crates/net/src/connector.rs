@@ -1,89 +1,97 @@
-//! Connects to a host by name: resolves the name, then tries each of its IP addresses.
+//! How nodes, tools and libraries reach a listener: the network, and the TLS and SASL settings.
 //!
-//! Invariants:
-//! - The DNS lookup does not count towards the connect timeout; the transport limits it.
-//! - An unresponsive address delays the next one by at most [`ATTEMPT_DELAY`], and its own attempt
-//!   continues meanwhile (RFC 8305).
-//! - "Connection refused" is reported only if no address may have a live process, because callers
-//!   take it as proof that the node is down.
+//! Not the job of this module: API versions and the SASL exchange, which `peer` runs on the
+//! connections that are opened here.
+//!
+//! Invariant: each connection uses the settings that are current when it is opened.
 
+use crate::request_connection::{RequestConnection, RequestConnectionOptions, RequestError};
 use crate::timers::Timers;
+use crate::tls::TlsConnector;
 use crate::transport::{Address, Transport};
-use std::future::poll_fn;
+use security::sasl::Credentials;
 use std::io::{self, ErrorKind};
-use std::net::IpAddr;
-use std::pin::Pin;
-use std::task::Poll;
-use std::time::Duration;
+use std::sync::Arc;
+use tokio::sync::watch;
 
-const ATTEMPT_DELAY: Duration = Duration::from_millis(250);
+/// The software name that nodes send to each other in ApiVersions.
+pub const NODE_SOFTWARE_NAME: &str = "klamm";
 
-/// The failure of an attempt at one address.
-pub(crate) trait AttemptError {
-    /// The I/O error, if the attempt failed before there was a connection.
-    fn connect_error(&self) -> Option<&io::Error>;
+/// Opens connections with one security protocol. Clones share the settings.
+#[derive(Debug, Clone)]
+pub struct Connector {
+    transport: Arc<dyn Transport>,
+    timers: Timers,
+    security: watch::Receiver<ClientSecurity>,
+    software_name: &'static str,
 }
 
-/// The IP addresses of a host, each with the port; at least one.
-pub(crate) async fn resolve(
-    transport: &dyn Transport,
-    address: &Address,
-) -> io::Result<Vec<Address>> {
-    // An IPv6 address would lose its zone (`%eth0`).
-    if address.host.contains('%') || address.host.parse::<IpAddr>().is_ok() {
-        return Ok(vec![address.clone()]);
+/// The security of outgoing connections. The default is `PLAINTEXT`.
+#[derive(Debug, Clone, Default)]
+pub struct ClientSecurity {
+    pub tls: Option<TlsConnector>,
+    /// The SASL login.
+    pub credentials: Option<Credentials>,
+}
+
+impl Connector {
+    /// A node's connector for `PLAINTEXT`.
+    pub fn new(transport: Arc<dyn Transport>, timers: &Timers) -> Self {
+        let security = watch::channel(ClientSecurity::default()).1;
+        Self { transport, timers: timers.clone(), security, software_name: NODE_SOFTWARE_NAME }
     }
-    let resolved = transport.resolve(&address.host).await?;
-    Ok(resolved.iter().map(|ip| Address::new(ip.to_string(), address.port)).collect())
-}
 
-/// Runs `attempt` for the candidates in order, and returns the first success or the most
-/// significant error.
-pub(crate) async fn first_success<T, E: AttemptError, F: Future<Output = Result<T, E>>>(
-    candidates: Vec<Address>,
-    timers: &Timers,
-    attempt: impl Fn(Address) -> F,
-) -> Result<T, E> {
-    let mut untried = candidates.into_iter();
-    let mut running = Vec::new();
-    let mut errors = Vec::new();
-    loop {
-        running.extend(untried.next().map(|candidate| Box::pin(attempt(candidate))));
-        if running.is_empty() {
-            let error = errors.into_iter().max_by_key(significance);
-            return Err(error.expect("a host resolves to at least one address"));
-        }
-        tokio::select! {
-            biased;
-            result = next_result(&mut running) => match result {
-                Ok(connected) => return Ok(connected),
-                Err(error) => errors.push(error),
-            },
-            () = async { timers.sleep(ATTEMPT_DELAY).await }, if untried.len() > 0 => {}
-        }
+    /// Uses the latest value of `security`, whose sender may be gone.
+    #[must_use]
+    pub fn with_security(self, security: watch::Receiver<ClientSecurity>) -> Self {
+        Self { security, ..self }
     }
-}
 
-/// Waits for one of the futures and removes it.
-async fn next_result<F: Future>(running: &mut Vec<Pin<Box<F>>>) -> F::Output {
-    poll_fn(|context| {
-        for index in 0..running.len() {
-            if let Poll::Ready(result) = running[index].as_mut().poll(context) {
-                drop(running.remove(index));
-                return Poll::Ready(result);
-            }
+    /// Sets the name that ApiVersions reports (KIP-511).
+    #[must_use]
+    pub fn with_software_name(self, software_name: &'static str) -> Self {
+        Self { software_name, ..self }
+    }
+
+    pub fn transport(&self) -> &dyn Transport {
+        &*self.transport
+    }
+
+    pub const fn timers(&self) -> &Timers {
+        &self.timers
+    }
+
+    pub(crate) const fn software_name(&self) -> &'static str {
+        self.software_name
+    }
+
+    pub(crate) fn credentials(&self) -> Option<Credentials> {
+        self.security.borrow().credentials.clone()
+    }
+
+    /// Connects to `resolved`, one of the IP addresses of `address`. The server's certificate is
+    /// checked against `address`, never against a reverse lookup. The TLS handshake has a connect
+    /// timeout of its own.
+    pub(crate) async fn open(
+        &self,
+        address: &Address,
+        resolved: Address,
+        options: &RequestConnectionOptions,
+    ) -> Result<RequestConnection, RequestError> {
+        let (timeout, timers) = (options.connect_timeout, &self.timers);
+        let mut connection =
+            RequestConnection::connect(self.transport(), address, resolved, timeout, timers)
+                .await?;
+        let tls = self.security.borrow().tls.clone();
+        if let Some(tls) = tls {
+            let secured = tokio::select! {
+                biased;
+                secured = Box::pin(tls.connect(connection, &address.host)) => secured,
+                () = timers.sleep(timeout) => Err(io::Error::from(ErrorKind::TimedOut).into()),
+            };
+            connection =
+                secured.map_err(|source| RequestError::Tls { address: address.clone(), source })?;
         }
-        Poll::Pending
-    })
-    .await
-}
-
-fn significance(error: &impl AttemptError) -> u8 {
-    match error.connect_error().map(io::Error::kind) {
-        None => 4,
-        Some(ErrorKind::TimedOut | ErrorKind::HostUnreachable) => 3,
-        Some(ErrorKind::ConnectionRefused) => 2,
-        // For example an IPv6 address on a machine without IPv6.
-        Some(_) => 1,
+        Ok(RequestConnection::start(connection, address, options, timers))
     }
 }

@@ -50,11 +50,16 @@ impl FileSlice {
     /// When the file cannot be read, or ends within them: missing bytes are never padded.
     pub async fn copy(&self, bytes_max: usize) -> io::Result<Vec<u8>> {
         let mut buffer = vec![0; self.size.min(bytes_max)];
-        let read = self.source.read_at(&mut buffer, self.position).await?;
-        if read < buffer.len() {
+        self.copy_into(&mut buffer).await?;
+        Ok(buffer)
+    }
+
+    /// Fills `buffer`, which is no longer than the slice, with its first bytes.
+    pub(crate) async fn copy_into(&self, buffer: &mut [u8]) -> io::Result<()> {
+        if self.source.read_at(buffer, self.position).await? < buffer.len() {
             return Err(self.short_file());
         }
-        Ok(buffer)
+        Ok(())
     }
 
     /// The error for a file that ends within the slice.

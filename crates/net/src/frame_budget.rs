@@ -13,10 +13,15 @@ use crate::byte_budget::ByteBudget;
 const SMALL_BYTES_MAX: usize = 64 << 10;
 /// Small frames have an additional budget: the whole budget divided by this.
 const SMALL_DIVISOR: usize = 4;
+/// The largest size of a small frame before authentication.
+const LOGIN_FRAME_BYTES_MAX: usize = 4 << 10;
+/// The budget for all larger frames before authentication.
+const LARGE_LOGIN_FRAMES_BYTES: usize = 8 << 20;
 
 /// The budget; clones share it.
 #[derive(Debug, Clone)]
 pub struct FrameBudget {
+    small_frame_bytes_max: usize,
     small: ByteBudget,
     large: ByteBudget,
 }
@@ -25,8 +30,19 @@ impl FrameBudget {
     /// A budget of `bytes_max` bytes, and a quarter more for small frames.
     pub fn new(bytes_max: usize) -> Self {
         Self {
+            small_frame_bytes_max: SMALL_BYTES_MAX,
             small: ByteBudget::new(bytes_max / SMALL_DIVISOR),
             large: ByteBudget::new(bytes_max),
+        }
+    }
+
+    /// The budget of `count` connections that have not authenticated. Each can always receive a
+    /// frame of the size that ordinary logins need, so none can lock out another.
+    pub(crate) fn before_authentication(count: usize) -> Self {
+        Self {
+            small_frame_bytes_max: LOGIN_FRAME_BYTES_MAX,
+            small: ByteBudget::new(count * LOGIN_FRAME_BYTES_MAX),
+            large: ByteBudget::new(LARGE_LOGIN_FRAMES_BYTES),
         }
     }
 
@@ -48,7 +64,7 @@ impl FrameBudget {
 
     /// The budget for a frame of this size.
     pub const fn of(&self, frame_bytes: usize) -> &ByteBudget {
-        match frame_bytes <= SMALL_BYTES_MAX {
+        match frame_bytes <= self.small_frame_bytes_max {
             true => &self.small,
             false => &self.large,
         }

@@ -44,6 +44,9 @@ pub enum FrameError {
     /// A size above the limit, `socket.request.max.bytes` on a server.
     #[error("read frame: its {size} bytes exceed the maximum of {size_max}")]
     TooLarge { size: usize, size_max: usize },
+    /// The first bytes of the connection are a TLS record.
+    #[error("the peer uses TLS on a connection without it; check security.protocol and the port")]
+    Tls,
     /// The peer closed the connection within a frame.
     #[error("read frame: the peer closed after {received} bytes of it")]
     Cut {
@@ -76,6 +79,7 @@ pub struct FrameReader<R> {
     body: Option<Body>,
     /// Room for the next frame, by the size of the last one.
     earned_room: usize,
+    is_first_frame: bool,
 }
 
 #[derive(Debug)]
@@ -119,7 +123,13 @@ impl<R: AsyncRead + Unpin> FrameReader<R> {
             head_count: 0,
             body: None,
             earned_room: FIRST_ROOM_BYTES,
+            is_first_frame: true,
         }
+    }
+
+    /// Replaces the limits, between two frames.
+    pub(crate) fn set_limits(&mut self, size_max: usize, budget: FrameBudget) {
+        (self.size_max, self.budget) = (size_max, budget);
     }
 
     /// Waits until the budget has room for the next read.
@@ -186,11 +196,16 @@ impl<R: AsyncRead + Unpin> FrameReader<R> {
         if self.head_count == self.head.len() {
             self.head_count = 0;
             self.body = Some(self.announced()?);
+            self.is_first_frame = false;
         }
         Ok(Progress::Bytes(count))
     }
 
     fn announced(&self) -> Result<Body, FrameError> {
+        // An alert or a handshake record, which would be a first frame of over 350 MB.
+        if self.is_first_frame && matches!(self.head, [0x15 | 0x16, 3, ..=4, _]) {
+            return Err(FrameError::Tls);
+        }
         let size = i32::from_be_bytes(self.head);
         let size = usize::try_from(size).map_err(|_| FrameError::NegativeSize(size))?;
         if size == 0 {

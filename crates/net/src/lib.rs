@@ -1,5 +1,5 @@
-//! The network of a node: transports, frames, a budget for request bytes, servers, the small
-//! request connection, and timers.
+//! The network of a node: transports, TLS, frames, a budget for request bytes, servers, the
+//! connections that nodes and clients open, and timers.
 //!
 //! Not the job of this crate: the meaning of requests, authorisation, and the location of records.
 //!
@@ -11,17 +11,20 @@
 
 #![forbid(unsafe_code)]
 
+mod address_attempts;
 pub mod byte_budget;
-mod connector;
+pub mod connector;
 pub mod file_slice;
 pub mod frame_budget;
 pub mod framing;
+mod nonce;
 pub mod peer;
 pub mod request_connection;
 pub mod request_context;
 pub mod server;
 pub mod timers;
 pub mod timing_wheel;
+pub mod tls;
 pub mod transport;
 
 use std::pin::Pin;

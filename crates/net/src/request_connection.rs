@@ -6,10 +6,11 @@
 //! Invariant: answers come in the order of requests, as Kafka promises; one that does not ends the
 //! connection.
 
-use crate::connector::{self, AttemptError};
+use crate::address_attempts::{self, AttemptError};
 use crate::frame_budget::FrameBudget;
 use crate::framing::{FrameError, FrameReader, Progress};
-use crate::timers::Timers;
+use crate::timers::{Sleep, Timers};
+use crate::tls::TlsError;
 use crate::transport::{Address, Connection, Transport, WriteHalf};
 use protocol::ApiKey;
 use protocol::api_key::Request;
@@ -19,7 +20,7 @@ use std::collections::VecDeque;
 use std::io;
 use std::marker::PhantomData;
 use std::sync::atomic::{AtomicI32, Ordering};
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::{Arc, Mutex, OnceLock, PoisonError};
 use std::time::Duration;
 use thiserror::Error;
 use tokio::io::{AsyncRead, AsyncWriteExt};
@@ -47,9 +48,24 @@ pub struct RequestConnection {
     /// One permit for each request that may be without an answer.
     in_flight_permits: Arc<Semaphore>,
     next_correlation_id: AtomicI32,
-    failure: Arc<Mutex<Option<Arc<FrameError>>>>,
+    failure: Failure,
     task: AbortHandle,
 }
+
+/// A request that has its place in the order of the connection, and waits for its response.
+#[derive(Debug)]
+pub struct PendingResponse<R> {
+    frame: oneshot::Receiver<Vec<u8>>,
+    key: ApiKey,
+    version: i16,
+    timeout: Sleep,
+    failure: Failure,
+    request: PhantomData<fn() -> R>,
+}
+
+/// The error that ended a connection, if any.
+#[derive(Debug, Clone, Default)]
+struct Failure(Arc<OnceLock<RequestError>>);
 
 /// The bytes of an answer to a request of type `R`, from which it is decoded.
 #[derive(Debug)]
@@ -65,6 +81,8 @@ pub struct ResponseBytes<R> {
 pub enum RequestError {
     #[error("connect to {address}: {source}")]
     Connect { address: Address, source: Arc<io::Error> },
+    #[error("TLS handshake with {address}: {source}")]
+    Tls { address: Address, source: TlsError },
     #[error("write request: {0}")]
     Encode(#[from] EncodeError),
     #[error("read response: {0}")]
@@ -106,9 +124,10 @@ impl RequestConnection {
         timers: &Timers,
     ) -> Result<Self, RequestError> {
         let candidates = Self::resolve(transport, address).await?;
-        let attempt =
-            |candidate| Self::open_resolved(transport, address, candidate, &options, timers);
-        connector::first_success(candidates, timers, attempt).await
+        let timeout = options.connect_timeout;
+        let attempt = |resolved| Self::connect(transport, address, resolved, timeout, timers);
+        let connection = address_attempts::first_success(candidates, timers, attempt).await?;
+        Ok(Self::start(connection, address, &options, timers))
     }
 
     /// The IP addresses of the host, each with the port.
@@ -116,33 +135,41 @@ impl RequestConnection {
         transport: &dyn Transport,
         address: &Address,
     ) -> Result<Vec<Address>, RequestError> {
-        let resolved = connector::resolve(transport, address).await;
+        let resolved = address_attempts::resolve(transport, address).await;
         resolved.map_err(|it| RequestError::Connect { address: address.clone(), source: it.into() })
     }
 
     /// Connects to `resolved`, one of the IP addresses of `address`.
-    pub(crate) async fn open_resolved(
+    pub(crate) async fn connect(
         transport: &dyn Transport,
         address: &Address,
         resolved: Address,
-        options: &RequestConnectionOptions,
+        timeout: Duration,
         timers: &Timers,
-    ) -> Result<Self, RequestError> {
+    ) -> Result<Connection, RequestError> {
         let connected = tokio::select! {
             biased;
             connected = transport.connect(&resolved) => connected,
-            () = timers.sleep(options.connect_timeout) => Err(io::ErrorKind::TimedOut.into()),
+            () = timers.sleep(timeout) => Err(io::ErrorKind::TimedOut.into()),
         };
-        let connection = connected.map_err(|source| RequestError::Connect {
-            address: address.clone(),
-            source: Arc::new(source),
-        })?;
+        connected
+            .map_err(|it| RequestError::Connect { address: address.clone(), source: it.into() })
+    }
+
+    /// Takes over a connection to `address`.
+    pub(crate) fn start(
+        connection: Connection,
+        address: &Address,
+        options: &RequestConnectionOptions,
+        timers: &Timers,
+    ) -> Self {
         let count_max = options.in_flight_count_max.clamp(1, Semaphore::MAX_PERMITS);
         let (outgoing, queue) = mpsc::channel(count_max);
-        let failure = Arc::new(Mutex::new(None));
-        let failed = Arc::clone(&failure);
-        let task = tokio::spawn(run(connection, queue, options.response_bytes_max, failed));
-        Ok(Self {
+        let failure = Failure::default();
+        let bytes_max = options.response_bytes_max;
+        let task =
+            tokio::spawn(run(connection, address.clone(), queue, bytes_max, failure.clone()));
+        Self {
             client_id: options.client_id.clone(),
             timers: timers.clone(),
             outgoing,
@@ -150,7 +177,7 @@ impl RequestConnection {
             next_correlation_id: AtomicI32::new(0),
             failure,
             task: task.abort_handle(),
-        })
+        }
     }
 
     /// Sends a request and waits for its answer, for at most `timeout`.
@@ -163,32 +190,41 @@ impl RequestConnection {
         request: &R,
         timeout: Duration,
     ) -> Result<ResponseBytes<R>, RequestError> {
+        self.enqueue(version, request, timeout).await?.response().await
+    }
+
+    /// Queues a request behind all earlier ones. The timeout includes the wait for its response.
+    ///
+    /// # Errors
+    /// When the request cannot be written or queued.
+    pub async fn enqueue<'a, R: Request<'a>>(
+        &self,
+        version: i16,
+        request: &R,
+        timeout: Duration,
+    ) -> Result<PendingResponse<R>, RequestError> {
         let (correlation_id, frame) = self.frame(version, request)?;
-        let (answer, answered) = oneshot::channel();
-        let exchange = async {
-            let permit = Arc::clone(&self.in_flight_permits).acquire_owned().await;
-            let expected = Some(Expected {
-                correlation_id,
-                answer,
-                _permit: permit.expect("the semaphore is never closed"),
-            });
-            let sent = self.outgoing.send(Outgoing { frame, expected }).await;
-            sent.map_err(|_| self.close_error())?;
-            answered.await.map_err(|_| self.close_error())
-        };
+        let mut timeout = self.timers.sleep(timeout);
         let frame = tokio::select! {
             biased;
-            frame = exchange => frame?,
-            () = self.timers.sleep(timeout) => return Err(RequestError::TimedOut(R::KEY)),
+            queued = self.enqueue_frame(correlation_id, frame) => queued?,
+            () = &mut timeout => return Err(RequestError::TimedOut(R::KEY)),
         };
-        let mut reader = Reader::new(&frame);
-        ResponseHeader::decode(&mut reader, R::KEY.response_header_version(version))?;
-        Ok(ResponseBytes {
-            body_position: frame.len() - reader.remaining(),
-            frame,
-            version,
-            request: PhantomData,
-        })
+        let failure = self.failure.clone();
+        Ok(PendingResponse { frame, key: R::KEY, version, timeout, failure, request: PhantomData })
+    }
+
+    async fn enqueue_frame(
+        &self,
+        correlation_id: i32,
+        frame: Vec<u8>,
+    ) -> Result<oneshot::Receiver<Vec<u8>>, RequestError> {
+        let (answer, answered) = oneshot::channel();
+        let permit = Arc::clone(&self.in_flight_permits).acquire_owned().await;
+        let _permit = permit.expect("the semaphore is never closed");
+        let expected = Some(Expected { correlation_id, answer, _permit });
+        let sent = self.outgoing.send(Outgoing { frame, expected }).await;
+        sent.map(|()| answered).map_err(|_| self.failure.error())
     }
 
     /// Sends a request that has no answer, such as a produce with acks=0, in its turn.
@@ -203,7 +239,7 @@ impl RequestConnection {
         let (_, frame) = self.frame(version, request)?;
         let expected = None;
         let sent = self.outgoing.send(Outgoing { frame, expected }).await;
-        sent.map_err(|_| self.close_error())
+        sent.map_err(|_| self.failure.error())
     }
 
     pub fn is_closed(&self) -> bool {
@@ -236,13 +272,44 @@ impl RequestConnection {
         writer.patch_i32(0, fits);
         Ok((correlation_id, writer.into_parts().0))
     }
+}
 
-    fn close_error(&self) -> RequestError {
-        let failure = self.failure.lock().unwrap_or_else(PoisonError::into_inner);
-        match &*failure {
-            Some(failure) => RequestError::Failed(Arc::clone(failure)),
-            None => RequestError::Closed,
-        }
+impl<R> PendingResponse<R> {
+    /// Waits for the response.
+    ///
+    /// # Errors
+    /// When none arrives in time.
+    pub async fn response(self) -> Result<ResponseBytes<R>, RequestError> {
+        let Self { key, version, request, .. } = self;
+        let frame = tokio::select! {
+            biased;
+            frame = self.frame => frame.map_err(|_| self.failure.error())?,
+            () = self.timeout => return Err(RequestError::TimedOut(key)),
+        };
+        let mut reader = Reader::new(&frame);
+        ResponseHeader::decode(&mut reader, key.response_header_version(version))?;
+        let body_position = frame.len() - reader.remaining();
+        Ok(ResponseBytes { frame, body_position, version, request })
+    }
+}
+
+impl Failure {
+    fn error(&self) -> RequestError {
+        self.0.get().cloned().unwrap_or(RequestError::Closed)
+    }
+
+    /// In TLS 1.3 a server rejects the client's certificate after the client's handshake is
+    /// complete, so that failure appears here.
+    fn set(&self, address: Address, error: FrameError) {
+        let tls = match &error {
+            FrameError::Io(error) => error.get_ref().and_then(|it| it.downcast_ref::<TlsError>()),
+            _ => None,
+        };
+        let tls = tls.filter(|tls| !tls.is_network_error()).cloned();
+        self.0.get_or_init(|| match tls {
+            Some(source) => RequestError::Tls { address, source },
+            None => RequestError::Failed(Arc::new(error)),
+        });
     }
 }
 
@@ -291,9 +358,10 @@ impl<R> ResponseBytes<R> {
 /// dropped, which is why this function owns them.
 async fn run(
     connection: Connection,
+    address: Address,
     mut queue: mpsc::Receiver<Outgoing>,
     response_bytes_max: usize,
-    failure: Arc<Mutex<Option<Arc<FrameError>>>>,
+    failure: Failure,
 ) {
     let expected = Mutex::new(VecDeque::new());
     // A budget of its own, which a single answer never exceeds.
@@ -304,7 +372,9 @@ async fn run(
         ended = read(&mut frames, &expected) => ended,
         ended = write(connection.writer, &mut queue, &expected) => ended.map_err(FrameError::Io),
     };
-    *failure.lock().unwrap_or_else(PoisonError::into_inner) = ended.err().map(Arc::new);
+    if let Err(error) = ended {
+        failure.set(address, error);
+    }
 }
 
 async fn write(
@@ -318,6 +388,7 @@ async fn write(
             expected.push_back(more);
         }
         writer.write_all(&outgoing.frame).await?;
+        writer.flush().await?;
     }
     Ok(())
 }

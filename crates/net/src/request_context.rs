@@ -11,6 +11,8 @@ use std::sync::{Arc, Mutex, OnceLock};
 use thiserror::Error;
 use tokio::time::Instant;
 
+pub use security::Principal;
+
 /// Identifies a connection in this process; never used twice.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct ConnectionId(pub u64);
@@ -18,13 +20,6 @@ pub struct ConnectionId(pub u64);
 /// The name of a listener, as in `listeners`.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct ListenerName(Arc<str>);
-
-/// The authenticated identity of a connection.
-#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Hash)]
-pub struct Principal {
-    kind: Arc<str>,
-    name: Arc<str>,
-}
 
 /// The client library by its own account (KIP-511).
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -82,28 +77,33 @@ impl ListenerName {
     }
 }
 
-impl Principal {
-    /// The principal of that kind (such as `User`) and name.
-    pub fn new(kind: &str, name: &str) -> Self {
-        Self { kind: kind.into(), name: name.into() }
-    }
-
-    /// The principal of connections without authentication: `User:ANONYMOUS`.
-    pub fn anonymous() -> Self {
-        Self::new("User", "ANONYMOUS")
-    }
-
-    /// Type of the principal, nearly always `User`.
-    pub fn kind(&self) -> &str {
-        &self.kind
-    }
-
-    pub fn name(&self) -> &str {
-        &self.name
+impl ConnectionContext {
+    /// The context of the same connection once its client has authenticated.
+    pub(crate) fn with_principal(&self, principal: Principal) -> Arc<Self> {
+        Arc::new(Self {
+            id: self.id,
+            listener: self.listener.clone(),
+            peer: self.peer,
+            principal,
+            software: self.software.clone(),
+            sent_away_at: Mutex::default(),
+        })
     }
 }
 
 impl RequestContext {
+    /// The context of a SASL token without a header, which metrics count as SaslAuthenticate.
+    pub(crate) fn of_bare_token(connection: &Arc<ConnectionContext>, received_at: Instant) -> Self {
+        Self {
+            connection: Arc::clone(connection),
+            api_key: ApiKey::SaslAuthenticate,
+            api_version: 0,
+            correlation_id: 0,
+            client_id: None,
+            received_at,
+        }
+    }
+
     /// Reads the header of a request; returns the position of the body with it.
     ///
     /// # Errors
@@ -140,12 +140,6 @@ impl fmt::Display for ConnectionId {
 impl fmt::Display for ListenerName {
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
         formatter.write_str(&self.0)
-    }
-}
-
-impl fmt::Display for Principal {
-    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(formatter, "{}:{}", self.kind, self.name)
     }
 }
 

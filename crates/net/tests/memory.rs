@@ -1,5 +1,5 @@
-//! Two thousand clients that each announce 100 MiB and send one byte, alone in their process so
-//! that its memory is measured without other tests.
+//! The memory that two thousand misbehaving clients cost. One test, alone in its process, so that
+//! nothing else is measured.
 
 #![allow(clippy::unwrap_used, reason = "what fails here fails a test, whichever function it is in")]
 
@@ -7,13 +7,17 @@ use net::BoxFuture;
 use net::frame_budget::FrameBudget;
 use net::request_context::{ConnectionContext, ListenerName, RequestContext};
 use net::server::{
-    Allowance, Answer, AnyRate, CloseReason, ConnectionLimits, Handled, Observer, Refusal, Reply,
-    Request, RequestSizes, RequestTimes, Server, ServerConfig, ServerParts, Service, TimeoutConfig,
+    Allowance, Answer, AnyRate, CloseReason, ConnectionLimits, HANDSHAKE_TIMEOUT, Handled,
+    ListenerSecurity, Observer, Refusal, Reply, Request, RequestSizes, RequestTimes, Server,
+    ServerConfig, ServerParts, Service, TimeoutConfig,
 };
 use net::timers::Timers;
+use net::tls::TlsAcceptor;
 use net::transport::memory::{MemoryFaults, MemoryNetwork};
 use net::transport::{Address, Connection, Transport};
 use protocol::generated::ApiVersionsResponse;
+use security::Secret;
+use security::tls::{ClientAuth, StoreFiles, Stores, TlsConfig};
 use std::collections::BTreeMap;
 use std::io;
 use std::net::SocketAddr;
@@ -21,6 +25,7 @@ use std::sync::Arc;
 use std::sync::atomic::AtomicU64;
 use std::time::Duration;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
+use tokio::time::Instant;
 
 const CLIENT_COUNT: usize = 2_000;
 const MEMORY_BYTES_MAX: usize = 128 << 20;
@@ -50,14 +55,50 @@ impl Observer for Deaf {
 }
 
 #[tokio::test(start_paused = true)]
-async fn announced_sizes_cost_next_to_nothing_and_do_not_use_the_budget_up() {
+async fn two_thousand_unfinished_requests_or_handshakes_cost_under_128_mib() {
+    let before = data_bytes();
+    announce_large_frames(before).await;
+    stall_in_tls_handshakes(before).await;
+}
+
+/// Each client sends most of the largest TLS handshake message, and stops.
+async fn stall_in_tls_handshakes(before: usize) {
+    let pem = include_str!("../../../tests/certificates/node.pem");
+    let config =
+        TlsConfig::read(|key| (key == "ssl.keystore.location").then_some("node.pem")).unwrap();
+    let files = StoreFiles { key_store: Secret::new(pem), ..StoreFiles::default() };
+    let stores = Stores::parse(&config, &files).unwrap();
+    let tls = Some(TlsAcceptor::new(&config, &stores, ClientAuth::None).unwrap());
+    let network = MemoryNetwork::new(1, MemoryFaults { window_bytes: 1024, ..Default::default() });
+    let transport = network.node("here", [127, 0, 0, 1].into());
+    let security = ListenerSecurity { tls, ..ListenerSecurity::default() };
+    let server = start(&transport, &FrameBudget::new(BUDGET_BYTES), security).await;
+    // Two handshake records of 16,000 bytes, with the start of a ClientHello of 65,535.
+    let record = |start: &[u8]| [&[0x16, 3, 1, 0x3e, 0x80], start, &[0; 15_996]].concat();
+    let hello = [record(&[1, 0, 0xff, 0xff]), record(&[0; 4])].concat();
+    let mut clients = Vec::new();
+    for _ in 0..CLIENT_COUNT {
+        let mut client = transport.connect(&server.local_address().into()).await.unwrap();
+        client.writer.write_all(&hello).await.unwrap();
+        clients.push(client);
+    }
+    let grown = data_bytes().saturating_sub(before);
+    assert!((CLIENT_COUNT * hello.len()..MEMORY_BYTES_MAX).contains(&grown), "{grown} bytes");
+    // A client that sends more is cut off long before the deadline.
+    let (mut client, started) = (clients.remove(0), Instant::now());
+    let _ = client.writer.write_all(&record(&[0; 4])).await;
+    let _ = client.reader.read_to_end(&mut Vec::new()).await;
+    assert!(started.elapsed() < HANDSHAKE_TIMEOUT / 2);
+}
+
+/// Each client announces 100 MiB and sends one byte, which must not use up the budget either.
+async fn announce_large_frames(before: usize) {
     let network = MemoryNetwork::new(1, MemoryFaults::default());
     let transport = network.node("here", [127, 0, 0, 1].into());
     let budget = FrameBudget::new(BUDGET_BYTES);
     let large = budget.of(BUDGET_BYTES);
-    let server = start(&transport, &budget).await;
+    let server = start(&transport, &budget, ListenerSecurity::default()).await;
     let address = Address::from(server.local_address());
-    let before = data_bytes();
     let mut clients = Vec::new();
     for _ in 0..CLIENT_COUNT {
         let mut client = transport.connect(&address).await.unwrap();
@@ -91,11 +132,16 @@ async fn serve_once(client: &mut Connection) {
     assert_eq!(answer[..4], [0, 0, 0, 7]);
 }
 
-async fn start(transport: &dyn Transport, budget: &FrameBudget) -> Server {
+async fn start(
+    transport: &dyn Transport,
+    budget: &FrameBudget,
+    security: ListenerSecurity,
+) -> Server {
     let minute = Duration::from_secs(60);
     let limits =
         ConnectionLimits::new(Allowance::UNLIMITED, usize::MAX, BTreeMap::new(), Arc::new(AnyRate));
     let parts = ServerParts {
+        security: security.fixed(),
         config: ServerConfig {
             listener: ListenerName::new("PLAINTEXT"),
             request_bytes_max: 100 << 20,

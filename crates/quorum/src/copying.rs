@@ -17,10 +17,10 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use net::BoxFuture;
+use net::connector::Connector;
 use net::peer::{CurrentPeer, ExpectedNode, Peer, PeerError, PeerOptions};
 use net::request_connection::{RequestConnectionOptions, RequestError};
-use net::timers::Timers;
-use net::transport::{Address, Transport};
+use net::transport::Address;
 use protocol::generated::fetch_request::{FetchPartition, FetchTopic, ReplicaState};
 use protocol::generated::fetch_response::PartitionData;
 use protocol::generated::fetch_snapshot_request::{PartitionSnapshot, SnapshotId, TopicSnapshot};
@@ -55,8 +55,8 @@ const ANSWER_OVERHEAD: usize = 64 << 10;
 /// The way of an observer to its quorum.
 #[derive(Debug, Clone)]
 pub struct ObserverOptions {
-    pub transport: Arc<dyn Transport>,
-    pub timers: Timers,
+    /// Opens connections with the security of the controllers' listener.
+    pub connector: Connector,
     pub cluster_id: String,
     /// The listener that controllers are reached on: the first of `controller.listener.names`.
     pub listener: String,
@@ -197,7 +197,7 @@ impl ObserverOptions {
         };
         let pause = Duration::ZERO;
         let peer_options = PeerOptions { connection, pause_min: pause, pause_max: pause };
-        CurrentPeer::new(Arc::clone(&self.transport), &self.timers, peer_options)
+        CurrentPeer::new(self.connector.clone(), peer_options)
     }
 }
 
@@ -269,7 +269,7 @@ impl Fetcher {
         let expected = self.expected_at(&address);
         let asked = request(self.peer.node_at(&address, expected));
         let pause = self.options.pause(self.failure_count, PAUSE_MAX);
-        let timers = self.options.timers.clone();
+        let timers = self.options.connector.timers().clone();
         self.request.spawn(async move {
             if pause > Duration::ZERO {
                 timers.sleep(pause).await;

@@ -113,7 +113,7 @@ impl VoterRequests {
         self.under_way.push((voter_id, request.clone()));
         self.ends.spawn(async move {
             if pause > Duration::ZERO {
-                options.timers.sleep(pause).await;
+                options.connector.timers().sleep(pause).await;
             }
             let answer = voter_messages::ask(&peer, &options, &request, &endpoints).await;
             Ended { voter_id, request, address, answer }

@@ -41,10 +41,10 @@ const LAYERS: &[Layer] = &[
     pure("metadata", &["protocol"]),
     pure("replica", &["protocol"]),
     pure("coordinator", &["protocol", "metadata"]),
-    pure("security", &["protocol", "metadata"]),
+    pure("security", &["protocol"]),
     shell("storage", &["protocol"]),
-    shell("net", &["protocol"]),
-    shell("config", &["protocol", "metadata", "storage"]),
+    shell("net", &["protocol", "security"]),
+    shell("config", &["protocol", "metadata", "security", "storage"]),
     shell("quorum", &["protocol", "raft", "storage", "net"]),
     shell(
         "broker",
@@ -61,7 +61,7 @@ const LAYERS: &[Layer] = &[
             "config",
         ],
     ),
-    shell("client", &["protocol", "net"]),
+    shell("client", &["protocol", "security", "net"]),
     shell(
         "klamm",
         &[
@@ -88,7 +88,7 @@ const LAYERS: &[Layer] = &[
     ),
     chore("compat-quorum", &["protocol", "raft", "metadata", "storage", "quorum"]),
     chore("compat-storage", &["protocol", "storage"]),
-    chore("fuzz", &["protocol"]),
+    chore("fuzz", &["protocol", "security"]),
     chore("null-server", &["protocol"]),
     chore("xtask", &[]),
 ];

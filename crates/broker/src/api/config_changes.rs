@@ -3,7 +3,7 @@
 //! rest (KIP-226, KIP-412).
 //!
 //! - A broker takes changes of itself and, under an empty name, of all brokers, and checks that it
-//!   could go on with them. On listeners of controllers only the controller looks at them.
+//!   could go on with them, new key stores included. On listeners of controllers only the controller looks at them.
 //! - Levels of the node's loggers are changed here and now.
 //! - A resource that occurs twice is altered neither time.
 //! - Answers come in the order of the request.
@@ -46,7 +46,7 @@ pub(super) struct Manner {
 }
 
 /// Decides on what the node knows alone; none is left to the controller.
-fn check(
+async fn check(
     node: &NodeContext,
     call: &Call,
     asked: &[Asked<'_>],
@@ -56,28 +56,36 @@ fn check(
     for each in asked {
         *counts.entry((each.kind, each.name)).or_default() += 1;
     }
-    let decide = |each: &Asked<'_>| {
+    let mut decided = Vec::with_capacity(asked.len());
+    for each in asked {
         let is_single = counts[&(each.kind, each.name)] == 1;
-        if call.listener == ListenerKind::Controller && each.kind != ResourceKind::BROKER_LOGGER {
-            return Ok(None);
-        }
-        if !is_single {
-            return Err(invalid("Each resource must appear at most once."));
-        }
-        check_changes(&each.changes)?;
-        match each.kind {
-            ResourceKind::BROKER_LOGGER if !manner.replaces => {
-                alter_loggers(node, call, each, manner).map(Some)
-            }
-            ResourceKind::BROKER => check_broker(node, each, manner).map(|()| None),
-            ResourceKind::TOPIC | ResourceKind::CLIENT_METRICS | ResourceKind::GROUP => Ok(None),
-            kind => Err(invalid(format!("Unknown resource type {}", kind.0))),
-        }
-    };
-    let decided = asked.iter().map(decide);
+        decided.push(check_resource(node, call, each, is_single, manner).await.transpose());
+    }
     decided
-        .map(|decided| decided.map_or_else(|error| Some(Err(error)), |done| done.map(Ok)))
-        .collect()
+}
+
+async fn check_resource(
+    node: &NodeContext,
+    call: &Call,
+    asked: &Asked<'_>,
+    is_single: bool,
+    manner: Manner,
+) -> Result<Option<()>, ApiError> {
+    if call.listener == ListenerKind::Controller && asked.kind != ResourceKind::BROKER_LOGGER {
+        return Ok(None);
+    }
+    if !is_single {
+        return Err(invalid("Each resource must appear at most once."));
+    }
+    check_changes(&asked.changes)?;
+    match asked.kind {
+        ResourceKind::BROKER_LOGGER if !manner.replaces => {
+            alter_loggers(node, call, asked, manner).map(Some)
+        }
+        ResourceKind::BROKER => check_broker(node, call, asked, manner).await.map(|()| None),
+        ResourceKind::TOPIC | ResourceKind::CLIENT_METRICS | ResourceKind::GROUP => Ok(None),
+        kind => Err(invalid(format!("Unknown resource type {}", kind.0))),
+    }
 }
 
 /// Alters what is asked for and answers. `rest` is the request with those resources alone that are
@@ -89,7 +97,7 @@ pub(super) async fn alter<'q, Q: Message<'q>, A: AlteredConfigs>(
     manner: Manner,
     rest: impl FnOnce(&[bool]) -> Q,
 ) -> Result<Handled, Unanswerable> {
-    let decided = check(node, call, asked, manner);
+    let decided = check(node, call, asked, manner).await;
     let is_left: Vec<bool> = decided.iter().map(Option::is_none).collect();
     let mut throttle = call.throttle;
     let mut answered = Ok(Vec::new());
@@ -101,6 +109,10 @@ pub(super) async fn alter<'q, Q: Message<'q>, A: AlteredConfigs>(
             }
             Err(error) => Err(error),
         };
+    }
+    if !manner.validates_only && asked.iter().any(|each| each.kind == ResourceKind::BROKER) {
+        // Setting the same path again changes no metadata, and still reloads the file.
+        node.security.reload().await;
     }
     let response = A::new(throttle_time_ms(throttle), assemble(asked, decided, answered));
     Ok(Handled::Done(answer(&call.context, &response, throttle)?))
@@ -189,7 +201,12 @@ fn alter_loggers(node: &NodeContext, call: &Call, asked: &Asked<'_>, manner: Man
 }
 
 /// Checks that this broker could go on with values of its own, or of all brokers.
-fn check_broker(node: &NodeContext, asked: &Asked<'_>, manner: Manner) -> Altered {
+async fn check_broker(
+    node: &NodeContext,
+    call: &Call,
+    asked: &Asked<'_>,
+    manner: Manner,
+) -> Altered {
     let (name, own) = (asked.name, node.identity.node_id);
     let scope = match name.parse::<i32>() {
         _ if name.is_empty() => Scope::Cluster,
@@ -213,7 +230,18 @@ fn check_broker(node: &NodeContext, asked: &Asked<'_>, manner: Manner) -> Altere
         }
         false => config.after(scope, &asked.changes)?,
     };
-    let checked = config.check(scope, &values);
+    let proposed = config.checked(scope, &values).map_err(|error| invalid(error.to_string()))?;
+    // The controller rejects a client without this right. Until then it must not open files.
+    if scope == Scope::Cluster
+        || !node.authorise(&call.context, Operation::AlterConfigs, Resource::Cluster)
+    {
+        return Ok(());
+    }
+    let names_store = |listener: &str| {
+        let prefix = format!("listener.name.{}.ssl.", listener.to_ascii_lowercase());
+        asked.changes.iter().any(|change| change.name.starts_with(&prefix))
+    };
+    let checked = node.security.check(&proposed.security, names_store).await;
     checked.map_err(|error| invalid(error.to_string()))
 }
 

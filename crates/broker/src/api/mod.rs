@@ -120,6 +120,10 @@ mod offset_for_leader_epoch;
 mod produce;
 #[path = "72_push_telemetry.rs"]
 mod push_telemetry;
+#[path = "36_sasl_authenticate.rs"]
+mod sasl_authenticate;
+#[path = "17_sasl_handshake.rs"]
+mod sasl_handshake;
 mod seen_partitions;
 mod service;
 #[path = "14_sync_group.rs"]
@@ -210,6 +214,7 @@ const BROKER: &[(ApiKey, Handler<Broker>)] = &[
     (ApiKey::SyncGroup, handler!(coordinated::handle::<SyncGroupRequest>)),
     (ApiKey::DescribeGroups, handler!(describe_groups)),
     (ApiKey::ListGroups, handler!(list_groups)),
+    (ApiKey::SaslHandshake, shared!(sasl_handshake)),
     (ApiKey::ApiVersions, shared!(api_versions)),
     (ApiKey::CreateTopics, shared!(create_topics)),
     (ApiKey::DeleteTopics, shared!(delete_topics)),
@@ -228,6 +233,7 @@ const BROKER: &[(ApiKey, Handler<Broker>)] = &[
     (ApiKey::AlterConfigs, shared!(alter_configs)),
     (ApiKey::AlterReplicaLogDirs, handler!(alter_replica_log_dirs)),
     (ApiKey::DescribeLogDirs, handler!(describe_log_dirs)),
+    (ApiKey::SaslAuthenticate, shared!(sasl_authenticate)),
     (ApiKey::CreatePartitions, shared!(create_partitions)),
     (ApiKey::DeleteGroups, handler!(delete_groups)),
     (ApiKey::ElectLeaders, shared!(elect_leaders)),
@@ -259,6 +265,7 @@ const BROKER: &[(ApiKey, Handler<Broker>)] = &[
 
 const CONTROLLER: &[(ApiKey, Handler<ControllerNode>)] = &[
     (ApiKey::Fetch, handler!(fetch_metadata_log)),
+    (ApiKey::SaslHandshake, shared!(sasl_handshake)),
     (ApiKey::ApiVersions, shared!(api_versions)),
     (ApiKey::CreateTopics, shared!(create_topics)),
     (ApiKey::DeleteTopics, shared!(delete_topics)),
@@ -267,6 +274,7 @@ const CONTROLLER: &[(ApiKey, Handler<ControllerNode>)] = &[
     (ApiKey::DeleteAcls, shared!(delete_acls)),
     (ApiKey::DescribeConfigs, shared!(describe_configs)),
     (ApiKey::AlterConfigs, shared!(alter_configs)),
+    (ApiKey::SaslAuthenticate, shared!(sasl_authenticate)),
     (ApiKey::CreatePartitions, shared!(create_partitions)),
     (ApiKey::ElectLeaders, shared!(elect_leaders)),
     (ApiKey::IncrementalAlterConfigs, shared!(incremental_alter_configs)),

@@ -7,23 +7,29 @@
 //! - A broker that does not respond is not dead either. Its session decides, as in Kafka.
 //! - A broker that is reached again is alive. A standby controller that becomes active much later
 //!   does not fence it for the earlier refusal.
+//! - A secured listener is watched by TCP alone: a controller may have no credentials for it.
 
 use super::ControllerSettings;
 use crate::environment::Environment;
 use crate::metadata_log::{CommittedMetadata, CommittedState};
 use metadata::controller::BrokerSession;
 use metadata::image::BrokerRegistration;
+use net::BoxFuture;
 use net::peer::{ExpectedNode, Peer, PeerError, PeerOptions};
 use net::request_connection::{RequestConnectionOptions, RequestError};
-use net::transport::Address;
+use net::server::HANDSHAKE_TIMEOUT;
+use net::transport::{Address, Transport};
+use protocol::generated::metadata::register_broker_record::BrokerEndpoint;
+use security::SecurityProtocol;
 use std::collections::BTreeMap;
 use std::io::ErrorKind;
 use std::mem::replace;
 use std::sync::Arc;
 use std::time::Duration;
+use tokio::io::AsyncReadExt;
 use tokio::sync::watch;
 use tokio::task::JoinSet;
-use tokio::time::{Instant, sleep};
+use tokio::time::{Instant, sleep, timeout};
 
 const TIMEOUT: Duration = Duration::from_secs(2);
 /// The longest pause after a connection that could not be opened, or was closed soon.
@@ -44,6 +50,13 @@ pub(super) struct BrokerWatch {
     /// The listener between brokers.
     listener: String,
     dead: watch::Sender<DeadBrokers>,
+}
+
+/// Opens the idle connections to one broker.
+enum Probe {
+    /// Also verifies that the expected broker has responded.
+    Plaintext(Box<Peer>),
+    Tcp(Arc<dyn Transport>, Address),
 }
 
 impl BrokerWatch {
@@ -73,13 +86,10 @@ impl BrokerWatch {
                 });
                 dead.len() != count
             });
-            for (id, (session, address)) in alive {
+            for (id, (session, endpoint)) in alive {
                 watched.entry(id).or_insert_with(|| {
                     let mut task = JoinSet::new();
-                    let expected =
-                        ExpectedNode { cluster_id: Arc::clone(&self.cluster_id), node_id: id };
-                    let peer = peer(&self.environment, address).expecting(expected);
-                    task.spawn(watch(peer, session, self.dead.clone()));
+                    task.spawn(watch(self.probe(id, endpoint), session, self.dead.clone()));
                     // Dropping the set ends the task.
                     (session, task)
                 });
@@ -88,16 +98,53 @@ impl BrokerWatch {
     }
 
     /// The unfenced brokers of other nodes, and where they are reached.
-    fn others(&self, state: &CommittedState) -> BTreeMap<i32, (BrokerSession, Address)> {
+    fn others<'a>(
+        &self,
+        state: &'a CommittedState,
+    ) -> BTreeMap<i32, (BrokerSession, &'a BrokerEndpoint)> {
         let brokers = state.image().cluster().alive_brokers();
         let others = brokers.filter(|broker| broker.id != self.node_id);
-        others.filter_map(|it| Some((it.id, (session_of(it), self.address_of(it)?)))).collect()
+        others.filter_map(|it| Some((it.id, (session_of(it), self.endpoint_of(it)?)))).collect()
     }
 
-    fn address_of(&self, broker: &BrokerRegistration) -> Option<Address> {
-        let mut endpoints = broker.endpoints.iter();
-        let endpoint = endpoints.find(|endpoint| endpoint.name == self.listener)?;
-        Some(Address::new(endpoint.host.as_str(), endpoint.port))
+    /// A dedicated controller need not know the name of the listener if the broker has only one.
+    fn endpoint_of<'a>(&self, broker: &'a BrokerRegistration) -> Option<&'a BrokerEndpoint> {
+        match &broker.endpoints[..] {
+            [only] => Some(only),
+            several => several.iter().find(|endpoint| endpoint.name == self.listener),
+        }
+    }
+
+    fn probe(&self, node_id: i32, endpoint: &BrokerEndpoint) -> Probe {
+        let address = Address::new(endpoint.host.as_str(), endpoint.port);
+        if endpoint.security_protocol != SecurityProtocol::Plaintext.id() {
+            return Probe::Tcp(Arc::clone(&self.environment.transport), address);
+        }
+        let expected = ExpectedNode { cluster_id: Arc::clone(&self.cluster_id), node_id };
+        Probe::Plaintext(Box::new(peer(&self.environment, address).expecting(expected)))
+    }
+}
+
+impl Probe {
+    /// Connects, and returns a future that completes when the connection has ended.
+    async fn connect(&self) -> Result<BoxFuture<'static, ()>, ErrorKind> {
+        match self {
+            Self::Plaintext(peer) => match peer.watch_connection().await {
+                Ok(closed) => Ok(Box::pin(closed)),
+                Err(PeerError::Request(RequestError::Connect { source, .. })) => Err(source.kind()),
+                Err(_) => Err(ErrorKind::Other),
+            },
+            Self::Tcp(transport, address) => {
+                let connected = timeout(TIMEOUT, transport.connect(address)).await;
+                let connected = connected.map_err(|_| ErrorKind::TimedOut)?;
+                let mut connection = connected.map_err(|error| error.kind())?;
+                Ok(Box::pin(async move {
+                    // Reconnect before the broker logs a handshake timeout.
+                    let _ = timeout(HANDSHAKE_TIMEOUT / 2, connection.reader.read_u8()).await;
+                    drop(connection);
+                }))
+            }
+        }
     }
 }
 
@@ -106,13 +153,13 @@ fn session_of(broker: &BrokerRegistration) -> BrokerSession {
 }
 
 /// Watches one incarnation of a broker, dead or not.
-async fn watch(peer: Peer, session: BrokerSession, dead: watch::Sender<DeadBrokers>) {
+async fn watch(probe: Probe, session: BrokerSession, dead: watch::Sender<DeadBrokers>) {
     let BrokerSession { broker_id, broker_epoch } = session;
     let mut was_reached = false;
     // A broker starts to listen just after it is unfenced.
     let mut pause = PAUSE_MIN;
     loop {
-        match peer.watch_connection().await {
+        match probe.connect().await {
             Ok(closed) => {
                 dead.send_if_modified(|dead| dead.remove(&broker_id).is_some());
                 let (opened, is_first) = (Instant::now(), !replace(&mut was_reached, true));
@@ -123,7 +170,7 @@ async fn watch(peer: Peer, session: BrokerSession, dead: watch::Sender<DeadBroke
                     continue;
                 }
             }
-            Err(error) if was_reached && is_refused(&error) => {
+            Err(ErrorKind::ConnectionRefused) if was_reached => {
                 dead.send_if_modified(|dead| {
                     dead.insert(broker_id, broker_epoch) != Some(broker_epoch)
                 });
@@ -144,15 +191,7 @@ fn peer(environment: &Environment, address: Address) -> Peer {
         connect_timeout: TIMEOUT,
     };
     let options = PeerOptions { connection, pause_min: Duration::ZERO, pause_max: Duration::ZERO };
-    Peer::new(Arc::clone(&environment.transport), &environment.timers, address, options)
-}
-
-fn is_refused(error: &PeerError) -> bool {
-    matches!(
-        error,
-        PeerError::Request(RequestError::Connect { source, .. })
-            if source.kind() == ErrorKind::ConnectionRefused
-    )
+    Peer::new(environment.plaintext_connector(), address, options)
 }
 
 #[cfg(test)]
@@ -161,12 +200,15 @@ mod tests {
     use crate::testing::environment::{NOON_MS, StoppedClock, environment};
     use net::transport::Acceptor;
     use storage::disk::simulated::SimulatedDisk;
-    use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
-    use tokio::time::timeout;
+    use tokio::io::AsyncWriteExt as _;
 
     const SESSION: BrokerSession = BrokerSession { broker_id: 2, broker_epoch: 10 };
     /// The correlation id in a request, after its length, key and version.
     const CORRELATION: std::ops::Range<usize> = 8..12;
+
+    fn plaintext(environment: &Environment, address: Address) -> Probe {
+        Probe::Plaintext(Box::new(peer(environment, address)))
+    }
 
     /// Takes a connection, and responds to its ApiVersions request without any API.
     async fn accept(acceptor: &dyn Acceptor) -> net::transport::Connection {
@@ -186,7 +228,7 @@ mod tests {
         let acceptor = environment.transport.listen(&Address::new("127.0.0.1", 0)).await.unwrap();
         let address = acceptor.local_address().into();
         let (dead, mut told) = watch::channel(DeadBrokers::new());
-        tokio::spawn(watch(peer(&environment, address), SESSION, dead));
+        tokio::spawn(watch(plaintext(&environment, address), SESSION, dead));
         let lasting = accept(acceptor.as_ref()).await;
         sleep(2 * PAUSE_MAX).await;
         let died = Instant::now();
@@ -203,11 +245,27 @@ mod tests {
         let environment = environment(&Arc::new(SimulatedDisk::new(1)), StoppedClock(NOON_MS));
         let binding = environment.transport.bind(&Address::new("127.0.0.1", 0)).await.unwrap();
         let (dead, told) = watch::channel(DeadBrokers::new());
-        tokio::spawn(watch(peer(&environment, binding.local_address().into()), SESSION, dead));
+        tokio::spawn(watch(plaintext(&environment, binding.local_address().into()), SESSION, dead));
         sleep(4 * PAUSE_MIN).await;
         assert!(told.borrow().is_empty());
         let acceptor = binding.listen().unwrap();
         timeout(PAUSE_MAX / 10, accept(acceptor.as_ref())).await.expect("it is tried again");
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn a_secured_broker_is_watched_without_sending_anything() {
+        let environment = environment(&Arc::new(SimulatedDisk::new(1)), StoppedClock(NOON_MS));
+        let acceptor = environment.transport.listen(&Address::new("127.0.0.1", 0)).await.unwrap();
+        let probe = Probe::Tcp(Arc::clone(&environment.transport), acceptor.local_address().into());
+        let (dead, mut told) = watch::channel(DeadBrokers::new());
+        tokio::spawn(watch(probe, SESSION, dead));
+        let (mut first, opened) = (acceptor.accept().await.unwrap(), Instant::now());
+        assert_eq!(first.reader.read(&mut [0]).await.unwrap(), 0);
+        assert!(opened.elapsed() < HANDSHAKE_TIMEOUT);
+        let second = acceptor.accept().await.unwrap();
+        assert!(told.borrow().is_empty());
+        drop((second, acceptor));
+        told.wait_for(|dead| !dead.is_empty()).await.unwrap();
     }
 
     #[tokio::test(start_paused = true)]
@@ -217,7 +275,7 @@ mod tests {
         let acceptor = transport.listen(&Address::new("127.0.0.1", 0)).await.unwrap();
         let address: Address = acceptor.local_address().into();
         let (dead, mut told) = watch::channel(DeadBrokers::new());
-        tokio::spawn(watch(peer(&environment, address.clone()), SESSION, dead));
+        tokio::spawn(watch(plaintext(&environment, address.clone()), SESSION, dead));
         drop(accept(acceptor.as_ref()).await);
         drop(acceptor);
         told.wait_for(|dead| !dead.is_empty()).await.unwrap();

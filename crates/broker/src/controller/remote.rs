@@ -13,7 +13,7 @@
 
 use super::channel::ControllerResponse;
 use super::commits::Answered;
-use crate::environment::Environment;
+use net::connector::Connector;
 use net::peer::{CurrentPeer, ExpectedNode, Peer, PeerError, PeerOptions};
 use net::request_connection::{RequestConnectionOptions, ResponseBytes};
 use protocol::api_key::Request;
@@ -84,7 +84,7 @@ impl RemoteController {
     /// The controller that leads this quorum.
     pub(crate) fn new(
         quorum: Arc<Quorum>,
-        environment: &Environment,
+        connector: &Connector,
         cluster_id: Arc<str>,
         node_id: i32,
     ) -> Self {
@@ -95,10 +95,7 @@ impl RemoteController {
             connect_timeout: CONNECT_TIMEOUT,
         };
         let options = PeerOptions { connection, pause_min: PAUSE_MIN, pause_max: PAUSE_MAX };
-        let peer = |_| {
-            let transport = Arc::clone(&environment.transport);
-            CurrentPeer::new(transport, &environment.timers, options.clone())
-        };
+        let peer = |_| CurrentPeer::new(connector.clone(), options.clone());
         Self { quorum, cluster_id, peers: std::array::from_fn(peer) }
     }
 
@@ -212,8 +209,9 @@ pub(crate) fn describe_quorum_request() -> DescribeQuorumRequest<'static> {
 const fn code_of(error: &PeerError) -> ErrorCode {
     match error {
         PeerError::Unsupported { .. } => ErrorCode::UNSUPPORTED_VERSION,
-        PeerError::Request(_) | PeerError::Versions { .. } | PeerError::WrongNode { .. } => {
-            ErrorCode::NOT_CONTROLLER
-        }
+        PeerError::Request(_)
+        | PeerError::Versions { .. }
+        | PeerError::WrongNode { .. }
+        | PeerError::Authentication { .. } => ErrorCode::NOT_CONTROLLER,
     }
 }

@@ -5,6 +5,7 @@ use super::connection_limits::UnknownHost;
 use super::directories::DirectoriesError;
 use crate::fatal::FatalError;
 use crate::lifecycle::LifeIsOver;
+use crate::listener_security::SecurityError;
 use crate::metadata_records::MetadataLogError;
 use net::transport::Address;
 use quorum::OpenError;
@@ -29,6 +30,9 @@ pub enum StartError {
     /// A host with a limit of connections cannot be found.
     #[error("{0}")]
     Limits(#[from] UnknownHost),
+    /// The key store or the trust store of a listener cannot be used.
+    #[error("{0}")]
+    Security(SecurityError),
     /// The log directories are not this node's to use.
     #[error(transparent)]
     Directories(#[from] DirectoriesError),

@@ -11,18 +11,19 @@ use crate::environment::Environment;
 use config::{AdvertisedListener, BrokerConfig, Listener};
 use net::frame_budget::FrameBudget;
 use net::request_context::ListenerName;
-use net::server::{Server, ServerConfig, ServerParts, Service, TimeoutConfig};
+use net::server::{ListenerSecurity, Server, ServerConfig, ServerParts, Service, TimeoutConfig};
 use net::timers::Timers;
 use net::transport::{Address, Binding, Transport};
+use security::SecurityProtocol;
+use std::collections::BTreeMap;
 use std::net::SocketAddr;
 use std::sync::Arc;
 use std::sync::atomic::AtomicU64;
 use std::time::Duration;
 use tokio::runtime::Handle;
+use tokio::sync::watch;
 use tracing::warn;
 
-/// The security protocol PLAINTEXT, as registrations number it.
-const PLAINTEXT: i16 = 0;
 /// The part of the memory for requests that is reserved for controllers and brokers: one in so
 /// many.
 const RESERVE_SHARE: usize = 4;
@@ -97,6 +98,7 @@ pub(super) async fn open(
 pub(super) async fn advertised(
     transport: &dyn Transport,
     listeners: &[Listener],
+    protocols: &BTreeMap<String, SecurityProtocol>,
     open: &[OpenListener],
 ) -> Vec<AdvertisedListener> {
     let mut advertised = Vec::new();
@@ -118,7 +120,7 @@ pub(super) async fn advertised(
             name: name.clone(),
             host,
             port: if listener.port == 0 { bound } else { listener.port },
-            security_protocol: PLAINTEXT,
+            security_protocol: protocols[name].id(),
         });
     }
     advertised
@@ -177,6 +179,7 @@ impl ListenerParts {
     pub(super) fn serve(
         &self,
         open: OpenListener,
+        security: watch::Receiver<ListenerSecurity>,
         service: Arc<dyn Service>,
         observer: Arc<dyn net::server::Observer>,
     ) -> Result<Server, StartError> {
@@ -186,6 +189,7 @@ impl ListenerParts {
         };
         let parts = ServerParts {
             config: self.server_config(&open.name),
+            security,
             service,
             observer,
             budget: budget.clone(),

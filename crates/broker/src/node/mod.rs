@@ -134,7 +134,8 @@ impl Node {
         let now = self.context.environment.clock.now();
         let missing_vote = self.metadata_log.quorum().missing_vote(now).filter(|_| !joins);
         let removal = self.removal.iter().map(ToString::to_string);
-        removal.chain(missing_vote.map(|reason| reason.to_string())).collect()
+        let missing_vote = missing_vote.map(|reason| reason.to_string());
+        removal.chain(missing_vote).chain(self.context.security.warnings()).collect()
     }
 
     /// Waits until it cannot go on; it is to be stopped then.

@@ -10,6 +10,7 @@ use crate::client_telemetry::ClientTelemetry;
 use crate::coordinators::groups::Groups;
 use crate::coordinators::transactions::Transactions;
 use crate::effective_config::EffectiveConfig;
+use crate::listener_security::NodeSecurity;
 use crate::metadata_cache::MetadataCache;
 use crate::metadata_follower::MetadataPublisher;
 use crate::partitions::Partitions;
@@ -29,6 +30,7 @@ pub(super) struct NodePublisher {
     pub(super) client_telemetry: Arc<ClientTelemetry>,
     pub(super) quotas: Arc<ClientQuotas>,
     pub(super) limits: Arc<NodeLimits>,
+    pub(super) security: Arc<NodeSecurity>,
     pub(super) controller_metrics: Arc<ControllerMetrics>,
 }
 
@@ -65,6 +67,9 @@ impl MetadataPublisher for NodePublisher {
                 for warning in self.client_telemetry.apply(image.configs()) {
                     warn!("apply metadata: {warning}");
                 }
+            }
+            if delta.configs.iter().any(|resource| resource.kind == ResourceKind::BROKER) {
+                self.security.reload().await;
             }
             self.limits.change(&self.config.current().config().network).await;
         })

@@ -3,17 +3,16 @@
 //! Not the job of this module: reading and checking the keys.
 
 use crate::controller::ControllerSettings;
-use crate::environment::Environment;
 use crate::lifecycle::LifecycleSettings;
 use crate::partitions::{PartitionSettings, UpkeepSettings};
 use config::{AdvertisedListener, BrokerConfig};
 use metadata::controller::SessionRules;
+use net::connector::Connector;
 use net::transport::Address;
 use protocol::Uuid;
 use quorum::{MetadataLogConfig, ObserverOptions, QuorumOptions, VoterOptions};
 use raft::{Endpoint, KraftVersionRange, ReplicaKey, SnapshotRetention, Timeouts, Voter, VoterSet};
 use std::num::NonZeroUsize;
-use std::sync::Arc;
 use std::time::Duration;
 use storage::directories::{ClaimedDirectories, DirectorySettings, LogDirectory};
 
@@ -65,18 +64,19 @@ pub(super) fn quorum_options(
 pub(super) fn voter(
     config: &BrokerConfig,
     cluster_id: &str,
-    environment: &Environment,
+    connector: Connector,
+    seed: u64,
 ) -> VoterOptions {
     let quorum = &config.quorum;
     VoterOptions {
-        others: observer(config, cluster_id, environment),
+        others: observer(config, cluster_id, connector),
         joins: quorum.joins,
         timeouts: Timeouts {
             election_ms: quorum.election_timeout_ms,
             fetch_ms: quorum.fetch_timeout_ms,
             election_backoff_max_ms: quorum.election_pause_max_ms,
         },
-        seed: environment.random.number(),
+        seed,
     }
 }
 
@@ -84,14 +84,13 @@ pub(super) fn voter(
 pub(super) fn observer(
     config: &BrokerConfig,
     cluster_id: &str,
-    environment: &Environment,
+    connector: Connector,
 ) -> ObserverOptions {
     let quorum = &config.quorum;
     let voters = quorum.voters.iter().map(|voter| &voter.address);
     let bootstrap = quorum.bootstrap_servers.iter().chain(voters);
     ObserverOptions {
-        transport: Arc::clone(&environment.transport),
-        timers: environment.timers.clone(),
+        connector,
         cluster_id: cluster_id.to_owned(),
         listener: config.listeners.controller_names.first().cloned().unwrap_or_default(),
         bootstrap: bootstrap.map(|it| Address::new(it.host.clone(), it.port)).collect(),

@@ -20,6 +20,7 @@ use crate::effective_config::EffectiveConfig;
 use crate::environment::Environment;
 use crate::fatal::{Fatal, FatalErrors};
 use crate::lifecycle::BrokerLifecycle;
+use crate::listener_security::NodeSecurity;
 use crate::metadata_cache::MetadataCache;
 use crate::metadata_follower::{FollowerParts, MetadataFollower, MetadataPublisher};
 use crate::metadata_log::MetadataLog;
@@ -32,6 +33,7 @@ use crate::telemetry::gauges::{
 use crate::telemetry::{BrokerState, Telemetry};
 use config::{AdvertisedListener, BrokerConfig};
 use metadata::image::{ConfigResource, MetadataImage};
+use net::connector::Connector;
 use net::server::{Server, Service};
 use net::transport::Address;
 use protocol::Uuid;
@@ -57,6 +59,7 @@ pub(super) struct Starting {
     pub(super) telemetry: Arc<Telemetry>,
     pub(super) effective: Arc<EffectiveConfig>,
     pub(super) limits: Arc<NodeLimits>,
+    pub(super) security: Arc<NodeSecurity>,
     /// The random id of this process, by which its broker and its controller register.
     pub(super) incarnation_id: Uuid,
     pub(super) broker_epoch: Arc<AtomicI64>,
@@ -218,13 +221,16 @@ impl Starting {
             ClientTelemetry::new(config.client_telemetry, environment.clock.clone());
         let effective = Arc::new(EffectiveConfig::new(BrokerConfig::clone(&config)));
         let limits = NodeLimits::new(&config.network, environment.clone(), quotas.clone()).await?;
+        let metadata = Arc::new(MetadataCache::of_cluster(cluster_id));
+        let security = NodeSecurity::new(&environment, &effective, &metadata).load().await;
         Ok(Self {
             limits: Arc::new(limits),
+            security: security.map_err(StartError::Security)?,
             incarnation_id: environment.random.uuid(),
             environment,
             config,
             cluster_id: cluster_id.to_owned(),
-            metadata: Arc::new(MetadataCache::of_cluster(cluster_id)),
+            metadata,
             telemetry: Arc::default(),
             effective,
             quotas,
@@ -324,9 +330,11 @@ impl Starting {
     ) -> (Vec<AdvertisedListener>, Vec<AdvertisedListener>) {
         let transport = self.environment.transport.as_ref();
         let listeners = &self.config.listeners;
+        let protocols = &listeners.protocols;
         (
-            listeners::advertised(transport, &listeners.advertised, open).await,
-            listeners::advertised(transport, &listeners.controller_advertised, open).await,
+            listeners::advertised(transport, &listeners.advertised, protocols, open).await,
+            listeners::advertised(transport, &listeners.controller_advertised, protocols, open)
+                .await,
         )
     }
 
@@ -344,8 +352,9 @@ impl Starting {
         directory: &LogDirectory,
         listeners: &[AdvertisedListener],
     ) -> QuorumOptions {
-        let observer = (!self.config.node.roles.controller)
-            .then(|| settings::observer(&self.config, &self.cluster_id, &self.environment));
+        let observer = (!self.config.node.roles.controller).then(|| {
+            settings::observer(&self.config, &self.cluster_id, self.controller_connector())
+        });
         settings::quorum_options(&self.config, directory, listeners, observer)
     }
 
@@ -363,7 +372,9 @@ impl Starting {
             && is_metadata_log_lost(disk.as_ref(), &node.log_dirs, &node.metadata_log_dir).await;
         let opened = match node.roles.controller {
             true => {
-                let voter = settings::voter(&self.config, &self.cluster_id, &self.environment);
+                let (connector, seed) =
+                    (self.controller_connector(), self.environment.random.number());
+                let voter = settings::voter(&self.config, &self.cluster_id, connector, seed);
                 Quorum::open_voter(disk, health, options, voter, now).await?
             }
             false => Quorum::open(disk, health, options, now).await?,
@@ -418,7 +429,12 @@ impl Starting {
 
     fn remote_controller(&self, quorum: &Arc<Quorum>) -> RemoteController {
         let (cluster_id, node_id) = (self.cluster_id.as_str().into(), self.config.node.id.0);
-        RemoteController::new(Arc::clone(quorum), &self.environment, cluster_id, node_id)
+        RemoteController::new(Arc::clone(quorum), &self.controller_connector(), cluster_id, node_id)
+    }
+
+    fn controller_connector(&self) -> Connector {
+        let listener = self.config.listeners.controller_names.first();
+        self.security.connector(listener.map_or("", String::as_str))
     }
 
     fn context(&self, controller: Option<&LocalController>, quorum: &Arc<Quorum>) -> NodeContext {
@@ -438,6 +454,7 @@ impl Starting {
             controller,
             served_versions: self.config.network.served_versions,
             client_telemetry: Arc::clone(&self.client_telemetry),
+            security: Arc::clone(&self.security),
             authorizer: Arc::new(AllowAll),
             quotas: self.quotas.clone(),
         }
@@ -464,7 +481,8 @@ impl Starting {
     ) -> Result<Vec<Server>, StartError> {
         let serve = |open: OpenListener| {
             let observer = self.telemetry.observer(open.name());
-            parts.serve(open, Arc::clone(&service), observer)
+            let security = self.security.of_listener(open.name().as_str());
+            parts.serve(open, security, Arc::clone(&service), observer)
         };
         open.into_iter().map(serve).collect()
     }
@@ -480,6 +498,7 @@ impl Starting {
             quotas: Arc::clone(&self.quotas),
             client_telemetry: Arc::clone(&self.client_telemetry),
             limits: Arc::clone(&self.limits),
+            security: Arc::clone(&self.security),
             controller_metrics: Arc::clone(self.telemetry.controller()),
         });
         MetadataFollower::start(FollowerParts {
@@ -514,6 +533,7 @@ impl Starting {
         };
         let (telemetry, clock) = (&self.telemetry, &self.environment.clock);
         telemetry.add_source(self.quotas.clone());
+        telemetry.add_source(self.security.clone());
         telemetry.add_source(self.client_telemetry.clone());
         telemetry.add_source(Arc::new(QuorumGauges::new(
             Arc::clone(metadata_log.quorum()),

@@ -34,6 +34,7 @@ use crate::telemetry::gauges::ReplicaGauges;
 use config::AdvertisedListener;
 use metadata::image::{BrokerRegistration, MetadataImage};
 use net::byte_budget::ByteBudget;
+use net::connector::Connector;
 use net::transport::Address;
 use protocol::topic::TopicPartition;
 use protocol::{ErrorCode, Uuid};
@@ -83,8 +84,12 @@ impl Starting {
         let logs = self.load(claimed, first.image()).await?;
         let partitions = self.start_partitions(logs);
         let groups = Arc::new(Groups::new((&*self.config).into(), self.environment.clone()));
-        let transactions =
-            Transactions::new((&*self.config).into(), &self.environment, &self.metadata);
+        let transactions = Transactions::new(
+            (&*self.config).into(),
+            &self.environment,
+            &self.broker_connector(),
+            &self.metadata,
+        );
         let transactions = Arc::new(transactions);
         let quotas = ReplicationQuotas::new(
             self.config.node.id,
@@ -247,6 +252,7 @@ impl Starting {
             transaction_membership: TransactionMembership::new(
                 &self.config,
                 &self.environment,
+                &self.broker_connector(),
                 &self.metadata,
             ),
             marker_writes: MarkerWrites::default(),
@@ -287,6 +293,10 @@ impl Starting {
         telemetry.add_source(Arc::new(CompactionGauges::new(Arc::clone(partitions), clock)));
     }
 
+    fn broker_connector(&self) -> Connector {
+        self.security.connector(&self.config.listeners.inter_broker_name)
+    }
+
     fn start_upkeep(&self, partitions: &Arc<Partitions>) -> Upkeep {
         let report = |partition: &TopicPartition, error: &(dyn Error + 'static)| {
             let causes = successors(error.source(), |&error| error.source());
@@ -304,6 +314,7 @@ impl Starting {
     ) -> Replication {
         Replication::start(ReplicationParts {
             environment: self.environment.clone(),
+            connector: self.broker_connector(),
             config: Arc::clone(&self.config),
             metadata: Arc::clone(&self.metadata),
             partitions: Arc::clone(partitions),

@@ -17,6 +17,7 @@ mod moves;
 mod registration;
 mod replicated;
 mod restore;
+mod secured;
 mod slow_directory;
 mod transactions;
 

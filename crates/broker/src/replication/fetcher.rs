@@ -27,6 +27,7 @@ use crate::partitions::{FollowerStep, LocalPartition, Mailbox};
 use crate::quotas::ReplicationQuotas;
 use catching_up::CatchingUp;
 use config::FetchingConfig;
+use net::connector::Connector;
 use net::peer::{CurrentPeer, Peer, PeerError, PeerOptions};
 use net::request_connection::{RequestConnectionOptions, RequestError, ResponseBytes};
 use protocol::ErrorCode;
@@ -59,6 +60,7 @@ const KNOWN_WITHIN: Duration = Duration::from_secs(10);
 #[derive(Debug)]
 pub(super) struct FetcherParts {
     pub(super) environment: Environment,
+    pub(super) connector: Connector,
     pub(super) metadata: Arc<MetadataCache>,
     pub(super) settings: FetchingConfig,
     pub(super) quotas: Arc<ReplicationQuotas>,
@@ -175,11 +177,9 @@ impl Fetcher {
         };
         let pause = Duration::ZERO;
         let options = PeerOptions { connection, pause_min: pause, pause_max: pause };
-        let environment = &parts.environment;
-        let transport = Arc::clone(&environment.transport);
         Self {
             progress: parts.progress_of(id),
-            peer: CurrentPeer::new(transport, &environment.timers, options),
+            peer: CurrentPeer::new(parts.connector.clone(), options),
             id,
             parts,
             given,

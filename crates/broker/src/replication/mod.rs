@@ -31,6 +31,7 @@ use fetcher::{Fetcher, FetcherId, FetcherParts, Given};
 use gauges::FetcherGauges;
 use isr_reports::IsrReports;
 use lanes::Lanes;
+use net::connector::Connector;
 use std::collections::BTreeMap;
 use std::fmt;
 use std::sync::atomic::{AtomicI64, AtomicUsize, Ordering};
@@ -42,6 +43,8 @@ use tokio::task::JoinSet;
 
 pub(crate) struct ReplicationParts {
     pub environment: Environment,
+    /// Reaches the inter-broker listener.
+    pub connector: Connector,
     pub config: Arc<BrokerConfig>,
     pub metadata: Arc<MetadataCache>,
     pub partitions: Arc<Partitions>,
@@ -77,6 +80,7 @@ impl Replication {
         let settings = config.replication.fetching.clone();
         let fetchers = Arc::new(FetcherParts {
             environment: parts.environment,
+            connector: parts.connector,
             metadata: Arc::clone(&parts.metadata),
             fetcher_count: AtomicUsize::new(settings.fetcher_count),
             settings,

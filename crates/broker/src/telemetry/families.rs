@@ -92,6 +92,22 @@ families! {
         "Bytes of responses, including their size prefixes.";
     CLOSES_BY_REASON, Counter, "klamm_network_connections_closed_total",
         "Connections closed, by reason.";
+    AUTHENTICATIONS, Counter, "kafka_server_socket_server_metrics_successful_authentication_total",
+        "Connections that completed their TLS handshake and SASL login.";
+    REAUTHENTICATIONS, Counter,
+        "kafka_server_socket_server_metrics_successful_reauthentication_total",
+        "SASL sessions that were renewed.";
+    FAILED_AUTHENTICATIONS, Counter,
+        "kafka_server_socket_server_metrics_failed_authentication_total",
+        "Connections whose TLS handshake or SASL login failed.";
+    FAILED_REAUTHENTICATIONS, Counter,
+        "kafka_server_socket_server_metrics_failed_reauthentication_total",
+        "Connections that failed to renew their SASL session.";
+    EXPIRED_CONNECTIONS, Gauge,
+        "kafka_server_socket_server_metrics_expired_connections_killed_count",
+        "Connections closed because their SASL session had expired.";
+    CERTIFICATE_EXPIRY, Gauge, "klamm_tls_certificate_expiry_time_seconds",
+        "Expiry of the listener's certificate and of each issuer, in seconds since the Unix epoch.";
     CONNECTIONS_REFUSED, Counter, "klamm_network_connections_refused_total",
         "Connections rejected by max.connections.per.ip or by the quota of their IP address.";
     ACCEPT_FAILURES, Counter, "klamm_network_accept_failures_total",

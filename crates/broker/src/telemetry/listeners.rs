@@ -6,6 +6,7 @@ use super::sharded::Sharded;
 use net::framing::FrameError;
 use net::request_context::ListenerName;
 use net::server::{CloseReason, RequestSizes};
+use security::sasl::SaslError;
 use std::sync::atomic::{AtomicU64, Ordering};
 
 /// The size in front of each request, which its own size leaves out.
@@ -16,6 +17,8 @@ pub(super) struct ListenerMetrics {
     opened: AtomicU64,
     /// In the order of [`CloseKind::ALL`].
     closed: [AtomicU64; CloseKind::ALL.len()],
+    authenticated: AtomicU64,
+    reauthenticated: AtomicU64,
     refused: AtomicU64,
     accept_failures: AtomicU64,
     bytes: Sharded<Bytes>,
@@ -39,6 +42,10 @@ pub(super) enum CloseKind {
     StalledWrite,
     Handler,
     Drained,
+    AuthenticationFailed,
+    ReauthenticationFailed,
+    SessionExpired,
+    UnfinishedHandshake,
 }
 
 impl ListenerMetrics {
@@ -49,6 +56,11 @@ impl ListenerMetrics {
     pub(super) fn count_closed(&self, kind: CloseKind) {
         // Released, so that a reader also sees that the connection was opened.
         self.closed[kind as usize].fetch_add(1, Ordering::Release);
+    }
+
+    pub(super) fn count_authenticated(&self, is_renewal: bool) {
+        let count = if is_renewal { &self.reauthenticated } else { &self.authenticated };
+        count.fetch_add(1, Ordering::Relaxed);
     }
 
     pub(super) fn count_refused(&self) {
@@ -78,12 +90,18 @@ impl ListenerMetrics {
         }
         let opened_count = self.opened.load(Ordering::Relaxed);
         let bytes = &self.bytes;
+        let closed = |kind: CloseKind| self.closed[kind as usize].load(Ordering::Relaxed);
         for (family, value) in [
             (&families::CONNECTION_COUNT, opened_count - closed_count),
             (&families::CONNECTION_CREATIONS, opened_count),
             (&families::CONNECTION_CLOSES, closed_count),
             (&families::INCOMING_BYTES, bytes.sum(|bytes| &bytes.incoming)),
             (&families::OUTGOING_BYTES, bytes.sum(|bytes| &bytes.outgoing)),
+            (&families::AUTHENTICATIONS, self.authenticated.load(Ordering::Relaxed)),
+            (&families::REAUTHENTICATIONS, self.reauthenticated.load(Ordering::Relaxed)),
+            (&families::FAILED_AUTHENTICATIONS, closed(CloseKind::AuthenticationFailed)),
+            (&families::FAILED_REAUTHENTICATIONS, closed(CloseKind::ReauthenticationFailed)),
+            (&families::EXPIRED_CONNECTIONS, closed(CloseKind::SessionExpired)),
             (&families::CONNECTIONS_REFUSED, self.refused.load(Ordering::Relaxed)),
             (&families::ACCEPT_FAILURES, self.accept_failures.load(Ordering::Relaxed)),
         ] {
@@ -93,7 +111,7 @@ impl ListenerMetrics {
 }
 
 impl CloseKind {
-    const ALL: [Self; 9] = [
+    const ALL: [Self; 13] = [
         Self::PeerClosed,
         Self::ConnectionFailed,
         Self::Malformed,
@@ -103,6 +121,10 @@ impl CloseKind {
         Self::StalledWrite,
         Self::Handler,
         Self::Drained,
+        Self::AuthenticationFailed,
+        Self::ReauthenticationFailed,
+        Self::SessionExpired,
+        Self::UnfinishedHandshake,
     ];
 
     const fn name(self) -> &'static str {
@@ -116,6 +138,10 @@ impl CloseKind {
             Self::StalledWrite => "stalled_write",
             Self::Handler => "handler",
             Self::Drained => "drained",
+            Self::AuthenticationFailed => "authentication_failed",
+            Self::ReauthenticationFailed => "reauthentication_failed",
+            Self::SessionExpired => "session_expired",
+            Self::UnfinishedHandshake => "unfinished_handshake",
         }
     }
 }
@@ -127,7 +153,10 @@ impl From<&CloseReason> for CloseKind {
             CloseReason::Frame(FrameError::Cut { .. } | FrameError::Io(_))
             | CloseReason::Write(_) => Self::ConnectionFailed,
             CloseReason::Frame(
-                FrameError::NegativeSize(_) | FrameError::Empty | FrameError::TooLarge { .. },
+                FrameError::NegativeSize(_)
+                | FrameError::Empty
+                | FrameError::TooLarge { .. }
+                | FrameError::Tls,
             )
             | CloseReason::Header(_) => Self::Malformed,
             CloseReason::Silent => Self::Silent,
@@ -136,6 +165,14 @@ impl From<&CloseReason> for CloseKind {
             CloseReason::StalledWrite => Self::StalledWrite,
             CloseReason::Handler(_) => Self::Handler,
             CloseReason::Drained => Self::Drained,
+            // A health check connects and closes.
+            CloseReason::Tls(error) if error.is_network_error() => Self::ConnectionFailed,
+            CloseReason::Sasl { error: SaslError::SessionExpired, .. } => Self::SessionExpired,
+            CloseReason::Sasl { is_renewal: true, .. } => Self::ReauthenticationFailed,
+            CloseReason::Tls(_) | CloseReason::Sasl { .. } => Self::AuthenticationFailed,
+            CloseReason::HandshakeTimeout | CloseReason::TooManyHandshakes => {
+                Self::UnfinishedHandshake
+            }
         }
     }
 }

@@ -17,7 +17,7 @@
 mod broker_state;
 mod controller;
 pub(crate) mod endpoint;
-mod exposition;
+pub(crate) mod exposition;
 pub(crate) mod families;
 pub(crate) mod gauges;
 mod histogram;

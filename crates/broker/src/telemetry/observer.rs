@@ -31,6 +31,12 @@ impl Observer for ListenerObserver {
         debug!(connection = %id, %listener, %peer, "open connection");
     }
 
+    fn connection_authenticated(&self, connection: &ConnectionContext, is_renewal: bool) {
+        self.listener.count_authenticated(is_renewal);
+        let ConnectionContext { id, listener, peer, principal, .. } = connection;
+        debug!(connection = %id, %listener, %peer, user = ?principal.name(), "authenticated");
+    }
+
     fn connection_closed(&self, connection: &ConnectionContext, reason: &CloseReason) {
         let kind = CloseKind::from(reason);
         self.listener.count_closed(kind);
@@ -40,6 +46,10 @@ impl Observer for ListenerObserver {
             | CloseKind::Silent
             | CloseKind::SlowFrame
             | CloseKind::StalledWrite
+            | CloseKind::AuthenticationFailed
+            | CloseKind::ReauthenticationFailed
+            | CloseKind::SessionExpired
+            | CloseKind::UnfinishedHandshake
             | CloseKind::Handler => {
                 info!(connection = %id, %listener, %peer, "close connection: {reason}");
             }

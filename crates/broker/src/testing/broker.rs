@@ -11,6 +11,7 @@ use crate::coordinators::transactions::Transactions;
 use crate::effective_config::EffectiveConfig;
 use crate::environment::Environment;
 use crate::fetch_sessions::FetchSessions;
+use crate::listener_security::NodeSecurity;
 use crate::metadata_cache::MetadataCache;
 use crate::node_context::{Identity, NodeContext};
 use crate::partitions::Partitions;
@@ -51,7 +52,9 @@ pub(crate) fn broker(parts: BrokerParts) -> Broker {
     let (config, environment) = (parts.config, parts.environment);
     let clock = environment.clock.clone();
     let windows = config.quotas.replication;
-    let membership = TransactionMembership::new(&config, &environment, &parts.metadata);
+    let connector = environment.plaintext_connector();
+    let effective = Arc::new(EffectiveConfig::new(config.clone()));
+    let membership = TransactionMembership::new(&config, &environment, &connector, &parts.metadata);
     Broker {
         transaction_membership: membership,
         marker_writes: MarkerWrites::default(),
@@ -71,12 +74,18 @@ pub(crate) fn broker(parts: BrokerParts) -> Broker {
         ),
         partitions: parts.partitions,
         groups: parts.groups,
-        transactions: Arc::new(Transactions::new((&config).into(), &environment, &parts.metadata)),
+        transactions: Arc::new(Transactions::new(
+            (&config).into(),
+            &environment,
+            &connector,
+            &parts.metadata,
+        )),
         node: Arc::new(NodeContext {
             identity: Identity { node_id: NODE, cluster_id: CLUSTER.to_owned() },
             client_telemetry: Arc::new(ClientTelemetry::new(config.client_telemetry, clock)),
             served_versions: ServedVersions::WithLegacy,
-            config: Arc::new(EffectiveConfig::new(config)),
+            security: Arc::new(NodeSecurity::new(&environment, &effective, &parts.metadata)),
+            config: effective,
             authorizer: parts.authorizer,
             quotas: parts.quotas,
             environment,

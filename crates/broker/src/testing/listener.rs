@@ -41,6 +41,7 @@ impl Listener {
         let limits =
             ConnectionLimits::new(Allowance::of(10), 10, BTreeMap::new(), Arc::new(AnyRate));
         let parts = ServerParts {
+            security: net::server::ListenerSecurity::default().fixed(),
             config: ServerConfig {
                 listener: ListenerName::new("PLAINTEXT"),
                 request_bytes_max: 1 << 20,

@@ -213,9 +213,8 @@ fn a_release_and_features_change_what_the_cluster_begins_with() {
     fs::remove_dir_all(directory.path("d1")).unwrap();
     let error = directory.klamm(&format!("{STANDALONE} -f x=1")).failed();
     assert!(error.starts_with("Unsupported feature: x. Supported features are: "), "{error}");
-    let error =
-        directory.klamm(&format!("{STANDALONE} -S SCRAM-SHA-256=[name=a,password=b]")).failed();
-    assert_eq!(error, "add SCRAM credential: not implemented yet\n");
+    let error = directory.klamm(&format!("{STANDALONE} -S SCRAM-SHA-256=[name=a]")).failed();
+    assert_eq!(error, "You must supply one of 'password' or 'saltedpassword' to add-scram\n");
     assert!(!directory.path("d1").exists());
 }
 

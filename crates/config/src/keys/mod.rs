@@ -138,6 +138,12 @@ pub(crate) fn group_synonym(name: &str) -> Option<&'static ConfigKey> {
     broker_keys().find(|key| key.name.strip_prefix("group.") == Some(name))
 }
 
+/// Whether a key configures TLS or SASL. Each listener can have its own value of these.
+pub(crate) fn is_security_key(name: &str) -> bool {
+    ["ssl.", "sasl."].iter().any(|prefix| name.starts_with(prefix))
+        || ["connections.max.reauth.ms", "security.providers"].contains(&name)
+}
+
 /// The plain name of a key of one listener, `listener.name.<listener>.<key>`.
 pub(crate) fn base_name(name: &str) -> &str {
     let rest = name.strip_prefix("listener.name.");

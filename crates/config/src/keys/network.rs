@@ -6,7 +6,7 @@ pub(super) const NETWORK_KEYS: &[ConfigKey] = keys! {
     "advertised.listeners", List, Null, ListNotEmpty, ReadOnly, Used,
         "Addresses that clients and other brokers use to connect to this node. Defaults to \
          listeners.";
-    "connection.failed.authentication.delay.ms", Int, Is("100"), AtLeast(0), ReadOnly, NotYet,
+    "connection.failed.authentication.delay.ms", Int, Is("100"), AtLeast(0), ReadOnly, Used,
         "Delay before a connection is closed after a failed authentication.";
     "connections.max.idle.ms", Long, Is("600000"), Any, ReadOnly, Used,
         "Idle time after which a connection is closed. A negative value disables the timeout.";

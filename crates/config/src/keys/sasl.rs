@@ -3,12 +3,14 @@
 use super::*;
 
 pub(super) const SASL_KEYS: &[ConfigKey] = keys! {
-    "sasl.client.callback.handler.class", Class, Null, Any, ReadOnly, NotYet,
-        "Java class that handles SASL client callbacks.";
-    "sasl.enabled.mechanisms", List, Is("GSSAPI"), PartsNotEmpty, PerBroker, NotYet,
-        "Enabled SASL mechanisms.";
-    "sasl.jaas.config", Password, Null, Any, PerBroker, NotYet,
-        "Login configuration of a SASL mechanism, in JAAS format.";
+    "sasl.client.callback.handler.class", Class, Null, Any, ReadOnly, Used,
+        "Java class that handles SASL client callbacks. A listener with SASL accepts only Kafka's \
+         default.";
+    "sasl.enabled.mechanisms", List, Is("GSSAPI"), PartsNotEmpty, PerBroker, Used,
+        "Enabled SASL mechanisms. PLAIN, SCRAM-SHA-256 and SCRAM-SHA-512 are supported.";
+    "sasl.jaas.config", Password, Null, Any, PerBroker, Used,
+        "Login configuration in JAAS format. It needs the prefix of a listener and a mechanism, \
+         such as listener.name.client.plain.";
     "sasl.kerberos.kinit.cmd", Text, Is("/usr/bin/kinit"), Any, PerBroker, NotYet,
         "Path of kinit.";
     "sasl.kerberos.min.time.before.relogin", Long, Is("60000"), Any, PerBroker, NotYet,
@@ -21,10 +23,11 @@ pub(super) const SASL_KEYS: &[ConfigKey] = keys! {
         "Random jitter added to the renewal time of a Kerberos ticket.";
     "sasl.kerberos.ticket.renew.window.factor", Double, Is("0.8"), Any, PerBroker, NotYet,
         "Fraction of its lifetime after which a Kerberos ticket is renewed.";
-    "sasl.login.callback.handler.class", Class, Null, Any, ReadOnly, NotYet,
-        "Java class that handles SASL login callbacks.";
-    "sasl.login.class", Class, Null, Any, ReadOnly, NotYet,
-        "Java class that performs the SASL login.";
+    "sasl.login.callback.handler.class", Class, Null, Any, ReadOnly, Used,
+        "Java class that handles SASL login callbacks. A listener with SASL rejects any.";
+    "sasl.login.class", Class, Null, Any, ReadOnly, Used,
+        "Java class that performs the SASL login. A listener with SASL accepts only Kafka's \
+         default.";
     "sasl.login.connect.timeout.ms", Int, Null, Any, ReadOnly, NotYet,
         "Timeout for connecting to the identity provider.";
     "sasl.login.read.timeout.ms", Int, Null, Any, ReadOnly, NotYet,
@@ -41,12 +44,13 @@ pub(super) const SASL_KEYS: &[ConfigKey] = keys! {
         "Maximum backoff between login attempts at the identity provider.";
     "sasl.login.retry.backoff.ms", Long, Is("100"), Any, ReadOnly, NotYet,
         "Initial backoff between login attempts at the identity provider.";
-    "sasl.mechanism.controller.protocol", Text, Is("GSSAPI"), Any, ReadOnly, NotYet,
+    "sasl.mechanism.controller.protocol", Text, Is("GSSAPI"), Any, ReadOnly, Used,
         "SASL mechanism for connections to controllers.";
-    "sasl.mechanism.inter.broker.protocol", Text, Is("GSSAPI"), Any, PerBroker, NotYet,
+    "sasl.mechanism.inter.broker.protocol", Text, Is("GSSAPI"), Any, PerBroker, Used,
         "SASL mechanism for connections between brokers.";
-    "sasl.server.callback.handler.class", Class, Null, Any, ReadOnly, NotYet,
-        "Java class that handles SASL server callbacks.";
-    "sasl.server.max.receive.size", Int, Is("524288"), Any, ReadOnly, NotYet,
+    "sasl.server.callback.handler.class", Class, Null, Any, ReadOnly, Used,
+        "Java class that handles SASL server callbacks. A listener with SASL accepts only Kafka's \
+         own for PLAIN and SCRAM.";
+    "sasl.server.max.receive.size", Int, Is("524288"), Any, ReadOnly, Used,
         "Maximum size of a request before authentication is complete.";
 };

@@ -161,12 +161,9 @@ fn no_key_of_the_table_is_also_known_from_elsewhere() {
 }
 
 #[test]
-fn keys_of_secured_listeners_have_no_effect_yet_for_there_are_none() {
-    for key in broker_keys() {
-        let is_secret = key.kind == Kind::Password;
-        if is_secret || key.name.starts_with("ssl.") || key.name.starts_with("sasl.") {
-            assert_eq!(key.support, NotYet, "{}", key.name);
-        }
+fn every_tls_key_is_implemented_or_only_for_java() {
+    for key in broker_keys().filter(|key| key.name.starts_with("ssl.")) {
+        assert!(matches!(key.support, Used | WithoutMeaning(Java)), "{}", key.name);
     }
     assert_eq!(support_elsewhere("zookeeper.connect"), Some(WithoutMeaning(ZooKeeper)));
 }

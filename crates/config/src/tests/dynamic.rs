@@ -98,13 +98,17 @@ fn only_what_can_change_is_taken() {
 #[test]
 fn security_is_refused_while_running_as_well() {
     let dynamic = DynamicConfig::new(config(""));
-    for (key, value) in [
-        ("principal.builder.class", "com.example.Builder"),
-        ("listener.security.protocol.map", "PLAINTEXT:SSL,CONTROLLER:PLAINTEXT"),
-    ] {
-        let checked = dynamic.check(Scope::Broker, &map(&[(key, value)]));
-        assert!(matches!(checked, Err(ConfigError::NotImplemented { .. })), "{key}: {checked:?}");
-    }
+    let checked = dynamic.check(Scope::Broker, &map(&[("principal.builder.class", "a.Builder")]));
+    assert!(matches!(checked, Err(ConfigError::NotImplemented { .. })), "{checked:?}");
+}
+
+#[test]
+fn the_protocol_of_a_listener_does_not_change_while_the_node_runs() {
+    let mut dynamic = DynamicConfig::new(config("ssl.keystore.location=/store"));
+    let secured = map(&[("listener.security.protocol.map", "PLAINTEXT:SSL,CONTROLLER:PLAINTEXT")]);
+    assert!(dynamic.check(Scope::Broker, &secured).is_err());
+    assert_eq!(dynamic.replace(Scope::Broker, &secured).len(), 1);
+    assert!(dynamic.config().security.listeners.is_empty());
 }
 
 #[test]

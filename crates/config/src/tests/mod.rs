@@ -5,6 +5,7 @@ mod dynamic;
 mod listeners;
 mod loading;
 mod rules;
+mod secured_listeners;
 mod security;
 mod standalone;
 mod topics;

@@ -11,35 +11,6 @@ fn check_not_implemented(lines: &str, key: &str) {
 }
 
 #[test]
-fn a_listener_that_should_be_secured_refuses_the_start() {
-    let map = "listener.security.protocol.map=PLAINTEXT:PLAINTEXT,CONTROLLER:SASL_PLAINTEXT";
-    check_not_implemented(map, "listener.security.protocol.map: CONTROLLER:SASL_PLAINTEXT");
-    check_not_implemented(
-        "listeners=PLAINTEXT://:1,SSL://:2,CONTROLLER://:3\n\
-         listener.security.protocol.map=PLAINTEXT:PLAINTEXT,SSL:SSL,CONTROLLER:PLAINTEXT",
-        "listener.security.protocol.map: SSL:SSL",
-    );
-    check_not_implemented(
-        "listeners=MINE://:1,CONTROLLER://:3\ninter.broker.listener.name=MINE\n\
-         listener.security.protocol.map=MINE:SASL_SSL,CONTROLLER:PLAINTEXT",
-        "listener.security.protocol.map: MINE:SASL_SSL",
-    );
-    let unmapped = load("listeners=SASL_SSL://:1,CONTROLLER://:3");
-    assert!(unmapped.is_err());
-    let inter_broker = load("security.inter.broker.protocol=SASL_SSL");
-    assert!(inter_broker.is_err());
-}
-
-#[test]
-fn a_controller_that_should_be_reached_securely_refuses_the_start() {
-    check_not_implemented(
-        "process.roles=broker\nlisteners=PLAINTEXT://:1\n\
-         listener.security.protocol.map=PLAINTEXT:PLAINTEXT,CONTROLLER:SSL",
-        "listener.security.protocol.map: CONTROLLER:SSL",
-    );
-}
-
-#[test]
 fn a_map_that_names_protocols_nobody_uses_is_fine() {
     let lines = "listener.security.protocol.map=CONTROLLER:PLAINTEXT,PLAINTEXT:PLAINTEXT,SSL:SSL,\
                  SASL_PLAINTEXT:SASL_PLAINTEXT,SASL_SSL:SASL_SSL";

@@ -8,12 +8,18 @@
 //!   long poll cannot hold on to the frame budget.
 //! - While the budget is used up, nothing is read, and the client does not time out for it.
 //! - A handler that has begun runs to its end, also if the connection ends.
+//! - The TLS handshake runs in the connection's task, so a slow client delays no other.
+//! - On a SASL listener every frame passes the authenticator before it reaches the service. Until
+//!   the login is complete, frames have their own size limit and budget.
 
 use super::ServerConfig;
 use super::answers::{self, Pending, Stage};
 use super::flow::Flow;
+use super::handshakes::{Handshake, Handshakes};
 use super::observer::{CloseReason, Observer};
-use super::service::{Handled, Outcome, Request, Service};
+use super::sasl::{Sasl, Step};
+use super::security::ListenerSecurity;
+use super::service::{Answer, Handled, Outcome, Request, Service};
 use super::timeouts::Timeouts;
 use crate::frame_budget::FrameBudget;
 use crate::framing::{Frame, FrameError, FrameReader, Progress};
@@ -21,6 +27,8 @@ use crate::request_context::{ConnectionContext, RequestContext};
 use crate::timers::{Sleep, Timers};
 use crate::transport::Connection;
 use protocol::ApiKey;
+use security::Principal;
+use security::sasl::SaslError;
 use std::sync::Arc;
 use std::time::Duration;
 use tokio::io::AsyncRead;
@@ -30,6 +38,8 @@ use tokio::time::Instant;
 /// The common state of all connections of a listener.
 pub(super) struct Shared {
     pub(super) config: ServerConfig,
+    pub(super) security: watch::Receiver<ListenerSecurity>,
+    pub(super) handshakes: Arc<Handshakes>,
     pub(super) service: Arc<dyn Service>,
     pub(super) observer: Arc<dyn Observer>,
     pub(super) budget: FrameBudget,
@@ -49,6 +59,9 @@ struct Incoming {
     alarm: Sleep,
     /// The API of the last request that started, if it is pipelined.
     pipelined_api: Option<ApiKey>,
+    sasl: Option<Box<Sasl>>,
+    /// Held until the first SASL login is complete.
+    handshake: Option<Handshake>,
 }
 
 /// Reasons why reading has ended.
@@ -60,29 +73,84 @@ enum End {
 }
 
 pub(super) async fn serve(
-    shared: Arc<Shared>,
+    shared: &Arc<Shared>,
     context: Arc<ConnectionContext>,
     connection: Connection,
+    drain: watch::Receiver<bool>,
+) -> CloseReason {
+    let security = shared.security.borrow().clone();
+    if security.tls.is_none() && security.sasl.is_none() {
+        return serve_requests(shared, context, connection, None, drain).await;
+    }
+    // Boxed, so that connections without security stay small.
+    Box::pin(serve_secured(shared, security, context, connection, drain)).await
+}
+
+async fn serve_secured(
+    shared: &Arc<Shared>,
+    security: ListenerSecurity,
+    mut context: Arc<ConnectionContext>,
+    mut connection: Connection,
+    mut drain: watch::Receiver<bool>,
+) -> CloseReason {
+    let (handshake, aborted) =
+        shared.handshakes.begin(context.peer.ip(), context.id, &shared.timers);
+    let served = async move {
+        let mut handshake = Some(handshake);
+        if let Some(tls) = security.tls {
+            let mapping = security.sasl.is_none().then_some(&*security.principal_mapping);
+            let accepted = tokio::select! {
+                biased;
+                () = is_set(&mut drain) => return CloseReason::Drained,
+                accepted = Box::pin(tls.accept(connection, mapping, &shared.timers)) => accepted,
+            };
+            let principal;
+            (connection, principal) = match accepted {
+                Ok(accepted) => accepted,
+                Err(error) => return CloseReason::Tls(error),
+            };
+            if security.sasl.is_none() {
+                (handshake, context) = (None, context.with_principal(principal));
+                shared.observer.connection_authenticated(&context, false);
+            }
+        }
+        serve_requests(shared, context, connection, handshake, drain).await
+    };
+    tokio::select! {
+        biased;
+        reason = served => reason,
+        reason = aborted => reason,
+    }
+}
+
+async fn serve_requests(
+    shared: &Arc<Shared>,
+    context: Arc<ConnectionContext>,
+    connection: Connection,
+    handshake: Option<Handshake>,
     drain: watch::Receiver<bool>,
 ) -> CloseReason {
     let (queue, pending) = mpsc::channel(shared.config.in_flight_count_max.max(1));
     let flow = Arc::new(Flow::new());
     let now = Instant::now();
     let timeouts = Timeouts::new(shared.config.timeouts.clone(), now);
+    let sasl = Sasl::new(&shared.security);
+    let (size_max, budget) = match &sasl {
+        Some(sasl) => (sasl.frame_bytes_max(), &shared.handshakes.budget),
+        None => (shared.config.request_bytes_max, &shared.budget),
+    };
     let incoming = Incoming {
-        frames: FrameReader::new(
-            connection.reader,
-            shared.config.request_bytes_max,
-            shared.budget.clone(),
-        ),
+        frames: FrameReader::new(connection.reader, size_max, budget.clone()),
         mute: flow.mute(),
         alarm: shared.timers.sleep_until(timeouts.deadline()),
         flow: Arc::clone(&flow),
-        shared: Arc::clone(&shared),
+        shared: Arc::clone(shared),
         context,
         drain,
         timeouts,
         pipelined_api: None,
+        sasl,
+        handshake,
     };
     let reading = async {
         let end = incoming.run(queue).await;
@@ -91,7 +159,7 @@ pub(super) async fn serve(
         }
         end
     };
-    let writing = answers::write(&shared, connection.writer, pending, &flow);
+    let writing = answers::write(shared, connection.writer, pending, &flow);
     // In this order: the writer sees what the reader has queued without being woken.
     match tokio::join!(biased; reading, writing) {
         (End::Reason(reason), _) => reason,
@@ -114,10 +182,25 @@ impl Incoming {
                 Ok(frame) => frame,
                 Err(end) => return end,
             };
+            if let Some(sasl) = self.sasl.as_mut().filter(|sasl| sasl.expects_bare_token()) {
+                let step = sasl.bare_token(frame.bytes());
+                let context = RequestContext::of_bare_token(&self.context, Instant::now());
+                match Box::pin(self.finish_step(step, context, frame, permit)).await {
+                    Ok(()) => continue,
+                    Err(reason) => return End::Reason(reason),
+                }
+            }
             let request = match self.next_to_start(frame, &queue).await {
                 Ok(request) => request,
                 Err(end) => return end,
             };
+            if let Some(step) = self.sasl.as_mut().and_then(|sasl| sasl.intercept(&request)) {
+                match Box::pin(self.finish_step(step, request.context, request.frame, permit)).await
+                {
+                    Ok(()) => continue,
+                    Err(reason) => return End::Reason(reason),
+                }
+            }
             let pending = handle(&self.shared, &self.flow, request).await;
             let cause = pending.close_cause().map(str::to_owned);
             permit.send(pending);
@@ -125,6 +208,42 @@ impl Incoming {
                 return End::Reason(CloseReason::Handler(cause));
             }
         }
+    }
+
+    /// Queues the response to a step of the SASL exchange. A failure is reported after a delay,
+    /// which slows down the guessing of passwords.
+    async fn finish_step(
+        &mut self,
+        Step { reply, outcome }: Step,
+        context: RequestContext,
+        frame: Frame,
+        permit: mpsc::Permit<'_, Pending>,
+    ) -> Result<(), CloseReason> {
+        let (started_at, request_bytes) = (Instant::now(), frame.bytes().len());
+        drop(frame);
+        let is_renewal = self.handshake.is_none();
+        match (&outcome, &self.sasl) {
+            (Ok(Some(principal)), _) => self.on_login(principal),
+            (Ok(None) | Err(SaslError::SessionExpired), _) | (Err(_), None) => {}
+            (Err(_), Some(sasl)) => self.shared.timers.sleep(sasl.failure_delay()).await,
+        }
+        if let Some(reply) = reply {
+            self.flow.begin_request();
+            let handled_at = Instant::now();
+            let stage = Stage::Done(Answer::from(reply), handled_at);
+            permit.send(Pending { context, request_bytes, started_at, handled_at, stage });
+        }
+        outcome.map(drop).map_err(|error| CloseReason::Sasl { error, is_renewal })
+    }
+
+    fn on_login(&mut self, principal: &Principal) {
+        let is_renewal = self.handshake.take().is_none();
+        if !is_renewal {
+            let Shared { config, budget, .. } = &*self.shared;
+            self.frames.set_limits(config.request_bytes_max, budget.clone());
+            self.context = self.context.with_principal(principal.clone());
+        }
+        self.shared.observer.connection_authenticated(&self.context, is_renewal);
     }
 
     async fn next_frame(&mut self, queue: &mpsc::Sender<Pending>) -> Result<Frame, End> {
@@ -136,6 +255,7 @@ impl Incoming {
             let is_blocked = self.frames.needs_charge()
                 && self.pipelined_api.is_none()
                 && self.flow.has_waiting_requests();
+            let is_authenticated = self.handshake.is_none();
             let may_read = muted_until.is_none() && !is_blocked;
             // The alarm is off while a client is muted, or waits for its turn or the budget.
             if !is_waiting && self.alarm.deadline() > self.timeouts.deadline() {
@@ -148,7 +268,7 @@ impl Incoming {
                 () = unmuted, if muted_until.is_some() => self.timeouts.restart(Instant::now()),
                 _ = self.mute.changed() => {}
                 turn = wait_for_turn(&self.shared, &self.flow), if is_blocked => turn?,
-                step = step(&mut self.frames, &self.shared), if may_read => {
+                step = step(&mut self.frames, &self.shared, is_authenticated), if may_read => {
                     let now = Instant::now();
                     match step.map_err(|error| End::Reason(error.into()))? {
                         None => self.timeouts.restart(now),
@@ -233,9 +353,10 @@ async fn handle(shared: &Shared, flow: &Flow, request: Request) -> Pending {
 async fn step(
     frames: &mut FrameReader<Source>,
     shared: &Shared,
+    is_authenticated: bool,
 ) -> Result<Option<Progress>, FrameError> {
     if frames.needs_charge() {
-        if let Some(start) = frames.announced_start() {
+        if let Some(start) = frames.announced_start().filter(|_| is_authenticated) {
             let share = shared.service.share(start);
             frames.charge_on(share);
         }

@@ -14,6 +14,7 @@
 //! Not the job of this file: measuring the rate of an address ([`ConnectionRates`]).
 
 use super::creation_rate::CreationRate;
+use super::handshakes::Handshakes;
 use std::collections::BTreeMap;
 use std::fmt;
 use std::net::IpAddr;
@@ -38,6 +39,7 @@ pub struct ConnectionLimits {
     node: Arc<ConnectionPool>,
     addresses: Mutex<Addresses>,
     rates: Arc<dyn ConnectionRates>,
+    handshakes: Arc<Handshakes>,
 }
 
 /// The number of connections of each address, and its limit.
@@ -152,6 +154,7 @@ impl ConnectionLimits {
                 counts: BTreeMap::new(),
             }),
             rates,
+            handshakes: Handshakes::new(),
         })
     }
 
@@ -186,6 +189,10 @@ impl ListenerLimits {
     /// Changes the limits of the listener.
     pub fn change(&self, listener: Allowance) {
         self.listener.change(listener);
+    }
+
+    pub(super) fn handshakes(&self) -> Arc<Handshakes> {
+        Arc::clone(&self.node_limits.handshakes)
     }
 
     /// Counts a new connection, and returns how long it has to wait for the rate.

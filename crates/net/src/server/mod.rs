@@ -8,10 +8,13 @@ mod answers;
 mod connection;
 mod creation_rate;
 mod flow;
+mod handshakes;
 mod limits;
 mod observer;
 mod output;
 mod reply;
+mod sasl;
+mod security;
 mod service;
 mod timeouts;
 
@@ -29,6 +32,8 @@ use tokio::sync::{Semaphore, watch};
 use tokio::task::{JoinHandle, JoinSet};
 use tokio::time::Instant;
 
+pub use self::security::{ListenerSecurity, SaslAcceptor};
+pub use handshakes::TIMEOUT as HANDSHAKE_TIMEOUT;
 pub use limits::{Allowance, AnyRate, ConnectionLimits, ConnectionRates, ListenerLimits, Refusal};
 pub use observer::{CloseReason, Observer, RequestSizes, RequestTimes};
 pub use reply::{Reply, ReplyError};
@@ -57,6 +62,8 @@ pub struct ServerConfig {
 /// The parts that a listener works with.
 pub struct ServerParts {
     pub config: ServerConfig,
+    /// Read for each new connection and each SASL step. The security protocol must not change.
+    pub security: watch::Receiver<ListenerSecurity>,
     /// Handles the requests.
     pub service: Arc<dyn Service>,
     /// Receives events.
@@ -97,6 +104,8 @@ impl Server {
         let accepting = Accepting {
             shared: Arc::new(Shared {
                 config: parts.config,
+                security: parts.security,
+                handshakes: parts.limits.handshakes(),
                 service: parts.service,
                 observer: parts.observer,
                 budget: parts.budget,
@@ -201,8 +210,7 @@ impl Accepting {
         let drain = self.drain.clone();
         self.connections.spawn(async move {
             shared.observer.connection_opened(&context);
-            let served = Arc::clone(&shared);
-            let reason = connection::serve(served, Arc::clone(&context), connection, drain).await;
+            let reason = connection::serve(&shared, Arc::clone(&context), connection, drain).await;
             drop(permit);
             shared.observer.connection_closed(&context, &reason);
         });

@@ -3,6 +3,8 @@
 use super::limits::Refusal;
 use crate::framing::FrameError;
 use crate::request_context::{ConnectionContext, HeaderError, ListenerName, RequestContext};
+use crate::tls::TlsError;
+use security::sasl::SaslError;
 use std::io;
 use std::net::SocketAddr;
 use std::time::Duration;
@@ -12,6 +14,9 @@ use tokio::time::Instant;
 /// Receives events. Calls are made inline, so they have to be quick.
 pub trait Observer: Send + Sync + 'static {
     fn connection_opened(&self, connection: &ConnectionContext);
+
+    /// A client has completed its TLS handshake and its SASL login, as far as the listener has them.
+    fn connection_authenticated(&self, _connection: &ConnectionContext, _is_renewal: bool) {}
 
     fn connection_closed(&self, connection: &ConnectionContext, reason: &CloseReason);
 
@@ -81,6 +86,14 @@ pub enum CloseReason {
     /// The handler closed the connection.
     #[error("closed by the handler: {0}")]
     Handler(String),
+    #[error("TLS handshake failed: {0}")]
+    Tls(TlsError),
+    #[error("SASL {}authentication failed: {error}", if *is_renewal { "re-" } else { "" })]
+    Sasl { error: SaslError, is_renewal: bool },
+    #[error("the client did not complete its TLS handshake or SASL login in time")]
+    HandshakeTimeout,
+    #[error("too many connections have not completed their TLS handshake or SASL login")]
+    TooManyHandshakes,
     /// The server stops.
     #[error("the server is shutting down")]
     Drained,

@@ -45,7 +45,7 @@ impl<'a> Output<'a> {
                 self.add_copy(slice).await?;
                 continue;
             }
-            self.flush().await?;
+            self.write_gathered().await?;
             let mut rest = slice.clone();
             while rest.size > 0 {
                 let sending = self.writer.send_file(&rest);
@@ -56,7 +56,13 @@ impl<'a> Output<'a> {
         self.add_bytes(&reply.buffer[written..]).await
     }
 
+    /// Sends all that was added, including what the transport has held back.
     pub(super) async fn flush(&mut self) -> Result<(), CloseReason> {
+        self.write_gathered().await?;
+        with_timeout(self.timers, self.stall_max, self.writer.flush()).await
+    }
+
+    async fn write_gathered(&mut self) -> Result<(), CloseReason> {
         if self.gathered.is_empty() {
             return Ok(());
         }
@@ -83,7 +89,7 @@ impl<'a> Output<'a> {
 
     async fn add_bytes(&mut self, bytes: &[u8]) -> Result<(), CloseReason> {
         if self.gathered.len() + bytes.len() > GATHER_BYTES_MAX {
-            self.flush().await?;
+            self.write_gathered().await?;
         }
         if bytes.len() > GATHER_BYTES_MAX {
             return self.write(bytes).await;
@@ -114,7 +120,7 @@ async fn with_timeout<T>(
     tokio::select! {
         biased;
         done = step => done.map_err(CloseReason::Write),
-        () = timers.sleep(stall_max) => Err(CloseReason::StalledWrite),
+        () = async { timers.sleep(stall_max).await } => Err(CloseReason::StalledWrite),
     }
 }
 

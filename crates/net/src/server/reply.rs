@@ -73,6 +73,12 @@ impl Reply {
         Self::end(writer, Vec::new())
     }
 
+    /// A SASL token without a response header, after a handshake of version 0.
+    pub(super) fn bare(token: &[u8]) -> Self {
+        let buffer = [&(token.len() as u32).to_be_bytes(), token].concat();
+        Self { size: buffer.len(), buffer, gaps: Vec::new(), slices: Vec::new() }
+    }
+
     fn end(mut writer: Writer, slices: Vec<FileSlice>) -> Result<Self, ReplyError> {
         let size = writer.size();
         let following = size - 4;

@@ -5,6 +5,7 @@
 //!
 //! Contract of every transport (tested by the suite in `tests/transport`):
 //! - Bytes arrive in order, once, or the connection fails.
+//! - Written bytes may be held back until the write half is flushed.
 //! - Shutting the write half down, or dropping it, ends the peer's stream after all bytes written;
 //!   the other direction goes on.
 //! - Reading and writing are cancel safe: what was not reported as done was not done, but for

@@ -9,6 +9,7 @@ mod node;
 mod peers;
 mod pipelining;
 mod requests;
+mod secured;
 mod send_file;
 mod server;
 mod transports;

@@ -101,6 +101,7 @@ pub(crate) async fn start_limited(
     let (sender, events) = mpsc::channel(10_000);
     let record = Arc::new(Record { events: sender, times: Mutex::default() });
     let parts = ServerParts {
+        security: net::server::ListenerSecurity::default().fixed(),
         config,
         service: Arc::clone(&script) as Arc<dyn Service>,
         observer: Arc::clone(&record) as Arc<dyn Observer>,

@@ -4,6 +4,7 @@ mod names;
 
 use crate::node::{Record, SECOND, config, memory};
 use net::BoxFuture;
+use net::connector::Connector;
 use net::frame_budget::FrameBudget;
 use net::peer::{Peer, PeerError, PeerOptions};
 use net::request_connection::{RequestConnectionOptions, RequestError};
@@ -100,6 +101,7 @@ async fn serve(transport: &MemoryTransport, timers: &Timers, voter: Voter) -> No
     let limits =
         ConnectionLimits::new(Allowance::UNLIMITED, usize::MAX, BTreeMap::new(), Arc::new(AnyRate));
     let parts = ServerParts {
+        security: net::server::ListenerSecurity::default().fixed(),
         config: config(),
         service: Arc::clone(&voter) as Arc<dyn Service>,
         observer: record,
@@ -124,7 +126,7 @@ fn options() -> PeerOptions {
 
 fn peer(transport: &Arc<MemoryTransport>, timers: &Timers) -> Peer {
     let transport = Arc::clone(transport) as Arc<dyn Transport>;
-    Peer::new(transport, timers, Address::new(ADDRESS.0, ADDRESS.1), options())
+    Peer::new(Connector::new(transport, timers), Address::new(ADDRESS.0, ADDRESS.1), options())
 }
 
 async fn vote(peer: &Peer) -> Result<ErrorCode, PeerError> {

@@ -10,6 +10,7 @@ use std::sync::atomic::AtomicU64;
 use std::time::Duration;
 
 use net::BoxFuture;
+use net::connector::Connector;
 use net::frame_budget::FrameBudget;
 use net::request_context::{ConnectionContext, ListenerName, RequestContext};
 use net::server::{
@@ -196,8 +197,7 @@ impl Controllers {
             self.voters.iter().map(|voter| Address::new(self.ip(voter.key.id).to_string(), PORT));
         let voter = VoterOptions {
             others: ObserverOptions {
-                transport: Arc::clone(&transport),
-                timers: self.timers.clone(),
+                connector: Connector::new(Arc::clone(&transport), &self.timers),
                 cluster_id: CLUSTER.to_owned(),
                 listener: LISTENER.to_owned(),
                 bootstrap: others.collect(),
@@ -232,6 +232,7 @@ impl Controllers {
         );
         let second = Duration::from_secs(1);
         let parts = ServerParts {
+            security: net::server::ListenerSecurity::default().fixed(),
             config: ServerConfig {
                 listener: ListenerName::new(LISTENER),
                 request_bytes_max: 100 << 20,

@@ -9,7 +9,6 @@ use super::code_and_message;
 use crate::authorisation::{Operation, Resource};
 use crate::controller::active::{Active, Decision};
 use crate::controller::request::ControllerRequest;
-use aws_lc_rs::{digest, hmac};
 use metadata::VersionedRecord;
 use metadata::controller::{ApiError, ScramAlteration, ScramResult, UserScramAlteration};
 use metadata::image::{ScramCredential, ScramMechanism, Secret};
@@ -17,6 +16,7 @@ use protocol::ErrorCode;
 use protocol::generated::alter_user_scram_credentials_request::ScramCredentialUpsertion;
 use protocol::generated::alter_user_scram_credentials_response::AlterUserScramCredentialsResult;
 use protocol::generated::{AlterUserScramCredentialsRequest, AlterUserScramCredentialsResponse};
+use security::sasl::scram;
 use std::collections::BTreeSet;
 
 pub(super) fn decide(
@@ -72,18 +72,14 @@ fn refuse_all(asked: &AlterUserScramCredentialsRequest<'_>, error: &ApiError) ->
 
 /// The keys that are stored for a salted password; an unknown mechanism is refused later.
 fn credential(upsertion: &ScramCredentialUpsertion<'_>) -> ScramCredential {
-    let (mac, hash) = match ScramMechanism(upsertion.mechanism) {
-        ScramMechanism::SHA_512 => (hmac::HMAC_SHA512, &digest::SHA512),
-        _ => (hmac::HMAC_SHA256, &digest::SHA256),
-    };
-    let key = hmac::Key::new(mac, &upsertion.salted_password);
-    let client_key = hmac::sign(&key, b"Client Key");
-    let stored_key = digest::digest(hash, client_key.as_ref());
-    let server_key = hmac::sign(&key, b"Server Key");
+    let mechanism = scram::ScramMechanism::from_id(upsertion.mechanism);
+    let mechanism = mechanism.unwrap_or(scram::ScramMechanism::Sha256);
+    let keys =
+        mechanism.credential(&upsertion.salted_password, &upsertion.salt, upsertion.iterations);
     ScramCredential {
         salt: Secret::new(upsertion.salt.to_vec()),
-        stored_key: Secret::new(stored_key.as_ref().to_vec()),
-        server_key: Secret::new(server_key.as_ref().to_vec()),
+        stored_key: Secret::new(keys.stored_key.reveal().clone()),
+        server_key: Secret::new(keys.server_key.reveal().clone()),
         iterations: upsertion.iterations,
     }
 }

@@ -21,6 +21,7 @@ use std::time::Duration;
 use coordinator::TransactionResult;
 use coordinator::transactions::{TransactionMarkers, TransactionPartition};
 use metadata::image::NO_LEADER;
+use net::connector::Connector;
 use protocol::ErrorCode;
 use protocol::generated::write_txn_markers_request::{WritableTxnMarker, WritableTxnMarkerTopic};
 use protocol::generated::{WriteTxnMarkersRequest, WriteTxnMarkersResponse};
@@ -138,11 +139,12 @@ impl MarkerWriter {
     pub(super) fn new(
         settings: &TransactionsSettings,
         environment: &Environment,
+        connector: &Connector,
         metadata: &Arc<MetadataCache>,
     ) -> Self {
         let listener = &settings.inter_broker_listener;
         let lane = |purpose: &str| Lane {
-            peers: BrokerPeers::new(environment, metadata, listener, settings.broker_id, purpose),
+            peers: BrokerPeers::new(connector, metadata, listener, settings.broker_id, purpose),
             queues: Mutex::default(),
         };
         Self {
@@ -381,7 +383,12 @@ mod tests {
             node.apply(&partitions).await;
             let settings = node.broker.config.current().config().into();
             let environment = &node.broker.environment;
-            let writer = MarkerWriter::new(&settings, environment, &node.broker.metadata);
+            let writer = MarkerWriter::new(
+                &settings,
+                environment,
+                &environment.plaintext_connector(),
+                &node.broker.metadata,
+            );
             Self { node, leader, _listener: listener, writer: Arc::new(writer) }
         }
 

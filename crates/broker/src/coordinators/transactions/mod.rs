@@ -24,6 +24,7 @@ use std::sync::atomic::{AtomicI16, Ordering};
 use coordinator::transactions::{Answer, TransactionCoordinator, TransactionRequest};
 use metadata::features::TRANSACTION_VERSION;
 use metadata::image::{MetadataDelta, MetadataImage};
+use net::connector::Connector;
 use protocol::ErrorCode;
 use protocol::compression::{Codec, Compression};
 use protocol::ids::Offset;
@@ -64,6 +65,7 @@ impl Transactions {
     pub(crate) fn new(
         settings: TransactionsSettings,
         environment: &Environment,
+        connector: &Connector,
         metadata: &Arc<MetadataCache>,
     ) -> Self {
         let runtime = RuntimeSettings {
@@ -76,7 +78,7 @@ impl Transactions {
             connections: ProducerConnections::default(),
             offset_connections: ProducerConnections::default(),
             marker_connections: ProducerConnections::default(),
-            markers: Arc::new(MarkerWriter::new(&settings, environment, metadata)),
+            markers: Arc::new(MarkerWriter::new(&settings, environment, connector, metadata)),
             settings,
             runtime: CoordinatorRuntime::new(runtime, environment.clone()),
             transaction_version: AtomicI16::new(0),

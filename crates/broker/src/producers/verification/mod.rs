@@ -25,6 +25,7 @@ use std::time::Duration;
 use config::BrokerConfig;
 use coordinator::transactions::Producer;
 use metadata::image::MetadataImage;
+use net::connector::Connector;
 use protocol::ErrorCode;
 use protocol::ids::BrokerId;
 use tokio::sync::oneshot;
@@ -76,12 +77,12 @@ impl TransactionMembership {
     pub(crate) fn new(
         config: &BrokerConfig,
         environment: &Environment,
+        connector: &Connector,
         metadata: &Arc<MetadataCache>,
     ) -> Self {
         let (network, transactions) = (&config.network, &config.transactions);
         let listener = &config.listeners.inter_broker_name;
-        let peers =
-            BrokerPeers::new(environment, metadata, listener, config.node.id, "transactions");
+        let peers = BrokerPeers::new(connector, metadata, listener, config.node.id, "transactions");
         let request_timeout_ms = network.request_timeout_ms;
         Self {
             environment: environment.clone(),

@@ -37,6 +37,7 @@ async fn fetcher(partition_count: i32) -> Fetcher {
     apply(&partitions, &metadata, &registered).await;
     let config = BrokerConfig::standalone(Path::new("/data")).unwrap();
     let parts = FetcherParts {
+        connector: environment.plaintext_connector(),
         settings: config.replication.fetching.clone(),
         quotas: Arc::new(ReplicationQuotas::new(
             BrokerId(NODE),

@@ -2,7 +2,7 @@
 //! cluster.
 //!
 //! Departures from Kafka: a directory that cannot be read fails the whole command, where Kafka
-//! formats the others; SCRAM credentials are refused.
+//! formats the others.
 
 use std::collections::BTreeSet;
 use std::fs;
@@ -28,9 +28,6 @@ pub(super) fn run(config: &Path, values: &Values, out: &mut dyn Output) -> Resul
     let release = values.last("release-version").map(levels::release);
     let release = release.transpose()?;
     let voters = initial_voters(&config, values)?;
-    if values.has("add-scram") {
-        bail!("add SCRAM credential: not implemented yet");
-    }
     let is_dynamic = config.quorum.voters.is_empty();
     let plan = FormatPlan {
         config: &config,
@@ -39,7 +36,14 @@ pub(super) fn run(config: &Path, values: &Values, out: &mut dyn Output) -> Resul
         voters,
         ignore_formatted: values.has("ignore-formatted"),
     };
-    let options = plan.options(&Random::from_system()?, system::wall_ms())?;
+    let random = Random::from_system()?;
+    let mut options = plan.options(&random, system::wall_ms())?;
+    for argument in values.all("add-scram") {
+        if !plan.levels.metadata_version.has_scram() {
+            bail!("SCRAM is only supported in metadata.version 3.5-IV2 or later.");
+        }
+        options.bootstrap_records.push(super::scram::record(argument, &random)?.to_frame()?);
+    }
     let disk = system::disk();
     let formatted = system::block_on(quorum::format(disk.as_ref(), &options))?;
     print(&formatted.map_err(as_kafka_says)?, &plan, out)?;

@@ -6,6 +6,7 @@ mod info;
 mod levels;
 mod plan;
 mod restore;
+mod scram;
 mod voters;
 
 use std::path::Path;
@@ -53,7 +54,8 @@ pub(crate) const TOOL: Tool = Tool {
                     short: Some('S'),
                     value: Some("ADD_SCRAM"),
                     is_required: false,
-                    help: "An initial SCRAM credential. Not supported yet, and rejected.",
+                    help: "An initial SCRAM credential, such as \
+                           SCRAM-SHA-512=[name=admin,password=secret]. Can be repeated.",
                 },
                 OptionSpec {
                     long: "ignore-formatted",

@@ -1,6 +1,7 @@
 //! A node behind a DNS name: slow lookups, several addresses, and addresses of other nodes.
 
 use super::*;
+use net::connector::Connector;
 use net::peer::{CurrentPeer, ExpectedNode};
 use net::request_connection::RequestConnection;
 use net::transport::memory::{MemoryFaults, MemoryNetwork};
@@ -57,7 +58,7 @@ impl Setup {
             delay,
             timers: timers.clone(),
         });
-        let peer = CurrentPeer::new(Arc::clone(&dns) as Arc<dyn Transport>, &timers, options());
+        let peer = CurrentPeer::new(Connector::new(Arc::clone(&dns) as _, &timers), options());
         Self { network, timers, dns, peer }
     }
 

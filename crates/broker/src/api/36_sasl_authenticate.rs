@@ -1,0 +1,19 @@
+//! SaslAuthenticate (key 36), versions 0 to 2, outside of an exchange.
+//!
+//! `net` handles the tokens of a login. One that arrives here gets ILLEGAL_SASL_STATE.
+
+use crate::api::{Call, Unanswerable};
+use crate::node_context::NodeContext;
+use net::server::Handled;
+use protocol::ErrorCode;
+use protocol::generated::SaslAuthenticateResponse;
+use std::sync::Arc;
+
+pub(super) async fn handle(_: Arc<NodeContext>, call: Call) -> Result<Handled, Unanswerable> {
+    let message = "SaslAuthenticate request received after successful authentication";
+    call.answer(&SaslAuthenticateResponse {
+        error_code: ErrorCode::ILLEGAL_SASL_STATE,
+        error_message: Some(message.into()),
+        ..SaslAuthenticateResponse::default()
+    })
+}

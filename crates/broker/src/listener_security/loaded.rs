@@ -1,0 +1,137 @@
+//! The settings of one listener together with its parsed stores.
+
+use config::SecuredListener;
+use net::connector::ClientSecurity;
+use net::server::{ListenerSecurity, SaslAcceptor};
+use net::tls::{TlsAcceptor, TlsConnector};
+use security::Secret;
+use security::sasl::scram::ScramCredentials;
+use security::tls::{
+    ClientAuth, OwnCertificateError, Purpose, RenewalRules, StoreError, StoreFault, StoreFiles,
+    StoreSource, Stores, Timestamp,
+};
+use std::error::Error as _;
+use std::sync::Arc;
+use std::time::Duration;
+use storage::disk::{Disk, read_whole};
+use thiserror::Error;
+
+/// Far above a trust store with all public authorities.
+const STORE_BYTES_MAX: usize = 16 << 20;
+
+#[derive(Debug)]
+pub(super) struct Loaded {
+    pub(super) settings: SecuredListener,
+    pub(super) files: StoreFiles,
+    /// The node's own certificates and their issuers, by subject.
+    pub(super) expiry_dates: Vec<(String, Timestamp)>,
+    tls: Option<LoadedTls>,
+}
+
+#[derive(Debug)]
+struct LoadedTls {
+    stores: Stores,
+    acceptor: TlsAcceptor,
+    connector: TlsConnector,
+}
+
+#[derive(Debug, Clone, PartialEq, Eq, Error)]
+pub(super) enum LoadError {
+    #[error(transparent)]
+    Store(#[from] StoreError),
+    #[error(transparent)]
+    Renewal(#[from] OwnCertificateError),
+}
+
+/// Reads the files that the settings name.
+pub(super) async fn read_files(
+    disk: &dyn Disk,
+    settings: &SecuredListener,
+) -> Result<StoreFiles, LoadError> {
+    let mut files = StoreFiles::default();
+    let config = settings.tls.as_ref().map(|tls| &tls.config);
+    if let Some(source) = config.and_then(|config| config.key_store.as_ref()) {
+        let read = read_file(disk, source).await;
+        files.key_store = read.map_err(|fault| StoreError::of_key_store(source, fault))?;
+    }
+    if let Some(source) = config.and_then(|config| config.trust_store.as_ref()) {
+        let read = read_file(disk, source).await;
+        files.trust_store = read.map_err(|fault| StoreError::of_trust_store(source, fault))?;
+    }
+    Ok(files)
+}
+
+async fn read_file(disk: &dyn Disk, source: &StoreSource) -> Result<Secret<Vec<u8>>, StoreFault> {
+    let Some(path) = source.path() else {
+        return Ok(Secret::default());
+    };
+    match read_whole(disk, path, STORE_BYTES_MAX).await {
+        Ok(Some(bytes)) => Ok(Secret::new(bytes)),
+        Ok(None) => Err(StoreFault::Unreadable("the file does not exist".to_owned())),
+        Err(error) => Err(StoreFault::Unreadable(error.source().unwrap_or(&error).to_string())),
+    }
+}
+
+impl Loaded {
+    pub(super) fn new(settings: &SecuredListener, files: StoreFiles) -> Result<Self, LoadError> {
+        let tls = settings.tls.as_ref().map(|tls| {
+            let stores = Stores::parse(&tls.config, &files)?;
+            let acceptor = TlsAcceptor::new(&tls.config, &stores, tls.client_auth)?;
+            let connector = TlsConnector::new(&tls.config, &stores)?;
+            Ok::<_, StoreError>(LoadedTls { stores, acceptor, connector })
+        });
+        let tls = tls.transpose()?;
+        let certificates = tls.iter().flat_map(|tls| tls.stores.own_certificates());
+        let expiry_dates = certificates.map(|it| (it.subject.clone(), it.not_after)).collect();
+        Ok(Self { settings: settings.clone(), files, expiry_dates, tls })
+    }
+
+    pub(super) fn server_security(
+        &self,
+        scram: Arc<dyn ScramCredentials>,
+        failure_delay: Duration,
+    ) -> ListenerSecurity {
+        let SecuredListener { tls, sasl, .. } = self.settings.clone();
+        ListenerSecurity {
+            tls: self.tls.as_ref().map(|tls| tls.acceptor.clone()),
+            principal_mapping: tls.map(|tls| tls.principal_mapping).unwrap_or_default(),
+            sasl: sasl.map(|config| SaslAcceptor { config: config.into(), scram, failure_delay }),
+        }
+    }
+
+    pub(super) fn client_security(&self) -> ClientSecurity {
+        let tls = self.tls.as_ref().map(|tls| tls.connector.clone());
+        ClientSecurity { tls, credentials: self.settings.login.clone() }
+    }
+
+    pub(super) fn problems(&self, now: Timestamp) -> Vec<OwnCertificateError> {
+        self.tls.iter().flat_map(|tls| tls.stores.problems(self.peer_purposes(), now)).collect()
+    }
+
+    /// Checks that these stores may replace the `current` ones.
+    pub(super) fn check_renewal(&self, current: &Self, now: Timestamp) -> Result<(), LoadError> {
+        let (Some(settings), Some(new), Some(current)) =
+            (&self.settings.tls, &self.tls, &current.tls)
+        else {
+            return Ok(());
+        };
+        let rules = RenewalRules {
+            allows_dn_changes: settings.allows_dn_changes,
+            allows_san_changes: settings.allows_san_changes,
+            peer_purposes: self.peer_purposes(),
+        };
+        Ok(new.stores.check_renewal(&current.stores, rules, now)?)
+    }
+
+    /// The roles in which other nodes see this node's certificate on the listener.
+    fn peer_purposes(&self) -> &'static [Purpose] {
+        let SecuredListener { is_served, is_outgoing, tls, .. } = &self.settings;
+        match tls.as_ref().filter(|_| *is_served && *is_outgoing).map(|tls| tls.client_auth) {
+            None => &[],
+            Some(ClientAuth::None) => &[Purpose::Server],
+            Some(ClientAuth::Requested | ClientAuth::Required) => {
+                &[Purpose::Server, Purpose::Client]
+            }
+        }
+    }
+}

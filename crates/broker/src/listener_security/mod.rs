@@ -1,0 +1,229 @@
+//! The TLS and SASL state of a node's listeners, for incoming and outgoing connections. It follows
+//! the dynamic configuration and the files of the stores.
+//!
+//! Invariants:
+//! - New settings apply to new connections; open connections stay.
+//! - Settings or files that cannot be used change nothing.
+
+mod loaded;
+mod scram;
+
+use crate::effective_config::EffectiveConfig;
+use crate::environment::Environment;
+use crate::metadata_cache::MetadataCache;
+use crate::telemetry::exposition::Exposition;
+use crate::telemetry::families;
+use crate::telemetry::gauges::GaugeSource;
+use config::{SecuredListener, SecurityConfig};
+use loaded::{LoadError, Loaded, read_files};
+use net::connector::{ClientSecurity, Connector};
+use net::server::ListenerSecurity;
+use scram::MetadataCredentials;
+use security::tls::Timestamp;
+use std::collections::BTreeMap;
+use std::sync::{Arc, Weak};
+use std::time::Duration;
+use thiserror::Error;
+use tokio::sync::{Mutex, watch};
+use tokio::time::sleep;
+use tracing::{info, warn};
+
+/// The interval at which the stores are compared with their files.
+const RELOAD_INTERVAL: Duration = Duration::from_secs(10);
+/// The number of intervals after which warnings about certificates are repeated: a day.
+const WARNING_INTERVALS: u64 = 24 * 60 * 60 / RELOAD_INTERVAL.as_secs();
+
+/// The secured listeners of a node.
+#[derive(Debug)]
+pub(crate) struct NodeSecurity {
+    environment: Environment,
+    config: Arc<EffectiveConfig>,
+    credentials: Arc<MetadataCredentials>,
+    listeners: BTreeMap<String, Listener>,
+}
+
+#[derive(Debug)]
+struct Listener {
+    loaded: watch::Sender<Arc<Loaded>>,
+    server: watch::Sender<ListenerSecurity>,
+    client: watch::Sender<ClientSecurity>,
+    /// The last reload error that was logged. Reloads hold the lock.
+    reload_error: Mutex<Option<LoadError>>,
+}
+
+/// A listener whose stores cannot be used.
+#[derive(Debug, Error)]
+#[error("listener {listener}: {source}")]
+pub struct SecurityError {
+    listener: String,
+    source: LoadError,
+}
+
+impl NodeSecurity {
+    /// A node whose listeners are all `PLAINTEXT`, until [`Self::load`] adds others.
+    pub(crate) fn new(
+        environment: &Environment,
+        config: &Arc<EffectiveConfig>,
+        metadata: &Arc<MetadataCache>,
+    ) -> Self {
+        Self {
+            environment: environment.clone(),
+            config: Arc::clone(config),
+            credentials: Arc::new(MetadataCredentials(Arc::clone(metadata))),
+            listeners: BTreeMap::new(),
+        }
+    }
+
+    /// Loads the stores of all listeners, and watches their files for as long as the result lives.
+    pub(crate) async fn load(mut self) -> Result<Arc<Self>, SecurityError> {
+        let config = self.config.current();
+        for (name, settings) in &config.config().security.listeners {
+            let files = read_files(&*self.environment.disk, settings).await;
+            let loaded = files.and_then(|files| Loaded::new(settings, files));
+            let loaded =
+                loaded.map_err(|source| SecurityError { listener: name.clone(), source })?;
+            let listener = Listener {
+                server: watch::Sender::new(self.server_security(&loaded)),
+                client: watch::Sender::new(loaded.client_security()),
+                loaded: watch::Sender::new(Arc::new(loaded)),
+                reload_error: Mutex::default(),
+            };
+            self.listeners.insert(name.clone(), listener);
+        }
+        let security = Arc::new(self);
+        security.log_warnings();
+        if config.config().security.listeners.values().any(|listener| listener.tls.is_some()) {
+            tokio::spawn(watch_files(Arc::downgrade(&security)));
+        }
+        Ok(security)
+    }
+
+    /// The settings for connections that a listener accepts.
+    pub(crate) fn of_listener(&self, name: &str) -> watch::Receiver<ListenerSecurity> {
+        let plaintext = || ListenerSecurity::default().fixed();
+        self.listeners.get(name).map_or_else(plaintext, |listener| listener.server.subscribe())
+    }
+
+    /// Opens connections to the listener of this name on other nodes.
+    pub(crate) fn connector(&self, name: &str) -> Connector {
+        let connector = self.environment.plaintext_connector();
+        match self.listeners.get(name) {
+            Some(listener) => connector.with_security(listener.client.subscribe()),
+            None => connector,
+        }
+    }
+
+    /// Checks that a proposed configuration could replace the current one. Listeners that it does
+    /// not change are checked only if `is_named`, so a broken file does not block other changes.
+    pub(crate) async fn check(
+        &self,
+        proposed: &SecurityConfig,
+        is_named: impl Fn(&str) -> bool,
+    ) -> Result<(), SecurityError> {
+        let current = self.config.current();
+        for (name, settings) in &proposed.listeners {
+            let is_changed = current.config().security.listeners.get(name) != Some(settings);
+            if let Some(listener) =
+                self.listeners.get(name).filter(|_| is_changed || is_named(name))
+            {
+                let checked = self.replacement(listener, settings, true).await;
+                checked.map_err(|source| SecurityError { listener: name.clone(), source })?;
+            }
+        }
+        Ok(())
+    }
+
+    /// Applies the configuration in effect and the current content of the files.
+    pub(crate) async fn reload(&self) {
+        for (name, listener) in &self.listeners {
+            let mut logged = listener.reload_error.lock().await;
+            let config = self.config.current();
+            let Some(settings) = config.config().security.listeners.get(name) else {
+                continue;
+            };
+            // New settings were checked when they were proposed, perhaps before a restart.
+            let has_same_settings = listener.loaded.borrow().settings == *settings;
+            let replacement = self.replacement(listener, settings, has_same_settings).await;
+            let error = replacement.as_ref().err();
+            if let Some(error) = error.filter(|error| logged.as_ref() != Some(*error)) {
+                warn!("listener {name} keeps its current security settings: {error}");
+            }
+            *logged = error.cloned();
+            if let Ok(Some(loaded)) = replacement {
+                listener.server.send_replace(self.server_security(&loaded));
+                listener.client.send_replace(loaded.client_security());
+                listener.loaded.send_replace(Arc::new(loaded));
+                info!("listener {name} uses new security settings for new connections");
+                self.log_warnings();
+            }
+        }
+    }
+
+    /// Certificates that expire soon, or that other nodes would reject.
+    pub(crate) fn warnings(&self) -> Vec<String> {
+        let of_listener = |(name, listener): (&String, &Listener)| {
+            let problems = listener.loaded.borrow().problems(self.now());
+            problems.iter().map(|problem| format!("listener {name}: {problem}")).collect::<Vec<_>>()
+        };
+        self.listeners.iter().flat_map(of_listener).collect()
+    }
+
+    /// The new state of a listener; none if neither its settings nor its files have changed.
+    async fn replacement(
+        &self,
+        listener: &Listener,
+        settings: &SecuredListener,
+        checks_renewal: bool,
+    ) -> Result<Option<Loaded>, LoadError> {
+        let current = Arc::clone(&listener.loaded.borrow());
+        let files = read_files(&*self.environment.disk, settings).await?;
+        if current.settings == *settings && current.files == files {
+            return Ok(None);
+        }
+        let loaded = Loaded::new(settings, files)?;
+        if checks_renewal {
+            loaded.check_renewal(&current, self.now())?;
+        }
+        Ok(Some(loaded))
+    }
+
+    fn server_security(&self, loaded: &Loaded) -> ListenerSecurity {
+        let delay_ms = self.config.current().config().security.failure_delay_ms;
+        loaded.server_security(Arc::clone(&self.credentials) as _, Duration::from_millis(delay_ms))
+    }
+
+    fn log_warnings(&self) {
+        for warning in self.warnings() {
+            warn!("{warning}");
+        }
+    }
+
+    fn now(&self) -> Timestamp {
+        Timestamp(self.environment.clock.now().wall_ms / 1000)
+    }
+}
+
+impl GaugeSource for NodeSecurity {
+    fn collect(&self, exposition: &mut Exposition) {
+        for (name, listener) in &self.listeners {
+            for (subject, not_after) in &listener.loaded.borrow().expiry_dates {
+                let labels = [("listener", name.as_str()), ("subject", subject)];
+                exposition.sample(&families::CERTIFICATE_EXPIRY, &labels, not_after.0);
+            }
+        }
+    }
+}
+
+/// Compares contents rather than modification times, so a swapped symbolic link is noticed too.
+async fn watch_files(security: Weak<NodeSecurity>) {
+    for count in 1_u64.. {
+        sleep(RELOAD_INTERVAL).await;
+        let Some(security) = security.upgrade() else {
+            return;
+        };
+        security.reload().await;
+        if count.is_multiple_of(WARNING_INTERVALS) {
+            security.log_warnings();
+        }
+    }
+}

@@ -1,0 +1,227 @@
+//! TLS and SASL per listener: how the node authenticates its clients, and how it logs in to other
+//! nodes.
+//!
+//! Not the job of this module: reading key stores, which can change while the node runs.
+//!
+//! Invariants:
+//! - The most specific setting wins, key by key: of the mechanism, of the listener, of the node.
+//! - A setting that a secured listener would use and that is not implemented is an error. One that
+//!   no listener uses gets a warning, because images write them regardless.
+
+mod scope;
+mod warnings;
+
+use std::collections::BTreeMap;
+use std::num::NonZeroU64;
+use std::sync::Arc;
+
+use security::jaas::LoginContext;
+use security::sasl::{Credentials, EnabledMechanism, Mechanism, SaslServerConfig};
+use security::tls::{ClientAuth, PrincipalMapping, TlsConfig};
+use security::{Secret, SecurityProtocol, SettingError};
+
+use crate::error::ConfigError;
+use crate::listeners::ListenersConfig;
+use crate::node::NodeConfig;
+use crate::quorum::QuorumConfig;
+use crate::settings::Settings;
+use scope::Scope;
+
+const CLIENT_AUTH: &str = "ssl.client.auth";
+const ENABLED_MECHANISMS: &str = "sasl.enabled.mechanisms";
+const JAAS: &str = "sasl.jaas.config";
+const INTER_BROKER_MECHANISM: &str = "sasl.mechanism.inter.broker.protocol";
+const CONTROLLER_MECHANISM: &str = "sasl.mechanism.controller.protocol";
+
+/// The listeners with TLS or SASL.
+#[derive(Debug, Clone, PartialEq)]
+pub struct SecurityConfig {
+    /// By name. Includes the controllers' listener on a broker that only connects to it.
+    pub listeners: BTreeMap<String, SecuredListener>,
+    /// `connection.failed.authentication.delay.ms`.
+    pub failure_delay_ms: u64,
+}
+
+/// The settings of one listener, for both directions.
+#[derive(Debug, Clone, PartialEq)]
+pub struct SecuredListener {
+    /// Whether the node accepts connections on it.
+    pub is_served: bool,
+    /// Whether the node connects to other nodes on it.
+    pub is_outgoing: bool,
+    pub tls: Option<ListenerTls>,
+    /// Set if it is served and uses SASL.
+    pub sasl: Option<SaslServerConfig>,
+    /// Set if it is outgoing and uses SASL.
+    pub login: Option<Credentials>,
+}
+
+/// The `ssl.*` settings of a listener.
+#[derive(Debug, Clone, PartialEq)]
+pub struct ListenerTls {
+    pub config: TlsConfig,
+    pub client_auth: ClientAuth,
+    pub principal_mapping: Arc<PrincipalMapping>,
+    /// `ssl.allow.dn.changes`.
+    pub allows_dn_changes: bool,
+    /// `ssl.allow.san.changes`.
+    pub allows_san_changes: bool,
+}
+
+impl SecurityConfig {
+    pub(super) fn new(
+        settings: &Settings,
+        node: &NodeConfig,
+        quorum: &QuorumConfig,
+        listeners: &ListenersConfig,
+    ) -> Result<Self, ConfigError> {
+        let mut secured = BTreeMap::new();
+        for (name, protocol) in &listeners.protocols {
+            if *protocol == SecurityProtocol::Plaintext {
+                continue;
+            }
+            let is_served = listeners.listeners.iter().any(|listener| listener.name == *name);
+            let mechanism_key = if listeners.controller_names.first() == Some(name) {
+                Some(CONTROLLER_MECHANISM)
+            } else {
+                (node.roles.broker && *name == listeners.inter_broker_name)
+                    .then_some(INTER_BROKER_MECHANISM)
+            };
+            let scope = Scope::of_listener(settings, name);
+            let listener = SecuredListener::new(&scope, *protocol, is_served, mechanism_key);
+            let listener = listener.and_then(|listener| {
+                let is_controllers = mechanism_key == Some(CONTROLLER_MECHANISM);
+                if is_controllers && node.roles.controller {
+                    listener.check_controller_login(quorum)?;
+                }
+                Ok(listener)
+            });
+            let error = |source| ConfigError::Listener { listener: name.clone(), source };
+            secured.insert(name.clone(), listener.map_err(error)?);
+        }
+        let failure_delay_ms = settings.number("connection.failed.authentication.delay.ms")?;
+        Ok(Self { listeners: secured, failure_delay_ms })
+    }
+}
+
+impl SecuredListener {
+    /// `mechanism_key` names the mechanism of outgoing connections, if there are any.
+    fn new(
+        scope: &Scope<'_>,
+        protocol: SecurityProtocol,
+        is_served: bool,
+        mechanism_key: Option<&'static str>,
+    ) -> Result<Self, SettingError> {
+        let tls = protocol.uses_tls().then(|| tls(scope, protocol, is_served)).transpose()?;
+        let sasl = (protocol.uses_sasl() && is_served).then(|| sasl(scope)).transpose()?;
+        let key = mechanism_key.filter(|_| protocol.uses_sasl());
+        let login = key.map(|key| login(scope, key, sasl.as_ref())).transpose()?;
+        Ok(Self { is_served, is_outgoing: mechanism_key.is_some(), tls, sasl, login })
+    }
+
+    /// SCRAM credentials are in the metadata, which a quorum cannot commit before its controllers
+    /// have logged in to each other (KAFKA-15513).
+    fn check_controller_login(&self, quorum: &QuorumConfig) -> Result<(), SettingError> {
+        let has_others =
+            quorum.voters.len() > 1 || quorum.bootstrap_servers.len() > 1 || quorum.joins;
+        if has_others && self.login.as_ref().is_some_and(|it| it.mechanism != Mechanism::Plain) {
+            let reason = "controllers cannot use SCRAM with each other, because its credentials \
+                          are stored in their own log; use PLAIN over TLS, or mutual TLS";
+            return Err(SettingError::new(CONTROLLER_MECHANISM, reason));
+        }
+        Ok(())
+    }
+}
+
+fn tls(
+    scope: &Scope<'_>,
+    protocol: SecurityProtocol,
+    is_served: bool,
+) -> Result<ListenerTls, SettingError> {
+    scope.settings().security_files().check_tls()?;
+    let config = TlsConfig::read(|key| scope.get(key))?;
+    if is_served && config.key_store.is_none() {
+        let reason = "a listener with TLS needs a key store; set this key, or ssl.keystore.key \
+                      with ssl.keystore.certificate.chain";
+        return Err(SettingError::new("ssl.keystore.location", reason));
+    }
+    // As in Kafka, SASL_SSL asks for certificates only if the listener's own key says so (KIP-684).
+    let client_auth =
+        if protocol.uses_sasl() { scope.own(CLIENT_AUTH) } else { scope.get(CLIENT_AUTH) };
+    let client_auth = match client_auth.map(str::trim) {
+        Some("required") => ClientAuth::Required,
+        Some("requested") => ClientAuth::Requested,
+        None | Some("none") => ClientAuth::None,
+        Some(_) => return Err(SettingError::new(CLIENT_AUTH, "use required, requested or none")),
+    };
+    let rules = scope.get_or_default("ssl.principal.mapping.rules");
+    let is_true = |key| scope.get_or_default(key).eq_ignore_ascii_case("true");
+    Ok(ListenerTls {
+        config,
+        client_auth,
+        principal_mapping: Arc::new(PrincipalMapping::parse(rules)?),
+        allows_dn_changes: is_true("ssl.allow.dn.changes"),
+        allows_san_changes: is_true("ssl.allow.san.changes"),
+    })
+}
+
+fn sasl(scope: &Scope<'_>) -> Result<SaslServerConfig, SettingError> {
+    let tokens = "delegation.token.secret.key";
+    if scope.get(tokens).is_some_and(|key| !key.trim().is_empty()) {
+        return Err(SettingError::new(tokens, "delegation tokens are not implemented"));
+    }
+    let mut config = SaslServerConfig {
+        mechanisms: Vec::new(),
+        plain_users: BTreeMap::new(),
+        frame_bytes_max: scope.number("sasl.server.max.receive.size")?,
+    };
+    let names = scope.get_or_default(ENABLED_MECHANISMS).split(',').map(str::trim);
+    for name in names.filter(|name| !name.is_empty()) {
+        let mechanism = Mechanism::of_setting(ENABLED_MECHANISMS, name)?;
+        let scope = scope.of_mechanism(mechanism);
+        let context = login_context(&scope)?;
+        if mechanism == Mechanism::Plain {
+            config.plain_users = context.ok_or_else(|| scope.missing_jaas())?.plain_users();
+        }
+        let lifetime_ms: i64 = scope.number("connections.max.reauth.ms")?;
+        let session_lifetime_ms = NonZeroU64::new(lifetime_ms.max(0).unsigned_abs());
+        config.mechanisms.push(EnabledMechanism { mechanism, session_lifetime_ms });
+    }
+    if config.mechanisms.is_empty() {
+        return Err(SettingError::new(ENABLED_MECHANISMS, "no SASL mechanism is enabled"));
+    }
+    Ok(config)
+}
+
+/// The node's own login. As in Kafka, a node without one starts, since it may have no peers.
+fn login(
+    scope: &Scope<'_>,
+    mechanism_key: &'static str,
+    served: Option<&SaslServerConfig>,
+) -> Result<Credentials, SettingError> {
+    let mechanism = Mechanism::of_setting(mechanism_key, scope.get_or_default(mechanism_key))?;
+    if served.is_some_and(|sasl| sasl.mechanisms.iter().all(|it| it.mechanism != mechanism)) {
+        let reason = format!("{} must be included in {ENABLED_MECHANISMS}", mechanism.name());
+        return Err(SettingError::new(mechanism_key, reason));
+    }
+    let scope = scope.of_mechanism(mechanism);
+    let context = login_context(&scope)?.ok_or_else(|| scope.missing_jaas())?;
+    Ok(Credentials::from_jaas(mechanism, &context).unwrap_or(Credentials {
+        mechanism,
+        user: String::new(),
+        password: Secret::default(),
+        is_delegation_token: false,
+    }))
+}
+
+/// The JAAS configuration of a mechanism: its `sasl.jaas.config`, or else a section of the file.
+fn login_context(scope: &Scope<'_>) -> Result<Option<LoginContext>, SettingError> {
+    security::sasl::reject_java_classes(|key| scope.get(key))?;
+    let error = |cause: security::jaas::JaasError| SettingError::new(JAAS, cause.to_string());
+    let context = match scope.own(JAAS).filter(|text| !text.trim().is_empty()) {
+        Some(text) => Some(LoginContext::parse(text).map_err(error)?),
+        None => scope.settings().security_files().server_section(scope.listener())?.cloned(),
+    };
+    context.iter().try_for_each(LoginContext::check_modules).map_err(error)?;
+    Ok(context)
+}

@@ -1,0 +1,81 @@
+//! The settings as one listener, or one of its SASL mechanisms, sees them.
+
+use std::str::FromStr;
+
+use security::SettingError;
+use security::java_options::{JAAS_FILE, VARIABLE};
+use security::sasl::Mechanism;
+
+use super::JAAS;
+use crate::key::ConfigKey;
+use crate::keys::broker_key;
+use crate::settings::Settings;
+
+pub(super) struct Scope<'a> {
+    settings: &'a Settings,
+    listener: &'a str,
+    /// The prefixes of keys, the most specific last.
+    prefixes: Vec<String>,
+}
+
+impl<'a> Scope<'a> {
+    pub(super) fn of_listener(settings: &'a Settings, listener: &'a str) -> Self {
+        Self { settings, listener, prefixes: vec![prefix_of(listener)] }
+    }
+
+    pub(super) fn of_mechanism(&self, mechanism: Mechanism) -> Self {
+        let listener = prefix_of(self.listener);
+        let mechanism = format!("{listener}{}.", mechanism.name().to_ascii_lowercase());
+        Self { prefixes: vec![listener, mechanism], ..*self }
+    }
+
+    pub(super) const fn settings(&self) -> &'a Settings {
+        self.settings
+    }
+
+    pub(super) const fn listener(&self) -> &'a str {
+        self.listener
+    }
+
+    /// The most specific value that is set.
+    pub(super) fn get(&self, key: &str) -> Option<&'a str> {
+        let prefixed = self.prefixes.iter().rev().find_map(|prefix| self.prefixed(prefix, key));
+        prefixed.or_else(|| self.settings.given(key))
+    }
+
+    /// The value with the most specific prefix, without a fallback.
+    pub(super) fn own(&self, key: &str) -> Option<&'a str> {
+        self.prefixed(self.prefixes.last()?, key)
+    }
+
+    pub(super) fn get_or_default(&self, key: &str) -> &'a str {
+        let default = || broker_key(key).and_then(ConfigKey::default_text);
+        self.get(key).or_else(default).unwrap_or_default().trim()
+    }
+
+    pub(super) fn number<T: FromStr>(&self, key: &'static str) -> Result<T, SettingError> {
+        self.get_or_default(key).parse().map_err(|_| SettingError::new(key, "it is out of range"))
+    }
+
+    /// The error for a mechanism that has no JAAS configuration.
+    pub(super) fn missing_jaas(&self) -> SettingError {
+        let prefix = self.prefixes.last().map_or("", String::as_str);
+        let reason = format!(
+            "it is missing; set {prefix}{JAAS}, or name a file with a KafkaServer section by \
+             -D{JAAS_FILE} in {VARIABLE}"
+        );
+        SettingError::new(JAAS, reason)
+    }
+
+    fn prefixed(&self, prefix: &str, key: &str) -> Option<&'a str> {
+        let matches = |name: &str| {
+            name.strip_suffix(key).is_some_and(|start| start.eq_ignore_ascii_case(prefix))
+        };
+        // The last in order is the one in lower case, which is the only one that Kafka reads.
+        self.settings.all().filter(|(name, _)| matches(name)).last().map(|(_, value)| value)
+    }
+}
+
+fn prefix_of(listener: &str) -> String {
+    format!("listener.name.{}.", listener.to_ascii_lowercase())
+}

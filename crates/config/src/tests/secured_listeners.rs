@@ -1,0 +1,213 @@
+//! TLS and SASL settings: which one a listener gets, and which ones prevent the start.
+
+use std::fs;
+use std::path::{Path, PathBuf};
+
+use ::security::Secret;
+use ::security::jaas::{PLAIN_MODULE, SCRAM_MODULE};
+use ::security::sasl::Mechanism;
+use ::security::tls::{ClientAuth, StoreSource};
+
+use super::loading::load_over;
+use super::*;
+use crate::SecuredListener;
+
+/// A node whose listener for clients and brokers, `CLIENT-1`, has this protocol.
+fn secured(protocol: &str, lines: &str) -> String {
+    format!(
+        "listeners=CLIENT-1://:1,CONTROLLER://127.0.0.1:2\ninter.broker.listener.name=CLIENT-1\n\
+         listener.security.protocol.map=CLIENT-1:{protocol},CONTROLLER:PLAINTEXT\n{lines}\n"
+    )
+}
+
+fn with_tls(lines: &str) -> String {
+    secured("SSL", &format!("ssl.keystore.location=/store\n{lines}"))
+}
+
+fn with_plain(lines: &str) -> String {
+    let plain = format!(
+        "sasl.enabled.mechanisms=PLAIN\nsasl.mechanism.inter.broker.protocol=PLAIN\n\
+         listener.name.client-1.plain.sasl.jaas.config={PLAIN_MODULE} required username=node \
+         password=hunter2 user_node=hunter2;\n{lines}"
+    );
+    secured("SASL_PLAINTEXT", &plain)
+}
+
+fn listener(lines: &str) -> SecuredListener {
+    config(lines).security.listeners["CLIENT-1"].clone()
+}
+
+fn check_warned(lines: &str, expected: &str) {
+    let warnings = warnings(lines);
+    assert!(matches!(&warnings[..], [only] if only.contains(expected)), "{lines}: {warnings:?}");
+}
+
+/// Writes a file for one test, and returns its path.
+fn write_file(name: &str, content: &str) -> PathBuf {
+    let path = std::env::temp_dir().join(format!("klamm-{}-{name}", std::process::id()));
+    fs::write(&path, content).unwrap();
+    path
+}
+
+#[test]
+fn the_most_specific_setting_wins_key_by_key() {
+    let lines = with_tls(
+        "ssl.keystore.password=hunter2\nlistener.name.client-1.ssl.keystore.location=/own\n\
+         ssl.client.auth=required\nssl.truststore.location=/trust",
+    );
+    assert_eq!(warnings(&lines), [""; 0]);
+    let tls = listener(&lines).tls.unwrap();
+    let password = Some(Secret::new("hunter2"));
+    assert_eq!(tls.config.key_store, Some(StoreSource::File { path: "/own".into(), password }));
+    assert_eq!(tls.client_auth, ClientAuth::Required);
+
+    let lines = with_plain(
+        "listener.name.client-1.sasl.enabled.mechanisms=SCRAM-SHA-512,PLAIN\n\
+         connections.max.reauth.ms=5\nlistener.name.client-1.plain.connections.max.reauth.ms=7",
+    );
+    assert_eq!(warnings(&lines), [""; 0]);
+    assert!(!format!("{:?}", config(&lines)).contains("hunter2"));
+    let SecuredListener { sasl, login, .. } = listener(&lines);
+    let mechanisms = sasl.unwrap().mechanisms;
+    let lifetimes = mechanisms.iter().map(|it| it.session_lifetime_ms.unwrap().get());
+    assert_eq!(lifetimes.collect::<Vec<_>>(), [5, 7]);
+    assert_eq!(login.map(|it| (it.mechanism, it.user)), Some((Mechanism::Plain, "node".into())));
+}
+
+#[test]
+fn a_broker_gets_the_settings_of_the_controllers_listener_without_serving_it() {
+    let lines = "process.roles=broker\nlisteners=PLAINTEXT://:1\n\
+                 listener.security.protocol.map=PLAINTEXT:PLAINTEXT,CONTROLLER:SSL";
+    let listener = config(lines).security.listeners["CONTROLLER"].clone();
+    assert!(listener.is_outgoing && !listener.is_served && listener.tls.is_some());
+}
+
+#[test]
+fn sasl_ssl_asks_for_certificates_only_with_the_listeners_prefix() {
+    let lines = |key: &str| {
+        let tls = format!("ssl.keystore.location=/a\nssl.truststore.location=/b\n{key}=required");
+        with_plain(&tls).replace("SASL_PLAINTEXT", "SASL_SSL")
+    };
+    assert_eq!(listener(&lines("ssl.client.auth")).tls.unwrap().client_auth, ClientAuth::None);
+    check_warned(&lines("ssl.client.auth"), "only with the prefix listener.name.client-1.");
+    let own = lines("listener.name.client-1.ssl.client.auth");
+    assert_eq!(listener(&own).tls.unwrap().client_auth, ClientAuth::Required);
+}
+
+#[test]
+fn settings_that_are_missing_or_not_implemented_prevent_the_start_by_name() {
+    let own_jaas = "listener.name.client-1.plain.sasl.jaas.config";
+    for (lines, expected) in [
+        (secured("SSL", ""), "listener CLIENT-1: ssl.keystore.location: a listener with TLS"),
+        (secured("SASL_PLAINTEXT", ""), "the mechanism GSSAPI is not supported"),
+        (with_tls("ssl.engine.factory.class=a.Factory"), "a.Factory is not supported"),
+        (with_tls("ssl.trustmanager.algorithm=Spiffe"), "Spiffe is not supported"),
+        (with_tls("ssl.keystore.type=PKCS11"), "PKCS11 is not supported"),
+        (with_tls("ssl.enabled.protocols=TLSv1,TLSv1.1"), "none of TLSv1,TLSv1.1 is supported"),
+        (with_tls("ssl.principal.mapping.rules=RULE:a"), "expected DEFAULT or RULE"),
+        (with_tls("ssl.keystore.key=hunter2"), "together with ssl.keystore.certificate.chain"),
+        (with_plain("sasl.enabled.mechanisms=PLAIN,OAUTHBEARER"), "OAUTHBEARER is not supported"),
+        (with_plain("sasl.enabled.mechanisms="), "no SASL mechanism is enabled"),
+        (with_plain("sasl.enabled.mechanisms=SCRAM-SHA-256"), "PLAIN must be included in"),
+        (with_plain("delegation.token.secret.key=hunter2"), "tokens are not implemented"),
+        (with_plain(&format!("{own_jaas}=")), &format!("set {own_jaas}, or name a file")),
+        (with_plain(&format!("{own_jaas}=a.LdapLoginModule required;")), "a.LdapLoginModule"),
+        (with_plain(&format!("{own_jaas}=M required password=hunter2")), "a semicolon"),
+        (
+            with_plain("listener.name.client-1.plain.sasl.server.callback.handler.class=a.Ldap"),
+            "the Java class a.Ldap is not supported",
+        ),
+    ] {
+        let error = load(&lines).unwrap_err().to_string();
+        assert!(error.contains(expected) && !error.contains("hunter2"), "{lines}: {error}");
+    }
+}
+
+#[test]
+fn several_controllers_cannot_log_in_to_each_other_with_scram() {
+    let lines = format!(
+        "listener.security.protocol.map=PLAINTEXT:PLAINTEXT,CONTROLLER:SASL_PLAINTEXT\n\
+         sasl.enabled.mechanisms=SCRAM-SHA-256\nsasl.mechanism.controller.protocol=SCRAM-SHA-256\n\
+         listener.name.controller.scram-sha-256.sasl.jaas.config={SCRAM_MODULE} required \
+         username=a password=b;\n"
+    );
+    assert_eq!(warnings(&lines), [""; 0]);
+    let several = format!("{lines}controller.quorum.bootstrap.servers=a:1,b:1");
+    check_refused(&several, "controllers cannot use SCRAM with each other");
+}
+
+#[test]
+fn settings_that_do_less_than_they_seem_to_get_a_warning() {
+    let own_jaas = "listener.name.client-1.plain.sasl.jaas.config";
+    let module =
+        |options: &str| with_plain(&format!("{own_jaas}={PLAIN_MODULE} required {options};"));
+    for (lines, expected) in [
+        (with_tls("ssl.enabled.protocols=TLSv1.1,TLSv1.2"), "suites: TLSv1.1"),
+        (with_tls("ssl.client.auth=required"), "every public CA"),
+        (with_tls("listener.name.client.1.ssl.client.auth=required"), "no listener named client"),
+        (with_tls("listeners=CLIENT-1://:1,CONTROLLER://:2"), "CONTROLLER is PLAINTEXT"),
+        (with_plain("sasl.jaas.config=M required;"), "it needs the prefix"),
+        (module("username=a password=b"), "PLAIN admits nobody"),
+        (module("user_a=b"), "cannot log in to other nodes"),
+    ] {
+        check_warned(&lines, expected);
+    }
+}
+
+#[test]
+fn the_jaas_file_is_read_by_listener_then_by_its_common_section() {
+    let section = |name: &str, user: &str| {
+        format!("{name} {{ {PLAIN_MODULE} required username={user} password=b user_{user}=b; }};\n")
+    };
+    let lines = secured(
+        "SASL_PLAINTEXT",
+        "sasl.enabled.mechanisms=PLAIN\nsasl.mechanism.inter.broker.protocol=PLAIN",
+    );
+    let load = |lines: &str, path: &Path| {
+        let options = format!("-Xmx1g -Djava.security.auth.login.config={}", path.display());
+        load_over(Base::File(format!("{BASE}{lines}").as_bytes()), &[("KAFKA_OPTS", &options)], &[])
+    };
+    let user = |content: String| {
+        let path = write_file("jaas.conf", &content);
+        let loaded = load(&lines, &path);
+        fs::remove_file(path).unwrap();
+        loaded.unwrap().0.security.listeners["CLIENT-1"].login.clone().unwrap().user
+    };
+    let common = section("KafkaServer", "common");
+    assert_eq!(user(common.clone() + &section("other.KafkaServer", "other")), "common");
+    assert_eq!(user(common + &section("client-1.KafkaServer", "own")), "own");
+    let missing = Path::new("/no/such/jaas.conf");
+    assert!(load(&lines, missing).unwrap_err().to_string().contains("read /no/such/jaas.conf"));
+    assert!(load("", missing).is_ok());
+}
+
+#[test]
+fn the_variables_of_the_images_name_stores_and_password_files() {
+    let password = write_file("credentials", "hunter2\n");
+    let load = |credentials: &str| {
+        let environment = [
+            ("KAFKA_ADVERTISED_LISTENERS", "SSL://kafka:9093"),
+            ("KAFKA_SECURITY_INTER_BROKER_PROTOCOL", "SSL"),
+            ("KAFKA_SSL_KEYSTORE_FILENAME", "kafka.jks"),
+            ("KAFKA_SSL_KEYSTORE_CREDENTIALS", credentials),
+        ];
+        load_over(Base::Standalone(Path::new("/data")), &environment, &[])
+    };
+    let loaded = load(password.to_str().unwrap());
+    fs::remove_file(password).unwrap();
+    let (config, warnings) = loaded.unwrap();
+    assert!(warnings.iter().all(ConfigWarning::is_notice), "{warnings:?}");
+    let (path, password) = ("/etc/kafka/secrets/kafka.jks".into(), Some(Secret::new("hunter2")));
+    let tls = config.security.listeners["SSL"].tls.as_ref().unwrap();
+    assert_eq!(tls.config.key_store, Some(StoreSource::File { path, password }));
+    let error = load("no-such-file").unwrap_err().to_string();
+    assert!(error.contains("CREDENTIALS: read /etc/kafka/secrets/no-such-file"), "{error}");
+}
+
+#[test]
+fn an_ignored_variable_that_demands_client_certificates_prevents_the_start() {
+    let file = format!("{BASE}{}", with_tls(""));
+    let variable = "KAFKA_SSL_CLIENT_AUTH";
+    let error = load_over(Base::File(file.as_bytes()), &[(variable, "required")], &[]).unwrap_err();
+    assert_eq!(error, ConfigError::SecurityIgnored { variable: variable.to_owned() });
+}

@@ -1,0 +1,357 @@
+//! One connection to a node, after ApiVersions and the SASL login.
+//!
+//! Invariants:
+//! - A connection is not reused after a request has timed out or was cancelled, because responses
+//!   arrive in order: the next request would wait behind it.
+//! - If the caller names the node that it expects, no request is sent to another node that
+//!   supports the check (KIP-1242). Kafka up to 4.3 does not, and is accepted unchecked.
+//! - A session with a lifetime is renewed before the first request that is sent near its end
+//!   (KIP-368). No request is queued in the middle of that exchange.
+
+use crate::address_attempts::AttemptError;
+use crate::connector::Connector;
+use crate::nonce::nonce;
+use crate::request_connection::{
+    PendingResponse, RequestConnection, RequestConnectionOptions, RequestError, ResponseBytes,
+};
+use crate::transport::Address;
+use protocol::api_key::Request;
+use protocol::generated::{ApiVersionsRequest, SaslAuthenticateRequest, SaslHandshakeRequest};
+use protocol::{ApiKey, ErrorCode};
+use security::sasl::Login;
+use std::collections::BTreeMap;
+use std::io;
+use std::ops::RangeInclusive;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::time::Duration;
+use thiserror::Error;
+use tokio::sync::{Mutex, MutexGuard};
+use tokio::time::Instant;
+
+/// The version of ApiVersions that all KRaft nodes support.
+const BASE_VERSION: i16 = 3;
+/// The first version of ApiVersions that names the expected cluster and node.
+const VERSION_WITH_NODE: i16 = 5;
+/// The first version of SaslHandshake whose tokens travel in SaslAuthenticate requests.
+const HANDSHAKE_VERSION: i16 = 1;
+/// The share of a session's lifetime after which it is renewed, in percent.
+const RENEWAL_PERCENT: u64 = 85;
+
+/// The node that is expected at an address.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct ExpectedNode {
+    pub cluster_id: Arc<str>,
+    pub node_id: i32,
+}
+
+/// An open connection; closed when dropped.
+#[derive(Debug)]
+pub struct PeerConnection {
+    connection: RequestConnection,
+    connector: Connector,
+    address: Address,
+    /// The IP address that is connected.
+    resolved: Address,
+    versions: BTreeMap<i16, RangeInclusive<i16>>,
+    finalized_features: BTreeMap<String, i16>,
+    is_retired: AtomicBool,
+    /// The time to re-authenticate. Requests are queued while it is locked.
+    renew_at: Mutex<Option<Instant>>,
+}
+
+/// A queued request. Dropping it before its response retires the connection.
+#[derive(Debug)]
+pub struct InFlight<R> {
+    pending: PendingResponse<R>,
+    guard: RetireOnDrop,
+}
+
+#[derive(Debug)]
+struct RetireOnDrop(Option<Arc<PeerConnection>>);
+
+/// Reasons why there is no response from another node.
+#[derive(Debug, Clone, Error)]
+pub enum PeerError {
+    #[error(transparent)]
+    Request(#[from] RequestError),
+    /// The node rejected the ApiVersions request.
+    #[error("request API versions from {address}: {error:?}")]
+    Versions { address: Address, error: ErrorCode },
+    /// No version of the API is supported by both nodes.
+    #[error("send {key:?} to {address}: no version is supported by both nodes")]
+    Unsupported { address: Address, key: ApiKey },
+    /// Another node than the expected one listens at the address.
+    #[error(
+        "connect to {address}: the node at {ip} is not node {} of cluster {}; check \
+         advertised.listeners and DNS",
+        expected.node_id,
+        expected.cluster_id
+    )]
+    WrongNode { address: Address, ip: String, expected: ExpectedNode },
+    /// The SASL login failed.
+    #[error("authenticate with {address}: {message}")]
+    Authentication { address: Address, error: ErrorCode, message: String },
+}
+
+impl PeerConnection {
+    /// Connects to one of the node's IP addresses, exchanges ApiVersions and logs in.
+    pub(super) async fn open(
+        connector: &Connector,
+        address: &Address,
+        resolved: Address,
+        options: &RequestConnectionOptions,
+        expected: Option<&ExpectedNode>,
+    ) -> Result<Self, PeerError> {
+        let connection = connector.open(address, resolved.clone(), options).await?;
+        let timeout = options.connect_timeout;
+        let response = request_versions(&connection, connector, expected, timeout).await?;
+        let response = response.decode().map_err(RequestError::from)?;
+        let address = address.clone();
+        match (response.error_code, expected.cloned()) {
+            (ErrorCode::NONE, _) => {}
+            (ErrorCode::REBOOTSTRAP_REQUIRED, Some(expected)) => {
+                return Err(PeerError::WrongNode { address, ip: resolved.host, expected });
+            }
+            (error, _) => return Err(PeerError::Versions { address, error }),
+        }
+        let (keys, features) = (response.api_keys.iter(), response.finalized_features.iter());
+        let mut open = Self {
+            connection,
+            connector: connector.clone(),
+            address,
+            resolved,
+            versions: keys.map(|key| (key.api_key, key.min_version..=key.max_version)).collect(),
+            finalized_features: features
+                .map(|feature| (feature.name.to_string(), feature.max_version_level))
+                .collect(),
+            is_retired: AtomicBool::new(false),
+            renew_at: Mutex::new(None),
+        };
+        open.renew_at = Mutex::new(open.log_in(timeout).await?);
+        Ok(open)
+    }
+
+    /// The highest version that both sides support.
+    pub fn version(&self, key: ApiKey) -> Option<i16> {
+        let (ours, theirs) = (key.stable_versions(), self.versions.get(&key.id())?);
+        let highest = *ours.end().min(theirs.end());
+        (ours.contains(&highest) && theirs.contains(&highest)).then_some(highest)
+    }
+
+    /// The node's versions by API key.
+    pub const fn supported_versions(&self) -> &BTreeMap<i16, RangeInclusive<i16>> {
+        &self.versions
+    }
+
+    /// The level of a feature when the connection was opened.
+    pub fn finalized_feature(&self, name: &str) -> Option<i16> {
+        self.finalized_features.get(name).copied()
+    }
+
+    /// Sends a request and waits for its response.
+    ///
+    /// # Errors
+    /// When there is none within `timeout`. The request may have been carried out.
+    pub async fn send<'a, R: Request<'a>>(
+        self: &Arc<Self>,
+        version: i16,
+        request: &R,
+        timeout: Duration,
+    ) -> Result<ResponseBytes<R>, PeerError> {
+        self.enqueue(version, request, timeout).await?.response().await
+    }
+
+    /// Queues a request behind all earlier ones.
+    ///
+    /// # Errors
+    /// When it cannot be queued within `timeout`, or re-authentication fails.
+    pub async fn enqueue<'a, R: Request<'a>>(
+        self: &Arc<Self>,
+        version: i16,
+        request: &R,
+        timeout: Duration,
+    ) -> Result<InFlight<R>, PeerError> {
+        let guard = RetireOnDrop(Some(Arc::clone(self)));
+        let deadline = Instant::now() + timeout;
+        let _session = self.session(R::KEY, deadline).await?;
+        let timeout = deadline.saturating_duration_since(Instant::now());
+        Ok(InFlight { pending: self.connection.enqueue(version, request, timeout).await?, guard })
+    }
+
+    /// Sends a request that has no response, such as a Produce with `acks=0`.
+    ///
+    /// # Errors
+    /// When the connection has ended, or re-authentication fails within `timeout`.
+    pub async fn send_without_response<'a, R: Request<'a>>(
+        self: &Arc<Self>,
+        version: i16,
+        request: &R,
+        timeout: Duration,
+    ) -> Result<(), PeerError> {
+        let guard = RetireOnDrop(Some(Arc::clone(self)));
+        let _session = self.session(R::KEY, Instant::now() + timeout).await?;
+        self.connection.send_without_answer(version, request).await?;
+        guard.disarm();
+        Ok(())
+    }
+
+    pub fn is_usable(&self) -> bool {
+        !self.connection.is_closed() && !self.is_retired.load(Ordering::Relaxed)
+    }
+
+    /// Makes its [`super::Peer`] open a new connection. Requests in flight continue.
+    pub fn retire(&self) {
+        self.is_retired.store(true, Ordering::Relaxed);
+    }
+
+    /// Completes when the connection has ended.
+    pub async fn closed(&self) {
+        self.connection.closed().await;
+    }
+
+    pub(super) const fn resolved(&self) -> &Address {
+        &self.resolved
+    }
+
+    /// Locks the session, and renews it if that is due.
+    async fn session(
+        &self,
+        key: ApiKey,
+        deadline: Instant,
+    ) -> Result<MutexGuard<'_, Option<Instant>>, PeerError> {
+        let renewed = async {
+            let mut renew_at = self.renew_at.lock().await;
+            let now = Instant::now();
+            if renew_at.is_some_and(|at| at <= now) {
+                *renew_at = Box::pin(self.log_in(deadline.saturating_duration_since(now))).await?;
+            }
+            Ok(renew_at)
+        };
+        tokio::select! {
+            biased;
+            renewed = renewed => renewed,
+            () = async { self.connector.timers().sleep_until(deadline).await } => {
+                Err(RequestError::TimedOut(key).into())
+            }
+        }
+    }
+
+    /// Runs the SASL exchange if there are credentials, and returns the time to repeat it.
+    async fn log_in(&self, timeout: Duration) -> Result<Option<Instant>, PeerError> {
+        let Some(credentials) = self.connector.credentials() else {
+            return Ok(None);
+        };
+        let (address, key) = (self.address.clone(), ApiKey::SaslAuthenticate);
+        let version = self.version(key).ok_or(PeerError::Unsupported { address, key })?;
+        self.handshake(credentials.mechanism.name(), timeout).await?;
+        let (mut login, mut token) = Login::start(&credentials, &nonce());
+        loop {
+            let sent_at = Instant::now();
+            let request = SaslAuthenticateRequest { auth_bytes: token.into() };
+            let response = self.connection.send(version, &request, timeout).await?;
+            let response = response.decode().map_err(RequestError::from)?;
+            if response.error_code != ErrorCode::NONE {
+                let message = response.error_message.as_deref().or(response.error_code.message());
+                return Err(self.login_error(response.error_code, message.unwrap_or_default()));
+            }
+            let next = login.respond(&response.auth_bytes).map_err(|error| {
+                self.login_error(ErrorCode::SASL_AUTHENTICATION_FAILED, error.to_string())
+            })?;
+            let Some(next) = next else {
+                let lifetime_ms = u64::try_from(response.session_lifetime_ms).ok();
+                let renewal =
+                    |ms: u64| Duration::from_millis(ms.saturating_mul(RENEWAL_PERCENT) / 100);
+                let renewal = lifetime_ms.filter(|ms| *ms > 0).map(renewal);
+                return Ok(renewal.and_then(|renewal| sent_at.checked_add(renewal)));
+            };
+            token = next;
+        }
+    }
+
+    async fn handshake(&self, mechanism: &str, timeout: Duration) -> Result<(), PeerError> {
+        let request = SaslHandshakeRequest { mechanism: mechanism.into() };
+        let response = self.connection.send(HANDSHAKE_VERSION, &request, timeout).await?;
+        let response = response.decode().map_err(RequestError::from)?;
+        let enabled = response.mechanisms.join(", ");
+        let message = match response.error_code {
+            ErrorCode::NONE => return Ok(()),
+            ErrorCode::UNSUPPORTED_SASL_MECHANISM => format!(
+                "Client SASL mechanism '{mechanism}' not enabled in the server, enabled mechanisms \
+                 are [{enabled}]"
+            ),
+            _ => format!(
+                "Unexpected handshake request with client mechanism {mechanism}, enabled \
+                 mechanisms are [{enabled}]; the listener does not use SASL"
+            ),
+        };
+        Err(self.login_error(response.error_code, message))
+    }
+
+    fn login_error(&self, error: ErrorCode, message: impl Into<String>) -> PeerError {
+        PeerError::Authentication { address: self.address.clone(), error, message: message.into() }
+    }
+}
+
+/// Sends ApiVersions in ever lower versions until the node supports one (KIP-511).
+async fn request_versions(
+    connection: &RequestConnection,
+    connector: &Connector,
+    expected: Option<&ExpectedNode>,
+    timeout: Duration,
+) -> Result<ResponseBytes<ApiVersionsRequest<'static>>, RequestError> {
+    let unchecked = ApiVersionsRequest {
+        client_software_name: connector.software_name().into(),
+        client_software_version: env!("CARGO_PKG_VERSION").into(),
+        ..ApiVersionsRequest::default()
+    };
+    let checked = expected.map(|expected| ApiVersionsRequest {
+        cluster_id: Some(expected.cluster_id.to_string().into()),
+        node_id: expected.node_id,
+        ..unchecked.clone()
+    });
+    let checked = checked.map(|request| (VERSION_WITH_NODE, request));
+    for (version, request) in checked.into_iter().chain([(BASE_VERSION, unchecked)]) {
+        let response = connection.send(version, &request, timeout).await?;
+        // An older node responds in version 0; all versions begin with the error.
+        if !response.body().starts_with(&ErrorCode::UNSUPPORTED_VERSION.0.to_be_bytes()) {
+            return Ok(response);
+        }
+    }
+    connection.send(0, &ApiVersionsRequest::default(), timeout).await
+}
+
+impl<R> InFlight<R> {
+    /// Waits for the response.
+    ///
+    /// # Errors
+    /// When none arrives in time. The request may have been carried out.
+    pub async fn response(self) -> Result<ResponseBytes<R>, PeerError> {
+        let response = self.pending.response().await?;
+        self.guard.disarm();
+        Ok(response)
+    }
+}
+
+impl RetireOnDrop {
+    fn disarm(mut self) {
+        self.0 = None;
+    }
+}
+
+impl Drop for RetireOnDrop {
+    fn drop(&mut self) {
+        if let Some(connection) = &self.0 {
+            connection.retire();
+        }
+    }
+}
+
+impl AttemptError for PeerError {
+    fn connect_error(&self) -> Option<&io::Error> {
+        match self {
+            Self::Request(error) => error.connect_error(),
+            _ => None,
+        }
+    }
+}

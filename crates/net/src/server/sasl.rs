@@ -1,0 +1,130 @@
+//! SASL on one connection of a server: decodes the requests for the [`Authenticator`], and encodes
+//! its responses.
+//!
+//! Invariant: the settings are read for each step, so re-authentication checks current credentials.
+
+use super::reply::Reply;
+use super::security::{ListenerSecurity, SaslAcceptor};
+use super::service::Request;
+use crate::nonce::nonce;
+use protocol::ErrorCode;
+use protocol::generated::{
+    SaslAuthenticateRequest, SaslAuthenticateResponse, SaslHandshakeRequest, SaslHandshakeResponse,
+};
+use protocol::wire::{Message, Reader};
+use security::Principal;
+use security::sasl::{Authenticator, Challenge, Route, SaslError, TokenContext};
+use std::time::Duration;
+use tokio::sync::watch;
+use tokio::time::Instant;
+
+pub(super) struct Sasl {
+    authenticator: Authenticator,
+    security: watch::Receiver<ListenerSecurity>,
+    origin: Instant,
+}
+
+/// The result of a handshake request or a token.
+pub(super) struct Step {
+    /// None only for a failure that has no response.
+    pub(super) reply: Option<Reply>,
+    /// The principal, if the exchange is complete.
+    pub(super) outcome: Result<Option<Principal>, SaslError>,
+}
+
+impl Sasl {
+    /// Returns none for a listener without SASL.
+    pub(super) fn new(security: &watch::Receiver<ListenerSecurity>) -> Option<Box<Self>> {
+        security.borrow().sasl.as_ref()?;
+        let (authenticator, security) = (Authenticator::default(), security.clone());
+        Some(Box::new(Self { authenticator, security, origin: Instant::now() }))
+    }
+
+    pub(super) const fn has_session(&self) -> bool {
+        self.authenticator.has_session()
+    }
+
+    pub(super) fn expects_bare_token(&self) -> bool {
+        self.authenticator.expects_bare_token()
+    }
+
+    pub(super) fn frame_bytes_max(&self) -> usize {
+        self.acceptor().config.frame_bytes_max
+    }
+
+    pub(super) fn failure_delay(&self) -> Duration {
+        self.acceptor().failure_delay
+    }
+
+    /// Handles a request that belongs to the exchange; none if it is for the service.
+    pub(super) fn intercept(&mut self, request: &Request) -> Option<Step> {
+        let key = request.context.api_key;
+        let step = match self.authenticator.route(key, self.now_ms()) {
+            Ok(Route::Service) => return None,
+            Ok(Route::Handshake) => self.handshake(request),
+            Ok(Route::Authenticate) => self.authenticate(request),
+            Err(error) => return Some(Step { reply: None, outcome: Err(error) }),
+        };
+        Some(step.unwrap_or(Step { reply: None, outcome: Err(SaslError::MalformedRequest(key)) }))
+    }
+
+    /// Handles a token that came without a request header. A failure has no response.
+    pub(super) fn bare_token(&mut self, token: &[u8]) -> Step {
+        let challenge = self.check(token);
+        let reply = challenge.as_ref().ok().map(|it| Reply::bare(it.token.reveal()));
+        Step { reply, outcome: challenge.map(|challenge| challenge.principal) }
+    }
+
+    fn handshake(&mut self, request: &Request) -> Option<Step> {
+        let SaslHandshakeRequest { mechanism } = decode(request)?;
+        let config = self.acceptor().config;
+        let outcome =
+            self.authenticator.handshake(&config, &mechanism, request.context.api_version);
+        let response = SaslHandshakeResponse {
+            error_code: outcome.as_ref().err().map_or(ErrorCode::NONE, SaslError::error_code),
+            mechanisms: config.mechanisms.iter().map(|it| it.mechanism.name().into()).collect(),
+        };
+        let reply = Reply::new(&request.context, &response, Vec::new()).ok()?;
+        Some(Step { reply: Some(reply), outcome: outcome.map(|()| None) })
+    }
+
+    fn authenticate(&mut self, request: &Request) -> Option<Step> {
+        let SaslAuthenticateRequest { auth_bytes } = decode(request)?;
+        let is_reauthentication = self.has_session();
+        let challenge = self.check(&auth_bytes);
+        let response = match &challenge {
+            Ok(challenge) => SaslAuthenticateResponse {
+                auth_bytes: challenge.token.reveal().into(),
+                session_lifetime_ms: challenge.session_lifetime_ms as i64,
+                ..SaslAuthenticateResponse::default()
+            },
+            Err(error) => SaslAuthenticateResponse {
+                error_code: error.error_code(),
+                error_message: Some(error.client_message(is_reauthentication).into()),
+                ..SaslAuthenticateResponse::default()
+            },
+        };
+        let reply = Reply::new(&request.context, &response, Vec::new()).ok()?;
+        Some(Step { reply: Some(reply), outcome: challenge.map(|challenge| challenge.principal) })
+    }
+
+    fn check(&mut self, token: &[u8]) -> Result<Challenge, SaslError> {
+        let (SaslAcceptor { config, scram, .. }, now_ms) = (self.acceptor(), self.now_ms());
+        let context = TokenContext { config: &config, scram: &*scram, nonce: &nonce(), now_ms };
+        self.authenticator.authenticate(token, context)
+    }
+
+    fn acceptor(&self) -> SaslAcceptor {
+        self.security.borrow().sasl.clone().expect("the protocol of a listener never changes")
+    }
+
+    fn now_ms(&self) -> u64 {
+        self.origin.elapsed().as_millis() as u64
+    }
+}
+
+fn decode<'a, M: Message<'a>>(request: &'a Request) -> Option<M> {
+    let (key, version) = (request.context.api_key, request.context.api_version);
+    let decode = || M::decode(&mut Reader::for_request(request.body()), version).ok();
+    key.stable_versions().contains(&version).then(decode)?
+}

@@ -1,0 +1,78 @@
+//! The private keys of a key store, and the choice among them during a handshake.
+
+use rustls::SignatureScheme;
+use rustls::client::ResolvesClientCert;
+use rustls::crypto::CryptoProvider;
+use rustls::server::{ClientHello, ResolvesServerCert};
+use rustls::sign::CertifiedKey;
+use security::tls::{KeyEntry, StoreError, StoreFault, Stores, TlsConfig};
+use std::sync::Arc;
+
+#[derive(Debug)]
+pub(super) struct Keys(Vec<Key>);
+
+#[derive(Debug)]
+struct Key {
+    certified: Arc<CertifiedKey>,
+    /// The encoded names of the issuers in its chain.
+    issuers: Vec<Vec<u8>>,
+}
+
+impl Keys {
+    pub(super) fn new(
+        config: &TlsConfig,
+        stores: &Stores,
+        provider: &CryptoProvider,
+    ) -> Result<Self, StoreError> {
+        let Some(source) = &config.key_store else {
+            return Ok(Self(Vec::new()));
+        };
+        let keys = stores.keys.iter().map(|entry| Key::new(entry, provider));
+        let keys = keys.collect::<Result<_, _>>();
+        keys.map(Self).map_err(|fault| StoreError::of_key_store(source, fault))
+    }
+
+    /// A key that can sign with one of the schemes, preferably from one of the authorities. A
+    /// certificate of another authority is still sent, so that the peer's log can name it.
+    fn choose(
+        &self,
+        schemes: &[SignatureScheme],
+        authorities: &[&[u8]],
+    ) -> Option<Arc<CertifiedKey>> {
+        let usable = self.0.iter().filter(|key| key.certified.key.choose_scheme(schemes).is_some());
+        let is_foreign = |key: &&Key| !key.issuers.iter().any(|it| authorities.contains(&&it[..]));
+        usable.min_by_key(is_foreign).map(|key| Arc::clone(&key.certified))
+    }
+}
+
+impl Key {
+    /// Builds the key by hand, because `CertifiedKey::from_der` rejects X.509 version 1.
+    fn new(entry: &KeyEntry, provider: &CryptoProvider) -> Result<Self, StoreFault> {
+        let subject = || entry.certificate.subject.clone();
+        let key = provider.key_provider.load_private_key(entry.key.reveal().clone_key());
+        let key = key.map_err(|_| StoreFault::UnsupportedKey(subject()))?;
+        if key.public_key().is_some_and(|public| *public != *entry.certificate.public_key) {
+            return Err(StoreFault::KeyMismatch(subject()));
+        }
+        let chain = || [&entry.certificate].into_iter().chain(&entry.issuers);
+        let certified = CertifiedKey::new(chain().map(|it| it.der.clone()).collect(), key);
+        let issuers = chain().map(|it| it.issuer_der.clone()).collect();
+        Ok(Self { certified: Arc::new(certified), issuers })
+    }
+}
+
+impl ResolvesServerCert for Keys {
+    fn resolve(&self, hello: ClientHello<'_>) -> Option<Arc<CertifiedKey>> {
+        self.choose(hello.signature_schemes(), &[])
+    }
+}
+
+impl ResolvesClientCert for Keys {
+    fn resolve(&self, hints: &[&[u8]], schemes: &[SignatureScheme]) -> Option<Arc<CertifiedKey>> {
+        self.choose(schemes, hints)
+    }
+
+    fn has_certs(&self) -> bool {
+        !self.0.is_empty()
+    }
+}

@@ -1,0 +1,159 @@
+//! TLS over any [`Connection`], with rustls and the stores and certificate checks of `security`.
+//!
+//! Not the job of this module: timeouts. Callers bound a handshake.
+//!
+//! Invariants:
+//! - A failed handshake has an error that names its cause on both sides. A server delivers its
+//!   alert before it closes, because clients retry after a bare disconnect.
+//! - Each acceptor and connector has its own session cache, so no session is resumed after the
+//!   trust store has been replaced.
+
+mod error;
+mod keys;
+mod stream;
+mod verifier;
+
+use crate::timers::Timers;
+use crate::transport::Connection;
+use keys::Keys;
+use rustls::crypto::{CryptoProvider, aws_lc_rs};
+use rustls::pki_types::ServerName;
+use rustls::{ClientConfig, ServerConfig, SupportedProtocolVersion};
+use security::Principal;
+use security::tls::{
+    Certificate, ClientAuth, PrincipalMapping, StoreError, Stores, TlsConfig, TlsVersion,
+};
+use std::fmt;
+use std::sync::Arc;
+use std::time::Duration;
+use stream::Socket;
+use verifier::Verifier;
+
+pub use error::TlsError;
+
+/// The longest time that a server waits for a rejected client to read the alert.
+const ALERT_TIMEOUT: Duration = Duration::from_secs(1);
+const USABLE_VERSIONS: &str = "a TlsConfig has a cipher suite for each of its versions";
+
+/// The server's side of TLS for one listener.
+#[derive(Clone)]
+pub struct TlsAcceptor(tokio_rustls::TlsAcceptor);
+
+/// The client's side of TLS.
+#[derive(Clone)]
+pub struct TlsConnector(tokio_rustls::TlsConnector);
+
+impl TlsAcceptor {
+    /// # Errors
+    /// When a private key is not supported, or does not belong to its certificate.
+    pub fn new(
+        config: &TlsConfig,
+        stores: &Stores,
+        client_auth: ClientAuth,
+    ) -> Result<Self, StoreError> {
+        let provider = provider(config);
+        let keys = Keys::new(config, stores, &provider)?;
+        let verifier = Verifier::of_clients(&stores.trust, &provider, client_auth);
+        let config = ServerConfig::builder_with_provider(provider)
+            .with_protocol_versions(&versions(&config.versions))
+            .expect(USABLE_VERSIONS)
+            .with_client_cert_verifier(Arc::new(verifier))
+            .with_cert_resolver(Arc::new(keys));
+        Ok(Self(Arc::new(config).into()))
+    }
+
+    /// Runs the handshake, and returns the client's principal. Without a `mapping` or a client
+    /// certificate the client is anonymous.
+    pub(crate) async fn accept(
+        &self,
+        connection: Connection,
+        mapping: Option<&PrincipalMapping>,
+        timers: &Timers,
+    ) -> Result<(Connection, Principal), TlsError> {
+        let addresses = (connection.peer, connection.local);
+        let handshake = self.0.accept(Socket::new(connection)).into_fallible();
+        let stream = match verifier::with_rejection(handshake).await {
+            (Ok(stream), _) => stream,
+            (Err((error, socket)), rejection) => {
+                let error = rejection.map_or_else(|| error.into(), TlsError::Certificate);
+                if !error.is_network_error() {
+                    tokio::select! {
+                        biased;
+                        () = socket.linger() => {}
+                        () = timers.sleep(ALERT_TIMEOUT) => {}
+                    }
+                }
+                return Err(error);
+            }
+        };
+        let certificate = stream.get_ref().1.peer_certificates().and_then(<[_]>::first);
+        let principal = match (mapping, certificate.and_then(|der| Certificate::parse(der))) {
+            (Some(mapping), Some(Certificate { subject, .. })) => {
+                mapping.principal(&subject).ok_or(TlsError::NoPrincipal(subject))?
+            }
+            _ => Principal::anonymous(),
+        };
+        Ok((stream::into_connection(stream.into(), addresses), principal))
+    }
+}
+
+impl TlsConnector {
+    /// # Errors
+    /// When a private key is not supported, or does not belong to its certificate.
+    pub fn new(config: &TlsConfig, stores: &Stores) -> Result<Self, StoreError> {
+        let provider = provider(config);
+        let keys = Keys::new(config, stores, &provider)?;
+        let verifier = Verifier::of_servers(&stores.trust, &provider, config.verifies_host_name);
+        let config = ClientConfig::builder_with_provider(provider)
+            .with_protocol_versions(&versions(&config.client_versions))
+            .expect(USABLE_VERSIONS)
+            .dangerous()
+            .with_custom_certificate_verifier(Arc::new(verifier))
+            .with_client_cert_resolver(Arc::new(keys));
+        Ok(Self(Arc::new(config).into()))
+    }
+
+    /// Runs the handshake with the server that the caller knows as `host`.
+    pub(crate) async fn connect(
+        &self,
+        connection: Connection,
+        host: &str,
+    ) -> Result<Connection, TlsError> {
+        let without_zone = host.split('%').next().unwrap_or(host).to_owned();
+        let name = ServerName::try_from(without_zone);
+        let name = name.map_err(|_| TlsError::InvalidHost(host.to_owned()))?;
+        let addresses = (connection.peer, connection.local);
+        match verifier::with_rejection(self.0.connect(name, Socket::new(connection))).await {
+            (Ok(stream), _) => Ok(stream::into_connection(stream.into(), addresses)),
+            (Err(_), Some(rejection)) => Err(TlsError::Certificate(rejection)),
+            (Err(error), None) => Err(error.into()),
+        }
+    }
+}
+
+fn provider(config: &TlsConfig) -> Arc<CryptoProvider> {
+    let suites = config.cipher_suites.iter().filter_map(|id| {
+        aws_lc_rs::ALL_CIPHER_SUITES.iter().find(|suite| u16::from(suite.suite()) == *id).copied()
+    });
+    Arc::new(CryptoProvider { cipher_suites: suites.collect(), ..aws_lc_rs::default_provider() })
+}
+
+fn versions(versions: &[TlsVersion]) -> Vec<&'static SupportedProtocolVersion> {
+    let of_rustls = |version: &TlsVersion| match version {
+        TlsVersion::V1_2 => &rustls::version::TLS12,
+        TlsVersion::V1_3 => &rustls::version::TLS13,
+    };
+    versions.iter().map(of_rustls).collect()
+}
+
+impl fmt::Debug for TlsAcceptor {
+    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
+        formatter.write_str("TlsAcceptor")
+    }
+}
+
+impl fmt::Debug for TlsConnector {
+    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
+        formatter.write_str("TlsConnector")
+    }
+}

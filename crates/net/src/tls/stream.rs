@@ -1,0 +1,196 @@
+//! The byte streams below and above TLS.
+//!
+//! Invariants:
+//! - A handshake receives at most [`HANDSHAKE_BYTES_MAX`], which bounds the memory of a peer that
+//!   has not authenticated.
+//! - Buffers for throughput exist only while data flows, so idle connections stay small.
+
+use super::TlsError;
+use crate::BoxFuture;
+use crate::file_slice::FileSlice;
+use crate::transport::{Connection, WriteHalf};
+use std::io::{self, ErrorKind, IoSlice};
+use std::net::SocketAddr;
+use std::pin::{Pin, pin};
+use std::task::{Context, Poll, ready};
+use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt, ReadBuf, ReadHalf};
+use tokio_rustls::TlsStream;
+
+/// Java's limit for one handshake message.
+const HANDSHAKE_BYTES_MAX: usize = 32 << 10;
+/// rustls reads 4 KiB at a time. A connection that has received this much reads ahead instead.
+const READ_AHEAD_AFTER_BYTES: usize = 1 << 20;
+/// The size of one read from the socket, of one write to it, and of one read from a file.
+const STEP_BYTES: usize = 128 << 10;
+
+/// The connection below TLS.
+pub(super) struct Socket {
+    reader: Box<dyn AsyncRead + Send + Unpin>,
+    writer: Box<dyn WriteHalf>,
+    is_handshaking: bool,
+    /// Counted until the connection reads ahead.
+    received_bytes: usize,
+    ahead: Vec<u8>,
+    /// The bytes of `ahead` that were passed on.
+    consumed: usize,
+}
+
+struct Reader(ReadHalf<TlsStream<Socket>>);
+
+struct Writer {
+    half: tokio::io::WriteHalf<TlsStream<Socket>>,
+    /// Reused for the file slices of a response, and freed by the flush at its end.
+    file_buffer: Vec<u8>,
+}
+
+/// The connection above a completed handshake. Its peer sees the end of the stream when the
+/// writer is shut down, or when both halves are dropped.
+pub(super) fn into_connection(
+    mut stream: TlsStream<Socket>,
+    (peer, local): (SocketAddr, SocketAddr),
+) -> Connection {
+    // Room for a step and the overhead of its records.
+    let limit = Some(STEP_BYTES + 1024);
+    match &mut stream {
+        TlsStream::Client(stream) => stream.get_mut().1.set_buffer_limit(limit),
+        TlsStream::Server(stream) => stream.get_mut().1.set_buffer_limit(limit),
+    }
+    stream.get_mut().0.is_handshaking = false;
+    let (reader, half) = tokio::io::split(stream);
+    let writer = Box::new(Writer { half, file_buffer: Vec::new() });
+    Connection { peer, local, reader: Box::new(Reader(reader)), writer }
+}
+
+impl Socket {
+    pub(super) fn new(Connection { reader, writer, .. }: Connection) -> Self {
+        let ahead = Vec::new();
+        Self { reader, writer, is_handshaking: true, received_bytes: 0, ahead, consumed: 0 }
+    }
+
+    /// Ends the stream and waits for the peer to close. Closing with unread bytes would reset the
+    /// connection, and the peer could lose what was written last.
+    pub(super) async fn linger(mut self) {
+        let _ = self.writer.shutdown().await;
+        let mut rest = self.reader.take(HANDSHAKE_BYTES_MAX as u64);
+        let _ = tokio::io::copy(&mut rest, &mut tokio::io::sink()).await;
+    }
+
+    fn poll_read_ahead(&mut self, context: &mut Context<'_>) -> Poll<io::Result<usize>> {
+        self.consumed = 0;
+        self.ahead.clear();
+        self.ahead.reserve(STEP_BYTES);
+        let read = pin!(self.reader.read_buf(&mut self.ahead)).poll(context);
+        if read.is_pending() {
+            self.ahead = Vec::new();
+        }
+        read
+    }
+}
+
+impl AsyncRead for Socket {
+    fn poll_read(
+        mut self: Pin<&mut Self>,
+        context: &mut Context<'_>,
+        buffer: &mut ReadBuf<'_>,
+    ) -> Poll<io::Result<()>> {
+        if self.is_handshaking && self.received_bytes >= HANDSHAKE_BYTES_MAX {
+            let error = rustls::InvalidMessage::HandshakePayloadTooLarge;
+            return Poll::Ready(Err(io::Error::other(rustls::Error::from(error))));
+        }
+        if self.received_bytes < READ_AHEAD_AFTER_BYTES {
+            let before = buffer.filled().len();
+            ready!(Pin::new(&mut self.reader).poll_read(context, buffer))?;
+            self.received_bytes += buffer.filled().len() - before;
+            return Poll::Ready(Ok(()));
+        }
+        if self.consumed == self.ahead.len() {
+            ready!(self.poll_read_ahead(context))?;
+        }
+        let count = buffer.remaining().min(self.ahead.len() - self.consumed);
+        buffer.put_slice(&self.ahead[self.consumed..][..count]);
+        self.consumed += count;
+        Poll::Ready(Ok(()))
+    }
+}
+
+impl AsyncWrite for Socket {
+    fn poll_write(
+        mut self: Pin<&mut Self>,
+        context: &mut Context<'_>,
+        bytes: &[u8],
+    ) -> Poll<io::Result<usize>> {
+        Pin::new(&mut self.writer).poll_write(context, bytes)
+    }
+
+    fn poll_write_vectored(
+        mut self: Pin<&mut Self>,
+        context: &mut Context<'_>,
+        parts: &[IoSlice<'_>],
+    ) -> Poll<io::Result<usize>> {
+        Pin::new(&mut self.writer).poll_write_vectored(context, parts)
+    }
+
+    fn is_write_vectored(&self) -> bool {
+        self.writer.is_write_vectored()
+    }
+
+    fn poll_flush(mut self: Pin<&mut Self>, context: &mut Context<'_>) -> Poll<io::Result<()>> {
+        Pin::new(&mut self.writer).poll_flush(context)
+    }
+
+    fn poll_shutdown(mut self: Pin<&mut Self>, context: &mut Context<'_>) -> Poll<io::Result<()>> {
+        Pin::new(&mut self.writer).poll_shutdown(context)
+    }
+}
+
+impl AsyncRead for Reader {
+    fn poll_read(
+        mut self: Pin<&mut Self>,
+        context: &mut Context<'_>,
+        buffer: &mut ReadBuf<'_>,
+    ) -> Poll<io::Result<()>> {
+        Poll::Ready(match ready!(Pin::new(&mut self.0).poll_read(context, buffer)) {
+            // Many clients close without close_notify. Frames have sizes, so a cut is detected.
+            Err(error) if error.kind() == ErrorKind::UnexpectedEof => Ok(()),
+            Err(error) if error.kind() == ErrorKind::InvalidData => {
+                Err(io::Error::new(ErrorKind::InvalidData, TlsError::from(error)))
+            }
+            other => other,
+        })
+    }
+}
+
+impl WriteHalf for Writer {
+    fn send_file<'a>(&'a mut self, slice: &'a FileSlice) -> BoxFuture<'a, io::Result<usize>> {
+        Box::pin(async move {
+            let size = slice.size.min(STEP_BYTES);
+            if self.file_buffer.len() < size {
+                self.file_buffer = vec![0; size];
+            }
+            let buffer = &mut self.file_buffer[..size];
+            slice.copy_into(buffer).await?;
+            self.half.write_all(buffer).await?;
+            Ok(size)
+        })
+    }
+}
+
+impl AsyncWrite for Writer {
+    fn poll_write(
+        mut self: Pin<&mut Self>,
+        context: &mut Context<'_>,
+        bytes: &[u8],
+    ) -> Poll<io::Result<usize>> {
+        // One step at a time, so that the caller sees a slow peer make progress.
+        Pin::new(&mut self.half).poll_write(context, &bytes[..bytes.len().min(STEP_BYTES)])
+    }
+
+    fn poll_flush(mut self: Pin<&mut Self>, context: &mut Context<'_>) -> Poll<io::Result<()>> {
+        self.file_buffer = Vec::new();
+        Pin::new(&mut self.half).poll_flush(context)
+    }
+
+    fn poll_shutdown(mut self: Pin<&mut Self>, context: &mut Context<'_>) -> Poll<io::Result<()>> {
+        Pin::new(&mut self.half).poll_shutdown(context)
+    }
+}

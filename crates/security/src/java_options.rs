@@ -1,0 +1,52 @@
+//! The system properties in `KAFKA_OPTS`, through which Kafka's scripts name the JAAS file.
+
+use std::collections::BTreeMap;
+use std::path::Path;
+
+use crate::Secret;
+
+/// The environment variable with the options.
+pub const VARIABLE: &str = "KAFKA_OPTS";
+/// The property that names the JAAS file.
+pub const JAAS_FILE: &str = "java.security.auth.login.config";
+
+/// The `-Dname=value` options. Values may be passwords.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub struct JavaOptions(BTreeMap<String, Secret>);
+
+impl JavaOptions {
+    /// Splits at whitespace, as Kafka's scripts do. Quotes that an env file has left are removed.
+    pub fn parse(text: &str) -> Self {
+        let quotes = ['"', '\''];
+        let properties = text.split_whitespace().filter_map(|option| {
+            let (name, value) = option.trim_matches(quotes).strip_prefix("-D")?.split_once('=')?;
+            Some((name.to_owned(), Secret::new(value.trim_matches(quotes))))
+        });
+        Self(properties.collect())
+    }
+
+    pub fn get(&self, name: &str) -> Option<&str> {
+        self.0.get(name).map(|value| value.reveal().as_str())
+    }
+
+    /// The JAAS file. Java also accepts a `file:` URL, and a second `=` for "only this file".
+    pub fn jaas_file(&self) -> Option<&Path> {
+        let value = self.get(JAAS_FILE)?.trim_start_matches('=');
+        let path = value.strip_prefix("file://").or_else(|| value.strip_prefix("file:"));
+        Some(Path::new(path.unwrap_or(value)))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_jaas_file_is_found_in_all_its_spellings() {
+        for value in ["/a.conf", "=/a.conf", "file:/a.conf", "file:///a.conf", "\"/a.conf\""] {
+            let options = JavaOptions::parse(&format!("-Xmx1g -D{JAAS_FILE}={value} -Dx=1"));
+            assert_eq!(options.jaas_file(), Some(Path::new("/a.conf")), "{value}");
+        }
+        assert_eq!(JavaOptions::parse("-Xmx1g -Dx").jaas_file(), None);
+    }
+}

@@ -1,0 +1,139 @@
+//! The server's side of a SCRAM exchange.
+//!
+//! Invariant: the client's final message must repeat the server's nonce exactly, so a recorded
+//! exchange cannot be replayed (CVE-2024-56128).
+
+use aws_lc_rs::constant_time::verify_slices_are_equal;
+use base64::prelude::{BASE64_STANDARD, Engine};
+
+use super::{ITERATIONS, ScramCredential, ScramCredentials, ScramMechanism, attribute, xor};
+use crate::Secret;
+use crate::sasl::{Mechanism, SaslError};
+
+/// The longest first message. The exchange keeps it until the client is authenticated.
+const FIRST_MESSAGE_BYTES_MAX: usize = 4096;
+
+/// An exchange that waits for the client's final message.
+#[derive(Debug)]
+pub(in crate::sasl) struct ServerExchange {
+    mechanism: ScramMechanism,
+    user: String,
+    credential: ScramCredential,
+    gs2_header: String,
+    client_nonce: String,
+    /// The client's nonce followed by the server's.
+    nonce: String,
+    /// The start of `AuthMessage`: both first messages.
+    transcript: Secret,
+}
+
+struct ClientFirst<'a> {
+    authorization_id: Option<String>,
+    user: String,
+    nonce: &'a str,
+    is_token: bool,
+    /// The message without its GS2 header.
+    bare: &'a str,
+}
+
+impl ServerExchange {
+    /// Handles the client's first message, and returns the server's.
+    pub(in crate::sasl) fn start(
+        mechanism: ScramMechanism,
+        token: &[u8],
+        credentials: &dyn ScramCredentials,
+        server_nonce: &str,
+    ) -> Result<(Self, Vec<u8>), SaslError> {
+        let malformed = || SaslError::MalformedScram(mechanism);
+        let message = str::from_utf8(token).ok().filter(|it| it.len() <= FIRST_MESSAGE_BYTES_MAX);
+        let message = message.ok_or_else(malformed)?;
+        let first = ClientFirst::parse(message).ok_or_else(malformed)?;
+        if first.is_token {
+            return Err(SaslError::DelegationToken(mechanism));
+        }
+        let credential = credentials.get(mechanism, &first.user);
+        let credential = credential.filter(|it| it.iterations >= *ITERATIONS.start() as i32);
+        let credential = credential.ok_or(SaslError::UnknownUser(Mechanism::Scram(mechanism)))?;
+        if first.authorization_id.is_some_and(|id| id != first.user) {
+            return Err(SaslError::AuthorizationId);
+        }
+        let nonce = format!("{}{server_nonce}", first.nonce);
+        let salt = BASE64_STANDARD.encode(credential.salt.reveal());
+        let response = format!("r={nonce},s={salt},i={}", credential.iterations);
+        let exchange = Self {
+            mechanism,
+            user: first.user,
+            credential,
+            gs2_header: message[..message.len() - first.bare.len()].to_owned(),
+            client_nonce: first.nonce.to_owned(),
+            nonce,
+            transcript: Secret::new(format!("{},{response}", first.bare)),
+        };
+        Ok((exchange, response.into_bytes()))
+    }
+
+    /// Checks the client's proof, and returns the user and the server's final message.
+    pub(in crate::sasl) fn finish(self, token: &[u8]) -> Result<(String, Vec<u8>), SaslError> {
+        let mechanism = self.mechanism;
+        let (without_proof, proof) =
+            self.parse_final(token).ok_or(SaslError::MalformedScram(mechanism))?;
+        let message = format!("{},{without_proof}", self.transcript.reveal());
+        let stored_key = self.credential.stored_key.reveal();
+        let signature = mechanism.hmac(stored_key, message.as_bytes());
+        let client_key = xor(&proof, &signature);
+        if proof.len() != signature.len()
+            || verify_slices_are_equal(&mechanism.hash(&client_key), stored_key).is_err()
+        {
+            let mechanism = Mechanism::Scram(mechanism);
+            return Err(SaslError::WrongPassword { mechanism, user: self.user });
+        }
+        let signature = mechanism.hmac(self.credential.server_key.reveal(), message.as_bytes());
+        Ok((self.user, format!("v={}", BASE64_STANDARD.encode(signature)).into_bytes()))
+    }
+
+    /// The final message without its proof, and the proof; none unless it belongs to this exchange.
+    fn parse_final<'a>(&self, token: &'a [u8]) -> Option<(&'a str, Vec<u8>)> {
+        let (without_proof, proof) = str::from_utf8(token).ok()?.rsplit_once(",p=")?;
+        let mut fields = without_proof.split(',');
+        let binding = BASE64_STANDARD.decode(attribute(&mut fields, 'c')?).ok()?;
+        let nonce = attribute(&mut fields, 'r')?;
+        // Some clients leave the authorization id out of the repeated header.
+        let has_header = binding == self.gs2_header.as_bytes() || binding == b"n,,";
+        // librdkafka before 2.6.1 puts its own nonce in front of the whole nonce.
+        let has_nonce =
+            nonce == self.nonce || nonce.strip_prefix(&self.client_nonce) == Some(&self.nonce);
+        let proof = BASE64_STANDARD.decode(proof).ok()?;
+        (has_header && has_nonce).then_some((without_proof, proof))
+    }
+}
+
+impl<'a> ClientFirst<'a> {
+    /// `n,[a=id],n=user,r=nonce[,name=value...]`. Unknown extensions are ignored.
+    fn parse(message: &'a str) -> Option<Self> {
+        let (authorization, bare) = message.strip_prefix("n,")?.split_once(',')?;
+        let authorization_id = match authorization {
+            "" => None,
+            text => Some(unescape(text.strip_prefix("a=")?)?),
+        };
+        let mut fields = bare.split(',');
+        let user = unescape(attribute(&mut fields, 'n')?)?;
+        let nonce = attribute(&mut fields, 'r')?;
+        let is_token = fields.any(|extension| extension.eq_ignore_ascii_case("tokenauth=true"));
+        let is_printable = nonce.bytes().all(|byte| byte.is_ascii_graphic());
+        is_printable.then_some(Self { authorization_id, user, nonce, is_token, bare })
+    }
+}
+
+/// Decodes `=2C` and `=3D` in a name; any other `=` is malformed.
+fn unescape(name: &str) -> Option<String> {
+    let mut parts = name.split('=');
+    let mut unescaped = parts.next()?.to_owned();
+    for part in parts {
+        match part.split_at_checked(2)? {
+            ("2C", rest) => unescaped.extend([",", rest]),
+            ("3D", rest) => unescaped.extend(["=", rest]),
+            _ => return None,
+        }
+    }
+    Some(unescaped)
+}

@@ -1,0 +1,192 @@
+//! `ssl.principal.mapping.rules`: maps the distinguished name of a client certificate to a user.
+//!
+//! The value is a comma-separated list of `DEFAULT` and `RULE:pattern/replacement/[LU]`. The first
+//! rule whose pattern matches the whole name applies.
+//!
+//! Departure from Kafka, which skips a malformed rule: it is an error.
+
+use regex::{Captures, Regex};
+
+use crate::{Principal, SettingError};
+
+const KEY: &str = "ssl.principal.mapping.rules";
+
+/// The parsed rules. The default maps every name to itself.
+#[derive(Debug, Clone)]
+pub struct PrincipalMapping {
+    text: String,
+    rules: Vec<Rule>,
+}
+
+#[derive(Debug, Clone)]
+enum Rule {
+    Default,
+    Replace {
+        /// The pattern, anchored at both ends.
+        whole: Regex,
+        pattern: Regex,
+        replacement: String,
+        change_case: fn(&str) -> String,
+    },
+}
+
+impl PrincipalMapping {
+    /// # Errors
+    /// When a rule is malformed, or its pattern needs look-around or back references.
+    pub fn parse(text: &str) -> Result<Self, SettingError> {
+        let mut rules = Vec::new();
+        let mut rest = text;
+        loop {
+            rest = rest.trim_start_matches(|it: char| it == ',' || it.is_whitespace());
+            if rest.is_empty() {
+                return Ok(Self { text: text.to_owned(), rules });
+            }
+            let (rule, after) = Rule::parse(rest)?;
+            rules.push(rule);
+            rest = after;
+        }
+    }
+
+    /// The principal of a distinguished name; none if no rule matches.
+    pub fn principal(&self, name: &str) -> Option<Principal> {
+        self.rules.iter().find_map(|rule| rule.apply(name)).map(|user| Principal::user(&user))
+    }
+}
+
+impl Rule {
+    /// Parses the rule at the start of the text, and returns the rest.
+    fn parse(text: &str) -> Result<(Self, &str), SettingError> {
+        if let Some(rest) = text.strip_prefix("DEFAULT") {
+            return Ok((Self::Default, rest));
+        }
+        let parts = text.strip_prefix("RULE:").and_then(until_slash);
+        let parts = parts.and_then(|(pattern, rest)| Some((pattern, until_slash(rest)?)));
+        let Some((pattern, (replacement, rest))) = parts else {
+            let reason = format!("expected DEFAULT or RULE:pattern/replacement/[LU] at `{text}`");
+            return Err(SettingError::new(KEY, reason));
+        };
+        let change_case: fn(&str) -> String = match rest.chars().next() {
+            Some('L') => str::to_lowercase,
+            Some('U') => str::to_uppercase,
+            _ => str::to_owned,
+        };
+        let compile = |pattern: &str| {
+            Regex::new(pattern).map_err(|error| SettingError::new(KEY, error.to_string()))
+        };
+        let rule = Self::Replace {
+            pattern: compile(pattern)?,
+            whole: compile(&format!("^(?:{pattern})$"))?,
+            replacement: replacement.to_owned(),
+            change_case,
+        };
+        Ok((rule, rest.find(',').map_or("", |end| &rest[end..])))
+    }
+
+    fn apply(&self, name: &str) -> Option<String> {
+        let Self::Replace { whole, pattern, replacement, change_case } = self else {
+            return Some(name.to_owned());
+        };
+        // Like Java, replace every match: the first one may be shorter than the whole name.
+        let expand = |captures: &Captures<'_>| expand(replacement, captures);
+        whole.is_match(name).then(|| change_case(&pattern.replace_all(name, expand)))
+    }
+}
+
+/// Splits at the first slash that is not escaped.
+fn until_slash(text: &str) -> Option<(&str, &str)> {
+    let mut characters = text.char_indices();
+    loop {
+        match characters.next()? {
+            (_, '\\') => drop(characters.next()),
+            (position, '/') => return Some((&text[..position], &text[position + 1..])),
+            _ => {}
+        }
+    }
+}
+
+/// Expands a replacement as Java does: `$1`, `${name}`, and a backslash before a literal character.
+/// A reference to a group that does not exist stays as it is.
+fn expand(replacement: &str, captures: &Captures<'_>) -> String {
+    let mut expanded = String::new();
+    let mut rest = replacement.chars();
+    while let Some(character) = rest.next() {
+        match character {
+            '\\' => expanded.extend(rest.next()),
+            '$' if let Some((group, after)) = reference(rest.as_str(), captures) => {
+                expanded.push_str(group);
+                rest = after.chars();
+            }
+            other => expanded.push(other),
+        }
+    }
+    expanded
+}
+
+/// The group that the text after a `$` refers to, by its longest valid number, and the rest.
+fn reference<'t, 'c>(text: &'t str, captures: &Captures<'c>) -> Option<(&'c str, &'t str)> {
+    if let Some((name, rest)) = text.strip_prefix('{').and_then(|it| it.split_once('}')) {
+        return Some((captures.name(name).map_or("", |group| group.as_str()), rest));
+    }
+    let digit_count = text.bytes().take_while(u8::is_ascii_digit).count();
+    (1..=digit_count).rev().find_map(|count| {
+        let index = text[..count].parse().ok().filter(|index| *index < captures.len())?;
+        Some((captures.get(index).map_or("", |group| group.as_str()), &text[count..]))
+    })
+}
+
+impl Default for PrincipalMapping {
+    fn default() -> Self {
+        Self { text: "DEFAULT".to_owned(), rules: vec![Rule::Default] }
+    }
+}
+
+impl PartialEq for PrincipalMapping {
+    fn eq(&self, other: &Self) -> bool {
+        self.text == other.text
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn user(rules: &str, name: &str) -> Option<String> {
+        let principal = PrincipalMapping::parse(rules).unwrap().principal(name);
+        principal.map(|principal| principal.name().to_owned())
+    }
+
+    #[test]
+    fn the_first_rule_that_matches_the_whole_name_applies() {
+        let rules = "RULE:^CN=(.*?),OU=ServiceUsers.*$/$1/L, \
+                     RULE:^CN=(.*?),OU=(.*?),O=(.*?)$/$1_$2@$4/U,RULE:CN=x/y/ , DEFAULT";
+        for (name, expected) in [
+            ("CN=Duke,OU=ServiceUsers,O=Org", "duke"),
+            ("CN=Duke,OU=Sme,O=Org", "DUKE_SME@$4"),
+            ("CN=x", "y"),
+            ("CN=xx", "CN=xx"),
+        ] {
+            assert_eq!(user(rules, name).as_deref(), Some(expected));
+        }
+        assert_eq!(user("RULE:^CN=a$/a/", "CN=b"), None);
+        assert_eq!(user("", "CN=b"), None);
+    }
+
+    #[test]
+    fn replacements_are_expanded_as_in_java() {
+        for (rules, name, expected) in [
+            (r"RULE:^CN=(a)\/(b)$/$12\/\$2/", "CN=a/b", "a2/$2"),
+            (r"RULE:^CN=(?<n>\w+)(x)?$/${n}$2/", "CN=é", "é"),
+            (r"RULE:(?i)^cn=([^,]*)\\,.*$/$1/", r"CN=a\,b", "a"),
+            ("RULE:^CN=(.*?)/$1/", "CN=a,O=b", "a,O=b"),
+        ] {
+            assert_eq!(user(rules, name).as_deref(), Some(expected), "{rules}");
+        }
+    }
+
+    #[test]
+    fn malformed_rules_are_rejected() {
+        for rules in ["default", "DEFAULTS", "RULE:a/b", "RULE:(/b/", "RULE:(?=a)/b/"] {
+            assert_eq!(PrincipalMapping::parse(rules).unwrap_err().key, KEY, "{rules}");
+        }
+    }
+}

@@ -1,0 +1,299 @@
+//! Stores, certificates and the verifier, on files that OpenSSL and keytool wrote.
+
+use rustls_pki_types::{CertificateDer, ServerName};
+
+use super::*;
+use crate::Secret;
+
+/// 2027-01-15.
+const NOW: Timestamp = Timestamp(1_800_000_000);
+const JKS_PASSWORD: &str = "störe-secret";
+const P12_PASSWORD: &str = "store-secret";
+const KEY_PASSWORD: &str = "key-secret";
+
+macro_rules! file {
+    ($($part:expr),*) => {
+        &include_bytes!(concat!("../../../../tests/certificates/", $($part),*))[..]
+    };
+}
+
+/// The chains of version 1 and of version 3 that an issuer has signed.
+macro_rules! issued_by {
+    ($issuer:literal) => {
+        [file!("chains/v1-of-", $issuer, ".crt"), file!("chains/v3-of-", $issuer, ".crt")]
+    };
+}
+
+fn config(settings: &[(&str, &str)]) -> TlsConfig {
+    TlsConfig::read(|key| settings.iter().find(|it| it.0 == key).map(|it| it.1)).unwrap()
+}
+
+fn keys(file: &[u8], password: &str, key_password: &str) -> Result<Vec<KeyEntry>, StoreFault> {
+    let config = config(&[
+        ("ssl.keystore.location", "/store"),
+        ("ssl.keystore.password", password),
+        ("ssl.key.password", key_password),
+    ]);
+    let files = StoreFiles { key_store: Secret::new(file), ..StoreFiles::default() };
+    Stores::parse(&config, &files).map(|stores| stores.keys).map_err(|error| error.fault)
+}
+
+fn trust(file: &[u8], password: &str) -> Result<TrustStore, StoreFault> {
+    let config =
+        config(&[("ssl.truststore.location", "/a"), ("ssl.truststore.password", password)]);
+    let files = StoreFiles { trust_store: Secret::new(file), ..StoreFiles::default() };
+    Stores::parse(&config, &files).map(|stores| stores.trust).map_err(|error| error.fault)
+}
+
+fn stores(identity: &[u8]) -> Stores {
+    Stores { keys: keys(identity, "", "").unwrap(), trust: trust(file!("ca.crt"), "").unwrap() }
+}
+
+fn chain(pem: &[u8]) -> Vec<CertificateDer<'static>> {
+    trust(pem, "").unwrap().certificates().iter().map(|it| it.der.clone()).collect()
+}
+
+/// Verifies a server's chain for a host; an empty host is not checked.
+fn verify_with(trusted: &[u8], pem: &[u8], host: &str) -> Result<(), Rejection> {
+    let (chain, host) = (chain(pem), ServerName::try_from(host).ok());
+    let trust = trust(trusted, "").unwrap();
+    let verified = trust.verify(&chain[0], &chain[1..], Purpose::Server, host.as_ref(), NOW);
+    verified.map_err(|error| error.rejection)
+}
+
+fn verify(pem: &[u8], host: &str) -> Result<(), Rejection> {
+    verify_with(file!("ca.crt"), pem, host)
+}
+
+#[test]
+fn key_stores_are_read_in_every_format() {
+    for (index, (file, password, key_password)) in [
+        (file!("node.pem"), "", ""),
+        (file!("stores/node.jks"), JKS_PASSWORD, KEY_PASSWORD),
+        (file!("stores/node.p12"), P12_PASSWORD, ""),
+        (file!("stores/node-legacy.p12"), P12_PASSWORD, P12_PASSWORD),
+        (file!("stores/node-pkcs12.jks"), P12_PASSWORD, ""),
+        (file!("stores/node-pkcs1.pem"), "", ""),
+        (file!("stores/node-aes.pem"), "", KEY_PASSWORD),
+        (file!("stores/node-des3.pem"), "", KEY_PASSWORD),
+        (file!("stores/node-pbe.pem"), "", KEY_PASSWORD),
+    ]
+    .into_iter()
+    .enumerate()
+    {
+        let keys = keys(file, password, key_password).unwrap_or_else(|it| panic!("{index}: {it}"));
+        assert_eq!(keys.len(), 1, "{index}");
+        assert_eq!(keys[0].certificate.subject, "CN=node,O=Klamm", "{index}");
+        let has_chain = (1..=4).contains(&index);
+        assert_eq!(keys[0].issuers.len(), usize::from(has_chain), "{index}");
+    }
+}
+
+#[test]
+fn trust_stores_are_read_in_every_format() {
+    for (file, password, count) in [
+        (file!("ca.crt"), "", 1),
+        (file!("stores/ca.der"), "", 1),
+        (file!("stores/ca.jks"), JKS_PASSWORD, 1),
+        (file!("stores/ca.jks"), "", 1),
+        (file!("stores/ca.p12"), P12_PASSWORD, 1),
+        (file!("stores/ca-openssl.p12"), "", 1),
+        (file!("stores/node.jks"), JKS_PASSWORD, 2),
+        (file!("stores/node-pkcs12.jks"), P12_PASSWORD, 2),
+    ] {
+        let trust = trust(file, password).unwrap();
+        assert_eq!(trust.certificates().len(), count);
+        assert!(trust.certificates().iter().any(|it| it.subject == "CN=Test CA"));
+    }
+    // The CA is only in the chain of the key.
+    let trust = trust(file!("stores/node.p12"), P12_PASSWORD).unwrap();
+    assert!(matches!(trust.certificates(), [only] if only.subject == "CN=node,O=Klamm"));
+}
+
+#[test]
+fn inline_pem_needs_no_line_breaks() {
+    let pem = str::from_utf8(file!("alice.pem")).unwrap();
+    let (key, chain) = pem.split_at(pem.find("-----BEGIN CERTIFICATE").unwrap());
+    for separator in ["", " ", "\\n", "\r\n"] {
+        let [key, chain] = [key, chain].map(|text| text.replace('\n', separator));
+        let config =
+            config(&[("ssl.keystore.key", &key), ("ssl.keystore.certificate.chain", &chain)]);
+        let stores = Stores::parse(&config, &StoreFiles::default()).unwrap();
+        assert_eq!(stores.keys[0].certificate.subject, "CN=alice,OU=Users,O=Klamm");
+        assert!(format!("{stores:?} {config:?}").contains("key: [hidden]"));
+    }
+}
+
+#[test]
+fn an_unusable_store_has_an_error_that_names_the_cause() {
+    let fault = |file, password, key_password| keys(file, password, key_password).unwrap_err();
+    let jks = file!("stores/node.jks");
+    assert_eq!(fault(jks, "wrong", KEY_PASSWORD), StoreFault::WrongPassword);
+    assert_eq!(fault(jks, JKS_PASSWORD, ""), StoreFault::WrongKeyPassword);
+    assert_eq!(fault(file!("stores/node.p12"), "wrong", ""), StoreFault::WrongPassword);
+    assert_eq!(fault(file!("stores/node-aes.pem"), "", "wrong"), StoreFault::WrongKeyPassword);
+    assert_eq!(fault(file!("stores/node-pbe.pem"), "", ""), StoreFault::WrongKeyPassword);
+    assert_eq!(fault(file!("stores/ca.jks"), JKS_PASSWORD, ""), StoreFault::NoKey);
+    assert_eq!(fault(file!("ca.crt"), "", ""), StoreFault::NoKey);
+    assert_eq!(fault(b"", "", ""), StoreFault::UnknownFormat);
+    let legacy = fault(file!("stores/node-proc-type.pem"), "", KEY_PASSWORD);
+    assert!(legacy.to_string().contains("openssl pkcs8"), "{legacy}");
+    for length in 4..jks.len() {
+        assert!(keys(&jks[..length], JKS_PASSWORD, KEY_PASSWORD).is_err());
+    }
+}
+
+#[test]
+fn a_distinguished_name_is_printed_as_java_prints_it() {
+    let certificate = Certificate::parse(&chain(file!("chains/odd-name.crt"))[0]).unwrap();
+    assert_eq!(format!("{}\n", certificate.subject).as_bytes(), file!("chains/odd-name.txt"));
+}
+
+#[test]
+fn certificates_that_java_accepts_are_accepted() {
+    assert_eq!(verify(file!("node.pem"), "localhost"), Ok(()));
+    assert_eq!(verify(file!("node.pem"), "127.0.0.1"), Ok(()));
+    assert_eq!(verify(file!("v1.pem"), "LocalHost"), Ok(()));
+    assert_eq!(verify(file!("chains/wildcard.crt"), "a.example.com"), Ok(()));
+    assert_eq!(verify(file!("chains/permitted.crt"), "a.example.com"), Ok(()));
+    for chain in issued_by!("sub-ca") {
+        assert_eq!(verify(chain, "localhost"), Ok(()));
+    }
+    for chain in issued_by!("v1-root") {
+        assert_eq!(verify_with(file!("chains/v1-root.crt"), chain, "localhost"), Ok(()));
+    }
+    for pinned in [file!("pinned.pem"), file!("chains/pinned-leaf.crt")] {
+        assert_eq!(verify_with(pinned, pinned, "localhost"), Ok(()));
+        assert!(matches!(verify(pinned, ""), Err(Rejection::UnknownIssuer(_))));
+    }
+}
+
+#[test]
+fn an_issuer_that_may_not_issue_is_rejected() {
+    for (issuer, chains) in [
+        ("same name, another key", issued_by!("other-ca")),
+        ("no CA", issued_by!("no-ca")),
+        ("version 1 intermediate", issued_by!("v1-ca")),
+        ("path length", issued_by!("too-deep")),
+        ("key usage", issued_by!("no-signing")),
+        ("extended key usage", issued_by!("client-ca")),
+        ("expired", issued_by!("expired-ca")),
+        ("unknown critical extension", issued_by!("critical-ca")),
+        ("name constraints", issued_by!("constrained")),
+    ] {
+        for chain in chains {
+            assert!(verify(chain, "localhost").is_err(), "{issuer}");
+        }
+    }
+    for chain in issued_by!("pinned-leaf") {
+        let rejected = verify_with(file!("chains/pinned-leaf.crt"), chain, "");
+        assert_eq!(rejected, Err(Rejection::UnknownIssuer("CN=localhost".to_owned())));
+    }
+}
+
+#[test]
+fn a_changed_certificate_or_an_overlong_chain_is_rejected() {
+    let trust = trust(file!("ca.crt"), "").unwrap();
+    let verify = |der: &[u8], rest: &[CertificateDer<'_>]| {
+        trust.verify(&der.into(), rest, Purpose::Server, None, NOW).map_err(|it| it.rejection)
+    };
+    for pem in [file!("v1.pem"), file!("node.pem")] {
+        let der = chain(pem).remove(0);
+        let mut renamed = der.to_vec();
+        let position = renamed.windows(5).position(|it| it == b"Klamm").unwrap();
+        renamed[position] = b'C';
+        assert!(matches!(verify(&renamed, &[]), Err(Rejection::UnknownIssuer(_))));
+        assert_eq!(verify(&[&der[..], &[0]].concat(), &[]), Err(Rejection::Malformed));
+        assert_eq!(verify(&der, &vec![der.clone(); 9]), Err(Rejection::Malformed));
+    }
+}
+
+#[test]
+fn dates_and_purposes_are_checked_for_every_kind_of_certificate() {
+    let trusted = [file!("ca.crt"), file!("pinned.pem"), file!("alice.pem")].concat();
+    let trust = trust(&trusted, "").unwrap();
+    let verify = |pem, purpose, now| {
+        trust.verify(&chain(pem)[0], &[], purpose, None, now).map_err(|error| error.rejection)
+    };
+    for pem in [file!("node.pem"), file!("v1.pem"), file!("pinned.pem")] {
+        assert_eq!(verify(pem, Purpose::Client, NOW), Ok(()));
+        let early = verify(pem, Purpose::Client, Timestamp(0)).unwrap_err();
+        assert_eq!(early.to_string(), "is not valid before 2020-01-01 00:00 UTC");
+        let late = verify(pem, Purpose::Client, Timestamp(i64::MAX)).unwrap_err();
+        assert_eq!(late.to_string(), "expired on 2120-01-01 00:00 UTC");
+    }
+    for (pem, purpose) in [
+        (file!("alice.pem"), Purpose::Server),
+        (file!("server-only.pem"), Purpose::Client),
+        (file!("chains/encipher-only.crt"), Purpose::Server),
+        (file!("ca.crt"), Purpose::Client),
+    ] {
+        assert_eq!(verify(pem, purpose, NOW), Err(Rejection::WrongPurpose(purpose)));
+    }
+    let critical = verify(file!("chains/critical.crt"), Purpose::Server, NOW);
+    assert_eq!(critical, Err(Rejection::CriticalExtension));
+}
+
+#[test]
+fn a_certificate_for_another_host_is_rejected() {
+    for (pem, host) in [
+        (file!("node.pem"), "node"),
+        (file!("node.pem"), "127.0.0.2"),
+        (file!("v1.pem"), "localhost.example.com"),
+        (file!("v1.pem"), "127.0.0.1"),
+        (file!("chains/other-san.crt"), "localhost"),
+        (file!("chains/ip-in-cn.crt"), "127.0.0.1"),
+        (file!("chains/wildcard.crt"), "example.com"),
+        (file!("chains/wildcard.crt"), "a.b.example.com"),
+        (file!("chains/wide-wildcard.crt"), "example.com"),
+    ] {
+        assert!(matches!(verify(pem, host), Err(Rejection::WrongHost { .. })), "{host}");
+        assert_eq!(verify(pem, ""), Ok(()), "{host}");
+    }
+    let pinned = file!("pinned.pem");
+    assert!(matches!(verify_with(pinned, pinned, "other"), Err(Rejection::WrongHost { .. })));
+}
+
+#[test]
+fn a_renewal_keeps_the_identity_and_the_trust_of_other_nodes() {
+    let current = stores(file!("node.pem"));
+    let peer_purposes = &[Purpose::Server, Purpose::Client];
+    let strict =
+        RenewalRules { allows_dn_changes: false, allows_san_changes: false, peer_purposes };
+    let lenient = RenewalRules { allows_dn_changes: true, allows_san_changes: true, ..strict };
+    let check = |pem, rules| {
+        let checked = stores(pem).check_renewal(&current, rules, NOW);
+        checked.err().map(|error| error.to_string()).unwrap_or_default()
+    };
+    assert_eq!(check(file!("node-renewed.pem"), strict), "");
+    assert!(check(file!("node-without-ip.pem"), strict).contains("lacks IP:127.0.0.1"));
+    assert!(check(file!("v1.pem"), strict).contains("DistinguishedName does not match"));
+    assert_eq!(check(file!("v1.pem"), lenient), "");
+    assert!(check(file!("expired.pem"), lenient).contains("expired on 2021"));
+    assert!(check(file!("foreign.pem"), lenient).contains("other nodes"));
+    assert!(check(file!("server-only.pem"), strict).contains("clientAuth"));
+}
+
+#[test]
+fn expiry_is_reported_14_days_ahead() {
+    let stores = stores(file!("expired.pem"));
+    let not_after = stores.keys[0].certificate.not_after;
+    let problems = |days: i64| stores.problems(&[], Timestamp(not_after.0 + days * 86_400));
+    let subject = || "CN=expired".to_owned();
+    assert_eq!(problems(-15), []);
+    assert_eq!(problems(-14), [OwnCertificateError::ExpiresSoon { subject: subject(), not_after }]);
+    assert_eq!(problems(1), [OwnCertificateError::Expired { subject: subject(), not_after }]);
+    assert_eq!(stores.own_certificates().len(), 2);
+}
+
+#[test]
+fn versions_and_cipher_suites_are_narrowed_to_the_supported_ones() {
+    let suites = "TLS_RSA_WITH_AES_128_CBC_SHA, TLS_ECDHE_RSA_WITH_AES_128_GCM_SHA256";
+    let narrowed = config(&[("ssl.cipher.suites", suites)]);
+    assert_eq!(narrowed.versions, [TlsVersion::V1_2]);
+    assert_eq!(narrowed.cipher_suites, [0xc02f]);
+    assert_eq!(narrowed.skipped, ["TLS_RSA_WITH_AES_128_CBC_SHA"]);
+    let old = config(&[("ssl.protocol", "TLSv1.2"), ("ssl.endpoint.identification.algorithm", "")]);
+    assert_eq!((old.versions.len(), old.client_versions.len()), (2, 1));
+    assert!(narrowed.verifies_host_name && !old.verifies_host_name);
+}

@@ -1,0 +1,44 @@
+//! The tokens of a SASL exchange, one per line, as a server and as a client receives them.
+//!
+//! No input panics, and none authenticates: the input cannot know a password.
+
+#![no_main]
+#![forbid(unsafe_code)]
+
+use std::collections::BTreeMap;
+
+use libfuzzer_sys::fuzz_target;
+use security::Secret;
+use security::sasl::scram::{ScramCredential, ScramCredentials, ScramMechanism};
+use security::sasl::{
+    Authenticator, Credentials, EnabledMechanism, Login, Mechanism, SaslServerConfig, TokenContext,
+};
+
+const SCRAM: Mechanism = Mechanism::Scram(ScramMechanism::Sha256);
+
+/// Every user exists.
+#[derive(Debug)]
+struct AnyUser;
+
+impl ScramCredentials for AnyUser {
+    fn get(&self, mechanism: ScramMechanism, _: &str) -> Option<ScramCredential> {
+        Some(mechanism.credential(b"salted password", b"salt", 4096))
+    }
+}
+
+fuzz_target!(|input: &[u8]| {
+    let tokens = || input.split(|byte| *byte == b'\n');
+    for mechanism in [Mechanism::Plain, SCRAM] {
+        let mechanisms = vec![EnabledMechanism { mechanism, session_lifetime_ms: None }];
+        let config = SaslServerConfig { mechanisms, plain_users: BTreeMap::new(), frame_bytes_max: 0 };
+        let context = TokenContext { config: &config, scram: &AnyUser, nonce: "server", now_ms: 0 };
+        let mut server = Authenticator::default();
+        server.handshake(&config, mechanism.name(), 1).expect("the mechanism is enabled");
+        let _ = tokens().try_for_each(|token| server.authenticate(token, context).map(drop));
+        assert!(!server.has_session());
+    }
+    let (user, password) = ("user".to_owned(), Secret::new("password"));
+    let credentials = Credentials { mechanism: SCRAM, user, password, is_delegation_token: false };
+    let (mut login, _) = Login::start(&credentials, "client");
+    let _ = tokens().try_for_each(|token| login.respond(token).map(|next| assert!(next.is_some())));
+});
