@@ -381,7 +381,7 @@ pub(crate) fn find_exception(error: &anyhow::Error) -> Option<Exception> {
                 message: invalid.to_string(),
             })
         }
-        PropertyError::Secret { .. } | PropertyError::Unsupported { .. } => None,
+        _ => None,
     };
     let exception = exception.or_else(refused);
     exception.or_else(|| error.downcast_ref::<KrafkaError>().map(Exception::of))

@@ -3,12 +3,13 @@
 //!
 //! Not the job of this module: where and how it is printed.
 
-use std::error::Error;
 use std::fmt;
 use std::time::Duration;
 
 use krafka::error::ErrorCode;
 use krafka::{KrafkaError, ProtocolErrorKind};
+
+use crate::error::{Error, ErrorKind};
 
 /// The package of Kafka's exceptions.
 const PACKAGE: &str = "org.apache.kafka.common.errors.";
@@ -129,7 +130,31 @@ impl fmt::Display for Exception {
     }
 }
 
-impl Error for Exception {}
+impl std::error::Error for Exception {}
+
+impl From<&Error> for Exception {
+    fn from(error: &Error) -> Self {
+        let class = match error.kind() {
+            ErrorKind::Broker(code) => class_of(code.0),
+            ErrorKind::Network => "DisconnectException",
+            ErrorKind::Timeout => "TimeoutException",
+            ErrorKind::Authentication => "SaslAuthenticationException",
+            ErrorKind::Tls => "SslAuthenticationException",
+            ErrorKind::UnsupportedVersion => "UnsupportedVersionException",
+            ErrorKind::Malformed => "org.apache.kafka.common.KafkaException",
+            ErrorKind::Config => "org.apache.kafka.common.config.ConfigException",
+            ErrorKind::InvalidArgument => "java.lang.IllegalArgumentException",
+            ErrorKind::IllegalState | ErrorKind::Closed => "java.lang.IllegalStateException",
+        };
+        Self { class, message: error.to_string() }
+    }
+}
+
+impl From<Error> for Exception {
+    fn from(error: Error) -> Self {
+        Self::from(&error)
+    }
+}
 
 /// The class of Kafka's exception for an error code; an unknown code is an unknown server error.
 pub fn class_of(code: i16) -> &'static str {
@@ -324,6 +349,15 @@ mod tests {
         assert_eq!(of(68, Some("Not yet.")), "Not yet.");
         assert_eq!(of(68, Some("")), "The group is not empty.");
         assert_eq!(of(127, None), "VoterNotFoundException");
+    }
+
+    #[test]
+    fn an_error_has_the_class_of_its_kind_or_code() {
+        let of = |error: Error| Exception::from(error).with_class();
+        let expected = "org.apache.kafka.common.errors.TopicExistsException: It exists.";
+        assert_eq!(of(Error::broker(protocol::ErrorCode(36), Some("It exists."))), expected);
+        let expected = "org.apache.kafka.common.errors.SslAuthenticationException: expired";
+        assert_eq!(of(Error::new(ErrorKind::Tls, "expired")), expected);
     }
 
     #[test]

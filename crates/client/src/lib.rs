@@ -1,17 +1,33 @@
-//! Kafka's clients, for tools and for whatever else talks to a cluster from outside: producer,
-//! consumer and admin client, configured with the property names that Kafka's Java clients have.
-//! Connections, metadata, the admin client and transactions are those of the crate krafka.
+//! A client for Klamm and Apache Kafka: producer, consumer and admin client, configured with typed
+//! builders or with the property names of Kafka's Java clients. It runs on tokio, and supports TLS
+//! and the SASL mechanisms PLAIN and SCRAM.
 //!
-//! Not the job of this crate: reading property files, what a tool prints.
+//! Everything starts with a [`Cluster`], which holds the connections and the metadata that
+//! [`producer`], [`consumer`] and [`admin`] share:
+//!
+//! ```no_run
+//! use klamm_client::Cluster;
+//!
+//! async fn print_leaders() -> klamm_client::Result<()> {
+//!     let cluster = Cluster::builder("localhost:9092").client_id("example").connect().await?;
+//!     let metadata = cluster.refresh(&["orders"]).await?;
+//!     for partition in metadata.topic("orders").iter().flat_map(|topic| &topic.partitions) {
+//!         println!("partition {} has the leader {:?}", partition.index, partition.leader);
+//!     }
+//!     Ok(())
+//! }
+//! ```
+//!
+//! Every failure is an [`Error`], whose [`Severity`] says whether to retry, to abort the
+//! transaction, or to give up.
+//!
+//! Not the job of this crate: reading property files, and the output of tools.
 //!
 //! Invariants:
-//! - A property is applied, or known to have no meaning here, or reported as unknown; none is
-//!   dropped in silence.
-//! - The value of a property that may be a password is in no message; those of which there is a
-//!   choice, and numbers, are repeated where they are refused.
-//!
-//! Requests for which krafka has no call go over the request connection of the crate net; see
-//! [`brokers`].
+//! - A property is applied, known to have no effect, or reported by [`Properties::unread`].
+//! - No message contains the value of a property that may be a secret.
+//! - A malformed response gives an error, never a panic, and memory grows only with the bytes that
+//!   were received.
 
 #![forbid(unsafe_code)]
 #![warn(missing_docs)]
@@ -19,8 +35,10 @@
 pub mod admin;
 mod backoff;
 pub mod brokers;
+pub mod cluster;
 pub mod connection;
 pub mod consumer;
+mod error;
 pub mod exception;
 pub mod group;
 pub mod metrics;
@@ -30,6 +48,7 @@ pub mod probe;
 pub mod producer;
 pub mod properties;
 pub mod reader;
+mod record;
 mod requests;
 pub mod scram;
 mod security;
@@ -37,5 +56,17 @@ mod telemetry;
 pub mod topics;
 pub mod transactions;
 
+pub use bytes::Bytes;
+pub use cluster::{
+    Cluster, ClusterBuilder, Connection, CoordinatorKind, Metadata, Node, PartitionInfo,
+    PendingResponse, Purpose, Response, SaslMechanism, Topic,
+};
+pub use error::{Error, ErrorKind, Result, Severity};
 pub use krafka;
+pub use metrics::ConnectionMetrics;
+pub use net::transport::{self, Address};
 pub use properties::{Properties, PropertyError};
+pub use protocol::{self, ErrorCode, Uuid};
+pub use record::{
+    ConsumerRecord, GroupMetadata, Header, OffsetAndMetadata, Record, TimestampType, TopicPartition,
+};

@@ -2,8 +2,6 @@
 //!
 //! Not the job of this module: measuring.
 
-use krafka::metrics::ConnectionMetrics;
-
 /// A metric with its value.
 #[derive(Debug, Clone, PartialEq)]
 pub struct Metric {
@@ -15,6 +13,17 @@ pub struct Metric {
     pub topic: Option<String>,
     /// Not a number where there is nothing to measure yet.
     pub value: f64,
+}
+
+/// The counts of a cluster's connections.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+pub struct ConnectionMetrics {
+    /// The connections that were opened so far.
+    pub connections_created: u64,
+    /// The connections that have closed so far.
+    pub connections_closed: u64,
+    /// The connections that are open.
+    pub active_connections: u64,
 }
 
 impl Metric {
@@ -29,10 +38,30 @@ impl Metric {
 }
 
 /// The metrics of a client's connections, as metrics of `group`.
-pub(crate) fn of_connections(group: &'static str, connections: &ConnectionMetrics) -> Vec<Metric> {
+pub(crate) fn of_connections(
+    group: &'static str,
+    connections: impl Into<ConnectionMetrics>,
+) -> Vec<Metric> {
+    let connections = connections.into();
     vec![
         Metric::new(group, "connection-count", connections.active_connections as f64),
         Metric::new(group, "connection-creation-total", connections.connections_created as f64),
         Metric::new(group, "connection-close-total", connections.connections_closed as f64),
     ]
+}
+
+impl From<&krafka::metrics::ConnectionMetrics> for ConnectionMetrics {
+    fn from(counts: &krafka::metrics::ConnectionMetrics) -> Self {
+        Self {
+            connections_created: counts.connections_created,
+            connections_closed: counts.connections_closed,
+            active_connections: counts.active_connections,
+        }
+    }
+}
+
+impl From<&Self> for ConnectionMetrics {
+    fn from(counts: &Self) -> Self {
+        *counts
+    }
 }

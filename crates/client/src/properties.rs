@@ -5,22 +5,31 @@
 //! Invariant: values are not printed, not even by `Debug`; only a refused one that is no secret
 //! is, by [`PropertyError::Invalid`].
 
-use std::cell::RefCell;
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
+use security::SettingError;
 use thiserror::Error;
 
-/// Properties by name. Reading one notes its name, so that those which nobody reads can be told.
-#[derive(Clone, Default)]
+/// Properties by name. Reading one records its name, so that unknown properties can be reported.
+///
+/// ```
+/// use klamm_client::Properties;
+///
+/// let properties = Properties::from_iter([("acks", "all"), ("lingr.ms", "5")]);
+/// assert_eq!(properties.get("acks"), Some("all"));
+/// assert_eq!(properties.unread(), ["lingr.ms"]);
+/// ```
+#[derive(Default)]
 pub struct Properties {
     values: BTreeMap<String, String>,
-    read: RefCell<BTreeSet<String>>,
+    read: Arc<Mutex<BTreeSet<String>>>,
 }
 
 /// Reasons why a property cannot be applied.
-#[derive(Debug, Error)]
+#[derive(Debug, Clone, PartialEq, Eq, Error)]
 pub enum PropertyError {
     /// The value is none of those that the property takes. Not for secrets: the message has it.
     #[error("Invalid value {value} for configuration {name}: {reason}")]
@@ -51,6 +60,9 @@ pub enum PropertyError {
         /// The alternative.
         reason: String,
     },
+    /// A TLS or SASL property cannot be applied.
+    #[error(transparent)]
+    Security(#[from] SettingError),
 }
 
 impl Properties {
@@ -73,15 +85,25 @@ impl Properties {
     /// The value; none if it was not given.
     pub fn get(&self, name: &str) -> Option<&str> {
         let value = self.values.get(name)?;
-        self.read.borrow_mut().insert(name.to_owned());
+        self.read_names().insert(name.to_owned());
         Some(value)
     }
 
     /// The names that were given and that nothing has read so far.
     pub fn unread(&self) -> Vec<&str> {
-        let read = self.read.borrow();
+        let read = self.read_names();
         let names = self.values.keys().map(String::as_str);
         names.filter(|name| !read.contains(*name)).collect()
+    }
+
+    /// Sets all properties of `other`, and from now on records reads in both.
+    pub(crate) fn adopt(&mut self, other: &Self) {
+        self.values.extend(other.values.clone());
+        self.read = Arc::clone(&other.read);
+    }
+
+    fn read_names(&self) -> MutexGuard<'_, BTreeSet<String>> {
+        self.read.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     /// A number.
@@ -138,6 +160,13 @@ pub(crate) fn invalid(name: &'static str, value: &str, reason: impl Into<String>
     PropertyError::Invalid { name, value: value.to_owned(), reason: reason.into() }
 }
 
+impl Clone for Properties {
+    /// Later reads of the clone do not count for the original.
+    fn clone(&self) -> Self {
+        Self { values: self.values.clone(), read: Arc::new(Mutex::new(self.read_names().clone())) }
+    }
+}
+
 impl fmt::Debug for Properties {
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
         formatter.debug_set().entries(self.values.keys()).finish()
@@ -149,6 +178,14 @@ impl<N: Into<String>, V: Into<String>> Extend<(N, V)> for Properties {
         for (name, value) in pairs {
             self.set(name, value);
         }
+    }
+}
+
+impl<N: Into<String>, V: Into<String>> FromIterator<(N, V)> for Properties {
+    fn from_iter<T: IntoIterator<Item = (N, V)>>(pairs: T) -> Self {
+        let mut properties = Self::new();
+        properties.extend(pairs);
+        properties
     }
 }
 

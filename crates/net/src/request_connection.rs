@@ -101,8 +101,14 @@ pub enum RequestError {
 #[derive(Debug)]
 struct Outgoing {
     frame: Vec<u8>,
-    /// The receiver of the answer; none for requests without one.
-    expected: Option<Expected>,
+    completion: Completion,
+}
+
+/// The event that the sender of a request waits for.
+#[derive(Debug)]
+enum Completion {
+    Response(Expected),
+    Written(oneshot::Sender<()>),
 }
 
 #[derive(Debug)]
@@ -222,12 +228,13 @@ impl RequestConnection {
         let (answer, answered) = oneshot::channel();
         let permit = Arc::clone(&self.in_flight_permits).acquire_owned().await;
         let _permit = permit.expect("the semaphore is never closed");
-        let expected = Some(Expected { correlation_id, answer, _permit });
-        let sent = self.outgoing.send(Outgoing { frame, expected }).await;
+        let completion = Completion::Response(Expected { correlation_id, answer, _permit });
+        let sent = self.outgoing.send(Outgoing { frame, completion }).await;
         sent.map(|()| answered).map_err(|_| self.failure.error())
     }
 
-    /// Sends a request that has no answer, such as a produce with acks=0, in its turn.
+    /// Sends a request that has no answer, such as a produce with acks=0, and waits until it is
+    /// written: dropping the connection discards the requests that are still queued.
     ///
     /// # Errors
     /// When the request cannot be written, or the connection has ended.
@@ -237,18 +244,26 @@ impl RequestConnection {
         request: &R,
     ) -> Result<(), RequestError> {
         let (_, frame) = self.frame(version, request)?;
-        let expected = None;
-        let sent = self.outgoing.send(Outgoing { frame, expected }).await;
-        sent.map_err(|_| self.failure.error())
+        let (done, written) = oneshot::channel();
+        let completion = Completion::Written(done);
+        let queued = self.outgoing.send(Outgoing { frame, completion }).await;
+        queued.map_err(|_| self.failure.error())?;
+        written.await.map_err(|_| self.failure.error())
+    }
+
+    /// Ends the connection; requests in flight fail.
+    pub fn close(&self) {
+        self.task.abort();
     }
 
     pub fn is_closed(&self) -> bool {
         self.outgoing.is_closed()
     }
 
-    /// Completes when the connection has ended.
-    pub async fn closed(&self) {
-        self.outgoing.closed().await;
+    /// Completes when the connection has ended. The future does not keep it open.
+    pub fn closed(&self) -> impl Future<Output = ()> + use<> {
+        let outgoing = self.outgoing.clone();
+        async move { outgoing.closed().await }
     }
 
     fn frame<'a, R: Request<'a>>(
@@ -263,9 +278,12 @@ impl RequestConnection {
             correlation_id,
             client_id: Some(self.client_id.as_str().into()),
         };
-        let mut writer = Writer::new();
+        let header_version = R::KEY.request_header_version(version);
+        // Growing the buffer would copy the records of a large request again.
+        let size = 4 + header.size(header_version)? + request.size(version)?;
+        let mut writer = Writer::from_buffer(Vec::with_capacity(size));
         writer.put_i32(0);
-        header.encode(&mut writer, R::KEY.request_header_version(version))?;
+        header.encode(&mut writer, header_version)?;
         request.encode(&mut writer, version)?;
         let following = writer.size() - 4;
         let fits = i32::try_from(following).map_err(|_| EncodeError::TooLong(following))?;
@@ -324,7 +342,7 @@ impl AttemptError for RequestError {
 
 impl Drop for RequestConnection {
     fn drop(&mut self) {
-        self.task.abort();
+        self.close();
     }
 }
 
@@ -383,12 +401,19 @@ async fn write(
     expected: &Mutex<VecDeque<Expected>>,
 ) -> io::Result<()> {
     while let Some(outgoing) = queue.recv().await {
-        if let Some(more) = outgoing.expected {
-            let mut expected = expected.lock().unwrap_or_else(PoisonError::into_inner);
-            expected.push_back(more);
-        }
+        let written = match outgoing.completion {
+            Completion::Response(response) => {
+                expected.lock().unwrap_or_else(PoisonError::into_inner).push_back(response);
+                None
+            }
+            Completion::Written(written) => Some(written),
+        };
         writer.write_all(&outgoing.frame).await?;
         writer.flush().await?;
+        if let Some(written) = written {
+            // A receiver that is gone has timed out.
+            let _ = written.send(());
+        }
     }
     Ok(())
 }

@@ -61,12 +61,20 @@ const LAYERS: &[Layer] = &[
             "config",
         ],
     ),
-    shell("client", &["protocol", "security", "net"]),
+    shell("klamm-client", &["protocol", "security", "net"]),
     shell(
         "klamm",
         &[
-            "protocol", "raft", "metadata", "security", "storage", "net", "quorum", "config",
-            "broker", "client",
+            "protocol",
+            "raft",
+            "metadata",
+            "security",
+            "storage",
+            "net",
+            "quorum",
+            "config",
+            "broker",
+            "klamm-client",
         ],
     )
     .with_one_unsafe_module(),

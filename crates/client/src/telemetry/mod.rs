@@ -9,12 +9,8 @@ mod otlp;
 mod tests;
 
 use std::collections::BTreeMap;
-use std::hash::{BuildHasher, RandomState};
-use std::sync::Arc;
-use std::time::{Duration, SystemTime, UNIX_EPOCH};
+use std::time::Duration;
 
-use krafka::__private::network::BrokerConnection;
-use krafka::{__private as inner, Kafka, KrafkaError, ProtocolErrorKind};
 use protocol::compression::{Codec, Compression, Compressor};
 use protocol::generated::{
     GetTelemetrySubscriptionsRequest, GetTelemetrySubscriptionsResponse, PushTelemetryRequest,
@@ -24,9 +20,10 @@ use tokio::sync::oneshot;
 use tokio::task::JoinHandle;
 use tokio::time::timeout;
 
+use crate::cluster::{Cluster, Connection};
+use crate::error::{ErrorKind, Result};
 use crate::metrics::Metric;
 use crate::properties::{Properties, PropertyError};
-use crate::requests::ask;
 use otlp::Period;
 
 /// The pause if the cluster names none.
@@ -44,7 +41,7 @@ pub(crate) struct Telemetry {
 type Measure = Box<dyn Fn() -> Vec<Metric> + Send>;
 
 struct Reporter {
-    kafka: Kafka,
+    cluster: Cluster,
     measure: Measure,
     /// Zero until the cluster has assigned one.
     instance_id: Uuid,
@@ -59,19 +56,22 @@ impl Telemetry {
     /// # Errors
     /// When the property is neither true nor false.
     pub(crate) fn start(
-        kafka: &Kafka,
+        source: &impl Source,
         properties: &Properties,
         measure: impl Fn() -> Vec<Metric> + Send + 'static,
     ) -> Result<Option<Self>, PropertyError> {
         if properties.boolean("enable.metrics.push")? == Some(false) {
             return Ok(None);
         }
+        let Some(cluster) = source.cluster(properties) else {
+            return Ok(None);
+        };
         let reporter = Reporter {
-            kafka: kafka.clone(),
+            pushed_ns: now_ns(&cluster),
+            cluster,
             measure: Box::new(measure),
             instance_id: Uuid::ZERO,
             totals: BTreeMap::new(),
-            pushed_ns: now_ns(),
         };
         let (stop, stopped) = oneshot::channel();
         let task = tokio::spawn(reporter.run(stopped));
@@ -100,19 +100,17 @@ impl Reporter {
         &mut self,
         stopped: &mut oneshot::Receiver<()>,
     ) -> Option<Duration> {
-        let Some(connection) = connect(&self.kafka).await else {
+        let Ok(connection) = self.cluster.any_connection().await else {
             return Some(INTERVAL);
         };
         let request = GetTelemetrySubscriptionsRequest { client_instance_id: self.instance_id };
-        let answer = match ask(&connection, &request, 0, Duration::ZERO).await {
-            Ok(answer) => answer,
+        let response = match connection.send(&request, 0).await {
+            Ok(response) => response,
             // The cluster takes no metrics.
-            Err(KrafkaError::Protocol { kind: ProtocolErrorKind::UnknownApiVersion, .. }) => {
-                return None;
-            }
+            Err(error) if error.kind() == ErrorKind::UnsupportedVersion => return None,
             Err(_) => return Some(INTERVAL),
         };
-        let subscription = answer.decode().ok()?;
+        let subscription = response.decode().ok()?;
         if subscription.error_code != ErrorCode::NONE {
             return pause_after(subscription.error_code, INTERVAL);
         }
@@ -120,7 +118,7 @@ impl Reporter {
         let interval = u64::try_from(subscription.push_interval_ms).ok().filter(|ms| *ms > 0);
         let interval = interval.map_or(INTERVAL, Duration::from_millis);
         // Clients that start together do not push together.
-        let random = RandomState::new().hash_one(0) as u8;
+        let random = self.cluster.random() as u8;
         let mut pause = interval / 2 + interval * u32::from(random) / 256;
         loop {
             let is_last = timeout(pause, &mut *stopped).await.is_ok();
@@ -139,13 +137,13 @@ impl Reporter {
 
     async fn push(
         &mut self,
-        connection: &BrokerConnection,
+        connection: &Connection,
         subscription: &GetTelemetrySubscriptionsResponse<'_>,
         is_last: bool,
-    ) -> Result<ErrorCode, KrafkaError> {
+    ) -> Result<ErrorCode> {
         let is_delta = subscription.delta_temporality;
         let metrics = self.subscribed_metrics(&subscription.requested_metrics, is_delta);
-        let period = Period { start_ns: self.pushed_ns, end_ns: now_ns(), is_delta };
+        let period = Period { start_ns: self.pushed_ns, end_ns: now_ns(&self.cluster), is_delta };
         self.pushed_ns = period.end_ns;
         let plain = otlp::encode(&metrics, period);
         let mut codecs = subscription.accepted_compression_types.iter();
@@ -164,8 +162,8 @@ impl Reporter {
             compression_type: codec.id() as i8,
             metrics: metrics.into(),
         };
-        let answer = ask(connection, &request, 0, Duration::ZERO).await?;
-        Ok(answer.decode()?.error_code)
+        let response = connection.send(&request, 0).await?;
+        Ok(response.decode()?.error_code)
     }
 
     /// The metrics whose names begin with one of these.
@@ -210,18 +208,26 @@ fn pause_after(code: ErrorCode, interval: Duration) -> Option<Duration> {
     }
 }
 
-/// A connection to some node.
-async fn connect(kafka: &Kafka) -> Option<Arc<BrokerConnection>> {
-    let metadata = inner::kafka_metadata(kafka);
-    for broker in metadata.brokers() {
-        if let Ok(connection) = metadata.get_broker_connection(broker.id()).await {
-            return Some(connection);
-        }
-    }
-    None
+fn now_ns(cluster: &Cluster) -> u64 {
+    u64::try_from(cluster.wall_ms()).unwrap_or_default().saturating_mul(1_000_000)
 }
 
-fn now_ns() -> u64 {
-    let now = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default();
-    u64::try_from(now.as_nanos()).unwrap_or(u64::MAX)
+/// The cluster of a client, whether or not the client still uses krafka.
+pub(crate) trait Source {
+    fn cluster(&self, properties: &Properties) -> Option<Cluster>;
+}
+
+impl Source for Cluster {
+    fn cluster(&self, _: &Properties) -> Option<Cluster> {
+        Some(self.clone())
+    }
+}
+
+impl Source for krafka::Kafka {
+    fn cluster(&self, properties: &Properties) -> Option<Cluster> {
+        let brokers = krafka::__private::kafka_metadata(self).brokers();
+        let broker = brokers.first()?;
+        let address = crate::Address::new(broker.host(), u16::try_from(broker.port()).ok()?);
+        Cluster::builder(&address.to_string()).properties(properties).build().ok()
+    }
 }

@@ -4,7 +4,7 @@ use protocol::generated::{PushTelemetryResponse, RequestBody, ResponseBody};
 use tokio::sync::mpsc;
 
 use super::*;
-use crate::mock_node::{self, Reaction};
+use crate::mock_node::{self, MockCluster, Reaction};
 
 const ID: Uuid = Uuid::from_u128(7);
 
@@ -14,7 +14,8 @@ type Pushed = mpsc::UnboundedReceiver<(bool, Vec<u8>)>;
 /// A client whose node subscribes to these metrics every millisecond.
 async fn reporter(prefix: &'static str) -> (Telemetry, Pushed) {
     let (push, pushed) = mpsc::unbounded_channel();
-    let kafka = mock_node::start_with_telemetry(move |request| {
+    let mock = MockCluster::new().with_telemetry();
+    let node = mock.add_node(1, move |request| {
         Reaction::Answer(match request {
             RequestBody::GetTelemetrySubscriptions(_) => {
                 ResponseBody::GetTelemetrySubscriptions(GetTelemetrySubscriptionsResponse {
@@ -34,9 +35,10 @@ async fn reporter(prefix: &'static str) -> (Telemetry, Pushed) {
             _ => return Reaction::HangUp,
         })
     });
+    node.await;
     let metric = |name, value| Metric::new("producer-metrics", name, value);
     let measure = move || vec![metric("record-send-total", 5.0), metric("batch-size-avg", 1.0)];
-    let telemetry = Telemetry::start(&kafka.await, &Properties::new(), measure);
+    let telemetry = Telemetry::start(&mock.connect().await, &Properties::new(), measure);
     (telemetry.unwrap().unwrap(), pushed)
 }
 
@@ -44,7 +46,7 @@ fn contains(bytes: &[u8], text: &str) -> bool {
     bytes.windows(text.len()).any(|part| part == text.as_bytes())
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn what_is_subscribed_to_is_pushed_until_the_client_ends() {
     let (telemetry, mut pushed) = reporter("org.apache.kafka.producer.record.").await;
     let (is_last, metrics) = pushed.recv().await.unwrap();
@@ -55,10 +57,10 @@ async fn what_is_subscribed_to_is_pushed_until_the_client_ends() {
     while !pushed.recv().await.unwrap().0 {}
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn nothing_is_started_when_it_is_switched_off() {
-    let kafka = mock_node::start(|_| Reaction::HangUp).await;
+    let cluster = mock_node::cluster(|_| Reaction::HangUp).await;
     let mut properties = Properties::new();
     properties.set("enable.metrics.push", "false");
-    assert!(Telemetry::start(&kafka, &properties, Vec::new).unwrap().is_none());
+    assert!(Telemetry::start(&cluster, &properties, Vec::new).unwrap().is_none());
 }

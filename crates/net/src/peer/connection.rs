@@ -27,7 +27,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 use thiserror::Error;
 use tokio::sync::{Mutex, MutexGuard};
-use tokio::time::Instant;
+use tokio::time::{Instant, timeout_at};
 
 /// The version of ApiVersions that all KRaft nodes support.
 const BASE_VERSION: i16 = 3;
@@ -179,10 +179,11 @@ impl PeerConnection {
         Ok(InFlight { pending: self.connection.enqueue(version, request, timeout).await?, guard })
     }
 
-    /// Sends a request that has no response, such as a Produce with `acks=0`.
+    /// Sends a request that has no response, such as a Produce with `acks=0`, and waits until it
+    /// is written.
     ///
     /// # Errors
-    /// When the connection has ended, or re-authentication fails within `timeout`.
+    /// When it is not written within `timeout`, or re-authentication fails.
     pub async fn send_without_response<'a, R: Request<'a>>(
         self: &Arc<Self>,
         version: i16,
@@ -190,8 +191,10 @@ impl PeerConnection {
         timeout: Duration,
     ) -> Result<(), PeerError> {
         let guard = RetireOnDrop(Some(Arc::clone(self)));
-        let _session = self.session(R::KEY, Instant::now() + timeout).await?;
-        self.connection.send_without_answer(version, request).await?;
+        let deadline = Instant::now() + timeout;
+        let _session = self.session(R::KEY, deadline).await?;
+        let written = timeout_at(deadline, self.connection.send_without_answer(version, request));
+        written.await.map_err(|_| RequestError::TimedOut(R::KEY))??;
         guard.disarm();
         Ok(())
     }
@@ -205,9 +208,15 @@ impl PeerConnection {
         self.is_retired.store(true, Ordering::Relaxed);
     }
 
-    /// Completes when the connection has ended.
-    pub async fn closed(&self) {
-        self.connection.closed().await;
+    /// Ends the connection; requests in flight fail.
+    pub fn close(&self) {
+        self.retire();
+        self.connection.close();
+    }
+
+    /// Completes when the connection has ended. The future does not keep it open.
+    pub fn closed(&self) -> impl Future<Output = ()> + use<> {
+        self.connection.closed()
     }
 
     pub(super) const fn resolved(&self) -> &Address {

@@ -4,20 +4,22 @@
 
 mod listen;
 mod resolver;
+#[cfg(target_os = "linux")]
 mod send_file;
 
 use super::{Address, Binding, Connection, Transport, WriteHalf};
 use crate::BoxFuture;
 use crate::file_slice::FileSlice;
 use resolver::Resolver;
-use rustix::system::uname;
 use std::io::{self, ErrorKind, IoSlice};
 use std::net::{IpAddr, SocketAddr};
 use std::pin::Pin;
 use std::task::{Context, Poll};
-use tokio::io::AsyncWrite;
+use tokio::io::{AsyncWrite, AsyncWriteExt};
 use tokio::net::tcp::OwnedWriteHalf;
 use tokio::net::{TcpSocket, TcpStream, lookup_host};
+
+const COPY_BYTES_MAX: usize = 256 << 10;
 
 #[derive(Debug, Clone)]
 pub struct TcpTransport {
@@ -97,14 +99,17 @@ impl Transport for TcpTransport {
     }
 
     fn host_name(&self) -> String {
-        let of_kernel = || uname().nodename().to_string_lossy().into_owned();
-        self.host_name.clone().unwrap_or_else(of_kernel)
+        self.host_name.clone().unwrap_or_else(system_host_name)
     }
 }
 
 impl WriteHalf for TcpWriteHalf {
     fn send_file<'a>(&'a mut self, slice: &'a FileSlice) -> BoxFuture<'a, io::Result<usize>> {
-        Box::pin(send_file::send(&mut self.stream, slice))
+        #[cfg(target_os = "linux")]
+        let sending = send_file::send(&mut self.stream, slice);
+        #[cfg(not(target_os = "linux"))]
+        let sending = send_copy(&mut self.stream, slice);
+        Box::pin(sending)
     }
 }
 
@@ -136,6 +141,23 @@ impl AsyncWrite for TcpWriteHalf {
     fn poll_shutdown(mut self: Pin<&mut Self>, context: &mut Context<'_>) -> Poll<io::Result<()>> {
         Pin::new(&mut self.stream).poll_shutdown(context)
     }
+}
+
+/// Sends the first bytes of a slice through a buffer, and returns how many.
+async fn send_copy(stream: &mut OwnedWriteHalf, slice: &FileSlice) -> io::Result<usize> {
+    let bytes = slice.copy(COPY_BYTES_MAX).await?;
+    stream.write_all(&bytes).await?;
+    Ok(bytes.len())
+}
+
+#[cfg(unix)]
+fn system_host_name() -> String {
+    rustix::system::uname().nodename().to_string_lossy().into_owned()
+}
+
+#[cfg(not(unix))]
+fn system_host_name() -> String {
+    std::env::var("COMPUTERNAME").unwrap_or_else(|_| "localhost".to_owned())
 }
 
 fn into_connection(stream: TcpStream, peer: SocketAddr) -> io::Result<Connection> {

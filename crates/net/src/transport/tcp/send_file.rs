@@ -15,7 +15,7 @@ use std::io::{self, IoSliceMut};
 use std::num::NonZeroU64;
 use std::os::unix::fs::MetadataExt;
 use std::sync::{Arc, Mutex, PoisonError};
-use tokio::io::{AsyncWriteExt, Interest};
+use tokio::io::Interest;
 use tokio::net::tcp::OwnedWriteHalf;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 
@@ -32,9 +32,7 @@ const SCRATCH_BYTES: usize = 64 << 10;
 pub(super) async fn send(stream: &mut OwnedWriteHalf, slice: &FileSlice) -> io::Result<usize> {
     let size = slice.size.min(STEP_BYTES_MAX);
     let Some(file) = slice.source.system_file().await? else {
-        let bytes = slice.copy(STEP_BYTES_MAX).await?;
-        stream.write_all(&bytes).await?;
-        return Ok(bytes.len());
+        return super::send_copy(stream, slice).await;
     };
     if !is_cached(&file, slice.position, size)? {
         read_into_cache(Arc::clone(&file), slice.position, size).await?;

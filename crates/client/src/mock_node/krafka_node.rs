@@ -7,6 +7,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex};
 
 use krafka::Kafka;
+use protocol::ErrorCode;
 use protocol::api_key::ApiKey;
 use protocol::generated::api_versions_response::ApiVersion;
 use protocol::generated::metadata_response::{
@@ -17,26 +18,15 @@ use protocol::generated::{
     MetadataResponse, RequestBody, RequestHeader, ResponseBody, ResponseHeader,
 };
 use protocol::wire::{Message, Reader, Writer};
-use protocol::{ErrorCode, Uuid};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::{TcpListener, TcpStream};
 use tokio::task::JoinSet;
 
+use super::{Reaction, TOPIC_ID};
 use crate::{Properties, connection};
 
 const NODE_ID: i32 = 1;
 const OTHER_NODE_ID: i32 = 2;
-
-/// The id of all topics.
-pub(crate) const TOPIC_ID: Uuid = Uuid::from_bytes([7; 16]);
-
-/// The end of a request.
-#[allow(clippy::large_enum_variant, reason = "there is one at a time, and most are answers")]
-pub(crate) enum Reaction {
-    Answer(ResponseBody<'static>),
-    Ignore,
-    HangUp,
-}
 
 /// Another node of the cluster. It leads the second partition of each topic while `is_leader` says
 /// so.
@@ -69,13 +59,6 @@ pub(crate) async fn start_beside(
     react: impl FnMut(&RequestBody<'_>) -> Reaction + Send + 'static,
 ) -> Kafka {
     start_cluster(Some(other), false, react).await
-}
-
-/// The same for one that takes metrics of clients.
-pub(crate) async fn start_with_telemetry(
-    react: impl FnMut(&RequestBody<'_>) -> Reaction + Send + 'static,
-) -> Kafka {
-    start_cluster(None, true, react).await
 }
 
 async fn start_cluster(
@@ -113,7 +96,7 @@ async fn serve(mut stream: TcpStream, cluster: Cluster, react: Arc<Mutex<React>>
         let response = match reaction {
             Reaction::Answer(response) => response,
             Reaction::Ignore => continue,
-            Reaction::HangUp => return,
+            _ => return,
         };
         let mut writer = Writer::new();
         writer.put_i32(0);

@@ -1,0 +1,153 @@
+//! The typed way to configure a [`Cluster`]. Each method only sets properties.
+
+use std::path::Path;
+use std::sync::Arc;
+use std::time::Duration;
+
+use net::transport::Transport;
+use security::jaas::{PLAIN_MODULE, SCRAM_MODULE};
+
+use super::Cluster;
+use super::environment::Environment;
+use super::settings::Settings;
+use crate::error::Result;
+use crate::properties::Properties;
+
+/// Configures a [`Cluster`]; see [`Cluster::builder`].
+#[must_use]
+pub struct ClusterBuilder {
+    bootstrap: String,
+    is_controllers: bool,
+    properties: Properties,
+    environment: Option<Environment>,
+}
+
+/// A SASL mechanism.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[non_exhaustive]
+pub enum SaslMechanism {
+    /// `PLAIN`, which sends the password as it is. Use it only with TLS.
+    Plain,
+    /// `SCRAM-SHA-256`.
+    ScramSha256,
+    /// `SCRAM-SHA-512`.
+    ScramSha512,
+}
+
+impl ClusterBuilder {
+    pub(super) fn new(bootstrap: &str, properties: Properties) -> Self {
+        Self { bootstrap: bootstrap.into(), is_controllers: false, properties, environment: None }
+    }
+
+    /// Sets a property by its name in Kafka's Java clients.
+    pub fn property(mut self, name: impl Into<String>, value: impl Into<String>) -> Self {
+        self.properties.set(name, value);
+        self
+    }
+
+    /// Sets all these properties. Those that the cluster and its clients read no longer count as
+    /// [unread](Properties::unread) in `properties`.
+    pub fn properties(mut self, properties: &Properties) -> Self {
+        self.properties.adopt(properties);
+        self
+    }
+
+    /// Connects to controllers instead of brokers (`bootstrap.controllers`, KIP-919).
+    pub fn controllers(self) -> Self {
+        Self { is_controllers: true, ..self }
+    }
+
+    /// `client.id`, which brokers use for quotas and logs.
+    pub fn client_id(self, id: impl Into<String>) -> Self {
+        self.property("client.id", id)
+    }
+
+    /// `request.timeout.ms`.
+    pub fn request_timeout(self, timeout: Duration) -> Self {
+        self.property("request.timeout.ms", timeout.as_millis().to_string())
+    }
+
+    /// Enables TLS. Without a trust store, the public certificate authorities are trusted.
+    pub fn tls(self) -> Self {
+        let protocol = if self.protocol_contains("SASL") { "SASL_SSL" } else { "SSL" };
+        self.property("security.protocol", protocol)
+    }
+
+    /// Enables TLS, and trusts only the certificates in a PEM, JKS or PKCS12 file.
+    pub fn tls_trust_store(self, path: impl AsRef<Path>, password: Option<&str>) -> Self {
+        self.tls_store("truststore", path.as_ref(), password)
+    }
+
+    /// Enables TLS, and authenticates with the key and certificate in a PEM, JKS or PKCS12 file.
+    pub fn tls_key_store(self, path: impl AsRef<Path>, password: Option<&str>) -> Self {
+        self.tls_store("keystore", path.as_ref(), password)
+    }
+
+    /// Enables SASL authentication.
+    pub fn sasl(self, mechanism: SaslMechanism, user: &str, password: &str) -> Self {
+        let (name, module) = match mechanism {
+            SaslMechanism::Plain => ("PLAIN", PLAIN_MODULE),
+            SaslMechanism::ScramSha256 => ("SCRAM-SHA-256", SCRAM_MODULE),
+            SaslMechanism::ScramSha512 => ("SCRAM-SHA-512", SCRAM_MODULE),
+        };
+        let (user, password) = (jaas_string(user), jaas_string(password));
+        let login = format!("{module} required username={user} password={password};");
+        let protocol = if self.protocol_contains("SSL") { "SASL_SSL" } else { "SASL_PLAINTEXT" };
+        self.property("security.protocol", protocol)
+            .property("sasl.mechanism", name)
+            .property("sasl.jaas.config", login)
+    }
+
+    /// Replaces the network, the wall clock (milliseconds since 1970) and the seed of random
+    /// numbers, for tests and simulations. `KAFKA_OPTS` is not read then.
+    pub fn environment(
+        self,
+        transport: Arc<dyn Transport>,
+        wall_clock: impl Fn() -> i64 + Send + Sync + 'static,
+        seed: u64,
+    ) -> Self {
+        Self { environment: Some(Environment::new(transport, Box::new(wall_clock), seed)), ..self }
+    }
+
+    /// Checks the properties and loads the key stores, but does not connect. The metadata is empty
+    /// until the first refresh.
+    ///
+    /// # Errors
+    /// When a property is invalid, or a file that it names cannot be used.
+    ///
+    /// # Panics
+    /// Outside a tokio runtime.
+    pub fn build(self) -> Result<Cluster> {
+        let settings = Settings::read(&self.bootstrap, self.is_controllers, &self.properties)?;
+        let system = || Environment::system(settings.sockets.clone());
+        let environment = self.environment.unwrap_or_else(system);
+        Cluster::new(settings, self.properties, environment)
+    }
+
+    /// Connects, and fetches the list of nodes.
+    ///
+    /// # Errors
+    /// As [`Cluster::connect`].
+    pub async fn connect(self) -> Result<Cluster> {
+        let cluster = self.build()?;
+        cluster.bootstrap().await?;
+        Ok(cluster)
+    }
+
+    fn protocol_contains(&self, part: &str) -> bool {
+        let protocol = self.properties.get("security.protocol");
+        protocol.is_some_and(|protocol| protocol.to_ascii_uppercase().contains(part))
+    }
+
+    fn tls_store(mut self, store: &str, path: &Path, password: Option<&str>) -> Self {
+        if let Some(password) = password {
+            self.properties.set(format!("ssl.{store}.password"), password);
+        }
+        self.tls().property(format!("ssl.{store}.location"), path.to_string_lossy())
+    }
+}
+
+fn jaas_string(text: &str) -> String {
+    let escaped = text.replace('\\', "\\\\").replace('"', "\\\"");
+    format!("\"{}\"", escaped.replace('\n', "\\n").replace('\r', "\\r"))
+}

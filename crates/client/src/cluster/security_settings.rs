@@ -1,0 +1,178 @@
+//! TLS and SASL from the properties, and from the files that they name.
+//!
+//! Invariant: a property that would change what is trusted or who is authenticated, and that is not
+//! implemented, is rejected by name. A connection is never less secure than configured.
+
+use std::fs::File;
+use std::io::{self, Read};
+use std::path::Path;
+
+use net::connector::ClientSecurity;
+use net::tls::TlsConnector;
+use security::jaas::{JaasFile, LoginContext};
+use security::java_options::{JAAS_FILE, JavaOptions};
+use security::sasl::{Credentials, Mechanism, reject_java_classes};
+use security::tls::{StoreError, StoreFault, StoreFiles, StoreSource, Stores, TlsConfig};
+use security::{Secret, SecurityProtocol, SettingError};
+
+use crate::error::{Error, ErrorKind, Result};
+use crate::properties::{Properties, PropertyError, invalid};
+
+/// Properties that select among Java's implementations or tune Kerberos. They are accepted with any
+/// value.
+const WITHOUT_EFFECT: [&str; 7] = [
+    "sasl.kerberos.service.name",
+    "sasl.login.refresh.window.factor",
+    "security.providers",
+    "ssl.keymanager.algorithm",
+    "ssl.provider",
+    "ssl.secure.random.implementation",
+    "ssl.trustmanager.algorithm",
+];
+/// Properties that are only read for a store in a file, and are no mistake without one.
+const STORE_PASSWORDS: [&str; 2] = ["ssl.keystore.password", "ssl.truststore.password"];
+
+const JAAS_CONFIG: &str = "sasl.jaas.config";
+/// The section of a JAAS file for clients.
+const JAAS_SECTION: &str = "KafkaClient";
+const FILE_BYTES_MAX: u64 = 16 << 20;
+
+pub(super) fn read(properties: &Properties, java_options: &JavaOptions) -> Result<ClientSecurity> {
+    for name in WITHOUT_EFFECT.into_iter().chain(STORE_PASSWORDS) {
+        properties.get(name);
+    }
+    reject_java_classes(|name| properties.get(name)).map_err(PropertyError::from)?;
+    let name = "sasl.oauthbearer.token.endpoint.url";
+    if properties.get(name).is_some() {
+        let reason = "OAUTHBEARER is not implemented".to_owned();
+        return Err(PropertyError::Unsupported { name, reason }.into());
+    }
+    let name = "security.protocol";
+    let value = properties.get(name).unwrap_or("PLAINTEXT");
+    let protocol = SecurityProtocol::from_name(value.trim());
+    let choices = "it is one of PLAINTEXT, SSL, SASL_PLAINTEXT, SASL_SSL";
+    let protocol = protocol.ok_or_else(|| invalid(name, value, choices))?;
+    let credentials = protocol.uses_sasl().then(|| credentials(properties, java_options));
+    Ok(ClientSecurity {
+        credentials: credentials.transpose().map_err(PropertyError::from)?,
+        tls: protocol.uses_tls().then(|| tls(properties)).transpose()?,
+    })
+}
+
+fn tls(properties: &Properties) -> Result<TlsConnector> {
+    let lookup = |name| properties.get(name).filter(|_| !WITHOUT_EFFECT.contains(&name));
+    let config = TlsConfig::read(lookup).map_err(PropertyError::from)?;
+    load_stores(&config).map_err(|error| Error::new(ErrorKind::Config, error.to_string()))
+}
+
+fn load_stores(config: &TlsConfig) -> Result<TlsConnector, StoreError> {
+    let files = StoreFiles {
+        key_store: store_file(config.key_store.as_ref(), StoreError::of_key_store)?,
+        trust_store: store_file(config.trust_store.as_ref(), StoreError::of_trust_store)?,
+    };
+    TlsConnector::new(config, &Stores::parse(config, &files)?)
+}
+
+fn store_file(
+    source: Option<&StoreSource>,
+    error: fn(&StoreSource, StoreFault) -> StoreError,
+) -> Result<Secret<Vec<u8>>, StoreError> {
+    let Some(source @ StoreSource::File { path, .. }) = source else {
+        return Ok(Secret::default());
+    };
+    let unreadable = |cause: io::Error| error(source, StoreFault::Unreadable(cause.to_string()));
+    read_file(path).map(Secret::new).map_err(unreadable)
+}
+
+fn credentials(
+    properties: &Properties,
+    java_options: &JavaOptions,
+) -> Result<Credentials, SettingError> {
+    let key = "sasl.mechanism";
+    let mechanism = Mechanism::of_setting(key, properties.get(key).unwrap_or("GSSAPI").trim())?;
+    let inline = properties.get(JAAS_CONFIG).filter(|text| !text.trim().is_empty());
+    let context = match (inline, java_options.jaas_file()) {
+        (Some(text), _) => LoginContext::parse(text)
+            .map_err(|cause| SettingError::new(JAAS_CONFIG, cause.to_string()))?,
+        (None, Some(path)) => client_section(path, java_options).map_err(|cause| {
+            SettingError::new(JAAS_FILE, format!("read {}: {cause}", path.display()))
+        })?,
+        (None, None) => {
+            let reason = "it is not set, and KAFKA_OPTS names no JAAS file";
+            return Err(SettingError::new(JAAS_CONFIG, reason));
+        }
+    };
+    Credentials::from_jaas(mechanism, &context)
+}
+
+fn client_section(path: &Path, java_options: &JavaOptions) -> io::Result<LoginContext> {
+    let bytes = read_file(path)?;
+    let file = JaasFile::parse(&String::from_utf8_lossy(&bytes), java_options);
+    let section = file.map_err(io::Error::other)?.section(JAAS_SECTION).cloned();
+    section.ok_or_else(|| io::Error::other(format!("it has no section {JAAS_SECTION}")))
+}
+
+fn read_file(path: &Path) -> io::Result<Vec<u8>> {
+    let mut bytes = Vec::new();
+    if File::open(path)?.take(FILE_BYTES_MAX + 1).read_to_end(&mut bytes)? as u64 > FILE_BYTES_MAX {
+        return Err(io::ErrorKind::FileTooLarge.into());
+    }
+    Ok(bytes)
+}
+
+#[cfg(test)]
+mod tests {
+    use security::jaas::PLAIN_MODULE;
+
+    use super::*;
+
+    const SASL: (&str, &str) = ("security.protocol", "sasl_plaintext");
+    const PLAIN: (&str, &str) = ("sasl.mechanism", "PLAIN");
+    const TLS: (&str, &str) = ("security.protocol", "SSL");
+
+    fn security(pairs: &[(&str, &str)], java_options: &str) -> Result<ClientSecurity> {
+        read(&pairs.iter().copied().collect(), &JavaOptions::parse(java_options))
+    }
+
+    #[test]
+    fn what_is_not_implemented_is_rejected_by_name() {
+        let custom = (JAAS_CONFIG, "org.example.Login required username=a password=hush;");
+        let cases: [(&[_], _); 9] = [
+            (&[SASL], "GSSAPI"),
+            (&[SASL, ("sasl.mechanism", "OAUTHBEARER")], "OAUTHBEARER"),
+            (&[SASL, PLAIN], JAAS_CONFIG),
+            (&[SASL, PLAIN, custom], "org.example.Login"),
+            (&[SASL, PLAIN, (JAAS_CONFIG, "x required password=hush")], JAAS_CONFIG),
+            (&[("sasl.login.class", "org.example.Login")], "org.example.Login"),
+            (&[("security.protocol", "OPEN")], "OPEN"),
+            (&[TLS, ("ssl.engine.factory.class", "org.example.Ssl")], "org.example.Ssl"),
+            (&[TLS, ("ssl.truststore.location", "missing.jks")], "trust store missing.jks"),
+        ];
+        for (pairs, named) in cases {
+            let error = security(pairs, "").unwrap_err();
+            assert_eq!(error.kind(), ErrorKind::Config);
+            assert!(error.message().contains(named), "{error}");
+            assert!(!format!("{error:?}").contains("hush"));
+        }
+    }
+
+    #[test]
+    fn the_jaas_file_is_used_unless_the_login_is_inline() {
+        let path = std::env::temp_dir().join(format!("klamm-client-{}.jaas", std::process::id()));
+        let login = |user| format!("{PLAIN_MODULE} required username={user} password=hush;");
+        let options = format!("-D{JAAS_FILE}={}", path.display());
+        let user =
+            |pairs: &[_]| Ok::<_, Error>(security(pairs, &options)?.credentials.unwrap().user);
+
+        std::fs::write(&path, format!("KafkaServer {{ {} }};", login("node"))).unwrap();
+        let without_section = user(&[SASL, PLAIN]);
+        std::fs::write(&path, format!("KafkaClient {{ {} }};", login("alice"))).unwrap();
+        let of_file = user(&[SASL, PLAIN]);
+        let bob = login("bob");
+        let inline = user(&[SASL, PLAIN, (JAAS_CONFIG, &bob)]);
+        std::fs::remove_file(&path).unwrap();
+
+        assert!(without_section.unwrap_err().message().ends_with("no section KafkaClient"));
+        assert_eq!((of_file.unwrap().as_str(), inline.unwrap().as_str()), ("alice", "bob"));
+    }
+}

@@ -1,0 +1,175 @@
+//! Records, partitions and offsets, as producers, consumers and the admin client exchange them.
+
+use std::fmt;
+use std::sync::Arc;
+
+use bytes::Bytes;
+
+/// A partition of a topic. It is displayed as `topic-0`.
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Hash)]
+pub struct TopicPartition {
+    /// The name of the topic.
+    pub topic: String,
+    /// The index of the partition.
+    pub partition: i32,
+}
+
+/// A header of a record. Keys need not be unique.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Header {
+    /// The name.
+    pub key: String,
+    /// The value; null differs from empty.
+    pub value: Option<Bytes>,
+}
+
+/// A record to be produced.
+///
+/// ```
+/// use klamm_client::Record;
+///
+/// let record = Record::new("orders", "two apples").with_key("alice").with_header("shop", "7");
+/// assert_eq!(record.partition, None);
+/// ```
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Record {
+    /// The name of the topic.
+    pub topic: Arc<str>,
+    /// The partition; without one, the partitioner chooses.
+    pub partition: Option<i32>,
+    /// Milliseconds since 1970; without a timestamp, the current time is used.
+    pub timestamp: Option<i64>,
+    /// The key.
+    pub key: Option<Bytes>,
+    /// The value; a tombstone has none.
+    pub value: Option<Bytes>,
+    /// The headers, in order.
+    pub headers: Vec<Header>,
+}
+
+/// A record that was consumed. Its key and value may share the memory of the whole fetch response,
+/// so copy them if they are kept for long.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct ConsumerRecord {
+    /// The name of the topic.
+    pub topic: Arc<str>,
+    /// The index of the partition.
+    pub partition: i32,
+    /// The position in the partition.
+    pub offset: i64,
+    /// The epoch of the leader that appended the record.
+    pub leader_epoch: Option<i32>,
+    /// Milliseconds since 1970, or -1.
+    pub timestamp: i64,
+    /// The origin of the timestamp.
+    pub timestamp_type: TimestampType,
+    /// The key.
+    pub key: Option<Bytes>,
+    /// The value; a tombstone has none.
+    pub value: Option<Bytes>,
+    /// The headers, in order.
+    pub headers: Vec<Header>,
+}
+
+/// The origin of a record's timestamp.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum TimestampType {
+    /// The record has no timestamp.
+    None,
+    /// The producer set it.
+    CreateTime,
+    /// The broker set it.
+    LogAppendTime,
+}
+
+/// A committed offset.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct OffsetAndMetadata {
+    /// The offset of the next record to consume.
+    pub offset: i64,
+    /// The leader epoch of the last consumed record, by which truncation is detected.
+    pub leader_epoch: Option<i32>,
+    /// Free text that is stored with the offset.
+    pub metadata: String,
+}
+
+/// The membership of a consumer. A transaction that commits offsets passes it to the coordinator,
+/// which fences former members.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct GroupMetadata {
+    /// `group.id`.
+    pub group_id: String,
+    /// The generation, or the member epoch in the consumer protocol; -1 for a non-member.
+    pub generation_id: i32,
+    /// Empty for a non-member.
+    pub member_id: String,
+    /// `group.instance.id` of a static member.
+    pub group_instance_id: Option<String>,
+}
+
+impl TopicPartition {
+    /// The partition with this index.
+    pub fn new(topic: impl Into<String>, partition: i32) -> Self {
+        Self { topic: topic.into(), partition }
+    }
+}
+
+impl fmt::Display for TopicPartition {
+    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(formatter, "{}-{}", self.topic, self.partition)
+    }
+}
+
+impl Record {
+    /// A record with a value and no key.
+    pub fn new(topic: impl Into<Arc<str>>, value: impl Into<Bytes>) -> Self {
+        Self::of(topic.into(), None, Some(value.into()))
+    }
+
+    /// A record without a value, which deletes its key from a compacted topic.
+    pub fn tombstone(topic: impl Into<Arc<str>>, key: impl Into<Bytes>) -> Self {
+        Self::of(topic.into(), Some(key.into()), None)
+    }
+
+    const fn of(topic: Arc<str>, key: Option<Bytes>, value: Option<Bytes>) -> Self {
+        Self { topic, partition: None, timestamp: None, key, value, headers: Vec::new() }
+    }
+
+    /// Sets the key.
+    #[must_use]
+    pub fn with_key(self, key: impl Into<Bytes>) -> Self {
+        Self { key: Some(key.into()), ..self }
+    }
+
+    /// Sets the partition.
+    #[must_use]
+    pub fn with_partition(self, partition: i32) -> Self {
+        Self { partition: Some(partition), ..self }
+    }
+
+    /// Sets the timestamp, in milliseconds since 1970.
+    #[must_use]
+    pub fn with_timestamp(self, timestamp: i64) -> Self {
+        Self { timestamp: Some(timestamp), ..self }
+    }
+
+    /// Appends a header.
+    #[must_use]
+    pub fn with_header(mut self, key: impl Into<String>, value: impl Into<Bytes>) -> Self {
+        self.headers.push(Header { key: key.into(), value: Some(value.into()) });
+        self
+    }
+}
+
+impl OffsetAndMetadata {
+    /// An offset without a leader epoch or metadata.
+    pub const fn new(offset: i64) -> Self {
+        Self { offset, leader_epoch: None, metadata: String::new() }
+    }
+}
+
+impl From<i64> for OffsetAndMetadata {
+    fn from(offset: i64) -> Self {
+        Self::new(offset)
+    }
+}
