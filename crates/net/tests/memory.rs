@@ -73,8 +73,8 @@ async fn stall_in_tls_handshakes(before: usize) {
     let transport = network.node("here", [127, 0, 0, 1].into());
     let security = ListenerSecurity { tls, ..ListenerSecurity::default() };
     let server = start(&transport, &FrameBudget::new(BUDGET_BYTES), security).await;
-    // Two handshake records of 16,000 bytes, with the start of a ClientHello of 65,535.
-    let record = |start: &[u8]| [&[0x16, 3, 1, 0x3e, 0x80], start, &[0; 15_996]].concat();
+    // Two handshake records of 14,000 bytes, with the start of a ClientHello of 65,535.
+    let record = |start: &[u8]| [&[0x16, 3, 1, 0x36, 0xb0], start, &[0; 13_996]].concat();
     let hello = [record(&[1, 0, 0xff, 0xff]), record(&[0; 4])].concat();
     let mut clients = Vec::new();
     for _ in 0..CLIENT_COUNT {

@@ -71,7 +71,7 @@ impl TlsAcceptor {
         timers: &Timers,
     ) -> Result<(Connection, Principal), TlsError> {
         let addresses = (connection.peer, connection.local);
-        let handshake = self.0.accept(Socket::new(connection)).into_fallible();
+        let handshake = self.0.accept(Socket::limited(connection)).into_fallible();
         let stream = match verifier::with_rejection(handshake).await {
             (Ok(stream), _) => stream,
             (Err((error, socket)), rejection) => {

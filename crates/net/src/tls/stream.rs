@@ -1,8 +1,8 @@
 //! The byte streams below and above TLS.
 //!
 //! Invariants:
-//! - A handshake receives at most [`HANDSHAKE_BYTES_MAX`], which bounds the memory of a peer that
-//!   has not authenticated.
+//! - A server's handshake receives at most [`HANDSHAKE_BYTES_MAX`], which bounds the memory for a
+//!   client that has not authenticated.
 //! - Buffers for throughput exist only while data flows, so idle connections stay small.
 
 use super::TlsError;
@@ -16,8 +16,8 @@ use std::task::{Context, Poll, ready};
 use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt, ReadBuf, ReadHalf};
 use tokio_rustls::TlsStream;
 
-/// Java's limit for one handshake message.
-const HANDSHAKE_BYTES_MAX: usize = 32 << 10;
+/// With its next read, the buffer of rustls then stays within 32 KiB, which is Java's limit.
+const HANDSHAKE_BYTES_MAX: usize = 28 << 10;
 /// rustls reads 4 KiB at a time. A connection that has received this much reads ahead instead.
 const READ_AHEAD_AFTER_BYTES: usize = 1 << 20;
 /// The size of one read from the socket, of one write to it, and of one read from a file.
@@ -27,7 +27,8 @@ const STEP_BYTES: usize = 128 << 10;
 pub(super) struct Socket {
     reader: Box<dyn AsyncRead + Send + Unpin>,
     writer: Box<dyn WriteHalf>,
-    is_handshaking: bool,
+    /// Whether [`HANDSHAKE_BYTES_MAX`] applies.
+    is_limited: bool,
     /// Counted until the connection reads ahead.
     received_bytes: usize,
     ahead: Vec<u8>,
@@ -55,7 +56,7 @@ pub(super) fn into_connection(
         TlsStream::Client(stream) => stream.get_mut().1.set_buffer_limit(limit),
         TlsStream::Server(stream) => stream.get_mut().1.set_buffer_limit(limit),
     }
-    stream.get_mut().0.is_handshaking = false;
+    stream.get_mut().0.is_limited = false;
     let (reader, half) = tokio::io::split(stream);
     let writer = Box::new(Writer { half, file_buffer: Vec::new() });
     Connection { peer, local, reader: Box::new(Reader(reader)), writer }
@@ -64,7 +65,12 @@ pub(super) fn into_connection(
 impl Socket {
     pub(super) fn new(Connection { reader, writer, .. }: Connection) -> Self {
         let ahead = Vec::new();
-        Self { reader, writer, is_handshaking: true, received_bytes: 0, ahead, consumed: 0 }
+        Self { reader, writer, is_limited: false, received_bytes: 0, ahead, consumed: 0 }
+    }
+
+    /// A socket for a server's handshake.
+    pub(super) fn limited(connection: Connection) -> Self {
+        Self { is_limited: true, ..Self::new(connection) }
     }
 
     /// Ends the stream and waits for the peer to close. Closing with unread bytes would reset the
@@ -93,7 +99,7 @@ impl AsyncRead for Socket {
         context: &mut Context<'_>,
         buffer: &mut ReadBuf<'_>,
     ) -> Poll<io::Result<()>> {
-        if self.is_handshaking && self.received_bytes >= HANDSHAKE_BYTES_MAX {
+        if self.is_limited && self.received_bytes >= HANDSHAKE_BYTES_MAX {
             let error = rustls::InvalidMessage::HandshakePayloadTooLarge;
             return Poll::Ready(Err(io::Error::other(rustls::Error::from(error))));
         }

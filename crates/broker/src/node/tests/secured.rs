@@ -241,6 +241,7 @@ async fn a_certificate_is_renewed_by_configuration_and_the_change_outlives_a_res
     assert_eq!(cluster.alter(KEY_STORE, "/new.pem").await, None);
     assert!(cluster.presents("node-renewed.pem").await && open.is_usable());
     cluster.broker.stop().await;
+    pass(SECOND).await;
     cluster.broker = cluster.machines.start(1, &keys(1)).await.unwrap();
     assert!(cluster.presents("node-renewed.pem").await && !cluster.presents("node.pem").await);
 }
@@ -287,6 +288,7 @@ async fn problems_with_a_nodes_own_stores_are_named_when_it_starts() {
     let node = start("", (4_733_510_400 - 13 * 86_400) * 1000).await.unwrap();
     assert!(node.warnings().concat().contains("\"CN=node,O=Klamm\" expires on 2120-01-01"));
     node.stop().await;
+    pass(SECOND).await;
     install(&machines, CONTROLLER, "/node.p12", "server-only.pem").await;
     let node = start("", NOON_MS).await.unwrap();
     assert!(node.warnings().concat().contains("does not allow clientAuth"));
