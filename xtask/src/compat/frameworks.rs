@@ -3,14 +3,11 @@
 //! beside `tests/compat/harness`.
 
 use std::path::Path;
-use std::process::Command;
 
 use anyhow::Result;
 
-use super::{program, scratch};
+use super::python_check;
 use crate::workspace;
-
-const RUN: &str = "tests/compat/harness/run";
 
 /// Kills in a short run, and in a long one.
 const FEW: u32 = 2;
@@ -58,7 +55,5 @@ fn on_one_and_three(root: &Path, name: &str) -> Result<()> {
 
 /// Runs `tests/compat/NAME/main.py` on a cluster of so many nodes.
 fn check(root: &Path, name: &str, nodes: u32, kills: u32) -> Result<()> {
-    let mut check = Command::new(root.join(RUN));
-    check.arg(name).arg(program::built(root, "klamm")?).arg(scratch(root, name)?);
-    workspace::run(check.args([nodes.to_string(), kills.to_string()]))
+    workspace::run(python_check(root, name)?.args([nodes.to_string(), kills.to_string()]))
 }

@@ -11,6 +11,7 @@ mod frameworks;
 mod golden;
 mod node;
 mod program;
+mod security;
 mod sweep;
 mod tools_kafka;
 mod tools_klamm;
@@ -47,6 +48,8 @@ const SCENARIOS: &[Stage] = &[
     Stage { name: "transactions", work: transactions::copy },
     Stage { name: "connect", work: frameworks::connect },
     Stage { name: "streams", work: frameworks::streams },
+    Stage { name: "sasl", work: security::sasl },
+    Stage { name: "tls", work: security::tls },
 ];
 
 /// The release that some scenarios run besides that of `tests/compat/kafka`.
@@ -76,6 +79,8 @@ const LONG_SCENARIOS: &[Stage] = &[
     Stage { name: "mirror", work: frameworks::mirror },
     Stage { name: "members", work: frameworks::members },
     Stage { name: "copier", work: frameworks::copier },
+    Stage { name: "sasl-long", work: security::sasl_long },
+    Stage { name: "mixed-tls", work: security::mixed_tls },
 ];
 
 /// Runs the scenarios of these names, or all if there is none; `--full` adds those that take long.
@@ -124,6 +129,13 @@ fn check(root: &Path, name: &str, programs: &[&str]) -> Result<Command> {
     Ok(check)
 }
 
+/// The command that runs `tests/compat/NAME/main.py` with `klamm` and an empty folder.
+fn python_check(root: &Path, name: &str) -> Result<Command> {
+    let mut check = Command::new(root.join("tests/compat/harness/run"));
+    check.arg(name).arg(program::built(root, "klamm")?).arg(scratch(root, name)?);
+    Ok(check)
+}
+
 /// The program of `tests/compat/storage`, built if need be.
 fn storage_program(root: &Path, work: &str, path: &Path) -> Result<Command> {
     let mut command = Command::new(workspace::built(root, "compat-storage")?);
@@ -161,10 +173,10 @@ mod tests {
             "find scenario: `nonsense` is not one of golden, kafka, kafka-directories, \
              our-directories, compaction, compaction-node, dump-log, metadata-log, \
              storage-tool, mixed, mixed-quorum, sweep, tools-kafka, tools-klamm, tour, \
-             example-shop, example-logs, clients, transactions, connect, streams, \
+             example-shop, example-logs, clients, transactions, connect, streams, sasl, tls, \
              metadata-shell, mixed-4.4, mixed-quorum-4.4, sweep-kafka, clients-long, \
              clients-cluster, transactions-long, transactions-kafka, example-shops, example-bank, \
-             connect-long, streams-long, mirror, members, copier"
+             connect-long, streams-long, mirror, members, copier, sasl-long, mixed-tls"
         );
     }
 }

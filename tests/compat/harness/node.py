@@ -1,0 +1,48 @@
+"""A node of Klamm or of Apache Kafka with a configuration of its own."""
+
+import os
+import subprocess
+
+from process import KAFKA, Process, kafka
+from waiting import Failure
+
+CLUSTER_ID = "iykqZaBdSNekMPfftoQUpg"
+# The latest metadata.version that both servers support.
+RELEASE = os.environ.get("KAFKA_VERSION", "4.3.1").rpartition(".")[0]
+
+
+def formatted_node(server, klamm, folder, properties, format_options, **environment):
+    """Formats a node in a new folder, and returns its process, which is not started yet.
+
+    `server` is "klamm" or "kafka".
+    """
+    folder.mkdir(parents=True)
+    file = folder / "server.properties"
+    write_properties(file, properties | {"log.dirs": folder / "data"})
+    if server == "klamm":
+        storage = [klamm, "storage"]
+        process = Process(folder, server, [klamm, "server", "start", file], **environment)
+    else:
+        storage = [KAFKA, "kafka-storage"]
+        process = kafka(folder, server, "kafka-server-start", file, heap="512m", **environment)
+    options = ["--cluster-id", CLUSTER_ID, "--release-version", RELEASE, "--config", file]
+    done = subprocess.run(
+        [*storage, "format", *options, *format_options],
+        env=os.environ | environment,
+        capture_output=True,
+        text=True,
+    )
+    if done.returncode != 0:
+        raise Failure(f"format {folder}: {done.stdout}{done.stderr}")
+    return process
+
+
+def write_properties(file, properties):
+    """Writes a properties file in Java's default encoding."""
+    lines = (f"{key}={value}\n" for key, value in properties.items())
+    file.write_text("".join(lines), encoding="latin-1")
+
+
+def prefixed(listener, properties):
+    """The properties as overrides for one listener."""
+    return {f"listener.name.{listener.lower()}.{key}": value for key, value in properties.items()}

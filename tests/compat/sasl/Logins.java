@@ -1,0 +1,127 @@
+import java.io.BufferedReader;
+import java.io.InputStreamReader;
+import java.nio.charset.StandardCharsets;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.UUID;
+import java.util.concurrent.ExecutionException;
+import org.apache.kafka.clients.consumer.ConsumerRecord;
+import org.apache.kafka.clients.consumer.KafkaConsumer;
+import org.apache.kafka.clients.producer.KafkaProducer;
+import org.apache.kafka.clients.producer.ProducerRecord;
+import org.apache.kafka.common.KafkaException;
+import org.apache.kafka.common.Metric;
+import org.apache.kafka.common.MetricName;
+import org.apache.kafka.common.TopicPartition;
+import org.apache.kafka.common.serialization.StringDeserializer;
+import org.apache.kafka.common.serialization.StringSerializer;
+
+/** The driver for Kafka's Java client: Logins CA. README.md describes its input and output. */
+public final class Logins {
+    private static final TopicPartition PARTITION = new TopicPartition("logins", 0);
+    private static final Duration TIMEOUT = Duration.ofSeconds(60);
+    private static final int REAUTHENTICATIONS = 3;
+    /** More than the quota allows in all of its windows together. */
+    private static final int OVER_QUOTA_BYTES = 20_000;
+
+    private final Map<String, Object> settings = new HashMap<>();
+
+    private Logins(String ca, String[] words) {
+        String module =
+                words[2].equals("PLAIN") ? "plain.PlainLoginModule" : "scram.ScramLoginModule";
+        settings.put("security.protocol", words[0]);
+        settings.put("bootstrap.servers", words[1]);
+        settings.put("sasl.mechanism", words[2]);
+        settings.put("sasl.jaas.config",
+                "org.apache.kafka.common.security.%s required username=\"%s\" password=\"%s\";"
+                        .formatted(module, words[3], words[4]));
+        settings.put("ssl.truststore.type", "PEM");
+        settings.put("ssl.truststore.location", ca);
+        // The same for all users, so that only the user can explain a quota.
+        settings.put("client.id", "logins");
+    }
+
+    public static void main(String[] arguments) throws Exception {
+        BufferedReader input =
+                new BufferedReader(new InputStreamReader(System.in, StandardCharsets.UTF_8));
+        for (String line = input.readLine(); line != null; line = input.readLine()) {
+            String[] words = line.split(" ");
+            Logins logins = new Logins(arguments[0], words);
+            try {
+                System.out.println(switch (words.length > 5 ? words[5] : "") {
+                    case "throttle" -> logins.throttle();
+                    case "reauthenticate" -> logins.exchange(REAUTHENTICATIONS);
+                    default -> logins.exchange(0);
+                });
+            } catch (ExecutionException failure) {
+                System.out.println(failure.getCause());
+            } catch (KafkaException failure) {
+                System.out.println(failure);
+            }
+        }
+    }
+
+    /** Produces and consumes records until both clients have re-authenticated this many times. */
+    private String exchange(int reauthentications) throws ExecutionException, InterruptedException {
+        Instant deadline = Instant.now().plus(TIMEOUT);
+        try (KafkaProducer<String, String> producer = producer();
+                KafkaConsumer<String, String> consumer = consumer()) {
+            consumer.assign(List.of(PARTITION));
+            double done;
+            do {
+                String value = UUID.randomUUID().toString();
+                consumer.seek(PARTITION, send(producer, value));
+                List<ConsumerRecord<String, String>> records =
+                        consumer.poll(TIMEOUT).records(PARTITION);
+                if (records.isEmpty() || !records.get(0).value().equals(value)) {
+                    return "the record was not consumed";
+                }
+                if (Instant.now().isAfter(deadline)) {
+                    return "too few re-authentications";
+                }
+                String name = "successful-reauthentication-total";
+                done = Math.min(metric(producer.metrics(), name), metric(consumer.metrics(), name));
+            } while (done < reauthentications);
+            String name = "failed-reauthentication-total";
+            double failed = metric(producer.metrics(), name) + metric(consumer.metrics(), name);
+            return failed == 0 ? "ok" : failed + " re-authentications have failed";
+        }
+    }
+
+    private String throttle() throws ExecutionException, InterruptedException {
+        try (KafkaProducer<String, String> producer = producer()) {
+            send(producer, "x".repeat(OVER_QUOTA_BYTES));
+            return metric(producer.metrics(), "produce-throttle-time-max") > 0
+                    ? "throttled" : "not throttled";
+        }
+    }
+
+    private KafkaProducer<String, String> producer() {
+        Map<String, Object> all = new HashMap<>(settings);
+        // With idempotence, timing decides whether a failed login is wrapped in another exception.
+        all.put("enable.idempotence", "false");
+        return new KafkaProducer<>(all, new StringSerializer(), new StringSerializer());
+    }
+
+    private KafkaConsumer<String, String> consumer() {
+        Map<String, Object> all = new HashMap<>(settings);
+        all.put("fetch.max.wait.ms", "50");
+        return new KafkaConsumer<>(all, new StringDeserializer(), new StringDeserializer());
+    }
+
+    private static long send(KafkaProducer<String, String> producer, String value)
+            throws ExecutionException, InterruptedException {
+        return producer.send(new ProducerRecord<>(PARTITION.topic(), value)).get().offset();
+    }
+
+    private static double metric(Map<MetricName, ? extends Metric> metrics, String name) {
+        return metrics.entrySet().stream()
+                .filter(entry -> entry.getKey().name().equals(name))
+                .mapToDouble(entry -> (Double) entry.getValue().metricValue())
+                .findFirst()
+                .orElseThrow();
+    }
+}

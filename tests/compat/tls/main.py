@@ -1,0 +1,156 @@
+"""Mutual TLS on every listener of three nodes: main.py KLAMM SCRATCH SERVER SERVER SERVER
+
+Each SERVER is "klamm" or "kafka". README.md describes the checks.
+"""
+
+import socket
+import ssl
+import subprocess
+import sys
+from contextlib import ExitStack
+from pathlib import Path
+
+from certificates import CA, FOLDER, PEM_TRUST, pem
+from drivers import java, outcomes
+from node import write_properties
+from nodes import IDS, Nodes
+from process import KAFKA
+from waiting import SECONDS_MAX, Failure, until
+
+HERE = Path(__file__).resolve().parent
+JAVA_VERSION = "4.4.0"
+TOPIC = "traffic"
+# Each node leads one partition, which both others replicate.
+ASSIGNMENT = [[1, 2, 3], [2, 3, 1], [3, 1, 2]]
+REJECTED = "SslAuthenticationException"
+# The stores of a client, and the outcome of its handshake.
+IDENTITIES = [
+    (pem("alice"), "ok"),
+    (pem("v1"), "ok"),
+    (pem("foreign"), REJECTED),
+    (pem("expired"), REJECTED),
+    (PEM_TRUST, REJECTED),
+]
+
+
+def check_handshakes(nodes, scratch, ids):
+    cases, expected = [], []
+    for node in ids:
+        for version in ("TLSv1.2", "TLSv1.3"):
+            for stores, outcome in IDENTITIES:
+                settings = stores | {"ssl.protocol": version, "ssl.enabled.protocols": version}
+                settings["bootstrap.servers"] = nodes.address(node, "CLIENT")
+                cases.append([f"{key}={value}" for key, value in settings.items()])
+                expected.append(outcome)
+    command = java(HERE / "Handshakes.java", JAVA_VERSION, scratch)
+    found = outcomes(command, cases, scratch / "handshakes.err")
+    rows = zip(cases, found, expected, strict=True)
+    wrong = [
+        f"{outcome} instead of {wanted}: {case}"
+        for case, outcome, wanted in rows
+        if outcome != wanted
+    ]
+    if wrong:
+        raise Failure("\n".join(wrong))
+    print(f"{len(cases)} handshakes with TLS 1.2 and 1.3 have the expected outcome")
+
+
+def check_renewal(nodes, client_properties):
+    """Replaces the certificate of node 1's client listener with Kafka's kafka-configs."""
+
+    def alter(name):
+        command = [KAFKA, "kafka-configs", "--bootstrap-server", nodes.bootstrap]
+        command += ["--command-config", client_properties, "--alter", "--broker", "1"]
+        command += ["--add-config", f"listener.name.client.ssl.keystore.location={FOLDER / name}"]
+        return subprocess.run(command, capture_output=True, text=True, timeout=SECONDS_MAX)
+
+    before = served_names(nodes)
+    done = alter("node-without-ip.pem")
+    if done.returncode == 0 or "InvalidRequestException" not in done.stderr:
+        raise Failure(f"a certificate that drops a SAN is not rejected: {done}")
+    if served_names(nodes) != before:
+        raise Failure("the rejected certificate is in use")
+    done = alter("node-renewed.pem")
+    if done.returncode != 0:
+        raise Failure(f"the renewed certificate is rejected: {done}")
+    wait_for_renewed_certificate(nodes)
+    print("a renewed certificate is accepted, and one that drops a SAN is rejected")
+
+
+def wait_for_renewed_certificate(nodes):
+    until("node 1 serves the renewed certificate", lambda: "renewed" in served_names(nodes))
+
+
+def served_names(nodes):
+    """The SANs in the certificate of node 1's client listener."""
+    context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
+    context.load_verify_locations(CA)
+    context.load_cert_chain(FOLDER / "alice.pem")
+    with socket.create_connection(("127.0.0.1", nodes.port(1, "CLIENT")), SECONDS_MAX) as plain:
+        with context.wrap_socket(plain, server_hostname="localhost") as connection:
+            return [name for _, name in connection.getpeercert()["subjectAltName"]]
+
+
+def check_failover(nodes, scratch, client_properties, victims):
+    """Kills and restarts each victim while a Java client produces and consumes."""
+    log = scratch / "traffic.err"
+    command = [*java(HERE / "Traffic.java", JAVA_VERSION, scratch), client_properties]
+    pipes = {"stdin": subprocess.PIPE, "stdout": subprocess.PIPE, "text": True}
+    with open(log, "w") as errors, subprocess.Popen(command, stderr=errors, **pipes) as client:
+
+        def call(line):
+            print(line, file=client.stdin, flush=True)
+            response = client.stdout.readline().strip()
+            if not response:
+                raise Failure(f"the Java client has failed, see {log}")
+            return response
+
+        call("progress")
+        for victim in victims:
+            if victim not in nodes.wait_for_isr(TOPIC, IDS):
+                raise Failure(f"node {victim} leads no partition")
+            call("progress")
+            nodes.processes[victim].kill()
+            print(f"node {victim} is killed: the longest wait is {call('progress')} ms")
+            survivors = [node for node in IDS if node != victim]
+            nodes.create_topic(f"without-{victim}", [survivors])
+            nodes.processes[victim].start()
+        nodes.wait_for_isr(TOPIC, IDS)
+        print(f"{call('finish')} records are acknowledged, and consumed once and in order")
+
+
+def has_identical_replicas(nodes):
+    def content(node, partition):
+        segments = sorted(nodes.folders[node].glob(f"data/{TOPIC}-{partition}/*.log"))
+        return b"".join(segment.read_bytes() for segment in segments)
+
+    versions = [{content(node, partition) for node in IDS} for partition in range(len(ASSIGNMENT))]
+    return all(len(contents) == 1 and b"" not in contents for contents in versions)
+
+
+def main():
+    klamm, scratch, servers = sys.argv[1], Path(sys.argv[2]), sys.argv[3:]
+    nodes = Nodes(klamm, scratch, servers)
+    client_properties = scratch / "client.properties"
+    connection = {"bootstrap.servers": nodes.bootstrap, "security.protocol": "SSL"}
+    write_properties(client_properties, connection | pem("alice"))
+    with ExitStack() as running:
+        for process in nodes.processes.values():
+            running.enter_context(process)
+        nodes.create_topic(TOPIC, ASSIGNMENT)
+        nodes.wait_for_isr(TOPIC, IDS)
+        check_handshakes(nodes, scratch, [node for node in IDS if servers[node - 1] == "klamm"])
+        check_renewal(nodes, client_properties)
+        # In a mixed cluster, every pair of nodes has to form the quorum once.
+        check_failover(nodes, scratch, client_properties, IDS if "kafka" in servers else [1])
+        # The renewal outlives the restart of node 1.
+        wait_for_renewed_certificate(nodes)
+        until("all replicas are byte-identical", lambda: has_identical_replicas(nodes))
+    print(f"mutual TLS works between {', '.join(servers)}")
+
+
+if __name__ == "__main__":
+    try:
+        main()
+    except Failure as failure:
+        sys.exit(f"{failure}\nmore is in {Path(sys.argv[2]).resolve()}")

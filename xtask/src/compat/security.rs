@@ -1,0 +1,33 @@
+//! TLS and SASL with Kafka's own clients and tools, and with nodes of Apache Kafka. The checks are
+//! the Python programs in `tests/compat/sasl` and `tests/compat/tls`.
+
+use std::path::Path;
+
+use anyhow::Result;
+
+use super::{NEXT_KAFKA, python_check};
+use crate::workspace;
+
+/// Logins of client libraries, which must have the same outcomes as on Apache Kafka.
+pub(super) fn sasl(root: &Path) -> Result<()> {
+    check(root, "sasl", &[])
+}
+
+pub(super) fn sasl_long(root: &Path) -> Result<()> {
+    check(root, "sasl", &["--full"])
+}
+
+/// Three nodes with mutual TLS on every listener.
+pub(super) fn tls(root: &Path) -> Result<()> {
+    check(root, "tls", &["klamm", "klamm", "klamm"])
+}
+
+/// The same with nodes of both kinds in one cluster.
+pub(super) fn mixed_tls(root: &Path) -> Result<()> {
+    check(root, "tls", &["klamm", "kafka", "klamm"])?;
+    check(root, "tls", &["kafka", "klamm", "kafka"])
+}
+
+fn check(root: &Path, name: &str, arguments: &[&str]) -> Result<()> {
+    workspace::run(python_check(root, name)?.args(arguments).env("KAFKA_VERSION", NEXT_KAFKA))
+}
