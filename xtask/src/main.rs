@@ -11,6 +11,7 @@
 )]
 
 mod bench;
+mod certificates;
 mod chaos;
 mod ci;
 mod codegen;
@@ -45,13 +46,14 @@ const USAGE: &str = "usage: cargo xtask <chore>
                            have other people's clients see at Klamm what they saw at Apache Kafka
   compat clients-kafka [client]... [--record]
                            ask Apache Kafka what the clients ask Klamm; record what they see
-  bench [--rounds N] [--kafka-rounds N] [--only SCENARIO] [--quick] [--page]
-        [txn | cluster | rates | failover | --slow-disk | --scale | --recovery | --build | --again]
+  bench [--rounds N] [--kafka-rounds N] [--only SCENARIO] [--quick] [--page | --program PATH]
+        [txn | cluster | rates | failover | tls]
+        [--slow-disk | --scale | --recovery | --build | --again]
                            measure beside Apache Kafka; needs Java 17, Maven, Go
   bench --beside PROGRAM [--rounds N] [--quick]
                            measure beside another build of klamm; needs Go
   chaos [--faults N] [--seed S] [--client java|librdkafka|franz-go]... [--program PATH]
-        [--replicas 1 | --cut | --network] [--idle-partitions N] [--only TEXT] [--keep]
+        [--replicas 1 | --cut | --network] [--secure] [--idle-partitions N] [--only TEXT] [--keep]
                            have a cluster fail again and again while clients write and read; needs
                            Java 17, Maven, Python 3, Go
   replay --seed N [--steps M] [--count K]

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"log"
 	"os"
+	"slices"
 	"strconv"
 	"strings"
 	"sync"
@@ -34,6 +35,7 @@ type chaos struct {
 	topic      string
 	partitions int
 	name       string
+	security   []kgo.Opt
 	writes     atomic.Bool
 	reads      atomic.Bool
 	output     sync.Mutex
@@ -46,6 +48,9 @@ func main() {
 		log.Fatal(err)
 	}
 	c := &chaos{bootstrap: os.Args[1], topic: os.Args[2], partitions: partitions, name: os.Args[4]}
+	if len(os.Args) > 5 {
+		c.security = saslSSL(os.Args[5], os.Args[6], os.Args[7])
+	}
 	c.writes.Store(true)
 	c.reads.Store(true)
 	c.run()
@@ -222,7 +227,7 @@ func (c *chaos) options(options ...kgo.Opt) []kgo.Opt {
 			return time.Now().Format("15:04:05.000 ")
 		})),
 	}
-	return append(all, options...)
+	return slices.Concat(all, c.security, options)
 }
 
 func (c *chaos) sayPartitions(what string, member int, partitions []int32) {

@@ -36,6 +36,7 @@ public final class Chaos {
     private final String topic;
     private final int partitions;
     private final String name;
+    private final Map<String, Object> security;
     private final AtomicBoolean writes = new AtomicBoolean(true);
     private final AtomicBoolean reads = new AtomicBoolean(true);
 
@@ -44,6 +45,13 @@ public final class Chaos {
         topic = arguments[1];
         partitions = Integer.parseInt(arguments[2]);
         name = arguments[3];
+        security = arguments.length == 4 ? Map.of() : Map.of(
+                "security.protocol", "SASL_SSL",
+                "ssl.truststore.type", "PEM",
+                "ssl.truststore.location", arguments[4],
+                "sasl.mechanism", "SCRAM-SHA-256",
+                "sasl.jaas.config", "org.apache.kafka.common.security.scram.ScramLoginModule required"
+                        + " username=\"%s\" password=\"%s\";".formatted(arguments[5], arguments[6]));
     }
 
     public static void main(String[] arguments) throws Exception {
@@ -170,7 +178,7 @@ public final class Chaos {
     }
 
     private Map<String, Object> settings() {
-        Map<String, Object> settings = new HashMap<>();
+        Map<String, Object> settings = new HashMap<>(security);
         settings.put("bootstrap.servers", bootstrap);
         settings.put("request.timeout.ms", REQUEST_MS);
         settings.put("socket.connection.setup.timeout.ms", REQUEST_MS);

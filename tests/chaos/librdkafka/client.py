@@ -31,12 +31,21 @@ def complain(*words):
 
 
 class Chaos:
-    def __init__(self, bootstrap, topic, partitions, name):
+    def __init__(self, bootstrap, topic, partitions, name, *login):
         self.settings = {
             "bootstrap.servers": bootstrap,
             "socket.timeout.ms": REQUEST_MS,
             "socket.connection.setup.timeout.ms": REQUEST_MS,
         }
+        if login:
+            ca, user, password = login
+            self.settings |= {
+                "security.protocol": "SASL_SSL",
+                "ssl.ca.location": ca,
+                "sasl.mechanism": "SCRAM-SHA-256",
+                "sasl.username": user,
+                "sasl.password": password,
+            }
         self.topic = topic
         self.partitions = int(partitions)
         self.name = name

@@ -13,6 +13,7 @@ use anyhow::{Context, Result, bail, ensure};
 
 use super::event::Event;
 use super::journal::Journal;
+use super::nodes::Nodes;
 use crate::own_process::OwnProcess;
 use crate::single_node::last_lines;
 use crate::workspace;
@@ -20,9 +21,22 @@ use crate::workspace;
 const FOLDER: &str = "tests/chaos";
 const LOOK_AGAIN: Duration = Duration::from_millis(50);
 
+/// The listener of the brokers that clients connect to.
+pub(super) struct ClientListener {
+    pub(super) bootstrap: String,
+    /// The arguments `CA USER PASSWORD` for SASL_SSL; empty for PLAINTEXT.
+    pub(super) login: Vec<String>,
+}
+
+impl ClientListener {
+    pub(super) fn plaintext(nodes: &impl Nodes) -> Self {
+        Self { bootstrap: nodes.bootstrap(), login: Vec::new() }
+    }
+}
+
 /// The cluster and the topic that the clients write to.
 pub(super) struct Target<'a> {
-    pub(super) bootstrap: &'a str,
+    pub(super) listener: &'a ClientListener,
     pub(super) topic: &'a str,
     pub(super) partitions: usize,
 }
@@ -58,7 +72,8 @@ impl Client {
     ) -> Result<Self> {
         let complaints = folder.join(format!("{name}.err"));
         let mut command = Command::new(root.join(FOLDER).join(name).join("run"));
-        command.args([target.bootstrap, target.topic, &target.partitions.to_string(), name]);
+        let ClientListener { bootstrap, login } = target.listener;
+        command.args([bootstrap, target.topic, &target.partitions.to_string(), name]).args(login);
         command.stdin(Stdio::piped()).stdout(Stdio::piped());
         command.stderr(File::create(&complaints).context("create a file for complaints")?);
         let process = command.spawn().with_context(|| format!("start client {name}"))?;

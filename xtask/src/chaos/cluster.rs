@@ -23,13 +23,13 @@ const SCOPE: (&str, &str) = ("KLAMM_SCOPE", "chaos");
 /// Below those from which the system takes ports for outgoing connections: one of these could
 /// otherwise have the port of a node that is down.
 const PORTS: std::ops::Range<u16> = 20_000..32_000;
-/// Ports for a cluster: the controllers' and the brokers', then those for metrics, then those for
-/// replication where that has a listener of its own.
+/// Ports for a cluster: the controllers' and the brokers', then those for metrics, then those of
+/// the brokers' second listeners.
 const PORTS_AT_ONCE: u16 = 30;
 /// That of the broker 1; the controllers have the ports before it.
 const CLIENTS: u16 = 4;
 const METRICS: u16 = 10;
-const REPLICATION: u16 = 20;
+const SECOND_LISTENERS: u16 = 20;
 
 pub(super) struct Cluster {
     program: PathBuf,
@@ -58,15 +58,31 @@ impl Cluster {
     /// # Errors
     /// When a node does not start.
     pub(super) fn start(&self, further: impl Fn(u16) -> String) -> Result<()> {
+        self.create()?;
+        self.restart_with(|node| Ok(further(node)))
+    }
+
+    /// Creates and starts it with the default configuration of `klamm cluster`.
+    ///
+    /// # Errors
+    /// When a node does not start.
+    pub(super) fn create(&self) -> Result<()> {
         let (size, port) = (self.brokers.to_string(), self.first_port + CLIENTS);
-        self.run(&["start", "--nodes", &size, "--port", &port.to_string()])?;
+        self.run(&["start", "--nodes", &size, "--port", &port.to_string()])
+    }
+
+    /// Stops all nodes, adds the lines of `further` to their configuration, and starts them.
+    ///
+    /// # Errors
+    /// When `further` fails, or a node does not start.
+    pub(super) fn restart_with(&self, further: impl Fn(u16) -> Result<String>) -> Result<()> {
         self.stop()?;
         for node in self.brokers() {
             let file = self.folder(node).join("server.properties");
             let file = fs::OpenOptions::new().append(true).open(file);
             let mut file = file.context("open server.properties")?;
             let metrics = self.metrics_address(node);
-            write!(file, "\nklamm.metrics.listener={metrics}\n{}", further(node))?;
+            write!(file, "\nklamm.metrics.listener={metrics}\n{}", further(node)?)?;
         }
         for broker in self.brokers() {
             self.format(broker)?;
@@ -101,8 +117,9 @@ impl Cluster {
         folder.map(|_| SocketAddr::from((Ipv4Addr::LOCALHOST, port)))
     }
 
-    pub(super) fn replication_address(&self, node: u16) -> SocketAddr {
-        self.port(node, REPLICATION)
+    /// The address for a second listener of a broker, if it is given one.
+    pub(super) fn second_address(&self, node: u16) -> SocketAddr {
+        self.port(node, SECOND_LISTENERS)
     }
 
     pub(super) fn folder(&self, node: u16) -> PathBuf {

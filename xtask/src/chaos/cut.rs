@@ -10,6 +10,7 @@ use std::time::{Duration, Instant};
 use anyhow::Result;
 
 use super::checker::Violation;
+use super::clients::ClientListener;
 use super::cluster::Cluster;
 use super::options::Options;
 use super::proxy::Proxy;
@@ -34,9 +35,10 @@ pub(super) fn run(
 ) -> Result<Vec<Violation>> {
     let replicas = vec![LEADER, FOLLOWER];
     let cluster = Cluster::new(program, folder, FOLLOWER)?;
-    let proxy = Proxy::start(cluster.replication_address(LEADER))?;
+    let proxy = Proxy::start(cluster.second_address(LEADER))?;
     cluster.start(|node| properties(node, replicas.len()) + &listeners(&cluster, node, &proxy))?;
-    let run = Run::start(root, folder, cluster, &[replicas], options)?;
+    let listener = ClientListener::plaintext(&cluster);
+    let run = Run::start(root, folder, cluster, &listener, &[replicas], options)?;
     run.watch.wait_for_replicas(run.replicas as u64, WITHIN)?;
 
     let begin = Instant::now();
@@ -60,7 +62,7 @@ pub(super) fn run(
 
 /// A listener for brokers beside that for clients. The leader's is advertised at the proxy.
 fn listeners(cluster: &Cluster, node: u16, proxy: &Proxy) -> String {
-    let (clients, brokers) = (cluster.address(node), cluster.replication_address(node));
+    let (clients, brokers) = (cluster.address(node), cluster.second_address(node));
     let advertised = if node == LEADER { proxy.address() } else { brokers };
     let controller = cluster.controller_address(node);
     let controller = controller.map(|it| format!(",CONTROLLER://{it}")).unwrap_or_default();

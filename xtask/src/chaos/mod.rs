@@ -19,6 +19,7 @@ mod options;
 mod pauses;
 mod proxy;
 mod run;
+mod secure;
 mod storm;
 mod strike;
 mod watch;
@@ -66,6 +67,7 @@ pub(crate) fn run(root: &Path, arguments: &[String]) -> Result<()> {
     let name = match &options {
         Options { is_cut: true, .. } => "cut".to_owned(),
         Options { is_network: true, .. } => format!("network-seed-{seed}"),
+        Options { is_secure: true, .. } => format!("secure-seed-{seed}"),
         _ => format!("seed-{seed}"),
     };
     let folder = workspace::empty_folder(root, &format!("chaos/{name}"))?;

@@ -16,6 +16,8 @@ pub(super) struct Options {
     pub(super) is_cut: bool,
     /// Gives each node a machine of its own.
     pub(super) is_network: bool,
+    /// Clients and nodes connect with SASL_SSL.
+    pub(super) is_secure: bool,
     pub(super) faults: usize,
     /// Decides which faults there are, and in which order. None: another one each time.
     pub(super) seed: Option<u64>,
@@ -39,6 +41,7 @@ impl Options {
         let mut options = Self {
             is_cut: false,
             is_network: false,
+            is_secure: false,
             faults: FAULTS,
             seed: None,
             clients: Vec::new(),
@@ -55,6 +58,7 @@ impl Options {
                 "--keep" => options.is_kept = true,
                 "--cut" => options.is_cut = true,
                 "--network" => options.is_network = true,
+                "--secure" => options.is_secure = true,
                 "--faults" => options.faults = number(word, value()?)?,
                 "--seed" => options.seed = Some(number(word, value()?)?),
                 "--client" => options.clients.push(client(value()?)?),
@@ -72,6 +76,10 @@ impl Options {
         ensure!(
             is_alone || !options.is_network,
             "--network goes with neither --cut nor --replicas"
+        );
+        ensure!(
+            !options.is_secure || !(options.is_cut || options.is_network),
+            "--secure goes with neither --cut nor --network"
         );
         if options.clients.is_empty() {
             options.clients = CLIENTS.map(str::to_owned).into();
@@ -126,6 +134,7 @@ mod tests {
         check("--seed", "--seed needs a value");
         check("--replicas 2", "--replicas is 1 or 3");
         check("--network --cut", "--network goes with neither --cut nor --replicas");
+        check("--secure --cut", "--secure goes with neither --cut nor --network");
         check("--client c", "--client is one of java, librdkafka, franz-go, not `c`");
         check("slowly", "read arguments: `slowly` is not an option of chaos");
     }

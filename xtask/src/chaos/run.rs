@@ -8,7 +8,7 @@ use std::time::{Duration, Instant};
 use anyhow::Result;
 
 use super::checker::{self, History, Violation, Work};
-use super::clients::{Client, Target};
+use super::clients::{Client, ClientListener, Target};
 use super::directories::{DIRECTORIES, FIRST_DIRECTORY};
 use super::idle::{IDLE_TOPIC, IdleTopic};
 use super::journal::Journal;
@@ -46,6 +46,7 @@ impl<N: Nodes> Run<N> {
         root: &Path,
         folder: &Path,
         cluster: N,
+        listener: &ClientListener,
         replicas: &[Vec<u16>],
         options: &Options,
     ) -> Result<Self> {
@@ -59,8 +60,7 @@ impl<N: Nodes> Run<N> {
         let brokers = cluster.brokers().map(|id| (id, cluster.metrics_address(id)));
         let watch = Watch::start(brokers.collect());
         let journal = Arc::new(Journal::new(names));
-        let bootstrap = cluster.bootstrap();
-        let target = Target { bootstrap: &bootstrap, topic: TOPIC, partitions: replicas.len() };
+        let target = Target { listener, topic: TOPIC, partitions: replicas.len() };
         let clients = names.iter();
         let clients = clients.map(|name| Client::start(root, name, &target, folder, &journal));
         let clients = clients.collect::<Result<Vec<_>>>()?;

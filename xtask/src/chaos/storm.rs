@@ -9,12 +9,14 @@ use std::time::{Duration, Instant};
 use anyhow::{Context, Result, ensure};
 
 use super::checker::Violation;
+use super::clients::ClientListener;
 use super::cluster::Cluster;
 use super::directories::DIRECTORIES;
 use super::faults::{self, Fault, Kind, Way};
 use super::nodes::Nodes;
 use super::options::Options;
 use super::run::{Run, TOPIC, WITHIN, properties};
+use super::secure;
 use super::strike::{mend, strike};
 
 pub(super) const BROKERS: u16 = 3;
@@ -38,8 +40,14 @@ pub(super) fn run(
         faults::plan(seed, options.faults, PARTITIONS, has_replicas, is_wanted)
     })?;
     let cluster = Cluster::new(program, folder, BROKERS)?;
-    cluster.start(|node| properties(node, options.replicas))?;
-    let run = Run::start(root, folder, cluster, &replicas(options.replicas), options)?;
+    let further = |node| properties(node, options.replicas);
+    let listener = if options.is_secure {
+        secure::start(root, &cluster, further)?
+    } else {
+        cluster.start(further)?;
+        ClientListener::plaintext(&cluster)
+    };
+    let run = Run::start(root, folder, cluster, &listener, &replicas(options.replicas), options)?;
     suffer_all(run, &faults)
 }
 

@@ -19,6 +19,7 @@ use anyhow::{Context, Result};
 use self::machines::Machines;
 pub(super) use self::requirements::check_requirements;
 use super::checker::Violation;
+use super::clients::ClientListener;
 use super::faults;
 use super::options::Options;
 use super::run::Run;
@@ -73,7 +74,8 @@ pub(super) fn run(
     })?;
     let machines = Machines::start(root, program, folder)?;
     let replicas = storm::replicas(options.replicas);
-    let run = Run::start(root, folder, machines, &replicas, options)?;
+    let listener = ClientListener::plaintext(&machines);
+    let run = Run::start(root, folder, machines, &listener, &replicas, options)?;
     storm::suffer_all(run, &faults)
 }
 

@@ -1,0 +1,23 @@
+//! The test certificates of `tests/certificates`, for nodes on 127.0.0.1 and their clients.
+
+use std::path::Path;
+
+const FOLDER: &str = "tests/certificates";
+
+/// Path of the CA's certificate.
+pub(crate) fn ca(root: &Path) -> String {
+    root.join(FOLDER).join("ca.crt").display().to_string()
+}
+
+/// Lines of `server.properties` with a node's key store, which has an RSA key, and its trust store.
+pub(crate) fn node_properties(root: &Path) -> String {
+    format!(
+        "ssl.keystore.type=PEM
+ssl.keystore.location={}
+ssl.truststore.type=PEM
+ssl.truststore.location={}
+",
+        root.join(FOLDER).join("node.pem").display(),
+        ca(root)
+    )
+}
