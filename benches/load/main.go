@@ -22,6 +22,7 @@ var commands = map[string]func(context.Context, []string) (any, error){
 	"transactions": runTransactions,
 	"commit":       runCommit,
 	"committed":    runCommitted,
+	"connect":      runConnect,
 	"in-sync":      runInSync,
 	"waits":        runWaits,
 }

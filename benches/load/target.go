@@ -2,8 +2,11 @@ package main
 
 import (
 	"crypto/rand"
+	"crypto/tls"
+	"crypto/x509"
 	"flag"
 	"fmt"
+	"os"
 	"strconv"
 	"strings"
 
@@ -16,11 +19,23 @@ type target struct {
 	topic     string
 	// Partitions for the records, one after the other; all if empty.
 	partitions []int32
+	// Nil for plaintext.
+	tls *tls.Config
 }
 
 func (t *target) declare(options *flag.FlagSet) {
 	options.StringVar(&t.bootstrap, "bootstrap", "", "addresses of nodes, with commas between them")
 	options.StringVar(&t.topic, "topic", "", "name of the topic")
+	options.Func("ca", "connect with TLS, and trust the certificates in this PEM file", func(path string) error {
+		certificates, err := os.ReadFile(path)
+		if err != nil {
+			return err
+		}
+		// One key exchange that every server has, so that all do the same work.
+		t.tls = &tls.Config{RootCAs: x509.NewCertPool(), CurvePreferences: []tls.CurveID{tls.X25519}}
+		t.tls.RootCAs.AppendCertsFromPEM(certificates)
+		return nil
+	})
 }
 
 func (t *target) declareProducing(options *flag.FlagSet) {
@@ -47,6 +62,9 @@ func (t *target) record(index int, value []byte) *kgo.Record {
 }
 
 func (t *target) client(options ...kgo.Opt) (*kgo.Client, error) {
+	if t.tls != nil {
+		options = append(options, kgo.DialTLSConfig(t.tls))
+	}
 	return kgo.NewClient(append(options, kgo.SeedBrokers(strings.Split(t.bootstrap, ",")...))...)
 }
 

@@ -8,7 +8,7 @@ use anyhow::{Context, Result, ensure};
 use serde_json::Value;
 
 use crate::own_process::OwnProcess;
-use crate::workspace;
+use crate::{certificates, workspace};
 
 /// Builds the client and runs it.
 pub(super) const BUILD_AND_RUN: &str = "benches/load/run";
@@ -31,6 +31,7 @@ const GIGABIT: &str = "122000";
 pub(super) struct Load<'a> {
     root: &'a Path,
     address: SocketAddr,
+    uses_tls: bool,
 }
 
 /// A client that produces until this is dropped.
@@ -65,7 +66,20 @@ pub(super) struct Latency {
 
 impl<'a> Load<'a> {
     pub(super) fn new(root: &'a Path, address: SocketAddr) -> Self {
-        Self { root, address }
+        Self { root, address, uses_tls: false }
+    }
+
+    /// The client for an SSL listener that has the test certificate.
+    pub(super) fn with_tls(self) -> Self {
+        Self { uses_tls: true, ..self }
+    }
+
+    /// Opens and closes TLS connections, each with one request, and returns the seconds for it.
+    ///
+    /// # Errors
+    /// When a connection fails.
+    pub(super) fn connect(&self, connections: u32) -> Result<f64> {
+        seconds(&self.call(CLIENT, "connect", "", &["--connections", &connections.to_string()])?)
     }
 
     /// Creates a topic. Builds the client first if need be, so this is called before the others.
@@ -244,6 +258,9 @@ impl<'a> Load<'a> {
         let mut command = Command::new("timeout");
         command.arg(SECONDS_MAX).arg(self.root.join(program)).arg(what);
         command.args(["--bootstrap", &self.address.to_string(), "--topic", topic]);
+        if self.uses_tls {
+            command.args(["--ca", &certificates::ca(self.root)]);
+        }
         let output = workspace::output(command.args(rest))?;
         String::from_utf8(output).context("read the client's answer: not UTF-8")
     }

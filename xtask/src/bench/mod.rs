@@ -25,6 +25,7 @@ mod servers;
 mod slow_disk;
 mod statistics;
 mod targets;
+mod tls;
 mod traffic;
 mod warm_up;
 
@@ -162,7 +163,7 @@ fn measure(root: &Path, options: &Options) -> Result<Results> {
     }
     let programs = match &options.beside {
         Some(path) => servers::both_builds(root, path)?,
-        None => servers::programs(root)?,
+        None => servers::programs(root, options)?,
     };
     let bench = Bench { root, programs, scratch, size: options.size, only: options.only.clone() };
     if *chosen == Chosen::Recovery {
@@ -203,6 +204,7 @@ fn measure(root: &Path, options: &Options) -> Result<Results> {
         Chosen::Cluster => bench.rounds(options, pair, cluster::visit, &mut record)?,
         Chosen::Rates => bench.rounds(options, pair, rates::visit, &mut record)?,
         Chosen::Failover => bench.rounds(options, pair, failover::visit, &mut record)?,
+        Chosen::Tls => bench.rounds(options, pair, tls::visit, &mut record)?,
         _ if options.beside.is_some() => {
             bench.rounds(options, pair, visit, &mut record)?;
         }
@@ -271,6 +273,15 @@ impl Bench<'_> {
     }
 }
 
+impl Visit<'_> {
+    fn warm_up(&self) -> Result<()> {
+        self.load.create("warm-up", traffic::PARTITIONS)?;
+        self.load.produce("warm-up", self.size.warm_up_records, "1")?;
+        self.load.consume("warm-up", self.size.warm_up_records)?;
+        Ok(())
+    }
+}
+
 /// Measures one server, started on an empty folder.
 fn visit(bench: &Bench, server: Server, keep: Keep) -> Result<()> {
     let folder = bench.fresh_folder()?;
@@ -280,10 +291,7 @@ fn visit(bench: &Bench, server: Server, keep: Keep) -> Result<()> {
     }
     let load = Load::new(bench.root, running.address());
     let visit = Visit { load, server: &running, size: bench.size };
-    visit.load.create("warm-up", traffic::PARTITIONS)?;
-    let records = bench.size.warm_up_records;
-    visit.load.produce("warm-up", records, "1")?;
-    visit.load.consume("warm-up", records)?;
+    visit.warm_up()?;
     for scenario in SCENARIOS {
         if server != Server::Null || scenario.is_for_null {
             let figures = (scenario.work)(&visit)

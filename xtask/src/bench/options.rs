@@ -25,6 +25,8 @@ pub(super) enum Chosen {
     Rates,
     /// Three nodes of which one fails, in rounds.
     Failover,
+    /// Transfers and new connections over TLS, in rounds.
+    Tls,
     /// A clean release build.
     Build,
     /// Only the page, from the stored results.
@@ -53,6 +55,8 @@ pub(super) struct Size {
     pub(super) suspensions: u32,
     pub(super) busy_seconds: u64,
     pub(super) sustained_seconds: u64,
+    /// New TLS connections.
+    pub(super) connections: u32,
 }
 
 /// Size of the measurements on the page.
@@ -75,6 +79,7 @@ pub(super) const FULL: Size = Size {
     suspensions: 5,
     busy_seconds: 600,
     sustained_seconds: 600,
+    connections: 5000,
 };
 
 /// Only tries whether everything works.
@@ -97,6 +102,7 @@ const QUICK: Size = Size {
     suspensions: 2,
     busy_seconds: 20,
     sustained_seconds: 10,
+    connections: 200,
 };
 
 /// The arguments of one run.
@@ -105,6 +111,8 @@ pub(super) struct Options {
     pub(super) chosen: Chosen,
     /// Another build of klamm, which is measured in place of Apache Kafka.
     pub(super) beside: Option<PathBuf>,
+    /// A build of klamm that is measured in place of the release build of this tree.
+    pub(super) program: Option<PathBuf>,
     pub(super) rounds: u32,
     /// The number of rounds in which Apache Kafka is measured too; by default all.
     pub(super) kafka_rounds: u32,
@@ -121,6 +129,7 @@ impl Options {
         let mut options = Self {
             chosen: Chosen::Rounds,
             beside: None,
+            program: None,
             rounds: 5,
             kafka_rounds: u32::MAX,
             only: None,
@@ -149,6 +158,11 @@ impl Options {
                     let program = rest.next().context("read --beside: no program")?;
                     options.beside = Some(program.into());
                 }
+                "--program" => {
+                    let program = rest.next().context("read --program: no program")?;
+                    options.program = Some(program.into());
+                }
+                "tls" => options.choose(Chosen::Tls)?,
                 "txn" => options.choose(Chosen::Transactions)?,
                 "cluster" => options.choose(Chosen::Cluster)?,
                 "rates" => options.choose(Chosen::Rates)?,
@@ -165,24 +179,34 @@ impl Options {
         let usual = if options.chosen == Chosen::Failover { 1 } else { options.rounds };
         options.rounds = rounds.unwrap_or(usual);
         ensure!(options.rounds > 0, "read --rounds: at least one is needed");
+        options.check()?;
+        Ok(options)
+    }
+
+    /// Rejects options that do not fit together.
+    fn check(&self) -> Result<()> {
         let has_choice =
-            matches!(options.chosen, Chosen::Failover | Chosen::Rates | Chosen::Transactions);
+            matches!(self.chosen, Chosen::Failover | Chosen::Rates | Chosen::Transactions);
         ensure!(
-            options.only.is_none() || has_choice,
+            self.only.is_none() || has_choice,
             "read --only: it is for failover, rates and txn"
         );
-        let is_small = options.writes_page && options.size == QUICK;
+        let is_small = self.writes_page && self.size == QUICK;
         ensure!(!is_small, "write page: --quick measures too little for it");
-        if options.beside.is_some() {
+        if self.beside.is_some() {
             use Chosen::{Cluster, Failover, Rates, Rounds};
-            let is_possible = matches!(options.chosen, Rounds | Cluster | Rates | Failover);
+            let is_possible = matches!(self.chosen, Rounds | Cluster | Rates | Failover);
             ensure!(
                 is_possible,
                 "measure another build: only alone, or cluster, rates or failover"
             );
-            ensure!(!options.writes_page, "write page: it has no place for another build");
+            ensure!(!self.writes_page, "write page: it has no place for another build");
         }
-        Ok(options)
+        ensure!(
+            self.program.is_none() || !(self.writes_page || self.beside.is_some()),
+            "read --program: it goes with neither --page nor --beside"
+        );
+        Ok(())
     }
 
     /// Whether a server is measured in a round.
@@ -194,8 +218,8 @@ impl Options {
         let is_first = self.chosen == Chosen::Rounds;
         ensure!(
             is_first,
-            "read arguments: one of txn, cluster, rates, failover, --recovery, --slow-disk, \
-             --scale, --build, --again"
+            "read arguments: one of txn, cluster, rates, failover, tls, --recovery, \
+             --slow-disk, --scale, --build, --again"
         );
         self.chosen = chosen;
         Ok(())
@@ -240,6 +264,8 @@ mod tests {
         assert!(read("--beside old/klamm --scale").is_err());
         assert!(read("--beside").is_err());
         assert!(read("--beside old/klamm --page").is_err());
+        assert_eq!(read("tls --program old/klamm").unwrap().program, Some("old/klamm".into()));
+        assert!(read("tls --program old/klamm --page").is_err());
     }
 
     #[test]

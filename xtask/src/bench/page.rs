@@ -55,6 +55,7 @@ cargo xtask bench txn --page         # transactions and consumer groups
 cargo xtask bench cluster --page     # three brokers
 cargo xtask bench rates --page       # steady rates; with --only sustained one scenario
 cargo xtask bench failover --page    # three nodes, one of which fails; with --only kill one kind
+cargo xtask bench tls --page         # transfers and new connections over TLS
 cargo xtask bench --slow-disk --page # beside a slow disk
 cargo xtask bench --scale --page     # partitions, groups, compaction
 cargo xtask bench --recovery --page  # the start after a kill
@@ -67,7 +68,8 @@ Without `--page` the page goes to the terminal; `--quick` shows that everything 
 `--kafka-rounds N` measures Kafka only in the first N rounds, which saves over half of the time.
 `cargo xtask bench --beside PROGRAM` measures another build of `klamm` in the same rounds and prints
 the ratios; so do `bench cluster`, `bench rates` and `bench failover` with `--beside PROGRAM`. They
-need Go only, the last one Java too.
+need Go only, the last one Java too. `--program PROGRAM` measures another build in place of this
+tree's.
 ";
 
 /// A scenario's part of the page.
@@ -420,6 +422,32 @@ const SECTIONS: &[Section] = &[
         counted: "The three nodes together for a minute without clients; 100 % is one processor.",
         measures: &[
             row("cpu_percent", "CPU, %", 1),
+            row("anonymous_mib", "anonymous memory, MiB", 1),
+        ],
+    },
+    Section {
+        scenario: "tls-produce",
+        title: "TLS: produce",
+        counted: "The workload of the section Produce on an SSL listener, with TLS 1.3 and \
+            `TLS_AES_256_GCM_SHA384`.",
+        measures: TRANSFER,
+    },
+    Section {
+        scenario: "tls-consume",
+        title: "TLS: consume",
+        counted: "The workload of the section Consume on the same listener. Neither server can use \
+            `sendfile` there.",
+        measures: TRANSFER,
+    },
+    Section {
+        scenario: "tls-connect",
+        title: "TLS: new connections",
+        counted: "5,000 connections to the same listener, eight at a time. Each makes a full \
+            handshake (X25519, an RSA\nkey of 2,048 bits, no client certificate), sends \
+            ApiVersions, reads the response, and closes.",
+        measures: &[
+            plotted("per_s", "connections per second", 0),
+            row("cpu_ms", "server CPU per connection, ms", 2),
             row("anonymous_mib", "anonymous memory, MiB", 1),
         ],
     },

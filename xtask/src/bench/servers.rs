@@ -12,6 +12,7 @@ use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result, bail, ensure};
 
+use super::options::{Chosen, Options};
 use super::traffic::PARTITIONS;
 use crate::own_process::OwnProcess;
 use crate::single_node::{self, RUN_KAFKA, last_lines};
@@ -71,16 +72,22 @@ pub(super) struct Program {
     path: PathBuf,
 }
 
-/// One for each of [`Server::ALL`], built if need be.
+/// One for each server that the options need, built if need be.
 ///
 /// # Errors
 /// When one does not build.
-pub(super) fn programs(root: &Path) -> Result<Vec<Program>> {
-    Ok(vec![
-        Program::new(Server::Kafka, root.join(RUN_KAFKA)),
-        Program::new(Server::Klamm, workspace::built_for_release(root, "klamm")?),
-        Program::new(Server::Null, workspace::built_for_release(root, "null-server")?),
-    ])
+pub(super) fn programs(root: &Path, options: &Options) -> Result<Vec<Program>> {
+    let klamm = match &options.program {
+        Some(path) => path.canonicalize().context("find the program after --program")?,
+        None => workspace::built_for_release(root, "klamm")?,
+    };
+    let mut programs =
+        vec![Program::new(Server::Kafka, root.join(RUN_KAFKA)), Program::new(Server::Klamm, klamm)];
+    if options.chosen == Chosen::Rounds {
+        let null = workspace::built_for_release(root, "null-server")?;
+        programs.push(Program::new(Server::Null, null));
+    }
+    Ok(programs)
 }
 
 /// Klamm of this tree, and the other build of it at `path`.
@@ -180,10 +187,38 @@ impl Running {
         further: &str,
     ) -> Result<Self> {
         let (port, controller) = workspace::free_ports()?;
-        let configuration = folder.join("server.properties");
         let log_dirs = directories.iter().map(|each| each.display().to_string());
         let log_dirs = log_dirs.collect::<Vec<_>>().join(",");
         let properties = single_node::properties(&log_dirs, port, controller) + further;
+        Self::configure_and_start(program, folder, port, &properties)
+    }
+
+    /// Formats and starts it with an additional SSL listener, and returns that listener's address.
+    /// `ssl` has the `ssl.*` properties.
+    ///
+    /// # Errors
+    /// When it does not respond in time.
+    pub(super) fn start_with_tls(
+        program: &Program,
+        folder: &Path,
+        ssl: &str,
+    ) -> Result<(Self, SocketAddr)> {
+        let (port, controller) = workspace::free_ports()?;
+        let address = SocketAddr::from((Ipv4Addr::LOCALHOST, workspace::free_ports()?.0));
+        let log_dirs = folder.join("data").display().to_string();
+        let properties = single_node::properties(&log_dirs, port, controller)
+            .replace("\nlisteners=", &format!("\n{ssl}listeners=SSL://{address},"))
+            + "listener.security.protocol.map=SSL:SSL,PLAINTEXT:PLAINTEXT,CONTROLLER:PLAINTEXT\n";
+        Ok((Self::configure_and_start(program, folder, port, &properties)?, address))
+    }
+
+    fn configure_and_start(
+        program: &Program,
+        folder: &Path,
+        port: u16,
+        properties: &str,
+    ) -> Result<Self> {
+        let configuration = folder.join("server.properties");
         fs::write(&configuration, properties).context("write server.properties")?;
         fs::create_dir_all(folder.join("data")).context("create a folder for data")?;
         program.format(&configuration, Voters::ItAlone)?;

@@ -221,6 +221,18 @@ pub(super) const TARGETS: &[Target] = &[
         aim: "and 20 MiB of anonymous memory",
         outcome: |results| worst(results, "failover-idle", "anonymous_mib", IDLE_MIB_MAX),
     },
+    Target {
+        aim: "server CPU per GB produced over TLS at most half of Kafka's",
+        outcome: |results| beside_kafka(results, "tls-produce", "cpu_s_per_gb", 0.5),
+    },
+    Target {
+        aim: "server CPU per GB consumed over TLS at most half of Kafka's",
+        outcome: |results| beside_kafka(results, "tls-consume", "cpu_s_per_gb", 0.5),
+    },
+    Target {
+        aim: "at least as many new TLS connections per second as Kafka",
+        outcome: |results| at_least_kafkas(results, "tls-connect", "per_s"),
+    },
 ];
 
 fn kill(results: &Results, measure: &str) -> Option<Outcome> {

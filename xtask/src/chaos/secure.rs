@@ -20,7 +20,11 @@ const PASSWORD: &str = "chaos-secret";
 ///
 /// # Errors
 /// When a node does not start, or a user cannot be created.
-pub(super) fn start(root: &Path, cluster: &Cluster, further: impl Fn(u16) -> String) -> Result<ClientListener> {
+pub(super) fn start(
+    root: &Path,
+    cluster: &Cluster,
+    further: impl Fn(u16) -> String,
+) -> Result<ClientListener> {
     cluster.create()?;
     for (user, mechanism) in [(CLIENT_USER, "SCRAM-SHA-256"), (NODE_USER, "SCRAM-SHA-512")] {
         let mut alter = tool::command(cluster.program(), "configs", &cluster.bootstrap());

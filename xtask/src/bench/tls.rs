@@ -1,0 +1,45 @@
+//! `cargo xtask bench tls`: transfers and new connections on the SSL listener of a single node.
+
+use std::fs;
+
+use anyhow::{Context, Result};
+
+use super::load::Load;
+use super::servers::{Running, Server};
+use super::warm_up::steady;
+use super::{Bench, Figure, Keep, Visit, process, traffic};
+use crate::certificates;
+
+/// The cipher suite that Java's clients prefer. Otherwise each server would choose another one.
+const CIPHER_SUITE: &str = "ssl.cipher.suites=TLS_AES_256_GCM_SHA384\n";
+const MILLISECONDS: f64 = 1000.0;
+
+/// Measures one server, started on an empty folder.
+///
+/// # Errors
+/// When the server or the client fails.
+pub(super) fn visit(bench: &Bench, server: Server, keep: Keep) -> Result<()> {
+    let folder = bench.fresh_folder()?;
+    let stores = certificates::node_properties(bench.root) + CIPHER_SUITE;
+    let (running, address) = Running::start_with_tls(bench.program(server), &folder, &stores)?;
+    let load = Load::new(bench.root, address).with_tls();
+    let visit = Visit { load, server: &running, size: bench.size };
+    visit.warm_up()?;
+    keep("tls-produce", traffic::produce(&visit)?);
+    keep("tls-consume", traffic::consume(&visit)?);
+    keep("tls-connect", connect(&visit)?);
+    running.stop()?;
+    fs::remove_dir_all(folder).context("remove the server's folder")
+}
+
+fn connect(visit: &Visit) -> Result<Vec<Figure>> {
+    let count = visit.size.connections;
+    let work = || visit.load.connect(count);
+    let (seconds, used) = steady(|| process::watch(&[visit.server.id()], work))?;
+    let [anonymous, ..] = used.memory.figures();
+    Ok(vec![
+        ("per_s", f64::from(count) / seconds),
+        ("cpu_ms", used.cpu_seconds * MILLISECONDS / f64::from(count)),
+        anonymous,
+    ])
+}
