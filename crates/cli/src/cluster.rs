@@ -22,7 +22,7 @@ use anyhow::{Context, Result, bail};
 use client::admin::AdminClient;
 use client::exception::Exception;
 use client::krafka::{Kafka, KrafkaError};
-use client::{Properties, PropertyError, connection};
+use client::{Cluster, ErrorKind, Properties, PropertyError, connection};
 use config::{parse_properties, resolve};
 use tokio::time::Instant;
 
@@ -33,7 +33,7 @@ use crate::{json_file, system};
 use absent::AbsentNode;
 pub(crate) use absent::{LOCAL_CLUSTER, SILENCE};
 pub(crate) use failure::{OUTCOME_COLUMNS, failure, outcome_cells};
-pub(crate) use new_topic::warn_of_missing_topic;
+pub(crate) use new_topic::{warn_if_topic_is_missing, warn_of_missing_topic};
 pub(crate) use quorum_warning::is_quorum_missing;
 
 /// The client id of tools for which Kafka's admin client makes one up.
@@ -95,6 +95,33 @@ fn with_values_of_providers(mut values: BTreeMap<String, String>) -> Result<Prop
 pub(crate) fn file(path: &str) -> Result<BTreeMap<String, String>> {
     let bytes = fs::read(path).with_context(|| format!("read {path}"))?;
     parse_properties(&bytes).with_context(|| format!("read {path}"))
+}
+
+/// Makes one attempt to connect to brokers. While the tool runs, it warns if the cluster has no
+/// active controller.
+///
+/// # Errors
+/// When a property is invalid, no bootstrap server responds, or they are controllers.
+pub(crate) async fn connect_cluster(
+    bootstrap_servers: &str,
+    properties: &Properties,
+) -> Result<Cluster> {
+    let cluster = Cluster::connect_to(bootstrap_servers, properties).await?;
+    quorum_warning::watch(bootstrap_servers, properties);
+    Ok(cluster)
+}
+
+/// Connects as Kafka's producer and consumer do: it warns and retries while no node responds, until
+/// `deadline`.
+///
+/// # Errors
+/// As [`connect_cluster`]; a retriable error only at the deadline.
+pub(crate) async fn connect_cluster_until(
+    bootstrap_servers: &str,
+    properties: &Properties,
+    deadline: Option<Instant>,
+) -> Result<Cluster> {
+    retry_until(bootstrap_servers, deadline, || connect_cluster(bootstrap_servers, properties)).await
 }
 
 /// Connects.
@@ -230,38 +257,32 @@ pub(crate) async fn connect_until(
     deadline: Option<Instant>,
 ) -> Result<Kafka> {
     connection::check_servers(bootstrap_servers).await?;
-    let absent = AbsentNode::new(bootstrap_servers, deadline);
-    let mut pause = RECONNECT_PAUSE;
-    loop {
-        let attempt = absent.wait_for(attempt(bootstrap_servers, properties, deadline));
-        let error = match attempt.await {
-            Ok(kafka) => return Ok(kafka),
-            Err(error) => error,
-        };
-        let left = deadline.map(|deadline| deadline.saturating_duration_since(Instant::now()));
-        if left == Some(Duration::ZERO) || !is_retriable(&error) {
-            return Err(error);
-        }
-        absent.report();
-        tokio::time::sleep(left.map_or(pause, |left| pause.min(left))).await;
-        pause = (pause * 2).min(RECONNECT_PAUSE_MAX);
-    }
+    retry_until(bootstrap_servers, deadline, || connect_once(bootstrap_servers, properties)).await
 }
 
-/// Connects before the deadline.
-async fn attempt(
-    bootstrap_servers: &str,
-    properties: &Properties,
+async fn retry_until<T, F: Future<Output = Result<T>>>(
+    servers: &str,
     deadline: Option<Instant>,
-) -> Result<Kafka> {
-    let connecting = connect_once(bootstrap_servers, properties);
-    let Some(deadline) = deadline else {
-        return connecting.await;
+    connect: impl Fn() -> F,
+) -> Result<T> {
+    let absent = AbsentNode::new(servers, deadline);
+    let retrying = async {
+        let mut backoff = RECONNECT_PAUSE;
+        loop {
+            match absent.wait_for(connect()).await {
+                Err(error) if is_retriable(&error) => absent.report(),
+                result => return result,
+            }
+            tokio::time::sleep(backoff).await;
+            backoff = (backoff * 2).min(RECONNECT_PAUSE_MAX);
+        }
     };
-    let connected = tokio::time::timeout_at(deadline, connecting).await;
-    connected.unwrap_or_else(|_| {
-        let what = format!("connect to {bootstrap_servers}");
-        Err(KrafkaError::timeout(what).into())
+    let Some(deadline) = deadline else {
+        return retrying.await;
+    };
+    tokio::time::timeout_at(deadline, retrying).await.unwrap_or_else(|_| {
+        let message = format!("Timeout expired while connecting to {servers}");
+        Err(client::Error::new(ErrorKind::Timeout, message).into())
     })
 }
 
@@ -271,8 +292,8 @@ const RECONNECT_PAUSE_MAX: Duration = Duration::from_secs(1);
 
 /// Whether a failure may be temporary: no node answers, or not yet.
 pub(crate) fn is_retriable(error: &anyhow::Error) -> bool {
-    let error = error.downcast_ref::<KrafkaError>();
-    error.is_some_and(KrafkaError::is_retriable)
+    error.downcast_ref().is_some_and(client::Error::is_retriable)
+        || error.downcast_ref().is_some_and(KrafkaError::is_retriable)
 }
 
 /// Reports the outcome of a tool that prints failures to standard error, in the words of `tell`.
@@ -384,5 +405,6 @@ pub(crate) fn find_exception(error: &anyhow::Error) -> Option<Exception> {
         _ => None,
     };
     let exception = exception.or_else(refused);
+    let exception = exception.or_else(|| error.downcast_ref::<client::Error>().map(Exception::from));
     exception.or_else(|| error.downcast_ref::<KrafkaError>().map(Exception::of))
 }

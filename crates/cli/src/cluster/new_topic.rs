@@ -2,13 +2,28 @@
 //! their topic, so that a mistyped name would go unnoticed.
 
 use client::krafka::Kafka;
-use client::topics;
+use client::{Cluster, topics};
 use config::nearest;
 
 use super::warn;
 
 /// Shorter names are similar to too many others.
 const SIMILAR_LENGTH_MIN: usize = 4;
+
+/// Warns if there is no topic of this name, and names a similar one. Call it before any request
+/// that may create the topic.
+pub(crate) async fn warn_if_topic_is_missing(cluster: &Cluster, topic: &str) {
+    // Only a missing topic is worth the list of all topics, which may be long.
+    let is_missing = |metadata: &client::Metadata| metadata.topic(topic).is_none();
+    if cluster.refresh(&[topic]).await.is_ok_and(|metadata| is_missing(&metadata))
+        && let Ok(metadata) = cluster.refresh_all().await
+    {
+        let known: Vec<_> = metadata.topics().map(|it| (&*it.name, it.is_internal)).collect();
+        if let Some(warning) = warning(topic, known.into_iter()) {
+            warn(format_args!("{warning}"));
+        }
+    }
+}
 
 /// Warns if there is no topic of this name, and names a similar one.
 pub(crate) fn warn_of_missing_topic(kafka: &Kafka, topic: &str) {
