@@ -4,9 +4,9 @@
 //! Not the job of this module: the arguments of a single tool.
 
 mod absent;
-pub(crate) mod direct;
-pub(crate) mod endpoint;
+mod bootstrap;
 mod failure;
+mod krafka;
 mod new_topic;
 pub(crate) mod quorum;
 mod quorum_warning;
@@ -19,10 +19,10 @@ use std::process::ExitCode;
 use std::time::Duration;
 
 use anyhow::{Context, Result, bail};
-use client::admin::AdminClient;
+use client::admin::{Outcomes, api_timeout};
 use client::exception::Exception;
-use client::krafka::{Kafka, KrafkaError};
-use client::{Cluster, ErrorKind, Properties, PropertyError, connection};
+use client::krafka::KrafkaError;
+use client::{Admin, Cluster, ErrorKind, Properties, PropertyError};
 use config::{parse_properties, resolve};
 use tokio::time::Instant;
 
@@ -32,7 +32,9 @@ use crate::{json_file, system};
 
 use absent::AbsentNode;
 pub(crate) use absent::{LOCAL_CLUSTER, SILENCE};
+pub(crate) use bootstrap::Bootstrap;
 pub(crate) use failure::{OUTCOME_COLUMNS, failure, outcome_cells};
+pub(crate) use krafka::{connect, connect_until};
 pub(crate) use new_topic::{warn_if_topic_is_missing, warn_of_missing_topic};
 pub(crate) use quorum_warning::is_quorum_missing;
 
@@ -121,41 +123,8 @@ pub(crate) async fn connect_cluster_until(
     properties: &Properties,
     deadline: Option<Instant>,
 ) -> Result<Cluster> {
-    retry_until(bootstrap_servers, deadline, || connect_cluster(bootstrap_servers, properties)).await
-}
-
-/// Connects.
-///
-/// # Errors
-/// When a property has a value that it does not take, or nobody of `bootstrap_servers` answers.
-pub(crate) async fn connect(bootstrap_servers: &str, properties: &Properties) -> Result<Kafka> {
-    connection::check_servers(bootstrap_servers).await?;
-    connect_once(bootstrap_servers, properties).await
-}
-
-async fn connect_once(bootstrap_servers: &str, properties: &Properties) -> Result<Kafka> {
-    let kafka = connect_unwatched(bootstrap_servers, properties).await?;
-    quorum_warning::watch(bootstrap_servers, properties);
-    Ok(kafka)
-}
-
-/// Makes one attempt to connect, for a tool that checks the controller quorum itself.
-///
-/// # Errors
-/// As [`connect`].
-pub(crate) async fn connect_unwatched(
-    bootstrap_servers: &str,
-    properties: &Properties,
-) -> Result<Kafka> {
-    let builder = connection::builder(bootstrap_servers, properties)?;
-    let connected = connection::connect(builder).await;
-    if let Err(KrafkaError::Network(error)) = &connected
-        && error.kind() == io::ErrorKind::ConnectionReset
-    {
-        // A controller closes the connection on a request for metadata.
-        direct::refuse_controllers(bootstrap_servers, properties).await?;
-    }
-    Ok(connected?)
+    retry_until(bootstrap_servers, deadline, || connect_cluster(bootstrap_servers, properties))
+        .await
 }
 
 /// The first request of an admin tool.
@@ -174,90 +143,62 @@ impl FirstCall {
     }
 }
 
-/// The timeout of an admin tool is over, and no node has answered.
-#[derive(Debug)]
-struct Unanswered(&'static str);
-
-impl fmt::Display for Unanswered {
-    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let what = "Timed out waiting for a node assignment.";
-        write!(formatter, "{what} Call: {}", self.0)
-    }
-}
-
-impl std::error::Error for Unanswered {}
-
-/// Connects as Kafka's admin client does: it warns and tries again while no node answers, until the
-/// time of the call is over. Warns of properties that admin clients do not have, and of a cluster
-/// without an active controller.
+/// Connects as Kafka's admin client does: it warns and retries while no node responds, until the
+/// timeout of the call. Warns of unknown properties, and of brokers without an active controller.
 ///
 /// # Errors
-/// As [`connect`]; nobody's answer only when the time is over.
+/// When a property is invalid, the nodes have the other role, or none responds in time.
 pub(crate) async fn admin(
-    bootstrap_servers: &str,
+    bootstrap: Bootstrap<'_>,
     properties: &Properties,
     first: FirstCall,
-) -> Result<(Kafka, AdminClient)> {
+) -> Result<Admin> {
     let timeout = api_timeout(properties)?;
-    let deadline = Instant::now() + first.timeout.unwrap_or(timeout);
-    let connected = connect_until(bootstrap_servers, properties, Some(deadline)).await;
-    let kafka = connected.map_err(|error| match is_retriable(&error) {
-        true => Unanswered(first.name).into(),
-        false => error,
-    })?;
-    read_admin_properties(properties);
-    let mut admin = AdminClient::new(&kafka).default_api_timeout(timeout);
-    if let Some(backoff) = properties.milliseconds("retry.backoff.ms")? {
-        admin = admin.retry_backoff(backoff);
-    }
-    warn_of_unknown(properties);
-    quorum_warning::check_once(&kafka).await;
-    Ok((kafka, admin))
-}
-
-/// Reads the properties that only admin clients have. krafka tries again until the time of the call
-/// is over, with a longest pause of its own.
-fn read_admin_properties(properties: &Properties) {
-    for name in ["retries", "retry.backoff.ms", "retry.backoff.max.ms", "enable.metrics.push"] {
-        properties.get(name);
-    }
-}
-
-/// Kafka's default of `default.api.timeout.ms`.
-const API_TIMEOUT: Duration = Duration::from_secs(60);
-
-/// The timeout of a call of an admin client. Like Kafka's, it is never shorter than that of a
-/// request.
-///
-/// # Errors
-/// When a property has a value that it does not take, or says that it is shorter.
-pub(crate) fn api_timeout(properties: &Properties) -> Result<Duration> {
-    let request = properties.milliseconds("request.timeout.ms")?;
-    let request = request.unwrap_or(connection::REQUEST_TIMEOUT);
-    match properties.milliseconds("default.api.timeout.ms")? {
-        None => Ok(API_TIMEOUT.max(request)),
-        Some(timeout) if timeout < request => Err(PropertyError::Invalid {
-            name: "default.api.timeout.ms",
-            value: timeout.as_millis().to_string(),
-            reason: "Value must be no smaller than that of request.timeout.ms".to_owned(),
+    let deadline = Some(Instant::now() + first.timeout.unwrap_or(timeout));
+    let connected = match bootstrap {
+        Bootstrap::Brokers(servers) => connect_cluster_until(servers, properties, deadline).await,
+        Bootstrap::Controllers(list) => {
+            let connect = || async { Ok(Cluster::connect_to_controllers(list, properties).await?) };
+            retry_until(list, deadline, connect).await
         }
-        .into()),
-        Some(timeout) => Ok(timeout),
+    };
+    let cluster = connected.map_err(|error| {
+        let message = format!("Timed out waiting for a node assignment. Call: {}", first.name);
+        let timed_out = client::Error::new(ErrorKind::Timeout, message);
+        if is_retriable(&error) { timed_out.into() } else { error }
+    })?;
+    let admin = Admin::new(&cluster)?;
+    warn_of_unknown(properties);
+    if !cluster.is_controllers() {
+        quorum_warning::check_once(&cluster).await;
     }
+    Ok(admin)
 }
 
-/// Connects as Kafka's producer and consumer do: it warns and tries again while no node answers,
-/// until `deadline`.
+/// Like [`admin`], for calls that need the active controller.
 ///
 /// # Errors
-/// As [`connect`]; nobody's answer only at the deadline.
-pub(crate) async fn connect_until(
-    bootstrap_servers: &str,
+/// Also when the tool is connected to controllers and none of them is active.
+pub(crate) async fn admin_with_controller(
+    bootstrap: Bootstrap<'_>,
     properties: &Properties,
-    deadline: Option<Instant>,
-) -> Result<Kafka> {
-    connection::check_servers(bootstrap_servers).await?;
-    retry_until(bootstrap_servers, deadline, || connect_once(bootstrap_servers, properties)).await
+    first: FirstCall,
+) -> Result<Admin> {
+    let admin = admin(bootstrap, properties, first).await?;
+    if admin.cluster().is_controllers() && admin.cluster().metadata().controller_id().is_none() {
+        bail!(
+            "find the active controller: there is none; a majority of the controllers may be down"
+        );
+    }
+    Ok(admin)
+}
+
+/// Returns the first error of a call, in the order of its items.
+///
+/// # Errors
+/// When an item has failed.
+pub(crate) fn first_failure<K>(outcomes: Outcomes<K>) -> Result<()> {
+    Ok(outcomes.into_values().collect::<client::Result<()>>()?)
 }
 
 async fn retry_until<T, F: Future<Output = Result<T>>>(
@@ -267,14 +208,14 @@ async fn retry_until<T, F: Future<Output = Result<T>>>(
 ) -> Result<T> {
     let absent = AbsentNode::new(servers, deadline);
     let retrying = async {
-        let mut backoff = RECONNECT_PAUSE;
+        let mut backoff = RECONNECT_BACKOFF;
         loop {
             match absent.wait_for(connect()).await {
                 Err(error) if is_retriable(&error) => absent.report(),
                 result => return result,
             }
             tokio::time::sleep(backoff).await;
-            backoff = (backoff * 2).min(RECONNECT_PAUSE_MAX);
+            backoff = (backoff * 2).min(RECONNECT_BACKOFF_MAX);
         }
     };
     let Some(deadline) = deadline else {
@@ -286,9 +227,9 @@ async fn retry_until<T, F: Future<Output = Result<T>>>(
     })
 }
 
-/// The pauses of Kafka's clients between attempts to connect.
-const RECONNECT_PAUSE: Duration = Duration::from_millis(50);
-const RECONNECT_PAUSE_MAX: Duration = Duration::from_secs(1);
+/// The backoff of Kafka's clients between attempts to connect.
+const RECONNECT_BACKOFF: Duration = Duration::from_millis(50);
+const RECONNECT_BACKOFF_MAX: Duration = Duration::from_secs(1);
 
 /// Whether a failure may be temporary: no node answers, or not yet.
 pub(crate) fn is_retriable(error: &anyhow::Error) -> bool {
@@ -391,20 +332,19 @@ pub(crate) fn message_of(error: &anyhow::Error) -> String {
 
 /// The exception of a failure that Kafka's tools know.
 pub(crate) fn find_exception(error: &anyhow::Error) -> Option<Exception> {
-    let unanswered = error
-        .downcast_ref::<Unanswered>()
-        .map(|error| Exception { class: "TimeoutException", message: error.to_string() });
-    let exception = unanswered.or_else(|| error.downcast_ref::<Exception>().cloned());
-    let refused = || match error.downcast_ref::<PropertyError>()? {
-        invalid @ (PropertyError::Invalid { .. } | PropertyError::Unresolvable) => {
-            Some(Exception {
-                class: "org.apache.kafka.common.config.ConfigException",
-                message: invalid.to_string(),
-            })
+    let of_client = error.downcast_ref::<client::Error>();
+    let property = error.downcast_ref().or_else(|| of_client?.property_error());
+    match property {
+        Some(invalid @ (PropertyError::Invalid { .. } | PropertyError::Unresolvable)) => {
+            let class = "org.apache.kafka.common.config.ConfigException";
+            Some(Exception { class, message: invalid.to_string() })
         }
-        _ => None,
-    };
-    let exception = exception.or_else(refused);
-    let exception = exception.or_else(|| error.downcast_ref::<client::Error>().map(Exception::from));
-    exception.or_else(|| error.downcast_ref::<KrafkaError>().map(Exception::of))
+        // Kafka's clients have no exception for what only Klamm rejects.
+        Some(_) => None,
+        None => {
+            let exception = error.downcast_ref::<Exception>().cloned();
+            let exception = exception.or_else(|| of_client.map(Exception::from));
+            exception.or_else(|| error.downcast_ref::<KrafkaError>().map(Exception::of))
+        }
+    }
 }

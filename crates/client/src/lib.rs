@@ -34,7 +34,6 @@
 
 pub mod admin;
 mod backoff;
-pub mod brokers;
 pub mod cluster;
 pub mod connection;
 pub mod consumer;
@@ -50,12 +49,11 @@ pub mod properties;
 pub mod reader;
 mod record;
 mod requests;
-pub mod scram;
 mod security;
 mod telemetry;
 pub mod topics;
-pub mod transactions;
 
+pub use admin::Admin;
 pub use bytes::Bytes;
 pub use cluster::{
     Cluster, ClusterBuilder, Connection, CoordinatorKind, Metadata, Node, PartitionInfo,

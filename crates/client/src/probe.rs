@@ -1,32 +1,40 @@
-//! Single requests to chosen brokers, each with a short timeout: for tools that report a broker
-//! that is down instead of waiting for it. Only a lost connection is retried, once. The connections
-//! are krafka's, with the security that these have.
+//! Single requests to chosen nodes, each with a short timeout: for tools that report a broker that
+//! is down instead of waiting for it. Only a lost connection is retried, once.
 //!
 //! Invariants:
 //! - A request ends within the timeout, connection setup included.
 //! - A request that waits for the controller never delays one that the broker serves itself, and a
 //!   request that has timed out delays no later one.
 
-use std::sync::Arc;
+use std::future::poll_fn;
+use std::task::Poll;
 use std::time::Duration;
 
-use krafka::__private::network::BrokerConnection;
-use krafka::{__private as inner, Kafka, KrafkaError};
+use net::transport::Address;
 use protocol::api_key::{ApiKey, Request};
 use protocol::generated::MetadataRequest;
 use thiserror::Error;
 use tokio::task::JoinSet;
-use tokio::time::{Instant, sleep, timeout_at};
+use tokio::time::{Instant, timeout_at};
 
-pub use crate::requests::Answer;
-use crate::requests::ask;
+use crate::{Cluster, Error, ErrorKind, Purpose, Response};
 
-const RECONNECT_BACKOFF: Duration = Duration::from_millis(10);
-
-/// Sends requests to brokers by their addresses.
+/// Sends requests to nodes by their addresses.
+///
+/// ```no_run
+/// # use std::time::Duration;
+/// # async fn example(cluster: klamm_client::Cluster) {
+/// let probe = klamm_client::probe::Probe::new(&cluster, Duration::from_secs(3));
+/// if probe.responding_broker().await.is_none() {
+///     eprintln!("no broker responds");
+/// }
+/// # }
+/// ```
 #[derive(Debug, Clone)]
 pub struct Probe {
-    kafka: Kafka,
+    cluster: Cluster,
+    /// The connections for requests that brokers forward to the controller.
+    forwarding: Purpose,
     timeout: Duration,
 }
 
@@ -35,38 +43,37 @@ pub struct Probe {
 pub enum ProbeError {
     /// The connection could not be established.
     #[error("{0}")]
-    Connect(KrafkaError),
-    /// The broker did not complete the connection setup in time.
+    Connect(Error),
+    /// The node did not complete the connection setup in time.
     #[error("no connection within {} ms", .0.as_millis())]
     ConnectTimeout(Duration),
     /// The request was sent, and no response arrived in time.
     #[error("no response within {} ms", .0.as_millis())]
     Timeout(Duration),
-    /// The broker does not support the request, or the connection was lost.
+    /// The node does not support the request, or the connection was lost.
     #[error("{0}")]
-    Request(KrafkaError),
+    Request(Error),
 }
 
 impl Probe {
     /// A probe whose requests may take `timeout` each.
     #[must_use]
-    pub fn new(kafka: &Kafka, timeout: Duration) -> Self {
-        Self { kafka: kafka.clone(), timeout }
+    pub fn new(cluster: &Cluster, timeout: Duration) -> Self {
+        Self { cluster: cluster.clone(), forwarding: cluster.dedicated(), timeout }
     }
 
     /// The same probe with a timeout of at least `timeout`, for large responses.
     #[must_use]
     pub fn with_timeout_min(&self, timeout: Duration) -> Self {
-        Self::new(&self.kafka, self.timeout.max(timeout))
+        Self { timeout: self.timeout.max(timeout), ..self.clone() }
     }
 
     /// The address of the bootstrap server that responds first. If none does, the other known
     /// brokers are tried.
-    pub async fn responding_broker(&self) -> Option<String> {
-        let metadata = inner::kafka_metadata(&self.kafka);
-        let bootstrap = metadata.bootstrap_servers();
-        let brokers = metadata.brokers();
-        let others = brokers.iter().map(|broker| broker.address().to_owned());
+    pub async fn responding_broker(&self) -> Option<Address> {
+        let bootstrap = self.cluster.bootstrap_addresses();
+        let metadata = self.cluster.metadata();
+        let others = metadata.nodes().iter().map(|node| node.address.clone());
         let others: Vec<_> = others.filter(|address| !bootstrap.contains(address)).collect();
         match self.first_to_respond(bootstrap).await {
             Some(address) => Some(address),
@@ -74,42 +81,40 @@ impl Probe {
         }
     }
 
-    /// Sends a request to `host:port`, in the highest version that both sides support.
+    /// Sends a request in the highest version that both sides support.
     ///
     /// # Errors
     /// When no response arrives.
     pub async fn send<'a, R: Request<'a>>(
         &self,
-        address: &str,
+        address: &Address,
         request: &R,
-    ) -> Result<Answer<R>, ProbeError> {
+    ) -> Result<Response<R>, ProbeError> {
         let deadline = Instant::now() + self.timeout;
+        let purpose = match R::KEY {
+            ApiKey::DescribeQuorum | ApiKey::ListPartitionReassignments => self.forwarding.clone(),
+            _ => Purpose::CONTROL,
+        };
         let mut may_reconnect = true;
         loop {
-            let connected = timeout_at(deadline, self.connect(address, R::KEY)).await;
+            let connecting = self.cluster.connection_to(address, purpose.clone());
+            let connected = timeout_at(deadline, connecting).await;
             let connected = connected.map_err(|_| ProbeError::ConnectTimeout(self.timeout))?;
             let connection = connected.map_err(ProbeError::Connect)?;
-            let sent = ask(&connection, request, *R::VERSIONS.end(), self.timeout);
-            match timeout_at(deadline, sent).await {
+            let sent = connection.send_with_timeout(request, *R::VERSIONS.end(), self.timeout);
+            let error = match timeout_at(deadline, sent).await {
                 Ok(Ok(response)) => return Ok(response),
-                // The pool can hand out a connection that is being closed.
-                Ok(Err(KrafkaError::Network(_))) if may_reconnect && Instant::now() < deadline => {
-                    may_reconnect = false;
-                    sleep(RECONNECT_BACKOFF).await;
-                }
-                Ok(Err(error)) if Instant::now() < deadline => {
-                    return Err(ProbeError::Request(error));
-                }
-                _ => {
-                    // Responses arrive in order, so later requests would wait behind this one.
-                    connection.close().await;
-                    return Err(ProbeError::Timeout(self.timeout));
-                }
+                Ok(Err(error)) if error.kind() != ErrorKind::Timeout => error,
+                _ => return Err(ProbeError::Timeout(self.timeout)),
+            };
+            // The node may have closed an idle connection just now.
+            if error.kind() != ErrorKind::Network || !std::mem::take(&mut may_reconnect) {
+                return Err(ProbeError::Request(error));
             }
         }
     }
 
-    async fn first_to_respond(&self, addresses: Vec<String>) -> Option<String> {
+    async fn first_to_respond(&self, addresses: Vec<Address>) -> Option<Address> {
         let mut attempts = JoinSet::new();
         for address in addresses {
             let probe = self.clone();
@@ -126,17 +131,39 @@ impl Probe {
         }
         None
     }
+}
 
-    async fn connect(
-        &self,
-        address: &str,
-        key: ApiKey,
-    ) -> Result<Arc<BrokerConnection>, KrafkaError> {
-        let pool = inner::kafka_pool(&self.kafka);
-        if matches!(key, ApiKey::DescribeQuorum | ApiKey::ListPartitionReassignments) {
-            pool.get_coordinator_connection(address).await
-        } else {
-            pool.get_connection(address).await
+/// Runs requests to several nodes concurrently on the current task, so that their timeouts overlap.
+/// Returns the outputs in order.
+pub async fn join_all<F: Future>(futures: impl IntoIterator<Item = F>) -> Vec<F::Output> {
+    let mut slots: Vec<_> = futures.into_iter().map(|future| (Box::pin(future), None)).collect();
+    poll_fn(|context| {
+        for (future, output) in slots.iter_mut().filter(|(_, output)| output.is_none()) {
+            if let Poll::Ready(ready) = future.as_mut().poll(context) {
+                *output = Some(ready);
+            }
         }
+        let is_done = slots.iter().all(|(_, output)| output.is_some());
+        if is_done { Poll::Ready(()) } else { Poll::Pending }
+    })
+    .await;
+    slots.into_iter().filter_map(|(_, output)| output).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use tokio::time::sleep;
+
+    use super::*;
+
+    #[tokio::test(start_paused = true)]
+    async fn timeouts_of_several_brokers_overlap() {
+        let start = Instant::now();
+        let waits = [3, 1, 3].map(|seconds| async move {
+            sleep(Duration::from_secs(seconds)).await;
+            seconds
+        });
+        assert_eq!(join_all(waits).await, [3, 1, 3]);
+        assert_eq!(start.elapsed(), Duration::from_secs(3));
     }
 }

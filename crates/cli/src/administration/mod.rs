@@ -1,8 +1,6 @@
-//! Administration of a cluster through its brokers, with krafka, or through its active controller,
-//! which serves a part of the requests.
+//! The admin client of the tools that change many resources at once, or that query every broker.
 //!
-//! Not the job of this module: what is printed. Connections to controllers are plaintext, as
-//! [`client::brokers`] says.
+//! Not the job of this module: what is printed.
 
 mod answering;
 mod configurations;
@@ -12,107 +10,75 @@ use std::collections::BTreeSet;
 use std::sync::Mutex;
 
 use anyhow::Result;
-use client::Properties;
-use client::admin::AdminClient;
-use client::exception::Exception;
-use client::krafka::admin::DescribeClusterOptions;
-use client::krafka::{Kafka, KrafkaError, ProtocolErrorKind};
 use client::probe::Probe;
+use client::{Admin, Properties};
 
-use crate::cluster::direct::{Bootstrap, CONTROLLERS, DirectNode};
-use crate::cluster::{self, FirstCall, SILENCE};
-
-pub(crate) use configurations::{Setting, Synonym};
-pub(crate) use reassignments::Reassignment;
+use crate::cluster::{self, Bootstrap, FirstCall, SILENCE};
 
 /// A controller rejects a request that needs more than 10,000 metadata records, and one change can
 /// need several.
 const CHANGES_PER_REQUEST: usize = 2000;
 
-/// The node that is asked.
-pub(crate) enum Administration<'a> {
-    Brokers {
-        admin: AdminClient,
-        /// Brokers that are not asked any more.
-        silent: Mutex<BTreeSet<i32>>,
-        kafka: Kafka,
-    },
-    Controller(DirectNode<'a>),
+/// The connection of a tool to brokers or to controllers.
+pub(crate) struct Administration {
+    pub(crate) admin: Admin,
+    /// Brokers that did not respond, and are not queried again.
+    silent: Mutex<BTreeSet<i32>>,
 }
 
-impl<'a> Administration<'a> {
-    /// Connects to a broker or to the active controller.
+impl Administration {
+    /// Connects.
     ///
     /// # Errors
-    /// When a property has a value that it does not take, or nobody answers as long as an admin
-    /// tool waits.
+    /// As [`cluster::admin_with_controller`].
     pub(crate) async fn connect(
         bootstrap: Bootstrap<'_>,
-        properties: &'a Properties,
+        properties: &Properties,
         first: FirstCall,
     ) -> Result<Self> {
-        match bootstrap {
-            Bootstrap::Brokers(servers) => {
-                let (kafka, admin) = cluster::admin(servers, properties, first).await?;
-                Ok(Self::Brokers { admin, silent: Mutex::default(), kafka })
-            }
-            Bootstrap::Controllers(_) => {
-                let node = DirectNode::connect(bootstrap, properties, first).await?;
-                Ok(Self::Controller(node.controller(None).await?))
-            }
-        }
+        let admin = cluster::admin_with_controller(bootstrap, properties, first).await?;
+        Ok(Self { admin, silent: Mutex::default() })
     }
 
-    /// The admin client, for requests that only brokers serve.
-    ///
-    /// # Errors
-    /// When a controller is asked.
-    pub(crate) fn brokers(&self) -> Result<&AdminClient, Exception> {
-        match self {
-            Self::Brokers { admin, .. } => Ok(admin),
-            Self::Controller(_) => Err(Exception {
-                class: "UnsupportedEndpointTypeException",
-                message: "This Admin API is not yet supported when communicating directly with \
-                          the controller quorum."
-                    .to_owned(),
-            }),
-        }
-    }
-
-    /// Sends requests that must not wait for a broker that is down; none if a controller is asked.
+    /// Sends requests that must not wait for a broker that is down; none for controllers.
     pub(crate) fn probe(&self) -> Option<Probe> {
-        match self {
-            Self::Brokers { kafka, .. } => Some(Probe::new(kafka, SILENCE)),
-            Self::Controller(_) => None,
-        }
+        let cluster = self.admin.cluster();
+        (!cluster.is_controllers()).then(|| Probe::new(cluster, SILENCE))
     }
 
-    /// The ids of the brokers; those of the controllers if one of them is asked.
+    /// The ids of the brokers, or of the controllers if the tool is connected to them.
     ///
     /// # Errors
-    /// When the cluster refuses.
+    /// When the cluster rejects the request.
     pub(crate) async fn node_ids(&self) -> Result<BTreeSet<i32>> {
-        match self {
-            Self::Brokers { admin, .. } => {
-                let cluster = admin.describe_cluster(DescribeClusterOptions::default());
-                Ok(cluster.await?.brokers.iter().map(|each| each.id).collect())
-            }
-            Self::Controller(node) => {
-                let ids = node.describe_cluster(CONTROLLERS, false, |answer| {
-                    answer.brokers.iter().map(|each| each.broker_id).collect()
-                });
-                ids.await
-            }
-        }
+        Ok(self.admin.describe_cluster().await?.nodes.iter().map(|node| node.id).collect())
     }
 }
 
-/// The error, in Kafka's words if the broker does not serve the request of this name.
-pub(crate) fn naming(api: &str, error: KrafkaError) -> KrafkaError {
-    match error.protocol_error_kind() {
-        Some(kind @ ProtocolErrorKind::UnknownApiVersion) => {
-            KrafkaError::protocol_kind(kind, format!("The node does not support {api}"))
-        }
-        _ => error,
+/// Splits changes into the parts that one request may carry.
+fn batches<T, C: FromIterator<T>>(changes: impl IntoIterator<Item = T>) -> impl Iterator<Item = C> {
+    let mut changes = changes.into_iter().peekable();
+    std::iter::from_fn(move || {
+        changes.peek()?;
+        Some(changes.by_ref().take(CHANGES_PER_REQUEST).collect())
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_drain_of_more_than_10_000_replicas_is_split_and_loses_none() {
+        let split: Vec<Vec<u32>> = batches(0..10_001).collect();
+        let sizes: Vec<usize> = split.iter().map(Vec::len).collect();
+        assert_eq!(sizes, [2000, 2000, 2000, 2000, 2000, 1]);
+        assert!(split.into_iter().flatten().eq(0..10_001));
+    }
+
+    #[test]
+    fn no_batch_is_empty() {
+        assert_eq!(batches::<_, Vec<_>>(0..0).count(), 0);
+        assert_eq!(batches::<_, Vec<_>>(0..CHANGES_PER_REQUEST).count(), 1);
     }
 }

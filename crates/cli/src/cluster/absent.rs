@@ -8,7 +8,7 @@ use std::path::Path;
 use std::pin::pin;
 use std::time::Duration;
 
-use client::connection::addresses;
+use client::cluster::parse_addresses;
 use tokio::time::{Instant, sleep};
 
 use super::warn;
@@ -78,8 +78,9 @@ fn message(servers: &str, left: Option<Duration>, advice: &str) -> String {
 
 /// Whether one of the servers is this machine.
 fn is_here(servers: &str) -> bool {
-    let addresses = addresses(servers).unwrap_or_default();
-    let addresses = addresses.into_iter().filter_map(|it| it.to_socket_addrs().ok());
+    let addresses = parse_addresses(servers).unwrap_or_default();
+    let addresses =
+        addresses.into_iter().filter_map(|it| (it.host, it.port).to_socket_addrs().ok());
     let mut addresses = addresses.flatten().map(|address| address.ip());
     addresses.any(is_own)
 }

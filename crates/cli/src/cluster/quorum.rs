@@ -3,17 +3,19 @@
 //! A broker holds a request for the controller until one is active, so the only sign of a missing
 //! quorum is a broker that responds to other requests and not to this one.
 
-use client::exception::Exception;
+use client::admin::{self, QuorumInfo};
 use client::probe::{Probe, ProbeError};
-use protocol::generated::describe_quorum_request::{PartitionData, TopicData};
-use protocol::generated::describe_quorum_response::ReplicaState;
-use protocol::generated::{DescribeQuorumRequest, DescribeQuorumResponse};
-use protocol::topic::METADATA_TOPIC;
+use net::transport::Address;
+use protocol::generated::DescribeQuorumResponse;
 use protocol::{ErrorCode, Uuid};
 
 /// The time without a fetch after which a replica counts as down: Kafka's default of
 /// `controller.quorum.fetch.timeout.ms`. Replicas fetch at least twice a second.
 const FETCH_TIMEOUT_MS: i64 = 2_000;
+
+/// The error codes of a node that reaches no active controller.
+const WITHOUT_LEADER: [ErrorCode; 3] =
+    [ErrorCode::NOT_CONTROLLER, ErrorCode::NOT_LEADER_OR_FOLLOWER, ErrorCode::REQUEST_TIMED_OUT];
 
 /// The quorum as seen through one node.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -47,9 +49,9 @@ pub(crate) struct QuorumReplica {
 }
 
 impl QuorumState {
-    /// Asks the broker at this address.
-    pub(crate) async fn describe(probe: &Probe, address: &str) -> Self {
-        match probe.send(address, &request()).await {
+    /// Queries the node at this address.
+    pub(crate) async fn describe(probe: &Probe, address: &Address) -> Self {
+        match probe.send(address, &QuorumInfo::request()).await {
             Ok(response) => match response.decode() {
                 Ok(response) => Self::of(&response),
                 Err(error) => Self::Unknown(error.to_string()),
@@ -59,38 +61,27 @@ impl QuorumState {
         }
     }
 
-    pub(crate) fn of(response: &DescribeQuorumResponse<'_>) -> Self {
-        let partition = response.topics.iter().flat_map(|topic| &topic.partitions).next();
-        let code = match partition {
-            Some(partition) if response.error_code == ErrorCode::NONE => partition.error_code,
-            _ => response.error_code,
-        };
-        match (code, partition) {
-            (ErrorCode::NONE, Some(partition)) if partition.leader_id >= 0 => {
-                let voters = &partition.current_voters;
-                let leader = voters.iter().find(|voter| voter.replica_id == partition.leader_id);
-                let replicas = |states: &[ReplicaState]| {
-                    let mut replicas: Vec<_> =
-                        states.iter().map(|state| QuorumReplica::of(state, leader)).collect();
-                    replicas.sort_by_key(|replica| replica.id);
-                    replicas
-                };
-                Self::Active(Quorum {
-                    leader_id: partition.leader_id,
-                    leader_epoch: partition.leader_epoch,
-                    voters: replicas(voters),
-                    observers: replicas(&partition.observers),
-                })
+    fn of(response: &DescribeQuorumResponse<'_>) -> Self {
+        let info = match QuorumInfo::of_response(response) {
+            Ok(info) if info.leader_id >= 0 => info,
+            Err(error) if !error.code().is_none_or(|code| WITHOUT_LEADER.contains(&code)) => {
+                return Self::Unknown(error.to_string());
             }
-            (
-                ErrorCode::NONE
-                | ErrorCode::NOT_CONTROLLER
-                | ErrorCode::NOT_LEADER_OR_FOLLOWER
-                | ErrorCode::REQUEST_TIMED_OUT,
-                _,
-            ) => Self::Missing,
-            (ErrorCode(code), _) => Self::Unknown(Exception::of_code(code, None).message),
-        }
+            _ => return Self::Missing,
+        };
+        let leader = info.voters.iter().find(|voter| voter.id == info.leader_id);
+        let replicas = |states: &[admin::QuorumReplica]| {
+            let mut replicas: Vec<_> =
+                states.iter().map(|state| QuorumReplica::of(state, leader)).collect();
+            replicas.sort_by_key(|replica| replica.id);
+            replicas
+        };
+        Self::Active(Quorum {
+            leader_id: info.leader_id,
+            leader_epoch: info.leader_epoch,
+            voters: replicas(&info.voters),
+            observers: replicas(&info.observers),
+        })
     }
 
     pub(crate) const fn active(&self) -> Option<&Quorum> {
@@ -98,14 +89,6 @@ impl QuorumState {
             Self::Active(quorum) => Some(quorum),
             Self::Missing | Self::Unknown(_) => None,
         }
-    }
-}
-
-/// The request for the quorum of the metadata log.
-pub(crate) fn request() -> DescribeQuorumRequest<'static> {
-    let partitions = vec![PartitionData { partition_index: 0 }];
-    DescribeQuorumRequest {
-        topics: vec![TopicData { topic_name: METADATA_TOPIC.into(), partitions }],
     }
 }
 
@@ -122,16 +105,16 @@ impl Quorum {
 }
 
 impl QuorumReplica {
-    fn of(state: &ReplicaState, leader: Option<&ReplicaState>) -> Self {
-        let behind = |value: fn(&ReplicaState) -> i64| {
+    fn of(state: &admin::QuorumReplica, leader: Option<&admin::QuorumReplica>) -> Self {
+        let behind = |value: fn(&admin::QuorumReplica) -> i64| {
             let (own, of_leader) = (value(state), leader.map_or(-1, value));
             (own >= 0 && of_leader >= 0).then(|| (of_leader - own).max(0))
         };
         Self {
-            id: state.replica_id,
-            directory_id: state.replica_directory_id,
+            id: state.id,
+            directory_id: state.directory_id,
             lag: behind(|state| state.log_end_offset),
-            silent_ms: behind(|state| state.last_fetch_timestamp),
+            silent_ms: behind(|state| state.last_fetch_ms.unwrap_or(-1)),
         }
     }
 
@@ -143,7 +126,8 @@ impl QuorumReplica {
 
 #[cfg(test)]
 mod tests {
-    use protocol::generated::describe_quorum_response as response;
+    use protocol::generated::describe_quorum_response::{self as response, ReplicaState};
+    use protocol::topic::METADATA_TOPIC;
 
     use super::*;
 

@@ -9,10 +9,9 @@
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
-use client::krafka::{Kafka, KafkaBuilder};
 use client::probe::Probe;
-use client::{Properties, connection};
-use tokio::time::{sleep, timeout};
+use client::{Cluster, Properties};
+use tokio::time::sleep;
 
 use super::quorum::QuorumState;
 use super::{SILENCE, warn};
@@ -30,38 +29,25 @@ pub(crate) fn is_quorum_missing() -> bool {
 }
 
 /// Checks the quorum, unless this process has done so already.
-pub(super) async fn check_once(kafka: &Kafka) {
+pub(super) async fn check_once(cluster: &Cluster) {
     if !IS_CHECKED.swap(true, Ordering::Relaxed) {
-        check(&Probe::new(kafka, SILENCE)).await;
+        check(&Probe::new(cluster, SILENCE)).await;
     }
-}
-
-/// Like [`check_once`], for a tool without a client. Also starts the watch.
-pub(super) async fn connect_and_check_once(servers: &str, properties: &Properties) {
-    if !IS_CHECKED.load(Ordering::Relaxed)
-        && let Ok(builder) = connection::builder(servers, properties)
-        && let Ok(Ok(kafka)) = timeout(SILENCE, builder.connect()).await
-    {
-        check_once(&kafka).await;
-    }
-    watch(servers, properties);
 }
 
 /// Starts the watch on the current runtime. Tools that finish within seconds never see it connect.
 pub(super) fn watch(servers: &str, properties: &Properties) {
-    if !IS_WATCHED.swap(true, Ordering::Relaxed)
-        && let Ok(builder) = connection::builder(servers, properties)
-    {
-        tokio::spawn(check_periodically(builder));
+    if !IS_WATCHED.swap(true, Ordering::Relaxed) {
+        tokio::spawn(check_periodically(servers.to_owned(), properties.clone()));
     }
 }
 
-async fn check_periodically(builder: KafkaBuilder) {
+async fn check_periodically(servers: String, properties: Properties) {
     sleep(SILENCE).await;
-    let Ok(kafka) = builder.connect().await else {
+    let Ok(cluster) = Cluster::connect_to(&servers, &properties).await else {
         return;
     };
-    let probe = Probe::new(&kafka, SILENCE);
+    let probe = Probe::new(&cluster, SILENCE);
     // A client that may not describe the cluster asks only once: brokers log each denial.
     while !is_quorum_missing() && !matches!(check(&probe).await, Some(QuorumState::Unknown(_))) {
         sleep(INTERVAL).await;

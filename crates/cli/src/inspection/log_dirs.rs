@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use anyhow::Result;
 use client::probe::Probe;
+use net::transport::Address;
 use protocol::ErrorCode;
 use protocol::generated::DescribeLogDirsRequest;
 use protocol::generated::describe_log_dirs_request::DescribableLogDirTopic;
@@ -31,7 +32,7 @@ pub(crate) struct LogDir {
 /// When it does not respond.
 pub(super) async fn describe(
     probe: &Probe,
-    address: &str,
+    address: &Address,
     partitions: &BTreeSet<&Partition>,
 ) -> Result<Result<Vec<LogDir>, ErrorCode>> {
     let topics = by_topic(partitions.iter().copied()).into_iter();

@@ -12,10 +12,8 @@ mod topology;
 mod transactions;
 mod transfers;
 
-use std::future::poll_fn;
-use std::task::Poll;
-
 use anyhow::Result;
+use client::probe::join_all;
 
 pub(crate) use log_dirs::LogDir;
 pub(crate) use snapshot::{BrokerReport, Snapshot};
@@ -32,22 +30,6 @@ fn collected<T>(result: Result<T>) -> Collected<T> {
     result.map_err(|error| crate::cluster::words_of(&error))
 }
 
-/// Runs futures concurrently on the current task, and returns their outputs in order.
-async fn join_all<F: Future>(futures: impl IntoIterator<Item = F>) -> Vec<F::Output> {
-    let mut slots: Vec<_> = futures.into_iter().map(|future| (Box::pin(future), None)).collect();
-    poll_fn(|context| {
-        for (future, output) in slots.iter_mut().filter(|(_, output)| output.is_none()) {
-            if let Poll::Ready(ready) = future.as_mut().poll(context) {
-                *output = Some(ready);
-            }
-        }
-        let is_done = slots.iter().all(|(_, output)| output.is_some());
-        if is_done { Poll::Ready(()) } else { Poll::Pending }
-    })
-    .await;
-    slots.into_iter().filter_map(|(_, output)| output).collect()
-}
-
 /// The indexes of sorted partitions, grouped by topic as requests list them.
 fn by_topic<'a>(
     partitions: impl IntoIterator<Item = &'a (String, i32)>,
@@ -60,24 +42,4 @@ fn by_topic<'a>(
         }
     }
     topics
-}
-
-#[cfg(test)]
-mod tests {
-    use std::time::Duration;
-
-    use tokio::time::{Instant, sleep};
-
-    use super::*;
-
-    #[tokio::test(start_paused = true)]
-    async fn timeouts_of_several_brokers_overlap() {
-        let start = Instant::now();
-        let waits = [3, 1, 3].map(|seconds| async move {
-            sleep(Duration::from_secs(seconds)).await;
-            seconds
-        });
-        assert_eq!(join_all(waits).await, [3, 1, 3]);
-        assert_eq!(start.elapsed(), Duration::from_secs(3));
-    }
 }

@@ -3,23 +3,24 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use anyhow::{Context, Result};
+use client::admin::Reassignment;
 use client::exception::Exception;
 use client::probe::Probe;
+use net::transport::Address;
 use protocol::generated::ListPartitionReassignmentsRequest;
 
 use super::{
     Collected, Destination, LogDir, OpenTransaction, Topology, Transactions, Transfer, collected,
     join_all, log_dirs, measure_transfers, transactions,
 };
-use crate::administration::Reassignment;
 use crate::cluster::quorum::QuorumState;
-use crate::listed_offsets::Partition;
+use crate::listed_offsets::{Partition, from_client};
 
 /// The state of a cluster at about one moment.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct Snapshot {
     /// The address of the broker whose metadata this is.
-    pub(crate) source: String,
+    pub(crate) source: Address,
     pub(crate) topology: Topology,
     /// As the source sees it.
     pub(crate) quorum: QuorumState,
@@ -56,20 +57,20 @@ impl Snapshot {
         });
         match current {
             Some((_, address)) if snapshot.quorum.active().is_none() => {
-                Self::collect_from(probe, address.to_owned(), idle_since_ms).await
+                Self::collect_from(probe, address.clone(), idle_since_ms).await
             }
             _ => Ok(snapshot),
         }
     }
 
-    async fn collect_from(probe: &Probe, source: String, idle_since_ms: i64) -> Result<Self> {
+    async fn collect_from(probe: &Probe, source: Address, idle_since_ms: i64) -> Result<Self> {
         let topology = Topology::collect(probe, &source).await;
         let topology = topology.with_context(|| format!("read the metadata of {source}"))?;
         let min_isr = topology.min_isr_of_degraded_topics(probe, &source).await.unwrap_or_default();
         let brokers = topology.unfenced();
         let brokers = brokers.map(|broker| report(probe, &topology, broker, idle_since_ms));
         // A second request to the same address would share a connection, and its timeout.
-        let source_id = topology.unfenced().find(|(_, it)| *it == source).map(|(id, _)| id);
+        let source_id = topology.unfenced().find(|(_, it)| **it == source).map(|(id, _)| id);
         let of_source = async {
             match source_id {
                 Some(_) => None,
@@ -119,7 +120,7 @@ impl Snapshot {
 async fn report(
     probe: &Probe,
     topology: &Topology,
-    broker: (i32, &str),
+    broker: (i32, &Address),
     idle_since_ms: i64,
 ) -> Result<(BrokerReport, Vec<OpenTransaction>)> {
     let (_, address) = broker;
@@ -138,7 +139,10 @@ async fn report(
     Ok((report, idle.unwrap_or_default()))
 }
 
-async fn reassignments(probe: &Probe, address: &str) -> Result<BTreeMap<Partition, Reassignment>> {
+async fn reassignments(
+    probe: &Probe,
+    address: &Address,
+) -> Result<BTreeMap<Partition, Reassignment>> {
     let response = probe.send(address, &ListPartitionReassignmentsRequest::default()).await?;
-    Reassignment::all_of(response.decode()?)
+    Ok(from_client(Reassignment::all_of(response.decode()?)?))
 }

@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use anyhow::Result;
 use client::probe::Probe;
+use net::transport::Address;
 use protocol::generated::describe_configs_request::DescribeConfigsResource;
 use protocol::generated::{
     DescribeClusterRequest, DescribeConfigsRequest, MetadataRequest, MetadataResponse,
@@ -28,8 +29,8 @@ pub(crate) struct Topology {
 /// A registered broker.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct Broker {
-    /// `host:port`, as advertised.
-    pub(crate) address: String,
+    /// As advertised.
+    pub(crate) address: Address,
     pub(crate) is_fenced: bool,
 }
 
@@ -47,7 +48,7 @@ impl Topology {
     ///
     /// # Errors
     /// When it does not respond.
-    pub(crate) async fn collect(probe: &Probe, address: &str) -> Result<Self> {
+    pub(crate) async fn collect(probe: &Probe, address: &Address) -> Result<Self> {
         let all = MetadataRequest { topics: None, ..MetadataRequest::default() };
         let response = probe.with_timeout_min(TOOL_TIMEOUT).send(address, &all).await?;
         let mut topology = Self::of(&response.decode()?);
@@ -84,9 +85,9 @@ impl Topology {
     }
 
     /// The ids and addresses of the brokers that are not fenced.
-    pub(crate) fn unfenced(&self) -> impl Iterator<Item = (i32, &str)> {
+    pub(crate) fn unfenced(&self) -> impl Iterator<Item = (i32, &Address)> {
         let unfenced = self.brokers.iter().filter(|(_, broker)| !broker.is_fenced);
-        unfenced.map(|(id, broker)| (*id, broker.address.as_str()))
+        unfenced.map(|(id, broker)| (*id, &broker.address))
     }
 
     /// `min.insync.replicas` of the topics that have a replica out of sync; for the others the
@@ -97,7 +98,7 @@ impl Topology {
     pub(crate) async fn min_isr_of_degraded_topics(
         &self,
         probe: &Probe,
-        address: &str,
+        address: &Address,
     ) -> Result<BTreeMap<String, usize>> {
         let degraded = self.partitions.iter().filter(|(_, state)| state.is_degraded());
         let topics: BTreeSet<&str> = degraded.map(|((topic, _), _)| topic.as_str()).collect();
@@ -122,9 +123,7 @@ impl Topology {
 
 impl Broker {
     fn new(host: &str, port: i32, is_fenced: bool) -> Self {
-        let address =
-            if host.contains(':') { format!("[{host}]:{port}") } else { format!("{host}:{port}") };
-        Self { address, is_fenced }
+        Self { address: Address::new(host, port.try_into().unwrap_or(0)), is_fenced }
     }
 }
 

@@ -3,7 +3,9 @@
 use std::collections::BTreeSet;
 
 use anyhow::{Context, Result};
+use client::Error;
 use client::probe::Probe;
+use net::transport::Address;
 use protocol::ErrorCode;
 use protocol::generated::describe_producers_request::TopicRequest;
 use protocol::generated::{
@@ -11,7 +13,6 @@ use protocol::generated::{
 };
 
 use super::{Collected, Topology, by_topic, collected, join_all};
-use crate::cluster::direct::check;
 use crate::listed_offsets::Partition;
 
 /// The transactions that may hang.
@@ -39,7 +40,7 @@ pub(crate) struct OpenTransaction {
 pub(super) async fn idle_at(
     probe: &Probe,
     topology: &Topology,
-    (id, address): (i32, &str),
+    (id, address): (i32, &Address),
     since_ms: i64,
 ) -> Result<Vec<OpenTransaction>> {
     let led = topology.partitions.iter().filter(|(_, state)| state.leader == Some(id));
@@ -53,7 +54,7 @@ pub(super) async fn idle_at(
         for partition in topic.partitions {
             // Other errors mean that the leader has just changed.
             if partition.error_code == ErrorCode::TOPIC_AUTHORIZATION_FAILED {
-                check(partition.error_code, None)?;
+                Error::check(partition.error_code, None)?;
             }
             let producers = partition.active_producers.iter();
             let open = producers.filter(|producer| producer.current_txn_start_offset >= 0);
@@ -87,21 +88,21 @@ impl Transactions {
 
 async fn coordinated_at(
     probe: &Probe,
-    address: &str,
+    address: &Address,
     producer_ids: &BTreeSet<i64>,
 ) -> Result<Vec<(i64, Partition)>> {
     let producer_id_filters = producer_ids.iter().copied().collect();
     let request = ListTransactionsRequest { producer_id_filters, ..Default::default() };
     let listed = probe.send(address, &request).await?;
     let listed = listed.decode()?;
-    check(listed.error_code, None)?;
+    Error::check(listed.error_code, None)?;
     let ids = listed.transaction_states.into_iter().map(|state| state.transactional_id);
     let request = DescribeTransactionsRequest { transactional_ids: ids.collect() };
     let described = probe.send(address, &request).await?;
     let mut coordinated = Vec::new();
     for state in described.decode()?.transaction_states {
         if state.error_code != ErrorCode::TRANSACTIONAL_ID_NOT_FOUND {
-            check(state.error_code, None)?;
+            Error::check(state.error_code, None)?;
         }
         for topic in &state.topics {
             let partitions = topic.partitions.iter().map(|index| (topic.topic.to_string(), *index));

@@ -5,10 +5,10 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use client::admin::Reassignment;
 use client::probe::Probe;
 
 use super::{LogDir, Topology, join_all, log_dirs};
-use crate::administration::Reassignment;
 use crate::listed_offsets::Partition;
 
 /// A replica that is being created.

@@ -11,15 +11,15 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 
 use anyhow::{Context, Result, bail};
-use client::Properties;
+use client::{Cluster, Purpose};
 use net::transport::Address;
 use protocol::generated::{MetadataRequest, MetadataResponse};
+use protocol::wire::Message;
 use rustix::process::Pid;
 use tokio::time::{Instant, sleep};
 
 use super::running::RunningNode;
 use crate::cluster;
-use crate::cluster::direct::DirectNode;
 use crate::measures::duration;
 use crate::shell::terminal::{Style, complain};
 
@@ -145,10 +145,10 @@ async fn ask(node: &RunningNode) -> Result<BTreeSet<String>> {
 }
 
 async fn ask_at(address: &Address, broker_id: i32) -> Result<BTreeSet<String>> {
-    let properties = Properties::new();
-    let broker = DirectNode::open((&address.host, address.port.into()), &properties).await?;
+    let cluster = Cluster::builder(&address.to_string()).build()?;
+    let broker = cluster.connection_to(address, Purpose::CONTROL).await?;
     let all = MetadataRequest { topics: None, ..MetadataRequest::default() };
-    let answer = broker.ask(&all).await?;
+    let answer = broker.send(&all, *MetadataRequest::VERSIONS.end()).await?;
     Ok(lacking(&answer.decode()?, broker_id))
 }
 

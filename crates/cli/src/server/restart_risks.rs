@@ -9,14 +9,13 @@
 use std::collections::BTreeMap;
 
 use anyhow::Result;
-use client::Properties;
 use client::probe::Probe;
+use client::{Cluster, Properties, Purpose};
 use net::transport::Address;
 use tokio::time::timeout;
 
 use super::statement::{Phase, Statement};
-use crate::cluster::direct::DirectNode;
-use crate::cluster::quorum::{self, Quorum, QuorumState};
+use crate::cluster::quorum::{Quorum, QuorumState};
 use crate::cluster::{self, SILENCE};
 use crate::inspection::Topology;
 use crate::listed_offsets::some_names;
@@ -38,25 +37,27 @@ pub(super) fn find(statement: &Statement) -> Vec<String> {
         if listener.is_for_controllers {
             timeout(SILENCE, ask_controller(address, id)).await?
         } else {
-            ask_broker(&address.to_string(), id).await
+            ask_broker(address, id).await
         }
     });
     found.unwrap_or_default()
 }
 
 async fn ask_controller(address: &Address, id: i32) -> Result<Vec<String>> {
-    let properties = Properties::new();
-    let node = DirectNode::open((&address.host, address.port.into()), &properties).await?;
-    let Ok(active) = node.controller(None).await else {
-        return Ok(quorum_risk(&QuorumState::Missing, id).into_iter().collect());
+    let cluster = Cluster::connect_to_controllers(&address.to_string(), &Properties::new()).await?;
+    let metadata = cluster.metadata();
+    let state = match metadata.controller_id().and_then(|active| metadata.node(active)) {
+        Some(active) if cluster.connection(active.id, Purpose::CONTROL).await.is_ok() => {
+            QuorumState::describe(&Probe::new(&cluster, SILENCE), &active.address).await
+        }
+        _ => QuorumState::Missing,
     };
-    let response = active.ask(&quorum::request()).await?;
-    Ok(quorum_risk(&QuorumState::of(&response.decode()?), id).into_iter().collect())
+    Ok(quorum_risk(&state, id).into_iter().collect())
 }
 
-async fn ask_broker(address: &str, id: i32) -> Result<Vec<String>> {
-    let kafka = timeout(SILENCE, cluster::connect_unwatched(address, &Properties::new())).await??;
-    let probe = Probe::new(&kafka, SILENCE);
+async fn ask_broker(address: &Address, id: i32) -> Result<Vec<String>> {
+    let cluster = timeout(SILENCE, Cluster::builder(&address.to_string()).connect()).await??;
+    let probe = Probe::new(&cluster, SILENCE);
     let quorum = QuorumState::describe(&probe, address).await;
     let topology = Topology::collect(&probe, address).await?;
     let min_isr = topology.min_isr_of_degraded_topics(&probe, address).await?;

@@ -6,8 +6,7 @@ use std::thread;
 use std::time::Duration;
 
 use anyhow::Result;
-use client::admin::AdminClient;
-use client::krafka::admin::ListConsumerGroupsOptions;
+use client::{Admin, Cluster};
 
 use super::position::Position;
 use crate::cluster;
@@ -45,17 +44,11 @@ pub(super) fn names(noun: Noun, position: &Position) -> Vec<String> {
 
 async fn ask(noun: Noun, servers: &str, file: Option<&str>) -> Result<Vec<String>> {
     let properties = cluster::properties(file, std::iter::empty())?;
-    let kafka = cluster::connect(servers, &properties).await?;
-    match noun {
-        Noun::Topic => {
-            let topics = client::topics::known(&kafka);
-            Ok(topics.into_iter().map(|topic| topic.name).collect())
-        }
+    let admin = Admin::new(&Cluster::connect_to(servers, &properties).await?)?;
+    Ok(match noun {
+        Noun::Topic => admin.list_topics().await?.iter().map(|it| it.name.to_string()).collect(),
         Noun::Group => {
-            let admin = AdminClient::new(&kafka);
-            let listed = admin.list_consumer_groups(ListConsumerGroupsOptions::default());
-            let groups = listed.await?.into_values().flatten().flatten();
-            Ok(groups.map(|group| group.group_id).collect())
+            admin.list_groups(&[], &[]).await?.into_iter().map(|it| it.group_id).collect()
         }
-    }
+    })
 }

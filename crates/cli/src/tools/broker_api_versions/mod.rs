@@ -5,16 +5,14 @@ mod listing;
 
 use std::process::ExitCode;
 
-use anyhow::Result;
-use client::Properties;
-use client::admin::AdminClient;
-use client::krafka::admin::DescribeClusterOptions;
+use anyhow::{Context, Result};
+use client::admin::NodeDescription;
+use client::{Admin, Cluster, Purpose};
+use net::transport::Address;
 use serde_json::Value;
 
 use crate::call::Call;
 use crate::cluster;
-use crate::cluster::direct::{self, DirectNode};
-use crate::cluster::endpoint::Endpoint;
 use crate::json_line::Object;
 use crate::shell::arguments::jopt::Tool;
 use crate::shell::arguments::{KAFKA_VERSION, OptionSpec};
@@ -54,47 +52,40 @@ pub(crate) fn run(call: &Call, out: &mut dyn Output) -> Result<ExitCode> {
     properties.set_default("request.timeout.ms", REQUEST_TIMEOUT_MS);
     let outcome = cluster::run(async {
         // As Kafka's tool, this one tries once.
-        let kafka = cluster::connect(servers, &properties).await?;
-        let admin = AdminClient::new(&kafka);
-        let described = admin.describe_cluster(DescribeClusterOptions::default());
-        let brokers = described.await?.brokers.into_iter();
-        let mut brokers: Vec<Endpoint> = brokers.map(Endpoint::from).collect();
+        let admin = Admin::new(&cluster::connect_cluster(servers, &properties).await?)?;
         cluster::warn_of_unknown(&properties);
-        brokers.sort_unstable_by_key(|broker| broker.id);
-        for broker in &brokers {
-            print_apis(broker, &properties, out).await?;
-        }
-        Ok(())
+        print_apis(&admin, out).await
     });
     cluster::report_outcome(outcome, cluster::words_of)
 }
 
-/// Prints the APIs of a node, or the reason why it has not answered.
+/// Prints the APIs of each node, or the reason why it has not responded.
 ///
 /// # Errors
-/// When the properties do not allow to ask it.
-pub(crate) async fn print_apis(
-    node: &Endpoint,
-    properties: &Properties,
-    out: &mut dyn Output,
-) -> Result<()> {
-    let address = (node.host.as_str(), node.port);
-    let apis = match DirectNode::open(address, properties).await {
-        Ok(node) => Ok(listing::apis(node.versions())),
-        Err(error) if direct::is_refused(&error) => return Err(error),
-        Err(error) => Err(format!("{error:#}")),
-    };
-    Ok(out.rows([object(node, &apis)], || {
-        let apis = match &apis {
-            Ok(apis) => listing::text(apis),
-            Err(error) => format!("ERROR: {error}"),
-        };
-        format!("{} -> {apis}\n", name(node))
-    })?)
+/// When the nodes cannot be listed.
+pub(crate) async fn print_apis(admin: &Admin, out: &mut dyn Output) -> Result<()> {
+    for node in admin.describe_cluster().await?.nodes {
+        let apis = apis_of(admin.cluster(), &node).await.map_err(|error| format!("{error:#}"));
+        out.rows([object(&node, &apis)], || {
+            let apis = match &apis {
+                Ok(apis) => listing::text(apis),
+                Err(error) => format!("ERROR: {error}"),
+            };
+            format!("{} -> {apis}\n", name(&node))
+        })?;
+    }
+    Ok(())
+}
+
+async fn apis_of(cluster: &Cluster, node: &NodeDescription) -> Result<Vec<Api>> {
+    let port =
+        node.port.try_into().with_context(|| format!("{} is not a valid port", node.port))?;
+    let address = Address::new(node.host.as_str(), port);
+    Ok(listing::apis(cluster.connection_to(&address, Purpose::CONTROL).await?.api_versions()))
 }
 
 /// A broker with its APIs, or the reason why it has not answered.
-fn object(broker: &Endpoint, apis: &Result<Vec<Api>, String>) -> Object {
+fn object(broker: &NodeDescription, apis: &Result<Vec<Api>, String>) -> Object {
     let object = Object::new()
         .with("id", broker.id)
         .with("host", broker.host.as_str())
@@ -108,8 +99,8 @@ fn object(broker: &Endpoint, apis: &Result<Vec<Api>, String>) -> Object {
 }
 
 /// The name of a broker in Kafka's clients.
-fn name(broker: &Endpoint) -> String {
+fn name(broker: &NodeDescription) -> String {
     let rack = broker.rack.as_deref().unwrap_or("null");
-    let Endpoint { id, host, port, is_fenced, .. } = broker;
+    let NodeDescription { id, host, port, is_fenced, .. } = broker;
     format!("{host}:{port} (id: {id} rack: {rack} isFenced: {is_fenced})")
 }

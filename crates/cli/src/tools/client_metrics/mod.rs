@@ -11,12 +11,11 @@ use std::process::ExitCode;
 
 use anyhow::{Context, Result};
 use broker::random::Random;
-use client::krafka::admin::{ConfigOp, ConfigResource, ConfigResourceType};
+use client::admin::{ConfigOp, ConfigResource, ConfigResourceType};
 
 use crate::administration::Administration;
 use crate::call::Call;
-use crate::cluster::direct::Bootstrap;
-use crate::cluster::{self, FirstCall, TOOL_TIMEOUT};
+use crate::cluster::{self, Bootstrap, FirstCall, TOOL_TIMEOUT};
 use crate::shell::arguments::KAFKA_VERSION;
 use crate::shell::arguments::jopt::Parsed;
 use crate::shell::output::Output;
@@ -84,14 +83,14 @@ fn act(parsed: &Parsed, action: Action, out: &mut dyn Output) -> Result<()> {
     })
 }
 
-async fn describe(cluster: &Administration<'_>, name: String) -> Result<Subscription> {
+async fn describe(cluster: &Administration, name: String) -> Result<Subscription> {
     let settings = cluster.settings(ConfigResource::client_metrics(&name), false);
     let settings = settings.await?.into_iter();
     let settings = settings.map(|setting| (setting.name, setting.value.unwrap_or_default()));
     Ok(Subscription { settings: settings.collect(), name })
 }
 
-async fn alter(cluster: &Administration<'_>, name: &str, changes: Vec<ConfigOp>) -> Result<()> {
+async fn alter(cluster: &Administration, name: &str, changes: Vec<ConfigOp>) -> Result<()> {
     let changes = [(ConfigResource::client_metrics(name), changes)];
     cluster.configure(changes).await
 }

@@ -1,8 +1,8 @@
 //! The options of the tool, and the checks which of them exclude each other.
 
 use anyhow::Result;
+use client::admin::ConfigOp;
 use client::exception::Exception;
-use client::krafka::admin::ConfigOp;
 
 use crate::shell::arguments::jopt::{Parsed, Tool};
 use crate::shell::arguments::{OptionSpec, UsageError, Values};

@@ -1,6 +1,7 @@
 //! The addresses of nodes.
 
-use crate::cluster::endpoint::Endpoint;
+use client::admin::NodeDescription;
+
 use crate::shell::output::{Cell, Column, Layout, Table, Width};
 use crate::shell::terminal::Style;
 
@@ -12,15 +13,8 @@ const fn endpoint_type(is_controller: bool) -> &'static str {
 const HOST_WIDTH: usize = 100;
 const RACK_WIDTH: usize = 10;
 
-/// Nodes in the order of their ids.
-pub(super) fn sort(endpoints: impl Iterator<Item = Endpoint>) -> Vec<Endpoint> {
-    let mut endpoints: Vec<Endpoint> = endpoints.collect();
-    endpoints.sort_unstable_by_key(|endpoint| endpoint.id);
-    endpoints
-}
-
 /// A row for each node. Only brokers can be fenced.
-pub(super) fn table(endpoints: &[Endpoint], is_controllers: bool) -> Table {
+pub(super) fn table(endpoints: &[NodeDescription], is_controllers: bool) -> Table {
     let hosts = endpoints.iter().map(|endpoint| endpoint.host.len());
     let racks = endpoints.iter().filter_map(|endpoint| endpoint.rack.as_ref());
     let rows = endpoints.iter().map(|endpoint| {
@@ -61,8 +55,8 @@ mod tests {
     use super::*;
     use crate::json_line::Object;
 
-    fn endpoint(id: i32, host: &str, rack: Option<&str>) -> Endpoint {
-        Endpoint {
+    fn endpoint(id: i32, host: &str, rack: Option<&str>) -> NodeDescription {
+        NodeDescription {
             id,
             host: host.to_owned(),
             port: 9092,
@@ -73,8 +67,7 @@ mod tests {
 
     #[test]
     fn brokers_are_listed_with_their_states() {
-        let endpoints = [endpoint(2, "b.example", Some("r")), endpoint(1, "a", None)];
-        let endpoints = sort(endpoints.into_iter());
+        let endpoints = [endpoint(1, "a", None), endpoint(2, "b.example", Some("r"))];
         let expected = "\
 ID         HOST      PORT       RACK STATE      ENDPOINT_TYPE  
 1          a         9092       null unfenced   broker         

@@ -1,7 +1,5 @@
 //! `klamm cluster` (`kafka-cluster`): shows the id of the cluster, its nodes and their APIs, and
 //! unregisters nodes.
-//!
-//! Brokers are asked through krafka where it has the call: only these connections may be secure.
 
 mod endpoints;
 pub(crate) mod health;
@@ -11,15 +9,12 @@ use std::io::Write;
 use std::process::ExitCode;
 
 use anyhow::Result;
+use client::ErrorKind;
 use client::Properties;
 use client::exception::Exception;
-use client::krafka::admin::DescribeClusterOptions;
-use protocol::generated::UnregisterBrokerRequest;
 
 use crate::call::Call;
-use crate::cluster::direct::{self, BROKERS, Bootstrap, CONTROLLERS, DirectNode};
-use crate::cluster::endpoint::Endpoint;
-use crate::cluster::{self, FirstCall};
+use crate::cluster::{self, Bootstrap, FirstCall};
 use crate::json_line::Object;
 use crate::shell::arguments::argparse::{Parsed, Subcommand, Tool};
 use crate::shell::arguments::{OptionSpec, UsageError, Values};
@@ -95,6 +90,8 @@ pub(crate) static TOOL: Tool = Tool {
         },
     ],
 };
+
+const LIST_NODES: FirstCall = FirstCall::new("listNodes");
 
 const SERVER: OptionSpec = OptionSpec { short: Some('b'), ..OptionSpec::BOOTSTRAP_SERVER_OR };
 const CONTROLLER: OptionSpec = OptionSpec { short: Some('C'), ..OptionSpec::BOOTSTRAP_CONTROLLER };
@@ -181,21 +178,8 @@ async fn print_id(
     properties: &Properties,
     out: &mut dyn Output,
 ) -> Result<()> {
-    let first = FirstCall::new("listNodes");
-    let id = match bootstrap {
-        Bootstrap::Brokers(servers) => {
-            let (_kafka, admin) = cluster::admin(servers, properties, first).await?;
-            let options = DescribeClusterOptions::default();
-            admin.describe_cluster(options).await?.cluster_id
-        }
-        Bootstrap::Controllers(_) => {
-            let node = DirectNode::connect(bootstrap, properties, first).await?;
-            let id = node.describe_cluster(CONTROLLERS, false, |answer| {
-                answer.cluster_id.clone().into_owned()
-            });
-            id.await?
-        }
-    };
+    let admin = cluster::admin(bootstrap, properties, LIST_NODES).await?;
+    let id = admin.describe_cluster().await?.cluster_id;
     let row = Object::new().with("clusterId", id.as_str());
     Ok(out.rows([row], || format!("Cluster ID: {id}\n"))?)
 }
@@ -206,25 +190,24 @@ async fn unregister(
     (broker_id, values): (i32, &Values),
     out: &mut dyn Output,
 ) -> Result<()> {
-    let node = DirectNode::decider(bootstrap, properties, "unregisterBroker").await?;
+    let first = FirstCall::new("unregisterBroker");
+    let admin = cluster::admin_with_controller(bootstrap, properties, first).await?;
     // Controllers do not list partitions.
     if let Bootstrap::Brokers(servers) = bootstrap {
-        confirm(sole_replicas::risk(servers, properties, broker_id).await.as_slice(), values)?;
+        confirm(sole_replicas::risk(admin.cluster(), servers, broker_id).await.as_slice(), values)?;
     }
-    let answer = match node.ask(&UnregisterBrokerRequest { broker_id }).await {
-        Err(error) if is_unsupported(&error) => {
-            let message = "The target cluster does not support the broker unregistration API.";
-            writeln!(out, "{message}")?;
+    if let Err(error) = admin.unregister_broker(broker_id).await {
+        if error.kind() == ErrorKind::UnsupportedVersion {
+            writeln!(out, "The target cluster does not support the broker unregistration API.")?;
             return Ok(());
         }
-        answer => answer?,
-    };
-    let answer = answer.decode()?;
-    direct::check(answer.error_code, answer.error_message.as_deref()).inspect_err(|exception| {
-        let message = &exception.message;
-        let what = format!("Unregister broker request for broker ID {broker_id} failed: {message}");
-        cluster::log_error(&what, &exception.with_class());
-    })?;
+        if error.code().is_some() {
+            let what =
+                format!("Unregister broker request for broker ID {broker_id} failed: {error}");
+            cluster::log_error(&what, &Exception::from(&error).with_class());
+        }
+        return Err(error.into());
+    }
     writeln!(out, "Broker {broker_id} is no longer registered.")?;
     Ok(())
 }
@@ -235,8 +218,11 @@ async fn unregister_controller(
     controller_id: i32,
     out: &mut dyn Output,
 ) -> Result<()> {
-    let outcome = direct::unregister_controller(controller_id, bootstrap, properties).await;
-    if outcome.as_ref().is_err_and(is_unsupported) {
+    let first = FirstCall::new("unregisterController");
+    let admin = cluster::admin_with_controller(bootstrap, properties, first).await?;
+    let outcome = admin.unregister_controller(controller_id).await;
+    if outcome.as_ref().is_err_and(|it| Exception::from(it).class == "UnsupportedVersionException")
+    {
         writeln!(out, "The target cluster does not support the controller unregistration API.")?;
     }
     outcome?;
@@ -248,15 +234,7 @@ async fn list_apis(
     properties: &Properties,
     out: &mut dyn Output,
 ) -> Result<()> {
-    for node in &nodes(bootstrap, properties, false).await? {
-        print_apis(node, properties, out).await?;
-    }
-    Ok(())
-}
-
-fn is_unsupported(error: &anyhow::Error) -> bool {
-    let exception = cluster::find_exception(error);
-    exception.is_some_and(|exception| exception.class == "UnsupportedVersionException")
+    print_apis(&cluster::admin(bootstrap, properties, LIST_NODES).await?, out).await
 }
 
 async fn list_endpoints(
@@ -271,30 +249,11 @@ async fn list_endpoints(
             "The option --include-fenced-brokers is only supported with --bootstrap-server option";
         return Err(Exception::illegal_argument(message).into());
     }
-    let endpoints = nodes(bootstrap, properties, is_fenced_too).await?;
-    Ok(out.table(&endpoints::table(&endpoints, is_controllers))?)
-}
-
-/// The nodes of the kind that is asked.
-async fn nodes(
-    bootstrap: Bootstrap<'_>,
-    properties: &Properties,
-    is_fenced_too: bool,
-) -> Result<Vec<Endpoint>> {
-    let first = FirstCall::new("listNodes");
-    let endpoint_type = match bootstrap {
-        Bootstrap::Brokers(servers) if !is_fenced_too => {
-            let (_kafka, admin) = cluster::admin(servers, properties, first).await?;
-            let options = DescribeClusterOptions::default();
-            let brokers = admin.describe_cluster(options).await?.brokers.into_iter();
-            return Ok(endpoints::sort(brokers.map(Endpoint::from)));
-        }
-        Bootstrap::Brokers(_) => BROKERS,
-        Bootstrap::Controllers(_) => CONTROLLERS,
+    let admin = cluster::admin(bootstrap, properties, LIST_NODES).await?;
+    let described = if is_fenced_too {
+        admin.describe_cluster_with_fenced_brokers().await?
+    } else {
+        admin.describe_cluster().await?
     };
-    let node = DirectNode::connect(bootstrap, properties, first).await?;
-    let endpoints = node.describe_cluster(endpoint_type, is_fenced_too, |answer| {
-        endpoints::sort(answer.brokers.iter().map(Endpoint::from))
-    });
-    endpoints.await
+    Ok(out.table(&endpoints::table(&described.nodes, is_controllers))?)
 }

@@ -1,25 +1,25 @@
 //! The warning before a broker is unregistered that has the only in-sync replica of a partition.
 
 use anyhow::{Context, Result};
-use client::Properties;
+use client::Cluster;
 use client::probe::Probe;
 
-use crate::cluster::{self, SILENCE};
+use crate::cluster::SILENCE;
 use crate::inspection::Topology;
 use crate::listed_offsets::some_names;
 use crate::measures::count_of;
 
 /// The risk of unregistering a broker; none if there is none, or if it cannot be determined.
-pub(super) async fn risk(servers: &str, properties: &Properties, id: i32) -> Option<String> {
-    let risk = risk_in(&topology(servers, properties).await.ok()?, id)?;
+pub(super) async fn risk(cluster: &Cluster, servers: &str, id: i32) -> Option<String> {
+    let risk = risk_in(&topology(cluster).await.ok()?, id)?;
     Some(format!(
         "{risk} To move them first, while it runs: klamm reassign-partitions --bootstrap-server \
          {servers} --drain-broker {id} --wait"
     ))
 }
 
-async fn topology(servers: &str, properties: &Properties) -> Result<Topology> {
-    let probe = Probe::new(&cluster::connect(servers, properties).await?, SILENCE);
+async fn topology(cluster: &Cluster) -> Result<Topology> {
+    let probe = Probe::new(cluster, SILENCE);
     let address = probe.responding_broker().await.context("no broker responds")?;
     Topology::collect(&probe, &address).await
 }

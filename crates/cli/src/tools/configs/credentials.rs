@@ -1,28 +1,23 @@
 //! SCRAM credentials of users (KIP-554). Passwords are salted here, so that brokers never see them.
 
-use std::collections::BTreeMap;
 use std::num::NonZeroU32;
 
 use anyhow::Result;
+use client::admin::{ScramCredentialChange, ScramMechanism};
 use client::exception::Exception;
-use client::krafka::admin::{
-    AlterUserScramCredentialsOptions, DescribeUserScramCredentialsOptions, ScramCredentialDeletion,
-};
-use client::krafka::auth::ScramMechanism;
-use client::scram;
 
 use super::changes::Changes;
 use super::entities::EntityType;
-use crate::administration::{Administration, naming};
+use crate::administration::Administration;
+use crate::cluster::first_failure;
 use crate::json_line::Object;
 use crate::shell::output::Output;
 
-const MECHANISMS: [ScramMechanism; 2] = [ScramMechanism::Sha256, ScramMechanism::Sha512];
 const ITERATION_COUNT_MIN: u32 = 4096;
 
 /// Whether a configuration of this name is a credential.
 pub(super) fn is_mechanism(name: &str) -> bool {
-    mechanism(name).is_some()
+    ScramMechanism::from_name(name).is_some()
 }
 
 /// Describes the credentials of these users, or of all if none is named.
@@ -30,21 +25,17 @@ pub(super) fn is_mechanism(name: &str) -> bool {
 /// # Errors
 /// When the cluster refuses altogether; what is refused for one user is printed.
 pub(super) async fn describe(
-    cluster: &Administration<'_>,
+    cluster: &Administration,
     users: &[String],
     out: &mut dyn Output,
 ) -> Result<()> {
-    let users = Some(users.to_vec()).filter(|users| !users.is_empty());
-    let options = DescribeUserScramCredentialsOptions::default();
-    let described = cluster.brokers()?.describe_user_scram_credentials(users, options).await;
-    let described = described.map_err(|error| naming("DESCRIBE_USER_SCRAM_CREDENTIALS", error))?;
-    for (user, result) in BTreeMap::from_iter(described) {
+    for (user, result) in cluster.admin.describe_user_scram_credentials(users).await? {
         let entity = EntityType::User.object(&user).finish();
         let object = || Object::new().with_json("entity", &entity);
         match result {
             Ok(infos) => {
                 let infos = infos.iter();
-                let infos = infos.map(|info| (info.mechanism.mechanism_name(), info.iterations));
+                let infos = infos.map(|info| (info.mechanism.name(), info.iterations));
                 let rows = infos.clone().map(|(mechanism, iterations)| {
                     let object = object().with("name", mechanism);
                     object.with("iterations", iterations)
@@ -56,7 +47,7 @@ pub(super) async fn describe(
                 })?;
             }
             Err(error) => {
-                let exception = Exception::of(&error);
+                let exception = Exception::from(&error);
                 // A user without credentials has nothing to show.
                 if exception.class == "ResourceNotFoundException" {
                     continue;
@@ -78,35 +69,22 @@ pub(super) async fn describe(
 ///
 /// # Errors
 /// When one is not well-formed, or the cluster refuses.
-pub(super) async fn alter(
-    cluster: &Administration<'_>,
-    user: &str,
-    changes: Changes,
-) -> Result<()> {
-    let deleted = changes.delete.iter().filter_map(|name| mechanism(name));
-    let deletions =
-        deleted.map(|mechanism| ScramCredentialDeletion { name: user.to_owned(), mechanism });
-    let mut upsertions = Vec::new();
+pub(super) async fn alter(cluster: &Administration, user: &str, changes: Changes) -> Result<()> {
+    let deleted = changes.delete.iter().filter_map(|name| ScramMechanism::from_name(name));
+    let mut credentials: Vec<_> =
+        deleted.map(|mechanism| ScramCredentialChange::delete(user, mechanism)).collect();
     for (name, value) in &changes.set {
-        let Some(mechanism) = mechanism(name) else {
-            continue;
-        };
-        let (iteration_count, password) = iterations_and_password(mechanism, value)?;
-        let credential = scram::credential(user, mechanism, iteration_count, password)?;
-        upsertions.push(credential);
+        if let Some(mechanism) = ScramMechanism::from_name(name) {
+            let (iteration_count, password) = iterations_and_password(mechanism, value)?;
+            credentials.push(ScramCredentialChange::set(
+                user,
+                mechanism,
+                iteration_count,
+                password,
+            )?);
+        }
     }
-    let options = AlterUserScramCredentialsOptions::default();
-    let altered =
-        cluster.brokers()?.alter_user_scram_credentials(deletions.collect(), upsertions, options);
-    for result in altered.await?.into_values() {
-        result.map_err(|error| naming("ALTER_USER_SCRAM_CREDENTIALS", error))?;
-    }
-    Ok(())
-}
-
-fn mechanism(name: &str) -> Option<ScramMechanism> {
-    let mut mechanisms = MECHANISMS.into_iter();
-    mechanisms.find(|mechanism| mechanism.mechanism_name() == name)
+    first_failure(cluster.admin.alter_user_scram_credentials(&credentials).await)
 }
 
 /// Reads `iterations=8192,password=...` or the password alone. Without iterations, or with -1,
@@ -115,7 +93,7 @@ fn iterations_and_password(
     mechanism: ScramMechanism,
     value: &str,
 ) -> Result<(NonZeroU32, &str), Exception> {
-    let name = mechanism.mechanism_name();
+    let name = mechanism.name();
     let malformed = || {
         // Kafka's tool prints the value here, which may be the password.
         let name = name.replace('-', "_");

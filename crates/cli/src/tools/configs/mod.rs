@@ -21,8 +21,7 @@ use client::exception::Exception;
 
 use crate::administration::Administration;
 use crate::call::Call;
-use crate::cluster::direct::Bootstrap;
-use crate::cluster::{self, ADMIN_CLIENT_ID, FirstCall};
+use crate::cluster::{self, ADMIN_CLIENT_ID, Bootstrap, FirstCall};
 use crate::shell::arguments::KAFKA_VERSION;
 use crate::shell::arguments::jopt::Parsed;
 use crate::shell::output::Output;
@@ -89,7 +88,7 @@ fn execute(parsed: &Parsed, out: &mut dyn Output) -> Result<()> {
 }
 
 async fn describe(
-    cluster: &Administration<'_>,
+    cluster: &Administration,
     entities: &Entities,
     all: bool,
     out: &mut dyn Output,
@@ -111,7 +110,7 @@ async fn describe(
     }
 }
 
-async fn alter(cluster: &Administration<'_>, entities: &Entities, changes: Changes) -> Result<()> {
+async fn alter(cluster: &Administration, entities: &Entities, changes: Changes) -> Result<()> {
     let name = entities.names.first().map_or("", String::as_str);
     match entities.first_type() {
         EntityType::User | EntityType::Client => {

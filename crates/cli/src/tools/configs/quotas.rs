@@ -6,16 +6,14 @@ mod tests;
 use std::collections::{BTreeMap, BTreeSet};
 
 use anyhow::Result;
+use client::admin::{ClientQuotaEntity, QuotaMatch, QuotaOp};
 use client::exception::Exception;
-use client::krafka::admin::{
-    AlterClientQuotasOptions, ClientQuotaAlteration, ClientQuotaEntity, ClientQuotaFilter,
-    DescribeClientQuotasOptions, QuotaMatch,
-};
 
 use super::changes::Changes;
 use super::credentials::is_mechanism;
 use super::entities::{Entities, EntityType};
-use crate::administration::{Administration, naming};
+use crate::administration::Administration;
+use crate::cluster::first_failure;
 use crate::java_text::numbers;
 use crate::json_line::Object;
 use crate::shell::output::Output;
@@ -41,7 +39,7 @@ type Quotas = BTreeMap<ClientQuotaEntity, BTreeMap<String, f64>>;
 /// # Errors
 /// When there are more names than types, or the cluster refuses.
 pub(super) async fn describe(
-    cluster: &Administration<'_>,
+    cluster: &Administration,
     entities: &Entities,
     out: &mut dyn Output,
 ) -> Result<()> {
@@ -56,7 +54,7 @@ pub(super) async fn describe(
 /// # Errors
 /// When it is not, or a value is no number, or the cluster refuses.
 pub(super) async fn alter(
-    cluster: &Administration<'_>,
+    cluster: &Administration,
     entities: &Entities,
     changes: Changes,
 ) -> Result<()> {
@@ -73,13 +71,8 @@ pub(super) async fn alter(
         Ok((part_of(*entity_type)?, name))
     });
     let entity: ClientQuotaEntity = parts.collect::<Result<Vec<_>>>()?.into_iter().collect();
-    let alteration = ClientQuotaAlteration::new(entity, operations(changes)?);
-    let options = AlterClientQuotasOptions::default();
-    let altered = cluster.brokers()?.alter_client_quotas(vec![alteration], options);
-    for result in altered.await?.into_values() {
-        result.map_err(|error| naming("ALTER_CLIENT_QUOTAS", error))?;
-    }
-    Ok(())
+    let changes = BTreeMap::from([(entity, operations(changes)?)]);
+    first_failure(cluster.admin.alter_client_quotas(&changes).await)
 }
 
 /// Checks changes for users and clients. Returns whether they are quotas, and not credentials.
@@ -147,11 +140,11 @@ pub(super) fn check_of_addresses(changes: &Changes) -> Result<(), Exception> {
     ))
 }
 
-async fn quotas(cluster: &Administration<'_>, entities: &Entities) -> Result<Quotas> {
+async fn quotas(cluster: &Administration, entities: &Entities) -> Result<Quotas> {
     if entities.names.len() > entities.types.len() {
         return Ok(refusal("More entity names specified than entity types")?);
     }
-    let mut filter = ClientQuotaFilter::all().strict(true);
+    let mut filter = Vec::new();
     let mut names = entities.names.iter();
     for entity_type in &entities.types {
         let matching = match names.next() {
@@ -159,16 +152,12 @@ async fn quotas(cluster: &Administration<'_>, entities: &Entities) -> Result<Quo
             Some(name) if name.is_empty() => QuotaMatch::Default,
             Some(name) => QuotaMatch::Exact(name.clone()),
         };
-        filter = filter.component(part_of(*entity_type)?, matching);
+        filter.push((part_of(*entity_type)?, matching));
     }
-    let options = DescribeClientQuotasOptions::default();
-    let described = cluster.brokers()?.describe_client_quotas(filter, options).await;
-    let described = described.map_err(|error| naming("DESCRIBE_CLIENT_QUOTAS", error))?;
-    let described = described.into_iter();
-    Ok(described.map(|(entity, quotas)| (entity, quotas.into_iter().collect())).collect())
+    Ok(cluster.admin.describe_client_quotas(&filter, true).await?)
 }
 
-fn operations(changes: Changes) -> Result<Vec<(String, Option<f64>)>, Exception> {
+fn operations(changes: Changes) -> Result<Vec<QuotaOp>, Exception> {
     let mut operations = Vec::new();
     for (name, value) in changes.set {
         let Ok(number) = value.trim().parse::<f64>() else {

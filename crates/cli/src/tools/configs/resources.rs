@@ -4,10 +4,8 @@
 use std::collections::BTreeSet;
 
 use anyhow::{Context, Result, bail};
+use client::admin::{ConfigOp, ConfigResource, ConfigResourceType, ConfigSource};
 use client::exception::Exception;
-use client::krafka::admin::{
-    ConfigOp, ConfigResource, ConfigResourceType, ListConsumerGroupsOptions, ListTopicsOptions,
-};
 use metadata::controller::check_topic_name;
 
 use super::changes::Changes;
@@ -22,7 +20,7 @@ use crate::shell::output::Output;
 /// # Errors
 /// When the cluster refuses.
 pub(super) async fn describe(
-    cluster: &Administration<'_>,
+    cluster: &Administration,
     entity_type: EntityType,
     name: Option<&str>,
     all: bool,
@@ -64,7 +62,7 @@ pub(super) async fn describe(
 /// # Errors
 /// When the cluster refuses.
 pub(super) async fn alter(
-    cluster: &Administration<'_>,
+    cluster: &Administration,
     entity_type: EntityType,
     name: &str,
     changes: Changes,
@@ -82,7 +80,7 @@ pub(super) async fn alter(
 /// # Errors
 /// When it has not, or refuses.
 pub(super) async fn alter_loggers(
-    cluster: &Administration<'_>,
+    cluster: &Administration,
     broker: &str,
     changes: Changes,
 ) -> Result<()> {
@@ -99,7 +97,7 @@ pub(super) async fn alter_loggers(
     alter(cluster, EntityType::BrokerLogger, broker, changes).await
 }
 
-async fn exists(cluster: &Administration<'_>, entity_type: EntityType, name: &str) -> Result<bool> {
+async fn exists(cluster: &Administration, entity_type: EntityType, name: &str) -> Result<bool> {
     Ok(match entity_type {
         EntityType::Topic => {
             check_topic_name(name)
@@ -122,10 +120,7 @@ async fn exists(cluster: &Administration<'_>, entity_type: EntityType, name: &st
     })
 }
 
-async fn names_of_type(
-    cluster: &Administration<'_>,
-    entity_type: EntityType,
-) -> Result<Vec<String>> {
+async fn names_of_type(cluster: &Administration, entity_type: EntityType) -> Result<Vec<String>> {
     Ok(match entity_type {
         EntityType::Topic => topics(cluster).await?,
         EntityType::Broker | EntityType::BrokerLogger => {
@@ -141,23 +136,17 @@ async fn names_of_type(
     })
 }
 
-async fn topics(cluster: &Administration<'_>) -> Result<Vec<String>> {
-    let options = ListTopicsOptions::default().include_internal(true);
-    Ok(cluster.brokers()?.list_topics(options).await?)
+async fn topics(cluster: &Administration) -> Result<Vec<String>> {
+    Ok(cluster.admin.list_topics().await?.iter().map(|topic| topic.name.to_string()).collect())
 }
 
-async fn groups(cluster: &Administration<'_>) -> Result<BTreeSet<String>> {
-    let options = ListConsumerGroupsOptions::default();
-    let listed = cluster.brokers()?.list_consumer_groups(options);
-    let mut names = BTreeSet::new();
-    for of_broker in listed.await?.into_values() {
-        names.extend(of_broker?.into_iter().map(|group| group.group_id));
-    }
-    Ok(names)
+async fn groups(cluster: &Administration) -> Result<BTreeSet<String>> {
+    let groups = cluster.admin.list_groups(&[], &[]).await?;
+    Ok(groups.into_iter().map(|group| group.group_id).collect())
 }
 
 /// Groups with a configuration; none if brokers do not support the request or refuse it (KIP-1142).
-async fn configured_groups(cluster: &Administration<'_>) -> Result<Option<BTreeSet<String>>> {
+async fn configured_groups(cluster: &Administration) -> Result<Option<BTreeSet<String>>> {
     match cluster.configured_names(ConfigResourceType::Group).await {
         Ok(names) => Ok(Some(names.into_iter().collect())),
         Err(error) => match cluster::find_exception(&error).map_or("", |exception| exception.class)
@@ -184,13 +173,13 @@ fn resource(entity_type: EntityType, name: &str) -> Result<ConfigResource> {
 }
 
 /// The source of values that are set for the entity itself; none if all are (KIP-226).
-fn own_source(entity_type: EntityType, name: &str) -> Option<i8> {
+fn own_source(entity_type: EntityType, name: &str) -> Option<ConfigSource> {
     Some(match entity_type {
-        EntityType::Topic => 1,
-        EntityType::Broker if name.is_empty() => 3,
-        EntityType::Broker => 2,
-        EntityType::ClientMetrics => 7,
-        EntityType::Group => 8,
+        EntityType::Topic => ConfigSource::DynamicTopic,
+        EntityType::Broker if name.is_empty() => ConfigSource::DynamicDefaultBroker,
+        EntityType::Broker => ConfigSource::DynamicBroker,
+        EntityType::ClientMetrics => ConfigSource::DynamicClientMetrics,
+        EntityType::Group => ConfigSource::DynamicGroup,
         EntityType::BrokerLogger | EntityType::Client | EntityType::User | EntityType::Ip => {
             return None;
         }

@@ -3,9 +3,9 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use anyhow::Result;
+use client::Error;
 use client::exception::Exception;
-use client::krafka::KrafkaError;
-use client::krafka::error::ErrorCode;
+use protocol::ErrorCode;
 
 use crate::cluster;
 use crate::json_line::Object;
@@ -24,7 +24,7 @@ pub(super) async fn groups(
 ) -> Result<()> {
     let named = (!values.has("all-groups")).then(|| values.all("group"));
     let ids = groups.ids(named).await?;
-    let results = groups.delete(&ids).await?;
+    let results = groups.delete(&ids).await;
     let rows = results.iter().map(|(group, result)| {
         let object = Object::new().with("group", group.as_str());
         object.with_outcome(exception(result).as_ref())
@@ -53,11 +53,11 @@ pub(super) async fn offsets(
             }
             Ok(topics) => {
                 let all = topics.into_values().flat_map(|topic| topic.partitions);
-                partitions.extend(all.map(|partition| (name.clone(), partition.partition)));
+                partitions.extend(all.map(|partition| (name.clone(), partition.index)));
             }
         }
     }
-    let deleted = groups.delete_offsets(group, &partitions).await?;
+    let deleted = groups.delete_offsets(group, &partitions).await;
     let first_error = deleted.values().find_map(|result| result.as_ref().err());
     out.heading(&verdict(group, first_error))?;
     results.extend(deleted);
@@ -69,11 +69,11 @@ pub(super) async fn offsets(
     Ok(out.table(&table_of_offsets(group, &rows))?)
 }
 
-fn exception(result: &Result<(), KrafkaError>) -> Option<Exception> {
-    result.as_ref().err().map(Exception::of)
+fn exception(result: &Result<(), Error>) -> Option<Exception> {
+    result.as_ref().err().map(Exception::from)
 }
 
-fn outcome_of_groups(results: &BTreeMap<String, Result<(), KrafkaError>>) -> String {
+fn outcome_of_groups(results: &BTreeMap<String, Result<(), Error>>) -> String {
     let deleted = results.iter().filter(|(_, result)| result.is_ok());
     let deleted: Vec<String> = deleted.map(|(id, _)| format!("'{id}'")).collect();
     let deleted = deleted.join(", ");
@@ -94,33 +94,30 @@ fn outcome_of_groups(results: &BTreeMap<String, Result<(), KrafkaError>>) -> Str
     outcome
 }
 
-fn verdict(group: &str, error: Option<&KrafkaError>) -> String {
+fn verdict(group: &str, error: Option<&Error>) -> String {
     let Some(error) = error else {
         return format!("Request succeeded for deleting offsets from group {group}.");
     };
-    let code = match error {
-        KrafkaError::Broker { code, .. } => *code,
-        _ => ErrorCode::UnknownServerError,
-    };
+    let code = error.code().unwrap_or(ErrorCode::UNKNOWN_SERVER_ERROR);
     match code {
-        ErrorCode::InvalidGroupId
-        | ErrorCode::GroupIdNotFound
-        | ErrorCode::GroupAuthorizationFailed
-        | ErrorCode::NonEmptyGroup => format!("\nError: {}", Exception::of(error).message),
-        ErrorCode::GroupSubscribedToTopic
-        | ErrorCode::TopicAuthorizationFailed
-        | ErrorCode::UnknownTopicOrPartition => {
+        ErrorCode::INVALID_GROUP_ID
+        | ErrorCode::GROUP_ID_NOT_FOUND
+        | ErrorCode::GROUP_AUTHORIZATION_FAILED
+        | ErrorCode::NON_EMPTY_GROUP => format!("\nError: {}", Exception::from(error).message),
+        ErrorCode::GROUP_SUBSCRIBED_TO_TOPIC
+        | ErrorCode::TOPIC_AUTHORIZATION_FAILED
+        | ErrorCode::UNKNOWN_TOPIC_OR_PARTITION => {
             let message = "Encountered some partition-level error, see the follow-up details.";
             format!("\nError: {message}")
         }
         code => {
-            let name = protocol::ErrorCode(code.to_i16()).name();
+            let name = code.name();
             format!("\nError: Encountered some unknown error: {name}")
         }
     }
 }
 
-fn table_of_offsets(group: &str, results: &[(&Partition, &Result<(), KrafkaError>)]) -> Table {
+fn table_of_offsets(group: &str, results: &[(&Partition, &Result<(), Error>)]) -> Table {
     let rows = results.iter().map(|((topic, id), result)| {
         let exception = exception(result);
         let status = match &exception {
@@ -156,8 +153,8 @@ fn table_of_offsets(group: &str, results: &[(&Partition, &Result<(), KrafkaError
 mod tests {
     use super::*;
 
-    fn refused(code: ErrorCode) -> Result<(), KrafkaError> {
-        Err(KrafkaError::broker(code, format!("{code:?}")))
+    fn refused(code: ErrorCode) -> Result<(), Error> {
+        Err(Error::broker(code, None))
     }
 
     #[test]
@@ -165,7 +162,7 @@ mod tests {
         let mut results = BTreeMap::from([("a".to_owned(), Ok(())), ("b".to_owned(), Ok(()))]);
         let expected = "Deletion of requested consumer groups ('a', 'b') was successful.\n";
         assert_eq!(outcome_of_groups(&results), expected);
-        results.insert("b".to_owned(), refused(ErrorCode::NonEmptyGroup));
+        results.insert("b".to_owned(), refused(ErrorCode::NON_EMPTY_GROUP));
         let expected = "
 Error: Deletion of some consumer groups failed:
 * Group 'b' could not be deleted due to: org.apache.kafka.common.errors.GroupNotEmptyException: \
@@ -180,7 +177,7 @@ These consumer groups were deleted successfully: 'a'
     fn offsets_that_are_deleted_and_those_that_are_not_are_told() {
         let results = BTreeMap::from([
             (("t1".to_owned(), 0), Ok(())),
-            (("t2".to_owned(), -1), refused(ErrorCode::UnknownTopicOrPartition)),
+            (("t2".to_owned(), -1), refused(ErrorCode::UNKNOWN_TOPIC_OR_PARTITION)),
         ]);
         let expected = "
 TOPIC           PARTITION  STATUS         
@@ -192,8 +189,8 @@ t2              -          Error: org.apache.kafka.common.errors.UnknownTopicOrP
         assert_eq!(table_of_offsets("g", &rows).text(), expected);
         let verdict = |code| verdict("g", refused(code).as_ref().err());
         let not_found = "\nError: The group id does not exist.";
-        assert_eq!(verdict(ErrorCode::GroupIdNotFound), not_found);
+        assert_eq!(verdict(ErrorCode::GROUP_ID_NOT_FOUND), not_found);
         let strange = "\nError: Encountered some unknown error: NOT_COORDINATOR";
-        assert_eq!(verdict(ErrorCode::NotCoordinator), strange);
+        assert_eq!(verdict(ErrorCode::NOT_COORDINATOR), strange);
     }
 }

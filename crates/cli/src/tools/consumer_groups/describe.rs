@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use anyhow::{Result, anyhow};
-use client::krafka::admin::{ConsumerGroupDescription, GroupType};
+use client::admin::{ConsumerGroupDescription, GroupType};
 
 use crate::shell::arguments::Values;
 use crate::shell::output::Output;
@@ -31,10 +31,9 @@ pub(super) async fn run(
             out.table(&members::table(rows, is_verbose))?;
         }
     } else if values.has("state") {
-        let coordinators = groups.coordinators().await?;
-        for (id, group) in &described {
+        for group in described.values() {
             if states::announce(group, 1, out)? {
-                let summary = Summary::of(group, coordinators.get(id));
+                let summary = Summary::of(group);
                 out.table(&summary.table(is_verbose))?;
             }
         }
@@ -55,9 +54,9 @@ async fn describe(
     ids: &[String],
 ) -> Result<BTreeMap<String, ConsumerGroupDescription>> {
     let mut described = BTreeMap::new();
-    for (id, group) in groups.describe(ids).await? {
+    for (id, group) in groups.describe(ids).await {
         let group = group?;
-        let protocol_type = group.protocol_type.as_deref().unwrap_or_default();
+        let protocol_type = group.protocol_type.as_str();
         if group.group_type == GroupType::Classic && !matches!(protocol_type, "" | "consumer") {
             return Err(anyhow!(
                 "java.lang.IllegalArgumentException: GroupId {id} is not a consumer group \

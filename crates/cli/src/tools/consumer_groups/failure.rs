@@ -3,8 +3,8 @@
 
 use std::{fmt, io};
 
+use client::Error;
 use client::exception::Exception;
-use client::krafka::KrafkaError;
 
 use crate::cluster;
 use crate::json_line::Object;
@@ -26,16 +26,16 @@ impl fmt::Display for Failure {
 impl std::error::Error for Failure {}
 
 /// A failure that is printed with the exceptions around it.
-pub(super) fn execution_failure(error: KrafkaError) -> Failure {
-    let exception = Exception::of(&error);
+pub(super) fn execution_failure(error: Error) -> Failure {
+    let exception = Exception::from(&error);
     let text = exception.with_class();
     let text = format!("java.util.concurrent.ExecutionException: {text}");
     Failure { exception, text }
 }
 
 /// A failure of which only the message is printed.
-pub(super) fn plain_failure(error: KrafkaError) -> Failure {
-    let exception = Exception::of(&error);
+pub(super) fn plain_failure(error: Error) -> Failure {
+    let exception = Exception::from(&error);
     let text = exception.message.clone();
     Failure { exception, text }
 }
@@ -66,14 +66,14 @@ pub(super) fn tell_of_group(group: &str, error: &str, out: &mut dyn Output) -> i
 
 #[cfg(test)]
 mod tests {
-    use client::krafka::error::ErrorCode;
+    use protocol::ErrorCode;
 
     use super::*;
     use crate::shell::output::JsonLines;
 
     #[test]
     fn a_failure_is_told_with_its_wrapping_and_is_without_it_in_json() {
-        let error = || KrafkaError::broker(ErrorCode::NonEmptyGroup, "No.");
+        let error = || Error::broker(ErrorCode::NON_EMPTY_GROUP, Some("No."));
         let told = |error: Failure, out: &mut dyn Output| tell(&error.into(), out).unwrap();
         let mut text = Vec::new();
         told(execution_failure(error()), &mut text);

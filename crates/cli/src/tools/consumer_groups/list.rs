@@ -1,8 +1,8 @@
 //! `--list`: the groups, with their types and states if these are asked for.
 
 use anyhow::Result;
+use client::admin::{GroupListing, GroupType};
 use client::exception::Exception;
-use client::krafka::admin::{ConsumerGroupListing, GroupType};
 
 use crate::shell::arguments::Values;
 use crate::shell::output::{Cell, Column, Layout, Output, Table, Width};
@@ -23,15 +23,16 @@ pub(super) async fn run(
     }
     let wanted_types = wanted_types(types.unwrap_or_default())?;
     let wanted_states = wanted_states(states.unwrap_or_default())?;
-    let listed = groups.list(wanted_types, wanted_states).await?;
+    let wanted_states: Vec<&str> = wanted_states.iter().map(String::as_str).collect();
+    let listed = groups.list(&wanted_types, &wanted_states).await?;
     Ok(out.table(&table(&listed, types.is_some(), states.is_some()))?)
 }
 
-fn wanted_types(text: &str) -> Result<Vec<String>, Exception> {
-    let types = text.split(',').map(|name| name.trim().to_lowercase());
-    let types: Vec<String> = types.filter(|_| !text.is_empty()).collect();
-    let is_known = |name: &String| matches!(&**name, "classic" | "consumer");
-    if types.iter().all(is_known) {
+fn wanted_types(text: &str) -> Result<Vec<GroupType>, Exception> {
+    let is_valid = |it: &GroupType| matches!(it, GroupType::Classic | GroupType::Consumer);
+    let names = text.split(',').filter(|_| !text.is_empty());
+    if let Some(types) = names.map(|name| GroupType::parse(name.trim()).filter(is_valid)).collect()
+    {
         return Ok(types);
     }
     let valid = "Valid types are: Classic, Consumer";
@@ -55,24 +56,15 @@ fn wanted_states(text: &str) -> Result<Vec<String>, Exception> {
 }
 
 /// None if the broker does not send the state, or an unknown one.
-fn state(group: &ConsumerGroupListing) -> Option<State> {
+fn state(group: &GroupListing) -> Option<State> {
     group.state.as_deref().and_then(State::parse)
 }
 
-/// None if the broker does not send the type, or one without consumers.
-const fn group_type(group: &ConsumerGroupListing) -> Option<&'static str> {
-    match &group.group_type {
-        Some(GroupType::Classic) => Some("Classic"),
-        Some(GroupType::Consumer) => Some("Consumer"),
-        _ => None,
-    }
-}
-
-fn table(groups: &[ConsumerGroupListing], with_types: bool, with_states: bool) -> Table {
+fn table(groups: &[GroupListing], with_types: bool, with_states: bool) -> Table {
     let lengths = groups.iter().map(|group| group.group_id.chars().count());
     let width = lengths.max().unwrap_or(0).max(15) + 10;
     let rows = groups.iter().map(|group| {
-        let group_type = group_type(group);
+        let group_type = group.group_type.map(GroupType::name);
         let state = state(group).map(|state| state.to_string());
         vec![
             Cell::of(group.group_id.as_str()),
@@ -99,8 +91,11 @@ mod tests {
 
     #[test]
     fn types_and_states_are_lists_of_names_in_any_case() {
-        assert_eq!(wanted_types("Classic, CONSUMER").unwrap(), ["classic", "consumer"]);
-        assert_eq!(wanted_types("").unwrap(), [""; 0]);
+        assert_eq!(
+            wanted_types("Classic, CONSUMER").unwrap(),
+            [GroupType::Classic, GroupType::Consumer]
+        );
+        assert_eq!(wanted_types("").unwrap(), []);
         let refusal = wanted_types("share").unwrap_err().message;
         let expected = "Invalid types list 'share'. Valid types are: Classic, Consumer";
         assert_eq!(refusal, expected);

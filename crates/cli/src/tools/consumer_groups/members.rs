@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use client::krafka::admin::{ConsumerGroupDescription, ConsumerGroupMember};
+use client::admin::{ConsumerGroupDescription, MemberDescription};
 use serde_json::Value;
 
 use super::cluster_groups::Partition;
@@ -28,9 +28,9 @@ pub(super) struct Member {
 }
 
 impl Member {
-    pub(super) fn of(group: &ConsumerGroupDescription, member: &ConsumerGroupMember) -> Self {
-        let assigned = member.assignment.as_deref().map(partitions);
-        let target = member.target_assignment.as_deref().map(partitions);
+    pub(super) fn of(group: &ConsumerGroupDescription, member: &MemberDescription) -> Self {
+        let assigned = member.assignment.as_ref().map(partitions);
+        let target = member.target_assignment.as_ref().map(partitions);
         Self {
             group: group.group_id.clone(),
             id: member.member_id.clone(),
@@ -39,11 +39,7 @@ impl Member {
             client_id: member.client_id.clone(),
             epochs: [member.member_epoch, group.assignment_epoch],
             assignments: [assigned, target],
-            is_upgraded: match member.member_type {
-                Some(0) => Some(false),
-                Some(1) => Some(true),
-                _ => None,
-            },
+            is_upgraded: member.is_upgraded,
         }
     }
 }

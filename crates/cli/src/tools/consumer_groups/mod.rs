@@ -28,7 +28,7 @@ use anyhow::{Result, anyhow};
 use client::exception::Exception;
 
 use crate::call::Call;
-use crate::cluster::{self, ADMIN_CLIENT_ID, FirstCall};
+use crate::cluster::{self, ADMIN_CLIENT_ID, Bootstrap, FirstCall};
 use crate::shell::arguments::jopt::Parsed;
 use crate::shell::arguments::{KAFKA_VERSION, Values};
 use crate::shell::output::Output;
@@ -88,8 +88,8 @@ fn act(parsed: &Parsed, out: &mut dyn Output) -> Result<()> {
         let values = &parsed.values;
         let timeout = options::timeout(parsed)?;
         let first = FirstCall { name: first_call(values), timeout: Some(timeout) };
-        let (kafka, admin) = cluster::admin(servers, &properties, first).await?;
-        let groups = ClusterGroups::new(kafka, admin, timeout);
+        let admin = cluster::admin(Bootstrap::Brokers(servers), &properties, first).await?;
+        let groups = ClusterGroups::new(admin.with_timeout(timeout));
         if values.has("list") {
             list::run(&groups, values, out).await
         } else if values.has("describe") {

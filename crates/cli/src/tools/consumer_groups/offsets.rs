@@ -4,10 +4,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use anyhow::Result;
-use client::krafka::admin::{
-    ConsumerGroupDescription, ConsumerGroupMember, GroupOffset, OffsetSpec,
-    TopicPartitionAssignment,
-};
+use client::TopicPartition;
+use client::admin::{ConsumerGroupDescription, MemberDescription, OffsetSpec};
 
 use super::cluster_groups::{ClusterGroups, Partition};
 use super::failure::execution_failure;
@@ -40,10 +38,10 @@ pub(super) async fn rows(
     let all: BTreeSet<Partition> = committed.keys().chain(&read).cloned().collect();
     let ends = end_offsets(groups, &all).await?;
     let row = |partition: Partition, reader: Option<[String; 3]>| {
-        let offset: Option<&GroupOffset> = committed.get(&partition);
+        let offset = committed.get(&partition);
         Row {
             leader_epoch: offset.and_then(|offset| offset.leader_epoch),
-            offset: offset.and_then(|offset| offset.offset),
+            offset: offset.map(|offset| offset.offset),
             end_offset: ends.get(&partition).copied().flatten(),
             partition,
             reader,
@@ -102,17 +100,13 @@ impl Row {
     }
 }
 
-fn assigned_partitions(member: &ConsumerGroupMember) -> BTreeSet<Partition> {
-    partitions(member.assignment.as_deref().unwrap_or_default())
+fn assigned_partitions(member: &MemberDescription) -> BTreeSet<Partition> {
+    member.assignment.as_ref().map(partitions).unwrap_or_default()
 }
 
 /// The partitions of an assignment.
-pub(super) fn partitions(topics: &[TopicPartitionAssignment]) -> BTreeSet<Partition> {
-    let partitions = topics.iter().flat_map(|topic| {
-        let ids = topic.partitions.iter();
-        ids.map(|id| (topic.topic_name.clone(), *id))
-    });
-    partitions.collect()
+pub(super) fn partitions(assignment: &BTreeSet<TopicPartition>) -> BTreeSet<Partition> {
+    assignment.iter().map(|it| (it.topic.clone(), it.partition)).collect()
 }
 
 /// The end offsets of the partitions that have a leader.
@@ -126,7 +120,7 @@ async fn end_offsets(
         .iter()
         .flat_map(|(name, topic)| topic.partitions.iter().map(move |it| (name, it)))
         .filter(|(_, partition)| partition.leader.is_none())
-        .map(|(name, partition)| (name.clone(), partition.partition))
+        .map(|(name, partition)| (name.clone(), partition.index))
         .collect();
     let with_leader = partitions.difference(&without_leader);
     groups.offsets(with_leader, OffsetSpec::Latest).await

@@ -5,10 +5,9 @@ use std::io::Write;
 use std::time::Duration;
 
 use anyhow::{Context, Result, anyhow, bail};
+use client::admin::OffsetSpec;
 use client::exception::Exception;
-use client::krafka::KrafkaError;
-use client::krafka::admin::OffsetSpec;
-use client::krafka::error::ErrorCode;
+use protocol::ErrorCode;
 use protocol::time::parse_duration;
 
 use crate::cluster;
@@ -34,10 +33,10 @@ pub(super) async fn run(
     let named = (!values.has("all-groups")).then(|| values.all("group"));
     let ids = groups.ids(named).await?;
     let mut plan = Plan::new();
-    for (id, described) in groups.describe(&ids).await? {
+    for (id, described) in groups.describe(&ids).await {
         let state = match described {
             Ok(group) => group.state,
-            Err(KrafkaError::Broker { code: ErrorCode::GroupIdNotFound, .. }) => "Dead".to_owned(),
+            Err(error) if error.code() == Some(ErrorCode::GROUP_ID_NOT_FOUND) => "Dead".to_owned(),
             Err(error) => return Err(execution_failure(error).into()),
         };
         let offsets = if matches!(&*state, "Empty" | "Dead") {
@@ -97,7 +96,7 @@ async fn partitions(
     let mut partitions = scope.partitions;
     let topics = groups.topics(&scope.topics).await.map_err(plain_failure)?;
     for (name, topic) in topics {
-        let ids = topic.partitions.iter().map(|partition| partition.partition);
+        let ids = topic.partitions.iter().map(|partition| partition.index);
         partitions.extend(ids.map(|id| (name.clone(), id)));
     }
     Ok(partitions)
@@ -109,7 +108,7 @@ async fn check_partitions(groups: &ClusterGroups, partitions: &BTreeSet<Partitio
     let topics = groups.topics(&names).await.map_err(execution_failure)?;
     let mut leaders = BTreeMap::new();
     for (name, topic) in topics {
-        let of_topic = topic.partitions.into_iter().map(|it| (it.partition, it.leader));
+        let of_topic = topic.partitions.into_iter().map(|it| (it.index, it.leader));
         leaders.extend(of_topic.map(|(id, leader)| ((name.clone(), id), leader)));
     }
     let listed = |is_listed: &dyn Fn(&Partition) -> bool| {
@@ -203,7 +202,7 @@ async fn shift(
 ) -> Result<BTreeMap<Partition, i64>> {
     let committed = groups.committed_offsets(group).await?;
     let wanted = partitions.iter().map(|partition| {
-        let offset = committed.get(partition).and_then(|committed| committed.offset);
+        let offset = committed.get(partition).map(|committed| committed.offset);
         let offset = offset.ok_or_else(|| {
             let name = name(partition);
             Exception::illegal_argument(format!(
@@ -255,7 +254,7 @@ async fn current(
     let mut offsets = BTreeMap::new();
     let mut without = BTreeSet::new();
     for partition in partitions {
-        match committed.get(partition).and_then(|committed| committed.offset) {
+        match committed.get(partition).map(|committed| committed.offset) {
             Some(offset) => {
                 offsets.insert(partition.clone(), offset);
             }

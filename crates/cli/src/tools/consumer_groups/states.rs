@@ -4,7 +4,7 @@ use std::fmt;
 use std::io::{self, Write};
 
 use anyhow::{Result, bail};
-use client::krafka::admin::ConsumerGroupDescription;
+use client::admin::ConsumerGroupDescription;
 use serde_json::Value;
 
 use super::failure;

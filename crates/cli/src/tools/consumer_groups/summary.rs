@@ -1,7 +1,6 @@
 //! `--describe --state`: a group in one row.
 
-use client::krafka::admin::{ClusterBroker, ConsumerGroupDescription};
-use serde_json::Value;
+use client::admin::ConsumerGroupDescription;
 
 use super::states::state_cell;
 use crate::json_line::Object;
@@ -11,7 +10,7 @@ use crate::shell::output::{Cell, Column, Layout, Table, Width};
 #[derive(Debug)]
 pub(super) struct Summary {
     group: String,
-    coordinator: Option<Coordinator>,
+    coordinator: Coordinator,
     strategy: Option<String>,
     state: String,
     /// The epochs of the group and of its target assignment.
@@ -24,23 +23,17 @@ pub(super) struct Summary {
 struct Coordinator {
     id: i32,
     host: String,
-    port: i32,
+    port: u16,
 }
 
 impl Summary {
-    pub(super) fn of(
-        group: &ConsumerGroupDescription,
-        coordinator: Option<&ClusterBroker>,
-    ) -> Self {
-        let coordinator = coordinator.map(|broker| Coordinator {
-            id: broker.id,
-            host: broker.host.clone(),
-            port: broker.port,
-        });
+    pub(super) fn of(group: &ConsumerGroupDescription) -> Self {
+        let client::Node { id, address, .. } = &group.coordinator;
+        let coordinator = Coordinator { id: *id, host: address.host.clone(), port: address.port };
         Self {
             group: group.group_id.clone(),
             coordinator,
-            strategy: group.assignor.clone().filter(|name| !name.is_empty()),
+            strategy: Some(group.assignor.clone()).filter(|name| !name.is_empty()),
             state: group.state.clone(),
             epochs: [group.group_epoch, group.assignment_epoch],
             member_count: group.members.len(),
@@ -49,13 +42,9 @@ impl Summary {
 
     /// The group as a table of one row.
     pub(super) fn table(&self, is_verbose: bool) -> Table {
-        let coordinator = self.coordinator.as_ref().map(|broker| {
-            let object = Object::new().with("id", broker.id);
-            let object = object.with("host", broker.host.as_str());
-            let json = object.with("port", broker.port).finish();
-            let text = format!("{}:{}  ({})", broker.host, broker.port, broker.id);
-            Cell::of_json(json, text)
-        });
+        let Coordinator { id, host, port } = &self.coordinator;
+        let json = Object::new().with("id", *id).with("host", host.as_str()).with("port", *port);
+        let coordinator = Cell::of_json(json.finish(), format!("{host}:{port}  ({id})"));
         let [epoch, target_epoch] = self.epochs;
         Table {
             layout: Layout::HEADED,
@@ -71,7 +60,7 @@ impl Summary {
             ],
             rows: vec![vec![
                 Cell::of(self.group.as_str()),
-                coordinator.unwrap_or_else(|| Cell::of(Value::Null)),
+                coordinator,
                 Cell::of(self.strategy.as_deref()),
                 state_cell(Some(&self.state)),
                 Cell::of(epoch),
@@ -89,7 +78,7 @@ mod tests {
     fn summary() -> Summary {
         Summary {
             group: "g-consumer".to_owned(),
-            coordinator: Some(Coordinator { id: 1, host: "127.0.0.1".to_owned(), port: 29092 }),
+            coordinator: Coordinator { id: 1, host: "127.0.0.1".to_owned(), port: 29092 },
             strategy: Some("uniform".to_owned()),
             state: "Stable".to_owned(),
             epochs: [Some(2); 2],
@@ -123,10 +112,9 @@ g-consumer      127.0.0.1:29092  (1)      uniform              Stable           
             + r#""port":29092},"assignmentStrategy":"uniform","state":"Stable","epoch":2,"#
             + r#""targetEpoch":2,"memberCount":1}"#;
         assert_eq!(object(summary()), expected);
-        let unknown = Summary { coordinator: None, strategy: None, epochs: [None; 2], ..summary() };
-        let expected = r#"{"group":"g-consumer","coordinator":null,"assignmentStrategy":null,"#
-            .to_owned()
-            + r#""state":"Stable","epoch":null,"targetEpoch":null,"memberCount":1}"#;
-        assert_eq!(object(unknown), expected);
+        let unknown = Summary { strategy: None, epochs: [None; 2], ..summary() };
+        let end = r#""assignmentStrategy":null,"state":"Stable","epoch":null,"targetEpoch":null,"#;
+        let unknown = object(unknown);
+        assert!(unknown.contains(end), "{unknown}");
     }
 }

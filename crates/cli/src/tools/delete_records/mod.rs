@@ -8,14 +8,12 @@ use std::process::ExitCode;
 
 use anyhow::Result;
 use client::exception::Exception;
-use client::krafka::admin::DeleteRecordsOptions;
-use client::krafka::consumer::TopicPartition;
 use serde_json::Value;
 
 use crate::call::Call;
-use crate::cluster::{self, FirstCall};
+use crate::cluster::{self, Bootstrap, FirstCall};
 use crate::json_file;
-use crate::listed_offsets::{Partition, name};
+use crate::listed_offsets::{Partition, from_client, name, to_client};
 use crate::shell::arguments::jopt::{Parsed, Tool};
 use crate::shell::arguments::{KAFKA_VERSION, OptionSpec};
 use crate::shell::output::{Cell, Column, Layout, Output, Table, Width};
@@ -59,21 +57,14 @@ fn delete(parsed: &Parsed, out: &mut dyn Output) -> Result<()> {
     let properties = cluster::properties(parsed.single("command-config")?, std::iter::empty())?;
     let path = parsed.single("offset-json-file")?.unwrap_or_default();
     let offsets = offsets::parse(&json_file::text(path)?)?;
-    let offsets = offsets
-        .into_iter()
-        .map(|((topic, id), offset)| (TopicPartition::new(topic, id), offset))
-        .collect();
+    let offsets =
+        offsets.into_iter().map(|(partition, offset)| (to_client(&partition), offset)).collect();
     out.heading("Executing records delete operation")?;
     cluster::run(async {
         let first = FirstCall::new("deleteRecords");
-        let (_kafka, admin) = cluster::admin(servers, &properties, first).await?;
-        let options = DeleteRecordsOptions::default();
-        let outcomes = admin.delete_records(offsets, options).await?;
-        let outcomes = outcomes.into_iter().map(|(partition, outcome)| {
-            let partition = (partition.topic, partition.partition);
-            (partition, outcome.map_err(|error| Exception::of(&error)))
-        });
-        let outcomes = outcomes.collect();
+        let admin = cluster::admin(Bootstrap::Brokers(servers), &properties, first).await?;
+        let outcomes = from_client(admin.delete_records(&offsets).await).into_iter();
+        let outcomes = outcomes.map(|(key, it)| (key, it.map_err(Exception::from))).collect();
         out.heading("Records delete operation completed:")?;
         Ok(out.table(&table(&outcomes))?)
     })

@@ -13,7 +13,7 @@ use client::Properties;
 
 use crate::call::Call;
 use crate::cluster;
-use crate::cluster::direct::Bootstrap;
+use crate::cluster::Bootstrap;
 use crate::shell::arguments::argparse::Parsed;
 use crate::shell::arguments::{UsageError, Values};
 use crate::shell::output::Output;

@@ -5,25 +5,14 @@ use std::io::Write;
 
 use anyhow::{Result, anyhow, bail};
 use client::Properties;
+use client::admin::UpgradeType;
 use client::exception::Exception;
-use client::krafka::admin::{FeatureUpdateKey, UpdateFeaturesOptions};
 use metadata::features::{FEATURES, METADATA_VERSION};
-use protocol::generated::UpdateFeaturesRequest;
-use protocol::generated::update_features_request;
 
-use crate::cluster::direct::{Bootstrap, DirectNode, check};
-use crate::cluster::{self, FirstCall};
+use crate::cluster::{self, Bootstrap, FirstCall};
 use crate::json_line::Object;
 use crate::shell::arguments::Values;
 use crate::tools::storage::release;
-
-/// The directions that UpdateFeatures allows (KIP-584).
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-enum UpgradeType {
-    Upgrade = 1,
-    SafeDowngrade = 2,
-    UnsafeDowngrade = 3,
-}
 
 /// New levels of features.
 #[derive(Debug, PartialEq, Eq)]
@@ -111,70 +100,18 @@ impl Update {
         properties: &Properties,
     ) -> Result<Outcomes> {
         let first = FirstCall::new("updateFeatures");
-        let sent = match bootstrap {
-            Bootstrap::Brokers(servers) => self.send_to_brokers(servers, properties, first).await,
-            Bootstrap::Controllers(_) => {
-                let node = DirectNode::connect(bootstrap, properties, first).await?;
-                self.send_to(&node.controller(None).await?).await
+        let admin = match cluster::admin_with_controller(bootstrap, properties, first).await {
+            Ok(admin) => admin,
+            // Kafka's tool reports the exception for each feature.
+            Err(error) => {
+                let exception = cluster::find_exception(&error).ok_or(error)?;
+                let names = self.levels.keys().cloned();
+                return Ok(names.map(|name| (name, Err(exception.clone()))).collect());
             }
         };
-        match sent {
-            Ok(outcomes) => Ok(outcomes),
-            Err(error) => match cluster::find_exception(&error) {
-                // The error is for all features.
-                Some(exception) => {
-                    let names = self.levels.keys().cloned();
-                    let refused = |name| (name, Err(exception.clone()));
-                    Ok(names.map(refused).collect())
-                }
-                None => Err(error),
-            },
-        }
-    }
-
-    async fn send_to_brokers(
-        &self,
-        servers: &str,
-        properties: &Properties,
-        first: FirstCall,
-    ) -> Result<Outcomes> {
-        let (_kafka, admin) = cluster::admin(servers, properties, first).await?;
-        let updates = self.levels.iter().map(|(name, level)| match self.upgrade_type {
-            UpgradeType::Upgrade => FeatureUpdateKey::upgrade(name, *level),
-            UpgradeType::SafeDowngrade => FeatureUpdateKey::safe_downgrade(name, *level),
-            UpgradeType::UnsafeDowngrade => FeatureUpdateKey::unsafe_downgrade(name, *level),
-        });
-        let options = UpdateFeaturesOptions::default().validate_only(self.is_dry_run);
-        let outcomes = admin.update_features(updates.collect(), options).await?;
-        let outcomes = outcomes
-            .into_iter()
-            .map(|(name, outcome)| (name, outcome.map_err(|error| Exception::of(&error))));
-        Ok(outcomes.collect())
-    }
-
-    async fn send_to(&self, node: &DirectNode<'_>) -> Result<Outcomes> {
-        let levels = self.levels.iter();
-        let updates = levels.map(|(name, level)| update_features_request::FeatureUpdateKey {
-            feature: name.into(),
-            max_version_level: *level,
-            upgrade_type: self.upgrade_type as i8,
-            ..update_features_request::FeatureUpdateKey::default()
-        });
-        let request = UpdateFeaturesRequest {
-            feature_updates: updates.collect(),
-            validate_only: self.is_dry_run,
-            ..UpdateFeaturesRequest::default()
-        };
-        let answer = node.ask(&request).await?;
-        let answer = answer.decode()?;
-        check(answer.error_code, answer.error_message.as_deref())?;
-        let names = self.levels.keys();
-        let mut outcomes: Outcomes = names.map(|name| (name.clone(), Ok(()))).collect();
-        for result in &answer.results {
-            let outcome = check(result.error_code, result.error_message.as_deref());
-            outcomes.insert(result.feature.clone().into_owned(), outcome);
-        }
-        Ok(outcomes)
+        let outcomes =
+            admin.update_features(&self.levels, self.upgrade_type, self.is_dry_run).await;
+        Ok(outcomes.into_iter().map(|(name, it)| (name, it.map_err(Exception::from))).collect())
     }
 
     fn is_disabling(&self) -> bool {

@@ -5,16 +5,15 @@ mod filter;
 
 use std::io::{self, Write};
 use std::process::ExitCode;
+use std::sync::Arc;
 
 use anyhow::{Result, anyhow};
-use client::Properties;
-use client::admin::AdminClient;
+use client::admin::OffsetSpec;
 use client::exception::Exception;
-use client::krafka::admin::OffsetSpec;
-use client::krafka::{Kafka, TopicInfo};
+use client::{Admin, Topic};
 
 use crate::call::Call;
-use crate::cluster::{self, FirstCall};
+use crate::cluster::{self, Bootstrap, FirstCall};
 use crate::json_line::Object;
 use crate::listed_offsets::{self, Partition, name};
 use crate::shell::arguments::jopt::{Parsed, Tool, parse};
@@ -104,14 +103,14 @@ fn print(parsed: &Parsed, out: &mut dyn Output) -> Result<()> {
     properties.set("client.id", CLIENT_ID);
     cluster::run(async {
         let first = FirstCall::new("listTopics");
-        let (kafka, admin) = cluster::admin(servers, &properties, first).await?;
-        let known = client::topics::known(&kafka);
+        let admin = cluster::admin(Bootstrap::Brokers(servers), &properties, first).await?;
+        let known = admin.list_topics().await?;
         let partitions = partitions(&known, &filter, exclude_internal);
         if partitions.is_empty() {
             let message = "Could not match any topic-partitions with the specified filters";
             return Err(anyhow!(message));
         }
-        print_offsets(&kafka, &admin, (partitions, spec), &properties, out).await
+        print_offsets(&admin, partitions, spec, out).await
     })
 }
 
@@ -148,25 +147,23 @@ fn offset_spec(text: &str) -> Result<OffsetSpec> {
 }
 
 /// The selected partitions.
-fn partitions(known: &[TopicInfo], filter: &Filter, exclude_internal: bool) -> Vec<Partition> {
+fn partitions(known: &[Arc<Topic>], filter: &Filter, exclude_internal: bool) -> Vec<Partition> {
     let topics = known.iter().filter(|topic| !(exclude_internal && topic.is_internal));
-    let all = topics.flat_map(|topic| topic.partitions.keys().map(|id| (&topic.name, *id)));
+    let all = topics.flat_map(|topic| topic.partitions.iter().map(|it| (&*topic.name, it.index)));
     let meant = all.filter(|(topic, id)| filter.allows(topic, *id));
-    let mut partitions: Vec<Partition> = meant.map(|(topic, id)| (topic.clone(), id)).collect();
+    let mut partitions: Vec<Partition> = meant.map(|(topic, id)| (topic.to_owned(), id)).collect();
     // Sorted as text, as in Kafka's tool, so that partition 10 comes before 2.
     partitions.sort_by_cached_key(name);
     partitions
 }
 
 async fn print_offsets(
-    kafka: &Kafka,
-    admin: &AdminClient,
-    (partitions, spec): (Vec<Partition>, OffsetSpec),
-    properties: &Properties,
+    admin: &Admin,
+    partitions: Vec<Partition>,
+    spec: OffsetSpec,
     out: &mut dyn Output,
 ) -> Result<()> {
-    let timeout = cluster::api_timeout(properties)?;
-    let mut offsets = listed_offsets::list(kafka, admin, &partitions, spec, timeout).await?;
+    let mut offsets = listed_offsets::list(admin, &partitions, spec).await;
     let mut rows = Vec::new();
     for partition in partitions {
         match offsets.remove(&partition) {
@@ -176,7 +173,7 @@ async fn print_offsets(
                     io::stderr(),
                     "Skip getting offsets for topic-partition {} due to error: {}",
                     name(&partition),
-                    Exception::of(&error).with_class()
+                    Exception::from(&error).with_class()
                 );
             }
             // The partition has no such offset.

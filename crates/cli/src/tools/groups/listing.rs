@@ -1,25 +1,16 @@
 //! Groups, the filter for them, and their table.
 
-use client::krafka::admin::{self, ConsumerGroupListing};
+use client::admin::{GroupListing, GroupType};
 
 use crate::shell::output::{Cell, Column, Layout, Table, Width};
 
 /// A group in the list.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(super) struct Group {
-    pub(super) id: String,
+    id: String,
     /// None if the broker does not send the type, or an unknown one.
     group_type: Option<GroupType>,
     protocol: String,
-}
-
-/// The type of a group.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum GroupType {
-    Classic,
-    Consumer,
-    Share,
-    Streams,
 }
 
 /// The filter that the arguments describe.
@@ -31,33 +22,9 @@ pub(super) enum Filter {
     Consumers,
 }
 
-impl GroupType {
-    const ALL: [Self; 4] = [Self::Classic, Self::Consumer, Self::Share, Self::Streams];
-
-    /// The type of this name, in any case.
-    pub(super) fn parse(name: &str) -> Option<Self> {
-        let mut all = Self::ALL.into_iter();
-        all.find(|each| each.name().eq_ignore_ascii_case(name))
-    }
-
-    const fn name(self) -> &'static str {
-        match self {
-            Self::Classic => "Classic",
-            Self::Consumer => "Consumer",
-            Self::Share => "Share",
-            Self::Streams => "Streams",
-        }
-    }
-}
-
-impl From<ConsumerGroupListing> for Group {
-    fn from(group: ConsumerGroupListing) -> Self {
-        let named = |group_type: admin::GroupType| GroupType::parse(&group_type.to_string());
-        Self {
-            id: group.group_id,
-            group_type: group.group_type.and_then(named),
-            protocol: group.protocol_type,
-        }
+impl From<GroupListing> for Group {
+    fn from(group: GroupListing) -> Self {
+        Self { id: group.group_id, group_type: group.group_type, protocol: group.protocol_type }
     }
 }
 

@@ -8,17 +8,16 @@ mod listing;
 use std::process::ExitCode;
 
 use anyhow::Result;
-use client::admin::AdminClient;
+use client::admin::GroupType;
 use client::exception::Exception;
-use client::krafka::admin::ListConsumerGroupsOptions;
 
 use crate::call::Call;
-use crate::cluster::{self, FirstCall, TOOL_TIMEOUT};
+use crate::cluster::{self, Bootstrap, FirstCall, TOOL_TIMEOUT};
 use crate::shell::arguments::jopt::{Parsed, Tool};
 use crate::shell::arguments::{KAFKA_VERSION, OptionSpec, UsageError, Values};
 use crate::shell::output::Output;
 
-use listing::{Filter, Group, GroupType};
+use listing::{Filter, Group};
 
 pub(crate) const TOOL: Tool = Tool {
     about: "Lists groups of all types.",
@@ -116,20 +115,10 @@ fn list(parsed: &Parsed) -> Result<Vec<Group>> {
     let properties = cluster::properties(parsed.single("command-config")?, std::iter::empty())?;
     cluster::run(async {
         let first = FirstCall { name: "listGroups", timeout: Some(TOOL_TIMEOUT) };
-        let (_kafka, admin) = cluster::admin(servers, &properties, first).await?;
-        list_groups(&admin).await
+        let admin = cluster::admin(Bootstrap::Brokers(servers), &properties, first).await?;
+        let groups = admin.with_timeout(TOOL_TIMEOUT).list_groups(&[], &[]).await?;
+        Ok(groups.into_iter().map(Group::from).collect())
     })
-}
-
-/// All groups, which krafka calls consumer groups whatever their type is.
-async fn list_groups(admin: &AdminClient) -> Result<Vec<Group>> {
-    let options = ListConsumerGroupsOptions::default().timeout(TOOL_TIMEOUT);
-    let mut groups = Vec::new();
-    for of_broker in admin.list_consumer_groups(options).await?.into_values() {
-        groups.extend(of_broker?.into_iter().map(Group::from));
-    }
-    groups.sort_unstable_by(|one, other| one.id.cmp(&other.id));
-    Ok(groups)
 }
 
 #[cfg(test)]

@@ -1,8 +1,7 @@
 //! `klamm leader-election` (`kafka-leader-election`): elects the preferred leaders of partitions,
 //! or any.
 //!
-//! krafka does not tell an election that was not needed from one that took place, so partitions are
-//! looked at before. Departure from Kafka's tool: partitions are named in their order.
+//! Departure from Kafka's tool: partitions are named in their order.
 
 mod election;
 mod options;
@@ -11,15 +10,14 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::process::ExitCode;
 
 use anyhow::{Error, Result, anyhow, bail};
-use client::admin::AdminClient;
+use client::Admin;
+use client::admin::ElectionType;
 use client::exception::Exception;
-use client::krafka::admin::{DescribeTopicsOptions, ElectLeadersOptions, ElectionType};
-use client::krafka::consumer::TopicPartition;
 
 use crate::call::Call;
-use crate::cluster::{self, FirstCall, TOOL_TIMEOUT};
+use crate::cluster::{self, Bootstrap, FirstCall, TOOL_TIMEOUT};
 use crate::json_file;
-use crate::listed_offsets::{Partition, name};
+use crate::listed_offsets::{Partition, from_client, name, to_client};
 use crate::shell::arguments::KAFKA_VERSION;
 use crate::shell::arguments::jopt::Parsed;
 use crate::shell::output::Output;
@@ -61,7 +59,7 @@ fn elect(parsed: &Parsed, out: &mut dyn Output) -> Result<()> {
     let servers = parsed.single("bootstrap-server")?.unwrap_or_default();
     let outcomes = cluster::run(async {
         let first = FirstCall::new("electLeaders");
-        let (_kafka, admin) = cluster::admin(servers, &properties, first).await?;
+        let admin = cluster::admin(Bootstrap::Brokers(servers), &properties, first).await?;
         outcomes(&admin, kind, partitions).await
     });
     let outcomes = match outcomes {
@@ -130,59 +128,17 @@ fn parse(text: &str) -> Result<BTreeSet<Partition>> {
 }
 
 async fn outcomes(
-    admin: &AdminClient,
+    admin: &Admin,
     kind: Kind,
     partitions: Option<BTreeSet<Partition>>,
 ) -> Result<BTreeMap<Partition, Outcome>> {
-    let unneeded = match &partitions {
-        Some(partitions) => unneeded_elections(admin, kind, partitions).await?,
-        // The response leaves out partitions that need no election.
-        None => BTreeSet::new(),
-    };
-    let named = partitions.map(|partitions| {
-        let partitions = partitions.into_iter();
-        let partitions = partitions.map(|(topic, id)| TopicPartition::new(topic, id));
-        partitions.collect()
-    });
+    let named: Option<Vec<_>> = partitions.map(|all| all.iter().map(to_client).collect());
     let kind = match kind {
         Kind::Preferred => ElectionType::Preferred,
         Kind::Unclean => ElectionType::Unclean,
     };
-    let elected = admin.elect_leaders(kind, named, ElectLeadersOptions::default());
-    let elected = elected.await?.into_iter().map(|(partition, result)| {
-        let partition = (partition.topic, partition.partition);
-        let is_needed = !unneeded.contains(&partition);
-        let outcome = result.map(|()| is_needed);
-        (partition, outcome.map_err(|error| Exception::of(&error)))
-    });
-    Ok(elected.collect())
-}
-
-/// The partitions whose leader an election would not change.
-async fn unneeded_elections(
-    admin: &AdminClient,
-    kind: Kind,
-    partitions: &BTreeSet<Partition>,
-) -> Result<BTreeSet<Partition>> {
-    let names: BTreeSet<&String> = partitions.iter().map(|(topic, _)| topic).collect();
-    let names = names.into_iter().cloned().collect();
-    let described = admin.describe_topics(names, DescribeTopicsOptions::default());
-    let mut unneeded = BTreeSet::new();
-    for (name, topic) in described.await? {
-        // The election reports the error of the topic.
-        let partitions = topic.map_or(Vec::new(), |topic| topic.partitions);
-        for partition in partitions {
-            let preferred = partition.replicas.first();
-            let has_leader = match kind {
-                Kind::Preferred => partition.leader.as_ref() == preferred,
-                Kind::Unclean => partition.leader.is_some(),
-            };
-            if has_leader {
-                unneeded.insert((name.clone(), partition.partition));
-            }
-        }
-    }
-    Ok(unneeded)
+    let elected = from_client(admin.elect_leaders(kind, named.as_deref()).await?).into_iter();
+    Ok(elected.map(|(partition, it)| (partition, it.map_err(Exception::from))).collect())
 }
 
 #[cfg(test)]

@@ -8,14 +8,12 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::process::ExitCode;
 
 use anyhow::{Result, anyhow, bail};
-use client::admin::AdminClient;
+use client::Admin;
 use client::exception::Exception;
-use client::krafka::admin::DescribeLogDirsOptions;
 
 use crate::administration::Administration;
 use crate::call::Call;
-use crate::cluster::direct::Bootstrap;
-use crate::cluster::{self, FirstCall};
+use crate::cluster::{self, Bootstrap, FirstCall};
 use crate::shell::arguments::jopt::{Parsed, Tool};
 use crate::shell::arguments::{KAFKA_VERSION, OptionSpec};
 use crate::shell::output::Output;
@@ -75,9 +73,9 @@ fn print(parsed: &Parsed, out: &mut dyn Output) -> Result<()> {
             out.heading("Querying brokers for log directories information")?;
         }
         if !is_named {
-            ids = cluster.answering(ids).await?;
+            ids = cluster.answering(ids).await;
         }
-        let brokers = describe(cluster.brokers()?, &ids).await?;
+        let brokers = describe(&cluster.admin, &ids).await?;
         if out.is_terminal() {
             return Ok(tables::of(&brokers, &topics).iter().try_for_each(|it| out.table(it))?);
         }
@@ -123,21 +121,20 @@ fn join(ids: &BTreeSet<i32>) -> String {
     ids.join(",")
 }
 
-async fn describe(admin: &AdminClient, ids: &BTreeSet<i32>) -> Result<Brokers> {
-    let options = DescribeLogDirsOptions::default();
-    let answers = admin.describe_log_dirs(ids.iter().copied().collect(), options).await?;
+async fn describe(admin: &Admin, ids: &BTreeSet<i32>) -> Result<Brokers> {
+    let answers = admin.describe_log_dirs(&Vec::from_iter(ids.iter().copied()), None).await;
     let mut brokers = BTreeMap::new();
     for (id, directories) in answers {
         let directories = directories?.into_iter().map(|(path, directory)| {
             let directory = match directory {
-                Err(error) => Directory::of_failure(Exception::of(&error)),
+                Err(error) => Directory::of_failure(Exception::from(&error)),
                 Ok(found) => {
                     let (total_bytes, usable_bytes) = (found.total_bytes, found.usable_bytes);
                     let directory =
                         Directory::of(found.replicas.into_iter().map(|(partition, replica)| {
                             Replica {
                                 partition: (partition.topic, partition.partition),
-                                size_bytes: replica.size,
+                                size_bytes: replica.size_bytes,
                                 offset_lag: replica.offset_lag,
                                 is_future: replica.is_future,
                             }

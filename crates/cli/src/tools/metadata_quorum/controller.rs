@@ -5,9 +5,9 @@ use std::fmt;
 use std::path::Path;
 
 use anyhow::{Context, Result, bail};
+use client::admin::VoterEndpoint;
 use net::transport::Address;
 use protocol::Uuid;
-use protocol::generated::add_raft_voter_request::Listener;
 use storage::checkpoint::{self, MetaProperties};
 
 use crate::system;
@@ -17,14 +17,7 @@ use crate::system;
 pub(super) struct Controller {
     pub(super) id: i32,
     pub(super) directory_id: Uuid,
-    endpoints: Vec<Endpoint>,
-}
-
-/// An address of a controller.
-#[derive(Debug, Clone, PartialEq, Eq)]
-struct Endpoint {
-    listener: String,
-    address: Address,
+    pub(super) endpoints: Vec<VoterEndpoint>,
 }
 
 impl Controller {
@@ -47,16 +40,6 @@ impl Controller {
         };
         Ok(Self { id, directory_id, endpoints: endpoints(settings)? })
     }
-
-    /// Its endpoints, as fields of a request.
-    pub(super) fn listeners(&self) -> Vec<Listener<'_>> {
-        let listeners = self.endpoints.iter().map(|endpoint| Listener {
-            name: endpoint.listener.as_str().into(),
-            host: endpoint.address.host.as_str().into(),
-            port: endpoint.address.port,
-        });
-        listeners.collect()
-    }
 }
 
 impl fmt::Display for Controller {
@@ -65,12 +48,6 @@ impl fmt::Display for Controller {
         let endpoints: Vec<String> = endpoints.iter().map(ToString::to_string).collect();
         let endpoints = endpoints.join(", ");
         write!(formatter, "{id} with directory id {directory_id} and endpoints: {endpoints}")
-    }
-}
-
-impl fmt::Display for Endpoint {
-    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(formatter, "{}://{}", self.listener, self.address)
     }
 }
 
@@ -102,7 +79,7 @@ fn metadata_directory(settings: &BTreeMap<String, String>) -> Result<&str> {
     )
 }
 
-fn endpoints(settings: &BTreeMap<String, String>) -> Result<Vec<Endpoint>> {
+fn endpoints(settings: &BTreeMap<String, String>) -> Result<Vec<VoterEndpoint>> {
     let mut known = BTreeMap::new();
     for name in ["listeners", "advertised.listeners"] {
         let list = settings.get(name).map_or("", String::as_str).split(',');
@@ -118,7 +95,7 @@ fn endpoints(settings: &BTreeMap<String, String>) -> Result<Vec<Endpoint>> {
              file?"
         );
     };
-    let mut endpoints: Vec<Endpoint> = Vec::new();
+    let mut endpoints: Vec<VoterEndpoint> = Vec::new();
     for name in names.split(',') {
         let name = name.trim().to_uppercase();
         let Some(endpoint) = known.get(&name) else {
@@ -131,12 +108,12 @@ fn endpoints(settings: &BTreeMap<String, String>) -> Result<Vec<Endpoint>> {
     Ok(endpoints)
 }
 
-fn endpoint(text: &str) -> Option<Endpoint> {
+fn endpoint(text: &str) -> Option<VoterEndpoint> {
     let (listener, address) = text.split_once("://")?;
     let (host, port) = address.rsplit_once(':')?;
     let host = host.trim_start_matches('[').trim_end_matches(']');
     let host = if host.is_empty() { "localhost" } else { host };
-    Some(Endpoint {
+    Some(VoterEndpoint {
         listener: listener.to_uppercase(),
         address: Address::new(host, port.parse().ok()?),
     })
@@ -166,7 +143,7 @@ mod tests {
         let expected = "3 with directory id AAAAAAAAAAAAAAAAAAAAAQ and endpoints: \
                         CONTROLLER://c.example:4, OTHER://[::1]:3";
         assert_eq!(controller.to_string(), expected);
-        assert_eq!(controller.listeners()[1].host, "::1");
+        assert_eq!(controller.endpoints[1].address.host, "::1");
     }
 
     #[test]

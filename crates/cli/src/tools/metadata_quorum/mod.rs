@@ -3,7 +3,6 @@
 
 mod controller;
 mod quorum;
-mod voters;
 
 use std::collections::BTreeMap;
 use std::io::Write;
@@ -11,11 +10,10 @@ use std::path::Path;
 use std::process::ExitCode;
 
 use anyhow::{Result, anyhow, bail};
-use client::Properties;
+use client::{Admin, Properties};
 
 use crate::call::Call;
-use crate::cluster;
-use crate::cluster::direct::{self, Bootstrap};
+use crate::cluster::{self, Bootstrap, FirstCall};
 use crate::shell::arguments::argparse::{Parsed, Subcommand, Tool};
 use crate::shell::arguments::{OptionSpec, Values};
 use crate::shell::output::Output;
@@ -161,12 +159,12 @@ fn describe(
             bail!("The option --human-readable is only supported along with --replication")
         }
         (true, false) => {
-            let quorum = cluster::run(Quorum::ask(bootstrap, properties))?;
+            let quorum = cluster::run(Quorum::describe(bootstrap, properties))?;
             let (row, text) = (quorum.status_object()?, quorum.status()?);
             out.rows([row], || text)?;
         }
         (false, true) => {
-            let quorum = cluster::run(Quorum::ask(bootstrap, properties))?;
+            let quorum = cluster::run(Quorum::describe(bootstrap, properties))?;
             out.table(&quorum.replication(is_relative.then(system::wall_ms))?)?;
         }
     }
@@ -181,7 +179,10 @@ fn add_controller(
 ) -> Result<()> {
     let is_dry_run = values.has("dry-run");
     if !is_dry_run {
-        cluster::run(voters::add(controller, bootstrap, properties))?;
+        let Controller { id, directory_id, endpoints } = controller;
+        change("addRaftVoter", (bootstrap, properties), async |admin| {
+            admin.add_raft_voter(*id, *directory_id, endpoints).await
+        })?;
     }
     let done = if is_dry_run { "DRY RUN of adding" } else { "Added" };
     writeln!(out, "{done} controller {controller}")?;
@@ -203,9 +204,8 @@ fn remove_controller(
         Err(error) => bail!("Failed to parse --controller-directory-id: {error}"),
     };
     let (is_dry_run, unregisters) = (values.has("dry-run"), values.has("unregister"));
-    if !is_dry_run
-        && let Err(error) = cluster::run(voters::remove((id, directory_id), bootstrap, properties))
-    {
+    let remove = async |admin: &Admin| admin.remove_raft_voter(id, directory_id).await;
+    if !is_dry_run && let Err(error) = change("removeRaftVoter", (bootstrap, properties), remove) {
         let is_no_voter = cluster::find_exception(&error).is_some_and(|exception| {
             matches!(exception.class, "VoterNotFoundException" | "UnsupportedVersionException")
         });
@@ -220,11 +220,24 @@ fn remove_controller(
         return Ok(());
     }
     if !is_dry_run {
-        cluster::run(direct::unregister_controller(id, bootstrap, properties))
+        let unregister = async |admin: &Admin| admin.unregister_controller(id).await;
+        change("unregisterController", (bootstrap, properties), unregister)
             .map_err(|error| still_registered("unregister controller", id, &error))?;
     }
     let done = if is_dry_run { "DRY RUN of unregistering" } else { "Unregistered" };
     Ok(writeln!(out, "{done} KRaft controller {id}")?)
+}
+
+/// Connects, and makes the call of this name.
+fn change(
+    name: &'static str,
+    (bootstrap, properties): (Bootstrap<'_>, &Properties),
+    call: impl AsyncFnOnce(&Admin) -> client::Result<()>,
+) -> Result<()> {
+    cluster::run(async {
+        let first = FirstCall::new(name);
+        Ok(call(&cluster::admin_with_controller(bootstrap, properties, first).await?).await?)
+    })
 }
 
 /// The failure of a step of `remove-controller --unregister`.

@@ -1,6 +1,5 @@
 //! The quorum as its leader describes it.
 
-mod asking;
 mod object;
 mod replication;
 mod text;
@@ -8,7 +7,10 @@ mod text;
 use std::collections::BTreeMap;
 
 use anyhow::{Context, Result};
-use protocol::Uuid;
+use client::Properties;
+use client::admin::QuorumReplica as Replica;
+
+use crate::cluster::{self, Bootstrap, FirstCall};
 
 /// The quorum of the metadata.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -23,17 +25,6 @@ pub(super) struct Quorum {
     endpoints: BTreeMap<i32, Vec<String>>,
 }
 
-/// A voter or an observer.
-#[derive(Debug, Clone, PartialEq, Eq)]
-struct Replica {
-    id: i32,
-    directory_id: Uuid,
-    log_end_offset: i64,
-    /// In the time of the leader; none if the replica has never fetched.
-    last_fetch_ms: Option<i64>,
-    last_caught_up_ms: Option<i64>,
-}
-
 /// The distance of the slowest voter from the leader.
 struct Lag {
     offset_count: i64,
@@ -42,6 +33,32 @@ struct Lag {
 }
 
 impl Quorum {
+    /// Queries a broker or the active controller.
+    ///
+    /// # Errors
+    /// When the cluster rejects the request or does not respond.
+    pub(super) async fn describe(
+        bootstrap: Bootstrap<'_>,
+        properties: &Properties,
+    ) -> Result<Self> {
+        let first = FirstCall::new("describeMetadataQuorum");
+        let admin = cluster::admin_with_controller(bootstrap, properties, first).await?;
+        let cluster_id = admin.describe_cluster().await?.cluster_id;
+        let info = admin.describe_metadata_quorum().await?;
+        let endpoints = info.endpoints.iter();
+        let endpoints =
+            endpoints.map(|(id, all)| (*id, all.iter().map(ToString::to_string).collect()));
+        Ok(Self {
+            cluster_id,
+            leader_id: info.leader_id,
+            leader_epoch: info.leader_epoch,
+            high_watermark: info.high_watermark,
+            voters: info.voters,
+            observers: info.observers,
+            endpoints: endpoints.collect(),
+        })
+    }
+
     fn lag(&self) -> Result<Lag> {
         let leader = self.leader()?;
         let slowest = self.voters.iter().min_by_key(|voter| voter.log_end_offset);
@@ -80,6 +97,8 @@ impl Quorum {
 
 #[cfg(test)]
 mod tests {
+    use protocol::Uuid;
+
     use super::*;
     use crate::json_line::Object;
 

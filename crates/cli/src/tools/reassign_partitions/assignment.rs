@@ -2,10 +2,10 @@
 
 use std::collections::BTreeMap;
 
+use client::admin::Reassignment;
 use serde_json::json;
 
 use super::plan::{ANY, Replica};
-use crate::administration::Reassignment;
 use crate::json_line::{Object, array};
 use crate::listed_offsets::{Partition, name};
 

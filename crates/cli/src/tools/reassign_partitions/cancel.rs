@@ -19,7 +19,7 @@ use crate::listed_offsets::{Partition, name};
 /// # Errors
 /// When the cluster refuses.
 pub(super) async fn run(
-    cluster: &Administration<'_>,
+    cluster: &Administration,
     plan: &Plan,
     (keeps_throttles, timeout): (bool, Duration),
     out: &mut dyn Write,
@@ -31,17 +31,17 @@ pub(super) async fn run(
     };
     let partitions = plan.partitions.iter().map(|(partition, _)| partition);
     let moving = partitions.filter(|partition| is_moving(partition));
-    let moving: BTreeMap<Partition, _> = moving.map(|each| (each.clone(), None)).collect();
+    let moving: BTreeMap<&Partition, _> = moving.map(|each| (each, None)).collect();
     if moving.is_empty() {
         writeln!(out, "None of the specified partition reassignments are active.")?;
     } else {
-        let refused = cluster.reassign(&moving, true).await?;
+        let refused = cluster.reassign(moving.clone(), true).await;
         if !refused.is_empty() {
             let (s, refused) = (plural(refused.len()), refusals(&refused));
             let message = format!("Error cancelling partition reassignment{s} for:\n{refused}");
             return Err(anyhow!(Terse(message)));
         }
-        let names: Vec<String> = moving.keys().map(name).collect();
+        let names: Vec<String> = moving.keys().copied().map(name).collect();
         let (s, names) = (plural(names.len()), names.join(","));
         writeln!(out, "Successfully cancelled partition reassignment{s} for: {names}")?;
     }
@@ -54,7 +54,7 @@ pub(super) async fn run(
 
 /// Cancels the copies of replicas to other log directories.
 async fn cancel_moves(
-    cluster: &Administration<'_>,
+    cluster: &Administration,
     plan: &Plan,
     timeout: Duration,
     out: &mut dyn Write,
@@ -69,5 +69,5 @@ async fn cancel_moves(
         write!(out, "None of the specified partition moves are active.")?;
         return Ok(out.flush()?);
     }
-    begin_moves(cluster.brokers()?, back, timeout, out).await
+    begin_moves(&cluster.admin, back, timeout, out).await
 }

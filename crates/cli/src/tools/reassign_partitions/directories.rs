@@ -5,12 +5,8 @@ use std::io::Write;
 use std::time::Duration;
 
 use anyhow::{Result, anyhow, bail};
-use client::admin::AdminClient;
+use client::Admin;
 use client::exception::Exception;
-use client::krafka::admin::{
-    AlterReplicaLogDirsOptions, DescribeLogDirsOptions, TopicPartitionReplica,
-};
-use client::krafka::consumer::TopicPartition;
 use tokio::time::Instant;
 
 use super::Terse;
@@ -18,7 +14,7 @@ use super::assignment::{join, plural};
 use super::plan::Replica;
 use super::replica_directories::ReplicaDirectories;
 use crate::administration::Administration;
-use crate::listed_offsets::name;
+use crate::listed_offsets::{name, to_client};
 
 /// The pause before another attempt to start a move.
 const PAUSE: Duration = Duration::from_millis(100);
@@ -28,7 +24,7 @@ const PAUSE: Duration = Duration::from_millis(100);
 /// # Errors
 /// When one refuses, or controllers are asked and there is something to ask.
 pub(super) async fn directories_of(
-    cluster: &Administration<'_>,
+    cluster: &Administration,
     replicas: &BTreeSet<Replica>,
 ) -> Result<BTreeMap<Replica, ReplicaDirectories>> {
     let mut by_replica: BTreeMap<Replica, ReplicaDirectories> =
@@ -36,21 +32,17 @@ pub(super) async fn directories_of(
     if by_replica.is_empty() {
         return Ok(by_replica);
     }
-    let admin = cluster.brokers()?;
     let brokers = replicas.iter().map(|replica| replica.broker);
-    let brokers = cluster.answering(brokers.collect()).await?;
-    let partitions = replicas.iter().map(|replica| {
-        let (topic, id) = &replica.partition;
-        TopicPartition::new(topic.as_str(), *id)
-    });
-    let options = DescribeLogDirsOptions::default().partitions(partitions.collect());
-    let described = admin.describe_log_dirs(brokers.into_iter().collect(), options);
-    for (broker, directories) in described.await? {
+    let brokers = Vec::from_iter(cluster.answering(brokers.collect()).await);
+    let partitions: BTreeSet<_> = replicas.iter().map(|it| to_client(&it.partition)).collect();
+    let partitions = Vec::from_iter(partitions);
+    for (broker, directories) in cluster.admin.describe_log_dirs(&brokers, Some(&partitions)).await
+    {
         for (path, directory) in directories? {
             let directory = match directory {
                 Ok(directory) => directory,
                 // The log directory is offline.
-                Err(error) if Exception::of(&error).class == "KafkaStorageException" => continue,
+                Err(error) if Exception::from(&error).class == "KafkaStorageException" => continue,
                 Err(error) => return Err(error.into()),
             };
             for (partition, found) in directory.replicas {
@@ -75,7 +67,7 @@ pub(super) async fn directories_of(
 /// # Errors
 /// When a broker refuses, or the time is over.
 pub(super) async fn begin_moves(
-    admin: &AdminClient,
+    admin: &Admin,
     mut pending: BTreeMap<Replica, String>,
     timeout: Duration,
     out: &mut dyn Write,
@@ -106,22 +98,13 @@ pub(super) async fn begin_moves(
 }
 
 /// Returns the replicas whose moves have started.
-async fn begun(
-    admin: &AdminClient,
-    pending: &BTreeMap<Replica, String>,
-) -> Result<BTreeSet<Replica>> {
-    let moves = pending.iter().map(|(replica, directory)| {
-        let (topic, id) = &replica.partition;
-        let replica = TopicPartitionReplica::new(topic.as_str(), *id, replica.broker);
-        (replica, directory.clone())
-    });
-    let altered =
-        admin.alter_replica_log_dirs(moves.collect(), AlterReplicaLogDirsOptions::default());
+async fn begun(admin: &Admin, pending: &BTreeMap<Replica, String>) -> Result<BTreeSet<Replica>> {
+    let moves =
+        pending.iter().map(|(it, path)| ((it.broker, to_client(&it.partition)), path.clone()));
     let mut begun = BTreeSet::new();
-    for (replica, result) in altered.await? {
-        let replica =
-            Replica { broker: replica.broker_id, partition: (replica.topic, replica.partition) };
-        match result.map_err(|error| Exception::of(&error)) {
+    for ((broker, partition), result) in admin.alter_replica_log_dirs(&moves.collect()).await {
+        let replica = Replica { broker, partition: (partition.topic, partition.partition) };
+        match result.map_err(Exception::from) {
             Ok(()) => drop(begun.insert(replica)),
             // The broker may not have created the replica yet.
             Err(exception) if exception.class == "ReplicaNotAvailableException" => {}

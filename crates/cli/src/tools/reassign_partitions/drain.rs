@@ -8,12 +8,12 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use anyhow::{Context, Result, bail, ensure};
-use client::krafka::admin::DescribeClusterOptions;
+use client::admin::Reassignment;
 
 use super::execute::Execution;
 use super::replicas;
 use super::spread::Spread;
-use crate::administration::{Administration, Reassignment};
+use crate::administration::Administration;
 use crate::listed_offsets::{Partition, some_names};
 use crate::measures::id_list;
 use crate::shell::arguments::jopt::Parsed;
@@ -49,16 +49,11 @@ impl Drain {
 
     /// # Errors
     /// When too few brokers remain, a partition is offline, or the cluster refuses.
-    pub(super) async fn run(
-        self,
-        cluster: &Administration<'_>,
-        out: &mut dyn Output,
-    ) -> Result<()> {
+    pub(super) async fn run(self, cluster: &Administration, out: &mut dyn Output) -> Result<()> {
         let running = cluster.reassignments().await?;
         let current = replicas::of_all_topics(cluster).await?;
-        let described = cluster.brokers()?.describe_cluster(DescribeClusterOptions::default());
-        let described = described.await?;
-        let racks = described.brokers.iter().map(|it| (it.id, it.rack.as_deref())).collect();
+        let described = cluster.admin.describe_cluster().await?;
+        let racks = described.nodes.iter().map(|it| (it.id, it.rack.as_deref())).collect();
         let Proposal { targets, sourceless } = propose(&self.brokers, &racks, &current, &running)?;
         let brokers = id_list("broker", &self.brokers);
         if !targets.is_empty() {

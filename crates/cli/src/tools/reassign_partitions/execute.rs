@@ -72,11 +72,7 @@ impl Execution {
 
     /// # Errors
     /// When the cluster refuses a partition, or others move already and that is not meant.
-    pub(super) async fn run(
-        self,
-        cluster: &Administration<'_>,
-        out: &mut dyn Output,
-    ) -> Result<()> {
+    pub(super) async fn run(self, cluster: &Administration, out: &mut dyn Output) -> Result<()> {
         let under_way = cluster.reassignments().await?;
         if !self.is_additional && !under_way.is_empty() {
             return Err(anyhow!(Terse(IN_THE_WAY.to_owned())));
@@ -118,7 +114,7 @@ impl Execution {
     }
 
     /// Waits for the moves, and removes the throttle that was set for them.
-    async fn finish(self, cluster: &Administration<'_>, out: &mut dyn Output) -> Result<()> {
+    async fn finish(self, cluster: &Administration, out: &mut dyn Output) -> Result<()> {
         let is_throttled = self.is_throttled();
         let partitions = self.targets.into_iter().collect();
         let plan = Plan { partitions, directories: self.directories };
@@ -146,13 +142,11 @@ impl Execution {
         self.brokers_rate.is_some() || self.directories_rate.is_some()
     }
 
-    async fn begin(&self, cluster: &Administration<'_>, out: &mut dyn Output) -> Result<()> {
+    async fn begin(&self, cluster: &Administration, out: &mut dyn Output) -> Result<()> {
         let s = assignment::plural(self.targets.len());
         let names: Vec<String> = self.targets.keys().map(name).collect();
-        let targets = self.targets.clone().into_iter();
-        let targets = targets.map(|(partition, replicas)| (partition, Some(replicas)));
-        let refused =
-            cluster.reassign(&targets.collect(), self.allow_replication_factor_change).await?;
+        let targets = self.targets.iter().map(|(partition, to)| (partition, Some(to.clone())));
+        let refused = cluster.reassign(targets, self.allow_replication_factor_change).await;
         if !refused.is_empty() {
             let refused = refusals(&refused);
             let message = format!("Error reassigning partition(s):\n{refused}");
@@ -163,7 +157,7 @@ impl Execution {
         if self.directories.is_empty() {
             return Ok(());
         }
-        begin_moves(cluster.brokers()?, self.directories.clone(), self.timeout, out).await
+        begin_moves(&cluster.admin, self.directories.clone(), self.timeout, out).await
     }
 }
 

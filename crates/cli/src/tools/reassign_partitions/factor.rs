@@ -10,15 +10,11 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use anyhow::{Result, bail};
-use client::Properties;
-use client::krafka::admin::DescribeClusterOptions;
 
 use super::execute::Execution;
 use super::spread::Spread;
 use super::{options, replicas};
 use crate::administration::Administration;
-use crate::cluster::FirstCall;
-use crate::cluster::direct::{BROKERS, Bootstrap, DirectNode};
 use crate::listed_offsets::{Partition, name};
 use crate::shell::arguments::jopt::Parsed;
 use crate::shell::output::Output;
@@ -49,42 +45,34 @@ impl Factor {
     /// # Errors
     /// When there are too few brokers, one with replicas does not run, the cluster refuses, or
     /// partitions move already.
-    pub(super) async fn run(
-        self,
-        cluster: &Administration<'_>,
-        (bootstrap, properties): (Bootstrap<'_>, &Properties),
-        out: &mut dyn Output,
-    ) -> Result<()> {
-        let admin = cluster.brokers()?;
+    pub(super) async fn run(self, cluster: &Administration, out: &mut dyn Output) -> Result<()> {
+        let admin = &cluster.admin;
         let registered = replicas::of_all_topics(cluster).await?;
         let mut current = if self.topics.is_empty() {
             registered.clone()
         } else {
             replicas::of_topics(cluster, &self.topics.iter().collect()).await?
         };
-        let described = admin.describe_cluster(DescribeClusterOptions::default()).await?;
-        let running = described.brokers.iter().map(|broker| broker.id).collect();
+        let described = admin.describe_cluster().await?;
+        let running = described.nodes.iter().map(|broker| broker.id).collect();
         if current.values().flatten().any(|broker| !BTreeSet::contains(&running, broker)) {
-            let first = FirstCall::new("describeCluster");
-            let node = DirectNode::connect(bootstrap, properties, first).await?;
-            let brokers = node.describe_cluster(BROKERS, true, |answer| {
-                answer.brokers.iter().map(|broker| broker.broker_id).collect()
-            });
-            let lost = leave_out_removed(&mut current, &running, &brokers.await?)?;
+            let with_fenced = admin.describe_cluster_with_fenced_brokers().await?;
+            let brokers = with_fenced.nodes.iter().map(|broker| broker.id).collect();
+            let lost = leave_out_removed(&mut current, &running, &brokers)?;
             if !lost.is_empty() {
                 let lost = lost.iter().map(name).collect::<Vec<_>>().join(",");
                 writeln!(out, "No broker is left that has a replica of {lost}")?;
             }
         }
-        if described.brokers.len() < self.count {
+        if described.nodes.len() < self.count {
             bail!(
                 "The target replication factor of {} cannot be reached because only {} broker(s) \
                  are registered.",
                 self.count,
-                described.brokers.len()
+                described.nodes.len()
             );
         }
-        let racks = described.brokers.iter().map(|broker| (broker.id, broker.rack.as_deref()));
+        let racks = described.nodes.iter().map(|broker| (broker.id, broker.rack.as_deref()));
         // The replicas of the other topics count towards the load of each broker.
         let mut all = registered.clone();
         all.extend(current.clone());

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use anyhow::{Context, Result, anyhow, bail};
 use broker::random::Random;
-use client::krafka::admin::{ClusterBroker, DescribeClusterOptions};
+use client::admin::NodeDescription;
 use metadata::controller::{UsableBroker, place};
 
 use super::plan::duplicates;
@@ -52,16 +52,10 @@ impl Wanted {
 
     /// # Errors
     /// When a topic does not exist, or there are too few brokers for its replicas.
-    pub(super) async fn run(
-        &self,
-        cluster: &Administration<'_>,
-        out: &mut dyn Output,
-    ) -> Result<()> {
+    pub(super) async fn run(&self, cluster: &Administration, out: &mut dyn Output) -> Result<()> {
         let current = replicas::of_topics(cluster, &self.topics.iter().collect()).await?;
         let directories = replicas::directories(cluster, &current).await?;
-        let described = cluster.brokers()?;
-        let described = described.describe_cluster(DescribeClusterOptions::default());
-        let proposed = self.propose(&current, &described.await?.brokers)?;
+        let proposed = self.propose(&current, &cluster.admin.describe_cluster().await?.nodes)?;
         let current = assignment::json(&current, &directories);
         let proposed = assignment::json(&proposed, &BTreeMap::new());
         let row = json_line::Object::new().with_json("current", &current);
@@ -77,7 +71,7 @@ impl Wanted {
     fn propose(
         &self,
         current: &BTreeMap<Partition, Vec<i32>>,
-        brokers: &[ClusterBroker],
+        brokers: &[NodeDescription],
     ) -> Result<BTreeMap<Partition, Vec<i32>>> {
         let brokers = brokers.iter().filter(|each| self.brokers.contains(&each.id));
         let brokers: Vec<UsableBroker<'_>> = brokers

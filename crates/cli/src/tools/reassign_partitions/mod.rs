@@ -33,8 +33,7 @@ use anyhow::{Result, ensure};
 
 use crate::administration::Administration;
 use crate::call::Call;
-use crate::cluster::direct::Bootstrap;
-use crate::cluster::{self, FirstCall};
+use crate::cluster::{self, Bootstrap, FirstCall};
 use crate::inspection::{Destination, Transfer};
 use crate::json_file;
 use crate::shell::arguments::KAFKA_VERSION;
@@ -104,9 +103,7 @@ fn act(parsed: &Parsed, action: Action, out: &mut dyn Output) -> Result<()> {
         match task {
             Task::Generate(wanted) => wanted.run(&cluster, out).await,
             Task::Execute(execution) => execution.run(&cluster, out).await,
-            Task::SetReplicationFactor(factor) => {
-                factor.run(&cluster, (bootstrap, &properties), out).await
-            }
+            Task::SetReplicationFactor(factor) => factor.run(&cluster, out).await,
             Task::Drain(drain) => drain.run(&cluster, out).await,
             Task::Verify(plan) => {
                 if waits {
@@ -136,7 +133,7 @@ fn act(parsed: &Parsed, action: Action, out: &mut dyn Output) -> Result<()> {
     })
 }
 
-async fn list(cluster: &Administration<'_>, out: &mut dyn Output) -> Result<()> {
+async fn list(cluster: &Administration, out: &mut dyn Output) -> Result<()> {
     let running = cluster.reassignments().await?;
     let destinations = Destination::all_of(&running);
     let Some(objects) = out.objects() else {

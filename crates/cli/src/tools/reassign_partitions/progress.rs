@@ -41,7 +41,7 @@ pub(super) struct Meter {
 }
 
 /// Measures these replicas. Controllers know no sizes, so the sample is empty when one is asked.
-pub(super) async fn sample(cluster: &Administration<'_>, destinations: Vec<Destination>) -> Sample {
+pub(super) async fn sample(cluster: &Administration, destinations: Vec<Destination>) -> Sample {
     let Some(probe) = cluster.probe().filter(|_| !destinations.is_empty()) else {
         return Sample::new();
     };
@@ -57,7 +57,7 @@ pub(super) async fn sample(cluster: &Administration<'_>, destinations: Vec<Desti
 /// # Errors
 /// When it cannot be written.
 pub(super) async fn print_at_terminal(
-    cluster: &Administration<'_>,
+    cluster: &Administration,
     destinations: Vec<Destination>,
     out: &mut dyn Output,
 ) -> Result<()> {

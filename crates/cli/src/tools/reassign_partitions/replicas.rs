@@ -4,7 +4,6 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use anyhow::Result;
 use client::exception::Exception;
-use client::krafka::admin::{DescribeTopicsOptions, ListTopicsOptions};
 
 use super::directories::directories_of;
 use super::plan::Replica;
@@ -18,20 +17,18 @@ const UNKNOWN: &str = "UnknownTopicOrPartitionException";
 /// # Errors
 /// When the cluster refuses.
 pub(super) async fn current(
-    cluster: &Administration<'_>,
+    cluster: &Administration,
     topics: &BTreeSet<&String>,
 ) -> Result<BTreeMap<Partition, Vec<i32>>> {
-    let options = DescribeTopicsOptions::default();
-    let topics = topics.iter().map(|&topic| topic.clone()).collect();
-    let described = cluster.brokers()?.describe_topics(topics, options).await?;
+    let described = cluster.admin.describe_topics(&Vec::from_iter(topics)).await;
     let mut replicas = BTreeMap::new();
     for (name, topic) in described {
         match topic {
             Ok(topic) => replicas.extend(topic.partitions.into_iter().map(|partition| {
-                let key = (name.clone(), partition.partition);
+                let key = (name.clone(), partition.index);
                 (key, partition.replicas)
             })),
-            Err(error) if Exception::of(&error).class == UNKNOWN => {}
+            Err(error) if Exception::from(&error).class == UNKNOWN => {}
             Err(error) => return Err(error.into()),
         }
     }
@@ -43,10 +40,10 @@ pub(super) async fn current(
 /// # Errors
 /// When the cluster refuses.
 pub(super) async fn of_all_topics(
-    cluster: &Administration<'_>,
+    cluster: &Administration,
 ) -> Result<BTreeMap<Partition, Vec<i32>>> {
-    let options = ListTopicsOptions::default().include_internal(true);
-    let topics = cluster.brokers()?.list_topics(options).await?;
+    let topics = cluster.admin.list_topics().await?;
+    let topics: Vec<_> = topics.iter().map(|topic| topic.name.to_string()).collect();
     current(cluster, &topics.iter().collect()).await
 }
 
@@ -55,7 +52,7 @@ pub(super) async fn of_all_topics(
 /// # Errors
 /// When one does not.
 pub(super) async fn of_topics(
-    cluster: &Administration<'_>,
+    cluster: &Administration,
     topics: &BTreeSet<&String>,
 ) -> Result<BTreeMap<Partition, Vec<i32>>> {
     let replicas = current(cluster, topics).await?;
@@ -72,7 +69,7 @@ pub(super) async fn of_topics(
 /// # Errors
 /// When one does not.
 pub(super) async fn of_partitions<'a>(
-    cluster: &Administration<'_>,
+    cluster: &Administration,
     partitions: impl Iterator<Item = &'a Partition> + Clone,
 ) -> Result<BTreeMap<Partition, Vec<i32>>> {
     let topics = partitions.clone().map(|(topic, _)| topic);
@@ -98,7 +95,7 @@ fn unknown(message: String) -> anyhow::Error {
 /// # Errors
 /// When a broker refuses.
 pub(super) async fn directories(
-    cluster: &Administration<'_>,
+    cluster: &Administration,
     partitions: &BTreeMap<Partition, Vec<i32>>,
 ) -> Result<BTreeMap<Replica, String>> {
     let at_work = cluster.node_ids().await?;

@@ -7,12 +7,11 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::io::Write;
 
 use anyhow::Result;
-use client::krafka::admin::{ConfigOp, ConfigResource};
+use client::admin::{ConfigEntry, ConfigOp, ConfigResource, Reassignment};
 
 use super::assignment::{join, plural};
 use super::plan::Plan;
-use super::replicas;
-use crate::administration::{Administration, Reassignment};
+use crate::administration::Administration;
 use crate::listed_offsets::Partition;
 
 const LEADER_RATE: &str = "leader.replication.throttled.rate";
@@ -33,7 +32,7 @@ struct Move {
 /// # Errors
 /// When the cluster refuses.
 pub(super) async fn limit_brokers(
-    cluster: &Administration<'_>,
+    cluster: &Administration,
     (under_way, current): (&BTreeMap<Partition, Reassignment>, &BTreeMap<Partition, Vec<i32>>),
     targets: &BTreeMap<Partition, Vec<i32>>,
     bytes_per_second: i64,
@@ -43,7 +42,7 @@ pub(super) async fn limit_brokers(
     cluster.configure(throttled_topics(&moves)).await?;
     let brokers = moves.values();
     let brokers = brokers.flat_map(|each| each.sources.iter().chain(&each.destinations));
-    let brokers = cluster.answering(brokers.copied().collect()).await?;
+    let brokers = cluster.answering(brokers.copied().collect()).await;
     let rate = bytes_per_second.to_string();
     let changes = brokers.into_iter().map(|broker| {
         let rates = [LEADER_RATE, FOLLOWER_RATE].map(|name| ConfigOp::set(name, &rate));
@@ -59,12 +58,12 @@ pub(super) async fn limit_brokers(
 /// # Errors
 /// When the cluster refuses.
 pub(super) async fn limit_directories(
-    cluster: &Administration<'_>,
+    cluster: &Administration,
     brokers: BTreeSet<i32>,
     bytes_per_second: i64,
     out: &mut dyn Write,
 ) -> Result<()> {
-    let brokers = cluster.answering(brokers).await?;
+    let brokers = cluster.answering(brokers).await;
     let rate = bytes_per_second.to_string();
     let changes = brokers.into_iter().map(|broker| {
         let operation = ConfigOp::set(DIRECTORIES_RATE, &rate);
@@ -81,7 +80,7 @@ pub(super) async fn limit_directories(
 /// # Errors
 /// When the cluster refuses.
 pub(super) async fn clear(
-    cluster: &Administration<'_>,
+    cluster: &Administration,
     plan: &Plan,
     out: &mut dyn Write,
 ) -> Result<()> {
@@ -96,29 +95,22 @@ pub(super) async fn clear(
 ///
 /// # Errors
 /// When the cluster refuses.
-pub(super) async fn clear_all(cluster: &Administration<'_>, out: &mut dyn Write) -> Result<()> {
-    let partitions = replicas::of_all_topics(cluster).await?;
-    let mut throttled = BTreeSet::new();
-    for topic in partitions.keys().map(|(topic, _)| topic).collect::<BTreeSet<_>>() {
-        let settings = cluster.settings(ConfigResource::topic(topic), false).await?;
-        let lists_replicas = settings.iter().any(|setting| {
-            [LEADER_REPLICAS, FOLLOWER_REPLICAS].contains(&setting.name.as_str())
-                && !matches!(setting.value.as_deref(), None | Some("" | "*"))
-        });
-        if lists_replicas {
-            throttled.insert(topic);
-        }
-    }
-    clear_for(cluster, cluster.node_ids().await?, throttled, out).await
+pub(super) async fn clear_all(cluster: &Administration, out: &mut dyn Write) -> Result<()> {
+    let lists_replicas = |entry: &ConfigEntry| {
+        [LEADER_REPLICAS, FOLLOWER_REPLICAS].contains(&entry.name.as_str())
+            && !matches!(entry.value.as_deref(), None | Some("" | "*"))
+    };
+    let throttled = cluster.topics_configured(|entries| entries.iter().any(lists_replicas)).await?;
+    clear_for(cluster, cluster.node_ids().await?, throttled.iter().collect(), out).await
 }
 
 async fn clear_for(
-    cluster: &Administration<'_>,
+    cluster: &Administration,
     brokers: BTreeSet<i32>,
     topics: BTreeSet<&String>,
     out: &mut dyn Write,
 ) -> Result<()> {
-    let brokers = cluster.answering(brokers).await?;
+    let brokers = cluster.answering(brokers).await;
     writeln!(
         out,
         "Clearing broker-level throttles on broker{} {}",

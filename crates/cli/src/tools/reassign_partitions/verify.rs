@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use anyhow::Result;
+use client::admin::Reassignment;
 use serde_json::json;
 
 use super::assignment::join;
@@ -11,7 +12,7 @@ use super::plan::Plan;
 use super::replica_directories::{COMPLETED, IN_PROGRESS, INACTIVE};
 use super::wait::Remaining;
 use super::{progress, replicas, throttles};
-use crate::administration::{Administration, Reassignment};
+use crate::administration::Administration;
 use crate::json_line::Object;
 use crate::listed_offsets::{Partition, name};
 use crate::shell::output::Output;
@@ -21,7 +22,7 @@ use crate::shell::output::Output;
 /// # Errors
 /// When the cluster refuses.
 pub(super) async fn run(
-    cluster: &Administration<'_>,
+    cluster: &Administration,
     plan: &Plan,
     keeps_throttles: bool,
     out: &mut dyn Output,

@@ -7,13 +7,14 @@ use std::io;
 use std::time::Duration;
 
 use anyhow::Result;
+use client::admin::Reassignment;
 use tokio::time::{Instant, sleep};
 
 use super::directories::directories_of;
 use super::plan::Plan;
 use super::progress::{Estimate, Meter, sample};
 use super::replicas;
-use crate::administration::{Administration, Reassignment};
+use crate::administration::Administration;
 use crate::inspection::Destination;
 use crate::json_line::Object;
 use crate::listed_offsets::Partition;
@@ -40,7 +41,7 @@ pub(super) struct Remaining {
 /// # Errors
 /// When the cluster refuses or does not respond.
 pub(super) async fn until_over(
-    cluster: &Administration<'_>,
+    cluster: &Administration,
     plan: Option<&Plan>,
     out: &mut dyn Output,
 ) -> Result<()> {
@@ -71,10 +72,7 @@ pub(super) async fn until_over(
 ///
 /// # Errors
 /// When the cluster refuses or does not respond.
-pub(super) async fn off_target(
-    cluster: &Administration<'_>,
-    plan: &Plan,
-) -> Result<Vec<Partition>> {
+pub(super) async fn off_target(cluster: &Administration, plan: &Plan) -> Result<Vec<Partition>> {
     let topics = plan.partitions.iter().map(|((topic, _), _)| topic).collect();
     let deadline = Instant::now() + METADATA_TIMEOUT;
     loop {
@@ -98,7 +96,7 @@ impl Remaining {
     /// # Errors
     /// When a broker refuses.
     pub(super) async fn of(
-        cluster: &Administration<'_>,
+        cluster: &Administration,
         mut running: BTreeMap<Partition, Reassignment>,
         plan: Option<&Plan>,
     ) -> Result<Self> {

@@ -4,12 +4,11 @@ use std::collections::BTreeMap;
 use std::io::Write;
 
 use anyhow::Result;
-use client::admin::AdminClient;
+use client::admin::NewTopic;
 use client::exception::Exception;
-use client::krafka::KrafkaError;
-use client::krafka::admin::{CreateTopicsOptions, NewTopic};
-use client::krafka::error::ErrorCode;
+use client::{Admin, Error};
 use config::{Value, topic_keys, unknown_topic_key_message};
+use protocol::ErrorCode;
 
 use super::assignment;
 use crate::shell::arguments::jopt::Parsed;
@@ -51,14 +50,13 @@ impl Creation {
     ///
     /// # Errors
     /// When the numbers make no sense, or the cluster refuses.
-    pub(super) async fn execute(self, admin: &AdminClient, out: &mut dyn Write) -> Result<()> {
+    pub(super) async fn execute(self, admin: &Admin, out: &mut dyn Write) -> Result<()> {
         if self.name.contains(['.', '_']) {
             writeln!(out, "{COLLISION_WARNING}")?;
         }
         let (name, if_not_exists) = (self.name.clone(), self.if_not_exists);
         let topic = self.topic()?;
-        let created = admin.create_topics(vec![topic], CreateTopicsOptions::default());
-        for result in created.await?.into_values() {
+        for result in admin.create_topics(&[topic]).await.into_values() {
             match result {
                 Ok(()) => writeln!(out, "Created topic {name}.")?,
                 Err(error) if if_not_exists && exists_already(&error) => {}
@@ -69,18 +67,15 @@ impl Creation {
     }
 
     fn topic(self) -> Result<NewTopic> {
-        let replication_factor = match self.replication_factor {
-            None => -1,
-            Some(factor) => {
-                i16::try_from(factor).ok().filter(|factor| *factor > 0).ok_or_else(|| {
-                    Exception::illegal_argument(format!(
-                        "The replication factor must be between 1 and {} inclusive",
-                        i16::MAX
-                    ))
-                })?
-            }
-        };
-        let partition_count = self.partition_count.unwrap_or(-1);
+        let replication_factor = self.replication_factor.map(|factor| {
+            i16::try_from(factor).ok().filter(|factor| *factor > 0).ok_or_else(|| {
+                Exception::illegal_argument(format!(
+                    "The replication factor must be between 1 and {} inclusive",
+                    i16::MAX
+                ))
+            })
+        });
+        let replication_factor = replication_factor.transpose()?;
         if self.partition_count.is_some_and(|count| count < 1) {
             let message = "The partitions must be greater than 0";
             return Err(Exception::illegal_argument(message).into());
@@ -92,13 +87,8 @@ impl Creation {
             }
             .into());
         }
-        // The name is set afterwards, so that the controller decides whether it is valid.
-        let mut topic = NewTopic::new("topic", partition_count, replication_factor)?;
-        topic.name = self.name;
-        topic.configs.extend(self.configs);
-        let assignment = (0..).zip(self.assignment);
-        topic.replica_assignments.extend(assignment);
-        Ok(topic)
+        let Self { name, partition_count, assignment, configs, .. } = self;
+        Ok(NewTopic { name, partition_count, replication_factor, assignment, configs })
     }
 }
 
@@ -134,8 +124,8 @@ fn configs<'a>(
     Ok(configs)
 }
 
-fn exists_already(error: &KrafkaError) -> bool {
-    matches!(error, KrafkaError::Broker { code: ErrorCode::TopicAlreadyExists, .. })
+fn exists_already(error: &Error) -> bool {
+    error.code() == Some(ErrorCode::TOPIC_ALREADY_EXISTS)
 }
 
 #[cfg(test)]
@@ -160,11 +150,11 @@ mod tests {
     #[test]
     fn what_is_not_given_is_left_to_the_cluster() {
         let topic = creation().topic().unwrap();
-        assert_eq!((topic.num_partitions, topic.replication_factor), (-1, -1));
+        assert_eq!((topic.partition_count, topic.replication_factor), (None, None));
         let assigned = Creation { assignment: vec![vec![1, 2], vec![2, 1]], ..creation() };
         let topic = assigned.topic().unwrap();
-        assert_eq!(topic.num_partitions, -1);
-        assert_eq!(topic.replica_assignments[&1], [2, 1]);
+        assert_eq!(topic.partition_count, None);
+        assert_eq!(topic.assignment[1], [2, 1]);
     }
 
     #[test]

@@ -1,18 +1,15 @@
 //! `--describe`: requests all that the description of topics needs.
 
-use std::collections::{BTreeMap, BTreeSet, HashMap};
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
 use std::time::Duration;
 
 use anyhow::Result;
-use client::admin::AdminClient;
-use client::exception::Exception;
-use client::krafka::TopicInfo;
-use client::krafka::admin::{
-    ConfigEntry, ConfigResource, DescribeClusterOptions, DescribeConfigsOptions,
-    DescribeTopicsOptions, ListPartitionReassignmentsOptions, PartitionDescription,
-    PartitionReassignment, TopicDescription,
+use client::admin::{
+    self, ConfigEntry, ConfigResource, ConfigSource, PartitionDescription, TopicDescription,
 };
-use client::krafka::consumer::TopicPartition;
+use client::exception::Exception;
+use client::{Admin, TopicPartition};
 use protocol::Uuid;
 use protocol::uuid::UuidError;
 
@@ -21,9 +18,6 @@ use super::described_topic::{Config, Filter, Partition, Reassignment, Topic};
 use crate::cluster::is_quorum_missing;
 use crate::shell::arguments::jopt::Parsed;
 use crate::shell::output::Output;
-
-/// The source of default values (KIP-226).
-const DEFAULT_CONFIG: i8 = 5;
 
 /// Without an active controller, Klamm's brokers list reassignments from their own metadata after
 /// 3 s, and Kafka's never respond.
@@ -36,7 +30,7 @@ pub(super) struct DescribeArguments {
     filter: Filter,
 }
 
-type Reassignments = HashMap<TopicPartition, PartitionReassignment>;
+type Reassignments = BTreeMap<TopicPartition, admin::Reassignment>;
 
 impl DescribeArguments {
     /// Reads it from the arguments.
@@ -44,7 +38,7 @@ impl DescribeArguments {
     /// # Errors
     /// When a value is none that the option takes.
     pub(super) fn of(parsed: &Parsed) -> Result<Self, Exception> {
-        // Only checked: the admin client asks for everything at once.
+        // Only checked: the admin client chooses the size of its pages.
         parsed.integer("partition-size-limit-per-response")?;
         let topic_id = match parsed.single("topic-id")? {
             None => None,
@@ -70,12 +64,16 @@ impl DescribeArguments {
     ///
     /// # Errors
     /// When one was named that is not there.
-    pub(super) fn topics(&self, selection: &Selection, known: &[TopicInfo]) -> Result<Vec<String>> {
+    pub(super) fn topics(
+        &self,
+        selection: &Selection,
+        known: &[Arc<client::Topic>],
+    ) -> Result<Vec<String>> {
         let Some(id) = self.topic_id else {
             return selection.existing(known);
         };
-        let found = known.iter().filter(|topic| topic.topic_id == *id.as_bytes());
-        let found: Vec<_> = found.map(|topic| topic.name.clone()).collect();
+        let found = known.iter().filter(|topic| topic.id == id);
+        let found: Vec<_> = found.map(|topic| topic.name.to_string()).collect();
         if found.is_empty() && !selection.if_exists {
             let message = format!("TopicId '{id}' does not exist as expected");
             return Err(Exception::illegal_argument(message).into());
@@ -89,17 +87,16 @@ impl DescribeArguments {
     /// When a topic is not there, or the cluster refuses.
     pub(super) async fn execute(
         self,
-        admin: &AdminClient,
+        admin: &Admin,
         topics: Vec<String>,
         out: &mut dyn Output,
     ) -> Result<()> {
-        let described = describe_topics(admin, topics).await?;
-        let names = described.iter().map(|topic| topic.name.as_str());
-        let configs = names.map(ConfigResource::topic);
-        let mut configs =
-            admin.describe_configs(configs.collect(), DescribeConfigsOptions::default()).await?;
-        let cluster = admin.describe_cluster(DescribeClusterOptions::default());
-        let live: BTreeSet<_> = cluster.await?.brokers.iter().map(|each| each.id).collect();
+        let described = admin.describe_topics(&topics).await.into_values();
+        let described: Vec<_> = described.collect::<client::Result<_>>()?;
+        let resources: Vec<_> = topics.into_iter().map(ConfigResource::topic).collect();
+        let mut configs = admin.describe_configs(&resources, false).await;
+        let cluster = admin.describe_cluster().await?;
+        let live: BTreeSet<_> = cluster.nodes.iter().map(|each| each.id).collect();
         let reassignments = reassignments(admin, &described).await?;
         for topic in described {
             let resource = ConfigResource::topic(&topic.name);
@@ -112,27 +109,19 @@ impl DescribeArguments {
     }
 }
 
-async fn describe_topics(admin: &AdminClient, names: Vec<String>) -> Result<Vec<TopicDescription>> {
-    let described = admin.describe_topics(names, DescribeTopicsOptions::default());
-    let by_name = BTreeMap::from_iter(described.await?);
-    Ok(by_name.into_values().collect::<Result<_, _>>()?)
-}
-
 /// The current reassignments; none if brokers do not support the request or deny it, or if they
 /// wait in vain for a controller.
-async fn reassignments(admin: &AdminClient, topics: &[TopicDescription]) -> Result<Reassignments> {
+async fn reassignments(admin: &Admin, topics: &[TopicDescription]) -> Result<Reassignments> {
     let partitions = topics.iter().flat_map(|topic| {
-        let indexes = topic.partitions.iter().map(|each| each.partition);
+        let indexes = topic.partitions.iter().map(|each| each.index);
         indexes.map(|index| TopicPartition::new(topic.name.clone(), index))
     });
-    let partitions = partitions.collect();
-    let mut options = ListPartitionReassignmentsOptions::default().partitions(partitions);
-    if is_quorum_missing() {
-        options = options.timeout(TIMEOUT_WITHOUT_QUORUM);
-    }
-    match admin.list_partition_reassignments(options).await {
+    let partitions: Vec<_> = partitions.collect();
+    let admin =
+        if is_quorum_missing() { &admin.with_timeout(TIMEOUT_WITHOUT_QUORUM) } else { admin };
+    match admin.list_partition_reassignments(Some(&partitions)).await {
         Ok(reassignments) => Ok(reassignments),
-        Err(error) => match Exception::of(&error).class {
+        Err(error) => match Exception::from(&error).class {
             "UnsupportedVersionException" | "ClusterAuthorizationException" => {
                 Ok(Reassignments::new())
             }
@@ -148,28 +137,28 @@ fn assemble(
     reassignments: &Reassignments,
 ) -> Topic {
     let partitions = topic.partitions.into_iter().map(|partition| {
-        let key = TopicPartition::new(topic.name.clone(), partition.partition);
+        let key = TopicPartition::new(topic.name.clone(), partition.index);
         assemble_partition(partition, reassignments.get(&key))
     });
     let configs = configs.into_iter().map(|entry| Config {
         name: entry.name,
         value: entry.value,
-        is_default: entry.config_source == DEFAULT_CONFIG,
+        is_default: entry.source == ConfigSource::Default,
     });
     Topic {
         partitions: partitions.collect(),
         configs: configs.collect(),
         name: topic.name,
-        id: Uuid::from_bytes(topic.topic_id),
+        id: topic.id,
     }
 }
 
 fn assemble_partition(
     partition: PartitionDescription,
-    reassignment: Option<&PartitionReassignment>,
+    reassignment: Option<&admin::Reassignment>,
 ) -> Partition {
     Partition {
-        index: partition.partition,
+        index: partition.index,
         leader: partition.leader,
         replicas: partition.replicas,
         isr: partition.isr,
@@ -177,8 +166,8 @@ fn assemble_partition(
         last_known_eligible: partition.last_known_elr,
         reassignment: reassignment.map(|each| Reassignment {
             replicas: each.replicas.clone(),
-            adding: each.adding_replicas.clone(),
-            removing: each.removing_replicas.clone(),
+            adding: each.adding.clone(),
+            removing: each.removing.clone(),
         }),
     }
 }

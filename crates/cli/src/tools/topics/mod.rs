@@ -2,7 +2,7 @@
 //!
 //! Departures from Kafka's tool: topics are described in the order of their names, where Kafka's
 //! tool has no fixed order; `--partition-size-limit-per-response` has no effect, because the admin
-//! client asks for as much as brokers answer at once.
+//! client chooses the size of its pages.
 
 mod alter;
 mod assignment;
@@ -11,18 +11,17 @@ mod describe;
 mod described_topic;
 mod options;
 
-use std::collections::{BTreeMap, HashMap};
 use std::process::ExitCode;
+use std::sync::Arc;
 
 use anyhow::{Result, bail};
 use client::Properties;
+use client::Topic;
 use client::exception::Exception;
-use client::krafka::admin::DeleteTopicsOptions;
-use client::krafka::{KrafkaError, TopicInfo};
 use protocol::Uuid;
 
 use crate::call::Call;
-use crate::cluster::{self, ADMIN_CLIENT_ID, FirstCall};
+use crate::cluster::{self, ADMIN_CLIENT_ID, Bootstrap, FirstCall};
 use crate::json_line::Object;
 use crate::shell::arguments::KAFKA_VERSION;
 use crate::shell::arguments::jopt::Parsed;
@@ -92,11 +91,12 @@ fn execute(
     let selection = Selection::of(parsed)?;
     cluster::run(async {
         let first = FirstCall::new(action.first_call());
-        let (kafka, admin) = cluster::admin(bootstrap_servers, properties, first).await?;
+        let admin =
+            cluster::admin(Bootstrap::Brokers(bootstrap_servers), properties, first).await?;
         let known = match action {
             // Creating a topic does not need the list of topics, which may be long.
             Action::Create(_) => Vec::new(),
-            _ => client::topics::known(&kafka),
+            _ => admin.list_topics().await?,
         };
         match action {
             Action::Create(creation) => creation.execute(&admin, out).await,
@@ -110,40 +110,27 @@ fn execute(
                 arguments.execute(&admin, topics, out).await
             }
             Action::Alter(alteration) => {
-                let topics = selection.existing(&known)?;
-                let altered = alteration.execute(&admin, topics, bootstrap_servers, properties);
-                altered.await
+                alteration.execute(&admin, selection.existing(&known)?).await
             }
             Action::Delete => {
-                let topics = selection.existing(&known)?;
-                let deleted = admin.delete_topics(topics, DeleteTopicsOptions::default());
-                first_failure(deleted.await?)
+                cluster::first_failure(admin.delete_topics(&selection.existing(&known)?).await)
             }
         }
     })
 }
 
 /// A topic as JSON, when topics are listed.
-fn to_object(topic: &TopicInfo) -> Object {
-    let id = Uuid::from_bytes(topic.topic_id);
+fn to_object(topic: &Topic) -> Object {
     Object::new()
-        .with("topic", topic.name.as_str())
-        .with("topicId", id_text(id))
-        .with("partitionCount", topic.partition_count())
+        .with("topic", &*topic.name)
+        .with("topicId", id_text(topic.id))
+        .with("partitionCount", topic.partitions.len())
         .with("isInternal", topic.is_internal)
 }
 
 /// The id as text; none if brokers do not send it.
 fn id_text(id: Uuid) -> Option<String> {
     (!id.is_zero()).then(|| id.to_string())
-}
-
-/// Returns the first error, in the order of the names.
-fn first_failure(results: HashMap<String, Result<(), KrafkaError>>) -> Result<()> {
-    for result in BTreeMap::from_iter(results).into_values() {
-        result?;
-    }
-    Ok(())
 }
 
 impl Action {
@@ -182,8 +169,8 @@ impl Selection {
     }
 
     /// The selected topics, ordered by name.
-    fn meant<'a>(&self, known: &'a [TopicInfo]) -> impl Iterator<Item = &'a TopicInfo> {
-        known.iter().filter(move |topic| {
+    fn meant<'a>(&self, known: &'a [Arc<Topic>]) -> impl Iterator<Item = &'a Topic> {
+        known.iter().map(Arc::as_ref).filter(move |topic| {
             let is_allowed =
                 |pattern: &TopicPattern| pattern.allows(&topic.name, self.exclude_internal);
             !(self.exclude_internal && topic.is_internal)
@@ -192,14 +179,14 @@ impl Selection {
     }
 
     /// The names of the selected topics.
-    fn topics(&self, known: &[TopicInfo]) -> Vec<String> {
+    fn topics(&self, known: &[Arc<Topic>]) -> Vec<String> {
         let meant = self.meant(known);
-        meant.map(|topic| topic.name.clone()).collect()
+        meant.map(|topic| topic.name.to_string()).collect()
     }
 
     /// The names of the selected topics. It is an error if a topic was named that does not exist,
     /// unless `--if-exists` was given.
-    fn existing(&self, known: &[TopicInfo]) -> Result<Vec<String>> {
+    fn existing(&self, known: &[Arc<Topic>]) -> Result<Vec<String>> {
         let topics = self.topics(known);
         match &self.topic {
             Some(topic) if topics.is_empty() && !topic.is_empty() && !self.if_exists => {

@@ -1,16 +1,16 @@
 //! `abort`: ends a transaction in one partition, whether or not its coordinator knows of it.
 
 use anyhow::{Result, anyhow, bail};
-use client::Properties;
-use client::transactions::{ActiveProducer, OpenTransaction};
+use client::admin::{ActiveProducer, OpenTransaction};
+use client::{Properties, TopicPartition};
 
-use super::{Cluster, failed};
+use super::{connect, failed, producers_of};
 
 /// The arguments that identify the transaction.
 #[derive(Debug, PartialEq, Eq)]
 pub(super) enum Abort {
     /// By the offset at which it begins; the partition knows the producer.
-    At { partition: (String, i32), start_offset: i64 },
+    At { partition: TopicPartition, start_offset: i64 },
     /// By its producer, for brokers before 3.0.
     Of(OpenTransaction),
 }
@@ -24,7 +24,7 @@ impl Abort {
     /// # Errors
     /// When something is missing.
     pub(super) fn of(
-        partition: (String, i32),
+        partition: TopicPartition,
         start_offset: Option<i64>,
         producer: Producer,
     ) -> Result<Self> {
@@ -56,33 +56,31 @@ impl Abort {
     /// When there is none, or the cluster refuses.
     pub(super) async fn execute(self, servers: &str, properties: &Properties) -> Result<()> {
         let (connected, transaction) = match self {
-            Self::Of(transaction) => (
-                Cluster::connect(servers, properties, "abortTransaction(api=METADATA)").await,
-                transaction,
-            ),
+            Self::Of(transaction) => {
+                (connect(servers, properties, "abortTransaction(api=METADATA)").await, transaction)
+            }
             Self::At { partition, start_offset } => {
-                let (topic, index) = &partition;
                 let found = async {
                     let first = "describeProducers(api=METADATA)";
-                    let cluster = Cluster::connect(servers, properties, first).await?;
-                    let producers = cluster.producers_of(&partition, None).await?;
-                    anyhow::Ok((cluster, producers))
+                    let admin = connect(servers, properties, first).await?;
+                    let producers = producers_of(&admin, &partition, None).await?;
+                    anyhow::Ok((admin, producers))
                 };
-                let (cluster, producers) = found.await.map_err(|error| {
+                let (admin, producers) = found.await.map_err(|error| {
                     let what = "Failed to validate producer state for partition";
-                    failed(format_args!("{what} {topic}-{index}"), &error)
+                    failed(format_args!("{what} {partition}"), &error)
                 })?;
                 let transaction = transaction_at(start_offset, &partition, &producers);
                 let transaction = transaction.ok_or_else(|| {
                     anyhow!(
                         "Could not find any open transactions starting at offset {start_offset} \
-                         on partition {topic}-{index}"
+                         on partition {partition}"
                     )
                 })?;
-                (Ok(cluster), transaction)
+                (Ok(admin), transaction)
             }
         };
-        let aborted = async { anyhow::Ok(connected?.transactions.abort(&transaction).await?) };
+        let aborted = async { anyhow::Ok(connected?.abort_transaction(&transaction).await?) };
         aborted.await.map_err(|error| {
             failed(format_args!("Failed to abort transaction {transaction}"), &error)
         })
@@ -92,7 +90,7 @@ impl Abort {
 /// The transaction that begins at this offset.
 fn transaction_at(
     start_offset: i64,
-    partition: &(String, i32),
+    partition: &TopicPartition,
     producers: &[ActiveProducer],
 ) -> Option<OpenTransaction> {
     let mut producers = producers.iter();
@@ -109,8 +107,8 @@ fn transaction_at(
 mod tests {
     use super::*;
 
-    fn partition() -> (String, i32) {
-        ("a".to_owned(), 1)
+    fn partition() -> TopicPartition {
+        TopicPartition::new("a", 1)
     }
 
     #[test]

@@ -4,24 +4,19 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use anyhow::{Result, bail};
-use client::Properties;
-use client::exception::Exception;
-use client::krafka::admin::{
-    DescribeClusterOptions, DescribeTopicsOptions, ListTopicsOptions, TopicDescription,
-};
-use client::transactions::{ActiveProducer, DescribedTransaction, TransactionFilter};
+use client::admin::{ActiveProducer, DescribedTransaction, TopicDescription, TransactionFilter};
+use client::{Admin, Properties, TopicPartition};
+use protocol::ErrorCode;
 
 use crate::cluster;
 
-use super::{Cluster, failed};
+use super::{connect, failed};
 
 /// The number of topics or partitions that one request asks for.
 const BATCH_COUNT: usize = 500;
 
 const MINUTE_MS: i64 = 60_000;
 const MINUTES: i32 = 15;
-
-type Partition = (String, i32);
 
 /// The partitions to look at.
 #[derive(Debug, PartialEq, Eq)]
@@ -36,7 +31,7 @@ pub(super) struct Search {
 /// An open transaction of a partition.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(super) struct Candidate {
-    pub(super) partition: Partition,
+    pub(super) partition: TopicPartition,
     pub(super) producer: ActiveProducer,
 }
 
@@ -78,24 +73,24 @@ impl Search {
             (Some(_), None) => "listNodes",
             (Some(_), Some(_)) => "describeProducers(api=METADATA)",
         };
-        let cluster = Cluster::connect(servers, properties, first).await;
-        let cluster = cluster.map_err(|error| match (&self.topic, self.index) {
+        let admin = connect(servers, properties, first).await;
+        let admin = admin.map_err(|error| match (&self.topic, self.index) {
             (None, _) => failed("Failed to list topics", &error),
             (Some(_), None) => failed("Failed to describe 1 topics", &error),
             (Some(_), Some(_)) => self.undescribed(1, &error),
         })?;
         if let Some(id) = self.broker_id {
-            let options = DescribeClusterOptions::default();
             // What else is wrong is told by the search.
-            let described = cluster.admin.describe_cluster(options).await;
-            if described.is_ok_and(|it| it.brokers.iter().all(|broker| broker.id != id)) {
+            let described = admin.describe_cluster().await;
+            if described.is_ok_and(|it| it.nodes.iter().all(|broker| broker.id != id)) {
                 cluster::warn(format_args!("broker {id} is not running, or does not exist"));
             }
         }
-        let partitions = self.partitions(&cluster).await?;
+        let partitions = self.partitions(&admin).await?;
         let mut candidates = Vec::new();
         for batch in partitions.chunks(BATCH_COUNT) {
-            let producers = cluster.transactions.producers(batch, self.broker_id).await;
+            let producers = admin.describe_producers(batch, self.broker_id).await.into_iter();
+            let producers: client::Result<_> = producers.map(|(key, it)| Ok((key, it?))).collect();
             let producers =
                 producers.map_err(|error| self.undescribed(batch.len(), &error.into()))?;
             candidates.extend(open_for_long(producers, now_ms - self.timeout_ms));
@@ -103,7 +98,7 @@ impl Search {
         if candidates.is_empty() {
             return Ok(candidates);
         }
-        let known = known_transactions(&cluster, &candidates).await?;
+        let known = known_transactions(&admin, &candidates).await?;
         candidates.retain(|candidate| is_hanging(candidate, &known));
         Ok(candidates)
     }
@@ -115,25 +110,22 @@ impl Search {
         failed(format_args!("{what} {broker}"), error)
     }
 
-    async fn partitions(&self, cluster: &Cluster) -> Result<Vec<Partition>> {
+    async fn partitions(&self, admin: &Admin) -> Result<Vec<TopicPartition>> {
         let topics = match (&self.topic, self.index) {
-            (Some(topic), Some(index)) => return Ok(vec![(topic.clone(), index)]),
+            (Some(topic), Some(index)) => return Ok(vec![TopicPartition::new(topic, index)]),
             (Some(topic), None) => vec![topic.clone()],
             (None, _) => {
                 // Offsets of groups are committed in transactions too.
-                let options = ListTopicsOptions::default().include_internal(true);
-                let listed = cluster.admin.list_topics(options).await;
-                listed.map_err(|error| failed("Failed to list topics", &error.into()))?
+                let listed = admin.list_topics().await;
+                let listed =
+                    listed.map_err(|error| failed("Failed to list topics", &error.into()))?;
+                listed.iter().map(|topic| topic.name.to_string()).collect()
             }
         };
         let mut partitions = Vec::new();
         for batch in topics.chunks(BATCH_COUNT) {
-            let described = async {
-                let options = DescribeTopicsOptions::default();
-                let described = cluster.admin.describe_topics(batch.to_vec(), options).await?;
-                described.into_values().collect::<Result<Vec<_>, _>>()
-            };
-            let described = described.await.map_err(|error| {
+            let described = admin.describe_topics(batch).await.into_values();
+            let described = described.collect::<client::Result<Vec<_>>>().map_err(|error| {
                 failed(format_args!("Failed to describe {} topics", batch.len()), &error.into())
             })?;
             partitions.extend(described.iter().flat_map(|topic| self.replicas_of(topic)));
@@ -143,17 +135,17 @@ impl Search {
     }
 
     /// The partitions of a topic that the broker has, or all if none is named.
-    fn replicas_of(&self, topic: &TopicDescription) -> Vec<Partition> {
+    fn replicas_of(&self, topic: &TopicDescription) -> Vec<TopicPartition> {
         let partitions = topic.partitions.iter();
         let here =
             partitions.filter(|it| self.broker_id.is_none_or(|id| it.replicas.contains(&id)));
-        here.map(|it| (topic.name.clone(), it.partition)).collect()
+        here.map(|it| TopicPartition::new(&topic.name, it.index)).collect()
     }
 }
 
 /// The open transactions to which nothing was written since.
 fn open_for_long(
-    producers: BTreeMap<Partition, Vec<ActiveProducer>>,
+    producers: BTreeMap<TopicPartition, Vec<ActiveProducer>>,
     since_ms: i64,
 ) -> Vec<Candidate> {
     let candidates = producers.into_iter().flat_map(|(partition, producers)| {
@@ -167,7 +159,7 @@ fn open_for_long(
 
 /// The transactions of these producers that coordinators know, by producer id.
 async fn known_transactions(
-    cluster: &Cluster,
+    admin: &Admin,
     candidates: &[Candidate],
 ) -> Result<BTreeMap<i64, DescribedTransaction>> {
     let producer_ids: BTreeSet<i64> = candidates.iter().map(|each| each.producer.id).collect();
@@ -175,15 +167,18 @@ async fn known_transactions(
         producer_ids: producer_ids.iter().copied().collect(),
         ..TransactionFilter::default()
     };
-    let listed = cluster.transactions.list(&filter).await.map_err(|error| {
+    let listed = admin.list_transactions(&filter).await.map_err(|error| {
         let what = format!("Failed to list transactions for {} producers", producer_ids.len());
         failed(what, &error.into())
     })?;
     let mut known = BTreeMap::new();
-    for transaction in listed.iter().filter(|each| producer_ids.contains(&each.producer_id)) {
-        match cluster.transactions.describe(&transaction.transactional_id).await {
-            Ok(described) => drop(known.insert(transaction.producer_id, described)),
-            Err(Exception { class: "TransactionalIdNotFoundException", .. }) => {}
+    let producer_of: BTreeMap<_, _> =
+        listed.iter().map(|each| (&each.transactional_id, each.producer_id)).collect();
+    let ids: Vec<_> = producer_of.keys().collect();
+    for (id, described) in admin.describe_transactions(&ids).await {
+        match described {
+            Ok(described) => drop(known.insert(producer_of[&id], described)),
+            Err(error) if error.code() == Some(ErrorCode::TRANSACTIONAL_ID_NOT_FOUND) => {}
             Err(error) => {
                 let what = format!("Failed to describe {} transactions", listed.len());
                 return Err(failed(what, &error.into()));
@@ -219,8 +214,8 @@ mod tests {
         }
     }
 
-    fn partition(index: i32) -> Partition {
-        ("a".to_owned(), index)
+    fn partition(index: i32) -> TopicPartition {
+        TopicPartition::new("a", index)
     }
 
     #[test]

@@ -13,13 +13,12 @@ use std::fmt::Display;
 use std::process::ExitCode;
 
 use anyhow::{Result, anyhow};
-use client::Properties;
-use client::admin::AdminClient;
-use client::krafka::Kafka;
-use client::transactions::{TransactionAdmin, TransactionFilter};
+use client::admin::{ActiveProducer, DescribedTransaction, TransactionFilter};
+use client::{Admin, ErrorKind, Properties, TopicPartition};
+use protocol::ErrorCode;
 
 use crate::call::Call;
-use crate::cluster::{self, FirstCall};
+use crate::cluster::{self, Bootstrap, FirstCall};
 use crate::shell::arguments::argparse::Parsed;
 use crate::shell::arguments::{UsageError, Values};
 use crate::shell::output::Output;
@@ -34,18 +33,10 @@ pub(crate) use options::TOOL;
 enum Action {
     List(TransactionFilter),
     Describe { id: String },
-    DescribeProducers { partition: (String, i32), broker_id: Option<i32> },
+    DescribeProducers { partition: TopicPartition, broker_id: Option<i32> },
     Abort(Abort),
     FindHanging(Search),
     Terminate { id: String },
-}
-
-/// The connection of an action.
-struct Cluster {
-    transactions: TransactionAdmin,
-    admin: AdminClient,
-    /// Closes the connections when dropped.
-    _kafka: Kafka,
 }
 
 /// Runs the tool.
@@ -83,7 +74,8 @@ impl Action {
         let text = |long| values.last(long).map(str::to_owned);
         let topic = text("topic");
         let index = integer("partition")?;
-        let partition = (topic.clone().unwrap_or_default(), index.unwrap_or_default());
+        let partition =
+            TopicPartition::new(topic.clone().unwrap_or_default(), index.unwrap_or_default());
         Ok(Ok(match subcommand {
             "list" => Self::List(TransactionFilter {
                 open_ms: long("duration-filter")?,
@@ -124,10 +116,9 @@ impl Action {
         match self {
             Self::List(filter) => {
                 let listed = async {
-                    let cluster =
-                        Cluster::connect(servers, properties, "listTransactions(api=METADATA)")
-                            .await?;
-                    anyhow::Ok(cluster.transactions.list(&filter).await?)
+                    let admin =
+                        connect(servers, properties, "listTransactions(api=METADATA)").await?;
+                    anyhow::Ok(admin.list_transactions(&filter).await?)
                 };
                 let listed = listed.await;
                 let listed =
@@ -137,8 +128,8 @@ impl Action {
             Self::Describe { id } => {
                 let described = async {
                     let first = "describeTransactions(api=FIND_COORDINATOR)";
-                    let cluster = Cluster::connect(servers, properties, first).await?;
-                    anyhow::Ok(cluster.transactions.describe(&id).await?)
+                    let admin = connect(servers, properties, first).await?;
+                    anyhow::Ok(describe(&admin, &id).await?)
                 };
                 let described = described.await.map_err(|error| {
                     let what = "Failed to describe transaction state of transactional-id";
@@ -152,15 +143,14 @@ impl Action {
                         Some(_) => "describeProducers(api=DESCRIBE_PRODUCERS)",
                         None => "describeProducers(api=METADATA)",
                     };
-                    let cluster = Cluster::connect(servers, properties, first).await?;
-                    cluster.producers_of(&partition, broker_id).await
+                    let admin = connect(servers, properties, first).await?;
+                    producers_of(&admin, &partition, broker_id).await
                 };
                 let described = described.await.map_err(|error| {
-                    let (topic, index) = &partition;
                     let whom = broker_id.map(|id| format!("broker {id}"));
                     let whom = whom.as_deref().unwrap_or("leader");
                     let what = "Failed to describe producers for partition";
-                    failed(format_args!("{what} {topic}-{index} on {whom}"), &error)
+                    failed(format_args!("{what} {partition} on {whom}"), &error)
                 })?;
                 out.table(&tables::producers(&described))?;
             }
@@ -172,13 +162,9 @@ impl Action {
             }
             Self::Terminate { id } => {
                 let terminated = async {
-                    let cluster = Cluster::connect(
-                        servers,
-                        properties,
-                        "fenceProducer(api=FIND_COORDINATOR)",
-                    )
-                    .await?;
-                    cluster.terminate(&id).await
+                    let admin =
+                        connect(servers, properties, "fenceProducer(api=FIND_COORDINATOR)").await?;
+                    terminate(&admin, &id).await
                 };
                 terminated.await.map_err(|error| {
                     failed(format_args!("Failed to force terminate transactionalId `{id}`"), &error)
@@ -189,37 +175,36 @@ impl Action {
     }
 }
 
-impl Cluster {
-    async fn connect(servers: &str, properties: &Properties, first: &'static str) -> Result<Self> {
-        let (kafka, admin) = cluster::admin(servers, properties, FirstCall::new(first)).await?;
-        let timeout = cluster::api_timeout(properties)?;
-        let transactions = TransactionAdmin::new(&kafka, properties, timeout)?;
-        Ok(Self { transactions, admin, _kafka: kafka })
-    }
+async fn connect(servers: &str, properties: &Properties, first: &'static str) -> Result<Admin> {
+    cluster::admin(Bootstrap::Brokers(servers), properties, FirstCall::new(first)).await
+}
 
-    /// Ends the transaction of a transactional id, and warns if the id is not known: fencing
-    /// creates it, so that a mistyped one would go unnoticed.
-    async fn terminate(&self, id: &str) -> Result<()> {
-        match self.transactions.describe(id).await {
-            Err(error) if error.class == "TransactionalIdNotFoundException" => {
-                cluster::warn(format_args!("transactional id {id} has no transaction"));
-            }
-            // A coordinator that has not answered is not waited for twice.
-            Err(error) if error.class == "TimeoutException" => return Err(error.into()),
-            _ => {}
+async fn describe(admin: &Admin, id: &str) -> client::Result<DescribedTransaction> {
+    let unknown = || Err(client::Error::broker(ErrorCode::TRANSACTIONAL_ID_NOT_FOUND, None));
+    admin.describe_transactions(&[id]).await.remove(id).unwrap_or_else(unknown)
+}
+
+/// Ends the transaction of a transactional id, and warns if the id is not known: fencing creates
+/// it, so that a mistyped one would go unnoticed.
+async fn terminate(admin: &Admin, id: &str) -> Result<()> {
+    match describe(admin, id).await {
+        Err(error) if error.code() == Some(ErrorCode::TRANSACTIONAL_ID_NOT_FOUND) => {
+            cluster::warn(format_args!("transactional id {id} has no transaction"));
         }
-        Ok(self.transactions.fence(id).await?)
+        // A coordinator that has not responded is not waited for twice.
+        Err(error) if error.kind() == ErrorKind::Timeout => return Err(error.into()),
+        _ => {}
     }
+    Ok(admin.force_terminate_transaction(id).await?)
+}
 
-    async fn producers_of(
-        &self,
-        partition: &(String, i32),
-        broker_id: Option<i32>,
-    ) -> Result<Vec<client::transactions::ActiveProducer>> {
-        let partitions = std::slice::from_ref(partition);
-        let mut described = self.transactions.producers(partitions, broker_id).await?;
-        Ok(described.remove(partition).unwrap_or_default())
-    }
+async fn producers_of(
+    admin: &Admin,
+    partition: &TopicPartition,
+    broker_id: Option<i32>,
+) -> Result<Vec<ActiveProducer>> {
+    let mut described = admin.describe_producers(std::slice::from_ref(partition), broker_id).await;
+    Ok(described.remove(partition).transpose()?.unwrap_or_default())
 }
 
 /// The failure of a part of the work, as Kafka's tool reports it.

@@ -1,6 +1,7 @@
 //! The tables that the tool prints.
 
-use client::transactions::{ActiveProducer, DescribedTransaction, ListedTransaction};
+use client::TopicPartition;
+use client::admin::{ActiveProducer, DescribedTransaction, ListedTransaction};
 use serde_json::{Value, json};
 
 use super::hanging::Candidate;
@@ -44,9 +45,9 @@ pub(super) fn described(id: &str, transaction: &DescribedTransaction, now_ms: i6
         ("partitions", "TopicPartitions"),
     ];
     let partitions = transaction.partitions.iter();
-    let names: Vec<_> = partitions.map(|(topic, index)| format!("{topic}-{index}")).collect();
+    let names: Vec<_> = partitions.map(ToString::to_string).collect();
     let partitions = transaction.partitions.iter();
-    let partitions = partitions.map(|(topic, index)| json!({"topic": topic, "partition": index}));
+    let partitions = partitions.map(|it| json!({"topic": it.topic, "partition": it.partition}));
     let row = vec![
         Cell::of(transaction.coordinator_id),
         Cell::of(id),
@@ -96,7 +97,8 @@ pub(super) fn hanging(transactions: &[Candidate], now_ms: i64) -> Table {
         ("lastTimestamp", "LastTimestamp"),
         ("durationMinutes", "Duration(min)"),
     ];
-    let rows = transactions.iter().map(|Candidate { partition: (topic, index), producer }| {
+    let rows = transactions.iter().map(|Candidate { partition, producer }| {
+        let TopicPartition { topic, partition: index } = partition;
         vec![
             Cell::of(topic.as_str()),
             Cell::of(*index),
@@ -182,7 +184,7 @@ mod tests {
             state: "Ongoing".to_owned(),
             timeout_ms: 900_000,
             start_ms: Some(1_000),
-            partitions: vec![("a".to_owned(), 0), ("b".to_owned(), 1)],
+            partitions: vec![TopicPartition::new("a", 0), TopicPartition::new("b", 1)],
         };
         let heading = "CoordinatorId\tTransactionalId\tProducerId\tProducerEpoch\t\
                        TransactionState\tTransactionTimeoutMs\tCurrentTransactionStartTimeMs\t\
@@ -238,7 +240,7 @@ mod tests {
             }),
         );
         let producer = ActiveProducer { transaction_start: Some(9), ..producer };
-        let candidate = Candidate { partition: ("a".to_owned(), 0), producer };
+        let candidate = Candidate { partition: TopicPartition::new("a", 0), producer };
         check(
             &hanging(&[candidate], 400_000),
             "Topic\tPartition\tProducerId\tProducerEpoch\tCoordinatorEpoch\tStartOffset\t\

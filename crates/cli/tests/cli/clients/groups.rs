@@ -3,13 +3,14 @@
 use std::net::SocketAddr;
 use std::sync::{Arc, Mutex};
 
-use client::admin::AdminClient;
+use client::admin::NewPartitions;
 use client::group::{Listener, Partitions};
-use client::krafka::admin::CreatePartitionsOptions;
 use tokio::sync::{Notify, oneshot};
 use tokio::task::JoinHandle;
 
-use super::{AT_ONCE, POLL, connect, create_topic, produce, read, run, subscribed, subscribed_as};
+use super::{
+    AT_ONCE, POLL, admin, connect, create_topic, produce, read, run, subscribed, subscribed_as,
+};
 use crate::node::process::Node;
 use crate::program::TestDirectory;
 
@@ -18,8 +19,7 @@ fn members_share_a_topic_more_of_them_idle_and_those_left_take_over() {
     let directory = TestDirectory::new("client-groups", "unused");
     let node = Node::start(&directory, AT_ONCE);
     run(async {
-        let kafka = connect(node.address).await;
-        create_topic(&kafka, "topic", 3).await;
+        create_topic(node.address, "topic", 3).await;
         let changed = Arc::new(Notify::new());
         let mut members = vec![
             Member::join(node.address, &changed).await,
@@ -44,7 +44,7 @@ fn whoever_takes_over_goes_on_behind_what_was_committed() {
     let node = Node::start(&directory, AT_ONCE);
     run(async {
         let kafka = connect(node.address).await;
-        create_topic(&kafka, "topic", 1).await;
+        create_topic(node.address, "topic", 1).await;
         produce(&kafka, &[], "topic", &[("a", "1"), ("a", "2")]).await;
         let mut first = subscribed(&kafka, Arc::new(()));
         assert_eq!(read(&mut first, 2).await.len(), 2);
@@ -64,15 +64,12 @@ fn a_static_member_that_comes_back_gets_the_partitions_that_were_added_meanwhile
     let directory = TestDirectory::new("client-static", "unused");
     let node = Node::start(&directory, AT_ONCE);
     run(async {
-        let admin = connect(node.address).await;
-        create_topic(&admin, "topic", 1).await;
+        create_topic(node.address, "topic", 1).await;
         for partition_count in [1, 3] {
-            let total = vec![("topic".to_owned(), partition_count)];
             if partition_count > 1 {
-                let options = CreatePartitionsOptions::default();
-                let client = AdminClient::new(&admin);
-                let created = client.create_partitions(total, options);
-                created.await.unwrap().into_values().for_each(|it| it.unwrap());
+                let added = [NewPartitions::increase_to("topic", partition_count)];
+                let outcomes = admin(node.address).await.create_partitions(&added).await;
+                assert_eq!(outcomes["topic"], Ok(()));
             }
             let share = Arc::new(Share::default());
             let settings = [("group.instance.id", "one")];

@@ -8,13 +8,12 @@ use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::Duration;
 
-use client::admin::AdminClient;
+use client::admin::NewTopic;
 use client::consumer::Consumer;
 use client::group::Listener;
-use client::krafka::admin::{CreateTopicsOptions, NewTopic};
 use client::krafka::{ConsumerRecord, Kafka, Record};
 use client::producer::Producer;
-use client::{Properties, connection};
+use client::{Admin, Cluster, Properties, connection};
 
 use crate::node::process::TIMEOUT;
 
@@ -42,13 +41,13 @@ async fn connect(address: SocketAddr) -> Kafka {
     connection::connect(builder.unwrap()).await.unwrap()
 }
 
-async fn create_topic(kafka: &Kafka, name: &str, partition_count: i32) {
-    let topic = NewTopic::new(name, partition_count, 1).unwrap();
-    let admin = AdminClient::new(kafka);
-    let results = admin.create_topics(vec![topic], CreateTopicsOptions::default());
-    for (_, result) in results.await.unwrap() {
-        result.unwrap();
-    }
+async fn admin(address: SocketAddr) -> Admin {
+    Admin::new(&Cluster::builder(&address.to_string()).connect().await.unwrap()).unwrap()
+}
+
+async fn create_topic(address: SocketAddr, name: &str, partition_count: i32) {
+    let topic = NewTopic::new(name, partition_count, 1);
+    assert_eq!(admin(address).await.create_topics(&[topic]).await[name], Ok(()));
 }
 
 /// Sends records with keys and values, in this order; where each of them went.

@@ -3,12 +3,14 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use client::admin::AdminClient;
+use client::TopicPartition;
+use client::admin::OffsetSpec;
 use client::krafka::Record;
-use client::krafka::admin::{DeleteTopicsOptions, ListOffsetsOptions, OffsetSpec, TopicPartition};
 use client::producer::Producer;
 
-use super::{AT_ONCE, connect, create_topic, produce, properties, read, run, subscribed, text};
+use super::{
+    AT_ONCE, admin, connect, create_topic, produce, properties, read, run, subscribed, text,
+};
 use crate::node::process::Node;
 use crate::program::TestDirectory;
 
@@ -18,7 +20,7 @@ fn records_come_back_whatever_acks_and_codec_they_were_sent_with() {
     let node = Node::start(&directory, AT_ONCE);
     run(async {
         let kafka = connect(node.address).await;
-        create_topic(&kafka, "topic", 1).await;
+        create_topic(node.address, "topic", 1).await;
         let mut expected = Vec::new();
         for acks in ["0", "1", "all"] {
             for codec in ["none", "gzip", "snappy", "lz4", "zstd"] {
@@ -43,7 +45,7 @@ fn a_key_keeps_its_partition_and_its_order_and_headers_keep_theirs() {
     let node = Node::start(&directory, AT_ONCE);
     run(async {
         let kafka = connect(node.address).await;
-        create_topic(&kafka, "topic", 3).await;
+        create_topic(node.address, "topic", 3).await;
         let keys: Vec<String> = (0..60).map(|number| format!("key-{}", number % 12)).collect();
         let values: Vec<String> = (0..60).map(|number| number.to_string()).collect();
         let records: Vec<_> = keys.iter().zip(&values).map(|(k, v)| (&**k, &**v)).collect();
@@ -94,17 +96,14 @@ fn a_topic_that_is_created_again_is_read_from_the_beginning() {
         let kafka = connect(node.address).await;
         let mut consumer = subscribed(&kafka, Arc::new(()));
         for values in [&["1", "2", "3"][..], &["a", "b", "c", "d"]] {
-            create_topic(&kafka, "topic", 1).await;
+            create_topic(node.address, "topic", 1).await;
             let records: Vec<_> = values.iter().map(|value| ("key", *value)).collect();
             // A client of its own: the other one has to learn of the topic by itself.
             produce(&connect(node.address).await, &[], "topic", &records).await;
             let read = read(&mut consumer, values.len()).await;
             let read = read.iter().map(|record| text(record.value.as_deref()));
             assert_eq!(read.collect::<Vec<_>>(), values);
-            let topics = vec!["topic".to_owned()];
-            let client = AdminClient::new(&kafka);
-            let deleted = client.delete_topics(topics, DeleteTopicsOptions::default());
-            deleted.await.unwrap().into_values().for_each(|it| it.unwrap());
+            assert_eq!(admin(node.address).await.delete_topics(&["topic"]).await["topic"], Ok(()));
         }
     });
 }
@@ -116,7 +115,7 @@ fn everything_is_there_again_after_a_restart() {
     let before = [("a", "1"), ("b", "2")];
     run(async {
         let kafka = connect(node.address).await;
-        create_topic(&kafka, "topic", 1).await;
+        create_topic(node.address, "topic", 1).await;
         produce(&kafka, &[], "topic", &before).await;
         let mut consumer = subscribed(&kafka, Arc::new(()));
         assert_eq!(read(&mut consumer, 2).await.len(), 2);
@@ -128,12 +127,9 @@ fn everything_is_there_again_after_a_restart() {
         let kafka = connect(node.address).await;
         let sent = produce(&kafka, &[], "topic", &[("c", "3")]).await;
         assert_eq!(sent, [(0, 2)]);
-        let ends = vec![(TopicPartition::new("topic", 0), OffsetSpec::Latest)];
-        let ends = AdminClient::new(&kafka)
-            .list_offsets(ends, ListOffsetsOptions::default())
-            .await
-            .unwrap();
-        assert_eq!(ends.into_values().next().unwrap().unwrap().offset, 3);
+        let partitions = [TopicPartition::new("topic", 0)];
+        let ends = admin(node.address).await.list_offsets(&partitions, OffsetSpec::Latest).await;
+        assert_eq!(ends.into_values().next().unwrap().unwrap().unwrap().offset, 3);
         let mut consumer = subscribed(&kafka, Arc::new(()));
         let records = read(&mut consumer, 1).await;
         assert_eq!(text(records[0].value.as_deref()), "3");

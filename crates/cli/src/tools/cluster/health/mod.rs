@@ -11,7 +11,7 @@ use std::time::Duration;
 
 use anyhow::{Context, Result};
 use client::probe::Probe;
-use client::{Properties, connection};
+use client::{Cluster, ErrorKind, Properties};
 use tokio::time::{sleep, timeout};
 
 use crate::call::Call;
@@ -97,7 +97,6 @@ pub(crate) fn run(call: &Call, out: &mut dyn Output) -> Result<ExitCode> {
     let minutes = number("max-transaction-timeout", 0)?.unwrap_or(TRANSACTION_TIMEOUT_MINUTES);
     let mut check = Check::of(&values, timeout, minutes)?;
     cluster::run(async {
-        connection::check_servers(check.servers).await?;
         if !values.has("watch") {
             let snapshot = check.collect().await;
             return check.print(snapshot, out);
@@ -119,8 +118,6 @@ impl<'a> Check<'a> {
         let file = values.last("command-config");
         let mut properties = cluster::properties(file, std::iter::empty())?;
         properties.set_default("client.id", ADMIN_CLIENT_ID);
-        // Invalid properties end a watch at once, too.
-        let _ = connection::builder(servers, &properties)?;
         let file = file.map(|file| format!(" --command-config {}", quote(file)));
         Ok(Self {
             servers,
@@ -146,18 +143,22 @@ impl<'a> Check<'a> {
     }
 
     async fn connect(&self) -> Result<Probe> {
-        let connecting = cluster::connect_unwatched(self.servers, &self.properties);
+        let connecting = Cluster::connect_to(self.servers, &self.properties);
         // Connecting takes two round trips: the API versions, and the metadata.
         let limit = 2 * self.timeout;
         let connected = timeout(limit, connecting).await.ok();
-        let kafka = connected
+        let cluster = connected
             .with_context(|| format!("no broker responded within {} ms", limit.as_millis()))??;
-        Ok(Probe::new(&kafka, self.timeout))
+        Ok(Probe::new(&cluster, self.timeout))
     }
 
     fn print(&self, snapshot: Result<Snapshot>, out: &mut dyn Output) -> Result<ExitCode> {
         let snapshot = match snapshot {
             Ok(snapshot) => snapshot,
+            // Invalid properties and addresses end a watch too.
+            Err(error) if error.downcast_ref().is_some_and(is_invalid_property) => {
+                return Err(error);
+            }
             Err(error) => {
                 let (servers, reason) = (self.servers, cluster::words_of(&error));
                 let object = Object::new().with("timestamp", system::wall_ms());
@@ -180,4 +181,8 @@ impl<'a> Check<'a> {
             Some(Severity::Info) | None => 0,
         }))
     }
+}
+
+fn is_invalid_property(error: &client::Error) -> bool {
+    error.kind() == ErrorKind::Config
 }

@@ -119,7 +119,7 @@ fn object(snapshot: &Snapshot, findings: &[Finding], now_ms: i64) -> Object {
         .with("status", status(findings))
         .with("error", Value::Null)
         .with("clusterId", snapshot.topology.cluster_id.as_str())
-        .with("metadataSource", snapshot.source.as_str())
+        .with("metadataSource", snapshot.source.to_string())
         .with_json("findings", &array(findings.iter().map(finding_json)))
         .with("activeController", quorum.map(|quorum| quorum.leader_id))
         .with_json("voters", &quorum.map_or("null".to_owned(), |it| rows(&voter_table(it))))
@@ -168,7 +168,7 @@ fn broker_table(snapshot: &Snapshot) -> Table {
         let directories = report.and_then(|report| report.as_ref().ok()?.log_dirs.as_deref().ok());
         vec![
             Cell::of(id),
-            Cell::of(broker.map(|broker| broker.address.as_str())),
+            Cell::of(broker.map(|broker| broker.address.to_string())),
             Cell::of(state).mark(Style::Failure, state != "up"),
             Cell::of(load.leaders),
             Cell::of(load.replicas),

@@ -27,15 +27,13 @@ impl Quorum {
     fn node_objects(&self, replicas: &[Replica]) -> String {
         array(replicas.iter().map(|replica| {
             let endpoints = json!(self.endpoints_of(replica));
-            replica.object().with("endpoints", endpoints).finish()
+            identity(replica).with("endpoints", endpoints).finish()
         }))
     }
 }
 
-impl Replica {
-    fn object(&self) -> Object {
-        let directory_id = Some(self.directory_id).filter(|id| !id.is_zero());
-        let object = Object::new().with("id", self.id);
-        object.with("directoryId", directory_id.map(|id| id.to_string()))
-    }
+fn identity(replica: &Replica) -> Object {
+    let directory_id = Some(replica.directory_id).filter(|id| !id.is_zero());
+    let object = Object::new().with("id", replica.id);
+    object.with("directoryId", directory_id.map(|id| id.to_string()))
 }

@@ -18,7 +18,7 @@ impl Quorum {
     ) -> Result<Table> {
         let leader = self.leader()?;
         let replicas = self.replicas()?.into_iter();
-        let rows = replicas.map(|(replica, status)| leader.row_of(replica, status, now_ms));
+        let rows = replicas.map(|(replica, status)| row(leader, replica, status, now_ms));
         let column = |json, heading| Column {
             is_essential: matches!(json, "id" | "directoryId" | "lag" | "status"),
             ..Column::fitted(json, heading)
@@ -44,22 +44,24 @@ impl Quorum {
     }
 }
 
-impl Replica {
-    /// The row of a replica; this one is the leader.
-    fn row_of(&self, replica: &Self, status: &str, now_ms: Option<i64>) -> Result<Vec<Cell>> {
-        let directory_id = replica.directory_id.to_string();
-        let known_id = Some(&*directory_id).filter(|_| !replica.directory_id.is_zero());
-        let lag = self.log_end_offset - replica.log_end_offset;
-        Ok(vec![
-            Cell::of(replica.id),
-            Cell::with_text(known_id, &*directory_id),
-            Cell::of(replica.log_end_offset),
-            Cell::of(lag).mark(Style::Warning, lag > 0),
-            time(replica.last_fetch_ms, now_ms, "last fetch")?,
-            time(replica.last_caught_up_ms, now_ms, "last caught up")?,
-            Cell::of(status),
-        ])
-    }
+fn row(
+    leader: &Replica,
+    replica: &Replica,
+    status: &str,
+    now_ms: Option<i64>,
+) -> Result<Vec<Cell>> {
+    let directory_id = replica.directory_id.to_string();
+    let known_id = Some(&*directory_id).filter(|_| !replica.directory_id.is_zero());
+    let lag = leader.log_end_offset - replica.log_end_offset;
+    Ok(vec![
+        Cell::of(replica.id),
+        Cell::with_text(known_id, &*directory_id),
+        Cell::of(replica.log_end_offset),
+        Cell::of(lag).mark(Style::Warning, lag > 0),
+        time(replica.last_fetch_ms, now_ms, "last fetch")?,
+        time(replica.last_caught_up_ms, now_ms, "last caught up")?,
+        Cell::of(status),
+    ])
 }
 
 fn time(timestamp_ms: Option<i64>, now_ms: Option<i64>, what: &str) -> Result<Cell> {

@@ -2,10 +2,11 @@
 
 use std::collections::BTreeMap;
 
+use client::Address;
+use client::admin::Reassignment;
 use protocol::Uuid;
 
 use super::*;
-use crate::administration::Reassignment;
 use crate::cluster::quorum::QuorumReplica;
 use crate::inspection::{Broker, OpenTransaction, Topology, Transactions, Transfer};
 
@@ -40,9 +41,10 @@ fn healthy() -> Snapshot {
         let replicas = vec![id, id % 3 + 1, (id + 1) % 3 + 1];
         (partition(id), PartitionState { leader: Some(id), isr: replicas.clone(), replicas })
     });
-    let brokers = ids.map(|id| (id, Broker { address: format!("b{id}:9092"), is_fenced: false }));
+    let brokers = ids
+        .map(|id| (id, Broker { address: Address::new(format!("b{id}"), 9092), is_fenced: false }));
     Snapshot {
-        source: "b1:9092".to_owned(),
+        source: Address::new("b1", 9092),
         topology: Topology {
             cluster_id: "c".to_owned(),
             brokers: brokers.into(),

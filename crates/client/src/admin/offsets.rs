@@ -1,0 +1,287 @@
+//! Offsets: those of partitions, and those that groups have committed.
+
+use std::collections::BTreeMap;
+
+use protocol::generated::delete_records_request::{DeleteRecordsPartition, DeleteRecordsTopic};
+use protocol::generated::list_offsets_request::{ListOffsetsPartition, ListOffsetsTopic};
+use protocol::generated::offset_commit_request::{
+    OffsetCommitRequestPartition, OffsetCommitRequestTopic,
+};
+use protocol::generated::offset_delete_request::{
+    OffsetDeleteRequestPartition, OffsetDeleteRequestTopic,
+};
+use protocol::generated::{
+    DeleteRecordsRequest, ListOffsetsRequest, OffsetCommitRequest, OffsetDeleteRequest,
+    OffsetFetchRequest,
+};
+use protocol::{ApiKey, ErrorCode};
+
+use super::call::{Call, Route};
+use super::partitions::{by_topic, to_leaders};
+use super::retry::Attempt;
+use super::{Admin, Outcomes};
+use crate::{Error, OffsetAndMetadata, Result, TopicPartition};
+
+const LIST_OFFSETS_VERSION: i16 = 11;
+
+/// The offset to look up in a partition.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum OffsetSpec {
+    /// The log start offset.
+    Earliest,
+    /// The high watermark.
+    Latest,
+    /// The first record with this timestamp or a later one.
+    Timestamp(i64),
+    /// The record with the highest timestamp.
+    MaxTimestamp,
+    /// The first offset that is stored on the leader's disk.
+    EarliestLocal,
+    /// The last offset in tiered storage.
+    LatestTiered,
+    /// The first offset that is not in tiered storage yet.
+    EarliestPendingUpload,
+}
+
+/// An offset of a partition.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct ListedOffset {
+    /// The offset.
+    pub offset: i64,
+    /// The timestamp of its record, if it was looked up by timestamp.
+    pub timestamp: Option<i64>,
+    /// The leader epoch of the offset, if the broker reports it.
+    pub leader_epoch: Option<i32>,
+}
+
+impl OffsetSpec {
+    /// The timestamp field of the request, and the first version that supports it.
+    const fn to_request(self) -> (i64, i16) {
+        match self {
+            Self::Timestamp(timestamp_ms) => (timestamp_ms, 1),
+            Self::Latest => (-1, 1),
+            Self::Earliest => (-2, 1),
+            Self::MaxTimestamp => (-3, 7),
+            Self::EarliestLocal => (-4, 8),
+            Self::LatestTiered => (-5, 9),
+            Self::EarliestPendingUpload => (-6, 11),
+        }
+    }
+}
+
+impl Admin {
+    /// Looks up an offset in each partition; none if the partition has no such offset.
+    ///
+    /// ```no_run
+    /// # use klamm_client::{TopicPartition, admin::OffsetSpec};
+    /// # async fn example(admin: klamm_client::Admin) -> klamm_client::Result<()> {
+    /// let partitions = [TopicPartition::new("orders", 0)];
+    /// for (partition, end) in admin.list_offsets(&partitions, OffsetSpec::Latest).await {
+    ///     println!("{partition} ends at {:?}", end?.map(|end| end.offset));
+    /// }
+    /// # Ok(())
+    /// # }
+    /// ```
+    pub async fn list_offsets(
+        &self,
+        partitions: &[TopicPartition],
+        spec: OffsetSpec,
+    ) -> Outcomes<TopicPartition, Option<ListedOffset>> {
+        let call = Call::idempotent("listOffsets(api=METADATA)");
+        let send = |attempt, partitions| list_offsets(attempt, partitions, spec);
+        self.call_each(call, to_leaders(partitions), send).await
+    }
+
+    /// Deletes the records below an offset of each partition, and returns its new log start offset.
+    /// The offset -1 stands for the high watermark.
+    pub async fn delete_records(
+        &self,
+        offsets: &BTreeMap<TopicPartition, i64>,
+    ) -> Outcomes<TopicPartition, i64> {
+        let send = |attempt: Attempt, partitions: Vec<TopicPartition>| async move {
+            let topics = by_topic(
+                &partitions,
+                |it| DeleteRecordsPartition { partition_index: it.partition, offset: offsets[it] },
+                |name, partitions| DeleteRecordsTopic { name: name.into(), partitions },
+            );
+            let request = DeleteRecordsRequest { topics, timeout_ms: attempt.timeout_ms };
+            let response = attempt.send(&request, 2).await?;
+            let mut outcomes = Outcomes::new();
+            for topic in response.decode()?.topics {
+                for result in topic.partitions {
+                    let outcome = Error::check(result.error_code, None);
+                    let partition = TopicPartition::new(&*topic.name, result.partition_index);
+                    outcomes.insert(partition, outcome.map(|()| result.low_watermark));
+                }
+            }
+            Ok(outcomes)
+        };
+        let call = Call::change("deleteRecords(api=METADATA)");
+        self.call_each(call, to_leaders(offsets.keys()), send).await
+    }
+
+    /// The offsets that a group has committed. Partitions that the client may not describe are left
+    /// out.
+    ///
+    /// ```no_run
+    /// # async fn example(admin: klamm_client::Admin) -> klamm_client::Result<()> {
+    /// for (partition, committed) in admin.list_consumer_group_offsets("billing").await? {
+    ///     println!("{partition}: {}", committed.offset);
+    /// }
+    /// # Ok(())
+    /// # }
+    /// ```
+    ///
+    /// # Errors
+    /// When the coordinator rejects the request or does not respond in time.
+    pub async fn list_consumer_group_offsets(
+        &self,
+        group_id: &str,
+    ) -> Result<BTreeMap<TopicPartition, OffsetAndMetadata>> {
+        let send = |attempt: Attempt| async move {
+            let group_id = group_id.to_owned();
+            let request = OffsetFetchRequest { group_id, topics: None, ..Default::default() };
+            // Later versions only add batches of groups, and fields for members.
+            let response = attempt.send(&request, 7).await?;
+            let response = response.decode()?;
+            Error::check(response.error_code, None)?;
+            let mut offsets = BTreeMap::new();
+            for topic in response.topics {
+                for it in topic.partitions {
+                    if it.error_code == ErrorCode::NONE && it.committed_offset >= 0 {
+                        let offset = OffsetAndMetadata {
+                            offset: it.committed_offset,
+                            leader_epoch: Some(it.committed_leader_epoch).filter(|it| *it >= 0),
+                            metadata: it.metadata.unwrap_or_default().into_owned(),
+                        };
+                        offsets
+                            .insert(TopicPartition::new(&*topic.name, it.partition_index), offset);
+                    }
+                }
+            }
+            Ok(offsets)
+        };
+        let call = Call::idempotent("offsetFetch(api=FIND_COORDINATOR)");
+        self.call(call, Route::GroupCoordinator(group_id.to_owned()), send).await
+    }
+
+    /// Commits offsets for a group that has no members.
+    pub async fn alter_consumer_group_offsets(
+        &self,
+        group_id: &str,
+        offsets: &BTreeMap<TopicPartition, OffsetAndMetadata>,
+    ) -> Outcomes<TopicPartition> {
+        let send = |attempt: Attempt, partitions: Vec<TopicPartition>| async move {
+            let topics = by_topic(
+                &partitions,
+                |partition| commit_of(partition.partition, &offsets[partition]),
+                |name, partitions| OffsetCommitRequestTopic {
+                    name: name.to_owned(),
+                    partitions,
+                    ..Default::default()
+                },
+            );
+            let request = OffsetCommitRequest {
+                group_id: group_id.to_owned(),
+                generation_id_or_member_epoch: -1,
+                topics,
+                ..Default::default()
+            };
+            // Version 10 identifies topics by id.
+            let response = attempt.send(&request, 9).await?;
+            let mut outcomes = Outcomes::new();
+            for topic in response.decode()?.topics {
+                for result in topic.partitions {
+                    let partition = TopicPartition::new(&*topic.name, result.partition_index);
+                    outcomes.insert(partition, Error::check(result.error_code, None));
+                }
+            }
+            Ok(outcomes)
+        };
+        let call = Call::change("offsetCommit(api=FIND_COORDINATOR)");
+        self.call_each(call, to_coordinator(group_id, offsets.keys()), send).await
+    }
+
+    /// Deletes committed offsets of topics that the group does not subscribe to.
+    pub async fn delete_consumer_group_offsets(
+        &self,
+        group_id: &str,
+        partitions: &[TopicPartition],
+    ) -> Outcomes<TopicPartition> {
+        let send = |attempt: Attempt, partitions: Vec<TopicPartition>| async move {
+            let topics = by_topic(
+                &partitions,
+                |it| OffsetDeleteRequestPartition { partition_index: it.partition },
+                |name, partitions| OffsetDeleteRequestTopic { name: name.to_owned(), partitions },
+            );
+            let request = OffsetDeleteRequest { group_id: group_id.to_owned(), topics };
+            let response = attempt.send(&request, 0).await?;
+            let response = response.decode()?;
+            Error::check(response.error_code, None)?;
+            let mut outcomes = Outcomes::new();
+            for topic in response.topics {
+                for result in topic.partitions {
+                    let partition = TopicPartition::new(&*topic.name, result.partition_index);
+                    outcomes.insert(partition, Error::check(result.error_code, None));
+                }
+            }
+            Ok(outcomes)
+        };
+        let call = Call::change("offsetDelete(api=FIND_COORDINATOR)");
+        self.call_each(call, to_coordinator(group_id, partitions), send).await
+    }
+}
+
+async fn list_offsets(
+    attempt: Attempt,
+    partitions: Vec<TopicPartition>,
+    spec: OffsetSpec,
+) -> Result<Outcomes<TopicPartition, Option<ListedOffset>>> {
+    let (timestamp, version_min) = spec.to_request();
+    if attempt.connection.version(ApiKey::ListOffsets, LIST_OFFSETS_VERSION)? < version_min {
+        return Err(Error::broker(ErrorCode::UNSUPPORTED_VERSION, None));
+    }
+    let topics = by_topic(
+        &partitions,
+        |it| ListOffsetsPartition {
+            partition_index: it.partition,
+            timestamp,
+            ..Default::default()
+        },
+        |name, partitions| ListOffsetsTopic { name: name.into(), partitions },
+    );
+    let timeout_ms = attempt.timeout_ms;
+    let request = ListOffsetsRequest { replica_id: -1, isolation_level: 0, topics, timeout_ms };
+    let response = attempt.send(&request, LIST_OFFSETS_VERSION).await?;
+    let mut outcomes = Outcomes::new();
+    for topic in response.decode()?.topics {
+        for result in topic.partitions {
+            let listed = (result.offset >= 0).then(|| ListedOffset {
+                offset: result.offset,
+                timestamp: Some(result.timestamp).filter(|timestamp| *timestamp >= 0),
+                leader_epoch: Some(result.leader_epoch).filter(|epoch| *epoch >= 0),
+            });
+            let partition = TopicPartition::new(&*topic.name, result.partition_index);
+            outcomes.insert(partition, Error::check(result.error_code, None).map(|()| listed));
+        }
+    }
+    Ok(outcomes)
+}
+
+fn commit_of(partition_index: i32, offset: &OffsetAndMetadata) -> OffsetCommitRequestPartition {
+    OffsetCommitRequestPartition {
+        partition_index,
+        committed_offset: offset.offset,
+        committed_leader_epoch: offset.leader_epoch.unwrap_or(-1),
+        committed_metadata: Some(offset.metadata.clone()),
+        ..Default::default()
+    }
+}
+
+fn to_coordinator<'a>(
+    group_id: &str,
+    partitions: impl IntoIterator<Item = &'a TopicPartition>,
+) -> BTreeMap<TopicPartition, Route> {
+    let route = Route::GroupCoordinator(group_id.to_owned());
+    partitions.into_iter().map(|partition| (partition.clone(), route.clone())).collect()
+}
