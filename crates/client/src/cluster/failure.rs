@@ -7,9 +7,6 @@ use net::transport::Address;
 
 use crate::error::{Error, ErrorKind};
 
-/// The first two bytes of a TLS alert, which a plaintext client reads as the size of a frame.
-const TLS_ALERT: usize = 0x1503;
-
 impl From<PeerError> for Error {
     fn from(error: PeerError) -> Self {
         let kind = match error {
@@ -36,10 +33,7 @@ fn of_request(error: RequestError) -> Error {
             ErrorKind::Network
         }
         RequestError::Failed(cause) => match **cause {
-            FrameError::TooLarge { size, .. } if size >> 16 == TLS_ALERT => {
-                let message = "the listener uses TLS; set security.protocol to SSL or SASL_SSL";
-                return Error::new(ErrorKind::Tls, message);
-            }
+            FrameError::Tls => ErrorKind::Tls,
             FrameError::Cut { .. } | FrameError::Io(_) => ErrorKind::Network,
             _ => ErrorKind::Malformed,
         },

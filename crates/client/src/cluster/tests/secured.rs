@@ -153,7 +153,7 @@ async fn a_tls_failure_is_fatal_and_names_its_cause() {
 #[tokio::test(start_paused = true)]
 async fn the_wrong_security_protocol_is_pointed_out() {
     let (_server, client) = listener(tls("node.pem", ClientAuth::None), None, "localhost").await;
-    assert_fails(client, ErrorKind::Tls, "the listener uses TLS").await;
+    assert_fails(client, ErrorKind::Tls, "the peer uses TLS").await;
     let (_server, client) = listener(None, sasl(), "localhost").await;
     assert_fails(client, ErrorKind::Network, "may require SASL").await;
 }
