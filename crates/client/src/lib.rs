@@ -59,6 +59,7 @@ pub use cluster::{
     Cluster, ClusterBuilder, Connection, CoordinatorKind, Metadata, Node, PartitionInfo,
     PendingResponse, Purpose, Response, SaslMechanism, Topic,
 };
+pub use consumer::{Consumer, ConsumerBuilder};
 pub use error::{Error, ErrorKind, Result, Severity};
 pub use krafka;
 pub use metrics::ConnectionMetrics;

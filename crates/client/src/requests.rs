@@ -11,14 +11,12 @@ use std::time::Duration;
 use bytes::Bytes;
 use krafka::__private::network::BrokerConnection;
 use krafka::__private::protocol::ApiKey as KrafkaApiKey;
-use krafka::error::ErrorCode as KrafkaErrorCode;
 use krafka::{KrafkaError, ProtocolErrorKind};
-use protocol::ErrorCode;
 use protocol::api_key::Request;
 use protocol::wire::{Message, Reader, Writer};
 
 /// The bytes of a response.
-pub struct Answer<R> {
+pub(crate) struct Answer<R> {
     pub(crate) bytes: Bytes,
     version: i16,
     request: PhantomData<R>,
@@ -29,7 +27,7 @@ impl<R> Answer<R> {
     ///
     /// # Errors
     /// When it is malformed.
-    pub fn decode<'a, 'r>(&'r self) -> Result<R::Response<'r>, KrafkaError>
+    pub(crate) fn decode<'a, 'r>(&'r self) -> Result<R::Response<'r>, KrafkaError>
     where
         R: Request<'a>,
     {
@@ -88,19 +86,4 @@ fn encode<'a, R: Request<'a>>(
 /// The error for bytes that are not what they should be.
 pub(crate) fn malformed(error: &dyn std::error::Error) -> KrafkaError {
     KrafkaError::protocol_kind(ProtocolErrorKind::Malformed, error.to_string())
-}
-
-/// The error for an error code that came without a message.
-pub(crate) fn refusal(code: ErrorCode) -> KrafkaError {
-    let code = KrafkaErrorCode::from_i16(code.0);
-    // The text that krafka gives where the broker has said nothing.
-    KrafkaError::broker(code, format!("{code:?}"))
-}
-
-/// The error code with which a broker has refused; `NONE` for a failure of another kind.
-pub(crate) fn code_of(error: &KrafkaError) -> ErrorCode {
-    match error {
-        KrafkaError::Broker { code, .. } => ErrorCode(code.to_i16()),
-        _ => ErrorCode::NONE,
-    }
 }

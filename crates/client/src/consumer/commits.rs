@@ -1,127 +1,131 @@
-//! Commits of a consumer for its group: its positions, or the offsets that it is given.
+//! The consumer's methods for committed offsets, and its periodic automatic commit.
 //!
-//! Not the job of this module: the request.
+//! Not the job of this module: retries and the order of commits (`committer`).
 
 use std::collections::BTreeMap;
-use std::time::Duration;
 
-use krafka::KrafkaError;
-use protocol::ErrorCode;
-use tokio::time::{Instant, timeout};
+use tokio::sync::oneshot::error::TryRecvError;
+use tokio::time::Instant;
 
-use super::{Attempt, Consumer, Group, PAUSE};
-use crate::group::is_retriable;
-use crate::reader::{Partition, Position};
-use crate::requests::code_of;
-
-/// As long as Kafka's consumer tries, unless `default.api.timeout.ms` says otherwise.
-const TIMEOUT: Duration = Duration::from_secs(60);
+use super::Consumer;
+use super::committer::Owned;
+use crate::error::Result;
+use crate::group::Partitions;
+use crate::record::{GroupMetadata, OffsetAndMetadata, TopicPartition};
 
 impl Consumer {
-    /// Commits these offsets, each that of the record to be read next.
+    /// Commits offsets, each being that of the next record to read.
+    ///
+    /// Retriable failures are retried. If a rebalance rejects the commit and the consumer still
+    /// owns the partitions, the commit is repeated in the next generation, before the new
+    /// assignment is applied. The next owner therefore starts at these offsets.
+    ///
+    /// If the future is dropped, the commit may or may not take effect. Commits stay in order.
     ///
     /// # Errors
-    /// When that fails, or has not succeeded after a minute.
-    pub async fn commit_offsets(
+    /// If there is no `group.id`, the coordinator rejects the commit, for example because the
+    /// partitions were lost, or `default.api.timeout.ms` elapses.
+    ///
+    /// # Examples
+    /// ```no_run
+    /// # async fn example(consumer: &mut klamm_client::Consumer) -> klamm_client::Result<()> {
+    /// use klamm_client::{OffsetAndMetadata, TopicPartition};
+    ///
+    /// let record = consumer.recv().await?;
+    /// let partition = TopicPartition::new(&*record.topic, record.partition);
+    /// let mut offset = OffsetAndMetadata::new(record.offset + 1);
+    /// offset.metadata = "worker 7".to_owned();
+    /// consumer.commit(&[(partition, offset)].into()).await?;
+    /// # Ok(()) }
+    /// ```
+    pub async fn commit(
         &mut self,
-        offsets: &BTreeMap<Partition, i64>,
-    ) -> Result<(), KrafkaError> {
-        let positions = offsets.iter();
-        let positions =
-            positions.map(|(partition, offset)| (partition.clone(), Position::at(*offset)));
-        let positions = positions.collect();
-        let committing = self.settle(Attempt::CommitOffsets(&positions));
-        let committed = timeout(TIMEOUT, committing).await;
-        committed.unwrap_or_else(|_| Err(KrafkaError::timeout("commit offsets")))
+        offsets: &BTreeMap<TopicPartition, OffsetAndMetadata>,
+    ) -> Result<()> {
+        let (committer, owned) = (self.group()?.committer.clone(), self.owned());
+        committer.commit(offsets.clone(), &owned).await
     }
 
-    pub(super) async fn commit_if_due(&mut self) {
+    /// Commits the [`positions`](Self::positions): all records that were returned so far.
+    ///
+    /// Retries and cancellation are those of [`Self::commit`].
+    ///
+    /// # Errors
+    /// As [`Self::commit`].
+    ///
+    /// # Examples
+    /// ```no_run
+    /// # async fn example(consumer: &mut klamm_client::Consumer) -> klamm_client::Result<()> {
+    /// for record in consumer.poll(std::time::Duration::from_secs(1)).await? {
+    ///     println!("{:?}", record.value);
+    /// }
+    /// consumer.commit_positions().await?;
+    /// # Ok(()) }
+    /// ```
+    pub async fn commit_positions(&mut self) -> Result<()> {
+        self.commit(&self.positions()).await
+    }
+
+    /// Fetches the group's committed offsets. Partitions without one are left out.
+    ///
+    /// Cancel safe.
+    ///
+    /// # Errors
+    /// If there is no `group.id`, the coordinator rejects the request, or `default.api.timeout.ms`
+    /// elapses.
+    ///
+    /// # Examples
+    /// ```no_run
+    /// # async fn example(consumer: &mut klamm_client::Consumer) -> klamm_client::Result<()> {
+    /// for (partition, committed) in consumer.committed(&consumer.assignment()).await? {
+    ///     println!("{partition}: {} ({})", committed.offset, committed.metadata);
+    /// }
+    /// # Ok(()) }
+    /// ```
+    pub async fn committed(
+        &mut self,
+        partitions: &Partitions,
+    ) -> Result<BTreeMap<TopicPartition, OffsetAndMetadata>> {
+        let committer = self.group()?.committer.clone();
+        committer.committed(partitions).await
+    }
+
+    /// The identity with which a transaction commits this consumer's offsets, or none without
+    /// `group.id`. Call it for each transaction, because the generation changes.
+    ///
+    /// # Examples
+    /// ```no_run
+    /// # fn example(consumer: &klamm_client::Consumer) {
+    /// if let Some(group) = consumer.group_metadata() {
+    ///     println!("member {} in generation {}", group.member_id, group.generation_id);
+    /// }
+    /// # }
+    /// ```
+    pub fn group_metadata(&self) -> Option<GroupMetadata> {
+        self.group.as_ref().map(|group| group.committer.group_metadata())
+    }
+
+    pub(super) fn owned(&self) -> Owned {
+        Owned { partitions: self.assignment(), topic_ids: self.reader.positions.topic_ids() }
+    }
+
+    /// Starts an automatic commit in the background, unless the previous one is unfinished. A
+    /// failure is not reported: the next commit makes up for it.
+    pub(super) fn commit_if_due(&mut self, now: Instant) {
         let Some(group) = &mut self.group else {
             return;
         };
-        let (Some(interval), Some(membership)) =
-            (group.settings.commit_interval, &mut group.membership)
-        else {
+        if group.settings.commit_interval.is_none_or(|it| now - group.committed_at < it) {
             return;
-        };
-        if membership.committed_at.elapsed() >= interval {
-            membership.committed_at = Instant::now();
-            // The next commit is soon enough; a failure of the last one is reported.
-            let _ = self.commit().await;
+        }
+        let previous = group.auto_commit.as_mut();
+        if previous.is_some_and(|it| it.try_recv() == Err(TryRecvError::Empty)) {
+            return;
+        }
+        let (positions, owned) = (self.positions(), self.owned());
+        if let Some(group) = self.group.as_mut().filter(|_| !positions.is_empty()) {
+            group.committed_at = now;
+            group.auto_commit = Some(group.committer.commit_once(positions, &owned));
         }
     }
-
-    /// Commits how far the partitions were read, unless the properties leave that to the caller.
-    /// That the group has gone on is no failure: whoever has the partitions now commits.
-    pub(super) async fn commit(&mut self) -> Result<(), KrafkaError> {
-        match self.send_positions().await {
-            Err(error) if is_outdated(&error) || is_void(&error) => Ok(()),
-            outcome => outcome,
-        }
-    }
-
-    /// Commits for the last time. A consumer that keeps its partitions during a rebalance has read
-    /// on since its generation ended, and nobody else can commit that: it follows the group into
-    /// the next generation and commits there.
-    pub(super) async fn commit_at_close(&mut self) -> Result<(), KrafkaError> {
-        loop {
-            match self.send_positions().await {
-                Err(error) if is_void(&error) => return Ok(()),
-                Err(error) if is_outdated(&error) || is_retriable(&error) => {}
-                outcome => return outcome,
-            }
-            if let Some(membership) = self.membership()
-                && membership.event.is_none()
-            {
-                membership.event = timeout(PAUSE, membership.events.recv()).await.ok().flatten();
-            }
-            self.finish_event().await?;
-        }
-    }
-
-    async fn send_positions(&mut self) -> Result<(), KrafkaError> {
-        let settings = self.group.as_ref().map(|group| &group.settings);
-        if settings.is_none_or(|settings| settings.commit_interval.is_none()) {
-            return Ok(());
-        }
-        let positions = self.reader.positions();
-        self.send(&positions).await
-    }
-
-    pub(super) async fn send(
-        &mut self,
-        positions: &BTreeMap<Partition, Position>,
-    ) -> Result<(), KrafkaError> {
-        let Some(Group { coordinator, membership: Some(membership), .. }) = &mut self.group else {
-            return Ok(());
-        };
-        if positions.is_empty() {
-            return Ok(());
-        }
-        membership.commit_count += 1;
-        if let Some(epoch) = membership.member.member_epoch() {
-            membership.identity.generation = epoch;
-        }
-        coordinator.commit(&membership.identity, positions).await
-    }
-}
-
-/// Whether a commit was refused because the group has another generation or epoch by now.
-fn is_outdated(error: &KrafkaError) -> bool {
-    matches!(
-        code_of(error),
-        ErrorCode::REBALANCE_IN_PROGRESS
-            | ErrorCode::ILLEGAL_GENERATION
-            | ErrorCode::STALE_MEMBER_EPOCH
-    )
-}
-
-/// Whether a commit was refused for good: the member has lost its place, or a topic is gone.
-fn is_void(error: &KrafkaError) -> bool {
-    matches!(
-        code_of(error),
-        ErrorCode::UNKNOWN_MEMBER_ID
-            | ErrorCode::FENCED_MEMBER_EPOCH
-            | ErrorCode::UNKNOWN_TOPIC_OR_PARTITION
-    )
 }

@@ -2,16 +2,14 @@
 //!
 //! Metrics that only Kafka's has are left out.
 
-use krafka::metrics::ConnectionMetrics;
-
-use crate::metrics::{Metric, of_connections};
-use crate::reader::ReaderMetrics;
+use crate::metrics::{ConnectionMetrics, Metric, of_connections};
+use crate::reader::FetchMetrics;
 
 /// Counters of a consumer since its start.
 #[derive(Debug, Clone)]
 pub struct ConsumerMetrics {
     /// Counters of its fetches.
-    pub reader: ReaderMetrics,
+    pub fetches: FetchMetrics,
     /// Number of commits.
     pub commit_count: u64,
     /// Number of assignments that it got from its group.
@@ -23,14 +21,14 @@ pub struct ConsumerMetrics {
 impl ConsumerMetrics {
     /// The metrics with their names.
     pub fn list(&self) -> Vec<Metric> {
-        let reader = &self.reader;
+        let reader = &self.fetches;
         let fetch_ms = match reader.fetch_count {
             0 => f64::NAN,
             count => reader.fetch_time.as_secs_f64() * 1e3 / count as f64,
         };
         let fetches = "consumer-fetch-manager-metrics";
         let group = "consumer-coordinator-metrics";
-        let mut all = of_connections("consumer-metrics", &self.connections);
+        let mut all = of_connections("consumer-metrics", self.connections);
         all.extend([
             Metric::new(fetches, "bytes-consumed-total", reader.bytes as f64),
             Metric::new(fetches, "fetch-latency-avg", fetch_ms),

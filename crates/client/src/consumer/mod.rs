@@ -1,366 +1,380 @@
-//! A consumer: reads the partitions that it is given, or those that its group gives it.
+//! The consumer: reads the partitions that its group assigns to it, or that it is assigned
+//! manually.
 //!
-//! Its parts: [`crate::reader`] reads records, [`crate::group`] is the membership. This module has
-//! the reader follow the group, and commits.
+//! This file has the [`Consumer`] and its subscriptions. `polling` returns records, `partitions`
+//! moves and inspects positions, `commits` commits them, and `rebalance` follows the group.
 //!
-//! Not the job of this module: what is done with the records.
+//! Not the job of this module: fetch requests (`reader`) and the membership ([`crate::group`]).
 //!
 //! Invariants:
-//! - A partition is read by this consumer only while it belongs to it, from where the group has
-//!   committed on.
-//! - Dropping the future of [`Consumer::poll`] loses neither a record nor a change of the group.
+//! - Records of a partition are returned only while it is assigned.
+//! - The position of a partition is after the last record that was returned.
+//! - All state lives in the consumer and none in its futures, so dropping one loses nothing.
 
+mod builder;
 mod commits;
+mod committer;
+mod listener;
 mod metrics;
+mod partitions;
+mod pattern;
+mod polling;
+mod rebalance;
 mod settings;
+mod steps;
 #[cfg(test)]
 mod tests;
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
+use std::fmt;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
-use krafka::{__private as inner, ConsumerRecord, Kafka, KrafkaError};
-use tokio::sync::{mpsc, watch};
-use tokio::time::{Instant, sleep, timeout, timeout_at};
+use tokio::task::JoinSet;
+use tokio::time::{Instant, Interval, MissedTickBehavior, interval};
 
-use crate::group::{
-    Coordinator, Identity, Listener, Member, MemberSettings, Partitions, PendingEvent,
-    RebalanceEvent, is_retriable,
-};
+use crate::cluster::Cluster;
+use crate::error::{Error, ErrorKind, Result};
+use crate::group::{MemberSettings, Offsets, Partitions, RebalanceProtocol, Subscription};
 use crate::metrics::Metric;
-use crate::properties::{Properties, PropertyError};
-use crate::reader::{Partition, Position, Reader, ReaderSettings, Start};
+use crate::properties::Properties;
+use crate::reader::Reader;
+use crate::record::{ConsumerRecord, TopicPartition};
 use crate::telemetry::Telemetry;
+use crate::topics::validate_name;
+use pattern::TopicPattern;
+use rebalance::Group;
+use settings::Settings;
 
+pub use crate::reader::FetchMetrics;
+pub use builder::{ConsumerBuilder, IsolationLevel, OffsetReset};
+pub use futures_core::Stream;
+pub use listener::{Rebalance, RebalanceListener};
 pub use metrics::ConsumerMetrics;
+pub use partitions::SeekTo;
 
-/// The time between two looks at the metrics for the telemetry.
-const MEASURE_INTERVAL: Duration = Duration::from_secs(1);
+/// The longest interval at which a waiting consumer checks its periodic work.
+const TICK_MAX: Duration = Duration::from_secs(1);
 
-/// Between attempts to commit, or to learn what was committed.
-const PAUSE: Duration = Duration::from_millis(100);
-
-/// The time that a rebalance event may take beyond the poll that begins it: it needs answers of
-/// the coordinator, and would begin again with each poll.
-const EVENT_TIMEOUT: Duration = Duration::from_secs(10);
-
-/// The time for the last commit: enough for a coordinator that moves, and no long wait for one that
-/// is gone. Kafka's consumer takes up to 30 s.
+/// The timeout of the last commit: long enough for a coordinator that moves, and short if it is
+/// gone. Kafka's consumer waits for up to 30 s.
 const CLOSE_TIMEOUT: Duration = Duration::from_secs(5);
 
-/// A consumer, in a group or not.
+/// A consumer of Kafka records, in a group or on its own.
+///
+/// Heartbeats and fetches run in background tasks. Rebalances and automatic commits happen only
+/// within [`poll`](Self::poll), [`recv`](Self::recv) and the consumer's `Stream`, so a record is
+/// not committed before the application asks for the next one.
+///
+/// Properties have the names and defaults of Kafka's Java consumer, except that
+/// `allow.auto.create.topics` is false. Checksums are always verified.
+///
+/// Call [`close`](Self::close) at the end. A dropped consumer leaves its group in the background,
+/// but does not commit.
+///
+/// # Examples
+/// ```no_run
+/// # async fn example() -> klamm_client::Result<()> {
+/// use klamm_client::{Cluster, Consumer};
+///
+/// let cluster = Cluster::builder("localhost:9092").connect().await?;
+/// let mut consumer = Consumer::builder(&cluster).group_id("billing").build()?;
+/// consumer.subscribe(["orders"])?;
+/// for _ in 0..100 {
+///     let record = consumer.recv().await?;
+///     println!("{}: {:?}", record.offset, record.value);
+/// }
+/// consumer.close().await
+/// # }
+/// ```
 pub struct Consumer {
-    kafka: Kafka,
+    cluster: Cluster,
+    settings: Settings,
     reader: Reader,
+    /// None without `group.id`.
     group: Option<Group>,
+    /// The subscription, if the client matches topic names.
+    pattern: Option<TopicPattern>,
+    /// The request for the committed offsets of new partitions, if one is in flight.
+    initializing: JoinSet<Result<Offsets>>,
+    /// Whether partitions may be waiting for that request.
+    needs_initializing: bool,
+    /// The reused and otherwise empty buffer of `recv`.
+    single: Vec<ConsumerRecord>,
+    /// Wakes a waiting consumer, which then counts as polling.
+    tick: Interval,
     telemetry: Option<Telemetry>,
-    /// The metrics as they were lately, for the telemetry.
+    /// Recent metrics, for the telemetry.
     measured: Arc<Mutex<Vec<Metric>>>,
     measured_at: Instant,
 }
 
-/// The properties of a consumer.
-#[derive(Debug)]
-struct Settings {
-    reader: ReaderSettings,
-    group: Option<GroupSettings>,
-}
-
-/// The properties of a consumer in a group.
-#[derive(Debug, Clone)]
-struct GroupSettings {
-    group_id: String,
-    member: MemberSettings,
-    /// None: nothing is committed.
-    commit_interval: Option<Duration>,
-    /// Whether offsets that a transaction may still take back are waited for.
-    is_read_committed: bool,
-}
-
-struct Group {
-    settings: GroupSettings,
-    coordinator: Arc<Coordinator>,
-    listener: Arc<dyn Listener>,
-    /// None until topics are subscribed to.
-    membership: Option<Membership>,
-}
-
-struct Membership {
-    member: Member,
-    topics: watch::Sender<BTreeSet<String>>,
-    polled_at: watch::Sender<Instant>,
-    events: mpsc::Receiver<PendingEvent>,
-    /// It stays until it is carried out.
-    event: Option<PendingEvent>,
-    identity: Identity,
-    owned: Partitions,
-    committed_at: Instant,
-    assignment_count: u64,
-    commit_count: u64,
-}
-
-/// A request to the coordinator that may have to be repeated.
-#[derive(Clone, Copy)]
-enum Attempt<'a> {
-    Commit,
-    CommitOffsets(&'a BTreeMap<Partition, Position>),
-    Read(&'a Partitions),
-}
-
 impl Consumer {
-    /// A consumer with the properties of Kafka's; without `group.id` it belongs to no group and
-    /// commits nothing. The listener is called for the partitions that the group gives it.
+    /// Creates a consumer from the properties of Kafka's consumer. Without `group.id` it can only
+    /// be assigned partitions manually, and cannot commit.
     ///
     /// # Errors
-    /// When a property has a value that it does not take.
-    pub fn new(
-        kafka: &Kafka,
-        properties: &Properties,
-        listener: Arc<dyn Listener>,
-    ) -> Result<Self, PropertyError> {
-        let settings = Settings::read(properties)?;
-        let group = settings.group.map(|settings| Group {
-            coordinator: Arc::new(Coordinator::new(kafka, &settings.group_id)),
-            settings,
-            listener,
-            membership: None,
-        });
+    /// If a property is invalid.
+    ///
+    /// # Panics
+    /// Outside a Tokio runtime.
+    ///
+    /// # Examples
+    /// ```no_run
+    /// # fn example(cluster: &klamm_client::Cluster) -> klamm_client::Result<()> {
+    /// use klamm_client::{Consumer, Properties};
+    ///
+    /// let pairs = [("group.id", "billing"), ("auto.offset.reset", "earliest")];
+    /// let consumer = Consumer::new(cluster, &Properties::from_iter(pairs))?;
+    /// # Ok(()) }
+    /// ```
+    pub fn new(cluster: &Cluster, properties: &Properties) -> Result<Self> {
+        let settings = Settings::read(properties, cluster)?;
         let measured = Arc::<Mutex<Vec<Metric>>>::default();
         let latest = Arc::clone(&measured);
-        let telemetry = Telemetry::start(kafka, properties, move || lock(&latest).clone())?;
+        let telemetry = Telemetry::start(cluster, properties, move || lock(&latest).clone())?;
+        let poll_interval = settings.group.as_ref().map(|group| group.member.poll_interval_max);
+        let period = poll_interval.map_or(TICK_MAX, |interval| interval / 2);
+        let mut tick = interval(period.clamp(Duration::from_millis(1), TICK_MAX));
+        tick.set_missed_tick_behavior(MissedTickBehavior::Delay);
         Ok(Self {
-            kafka: kafka.clone(),
-            reader: Reader::new(kafka, settings.reader),
-            group,
+            cluster: cluster.clone(),
+            reader: Reader::new(cluster, settings.reader.clone()),
+            group: settings.group.clone().map(|group| Group::new(cluster, group)),
+            settings,
+            pattern: None,
+            initializing: JoinSet::new(),
+            needs_initializing: false,
+            single: Vec::new(),
+            tick,
             telemetry,
             measured,
             measured_at: Instant::now(),
         })
     }
 
-    /// Reads the partitions of these topics that the group gives this consumer.
+    /// Starts a typed configuration. [`ConsumerBuilder`] has an example.
+    pub fn builder(cluster: &Cluster) -> ConsumerBuilder {
+        ConsumerBuilder::new(cluster)
+    }
+
+    /// Joins the group with a subscription to these topics, which replaces any previous one.
     ///
     /// # Errors
-    /// When there is no group.
-    pub fn subscribe(&mut self, topics: BTreeSet<String>) -> Result<(), KrafkaError> {
-        let Some(group) = &mut self.group else {
-            return Err(KrafkaError::config(
-                "To use the group management or offset commit APIs, you must provide a valid \
-                 group.id in the consumer configuration.",
-            ));
-        };
-        match &group.membership {
-            Some(membership) => {
-                membership.topics.send_replace(topics);
-            }
-            None => group.membership = Some(group.join(&self.kafka, topics)),
-        }
+    /// If there is no `group.id`, a name is invalid, or partitions are assigned manually.
+    ///
+    /// # Examples
+    /// ```no_run
+    /// # fn example(consumer: &mut klamm_client::Consumer) -> klamm_client::Result<()> {
+    /// consumer.subscribe(["orders", "refunds"])?;
+    /// # Ok(()) }
+    /// ```
+    pub fn subscribe(&mut self, topics: impl IntoIterator<Item = impl Into<String>>) -> Result<()> {
+        let topics: BTreeSet<String> = topics.into_iter().map(Into::into).collect();
+        topics.iter().try_for_each(|topic| validate_name(topic))?;
+        self.prepare_subscription(self.settings.creates_topics)?;
+        self.set_subscription(topics, None);
         Ok(())
     }
 
-    /// Reads these partitions and no others, without a group.
-    pub fn assign(&mut self, partitions: &Partitions) {
-        self.reader.assign(partitions, &BTreeMap::new());
-    }
-
-    /// Reads a partition on from elsewhere. One that is not read here is left alone.
-    pub fn seek(&mut self, topic: &str, partition: i32, start: Start) {
-        self.reader.seek(&(topic.to_owned(), partition), start);
-    }
-
-    /// Waits until it is known for each partition where it is read from.
+    /// Subscribes to all topics whose whole name matches a regular expression, including topics
+    /// that are created later.
+    ///
+    /// With `group.protocol=consumer` the coordinator evaluates the expression, in RE2 syntax, and
+    /// a poll reports an invalid one. Otherwise this is [`Self::subscribe_matching`].
     ///
     /// # Errors
-    /// When that cannot be found out.
-    pub async fn locate(&mut self) -> Result<(), KrafkaError> {
-        self.reader.locate().await
+    /// If there is no `group.id`, the expression is invalid, or partitions are assigned manually.
+    ///
+    /// # Examples
+    /// ```no_run
+    /// # fn example(consumer: &mut klamm_client::Consumer) -> klamm_client::Result<()> {
+    /// consumer.subscribe_pattern("orders-.*")?;
+    /// # Ok(()) }
+    /// ```
+    pub fn subscribe_pattern(&mut self, pattern: &str) -> Result<()> {
+        if matches!(self.group()?.settings.protocol, RebalanceProtocol::Classic(_)) {
+            let regex = pattern::compile(pattern)?;
+            return self.subscribe_matching(move |topic| regex.is_match(topic));
+        }
+        self.prepare_subscription(false)?;
+        self.set_subscription(BTreeSet::new(), Some(pattern.to_owned()));
+        Ok(())
     }
 
-    /// The next records; none if none came in time.
+    /// Subscribes to all topics whose name satisfies a predicate. The consumer lists the topics
+    /// every `metadata.max.age.ms`. Internal topics match only if `exclude.internal.topics` is
+    /// false.
     ///
     /// # Errors
-    /// When records cannot be read, or the group cannot be joined.
-    pub async fn poll(&mut self, wait: Duration) -> Result<Vec<ConsumerRecord>, KrafkaError> {
-        let deadline = Instant::now() + wait;
-        if self.measured_at.elapsed() >= MEASURE_INTERVAL {
-            self.measure();
-        }
-        if let Some(membership) = self.membership() {
-            membership.polled_at.send_replace(Instant::now());
-            let _ = timeout_at(deadline, self.commit_if_due()).await;
-        }
-        loop {
-            let Self { reader, group, .. } = self;
-            let left = deadline - Instant::now();
-            let Some(membership) = group.as_mut().and_then(|group| group.membership.as_mut())
-            else {
-                return reader.poll(left).await;
-            };
-            if membership.event.is_none() {
-                tokio::select! {
-                    biased;
-                    Some(event) = membership.events.recv() => membership.event = Some(event),
-                    polled = reader.poll(left) => return polled,
-                }
-            }
-            let max_wait = deadline.max(Instant::now() + EVENT_TIMEOUT);
-            let Ok(carried_out) = timeout_at(max_wait, self.finish_event()).await else {
-                return Ok(Vec::new());
-            };
-            carried_out?;
-        }
+    /// If there is no `group.id`, or partitions are assigned manually.
+    ///
+    /// # Examples
+    /// ```no_run
+    /// # fn example(consumer: &mut klamm_client::Consumer) -> klamm_client::Result<()> {
+    /// consumer.subscribe_matching(|topic| !topic.ends_with("-changelog"))?;
+    /// # Ok(()) }
+    /// ```
+    pub fn subscribe_matching(
+        &mut self,
+        matches: impl Fn(&str) -> bool + Send + Sync + 'static,
+    ) -> Result<()> {
+        self.prepare_subscription(false)?;
+        self.pattern = Some(TopicPattern::new(&self.cluster, &self.settings, Arc::new(matches)));
+        Ok(())
     }
 
-    /// Commits, unless that is switched off, and leaves the group.
+    /// Replaces the assignment manually, without joining the group. A new partition starts at the
+    /// committed offset if there is a `group.id`, and otherwise by `auto.offset.reset`.
     ///
     /// # Errors
-    /// When the commit fails.
-    pub async fn close(mut self) -> Result<(), KrafkaError> {
-        let committed = timeout(CLOSE_TIMEOUT, self.commit_at_close()).await;
-        let committed = committed.unwrap_or_else(|_| Err(KrafkaError::timeout("commit offsets")));
-        self.measure();
-        if let Some(Group { listener, membership: Some(membership), .. }) = self.group.take() {
-            if !membership.owned.is_empty() {
-                listener.revoked(&membership.owned);
-            }
-            membership.member.leave().await;
+    /// If a topic name is invalid, or the consumer has a subscription.
+    ///
+    /// # Examples
+    /// ```no_run
+    /// # fn example(consumer: &mut klamm_client::Consumer) -> klamm_client::Result<()> {
+    /// use klamm_client::TopicPartition;
+    ///
+    /// consumer.assign([TopicPartition::new("orders", 0)])?;
+    /// # Ok(()) }
+    /// ```
+    pub fn assign(&mut self, partitions: impl IntoIterator<Item = TopicPartition>) -> Result<()> {
+        let partitions: Partitions = partitions.into_iter().collect();
+        partitions.iter().try_for_each(|partition| validate_name(&partition.topic))?;
+        if self.is_subscribed() || self.group.as_ref().is_some_and(Group::is_leaving) {
+            return Err(mutually_exclusive());
         }
+        self.reader.creates_topics = self.settings.creates_topics;
+        self.set_assignment(&partitions);
+        Ok(())
+    }
+
+    /// Commits if `enable.auto.commit` is set, revokes all partitions, and leaves the group. The
+    /// consumer can then subscribe again or be assigned partitions.
+    ///
+    /// Cancel safe: the next poll, `unsubscribe` or `close` finishes the work.
+    ///
+    /// # Errors
+    /// If the commit or the rebalance listener fails. The consumer is unsubscribed regardless.
+    ///
+    /// # Examples
+    /// ```no_run
+    /// # async fn example(consumer: &mut klamm_client::Consumer) -> klamm_client::Result<()> {
+    /// consumer.unsubscribe().await?;
+    /// assert!(consumer.assignment().is_empty());
+    /// # Ok(()) }
+    /// ```
+    pub async fn unsubscribe(&mut self) -> Result<()> {
+        self.leave(self.settings.api_timeout).await
+    }
+
+    /// Unsubscribes, and waits for at most five seconds each for the last automatic commit and for
+    /// the coordinator's response to the leave.
+    ///
+    /// If the future is dropped, the consumer leaves in the background and may not have committed.
+    ///
+    /// # Errors
+    /// As [`Self::unsubscribe`].
+    ///
+    /// # Examples
+    /// ```no_run
+    /// # async fn example(consumer: klamm_client::Consumer) -> klamm_client::Result<()> {
+    /// consumer.close().await?;
+    /// # Ok(()) }
+    /// ```
+    pub async fn close(mut self) -> Result<()> {
+        let left = self.leave(CLOSE_TIMEOUT).await;
+        self.measure(Instant::now());
         if let Some(telemetry) = self.telemetry.take() {
             telemetry.close().await;
         }
-        committed
+        left
     }
 
     /// The counters of this consumer.
     pub fn metrics(&self) -> ConsumerMetrics {
-        let membership = self.group.as_ref().and_then(|it| it.membership.as_ref());
+        let group = self.group.as_ref();
         ConsumerMetrics {
-            reader: self.reader.metrics(),
-            commit_count: membership.map_or(0, |it| it.commit_count),
-            assignment_count: membership.map_or(0, |it| it.assignment_count),
-            connections: inner::kafka_pool(&self.kafka).metrics(),
+            fetches: self.reader.metrics(),
+            commit_count: group.map_or(0, |group| group.committer.commit_count()),
+            assignment_count: group.map_or(0, |group| group.assignment_count),
+            connections: self.cluster.connection_metrics(),
         }
     }
 
-    fn measure(&mut self) {
+    fn measure(&mut self, now: Instant) {
         *lock(&self.measured) = self.metrics().list();
-        self.measured_at = Instant::now();
+        self.measured_at = now;
     }
 
-    fn membership(&mut self) -> Option<&mut Membership> {
-        self.group.as_mut()?.membership.as_mut()
+    fn group(&self) -> Result<&Group> {
+        self.group.as_ref().ok_or_else(MemberSettings::missing_group_id)
     }
 
-    /// Repeats an attempt until it succeeds or fails for good; failures that pass are waited out.
-    async fn settle(&mut self, attempt: Attempt<'_>) -> Result<(), KrafkaError> {
-        loop {
-            let outcome = match attempt {
-                Attempt::Commit => self.commit().await,
-                Attempt::CommitOffsets(positions) => self.send(positions).await,
-                Attempt::Read(partitions) => self.read(partitions).await,
-            };
-            match outcome {
-                Err(error) if is_retriable(&error) => sleep(PAUSE).await,
-                outcome => return outcome,
-            }
-        }
+    fn is_subscribed(&self) -> bool {
+        self.pattern.is_some() || self.group.as_ref().is_some_and(Group::is_member)
     }
 
-    /// Handles the pending rebalance event, if any, and lets the member continue.
-    async fn finish_event(&mut self) -> Result<(), KrafkaError> {
-        let carried_out = self.carry_out().await;
-        if let Some(membership) = self.membership() {
-            membership.event = None;
+    /// Checks that the consumer may subscribe, and ends any matching of topic names.
+    fn prepare_subscription(&mut self, creates_topics: bool) -> Result<()> {
+        if self.group()?.is_leaving() {
+            return Err(Error::new(
+                ErrorKind::IllegalState,
+                "The consumer is still unsubscribing.",
+            ));
         }
-        carried_out
-    }
-
-    async fn carry_out(&mut self) -> Result<(), KrafkaError> {
-        let Some(membership) = self.membership() else {
-            return Ok(());
-        };
-        let Some(event) = &membership.event else {
-            return Ok(());
-        };
-        let (commits, partitions) = match &event.kind {
-            RebalanceEvent::Commit => (true, None),
-            RebalanceEvent::Revoked => (true, Some(Partitions::new())),
-            RebalanceEvent::Lost => (false, Some(Partitions::new())),
-            RebalanceEvent::Assigned(identity, partitions) => {
-                membership.identity = identity.clone();
-                let is_all_kept = membership.owned.is_subset(partitions);
-                (!is_all_kept, Some(partitions.clone()))
-            }
-            RebalanceEvent::Fail(error) => return Err(error.clone()),
-        };
-        if commits {
-            self.settle(Attempt::Commit).await?;
+        if !self.is_subscribed() && self.reader.positions.partitions().next().is_some() {
+            return Err(mutually_exclusive());
         }
-        if let Some(partitions) = partitions {
-            self.settle(Attempt::Read(&partitions)).await?;
-            self.own(partitions);
-        }
+        self.pattern = None;
+        self.reader.creates_topics = creates_topics;
         Ok(())
     }
 
-    /// Reads these partitions and no others.
-    async fn read(&mut self, partitions: &Partitions) -> Result<(), KrafkaError> {
-        let Some(Group { settings, coordinator, membership: Some(membership), .. }) = &self.group
-        else {
-            return Ok(());
+    fn set_subscription(&mut self, topics: BTreeSet<String>, regex: Option<String>) {
+        let subscription = Subscription {
+            topics,
+            regex,
+            creates_topics: self.reader.creates_topics,
+            rack_id: self.settings.reader.rack_id.clone(),
+            owned: self.assignment(),
         };
-        let new = partitions - &membership.owned;
-        let committed = match new.is_empty() {
-            true => BTreeMap::new(),
-            false => coordinator.committed(&new, settings.is_read_committed).await?,
-        };
-        self.reader.assign(partitions, &committed);
-        Ok(())
+        if let Some(group) = &mut self.group {
+            group.subscribe(&self.cluster, subscription);
+        }
     }
 
-    /// Notes which partitions are read now, and tells the listener what has changed. Nothing is
-    /// waited for between this and the end of the event, so it is called once.
-    fn own(&mut self, partitions: Partitions) {
-        let Some(Group { listener, membership: Some(membership), .. }) = &mut self.group else {
-            return;
-        };
-        let before = std::mem::replace(&mut membership.owned, partitions);
-        let gone = &before - &membership.owned;
-        if !gone.is_empty() {
-            listener.revoked(&gone);
-        }
-        let event = membership.event.as_ref().map(|event| &event.kind);
-        if matches!(event, Some(RebalanceEvent::Assigned(..))) {
-            membership.assignment_count += 1;
-            listener.assigned(&(&membership.owned - &before));
+    fn set_assignment(&mut self, partitions: &Partitions) {
+        self.reader.positions.assign(partitions, Instant::now());
+        // The response of an earlier request may lack partitions, or be out of date.
+        self.initializing = JoinSet::new();
+        self.needs_initializing = true;
+        if let Some(group) = &self.group {
+            group.set_owned(partitions);
         }
     }
 }
 
-/// A thread that panicked left the metrics whole.
+impl fmt::Debug for Consumer {
+    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let mut fields = formatter.debug_struct("Consumer");
+        fields.field("group", &self.group_metadata()).field("assignment", &self.assignment());
+        fields.finish_non_exhaustive()
+    }
+}
+
+fn mutually_exclusive() -> Error {
+    let message = "Subscription to topics, partitions and pattern are mutually exclusive";
+    Error::new(ErrorKind::IllegalState, message)
+}
+
+/// The error of a call that did not finish `what` in time.
+fn timed_out(timeout: Duration, what: &str) -> Error {
+    let millis = timeout.as_millis();
+    Error::new(ErrorKind::Timeout, format!("Timeout of {millis}ms expired before {what}"))
+}
+
+/// A panic cannot leave the metrics inconsistent, so poisoning is ignored.
 fn lock(measured: &Mutex<Vec<Metric>>) -> MutexGuard<'_, Vec<Metric>> {
     measured.lock().unwrap_or_else(PoisonError::into_inner)
-}
-
-impl Group {
-    fn join(&self, kafka: &Kafka, topics: BTreeSet<String>) -> Membership {
-        let (topics, subscribed) = watch::channel(topics);
-        let (polled_at, polled) = watch::channel(Instant::now());
-        let settings = &self.settings.member;
-        let (member, events) =
-            Member::start(kafka, &self.coordinator, settings, subscribed, polled);
-        Membership {
-            member,
-            topics,
-            polled_at,
-            events,
-            event: None,
-            identity: Identity::default(),
-            owned: Partitions::new(),
-            committed_at: Instant::now(),
-            assignment_count: 0,
-            commit_count: 0,
-        }
-    }
 }

@@ -2,11 +2,13 @@
 //!
 //! Not the job of this module: the connection's properties.
 
+use std::time::Duration;
+
 use protocol::time::parse_duration;
 
-use super::{GroupSettings, Settings};
 use crate::backoff::Backoff;
-use crate::group::{Assignor, GroupProtocol, MemberSettings};
+use crate::cluster::Cluster;
+use crate::group::{Assignor, MemberSettings, RebalanceProtocol};
 use crate::properties::{Properties, PropertyError, invalid};
 use crate::reader::{Lookup, ReaderSettings, Rules};
 
@@ -15,77 +17,96 @@ const ONLY_CLASSIC: [&str; 3] =
     ["session.timeout.ms", "heartbeat.interval.ms", "partition.assignment.strategy"];
 
 /// Properties of Kafka's consumer that have no effect here.
-const WITHOUT_MEANING: [&str; 5] = [
-    "check.crcs",
-    "default.api.timeout.ms",
-    "exclude.internal.topics",
-    "reconnect.backoff.max.ms",
-    "reconnect.backoff.ms",
-];
+const WITHOUT_MEANING: [&str; 1] = ["check.crcs"];
+
+/// The properties of a consumer.
+#[derive(Debug)]
+pub(super) struct Settings {
+    pub(super) reader: ReaderSettings,
+    /// None without `group.id`.
+    pub(super) group: Option<GroupSettings>,
+    pub(super) poll_records_max: usize,
+    /// `default.api.timeout.ms`.
+    pub(super) api_timeout: Duration,
+    /// `allow.auto.create.topics`.
+    pub(super) creates_topics: bool,
+    /// The opposite of `exclude.internal.topics`.
+    pub(super) includes_internal_topics: bool,
+}
+
+/// The properties of a consumer with a `group.id`.
+#[derive(Debug, Clone)]
+pub(super) struct GroupSettings {
+    pub(super) member: MemberSettings,
+    pub(super) protocol: RebalanceProtocol,
+    /// None without `enable.auto.commit`.
+    pub(super) commit_interval: Option<Duration>,
+    /// Whether offsets in open transactions are waited for.
+    pub(super) is_read_committed: bool,
+    pub(super) api_timeout: Duration,
+}
 
 impl Settings {
-    /// Reads the properties; those that are not given have Kafka's defaults.
-    pub(super) fn read(properties: &Properties) -> Result<Self, PropertyError> {
+    pub(super) fn read(properties: &Properties, cluster: &Cluster) -> Result<Self, PropertyError> {
         for name in WITHOUT_MEANING {
             properties.get(name);
         }
-        Ok(Self { reader: reader(properties)?, group: group(properties)? })
+        let poll_records_max = properties.number("max.poll.records")?.unwrap_or(500);
+        if poll_records_max == 0 {
+            return Err(invalid("max.poll.records", "0", "Value must be at least 1"));
+        }
+        let api_timeout = properties.milliseconds_or("default.api.timeout.ms", 60_000)?;
+        Ok(Self {
+            reader: reader(properties, cluster)?,
+            group: group(properties, api_timeout)?,
+            poll_records_max,
+            api_timeout,
+            creates_topics: properties.boolean("allow.auto.create.topics")? == Some(true),
+            includes_internal_topics: properties.boolean("exclude.internal.topics")? == Some(false),
+        })
     }
 }
 
-fn reader(properties: &Properties) -> Result<ReaderSettings, PropertyError> {
-    let time = |name, default_ms| properties.milliseconds_or(name, default_ms);
+fn reader(properties: &Properties, cluster: &Cluster) -> Result<ReaderSettings, PropertyError> {
     let bytes = |name, default: i32| match properties.number(name)? {
         None => Ok(default),
         Some(bytes @ 0..) => Ok(bytes),
         Some(bytes) => Err(invalid(name, &bytes.to_string(), "Value must be at least 0")),
     };
-    let records_max = properties.number("max.poll.records")?;
-    if records_max == Some(0) {
-        return Err(invalid("max.poll.records", "0", "Value must be at least 1"));
-    }
+    let metadata_age_max = properties.milliseconds("metadata.max.age.ms")?;
     Ok(ReaderSettings {
         rules: Rules {
             reset: offset_reset(properties)?,
-            metadata_age_max: time("metadata.max.age.ms", 300_000)?,
+            metadata_age_max: metadata_age_max.unwrap_or_else(|| cluster.metadata_max_age()),
             backoff: Backoff::read(properties)?,
         },
         is_read_committed: is_read_committed(properties)?,
-        rack_id: properties.get("client.rack").unwrap_or_default().to_owned(),
-        fetch_wait_max: time("fetch.max.wait.ms", 500)?,
+        rack_id: properties.get("client.rack").map(str::to_owned),
+        fetch_wait_max: properties.milliseconds_or("fetch.max.wait.ms", 500)?,
         fetch_bytes_min: bytes("fetch.min.bytes", 1)?,
         fetch_bytes_max: bytes("fetch.max.bytes", 50 << 20)?,
         partition_fetch_bytes_max: bytes("max.partition.fetch.bytes", 1 << 20)?,
-        poll_records_max: records_max.unwrap_or(500),
     })
 }
 
-fn group(properties: &Properties) -> Result<Option<GroupSettings>, PropertyError> {
+fn group(
+    properties: &Properties,
+    api_timeout: Duration,
+) -> Result<Option<GroupSettings>, PropertyError> {
     let protocol = group_protocol(properties)?;
-    let time = |name, default_ms| properties.milliseconds_or(name, default_ms);
-    let member = MemberSettings {
-        session_timeout: time("session.timeout.ms", 45_000)?,
-        heartbeat_interval: time("heartbeat.interval.ms", 3_000)?,
-        poll_interval_max: time("max.poll.interval.ms", 300_000)?,
-        instance_id: properties.get("group.instance.id").map(str::to_owned),
-        rack_id: properties.get("client.rack").map(str::to_owned),
-        protocol,
-    };
-    let commit_interval = time("auto.commit.interval.ms", 5_000)?;
-    let is_committed = properties.boolean("enable.auto.commit")? != Some(false);
-    let group_id = properties.get("group.id").filter(|id| !id.is_empty());
-    let Some(group_id) = group_id else {
-        return Ok(None);
-    };
-    Ok(Some(GroupSettings {
-        group_id: group_id.to_owned(),
+    let commit_interval = properties.milliseconds_or("auto.commit.interval.ms", 5_000)?;
+    let is_auto_commit = properties.boolean("enable.auto.commit")? != Some(false);
+    let is_read_committed = is_read_committed(properties)?;
+    Ok(MemberSettings::read(properties)?.map(|member| GroupSettings {
         member,
-        commit_interval: is_committed.then_some(commit_interval),
-        is_read_committed: is_read_committed(properties)?,
+        protocol,
+        commit_interval: is_auto_commit.then_some(commit_interval),
+        is_read_committed,
+        api_timeout,
     }))
 }
 
-fn group_protocol(properties: &Properties) -> Result<GroupProtocol, PropertyError> {
+fn group_protocol(properties: &Properties) -> Result<RebalanceProtocol, PropertyError> {
     let assignors = assignors(properties)?;
     let remote_assignor = properties.get("group.remote.assignor");
     let name = "group.protocol";
@@ -96,10 +117,10 @@ fn group_protocol(properties: &Properties) -> Result<GroupProtocol, PropertyErro
             let name = "group.remote.assignor";
             Err(PropertyError::Unsupported { name, reason: needs("consumer") })
         }
-        "classic" => Ok(GroupProtocol::Classic(assignors)),
+        "classic" => Ok(RebalanceProtocol::Classic(assignors)),
         "consumer" => match ONLY_CLASSIC.into_iter().find(|name| properties.get(name).is_some()) {
             Some(name) => Err(PropertyError::Unsupported { name, reason: needs("classic") }),
-            None => Ok(GroupProtocol::Consumer(remote_assignor.map(str::to_owned))),
+            None => Ok(RebalanceProtocol::Consumer(remote_assignor.map(str::to_owned))),
         },
         _ => Err(invalid(name, protocol, "it is one of CLASSIC, CONSUMER")),
     }
@@ -138,15 +159,11 @@ fn assignors(properties: &Properties) -> Result<Vec<Assignor>, PropertyError> {
         // The two that Kafka's consumer offers, in its order.
         return Ok(vec![Assignor::Range, Assignor::CooperativeSticky]);
     };
-    let names = classes.split(',').map(str::trim);
-    let assignors = names.map(|class| match class.rsplit('.').next() {
-        Some("RangeAssignor") => Ok(Assignor::Range),
-        Some("RoundRobinAssignor") => Ok(Assignor::RoundRobin),
-        Some("CooperativeStickyAssignor") => Ok(Assignor::CooperativeSticky),
-        _ => Err(PropertyError::Unsupported {
-            name,
-            reason: format!("there is no assignor {class}"),
-        }),
+    let known = [Assignor::Range, Assignor::RoundRobin, Assignor::CooperativeSticky];
+    let assignors = classes.split(',').map(str::trim).map(|class| {
+        let found = known.into_iter().find(|it| class.rsplit('.').next() == Some(it.class()));
+        let reason = format!("there is no assignor {class}");
+        found.ok_or(PropertyError::Unsupported { name, reason })
     });
     assignors.collect()
 }

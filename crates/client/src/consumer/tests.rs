@@ -1,29 +1,53 @@
-//! A consumer against a coordinator whose group changes.
+//! A consumer against a scripted coordinator, in paused time.
+
+use std::future::pending;
 
 use protocol::ErrorCode;
+use protocol::generated::consumer_group_heartbeat_response::{Assignment, TopicPartitions};
 use protocol::generated::offset_commit_response::{
     OffsetCommitResponsePartition, OffsetCommitResponseTopic,
 };
 use protocol::generated::{
-    HeartbeatResponse, JoinGroupResponse, LeaveGroupResponse, OffsetCommitResponse,
-    OffsetFetchResponse, RequestBody, ResponseBody, SyncGroupResponse,
+    ConsumerGroupHeartbeatResponse, HeartbeatResponse, JoinGroupResponse, LeaveGroupResponse,
+    OffsetCommitResponse, OffsetFetchResponse, RequestBody, ResponseBody, SyncGroupResponse,
 };
+use tokio::sync::{mpsc, oneshot, watch};
+use tokio::time::sleep;
 
 use super::*;
-use crate::group::written_assignment;
-use crate::mock_node::{self, Reaction};
+use crate::group::{Assignor, encode_assignment};
+use crate::mock_node::{self, Reaction, TOPIC_ID};
 
-/// The state of a classic group whose only partition stays with one member.
+const POLL: Duration = Duration::from_millis(10);
+const HOUR: Duration = Duration::from_secs(3_600);
+
+/// A classic group with one partition.
 #[derive(Default)]
 struct MockGroup {
     generation: i32,
     is_rebalancing: bool,
-    committed: Option<i64>,
+    /// Whether joins get no response, as when another member is late.
+    holds_joins: bool,
+    held_join_count: usize,
+    /// Whether the next sync fails, so that the member joins again after its backoff.
+    fails_sync: bool,
+    /// Whether the next generations give the partition to another member.
+    revokes: bool,
+    heartbeat_error: Option<ErrorCode>,
+    /// The generation and the offset of each accepted commit.
+    commits: Vec<(i32, i64)>,
+    has_left: bool,
 }
+
+type SharedGroup = watch::Sender<MockGroup>;
 
 impl MockGroup {
     fn react(&mut self, request: &RequestBody<'_>) -> Reaction {
         Reaction::Answer(match request {
+            RequestBody::JoinGroup(_) if self.holds_joins => {
+                self.held_join_count += 1;
+                return Reaction::Ignore;
+            }
             RequestBody::JoinGroup(_) => {
                 self.generation += 1;
                 self.is_rebalancing = false;
@@ -34,72 +58,323 @@ impl MockGroup {
                     ..JoinGroupResponse::default()
                 })
             }
-            RequestBody::SyncGroup(_) => ResponseBody::SyncGroup(SyncGroupResponse {
-                assignment: written_assignment(&[("topic".to_owned(), 0)].into()).into(),
-                ..SyncGroupResponse::default()
-            }),
+            RequestBody::SyncGroup(_) if self.fails_sync => {
+                self.fails_sync = false;
+                return Reaction::HangUp;
+            }
+            RequestBody::SyncGroup(_) => {
+                let share = Some(partition()).into_iter().filter(|_| !self.revokes).collect();
+                ResponseBody::SyncGroup(SyncGroupResponse {
+                    assignment: encode_assignment(&share).unwrap().to_vec().into(),
+                    ..SyncGroupResponse::default()
+                })
+            }
             RequestBody::Heartbeat(_) => {
-                let error_code = match self.is_rebalancing {
-                    true => ErrorCode::REBALANCE_IN_PROGRESS,
-                    false => ErrorCode::NONE,
-                };
+                let rebalance = self.is_rebalancing.then_some(ErrorCode::REBALANCE_IN_PROGRESS);
+                let error_code = self.heartbeat_error.take().or(rebalance).unwrap_or_default();
                 ResponseBody::Heartbeat(HeartbeatResponse { error_code, ..Default::default() })
             }
             RequestBody::OffsetCommit(request) => {
                 let offset = request.topics[0].partitions[0].committed_offset;
-                ResponseBody::OffsetCommit(
-                    self.commit(request.generation_id_or_member_epoch, offset),
-                )
+                let generation = request.generation_id_or_member_epoch;
+                ResponseBody::OffsetCommit(self.commit(generation, offset))
             }
             RequestBody::OffsetFetch(_) => {
                 ResponseBody::OffsetFetch(OffsetFetchResponse::default())
             }
-            RequestBody::LeaveGroup(_) => ResponseBody::LeaveGroup(LeaveGroupResponse::default()),
+            RequestBody::LeaveGroup(_) => {
+                self.has_left = true;
+                ResponseBody::LeaveGroup(LeaveGroupResponse::default())
+            }
             _ => return Reaction::Ignore,
         })
     }
 
     fn commit(&mut self, generation: i32, offset: i64) -> OffsetCommitResponse<'static> {
         let mut partition = OffsetCommitResponsePartition::default();
-        match generation == self.generation {
-            true => self.committed = Some(offset),
-            false => partition.error_code = ErrorCode::ILLEGAL_GENERATION,
+        if generation == self.generation {
+            self.commits.push((generation, offset));
+        } else {
+            partition.error_code = ErrorCode::ILLEGAL_GENERATION;
         }
         let topic = OffsetCommitResponseTopic { partitions: vec![partition], ..Default::default() };
         OffsetCommitResponse { topics: vec![topic], ..OffsetCommitResponse::default() }
     }
 }
 
-#[tokio::test]
-async fn a_consumer_that_is_closed_during_a_rebalance_commits_in_the_next_generation() {
-    let group = watch::Sender::new(MockGroup::default());
+/// Reports its callbacks. A revocation waits for `gate`, and then commits.
+struct Recorder {
+    calls: mpsc::UnboundedSender<&'static str>,
+    gate: Option<oneshot::Receiver<()>>,
+}
+
+impl RebalanceListener for Recorder {
+    async fn on_revoked(&mut self, rebalance: &mut Rebalance) -> Result<()> {
+        self.calls.send("revoked").unwrap();
+        if let Some(gate) = self.gate.take() {
+            gate.await.unwrap();
+        }
+        rebalance.commit(rebalance.positions()).await
+    }
+
+    async fn on_lost(&mut self, _: &mut Rebalance) -> Result<()> {
+        self.calls.send("lost").unwrap();
+        Ok(())
+    }
+}
+
+fn record_calls(
+    consumer: &mut Consumer,
+    gate: Option<oneshot::Receiver<()>>,
+) -> mpsc::UnboundedReceiver<&'static str> {
+    let (calls, received) = mpsc::unbounded_channel();
+    consumer.set_rebalance_listener(Recorder { calls, gate }).unwrap();
+    received
+}
+
+fn partition() -> TopicPartition {
+    TopicPartition::new("topic", 0)
+}
+
+/// A cooperative member that owns the partition, and is at offset 7.
+async fn member(
+    configure: impl FnOnce(ConsumerBuilder) -> ConsumerBuilder,
+) -> (Consumer, SharedGroup) {
+    let group = SharedGroup::default();
     let of_node = group.clone();
-    let kafka = mock_node::start(move |request| {
+    let cluster = mock_node::cluster(move |request| {
         let mut reaction = Reaction::Ignore;
         of_node.send_modify(|group| reaction = group.react(request));
         reaction
     });
-    let mut properties = Properties::new();
-    properties.set("group.id", "group");
-    properties.set("heartbeat.interval.ms", "1");
-    let assignor = "org.apache.kafka.clients.consumer.CooperativeStickyAssignor";
-    properties.set("partition.assignment.strategy", assignor);
-    let mut consumer = Consumer::new(&kafka.await, &properties, Arc::new(())).unwrap();
-    consumer.subscribe(["topic".to_owned()].into()).unwrap();
-    while consumer.metrics().assignment_count == 0 {
-        consumer.poll(Duration::from_millis(1)).await.unwrap();
+    let builder = Consumer::builder(&cluster.await).group_id("group").auto_commit_interval(HOUR);
+    let mut consumer =
+        configure(builder.assignors(&[Assignor::CooperativeSticky])).build().unwrap();
+    consumer.subscribe(["topic"]).unwrap();
+    while consumer.assignment().is_empty() {
+        consumer.poll(POLL).await.unwrap();
     }
+    consumer.seek(&partition(), SeekTo::Offset(7)).unwrap();
+    (consumer, group)
+}
 
-    let generation = group.borrow().generation;
-    group.send_modify(|group| group.is_rebalancing = true);
-    let mut changes = group.subscribe();
+/// Polls until an event, and drops the poll at that very moment.
+async fn poll_until<T>(consumer: &mut Consumer, event: impl Future<Output = T>) -> T {
     tokio::select! {
         biased;
-        _ = changes.wait_for(|group| group.generation > generation) => {}
-        polled = consumer.poll(Duration::from_secs(60)) => panic!("{polled:?}"),
+        outcome = event => outcome,
+        polled = consumer.recv() => panic!("{polled:?}"),
     }
-    // A cooperative consumer reads on while its member joins.
-    consumer.seek("topic", 0, Start::At(Position::at(7)));
+}
+
+/// Starts a rebalance, and stops polling once the member's generation is over. Returns the next
+/// generation that the member will have.
+async fn end_generation(consumer: &mut Consumer, group: &SharedGroup) -> i32 {
+    let next = group.borrow().generation + 1;
+    group.send_modify(|group| (group.is_rebalancing, group.fails_sync) = (true, true));
+    let mut changes = group.subscribe();
+    poll_until(consumer, changes.wait_for(|group| group.generation == next)).await.unwrap();
+    next + 1
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_consumer_that_is_closed_during_a_rebalance_commits_in_the_next_generation() {
+    let (mut consumer, group) = member(|builder| builder).await;
+    let next = end_generation(&mut consumer, &group).await;
+    // A cooperative consumer continues to read while its member joins.
+    consumer.seek(&partition(), SeekTo::Offset(9)).unwrap();
     consumer.close().await.unwrap();
-    assert_eq!(group.borrow().committed, Some(7));
+    assert_eq!(group.borrow().commits.last(), Some(&(next, 9)));
+    assert!(group.borrow().has_left);
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_commit_during_a_rebalance_is_repeated_before_the_partition_is_revoked() {
+    let (mut consumer, group) = member(|builder| builder.enable_auto_commit(false)).await;
+    group.send_modify(|group| group.revokes = true);
+    let next = end_generation(&mut consumer, &group).await;
+    consumer.commit_positions().await.unwrap();
+    assert_eq!(group.borrow().commits, [(next, 7)]);
+    assert!(consumer.metrics().commit_count > 1, "the first attempt has the old generation");
+    assert_eq!(consumer.assignment(), [partition()].into());
+    consumer.poll(POLL).await.unwrap();
+    assert_eq!(consumer.assignment(), Partitions::new());
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_commit_is_not_repeated_once_the_member_is_lost() {
+    let (mut consumer, group) = member(|builder| builder.enable_auto_commit(false)).await;
+    let mut calls = record_calls(&mut consumer, None);
+    let before = consumer.group_metadata();
+    group.send_modify(|group| {
+        group.generation += 1;
+        group.heartbeat_error = Some(ErrorCode::ILLEGAL_GENERATION);
+    });
+    let error = consumer.commit_positions().await.unwrap_err();
+    assert_eq!(error.code(), Some(ErrorCode::ILLEGAL_GENERATION));
+    // A transaction with this identity is fenced, unlike one without a member id.
+    assert_eq!(consumer.group_metadata(), before);
+    assert_eq!(poll_until(&mut consumer, calls.recv()).await, Some("lost"));
+    assert_eq!(group.borrow().commits, []);
+}
+
+#[tokio::test(start_paused = true)]
+async fn the_last_commit_does_not_wait_behind_a_join() {
+    let (mut consumer, group) = member(|builder| builder).await;
+    group.send_modify(|group| (group.is_rebalancing, group.holds_joins) = (true, true));
+    let mut changes = group.subscribe();
+    poll_until(&mut consumer, changes.wait_for(|group| group.held_join_count > 0)).await.unwrap();
+    consumer.seek(&partition(), SeekTo::Offset(9)).unwrap();
+    consumer.close().await.unwrap();
+    let group = group.borrow();
+    assert_eq!(group.commits.last(), Some(&(group.generation, 9)));
+    assert_eq!((group.held_join_count, group.has_left), (1, true));
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_callback_survives_a_dropped_poll_and_commits_before_the_member_rejoins() {
+    let configure =
+        |it: ConsumerBuilder| it.assignors(&[Assignor::Range]).enable_auto_commit(false);
+    let (mut consumer, group) = member(configure).await;
+    let (open, gate) = oneshot::channel();
+    let mut calls = record_calls(&mut consumer, Some(gate));
+    let generation = group.borrow().generation;
+    group.send_modify(|group| (group.is_rebalancing, group.revokes) = (true, true));
+    assert_eq!(poll_until(&mut consumer, calls.recv()).await, Some("revoked"));
+    assert_eq!(consumer.poll(Duration::from_secs(10)).await.unwrap(), []);
+    assert_eq!(group.borrow().generation, generation);
+    open.send(()).unwrap();
+    let mut changes = group.subscribe();
+    poll_until(&mut consumer, changes.wait_for(|it| it.generation > generation)).await.unwrap();
+    assert_eq!(group.borrow().commits, [(generation, 7)]);
+    assert!(calls.is_empty());
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_waiting_consumer_stays_in_its_group_and_an_idle_one_loses_its_partitions() {
+    let interval = Duration::from_secs(10);
+    let (mut consumer, group) = member(|builder| builder.max_poll_interval(interval)).await;
+    let mut calls = record_calls(&mut consumer, None);
+    poll_until(&mut consumer, sleep(interval * 3)).await;
+    assert!(!group.borrow().has_left);
+    group.subscribe().wait_for(|group| group.has_left).await.unwrap();
+    consumer.close().await.unwrap();
+    assert_eq!((calls.recv().await, calls.recv().await), (Some("lost"), None));
+    assert_eq!(group.borrow().commits, []);
+}
+
+#[tokio::test(start_paused = true)]
+async fn positions_are_committed_periodically() {
+    let (mut consumer, group) = member(|it| it.auto_commit_interval(Duration::from_secs(5))).await;
+    let mut changes = group.subscribe();
+    poll_until(&mut consumer, changes.wait_for(|group| group.commits.len() == 2)).await.unwrap();
+    assert_eq!(group.borrow().commits[1].1, 7);
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_dropped_unsubscribe_is_finished_by_the_next_call() {
+    struct Stuck;
+    impl RebalanceListener for Stuck {
+        async fn on_revoked(&mut self, _: &mut Rebalance) -> Result<()> {
+            let _ = tokio::time::timeout(POLL * 2, pending::<()>()).await;
+            Err(Error::new(ErrorKind::IllegalState, "of the listener"))
+        }
+    }
+    let (mut consumer, group) = member(|builder| builder.enable_auto_commit(false)).await;
+    consumer.set_rebalance_listener(Stuck).unwrap();
+    tokio::time::timeout(POLL, consumer.unsubscribe()).await.unwrap_err();
+    assert_eq!(consumer.subscribe(["topic"]).unwrap_err().kind(), ErrorKind::IllegalState);
+    assert_eq!(consumer.unsubscribe().await.unwrap_err().to_string(), "of the listener");
+    assert!(group.borrow().has_left && consumer.assignment().is_empty());
+    assert_eq!(consumer.group_metadata().unwrap().generation_id, -1);
+    consumer.assign([partition()]).unwrap();
+}
+
+/// A member of the consumer protocol, and the epochs of its heartbeats.
+async fn modern_member(
+    respond: fn(i32) -> Option<ConsumerGroupHeartbeatResponse<'static>>,
+) -> (Consumer, mpsc::UnboundedReceiver<i32>) {
+    let (epochs, received) = mpsc::unbounded_channel();
+    let cluster = mock_node::cluster(move |request| {
+        let RequestBody::ConsumerGroupHeartbeat(request) = request else {
+            return Reaction::Ignore;
+        };
+        let _ = epochs.send(request.member_epoch);
+        let response = respond(request.member_epoch).map(ResponseBody::ConsumerGroupHeartbeat);
+        response.map_or(Reaction::Ignore, Reaction::Answer)
+    });
+    let builder = Consumer::builder(&cluster.await).group_id("group").consumer_protocol();
+    let mut consumer = builder.max_poll_interval(Duration::from_secs(10)).build().unwrap();
+    consumer.subscribe(["topic"]).unwrap();
+    (consumer, received)
+}
+
+/// KAFKA-17116.
+#[tokio::test(start_paused = true)]
+async fn a_member_that_is_closed_during_its_first_heartbeat_leaves() {
+    let (consumer, mut epochs) = modern_member(|epoch| (epoch != 0).then(Default::default)).await;
+    assert_eq!(epochs.recv().await, Some(0));
+    consumer.close().await.unwrap();
+    assert_eq!(epochs.try_recv(), Ok(-1));
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_member_whose_consumer_does_not_take_its_assignment_leaves() {
+    let (consumer, mut epochs) = modern_member(|_| {
+        let partitions = TopicPartitions { topic_id: TOPIC_ID, partitions: vec![0] };
+        Some(ConsumerGroupHeartbeatResponse {
+            member_epoch: 1,
+            heartbeat_interval_ms: 1_000,
+            assignment: Some(Assignment { topic_partitions: vec![partitions] }),
+            ..ConsumerGroupHeartbeatResponse::default()
+        })
+    })
+    .await;
+    while epochs.recv().await != Some(-1) {}
+    assert_eq!(consumer.assignment(), Partitions::new());
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_member_whose_group_was_deleted_joins_again() {
+    let (mut consumer, mut epochs) = modern_member(|epoch| {
+        let error_code = if epoch == 0 { ErrorCode::NONE } else { ErrorCode::GROUP_ID_NOT_FOUND };
+        Some(ConsumerGroupHeartbeatResponse { error_code, member_epoch: 2, ..Default::default() })
+    })
+    .await;
+    for expected in [0, 2, 0] {
+        assert_eq!(poll_until(&mut consumer, epochs.recv()).await, Some(expected));
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn misuse_is_an_error() {
+    let cluster = mock_node::cluster(|_| Reaction::Ignore).await;
+    let kind = |outcome: Result<()>| outcome.unwrap_err().kind();
+    let mut alone = Consumer::builder(&cluster).build().unwrap();
+    assert_eq!(kind(alone.subscribe(["topic"])), ErrorKind::Config);
+    assert_eq!(kind(alone.commit_positions().await), ErrorKind::Config);
+    assert_eq!(kind(alone.seek(&partition(), SeekTo::End)), ErrorKind::IllegalState);
+    assert_eq!(kind(alone.pause([&partition()])), ErrorKind::IllegalState);
+    let mut consumer = Consumer::builder(&cluster).group_id("group").build().unwrap();
+    let invalid = consumer.subscribe(["a/b"]).unwrap_err();
+    assert_eq!(invalid.to_string(), "Invalid topics: [a/b]");
+    assert_eq!(kind(consumer.subscribe_pattern("(")), ErrorKind::InvalidArgument);
+    consumer.assign([partition()]).unwrap();
+    assert_eq!(kind(consumer.seek(&partition(), SeekTo::Offset(-1))), ErrorKind::InvalidArgument);
+    assert_eq!(kind(consumer.subscribe(["topic"])), ErrorKind::IllegalState);
+    assert_eq!(kind(consumer.position(&partition()).await.map(drop)), ErrorKind::Timeout);
+}
+
+#[tokio::test(start_paused = true)]
+async fn the_builder_writes_values_that_the_settings_read() {
+    let cluster = mock_node::cluster(|_| Reaction::Ignore).await;
+    let age = Duration::from_millis(90_005);
+    let assignors = [Assignor::RoundRobin, Assignor::CooperativeSticky];
+    let builder = Consumer::builder(&cluster).group_id("group").assignors(&assignors);
+    let builder = builder.auto_offset_reset(OffsetReset::ByDuration(age));
+    let consumer = builder.isolation_level(IsolationLevel::ReadCommitted).build().unwrap();
+    let Settings { reader, group, .. } = consumer.settings;
+    assert_eq!(reader.rules.reset, Some(crate::reader::Lookup::Since(age)));
+    assert!(reader.is_read_committed);
+    assert_eq!(group.unwrap().protocol, RebalanceProtocol::Classic(assignors.into()));
 }

@@ -9,17 +9,20 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-/// Partitions by topic and index.
-pub type Partitions = BTreeSet<(String, i32)>;
+use crate::record::TopicPartition;
 
-/// An assignor.
+/// A set of partitions.
+pub type Partitions = BTreeSet<TopicPartition>;
+
+/// A strategy with which the leader of a classic consumer group assigns partitions.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Assignor {
-    /// Of each topic, successive partitions for each member.
+#[non_exhaustive]
+pub enum Assignor {
+    /// Gives each member a range of consecutive partitions of each topic.
     Range,
-    /// One partition after the other for one member after the other.
+    /// Deals the partitions of all topics to the members in turn.
     RoundRobin,
-    /// Members keep what they have as far as that is fair, and read it meanwhile (KIP-429).
+    /// Moves as few partitions as possible. Members read the others during a rebalance (KIP-429).
     CooperativeSticky,
 }
 
@@ -44,6 +47,15 @@ impl Assignor {
             Self::Range => "range",
             Self::RoundRobin => "roundrobin",
             Self::CooperativeSticky => "cooperative-sticky",
+        }
+    }
+
+    /// The Java class, as `partition.assignment.strategy` names it.
+    pub(crate) const fn class(self) -> &'static str {
+        match self {
+            Self::Range => "RangeAssignor",
+            Self::RoundRobin => "RoundRobinAssignor",
+            Self::CooperativeSticky => "CooperativeStickyAssignor",
         }
     }
 
@@ -73,9 +85,9 @@ impl Assignor {
 }
 
 fn range(members: &[Subscriber], partitions: &Partitions, mut shares: Shares) -> Shares {
-    let topics: BTreeSet<&String> = partitions.iter().map(|(topic, _)| topic).collect();
+    let topics: BTreeSet<&String> = partitions.iter().map(|it| &it.topic).collect();
     for topic in topics {
-        let of_topic = partitions.iter().filter(|(name, _)| name == topic);
+        let of_topic = partitions.iter().filter(|it| it.topic == *topic);
         let mut of_topic = of_topic.cloned();
         let subscribers: Vec<_> = members.iter().filter(|it| it.topics.contains(topic)).collect();
         let count = of_topic.clone().count();
@@ -94,7 +106,7 @@ fn round_robin(members: &[Subscriber], partitions: &Partitions, mut shares: Shar
     let mut next = 0;
     for partition in partitions {
         let mut turns = (next..next + members.len()).map(|turn| turn % members.len());
-        let Some(turn) = turns.find(|turn| members[*turn].topics.contains(&partition.0)) else {
+        let Some(turn) = turns.find(|turn| members[*turn].topics.contains(&partition.topic)) else {
             continue;
         };
         next = turn + 1;
@@ -106,7 +118,7 @@ fn round_robin(members: &[Subscriber], partitions: &Partitions, mut shares: Shar
 }
 
 /// The member that owns each partition; of two that claim one, the one that got it later.
-fn claims(members: &[Subscriber], partitions: &Partitions) -> BTreeMap<(String, i32), String> {
+fn claims(members: &[Subscriber], partitions: &Partitions) -> BTreeMap<TopicPartition, String> {
     let mut claims = BTreeMap::new();
     for member in members {
         for partition in member.owned.intersection(partitions) {
@@ -124,7 +136,7 @@ fn claims(members: &[Subscriber], partitions: &Partitions) -> BTreeMap<(String, 
 fn sticky(
     members: &[Subscriber],
     partitions: &Partitions,
-    claims: &BTreeMap<(String, i32), String>,
+    claims: &BTreeMap<TopicPartition, String>,
     mut shares: Shares,
 ) -> Shares {
     let subscribes = |id: &str, topic: &String| {
@@ -133,9 +145,9 @@ fn sticky(
     };
     for partition in partitions {
         let owner = claims.get(partition);
-        let owner = owner.filter(|owner| subscribes(owner, &partition.0)).cloned();
+        let owner = owner.filter(|owner| subscribes(owner, &partition.topic)).cloned();
         let poorest = || {
-            let able = shares.iter().filter(|(id, _)| subscribes(id, &partition.0));
+            let able = shares.iter().filter(|(id, _)| subscribes(id, &partition.topic));
             able.min_by_key(|(_, share)| share.len()).map(|(id, _)| id.clone())
         };
         if let Some(share) = owner.or_else(poorest).and_then(|id| shares.get_mut(&id)) {
@@ -158,13 +170,13 @@ fn sticky(
 fn fairer_move(
     shares: &Shares,
     subscribes: impl Fn(&str, &String) -> bool,
-) -> Option<(String, String, (String, i32))> {
+) -> Option<(String, String, TopicPartition)> {
     let mut by_size: Vec<_> = shares.iter().collect();
     by_size.sort_by_key(|(_, share)| share.len());
     for (poor, few) in &by_size {
         let rich = by_size.iter().rev();
         for (rich, many) in rich.take_while(|(_, many)| many.len() >= few.len() + 2) {
-            let movable = many.iter().rev().find(|(topic, _)| subscribes(poor, topic));
+            let movable = many.iter().rev().find(|it| subscribes(poor, &it.topic));
             if let Some(partition) = movable {
                 return Some(((*rich).clone(), (*poor).clone(), partition.clone()));
             }
@@ -181,7 +193,7 @@ mod tests {
     fn check(assignor: Assignor, members: &[&str], partitions: &str, expected: &[&str]) {
         let read = |text: &str| -> Partitions {
             let words = text.split_whitespace();
-            words.map(|word| (word[..1].to_owned(), word[1..].parse().unwrap())).collect()
+            words.map(|word| TopicPartition::new(&word[..1], word[1..].parse().unwrap())).collect()
         };
         let subscriber = |text: &&str| {
             let (name, rest) = text.split_once(':').unwrap();
@@ -197,7 +209,7 @@ mod tests {
         for _ in 0..2 {
             let shares = assignor.assign(members.clone(), &read(partitions));
             let shares = shares.iter().map(|(id, share)| {
-                let share = share.iter().map(|(topic, index)| format!(" {topic}{index}"));
+                let share = share.iter().map(|it| format!(" {}{}", it.topic, it.partition));
                 format!("{id}:{}", share.collect::<String>())
             });
             assert_eq!(shares.collect::<Vec<_>>(), expected);

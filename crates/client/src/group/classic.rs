@@ -1,38 +1,32 @@
-//! A member of a classic group: joins, lets the coordinator know that it lives, and joins again
-//! when the group changes.
+//! The task of a member of a classic group: joins, sends heartbeats, and rejoins on a rebalance.
 //!
-//! Not the job of this module: records and offsets. The consumer gets its events from here.
+//! Not the job of this module: the contents of subscriptions and assignments.
 //!
 //! Invariants:
-//! - One thing after the other: while the answer to a join is due no heartbeat is under way, whose
-//!   answer would be about a generation that is over.
-//! - The next generation is joined only when the consumer has carried out what the one before it
-//!   was ended with.
-//! - The coordinator never waits for a member that is gone without a word.
+//! - No heartbeat is in flight during a join, so no response refers to a past generation.
+//! - The member rejoins only after the event that ended its generation is acknowledged.
+//! - A dynamic member that stops leaves the group, so the coordinator does not wait for it.
 
-use std::collections::BTreeSet;
-use std::pin::pin;
+use std::collections::BTreeMap;
 use std::time::Duration;
 
-use krafka::KrafkaError;
+use bytes::Bytes;
 use protocol::ErrorCode;
 use protocol::generated::join_group_request::JoinGroupRequestProtocol;
-use protocol::generated::join_group_response::JoinGroupResponseMember;
 use protocol::generated::leave_group_request::MemberIdentity;
 use protocol::generated::sync_group_request::SyncGroupRequestAssignment;
 use protocol::generated::{
-    DescribeGroupsRequest, HeartbeatRequest, JoinGroupRequest, LeaveGroupRequest, SyncGroupRequest,
+    DescribeGroupsRequest, HeartbeatRequest, JoinGroupRequest, JoinGroupResponse,
+    LeaveGroupRequest, SyncGroupRequest,
 };
-use tokio::sync::oneshot;
-use tokio::time::{sleep, timeout};
+use tokio::time::{Instant, sleep, sleep_until, timeout};
 
-use super::assignor::{Assignor, Partitions};
-use super::coordinator::{Identity, is_retriable};
-use super::member::{LEAVE_TIMEOUT, MemberContext, PAUSE, RebalanceEvent, milliseconds};
-use super::subscription::{
-    read_assignment, read_subscriber, written_assignment, written_subscription,
+use super::coordinator::RETRY_BACKOFF;
+use super::group_protocol::{Assignment, GroupProtocol, MemberSubscription};
+use super::session::{
+    LEAVE_TIMEOUT, MemberContext, MemberEvent, Signal, finish_before_stop, milliseconds,
 };
-use crate::requests::code_of;
+use crate::error::{Error, Result};
 
 const JOIN_GROUP: i16 = 9;
 const SYNC_GROUP: i16 = 5;
@@ -40,353 +34,314 @@ const HEARTBEAT: i16 = 4;
 const LEAVE_GROUP: i16 = 5;
 const DESCRIBE_GROUPS: i16 = 5;
 
-const PROTOCOL_TYPE: &str = "consumer";
+const NO_GENERATION: i32 = -1;
+
+/// The time that the response to a join may take beyond the rebalance timeout.
+const JOIN_TIMEOUT_MARGIN: Duration = Duration::from_secs(5);
 
 /// A member of a classic group.
-pub(super) struct ClassicMember {
-    context: MemberContext,
-    /// The first that all members know is taken.
-    assignors: Vec<Assignor>,
-    identity: Identity,
-    owned: Partitions,
-    /// Of the last generation.
-    assignor: Assignor,
-    /// If this member leads the group: the topics that members read, also those that had no
-    /// partition yet, and the partitions that are divided between them.
-    divided: Option<(BTreeSet<String>, Partitions)>,
+pub(super) struct ClassicMember<P> {
+    context: MemberContext<Assignment>,
+    protocol: P,
+    /// Empty until the coordinator has assigned one.
+    member_id: String,
+    /// The generation of the current assignment.
+    generation_id: i32,
+    is_leader: bool,
+    heartbeat_due: Instant,
 }
 
 /// The reason why a generation is over for a member.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum End {
-    /// The group changes.
     Rebalance,
-    /// The group has gone on without it.
+    /// The group has a generation without the member.
     Lost,
-    /// The same, and its id is forgotten.
+    /// The coordinator does not know the member id.
     Forgotten,
 }
 
-/// Whether partitions may be read on during a rebalance: any of the assignors may be chosen, and
-/// only a cooperative one gives a partition to another member no sooner than it was given up.
-fn keeps_partitions(assignors: &[Assignor]) -> bool {
-    let mut assignors = assignors.iter();
-    assignors.all(|assignor| *assignor == Assignor::CooperativeSticky)
-}
-
-impl ClassicMember {
-    /// A member that has not joined yet. `assignors` has one at least.
-    pub(super) fn new(context: MemberContext, assignors: Vec<Assignor>) -> Self {
-        Self {
-            identity: Identity {
-                instance_id: context.settings.instance_id.clone(),
-                generation: -1,
-                ..Identity::default()
-            },
-            owned: Partitions::new(),
-            assignor: assignors[0],
-            assignors,
-            divided: None,
-            context,
+impl End {
+    /// The end that an error of a heartbeat or a join implies, if any.
+    fn of(error: &Error) -> Option<Self> {
+        match error.code()? {
+            ErrorCode::REBALANCE_IN_PROGRESS => Some(Self::Rebalance),
+            ErrorCode::ILLEGAL_GENERATION => Some(Self::Lost),
+            ErrorCode::UNKNOWN_MEMBER_ID => Some(Self::Forgotten),
+            _ => None,
         }
     }
 
-    /// Takes part in the group until `stopped` ends, and leaves it.
-    pub(super) async fn run(mut self, mut stopped: oneshot::Receiver<()>) {
-        loop {
-            // Never given up half way: the group would wait for an id that nobody knows.
-            if self.identity.member_id.is_empty()
-                && self.identity.instance_id.is_none()
-                && let Err(error) = self.register().await
-            {
-                tokio::select! {
-                    biased;
-                    _ = &mut stopped => return,
-                    () = self.after(error) => continue,
+    /// The end after a failed heartbeat. The next join reports errors that are not retriable.
+    fn of_heartbeat(error: &Error) -> Option<Self> {
+        if error.code() == Some(ErrorCode::FENCED_INSTANCE_ID) {
+            return Some(Self::Lost);
+        }
+        Self::of(error).or_else(|| (!error.is_retriable()).then_some(Self::Rebalance))
+    }
+}
+
+impl<P: GroupProtocol> ClassicMember<P> {
+    pub(super) fn new(context: MemberContext<Assignment>, protocol: P) -> Self {
+        Self {
+            context,
+            protocol,
+            member_id: String::new(),
+            generation_id: NO_GENERATION,
+            is_leader: false,
+            heartbeat_due: Instant::now(),
+        }
+    }
+
+    /// Takes part in the group until the signal, and then leaves it.
+    pub(super) async fn run(mut self, mut stopped: Signal) {
+        while let Some(registered) = finish_before_stop(self.register(), &mut stopped).await {
+            let taking_part = async {
+                match registered {
+                    Ok(()) => self.take_part().await,
+                    Err(error) => drop(self.back_off(error).await),
                 }
-            }
+            };
             tokio::select! {
                 biased;
                 _ = &mut stopped => break,
-                () = self.take_part() => {}
+                () = taking_part => {}
             }
         }
-        // Should the coordinator not hear of it, the session ends.
-        let _ = self.leave().await;
+        self.leave().await;
     }
 
-    /// Gets an id (KIP-394).
-    async fn register(&mut self) -> Result<(), KrafkaError> {
-        let request = self.join_request();
-        let answer = self.context.coordinator.ask(&request, JOIN_GROUP, Duration::ZERO);
-        let answer = answer.await?;
-        let response = answer.decode()?;
-        if response.error_code != ErrorCode::MEMBER_ID_REQUIRED {
-            self.context.coordinator.heed(response.error_code)?;
+    /// Obtains a member id (KIP-394). A static member gets its id with its first generation.
+    async fn register(&mut self) -> Result<()> {
+        if self.context.settings.instance_id.is_some() {
+            return Ok(());
         }
-        self.identity.member_id = response.member_id.into_owned();
+        let request = self.join_request()?;
+        let response = self.context.coordinator.send(&request, JOIN_GROUP).await?;
+        let response = response.decode()?;
+        if response.error_code != ErrorCode::MEMBER_ID_REQUIRED {
+            self.context.coordinator.check(response.error_code, None)?;
+        }
+        self.member_id = response.member_id.into_owned();
         Ok(())
     }
 
-    /// Joins one generation after the other, until the coordinator does not know the member.
+    /// Joins one generation after another, until the coordinator forgets the member id.
     async fn take_part(&mut self) {
         loop {
-            let before = self.owned.clone();
-            let joined = self.join().await;
-            let end = match joined {
-                Ok(partitions) => {
-                    let is_all_kept = before.is_subset(&partitions);
-                    self.owned.clone_from(&partitions);
-                    let event = RebalanceEvent::Assigned(self.identity.clone(), partitions);
-                    match self.notify(event).await {
-                        // What was given up goes to somebody else in a next generation.
-                        End::Rebalance if !is_all_kept => End::Rebalance,
-                        End::Rebalance => self.stay().await,
-                        lost => lost,
-                    }
-                }
-                Err(error) => self.end_of(error).await,
+            let end = match self.join().await {
+                Ok(assignment) => self.serve(assignment).await,
+                Err(error) => match End::of(&error) {
+                    Some(end) => end,
+                    None => self.back_off(error).await.unwrap_or(End::Rebalance),
+                },
             };
-            let is_cooperative = keeps_partitions(&self.assignors);
-            let end = match end {
-                End::Rebalance if self.owned.is_empty() => End::Rebalance,
-                End::Rebalance if is_cooperative => self.notify(RebalanceEvent::Commit).await,
-                End::Rebalance => {
-                    self.owned.clear();
-                    self.notify(RebalanceEvent::Revoked).await
-                }
-                lost => lost,
-            };
-            if !matches!(end, End::Rebalance) {
-                self.owned.clear();
-                self.notify(RebalanceEvent::Lost).await;
-                self.identity.generation = -1;
+            if end != End::Rebalance && self.generation_id != NO_GENERATION {
+                self.generation_id = NO_GENERATION;
+                self.context.report_loss().await;
             }
-            if matches!(end, End::Forgotten) {
-                self.identity.member_id.clear();
+            if end == End::Forgotten {
+                self.member_id.clear();
                 return;
             }
         }
     }
 
-    /// Joins the next generation; returns what this member gets.
-    async fn join(&mut self) -> Result<Partitions, KrafkaError> {
-        // The coordinator answers when all members have come, or their time is up.
-        let max_wait = self.context.settings.poll_interval_max + Duration::from_secs(5);
-        let request = self.join_request();
-        let answer = self.context.coordinator.ask(&request, JOIN_GROUP, max_wait).await?;
-        let joined = answer.decode()?;
-        self.context.coordinator.heed(joined.error_code)?;
-        self.identity.member_id = joined.member_id.to_string();
-        self.identity.generation = joined.generation_id;
-        let agreed = joined.protocol_name.as_deref().unwrap_or_default();
-        let mut known = self.assignors.iter();
-        if let Some(assignor) = known.find(|assignor| assignor.name() == agreed) {
-            self.assignor = *assignor;
-        }
-        self.divided = None;
-        let is_leader = joined.leader == joined.member_id;
-        let assignments = match is_leader && !joined.skip_assignment {
-            true => self.divide(&joined.members).await?,
-            false => Vec::new(),
+    /// Stays in a generation from its assignment to its end.
+    async fn serve(&mut self, assignment: Assignment) -> End {
+        self.generation_id = assignment.generation_id;
+        self.heartbeat_due = Instant::now() + self.context.settings.heartbeat_interval;
+        self.context.publish(&self.member_id, self.generation_id);
+        let end = match self.notify(Ok(MemberEvent::Assigned(assignment))).await {
+            Some(end) => end,
+            None => self.stay().await,
         };
-        let request = SyncGroupRequest {
-            group_id: self.context.coordinator.group_id().into(),
-            generation_id: self.identity.generation,
-            member_id: self.identity.member_id.as_str().into(),
-            group_instance_id: self.identity.instance_id.as_deref().map(Into::into),
-            protocol_type: Some(PROTOCOL_TYPE.into()),
-            protocol_name: joined.protocol_name.as_deref().map(Into::into),
-            assignments,
-        };
-        let answer = self.context.coordinator.ask(&request, SYNC_GROUP, max_wait).await?;
-        let synced = answer.decode()?;
-        self.context.coordinator.heed(synced.error_code)?;
-        let assigned = read_assignment(&synced.assignment)?;
-        if is_leader && joined.skip_assignment {
-            self.learn_division(&joined.members).await?;
+        match end {
+            End::Rebalance => self.notify(Ok(MemberEvent::Rebalancing)).await.unwrap_or(end),
+            End::Lost | End::Forgotten => end,
         }
-        Ok(assigned)
     }
 
-    /// Learns how the partitions are divided, as a static leader has to that comes back and finds
-    /// the assignment of its last life in force (KIP-814). Partitions that were added meanwhile
-    /// then lead to a rebalance.
-    async fn learn_division(
-        &mut self,
-        members: &[JoinGroupResponseMember<'_>],
-    ) -> Result<(), KrafkaError> {
-        let subscribers = members.iter().map(read_subscriber);
-        let subscribers: Vec<_> = subscribers.collect::<Result<_, _>>()?;
-        let topics = subscribers.into_iter().flat_map(|it| it.topics).collect();
-        let group = DescribeGroupsRequest {
-            groups: vec![self.context.coordinator.group_id().into()],
+    /// Joins the next generation.
+    async fn join(&mut self) -> Result<Assignment> {
+        let timeout = self.context.settings.poll_interval_max.saturating_add(JOIN_TIMEOUT_MARGIN);
+        let request = self.join_request()?;
+        let joined = self.context.coordinator.send_with_timeout(&request, JOIN_GROUP, timeout);
+        let joined = joined.await?;
+        let joined = joined.decode()?;
+        self.context.coordinator.check(joined.error_code, None)?;
+        self.member_id = joined.member_id.to_string();
+        self.is_leader = joined.leader == joined.member_id;
+        let protocol = joined.protocol_name.as_deref().unwrap_or_default();
+        let members = members_of(&joined);
+        let mut assignments = BTreeMap::new();
+        if self.is_leader && !joined.skip_assignment {
+            assignments = self.protocol.assign(protocol, &members).await?;
+        }
+        let assignments = assignments.into_iter().map(|(member_id, assignment)| {
+            SyncGroupRequestAssignment { member_id, assignment: assignment.into() }
+        });
+        let coordinator = &self.context.coordinator;
+        let request = SyncGroupRequest {
+            group_id: coordinator.group_id().into(),
+            generation_id: joined.generation_id,
+            member_id: self.member_id.as_str().into(),
+            group_instance_id: self.context.settings.instance_id.as_deref().map(Into::into),
+            protocol_type: Some(self.protocol.protocol_type().into()),
+            protocol_name: joined.protocol_name.as_deref().map(Into::into),
+            assignments: assignments.collect(),
+        };
+        let synced = coordinator.send_with_timeout(&request, SYNC_GROUP, timeout).await?;
+        let synced = synced.decode()?;
+        coordinator.check(synced.error_code, None)?;
+        if self.is_leader && joined.skip_assignment {
+            let assignments = self.describe_assignments().await?;
+            self.protocol.resume_leadership(&members, &assignments)?;
+        }
+        Ok(Assignment {
+            generation_id: joined.generation_id,
+            protocol: protocol.to_owned(),
+            leader_id: joined.leader.to_string(),
+            data: Bytes::copy_from_slice(&synced.assignment),
+        })
+    }
+
+    fn join_request(&mut self) -> Result<JoinGroupRequest> {
+        // This join has the latest subscription, so it satisfies earlier requests to rejoin.
+        self.context.rejoin.mark_unchanged();
+        let protocols = self.protocol.protocols(self.generation_id)?.into_iter();
+        let protocols = protocols.map(|protocol| JoinGroupRequestProtocol {
+            name: protocol.name,
+            metadata: protocol.metadata.into(),
+        });
+        let settings = &self.context.settings;
+        Ok(JoinGroupRequest {
+            group_id: settings.group_id.clone(),
+            session_timeout_ms: milliseconds(settings.session_timeout),
+            rebalance_timeout_ms: milliseconds(settings.poll_interval_max),
+            member_id: self.member_id.clone(),
+            group_instance_id: settings.instance_id.clone(),
+            protocol_type: self.protocol.protocol_type().to_owned(),
+            protocols: protocols.collect(),
+            reason: None,
+        })
+    }
+
+    /// The assignments that are in force, by member id.
+    async fn describe_assignments(&self) -> Result<BTreeMap<String, Bytes>> {
+        let coordinator = &self.context.coordinator;
+        let request = DescribeGroupsRequest {
+            groups: vec![coordinator.group_id().into()],
             ..DescribeGroupsRequest::default()
         };
-        let answer = self.context.coordinator.ask(&group, DESCRIBE_GROUPS, Duration::ZERO);
-        let answer = answer.await?;
-        let described = answer.decode()?;
-        let mut divided = Partitions::new();
-        for group in &described.groups {
-            self.context.coordinator.heed(group.error_code)?;
+        let response = coordinator.send(&request, DESCRIBE_GROUPS).await?;
+        let mut assignments = BTreeMap::new();
+        for group in &response.decode()?.groups {
+            coordinator.check(group.error_code, None)?;
             for member in &group.members {
-                divided.append(&mut read_assignment(&member.member_assignment)?);
+                let assignment = Bytes::copy_from_slice(&member.member_assignment);
+                assignments.insert(member.member_id.to_string(), assignment);
             }
         }
-        self.divided = Some((topics, divided));
-        Ok(())
+        Ok(assignments)
     }
 
-    fn join_request(&mut self) -> JoinGroupRequest {
-        let topics = self.context.topics.borrow_and_update().clone();
-        let generation = self.identity.generation;
-        let rack_id = self.context.settings.rack_id.clone();
-        let metadata = written_subscription(topics, &self.owned, generation, rack_id);
-        let assignors = self.assignors.iter();
-        JoinGroupRequest {
-            group_id: self.context.coordinator.group_id().to_owned(),
-            session_timeout_ms: milliseconds(self.context.settings.session_timeout),
-            rebalance_timeout_ms: milliseconds(self.context.settings.poll_interval_max),
-            member_id: self.identity.member_id.clone(),
-            group_instance_id: self.identity.instance_id.clone(),
-            protocol_type: PROTOCOL_TYPE.into(),
-            protocols: assignors
-                .map(|assignor| JoinGroupRequestProtocol {
-                    name: assignor.name().into(),
-                    metadata: metadata.clone(),
-                })
-                .collect(),
-            reason: None,
-        }
-    }
-
-    /// Divides the partitions, as the leader of the group does.
-    async fn divide(
-        &mut self,
-        members: &[JoinGroupResponseMember<'_>],
-    ) -> Result<Vec<SyncGroupRequestAssignment>, KrafkaError> {
-        let members = members.iter().map(read_subscriber);
-        let members: Vec<_> = members.collect::<Result<_, _>>()?;
-        let topics: BTreeSet<_> = members.iter().flat_map(|it| &it.topics).cloned().collect();
-        let partitions = self.context.partitions_of(&topics).await?;
-        let shares = self.assignor.assign(members, &partitions);
-        self.divided = Some((topics, partitions));
-        let assignments = shares.into_iter().map(|(id, share)| SyncGroupRequestAssignment {
-            member_id: id,
-            assignment: written_assignment(&share),
-        });
-        Ok(assignments.collect())
-    }
-
-    /// Keeps the place in the group until the generation is over.
-    async fn stay(&self) -> End {
-        let mut topics = self.context.topics.clone();
-        tokio::select! {
-            biased;
-            // Who could change them is gone together with the member.
-            Ok(()) = topics.changed() => End::Rebalance,
-            end = self.beat() => end,
-        }
-    }
-
-    /// Has the consumer do something, and keeps the place in the group meanwhile. Returns
-    /// [`End::Rebalance`] if the member still belongs to it.
-    async fn notify(&self, kind: RebalanceEvent) -> End {
-        let mut carried_out = pin!(self.context.notify(kind));
+    /// Sends heartbeats until the generation ends.
+    async fn stay(&mut self) -> End {
         loop {
             tokio::select! {
                 biased;
-                () = &mut carried_out => return End::Rebalance,
-                end = self.beat() => if !matches!(end, End::Rebalance) {
-                    carried_out.as_mut().await;
-                    return end;
-                }
+                Ok(()) = self.context.rejoin.changed() => return End::Rebalance,
+                () = sleep_until(self.heartbeat_due) => {}
+            }
+            if let Some(end) = self.heartbeat().await {
+                return end;
+            }
+            if self.is_leader && self.protocol.needs_rebalance().await {
+                return End::Rebalance;
             }
         }
     }
 
-    /// Lets the coordinator know that this member lives, until it has news.
-    async fn beat(&self) -> End {
-        loop {
-            sleep(self.context.settings.heartbeat_interval).await;
-            if self.identity.generation < 0 {
-                continue;
-            }
-            if self.context.is_abandoned() {
-                // Others read on.
-                let _ = self.leave().await;
-                return End::Forgotten;
-            }
-            match self.heartbeat().await {
-                Ok(ErrorCode::REBALANCE_IN_PROGRESS) => return End::Rebalance,
-                Ok(ErrorCode::ILLEGAL_GENERATION | ErrorCode::FENCED_INSTANCE_ID) => {
-                    return End::Lost;
-                }
-                Ok(ErrorCode::UNKNOWN_MEMBER_ID) => return End::Forgotten,
-                // The next one finds the coordinator, if it can be found.
-                Ok(_) | Err(_) => {}
-            }
-            if let Some((topics, divided)) = &self.divided {
-                let now = self.context.partitions_of(topics).await;
-                if now.is_ok_and(|now| now != *divided) {
-                    return End::Rebalance;
-                }
+    /// Sends an event, and heartbeats until it is acknowledged. Returns the end of the generation
+    /// if a heartbeat has revealed it.
+    async fn notify(&mut self, event: Result<MemberEvent>) -> Option<End> {
+        let mut acknowledged = self.context.notify(event);
+        let mut end = None;
+        while self.generation_id != NO_GENERATION && matches!(end, None | Some(End::Rebalance)) {
+            tokio::select! {
+                biased;
+                _ = &mut acknowledged => return end,
+                () = sleep_until(self.heartbeat_due) => end = self.heartbeat().await.or(end),
             }
         }
+        let _ = acknowledged.await;
+        end
     }
 
-    async fn heartbeat(&self) -> Result<ErrorCode, KrafkaError> {
+    /// Sends one heartbeat, or leaves if the application has stopped polling.
+    async fn heartbeat(&mut self) -> Option<End> {
+        if self.context.is_abandoned() {
+            self.context.mark_lost();
+            self.leave().await;
+            return Some(End::Forgotten);
+        }
+        let error = self.send_heartbeat().await.err();
+        let end = error.as_ref().and_then(End::of_heartbeat);
+        if matches!(end, Some(End::Lost | End::Forgotten)) {
+            self.context.mark_lost();
+        }
+        let mut interval = self.context.settings.heartbeat_interval;
+        if error.is_some() && end.is_none() {
+            interval = interval.min(RETRY_BACKOFF);
+        }
+        self.heartbeat_due = Instant::now() + interval;
+        end
+    }
+
+    async fn send_heartbeat(&self) -> Result<()> {
+        let coordinator = &self.context.coordinator;
         let request = HeartbeatRequest {
-            group_id: self.context.coordinator.group_id().into(),
-            generation_id: self.identity.generation,
-            member_id: self.identity.member_id.as_str().into(),
-            group_instance_id: self.identity.instance_id.as_deref().map(Into::into),
+            group_id: coordinator.group_id().into(),
+            generation_id: self.generation_id,
+            member_id: self.member_id.as_str().into(),
+            group_instance_id: self.context.settings.instance_id.as_deref().map(Into::into),
         };
-        let answer = self.context.coordinator.ask(&request, HEARTBEAT, Duration::ZERO);
-        let answer = answer.await?;
-        let code = answer.decode()?.error_code;
-        let _ = self.context.coordinator.heed(code);
-        Ok(code)
+        let response = coordinator.send(&request, HEARTBEAT).await?;
+        coordinator.check(response.decode()?.error_code, None)
     }
 
-    /// Tells the coordinator. A member with an instance id keeps its place for the session instead.
-    async fn leave(&self) -> Result<(), KrafkaError> {
-        if self.identity.instance_id.is_some() {
-            return Ok(());
+    /// Leaves the group. A static member keeps its place until its session expires, and so does a
+    /// member whose request fails.
+    async fn leave(&self) {
+        if self.member_id.is_empty() || self.context.settings.instance_id.is_some() {
+            return;
         }
+        let coordinator = &self.context.coordinator;
+        let member_id = self.member_id.as_str().into();
         let request = LeaveGroupRequest {
-            group_id: self.context.coordinator.group_id().into(),
-            members: vec![MemberIdentity {
-                member_id: self.identity.member_id.as_str().into(),
-                ..MemberIdentity::default()
-            }],
+            group_id: coordinator.group_id().into(),
+            members: vec![MemberIdentity { member_id, ..MemberIdentity::default() }],
             ..LeaveGroupRequest::default()
         };
-        let answer = self.context.coordinator.ask(&request, LEAVE_GROUP, Duration::ZERO);
-        let answer = timeout(LEAVE_TIMEOUT, answer).await;
-        let answer = answer.map_err(|_| KrafkaError::timeout("leave group"))??;
-        self.context.coordinator.heed(answer.decode()?.error_code)
+        let _ = timeout(LEAVE_TIMEOUT, coordinator.send(&request, LEAVE_GROUP)).await;
     }
 
-    /// The end of the generation that follows from a failure to join.
-    async fn end_of(&self, error: KrafkaError) -> End {
-        match code_of(&error) {
-            ErrorCode::REBALANCE_IN_PROGRESS => End::Rebalance,
-            ErrorCode::ILLEGAL_GENERATION => End::Lost,
-            ErrorCode::UNKNOWN_MEMBER_ID => End::Forgotten,
-            _ => {
-                self.after(error).await;
-                End::Rebalance
-            }
-        }
+    /// Waits after a failed join, and reports the error unless it is retriable.
+    async fn back_off(&mut self, error: Error) -> Option<End> {
+        let end = if error.is_retriable() { None } else { self.notify(Err(error)).await };
+        sleep(RETRY_BACKOFF).await;
+        end
     }
+}
 
-    /// Waits out a failure that passes; the consumer hears of others.
-    async fn after(&self, error: KrafkaError) {
-        if !is_retriable(&error) {
-            self.notify(RebalanceEvent::Fail(error)).await;
-        }
-        sleep(PAUSE).await;
-    }
+fn members_of(joined: &JoinGroupResponse<'_>) -> Vec<MemberSubscription> {
+    let members = joined.members.iter().map(|member| MemberSubscription {
+        member_id: member.member_id.to_string(),
+        group_instance_id: member.group_instance_id.as_deref().map(str::to_owned),
+        metadata: Bytes::copy_from_slice(&member.metadata),
+    });
+    members.collect()
 }
 
 #[cfg(test)]
@@ -394,8 +349,13 @@ mod tests {
     use super::*;
 
     #[test]
-    fn partitions_are_kept_only_if_every_assignor_is_cooperative() {
-        assert!(keeps_partitions(&[Assignor::CooperativeSticky]));
-        assert!(!keeps_partitions(&[Assignor::Range, Assignor::CooperativeSticky]));
+    fn a_failed_heartbeat_ends_the_generation_unless_it_is_retriable() {
+        let check = |code, end| assert_eq!(End::of_heartbeat(&Error::broker(code, None)), end);
+        check(ErrorCode::NOT_COORDINATOR, None);
+        check(ErrorCode::REBALANCE_IN_PROGRESS, Some(End::Rebalance));
+        check(ErrorCode::GROUP_AUTHORIZATION_FAILED, Some(End::Rebalance));
+        check(ErrorCode::ILLEGAL_GENERATION, Some(End::Lost));
+        check(ErrorCode::FENCED_INSTANCE_ID, Some(End::Lost));
+        check(ErrorCode::UNKNOWN_MEMBER_ID, Some(End::Forgotten));
     }
 }

@@ -1,53 +1,61 @@
-//! A member of a group whose coordinator divides the partitions (KIP-848): each heartbeat says what
-//! the member reads, and the answer what it is to read.
+//! The task of a member of a group whose coordinator assigns the partitions (KIP-848).
 //!
-//! Each heartbeat is a full one, so that the answer has the whole assignment: nothing hangs on an
-//! answer that was lost.
+//! Every heartbeat is a full one, so every response has the whole assignment, and a lost response
+//! does no harm.
 //!
-//! Not the job of this module: records and offsets. The consumer gets its events from here.
+//! Not the job of this module: records and offsets.
 //!
-//! Invariant: a partition that has to go is reported as gone only when the consumer has committed
-//! and stopped reading it.
+//! Invariants:
+//! - A revocation is reported to the coordinator only after the consumer has acknowledged it.
+//! - A member that has sent a heartbeat leaves when it stops, even if no response has arrived
+//!   (KAFKA-17116).
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::pin::pin;
 use std::time::Duration;
 
-use aws_lc_rs::rand;
-use krafka::{__private as inner, KrafkaError};
+use protocol::api_key::ApiKey;
 use protocol::generated::ConsumerGroupHeartbeatRequest;
 use protocol::generated::consumer_group_heartbeat_request::TopicPartitions;
 use protocol::{ErrorCode, Uuid};
-use tokio::sync::{oneshot, watch};
+use tokio::sync::watch;
 use tokio::time::{sleep, timeout};
 
 use super::assignor::Partitions;
-use super::coordinator::{Identity, is_retriable};
-use super::member::{LEAVE_TIMEOUT, MemberContext, PAUSE, RebalanceEvent, milliseconds};
-use crate::requests::{code_of, refusal};
+use super::coordinator::RETRY_BACKOFF;
+use super::session::{
+    LEAVE_TIMEOUT, MemberContext, MemberEvent, Signal, finish_before_stop, milliseconds,
+};
+use super::subscription::Subscription;
+use crate::cluster::Metadata;
+use crate::error::{Error, ErrorKind, Result};
+use crate::record::TopicPartition;
 
+/// The first version with regular expressions, and the newest one.
 const CONSUMER_GROUP_HEARTBEAT: i16 = 1;
 
-/// The epochs with which a member joins, and leaves: for good, or to come back as the same static
-/// member.
+/// The member epochs that join, leave, and leave temporarily as a static member.
 const JOIN: i32 = 0;
 const LEAVE: i32 = -1;
 const LEAVE_STATIC: i32 = -2;
 
-/// Partitions by the ids of their topics.
+/// Partitions by topic id.
 type Assignment = BTreeMap<Uuid, BTreeSet<i32>>;
 
 /// A member of a group of this protocol.
 pub(super) struct ConsumerProtocolMember {
-    context: MemberContext,
-    /// The assignor that the coordinator is to use.
-    assignor: Option<String>,
-    /// The generation is the member epoch.
-    identity: Identity,
-    /// The member epoch, for commits.
-    epoch: watch::Sender<Option<i32>>,
+    context: MemberContext<Partitions>,
+    server_assignor: Option<String>,
+    subscription: watch::Receiver<Subscription>,
+    member_id: String,
+    member_epoch: i32,
+    /// Whether the coordinator may have added the member.
+    may_have_joined: bool,
+    /// Whether the coordinator may have a regular expression, which only an empty one removes.
+    may_have_regex: bool,
+    /// The topics for which creation was requested.
+    created: BTreeSet<String>,
     heartbeat_interval: Duration,
-    /// The partitions that the consumer reads.
+    /// The partitions that the consumer has acknowledged.
     owned: Assignment,
     /// The partitions that the coordinator has assigned.
     assigned: Assignment,
@@ -55,302 +63,205 @@ pub(super) struct ConsumerProtocolMember {
 
 impl ConsumerProtocolMember {
     pub(super) fn new(
-        context: MemberContext,
-        assignor: Option<String>,
-        epoch: watch::Sender<Option<i32>>,
+        context: MemberContext<Partitions>,
+        server_assignor: Option<String>,
+        subscription: watch::Receiver<Subscription>,
     ) -> Self {
-        let mut bytes = [0; 16];
-        rand::fill(&mut bytes).expect("the system has random bytes");
         Self {
-            identity: Identity {
-                member_id: Uuid::from_random_bytes(bytes).to_string(),
-                instance_id: context.settings.instance_id.clone(),
-                generation: JOIN,
-            },
+            member_id: context.cluster.random_uuid().to_string(),
+            member_epoch: JOIN,
+            may_have_joined: false,
+            may_have_regex: false,
+            created: BTreeSet::new(),
             heartbeat_interval: context.settings.heartbeat_interval,
-            context,
-            assignor,
-            epoch,
             owned: Assignment::new(),
             assigned: Assignment::new(),
+            context,
+            server_assignor,
+            subscription,
         }
     }
 
-    /// Takes part in the group until `stopped` ends, and leaves it.
-    pub(super) async fn run(mut self, mut stopped: oneshot::Receiver<()>) {
-        loop {
+    /// Takes part in the group until the signal, and then leaves it.
+    pub(super) async fn run(mut self, mut stopped: Signal) {
+        while let Some(outcome) = finish_before_stop(self.heartbeat(), &mut stopped).await {
+            let handling = async {
+                let outcome = match outcome {
+                    Ok(()) => self.reconcile().await,
+                    Err(error) => Err(error),
+                };
+                if let Err(error) = outcome {
+                    self.recover(error).await;
+                }
+            };
             tokio::select! {
                 biased;
                 _ = &mut stopped => break,
-                () = self.take_part() => {}
+                () = handling => {}
             }
         }
-        // Should the coordinator not hear of it, the session ends.
-        let _ = timeout(LEAVE_TIMEOUT, self.leave()).await;
+        self.leave().await;
     }
 
-    /// One heartbeat, and what follows from it until the next one is due.
-    async fn take_part(&mut self) {
+    /// Sends one heartbeat, or leaves if the consumer has stopped polling.
+    async fn heartbeat(&mut self) -> Result<()> {
         if self.context.is_abandoned() {
-            // Others read on until it polls again.
-            let _ = self.leave().await;
-            self.lose().await;
-            return;
+            self.context.mark_lost();
+            self.leave().await;
+            return Err(Error::broker(ErrorCode::UNKNOWN_MEMBER_ID, None));
         }
-        match self.heartbeat().await {
-            Ok(()) => {}
-            Err(error) => return self.fail(error).await,
+        // This heartbeat has the latest subscription.
+        self.context.rejoin.mark_unchanged();
+        let Subscription { topics, regex, creates_topics, rack_id, .. } =
+            self.subscription.borrow().clone();
+        if creates_topics && topics != self.created {
+            let names: Vec<_> = topics.iter().map(String::as_str).collect();
+            self.context.cluster.refresh_creating(&names).await?;
+            self.created.clone_from(&topics);
         }
-        if self.assigned != self.owned {
-            self.follow().await;
-            return;
+        let connection = self.context.coordinator.connection().await?;
+        let version =
+            connection.version(ApiKey::ConsumerGroupHeartbeat, CONSUMER_GROUP_HEARTBEAT)?;
+        if regex.is_some() && version < CONSUMER_GROUP_HEARTBEAT {
+            let message = "The broker does not support subscriptions with regular expressions.";
+            return Err(Error::new(ErrorKind::UnsupportedVersion, message));
         }
-        let mut topics = self.context.topics.clone();
-        tokio::select! {
-            biased;
-            Ok(()) = topics.changed() => {}
-            () = sleep(self.heartbeat_interval) => {}
-        }
-    }
-
-    async fn heartbeat(&mut self) -> Result<(), KrafkaError> {
-        let topics = self.context.topics.borrow_and_update().clone();
-        let settings = &self.context.settings;
+        self.may_have_joined = true;
+        self.may_have_regex |= regex.is_some();
         let owned = self.owned.iter().map(|(topic_id, partitions)| TopicPartitions {
             topic_id: *topic_id,
             partitions: partitions.iter().copied().collect(),
         });
         let request = ConsumerGroupHeartbeatRequest {
-            rack_id: settings.rack_id.as_deref().map(Into::into),
-            rebalance_timeout_ms: milliseconds(settings.poll_interval_max),
-            subscribed_topic_names: Some(topics.iter().map(|name| name.as_str().into()).collect()),
-            server_assignor: self.assignor.as_deref().map(Into::into),
+            rack_id: rack_id.map(Into::into),
+            rebalance_timeout_ms: milliseconds(self.context.settings.poll_interval_max),
+            subscribed_topic_names: Some(topics.into_iter().map(Into::into).collect()),
+            subscribed_topic_regex: self.may_have_regex.then(|| regex.unwrap_or_default().into()),
+            server_assignor: self.server_assignor.as_deref().map(Into::into),
             topic_partitions: Some(owned.collect()),
-            ..self.request(self.identity.generation)
+            ..self.request(self.member_epoch)
         };
-        let coordinator = &self.context.coordinator;
-        let answer = coordinator.ask(&request, CONSUMER_GROUP_HEARTBEAT, Duration::ZERO);
-        let answer = answer.await?;
-        let response = answer.decode()?;
-        let heeded = coordinator.heed(response.error_code);
-        heeded.map_err(|error| match (error, response.error_message.as_deref()) {
-            (KrafkaError::Broker { code, .. }, Some(message)) => KrafkaError::broker(code, message),
-            (error, _) => error,
-        })?;
-        let epoch = response.member_epoch;
-        let interval = u64::try_from(response.heartbeat_interval_ms).unwrap_or_default();
-        let assigned = response.assignment.map(|assignment| {
-            let topics = assignment.topic_partitions.into_iter();
-            let topics =
-                topics.map(|topic| (topic.topic_id, topic.partitions.into_iter().collect()));
-            topics.collect()
-        });
-        self.identity.generation = epoch;
-        self.epoch.send_replace(Some(epoch));
-        self.heartbeat_interval = Duration::from_millis(interval).max(PAUSE);
+        let (member_epoch, interval_ms, assigned) = {
+            let response = self.context.coordinator.send(&request, version).await?;
+            let response = response.decode()?;
+            self.context
+                .coordinator
+                .check(response.error_code, response.error_message.as_deref())?;
+            (response.member_epoch, response.heartbeat_interval_ms, response.assignment)
+        };
+        self.member_epoch = member_epoch;
+        self.context.publish(&self.member_id, member_epoch);
+        let interval = Duration::from_millis(interval_ms.try_into().unwrap_or_default());
+        self.heartbeat_interval = interval.max(RETRY_BACKOFF);
         if let Some(assigned) = assigned {
-            self.assigned = assigned;
+            let topics = assigned.topic_partitions.into_iter();
+            let topics = topics.map(|it| (it.topic_id, it.partitions.into_iter().collect()));
+            self.assigned = topics.collect();
         }
         Ok(())
     }
 
-    /// Has the consumer read what is assigned.
-    async fn follow(&mut self) {
-        let assigned = self.assigned.clone();
-        let followed = match self.named(&assigned).await {
-            Ok(Some(partitions)) => {
-                let event = RebalanceEvent::Assigned(self.identity.clone(), partitions);
-                self.notify(event).await
+    /// Hands a new assignment to the consumer, or waits until the next heartbeat is due.
+    async fn reconcile(&mut self) -> Result<()> {
+        if self.assigned == self.owned {
+            tokio::select! {
+                biased;
+                Ok(()) = self.context.rejoin.changed() => {}
+                () = sleep(self.heartbeat_interval) => {}
             }
-            // The metadata does not have a topic yet.
-            Ok(None) => return sleep(PAUSE).await,
-            Err(error) => Err(error),
-        };
-        match followed {
-            Ok(()) => self.owned = assigned,
-            Err(error) => self.fail(error).await,
+            return Ok(());
         }
-    }
-
-    /// The partitions by the names of their topics; none if one is not known.
-    async fn named(&self, assigned: &Assignment) -> Result<Option<Partitions>, KrafkaError> {
-        let metadata = inner::kafka_metadata(&self.context.kafka);
-        let name_of = |id: &Uuid| metadata.topic_name_for_id(id.as_bytes());
-        if assigned.keys().any(|id| name_of(id).is_none()) {
-            let topics = self.context.topics.borrow().clone();
-            let names: Vec<_> = topics.iter().map(String::as_str).collect();
-            metadata.force_refresh(Some(&names)).await?;
-        }
-        let mut partitions = Partitions::new();
-        for (id, indexes) in assigned {
-            let Some(name) = name_of(id) else {
-                return Ok(None);
-            };
-            partitions.extend(indexes.iter().map(|index| (name.clone(), *index)));
-        }
-        Ok(Some(partitions))
-    }
-
-    /// Has the consumer do something, and keeps the place in the group meanwhile.
-    async fn notify(&mut self, event: RebalanceEvent) -> Result<(), KrafkaError> {
-        let mut done = pin!(self.context.notify(event));
+        let assigned = self.assigned.clone();
+        let partitions = self.resolve(&assigned).await?;
+        let mut acknowledged = self.context.notify(Ok(MemberEvent::Assigned(partitions)));
         loop {
             tokio::select! {
                 biased;
-                () = &mut done => return Ok(()),
+                _ = &mut acknowledged => break,
                 () = sleep(self.heartbeat_interval) => {}
             }
-            let heartbeat = match self.context.is_abandoned() {
-                false => self.heartbeat().await,
-                true => {
-                    // Others read on until it polls again.
-                    let _ = self.leave().await;
-                    Err(refusal(ErrorCode::UNKNOWN_MEMBER_ID))
-                }
-            };
-            if let Err(error) = heartbeat
-                && !is_retriable(&error)
+            if let Err(error) = self.heartbeat().await
+                && self.is_loss(&error)
             {
-                done.await;
+                self.context.mark_lost();
+                let _ = acknowledged.await;
                 return Err(error);
             }
         }
+        self.owned = assigned;
+        Ok(())
     }
 
-    /// Waits out a failure that passes, and joins again if the coordinator has given the partitions
-    /// to others. The consumer hears of other failures.
-    async fn fail(&mut self, error: KrafkaError) {
-        match code_of(&error) {
-            ErrorCode::FENCED_MEMBER_EPOCH | ErrorCode::UNKNOWN_MEMBER_ID => {
-                return self.lose().await;
-            }
-            // The member was removed and its group deleted since; a join creates the group again.
-            ErrorCode::GROUP_ID_NOT_FOUND if self.identity.generation != JOIN => {
-                return self.lose().await;
-            }
-            _ if is_retriable(&error) => {}
-            _ => self.context.notify(RebalanceEvent::Fail(error)).await,
+    /// Replaces topic ids by names. An unknown id is a retriable error.
+    async fn resolve(&self, assigned: &Assignment) -> Result<Partitions> {
+        let cluster = &self.context.cluster;
+        if let Some(partitions) = named(assigned, &cluster.metadata()) {
+            return Ok(partitions);
         }
-        sleep(PAUSE).await;
+        let Subscription { topics, regex, .. } = self.subscription.borrow().clone();
+        let names: Vec<_> = topics.iter().map(String::as_str).collect();
+        let metadata = match regex {
+            Some(_) => cluster.refresh_all().await?,
+            None => cluster.refresh(&names).await?,
+        };
+        named(assigned, &metadata).ok_or_else(|| Error::broker(ErrorCode::UNKNOWN_TOPIC_ID, None))
     }
 
-    /// Has the consumer read no more, and begins again.
-    async fn lose(&mut self) {
-        self.context.notify(RebalanceEvent::Lost).await;
-        self.owned.clear();
-        self.assigned.clear();
-        self.identity.generation = JOIN;
-    }
-
-    async fn leave(&self) -> Result<(), KrafkaError> {
-        if self.identity.generation == JOIN {
-            return Ok(());
+    /// Whether an error means that the coordinator has removed the member.
+    fn is_loss(&self, error: &Error) -> bool {
+        match error.code() {
+            Some(ErrorCode::FENCED_MEMBER_EPOCH | ErrorCode::UNKNOWN_MEMBER_ID) => true,
+            // The group was deleted after the removal. A join creates it again.
+            Some(ErrorCode::GROUP_ID_NOT_FOUND) => self.member_epoch != JOIN,
+            _ => false,
         }
-        let request = self.request(match self.identity.instance_id {
-            None => LEAVE,
-            Some(_) => LEAVE_STATIC,
-        });
-        let coordinator = &self.context.coordinator;
-        let answer = coordinator.ask(&request, CONSUMER_GROUP_HEARTBEAT, Duration::ZERO);
-        coordinator.heed(answer.await?.decode()?.error_code)
     }
 
-    /// A heartbeat that says only who this is.
+    /// Prepares a new join after a loss. Other errors are reported unless they are retriable.
+    async fn recover(&mut self, error: Error) {
+        if self.is_loss(&error) {
+            self.context.report_loss().await;
+            self.owned.clear();
+            self.assigned.clear();
+            if std::mem::replace(&mut self.member_epoch, JOIN) != JOIN {
+                return;
+            }
+        } else if !error.is_retriable() {
+            let _ = self.context.notify(Err(error)).await;
+        }
+        sleep(RETRY_BACKOFF).await;
+    }
+
+    /// Leaves the group. If the request fails, the session expires instead.
+    async fn leave(&mut self) {
+        if !self.may_have_joined {
+            return;
+        }
+        let is_static = self.context.settings.instance_id.is_some();
+        let request = self.request(if is_static { LEAVE_STATIC } else { LEAVE });
+        let leaving = self.context.coordinator.send(&request, CONSUMER_GROUP_HEARTBEAT);
+        let _ = timeout(LEAVE_TIMEOUT, leaving).await;
+        self.may_have_joined = false;
+    }
+
+    /// A heartbeat that only identifies the member.
     fn request(&self, member_epoch: i32) -> ConsumerGroupHeartbeatRequest<'_> {
         ConsumerGroupHeartbeatRequest {
             group_id: self.context.coordinator.group_id().into(),
-            member_id: self.identity.member_id.as_str().into(),
+            member_id: self.member_id.as_str().into(),
             member_epoch,
-            instance_id: self.identity.instance_id.as_deref().map(Into::into),
+            instance_id: self.context.settings.instance_id.as_deref().map(Into::into),
             ..ConsumerGroupHeartbeatRequest::default()
         }
     }
 }
 
-#[cfg(test)]
-mod tests {
-    use std::collections::BTreeSet;
-    use std::sync::Arc;
-
-    use protocol::generated::consumer_group_heartbeat_response::{
-        Assignment as Assigned, TopicPartitions as AssignedPartitions,
-    };
-    use protocol::generated::{ConsumerGroupHeartbeatResponse, RequestBody, ResponseBody};
-    use tokio::sync::mpsc;
-
-    use super::*;
-    use crate::Properties;
-    use crate::consumer::Consumer;
-    use crate::mock_node::{self, Reaction, TOPIC_ID};
-
-    /// It does not even take the partitions that it is given.
-    #[tokio::test]
-    async fn a_member_whose_consumer_does_not_poll_leaves_the_group() {
-        let (epochs, mut seen) = mpsc::unbounded_channel();
-        let kafka = mock_node::start(move |request| {
-            let RequestBody::ConsumerGroupHeartbeat(request) = request else {
-                return Reaction::HangUp;
-            };
-            epochs.send(request.member_epoch).unwrap();
-            let partitions = AssignedPartitions { topic_id: TOPIC_ID, partitions: vec![0] };
-            let response = ConsumerGroupHeartbeatResponse {
-                member_epoch: 1,
-                heartbeat_interval_ms: 1,
-                assignment: Some(Assigned { topic_partitions: vec![partitions] }),
-                ..ConsumerGroupHeartbeatResponse::default()
-            };
-            Reaction::Answer(ResponseBody::ConsumerGroupHeartbeat(response))
-        });
-        let mut properties = Properties::new();
-        properties.extend([
-            ("group.id", "group"),
-            ("group.protocol", "consumer"),
-            ("max.poll.interval.ms", "300"),
-        ]);
-        let mut consumer = Consumer::new(&kafka.await, &properties, Arc::new(())).unwrap();
-        consumer.subscribe(BTreeSet::from(["topic".to_owned()])).unwrap();
-        // It polls until it has joined.
-        loop {
-            tokio::select! {
-                biased;
-                Some(_) = seen.recv() => break,
-                polled = consumer.poll(PAUSE) => drop(polled.unwrap()),
-            }
-        }
-        while seen.recv().await.unwrap() != LEAVE {}
+/// The partitions with the names of their topics, or none if the metadata lacks a topic.
+fn named(assigned: &Assignment, metadata: &Metadata) -> Option<Partitions> {
+    let mut partitions = Partitions::new();
+    for (topic_id, indexes) in assigned {
+        let name = &*metadata.topic_by_id(*topic_id)?.name;
+        partitions.extend(indexes.iter().map(|index| TopicPartition::new(name, *index)));
     }
-
-    #[tokio::test]
-    async fn a_member_whose_group_was_deleted_joins_again() {
-        let (epochs, mut seen) = mpsc::unbounded_channel();
-        let kafka = mock_node::start(move |request| {
-            let RequestBody::ConsumerGroupHeartbeat(request) = request else {
-                return Reaction::HangUp;
-            };
-            epochs.send(request.member_epoch).unwrap();
-            let response = ConsumerGroupHeartbeatResponse {
-                error_code: match request.member_epoch {
-                    JOIN => ErrorCode::NONE,
-                    _ => ErrorCode::GROUP_ID_NOT_FOUND,
-                },
-                member_epoch: 2,
-                heartbeat_interval_ms: 1,
-                ..ConsumerGroupHeartbeatResponse::default()
-            };
-            Reaction::Answer(ResponseBody::ConsumerGroupHeartbeat(response))
-        });
-        let mut properties = Properties::new();
-        properties.extend([("group.id", "group"), ("group.protocol", "consumer")]);
-        let mut consumer = Consumer::new(&kafka.await, &properties, Arc::new(())).unwrap();
-        consumer.subscribe(BTreeSet::from(["topic".to_owned()])).unwrap();
-        let mut sent = Vec::new();
-        while sent.len() < 3 {
-            tokio::select! {
-                biased;
-                Some(epoch) = seen.recv() => sent.push(epoch),
-                polled = consumer.poll(PAUSE) => drop(polled.unwrap()),
-            }
-        }
-        assert_eq!(sent, [JOIN, 2, JOIN]);
-    }
+    Some(partitions)
 }

@@ -1,27 +1,31 @@
-//! The membership of a consumer in its group, in both of Kafka's protocols.
+//! Group membership: for consumers in both of Kafka's protocols, and for any other protocol type.
 //!
-//! krafka has one of its own. It takes the answer to a heartbeat that was under way while the group
-//! was joined, which is about the generation before, for the loss of all partitions: nothing is
-//! committed, records are read twice, and a member whose id is forgotten keeps its partitions until
-//! its session ends.
+//! A [`Member`] with a [`GroupProtocol`] takes part in a classic group whose subscriptions and
+//! assignments are opaque bytes, as the workers of Kafka Connect do. The consumer's classic
+//! protocol is one such implementation.
 //!
-//! Not the job of this module: reading the partitions ([`crate::consumer`]).
+//! Not the job of this module: reading the assigned partitions ([`crate::consumer`]).
 
 mod assignor;
 mod classic;
+mod consumer_member;
 mod consumer_protocol;
 mod coordinator;
-mod listener;
+mod group_protocol;
 mod member;
+mod offsets;
+mod session;
 mod subscription;
 
-pub use assignor::Partitions;
-pub use listener::Listener;
+pub use assignor::{Assignor, Partitions};
+pub use group_protocol::{Assignment, GroupProtocol, MemberSubscription, ProtocolMetadata};
+pub use member::Member;
+pub use session::MemberEvent;
 
-pub(crate) use assignor::Assignor;
-pub(crate) use coordinator::{
-    Coordinator, Identity, KeyType, by_topic, find_coordinator, is_retriable,
-};
-pub(crate) use member::{GroupProtocol, Member, MemberSettings, PendingEvent, RebalanceEvent};
+pub(crate) use consumer_member::{ConsumerMember, RebalanceProtocol};
+pub(crate) use coordinator::{Coordinator, RETRY_BACKOFF};
+pub(crate) use offsets::{DELETED_TOPIC, Offsets, TopicIds};
+pub(crate) use session::{MemberSettings, Standing};
+pub(crate) use subscription::Subscription;
 #[cfg(test)]
-pub(crate) use subscription::written_assignment;
+pub(crate) use subscription::encode_assignment;

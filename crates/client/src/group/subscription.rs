@@ -1,127 +1,144 @@
-//! Subscriptions and assignments, which members of a classic group send each other through the
-//! coordinator, as Kafka's consumers write them.
+//! The subscription of a consumer, and the encoding of subscriptions and assignments that consumers
+//! of a classic group exchange through their coordinator.
 
 use std::collections::BTreeSet;
 
-use krafka::KrafkaError;
+use bytes::Bytes;
 use protocol::generated::consumer_protocol::consumer_protocol_assignment as assignment;
 use protocol::generated::consumer_protocol::consumer_protocol_subscription as subscription;
-use protocol::generated::join_group_response::JoinGroupResponseMember;
+use protocol::topic::TopicName;
 use protocol::wire::{Message, Reader, Writer};
 
 use super::assignor::{Partitions, Subscriber};
 use super::coordinator::by_topic;
-use crate::requests::malformed;
+use super::group_protocol::MemberSubscription;
+use crate::error::{Error, ErrorKind, Result};
+use crate::record::TopicPartition;
 
-/// The newest, which every consumer reads as far as it knows it.
+/// The versions that are written. Older consumers read the fields that they know.
 const SUBSCRIPTION: i16 = 3;
 const ASSIGNMENT: i16 = 0;
 
-pub(super) fn written_subscription(
-    topics: BTreeSet<String>,
-    owned: &Partitions,
-    generation_id: i32,
-    rack_id: Option<String>,
-) -> Vec<u8> {
-    let owned = by_topic(owned.iter().map(|(topic, index)| (topic, *index)));
-    let owned = owned.into_iter().map(|(topic, partitions)| {
-        let topic = topic.to_owned();
-        subscription::TopicPartition { topic, partitions }
-    });
+/// The subscription of a consumer.
+#[derive(Debug, Clone, Default)]
+pub(crate) struct Subscription {
+    pub(crate) topics: BTreeSet<String>,
+    /// A regular expression that the coordinator evaluates (KIP-848 only).
+    pub(crate) regex: Option<String>,
+    /// Whether metadata requests may create missing topics.
+    pub(crate) creates_topics: bool,
+    pub(crate) rack_id: Option<String>,
+    /// The partitions that the consumer reads.
+    pub(crate) owned: Partitions,
+}
+
+pub(super) fn encode_subscription(subscribed: &Subscription, generation_id: i32) -> Result<Bytes> {
+    let owned = indexes_by_topic(&subscribed.owned);
+    let owned = owned.map(|(topic, partitions)| subscription::TopicPartition { topic, partitions });
     let message = subscription::ConsumerProtocolSubscription {
-        topics: topics.into_iter().collect(),
+        topics: subscribed.topics.iter().cloned().collect(),
         user_data: None,
         owned_partitions: owned.collect(),
         generation_id,
-        rack_id,
+        rack_id: subscribed.rack_id.clone(),
     };
-    written(&message, SUBSCRIPTION)
+    encode(&message, SUBSCRIPTION)
 }
 
-pub(super) fn read_subscriber(
-    member: &JoinGroupResponseMember<'_>,
-) -> Result<Subscriber, KrafkaError> {
-    let said: subscription::ConsumerProtocolSubscription = read(&member.metadata)?;
-    let owned = said.owned_partitions.into_iter().flat_map(|of_topic| {
-        let partitions = of_topic.partitions.into_iter();
-        partitions.map(move |index| (of_topic.topic.clone(), index))
-    });
+pub(super) fn decode_subscriber(member: &MemberSubscription) -> Result<Subscriber> {
+    let message: subscription::ConsumerProtocolSubscription = decode(&member.metadata)?;
+    let owned = message.owned_partitions.into_iter();
     Ok(Subscriber {
-        member_id: member.member_id.to_string(),
-        instance_id: member.group_instance_id.as_deref().map(str::to_owned),
-        topics: said.topics.into_iter().collect(),
-        owned: owned.collect(),
-        generation: said.generation_id,
+        member_id: member.member_id.clone(),
+        instance_id: member.group_instance_id.clone(),
+        topics: message.topics.into_iter().collect(),
+        owned: partitions_of(owned.map(|owned| (owned.topic, owned.partitions)))?,
+        generation: message.generation_id,
     })
 }
 
-pub(crate) fn written_assignment(share: &Partitions) -> Vec<u8> {
-    let topics = by_topic(share.iter().map(|(topic, index)| (topic, *index)));
-    let assigned = topics.into_iter().map(|(topic, partitions)| {
-        let topic = topic.to_owned();
-        assignment::TopicPartition { topic, partitions }
-    });
+pub(crate) fn encode_assignment(share: &Partitions) -> Result<Bytes> {
+    let topics = indexes_by_topic(share);
+    let topics = topics.map(|(topic, partitions)| assignment::TopicPartition { topic, partitions });
     let message = assignment::ConsumerProtocolAssignment {
-        assigned_partitions: assigned.collect(),
+        assigned_partitions: topics.collect(),
         user_data: None,
     };
-    written(&message, ASSIGNMENT)
+    encode(&message, ASSIGNMENT)
 }
 
-pub(super) fn read_assignment(bytes: &[u8]) -> Result<Partitions, KrafkaError> {
-    // A member that the leader did not know of.
+pub(super) fn decode_assignment(bytes: &[u8]) -> Result<Partitions> {
+    // The leader did not know this member.
     if bytes.is_empty() {
         return Ok(Partitions::new());
     }
-    let said: assignment::ConsumerProtocolAssignment = read(bytes)?;
-    let assigned = said.assigned_partitions.into_iter().flat_map(|of_topic| {
-        let partitions = of_topic.partitions.into_iter();
-        partitions.map(move |index| (of_topic.topic.clone(), index))
-    });
-    Ok(assigned.collect())
+    let message: assignment::ConsumerProtocolAssignment = decode(bytes)?;
+    partitions_of(message.assigned_partitions.into_iter().map(|it| (it.topic, it.partitions)))
 }
 
-/// The version, and then the message in it.
-fn written<'a>(message: &impl Message<'a>, version: i16) -> Vec<u8> {
+fn indexes_by_topic(partitions: &Partitions) -> impl Iterator<Item = (String, Vec<i32>)> {
+    let topics = by_topic(partitions.iter().map(|each| (each, each.partition)));
+    topics.into_iter().map(|(topic, indexes)| (topic.to_owned(), indexes))
+}
+
+/// Names are checked because each partition gets a copy: a long name would multiply the size.
+fn partitions_of(topics: impl Iterator<Item = (String, Vec<i32>)>) -> Result<Partitions> {
+    let mut partitions = Partitions::new();
+    for (topic, indexes) in topics {
+        let checked = topic.parse::<TopicName>();
+        checked.map_err(|error| Error::new(ErrorKind::Malformed, error.to_string()))?;
+        partitions.extend(indexes.into_iter().map(|index| TopicPartition::new(&topic, index)));
+    }
+    Ok(partitions)
+}
+
+/// Writes the version and then the message.
+fn encode<'a>(message: &impl Message<'a>, version: i16) -> Result<Bytes> {
     let mut writer = Writer::new();
     writer.put_i16(version);
-    let encoded = message.encode(&mut writer, version);
-    encoded.expect("topics have names that the broker took");
-    writer.into_parts().0
+    message.encode(&mut writer, version)?;
+    Ok(writer.into_parts().0.into())
 }
 
-/// Reads what it knows of a message that may be newer.
-fn read<'a, M: Message<'a>>(bytes: &'a [u8]) -> Result<M, KrafkaError> {
+/// Reads the known fields of a message, which may have a newer version.
+fn decode<'a, M: Message<'a>>(bytes: &'a [u8]) -> Result<M> {
     let mut reader = Reader::new(bytes);
-    let version = reader.i16().map_err(|error| malformed(&error))?;
-    let version = version.clamp(*M::VERSIONS.start(), *M::VERSIONS.end());
-    M::decode(&mut reader, version).map_err(|error| malformed(&error))
+    let version = reader.i16()?.clamp(*M::VERSIONS.start(), *M::VERSIONS.end());
+    Ok(M::decode(&mut reader, version)?)
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
 
+    fn member(metadata: Vec<u8>) -> MemberSubscription {
+        let metadata = metadata.into();
+        MemberSubscription { member_id: "m".into(), group_instance_id: None, metadata }
+    }
+
     #[test]
-    fn what_is_written_is_read_again_and_a_newer_form_as_far_as_it_is_known() {
-        let owned = Partitions::from([("t".to_owned(), 0), ("t".to_owned(), 2)]);
-        assert_eq!(read_assignment(&written_assignment(&owned)).unwrap(), owned);
-        assert_eq!(read_assignment(&[]).unwrap(), Partitions::new());
+    fn messages_round_trip_and_newer_versions_are_read_as_far_as_they_are_known() {
+        let owned = Partitions::from([0, 2].map(|index| TopicPartition::new("t", index)));
+        assert_eq!(decode_assignment(&encode_assignment(&owned).unwrap()).unwrap(), owned);
+        assert_eq!(decode_assignment(&[]).unwrap(), Partitions::new());
         let topics = BTreeSet::from(["t".to_owned()]);
-        let mut metadata = written_subscription(topics.clone(), &owned, 7, None);
+        let subscribed = Subscription { topics, owned, ..Subscription::default() };
+        let mut metadata = encode_subscription(&subscribed, 7).unwrap().to_vec();
         for version in [SUBSCRIPTION, SUBSCRIPTION + 1] {
             metadata[..2].copy_from_slice(&version.to_be_bytes());
             metadata.push(0);
-            let member = JoinGroupResponseMember {
-                member_id: "m".into(),
-                metadata: metadata.as_slice().into(),
-                ..JoinGroupResponseMember::default()
-            };
-            let subscriber = read_subscriber(&member).unwrap();
-            assert_eq!((&subscriber.topics, &subscriber.owned), (&topics, &owned));
-            assert_eq!(subscriber.generation, 7);
+            let subscriber = decode_subscriber(&member(metadata.clone())).unwrap();
+            assert_eq!(subscriber.topics, subscribed.topics);
+            assert_eq!((&subscriber.owned, subscriber.generation), (&subscribed.owned, 7));
         }
-        let member = JoinGroupResponseMember::default();
-        assert!(read_subscriber(&member).is_err());
+    }
+
+    #[test]
+    fn bad_input_is_an_error() {
+        assert!(decode_subscriber(&member(Vec::new())).is_err());
+        let long_name = Partitions::from([TopicPartition::new("t".repeat(250), 0)]);
+        assert!(decode_assignment(&encode_assignment(&long_name).unwrap()).is_err());
+        let long_rack = Subscription { rack_id: Some("r".repeat(40_000)), ..Default::default() };
+        assert!(encode_subscription(&long_rack, 0).is_err());
     }
 }

@@ -1,20 +1,20 @@
-//! The batches that one fetch returned for a partition, decoded one at a time.
+//! The batches that one fetch returned for a partition. Records are decoded as they are taken.
 //!
 //! Record batches and messages of formats 0 and 1 may follow one another, as they do in the log of
 //! a topic that is older than Kafka 0.11.
 //!
 //! Invariants:
-//! - The bytes of records that are not compressed are not copied.
-//! - At most one batch is inflated at a time.
+//! - Keys and values are slices of the response, or of the decompressed batch. A record allocates
+//!   only for its headers.
+//! - At most one batch is decompressed at a time.
 //! - After an error nothing is lost: the next call fails in the same way.
 
 use std::collections::{BTreeSet, VecDeque};
-use std::error::Error;
+use std::fmt::Display;
 use std::sync::Arc;
 use std::vec;
 
-use bytes::Bytes;
-use krafka::{ConsumerRecord, KrafkaError, ProtocolErrorKind, TimestampType};
+use bytes::{Buf, Bytes};
 use protocol::compression::{Codec, Decompressor};
 use protocol::generated::fetch_response::AbortedTransaction;
 use protocol::records::legacy::{LegacyError, LegacyMessage};
@@ -23,41 +23,48 @@ use protocol::records::{
     TransactionResult,
 };
 
-use super::Position;
+use super::messages::Position;
+use crate::error::{Error, ErrorKind, Result};
+use crate::record::{ConsumerRecord, Header, TimestampType};
 
-/// The way past damaged records, in the words of Kafka's consumer.
+/// The advice of Kafka's consumer for corrupt records.
 pub(super) const SEEK_PAST: &str =
     "If needed, please seek past the record to continue consumption.";
 
-/// Bytes in front of those that the length of a batch or message counts.
+/// The bytes before those that the length of a batch or message counts.
 const LENGTH_OVERHEAD: usize = 12;
 /// The position of the format in a batch or message.
 const MAGIC_POSITION: usize = 16;
+/// The size of a record without key, value and headers.
+const RECORD_SIZE_MIN: usize = 7;
+/// The number of records for which space is reserved at once.
+const RESERVED_RECORDS_MAX: usize = 1_024;
 
-/// The batches of one partition that are not handed out yet.
+/// The batches of one partition that were not taken yet.
 #[derive(Debug)]
 pub(super) struct Fetched {
     topic: Arc<str>,
     partition: i32,
-    /// The batches behind the open one; the last may be cut off.
+    /// The batches after the open one. The last may be truncated.
     bytes: Bytes,
-    /// Behind the last record that was handed out.
+    /// After the last record that was taken.
     position: Position,
-    /// Transactions that were aborted, by the offset of their first record. Empty unless only
-    /// committed records are read.
+    /// Aborted transactions by their first offset. Empty unless only committed records are read.
     aborted: VecDeque<AbortedTransaction>,
-    /// Producers whose transactional records are skipped, until their abort marker.
+    /// Producers whose transactional records are skipped until their abort marker.
     aborting: BTreeSet<i64>,
-    open: Option<OpenBatch>,
-    /// Whether there was a whole batch.
+    /// The batch whose records are being taken, and the position after it.
+    open: Option<(OpenBatch, Position)>,
+    /// Whether there was a complete batch.
     has_batch: bool,
 }
 
-/// A batch whose records are being handed out.
+/// The remaining records of a batch.
 #[derive(Debug)]
-struct OpenBatch {
-    records: vec::IntoIter<ConsumerRecord>,
-    end: Position,
+enum OpenBatch {
+    /// Encoded records. The header counts only those that remain.
+    Encoded(BatchHeader, Bytes),
+    Decoded(vec::IntoIter<ConsumerRecord>),
 }
 
 impl Fetched {
@@ -81,40 +88,36 @@ impl Fetched {
         }
     }
 
-    /// Where the partition is read on: behind the last record that was handed out.
+    /// The position after the last record that was taken.
     pub(super) const fn position(&self) -> Position {
         self.position
     }
 
-    /// Adds up to `count` records to `out`. Returns whether there may be more.
+    /// The position after the last complete batch that is not open yet, according to its header.
+    pub(super) fn end(&self) -> Option<Position> {
+        let (mut rest, mut last) = (&self.bytes[..], None);
+        while let Some(size) = whole_size(rest) {
+            last = Some(&rest[..size]);
+            rest = &rest[size..];
+        }
+        self.end_of(last?)
+    }
+
+    /// Appends records until `out` has `count`. Returns whether there may be more.
     ///
     /// # Errors
-    /// When the next batch is not sound.
+    /// If the next batch or record is corrupt.
     pub(super) fn take(
         &mut self,
         count: usize,
         decompressor: &mut Decompressor,
         out: &mut Vec<ConsumerRecord>,
-    ) -> Result<bool, KrafkaError> {
-        let wanted = out.len() + count;
+    ) -> Result<bool> {
         loop {
-            if let Some(open) = &mut self.open {
-                out.extend(open.records.by_ref().take(wanted - out.len()));
-                if open.records.len() > 0 {
-                    if let Some(last) = out.last() {
-                        // With the epoch of this batch: that of the one before would look like a
-                        // truncation to the next owner.
-                        self.position = Position {
-                            offset: last.offset + 1,
-                            leader_epoch: open.end.leader_epoch,
-                        };
-                    }
-                    return Ok(true);
-                }
-                self.position = open.end;
-                self.open = None;
+            if self.take_open(count, out)? {
+                return Ok(true);
             }
-            if out.len() == wanted {
+            if out.len() >= count {
                 return Ok(whole_size(&self.bytes).is_some());
             }
             if !self.open_next(decompressor)? {
@@ -123,33 +126,69 @@ impl Fetched {
         }
     }
 
-    /// Decodes the next batch; returns false if there is none.
-    fn open_next(&mut self, decompressor: &mut Decompressor) -> Result<bool, KrafkaError> {
+    /// Appends records of the open batch. Returns whether it has more.
+    fn take_open(&mut self, count: usize, out: &mut Vec<ConsumerRecord>) -> Result<bool> {
+        let Some((open, end)) = &mut self.open else {
+            return Ok(false);
+        };
+        let (end, taken_before) = (*end, out.len());
+        let room = count.saturating_sub(taken_before);
+        let has_more = match open {
+            OpenBatch::Decoded(records) => {
+                out.extend(records.by_ref().take(room));
+                Ok(records.len() > 0)
+            }
+            OpenBatch::Encoded(header, bytes) => {
+                let records_max = (bytes.len() + self.bytes.len()) / RECORD_SIZE_MIN;
+                out.reserve(room.min(records_max).min(RESERVED_RECORDS_MAX));
+                let source = (&self.topic, self.partition, self.position.offset);
+                decode(source, header, bytes, count, out)
+            }
+        };
+        if let Some(last) = out[taken_before..].last() {
+            // The epoch of the previous batch would look like a truncation to the next owner.
+            self.position = Position { offset: last.offset.saturating_add(1), ..end };
+        }
+        let has_more = has_more.map_err(|reason| self.invalid(&reason, Some(end)))?;
+        if !has_more {
+            self.position = end;
+            self.open = None;
+        }
+        Ok(has_more)
+    }
+
+    /// Opens the next batch. Returns false if there is none.
+    fn open_next(&mut self, decompressor: &mut Decompressor) -> Result<bool> {
         let Some(size) = whole_size(&self.bytes) else {
-            // Asked for again, it would be cut off again.
-            return match self.bytes.is_empty() || self.has_batch {
-                true => Ok(false),
-                false => Err(self.no_progress()),
-            };
+            // Another fetch would return the same truncated batch.
+            let is_stuck = !self.bytes.is_empty() && !self.has_batch;
+            return if is_stuck { Err(self.no_progress()) } else { Ok(false) };
         };
         let batch = self.bytes.slice(..size);
-        let opened = match batch[MAGIC_POSITION] {
-            0 | 1 => {
-                let opened = self.messages(&batch, decompressor);
-                opened.map_err(|reason| self.invalid(&batch, &reason))
-            }
-            _ => {
-                let opened = self.batch(&batch, decompressor);
-                opened.map_err(|reason| self.invalid(&batch, &reason))
-            }
+        let end = self.end_of(&batch);
+        let open = if is_legacy(&batch) {
+            self.open_messages(&batch, decompressor).map_err(|it| self.invalid(&it, None))?
+        } else {
+            self.open_batch(&batch, decompressor).map_err(|it| self.invalid(&it, end))?
         };
-        self.open = Some(opened?);
-        let _ = self.bytes.split_to(size);
+        self.open = Some((open, end.unwrap_or(self.position)));
+        self.bytes.advance(size);
         self.has_batch = true;
         Ok(true)
     }
 
-    fn batch(
+    /// The position after a complete batch or message, or none if its header is corrupt.
+    fn end_of(&self, batch: &[u8]) -> Option<Position> {
+        let (offset, leader_epoch) = if is_legacy(batch) {
+            (i64::from_be_bytes(*batch.first_chunk()?).saturating_add(1), -1)
+        } else {
+            let header = BatchHeader::decode(batch).ok()?;
+            (header.next_offset(), header.partition_leader_epoch)
+        };
+        Some(Position { offset: offset.max(self.position.offset), leader_epoch })
+    }
+
+    fn open_batch(
         &mut self,
         bytes: &Bytes,
         decompressor: &mut Decompressor,
@@ -157,10 +196,6 @@ impl Fetched {
         let batch = BatchView::parse(bytes)?;
         batch.check_crc()?;
         let header = *batch.header();
-        let mut opened = OpenBatch::empty(Position {
-            offset: header.next_offset().max(self.position.offset),
-            leader_epoch: header.partition_leader_epoch,
-        });
         while let Some(transaction) = self.aborted.front()
             && transaction.first_offset <= header.last_offset()
         {
@@ -174,59 +209,27 @@ impl Fetched {
             if marker.is_some_and(|marker| marker.result == TransactionResult::Abort) {
                 self.aborting.remove(&header.producer_id);
             }
-        } else if !header.attributes.is_transactional()
-            || !self.aborting.contains(&header.producer_id)
-        {
-            let payload = bytes.slice(BatchHeader::SIZE..);
-            let inflated = match header.attributes.codec()? {
-                Codec::None => payload,
-                // Compaction leaves batches without records, whatever their codec was.
-                _ if header.record_count == 0 => payload,
-                codec => {
-                    let inflated = decompressor.decompress(codec, &payload, INFLATED_BYTES_MAX);
-                    Bytes::copy_from_slice(inflated?)
-                }
-            };
-            opened.records = self.records(&header, &inflated)?.into_iter();
         }
-        Ok(opened)
-    }
-
-    /// The records from the position on, whose keys and values are parts of `inflated`.
-    fn records(
-        &self,
-        header: &BatchHeader,
-        inflated: &Bytes,
-    ) -> Result<Vec<ConsumerRecord>, BatchError> {
-        let walk = RecordWalk::new(header, inflated)?;
-        let timestamp_type = type_of(header.attributes.timestamp_type());
-        let leader_epoch = Some(header.partition_leader_epoch).filter(|epoch| *epoch >= 0);
-        let part = |bytes: &[u8]| inflated.slice_ref(bytes);
-        // The count is that of the header, and a record has a byte at least.
-        let count = usize::try_from(header.record_count).unwrap_or_default();
-        let mut records = Vec::with_capacity(count.min(inflated.len()));
-        for record in walk {
-            let record = record?;
-            if record.offset < self.position.offset {
-                continue;
+        let is_aborted =
+            header.attributes.is_transactional() && self.aborting.contains(&header.producer_id);
+        if header.attributes.is_control() || is_aborted {
+            return Ok(OpenBatch::Decoded(vec::IntoIter::default()));
+        }
+        let payload = bytes.slice(BatchHeader::SIZE..);
+        let records = match header.attributes.codec()? {
+            Codec::None => payload,
+            // Compaction leaves batches without records, whatever their codec was.
+            _ if header.record_count == 0 => payload,
+            codec => {
+                let inflated = decompressor.decompress(codec, &payload, INFLATED_BYTES_MAX)?;
+                Bytes::copy_from_slice(inflated)
             }
-            let (key, value) = (record.key.map(part), record.value.map(part));
-            let mut consumed = self.record(record.offset, key, value);
-            consumed.timestamp = record.timestamp_ms;
-            consumed.timestamp_type = timestamp_type;
-            consumed.leader_epoch = leader_epoch;
-            let headers = record.headers().map(|header| {
-                let key = String::from_utf8_lossy(header.key).into_owned();
-                (key, header.value.map(part))
-            });
-            consumed.headers = headers.collect();
-            records.push(consumed);
-        }
-        Ok(records)
+        };
+        Ok(OpenBatch::Encoded(header, records))
     }
 
-    /// A message of format 0 or 1, or those that are compressed in it.
-    fn messages(
+    /// Decodes a message of format 0 or 1, or those that are compressed in it.
+    fn open_messages(
         &self,
         bytes: &Bytes,
         decompressor: &mut Decompressor,
@@ -237,35 +240,31 @@ impl Fetched {
         if !message.is_valid() {
             return Err(LegacyError::CrcMismatch(message.crc()));
         }
-        let timestamp_type = message.timestamp_type().map(type_of).unwrap_or_default();
-        let mut opened = OpenBatch::empty(Position {
-            offset: (offset + 1).max(self.position.offset),
-            leader_epoch: -1,
-        });
+        let timestamp_type = message.timestamp_type().map_or(TimestampType::None, type_of);
         let mut records = Vec::new();
         for record in message.records(decompressor, INFLATED_BYTES_MAX)? {
             if !record.is_valid {
                 return Err(LegacyError::CrcMismatch(record.crc));
             }
-            if record.offset < self.position.offset {
-                continue;
+            if record.offset >= self.position.offset {
+                records.push(ConsumerRecord {
+                    topic: Arc::clone(&self.topic),
+                    partition: self.partition,
+                    offset: record.offset,
+                    leader_epoch: None,
+                    timestamp: record.timestamp_ms,
+                    timestamp_type,
+                    key: record.key.map(Bytes::copy_from_slice),
+                    value: record.value.map(Bytes::copy_from_slice),
+                    headers: Vec::new(),
+                });
             }
-            let [key, value] = [record.key, record.value].map(|it| it.map(Bytes::copy_from_slice));
-            let mut consumed = self.record(record.offset, key, value);
-            consumed.timestamp = record.timestamp_ms;
-            consumed.timestamp_type = timestamp_type;
-            records.push(consumed);
         }
-        opened.records = records.into_iter();
-        Ok(opened)
-    }
-
-    fn record(&self, offset: i64, key: Option<Bytes>, value: Option<Bytes>) -> ConsumerRecord {
-        ConsumerRecord::new(Arc::clone(&self.topic), self.partition, offset, key, value)
+        Ok(OpenBatch::Decoded(records.into_iter()))
     }
 
     /// The message is that of Kafka's consumer.
-    fn no_progress(&self) -> KrafkaError {
+    fn no_progress(&self) -> Error {
         let (topic, partition, offset) = (&self.topic, self.partition, self.position.offset);
         unreadable(format!(
             "Failed to make progress reading messages at {topic}-{partition}={offset}. Received a \
@@ -273,46 +272,89 @@ impl Fetched {
         ))
     }
 
-    /// The message is that of Kafka's consumer and of its cause. All records of the batch are
-    /// unreadable, so it says too where the next batch begins.
-    fn invalid(&self, batch: &[u8], reason: &dyn Error) -> KrafkaError {
+    /// The message is that of Kafka's consumer and of its cause. The rest of the batch is
+    /// unreadable, so it also names the offset of the next batch.
+    fn invalid(&self, reason: &dyn Display, end: Option<Position>) -> Error {
         let (topic, partition, offset) = (&self.topic, self.partition, self.position.offset);
         let mut message = format!(
             "Received exception when fetching the next record from {topic}-{partition}. \
              {SEEK_PAST} Record batch for partition {topic}-{partition} at offset {offset} is \
              invalid, cause: {reason}"
         );
-        let next_offset = BatchView::parse(batch).map(|batch| batch.header().next_offset());
-        if let Ok(next_offset) = next_offset
-            && next_offset > offset
-        {
-            message.push_str(&format!(
-                ". According to its header, the next batch begins at offset {next_offset}"
-            ));
+        if let Some(next) = end.map(|end| end.offset).filter(|next| *next > offset) {
+            message +=
+                &format!(". According to its header, the next batch begins at offset {next}");
         }
         unreadable(message)
     }
 }
 
-/// The error of records that are damaged where they are stored: asked for again, they are the same.
-pub(super) fn unreadable(message: String) -> KrafkaError {
-    KrafkaError::protocol_kind(ProtocolErrorKind::CrcMismatch, message)
-}
-
-impl OpenBatch {
-    fn empty(end: Position) -> Self {
-        let records = Vec::new().into_iter();
-        Self { records, end }
+/// Decodes the records from `first_offset` on until `out` has `count`, and removes them from
+/// `header` and `bytes`. Returns whether records remain.
+fn decode(
+    (topic, partition, first_offset): (&Arc<str>, i32, i64),
+    header: &mut BatchHeader,
+    bytes: &mut Bytes,
+    count: usize,
+    out: &mut Vec<ConsumerRecord>,
+) -> Result<bool, BatchError> {
+    let timestamp_type = type_of(header.attributes.timestamp_type());
+    let leader_epoch = Some(header.partition_leader_epoch).filter(|epoch| *epoch >= 0);
+    let mut walk = RecordWalk::new(header, bytes)?;
+    let slice = |part: &[u8]| bytes.slice_ref(part);
+    let (mut size, mut outcome) = (0, Ok(()));
+    while out.len() < count
+        && let Some(record) = walk.next()
+    {
+        let record = match record {
+            Ok(record) => record,
+            Err(error) => {
+                outcome = Err(error);
+                break;
+            }
+        };
+        size += record.size;
+        header.record_count -= 1;
+        if record.offset < first_offset {
+            continue;
+        }
+        let headers = record.headers().map(|header| Header {
+            key: String::from_utf8_lossy(header.key).into_owned(),
+            value: header.value.map(slice),
+        });
+        out.push(ConsumerRecord {
+            topic: Arc::clone(topic),
+            partition,
+            offset: record.offset,
+            leader_epoch,
+            timestamp: record.timestamp_ms,
+            timestamp_type,
+            key: record.key.map(slice),
+            value: record.value.map(slice),
+            headers: if headers.len() == 0 { Vec::new() } else { headers.collect() },
+        });
     }
+    bytes.advance(size);
+    outcome.map(|()| header.record_count > 0)
 }
 
-/// The size of the first batch or message; none if it is cut off.
+/// The error for records that are corrupt in the log, so that a retry does not help.
+pub(super) fn unreadable(message: String) -> Error {
+    Error::new(ErrorKind::Malformed, message)
+}
+
+/// The size of the first batch or message, or none if it is truncated.
 fn whole_size(bytes: &[u8]) -> Option<usize> {
     let length = bytes.get(8..LENGTH_OVERHEAD)?.first_chunk().copied()?;
-    // A length that is no length leaves a batch that is found to be none.
+    // An invalid length yields a batch that fails to parse.
     let length = usize::try_from(i32::from_be_bytes(length)).unwrap_or_default();
     let size = length.saturating_add(LENGTH_OVERHEAD).max(MAGIC_POSITION + 1);
     (size <= bytes.len()).then_some(size)
+}
+
+/// Whether a complete batch is a message of format 0 or 1.
+const fn is_legacy(batch: &[u8]) -> bool {
+    matches!(batch[MAGIC_POSITION], 0 | 1)
 }
 
 const fn type_of(timestamp_type: records::TimestampType) -> TimestampType {

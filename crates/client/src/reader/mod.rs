@@ -1,280 +1,199 @@
-//! Reads the records of partitions.
+//! Fetches the records of assigned partitions.
 //!
-//! Its parts: `positions` decides what is asked and what follows from an answer, `fetched` decodes
-//! records, `questions` turns both into Kafka's requests. This file drives them.
+//! `positions` is the pure core that decides which requests are sent, `requests` sends them, and
+//! `fetched` decodes records. This file drives them.
 //!
-//! Not the job of this module: which partitions are read, and commits.
+//! Not the job of this module: which partitions are assigned, and commits.
 //!
 //! Invariants:
-//! - Memory grows with the bytes received: each partition holds one answer at most, and is asked
-//!   for again when that is used up.
-//! - Dropping the future of `Reader::poll` loses nothing.
+//! - Memory grows with the bytes received: apart from paused partitions, at most two responses of
+//!   each node are buffered.
+//! - Requests run in their own tasks, so the next fetch overlaps the processing of records.
 
 mod fetched;
+mod messages;
+mod partition_state;
 mod positions;
-mod questions;
+mod requests;
 
-use std::collections::{BTreeMap, BTreeSet};
 use std::panic::resume_unwind;
+use std::pin::Pin;
 use std::sync::Arc;
+use std::task::{Context, Poll, ready};
 use std::time::Duration;
 
-use krafka::{ConsumerRecord, Kafka, KrafkaError};
 use protocol::compression::Decompressor;
-use tokio::task::{JoinError, JoinSet};
-use tokio::time::{Instant, sleep_until};
+use tokio::task::JoinSet;
+use tokio::time::{Instant, Sleep, sleep};
 
-use positions::{Answer, Kind, Positions, Request, Topics};
+use crate::cluster::Cluster;
+use crate::error::Result;
+use crate::record::ConsumerRecord;
+use messages::{Kind, Request, Response, Topics};
+use requests::Sender;
 
-pub(crate) use positions::Rules;
+pub(crate) use messages::{Lookup, Position, Start};
+pub(crate) use partition_state::Rules;
+pub(crate) use positions::Positions;
 
-/// The pause when nothing is due.
-const IDLE_MAX: Duration = Duration::from_secs(60);
-
-/// A partition: its topic and its index.
+/// A topic and a partition index, for the modules that still use krafka.
 pub type Partition = (String, i32);
 
-/// Where a partition is read on.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct Position {
-    /// The offset of the next record.
-    pub offset: i64,
-    /// The leader epoch of the record before it, or -1.
-    pub leader_epoch: i32,
-}
-
-/// Where a partition is read from.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Start {
-    /// An offset that the leader looks up.
-    Lookup(Lookup),
-    /// A position.
-    At(Position),
-}
-
-/// An offset that the leader of a partition looks up.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Lookup {
-    /// That of the first record there is.
-    Beginning,
-    /// The one behind the last record.
-    End,
-    /// That of the first record that is not older; the end if all are.
-    Since(Duration),
-}
-
-/// The properties of reading. Names and defaults are those of Kafka's consumer.
+/// The properties of fetching. Names and defaults are those of Kafka's consumer.
 #[derive(Debug, Clone)]
 pub(crate) struct ReaderSettings {
     pub(crate) rules: Rules,
     /// `isolation.level`.
     pub(crate) is_read_committed: bool,
-    /// `client.rack`, or empty.
-    pub(crate) rack_id: String,
+    /// `client.rack`.
+    pub(crate) rack_id: Option<String>,
     pub(crate) fetch_wait_max: Duration,
     pub(crate) fetch_bytes_min: i32,
     pub(crate) fetch_bytes_max: i32,
     pub(crate) partition_fetch_bytes_max: i32,
-    pub(crate) poll_records_max: usize,
 }
 
-/// Counters of a reader since its start.
+/// The fetch counters of a consumer since its start.
 #[derive(Debug, Clone, Default)]
-pub struct ReaderMetrics {
-    /// Records that were handed out.
+pub struct FetchMetrics {
+    /// The records that were returned.
     pub record_count: u64,
-    /// Bytes of their keys and values.
+    /// The bytes of their keys and values.
     pub bytes: u64,
-    /// Fetches that were answered.
+    /// The fetches that got a response.
     pub fetch_count: u64,
-    /// The time of all of them.
+    /// Their total latency.
     pub fetch_time: Duration,
-    /// The time of the longest.
+    /// Their highest latency.
     pub fetch_time_max: Duration,
-    /// Number of records that the partition furthest behind has left.
+    /// The highest lag of a partition.
     pub lag_max: u64,
-    /// Partitions that are read now.
+    /// The partitions that are assigned now.
     pub partition_count: usize,
 }
 
-/// Reads partitions.
+/// Fetches records.
 pub(crate) struct Reader {
-    kafka: Kafka,
-    settings: Arc<ReaderSettings>,
-    positions: Positions,
+    /// The assigned partitions.
+    pub(crate) positions: Positions,
+    /// Whether metadata requests may create missing topics.
+    pub(crate) creates_topics: bool,
+    sender: Arc<Sender>,
     decompressor: Decompressor,
-    /// Requests under way.
-    requests: JoinSet<Ended>,
-    metrics: ReaderMetrics,
+    in_flight: JoinSet<Completed>,
+    /// Expires when the next retry is due.
+    timer: Pin<Box<Sleep>>,
+    metrics: FetchMetrics,
 }
 
-/// A request that has ended.
-enum Ended {
-    Topics(Result<Topics, KrafkaError>),
-    Request { request: Request, answer: Result<Answer, KrafkaError>, time: Duration },
-}
-
-impl Position {
-    /// The position at an offset of which nothing else is known.
-    pub const fn at(offset: i64) -> Self {
-        Self { offset, leader_epoch: -1 }
-    }
+/// The outcome of a request.
+enum Completed {
+    Topics(Result<Topics>),
+    Request { request: Request, response: Result<Response>, latency: Duration },
 }
 
 impl Reader {
-    /// A reader that has no partitions yet.
-    pub(crate) fn new(kafka: &Kafka, settings: ReaderSettings) -> Self {
+    /// A reader without partitions.
+    pub(crate) fn new(cluster: &Cluster, settings: ReaderSettings) -> Self {
         Self {
-            kafka: kafka.clone(),
             positions: Positions::new(settings.rules.clone()),
-            settings: Arc::new(settings),
+            creates_topics: false,
+            sender: Arc::new(Sender::new(cluster, settings)),
             decompressor: Decompressor::new(),
-            requests: JoinSet::new(),
-            metrics: ReaderMetrics::default(),
+            in_flight: JoinSet::new(),
+            timer: Box::pin(sleep(Duration::ZERO)),
+            metrics: FetchMetrics::default(),
         }
     }
 
-    /// Reads these partitions and no others. Those that are new begin where `starts` says, or else
-    /// by `auto.offset.reset`.
-    pub(crate) fn assign(
-        &mut self,
-        partitions: &BTreeSet<Partition>,
-        starts: &BTreeMap<Partition, Position>,
-    ) {
-        self.positions.assign(partitions, starts, Instant::now());
-    }
-
-    /// Reads an assigned partition on from elsewhere. Records of it that were not handed out are
-    /// dropped.
-    pub(crate) fn seek(&mut self, partition: &Partition, start: Start) {
-        self.positions.seek(partition, start, Instant::now());
-    }
-
-    /// The next records; none if none came in time.
+    /// Moves between one and `count` records into the empty `records`. With a count of zero it only
+    /// drives the requests.
     ///
     /// # Errors
-    /// When a partition cannot be read on, or nodes refuse to talk to this client. Failures that
-    /// pass are waited out.
-    pub(crate) async fn poll(
+    /// If a partition cannot be read. Retriable failures are retried instead.
+    pub(crate) fn poll_records(
         &mut self,
-        wait: Duration,
-    ) -> Result<Vec<ConsumerRecord>, KrafkaError> {
-        let deadline = Instant::now() + wait;
+        context: &mut Context<'_>,
+        count: usize,
+        records: &mut Vec<ConsumerRecord>,
+        mut now: Instant,
+    ) -> Poll<Result<()>> {
         loop {
-            let now = Instant::now();
-            let records = self.advance(self.settings.poll_records_max, now)?;
-            if !records.is_empty() || now >= deadline {
-                self.count(&records);
-                return Ok(records);
+            while let Poll::Ready(Some(completed)) = self.in_flight.poll_join_next(context) {
+                match completed {
+                    Ok(completed) => self.complete(completed, now),
+                    Err(error) if error.is_panic() => resume_unwind(error.into_panic()),
+                    // The runtime is shutting down.
+                    Err(_) => return Poll::Pending,
+                }
             }
-            self.wait(now, Some(deadline)).await;
+            self.positions.take(count, &mut self.decompressor, now, records)?;
+            if !records.is_empty() {
+                if self.positions.has_changed() {
+                    self.send(now);
+                }
+                self.count(records);
+                return Poll::Ready(Ok(()));
+            }
+            // New tasks must be polled once, so that they wake this one.
+            if self.send(now) || self.positions.has_failure() {
+                continue;
+            }
+            let Some(due) = self.positions.next_due(now) else {
+                return Poll::Pending;
+            };
+            self.timer.as_mut().reset(due);
+            ready!(self.timer.as_mut().poll(context));
+            now = Instant::now();
         }
     }
 
-    /// Waits until each partition has a position.
-    ///
-    /// # Errors
-    /// As [`Self::poll`].
-    pub(crate) async fn locate(&mut self) -> Result<(), KrafkaError> {
-        loop {
-            let now = Instant::now();
-            self.advance(0, now)?;
-            if self.positions.are_found() {
-                return Ok(());
-            }
-            self.wait(now, None).await;
-        }
-    }
-
-    /// The position of each partition that has one.
-    pub(crate) fn positions(&self) -> BTreeMap<Partition, Position> {
-        let positions = self.positions.positions();
-        let positions = positions.map(|(partition, position)| (partition.clone(), position));
-        positions.collect()
-    }
-
-    pub(crate) fn metrics(&self) -> ReaderMetrics {
-        ReaderMetrics {
-            lag_max: self.positions.lag_max(),
-            partition_count: self.positions.count(),
+    pub(crate) fn metrics(&self) -> FetchMetrics {
+        let partitions = || self.positions.partitions();
+        let lags = partitions().filter_map(|partition| self.positions.lag(partition));
+        FetchMetrics {
+            lag_max: lags.max().unwrap_or_default(),
+            partition_count: partitions().count(),
             ..self.metrics.clone()
         }
     }
 
-    /// Takes up to `count` records that have come, and sends the requests that are due.
-    fn advance(&mut self, count: usize, now: Instant) -> Result<Vec<ConsumerRecord>, KrafkaError> {
-        while let Some(ended) = self.requests.try_join_next() {
-            self.end(ended, now);
-        }
-        let taken = self.positions.take(count, &mut self.decompressor, now);
-        // The next records come while the caller is busy with these. Not before they are taken: a
-        // request without their partitions would wait at the broker, and have the next one wait.
-        self.send(now);
-        taken
-    }
-
-    /// Waits for the end of a request, and at most until the next one is due.
-    async fn wait(&mut self, now: Instant, deadline: Option<Instant>) {
-        let due = self.positions.next_due(now).into_iter().chain(deadline);
-        let due = due.min().unwrap_or(now + IDLE_MAX);
-        tokio::select! {
-            biased;
-            Some(ended) = self.requests.join_next() => self.end(ended, Instant::now()),
-            () = sleep_until(due) => {}
-        }
-    }
-
-    fn send(&mut self, now: Instant) {
-        if let Some(request) = self.positions.topics_request(now) {
-            let kafka = self.kafka.clone();
-            self.requests
-                .spawn(async move { Ended::Topics(questions::topics(&kafka, &request).await) });
-        }
-        for request in self.positions.requests(now) {
-            let (kafka, settings) = (self.kafka.clone(), Arc::clone(&self.settings));
-            self.requests.spawn(async move {
-                let answer = questions::ask(&kafka, &settings, &request).await;
-                let time = now.elapsed();
-                Ended::Request { request, answer, time }
+    /// Sends the requests that are due, and returns whether there were any.
+    fn send(&mut self, now: Instant) -> bool {
+        let count_before = self.in_flight.len();
+        if let Some(names) = self.positions.topics_request(now) {
+            let (sender, creates_topics) = (Arc::clone(&self.sender), self.creates_topics);
+            self.in_flight.spawn(async move {
+                Completed::Topics(sender.topics(names, creates_topics).await)
             });
         }
+        for request in self.positions.requests(now) {
+            let sender = Arc::clone(&self.sender);
+            self.in_flight.spawn(async move {
+                let response = sender.send(&request).await;
+                Completed::Request { request, response, latency: now.elapsed() }
+            });
+        }
+        self.in_flight.len() > count_before
     }
 
-    fn end(&mut self, ended: Result<Ended, JoinError>, now: Instant) {
-        // Requests are not cancelled while there is a reader.
-        let ended = ended.unwrap_or_else(|error| resume_unwind(error.into_panic()));
-        match ended {
-            Ended::Topics(answer) => {
-                let answer = self.answered(answer);
-                self.positions.take_topics(answer, now);
-            }
-            Ended::Request { request, answer, time } => {
-                if request.kind == Kind::Fetch && answer.is_ok() {
+    fn complete(&mut self, completed: Completed, now: Instant) {
+        match completed {
+            Completed::Topics(topics) => self.positions.on_topics(topics, now),
+            Completed::Request { request, response, latency } => {
+                if request.kind == Kind::Fetch && response.is_ok() {
                     self.metrics.fetch_count += 1;
-                    self.metrics.fetch_time += time;
-                    self.metrics.fetch_time_max = self.metrics.fetch_time_max.max(time);
+                    self.metrics.fetch_time += latency;
+                    self.metrics.fetch_time_max = self.metrics.fetch_time_max.max(latency);
                 }
-                let answer = self.answered(answer);
-                self.positions.take_answer(request, answer, now);
+                self.positions.on_response(request, response, now);
             }
         }
-    }
-
-    /// The answer, if there is one. The caller hears of failures that do not pass.
-    fn answered<T>(&mut self, answer: Result<T, KrafkaError>) -> Option<T> {
-        answer
-            .map_err(|error| {
-                if !error.is_retriable() {
-                    self.positions.fail(error);
-                }
-            })
-            .ok()
     }
 
     fn count(&mut self, records: &[ConsumerRecord]) {
         self.metrics.record_count += records.len() as u64;
         let parts = records.iter().flat_map(|record| [&record.key, &record.value]);
-        let sizes = parts.flatten().map(|part| part.len() as u64);
-        self.metrics.bytes += sizes.sum::<u64>();
+        self.metrics.bytes += parts.flatten().map(|part| part.len() as u64).sum::<u64>();
     }
 }

@@ -1,187 +1,67 @@
-//! Where partitions are read, and which requests that takes. A pure core: it is given the time, the
-//! leaders of partitions and the answers, and returns requests and records.
+//! The positions of the assigned partitions, and the requests that they need. A pure core: it takes
+//! the time, metadata and responses, and returns requests and records.
 //!
-//! Departures from Kafka's consumer:
-//! - A topic that was deleted and created again is read from where `auto.offset.reset` says. Kafka
-//!   goes on at the old offset if the new topic has it, and skips what is before it.
-//! - There are no fetch sessions (KIP-227): each fetch names its partitions.
+//! Differences from Kafka's consumer:
+//! - A topic that was deleted and created again is read according to `auto.offset.reset`. Kafka
+//!   continues at the old offset if the new topic has it, and skips the records before it.
+//! - There are no fetch sessions (KIP-227): each fetch lists its partitions.
+//! - The next fetch of a partition is sent while its previous response is still buffered.
 //!
 //! Invariants:
-//! - A partition never rests: a request for it is under way, records wait to be taken, or there is
-//!   a time at which it is asked for again.
-//! - An answer counts only if the partition still waits for it. Seeks and new assignments forget
-//!   requests that are under way.
-//! - A position moves by records that were taken, by batches without any, and by the reset rule.
+//! - A partition with a position that is not paused has a request in flight, buffered records, a
+//!   scheduled retry, or waits for one of these of another partition on its node.
+//! - A response counts only if the partition still waits for it. A seek or a new assignment
+//!   discards requests in flight.
+//! - A fetch never leaves out a partition because its buffer is full. Such a fetch could wait at
+//!   the broker for `fetch.max.wait.ms`, and delay the next one.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::sync::Arc;
-use std::time::Duration;
 
-use bytes::Bytes;
-use krafka::{ConsumerRecord, KrafkaError};
 use protocol::compression::Decompressor;
-use protocol::generated::fetch_response::AbortedTransaction;
 use protocol::{ErrorCode, Uuid};
 use tokio::time::Instant;
 
-use super::fetched::{Fetched, SEEK_PAST, unreadable};
-use super::{Lookup, Partition, Position, Start};
-use crate::backoff::Backoff;
-use crate::requests::refusal;
+use super::fetched::{SEEK_PAST, unreadable};
+use super::messages::{
+    Kind, Position, Request, RequestPart, Response, ResponsePart, Start, Topic, Topics,
+};
+use super::partition_state::{PartitionState, Rules, Stage};
+use crate::error::{Error, ErrorKind, Result};
+use crate::record::{ConsumerRecord, OffsetAndMetadata, TopicPartition};
+use crate::topics::topic_error;
 
-/// The time for which a follower that the leader has named is read from (`metadata.max.age.ms` in
-/// Kafka).
-const PREFERENCE_AGE_MAX: Duration = Duration::from_secs(300);
+/// The number of responses of one node that may be buffered.
+const BUFFERED_RESPONSES_MAX: usize = 2;
 
-/// The properties of a consumer that its positions depend on.
-#[derive(Debug, Clone)]
-pub(crate) struct Rules {
-    /// Where to begin without a position (`auto.offset.reset`); none fails.
-    pub(crate) reset: Option<Lookup>,
-    /// The greatest age of the leaders that the core knows.
-    pub(crate) metadata_age_max: Duration,
-    pub(crate) backoff: Backoff,
-}
-
-/// A topic as the metadata shows it.
-#[derive(Debug, Clone, Default)]
-pub(super) struct Topic {
-    /// Zero where the brokers are too old to have one.
-    pub(super) id: Uuid,
-    /// Of the partitions that have one.
-    pub(super) leaders: BTreeMap<i32, Leader>,
-}
-
-/// The leader of a partition.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) struct Leader {
-    pub(super) node: i32,
-    /// -1 where the brokers are too old to have one.
-    pub(super) epoch: i32,
-}
-
-/// The answer to a request for metadata: each topic, or the error of its own.
-pub(super) type Topics = BTreeMap<String, Result<Topic, ErrorCode>>;
-
-/// The topics whose metadata is needed.
-#[derive(Debug, PartialEq, Eq)]
-pub(super) struct TopicsRequest {
-    pub(super) names: Vec<String>,
-    /// Whether what is known already is too old or wrong.
-    pub(super) is_forced: bool,
-}
-
-/// A request to one node.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub(super) struct Request {
-    id: u64,
-    pub(super) node: i32,
-    pub(super) kind: Kind,
-    pub(super) parts: Vec<RequestPart>,
-}
-
-/// The purpose of a request.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) enum Kind {
-    /// Looks offsets up (ListOffsets).
-    Find,
-    /// Asks where the leader epochs of positions end (OffsetForLeaderEpoch).
-    Check,
-    /// Reads (Fetch).
-    Fetch,
-}
-
-/// A partition in a request.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub(super) struct RequestPart {
-    pub(super) partition: Partition,
-    pub(super) topic_id: Uuid,
-    /// The epoch of the leader as it is known here.
-    pub(super) leader_epoch: i32,
-    pub(super) start: Start,
-}
-
-/// The answer for each partition; those that are missing are asked for again.
-pub(super) type Answer = BTreeMap<Partition, Result<AnswerPart, ErrorCode>>;
-
-/// The answer for one partition.
+/// The assigned partitions.
 #[derive(Debug)]
-pub(super) enum AnswerPart {
-    /// The offset that was looked up, or the end of the last leader epoch up to the one asked for;
-    /// -1 where there is none.
-    Offset(Position),
-    Records(FetchedPart),
-}
-
-/// The part of a fetch for one partition.
-#[derive(Debug, Default)]
-pub(super) struct FetchedPart {
-    pub(super) records: Bytes,
-    pub(super) aborted: Vec<AbortedTransaction>,
-    /// The offset up to which this consumer may read.
-    pub(super) end_offset: i64,
-    /// The follower that should be read from.
-    pub(super) preferred_node: Option<i32>,
-}
-
-/// The partitions that are read.
-#[derive(Debug)]
-pub(super) struct Positions {
+pub(crate) struct Positions {
     rules: Rules,
-    partitions: BTreeMap<Partition, Reading>,
+    partitions: BTreeMap<TopicPartition, PartitionState>,
     topics: BTreeMap<String, Topic>,
-    metadata: Metadata,
-    /// Nodes that have not answered their last fetch.
+    metadata: MetadataState,
+    /// The nodes with a fetch in flight.
     fetching: BTreeSet<i32>,
-    /// Partitions whose records wait, in the order in which they came.
-    ready: VecDeque<Partition>,
+    /// An entry for each buffered response of a partition, in order of arrival. Entries that a seek
+    /// or a pause has made obsolete are skipped.
+    ready: VecDeque<TopicPartition>,
     request_count: u64,
-    /// The failure of the next call of [`Self::take`].
-    failure: Option<KrafkaError>,
+    /// Whether an event since the last [`Self::requests`] may have made a request possible.
+    has_changed: bool,
+    /// The error of the next [`Self::take`] that finds no records.
+    failure: Option<Error>,
 }
 
-/// The state of the metadata.
 #[derive(Debug, Default)]
-struct Metadata {
-    is_asked: bool,
-    /// Whether a broker, or a partition without a leader, has shown that it is wrong.
+struct MetadataState {
+    is_in_flight: bool,
+    /// Whether an error of a partition suggests that a leader has changed.
     is_stale: bool,
-    answered_at: Option<Instant>,
-    /// Stale metadata is not asked for before.
+    received_at: Option<Instant>,
+    /// The end of the retry backoff.
     due: Option<Instant>,
     failure_count: u32,
-}
-
-/// The state of a partition that is read.
-#[derive(Debug)]
-struct Reading {
-    stage: Stage,
-    /// The topic that the position is of; zero while that is not known.
-    topic_id: Uuid,
-    /// The leader epoch in which the position was last right, or -1.
-    leader_epoch: i32,
-    /// The id of the request that is under way.
-    request: Option<u64>,
-    /// The partition is not asked for before.
-    due: Instant,
-    failure_count: u32,
-    /// A follower that is nearer than the leader, and until when that counts (KIP-392).
-    preferred: Option<(i32, Instant)>,
-    /// The request that brought the last records. The partition that was served last is the last
-    /// in a fetch, whose size is limited.
-    served: u64,
-    /// The offset up to which this consumer may read, as of the last fetch.
-    end_offset: Option<i64>,
-    fetched: Option<Fetched>,
-}
-
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-enum Stage {
-    /// There is no position, and no rule for one.
-    Lost,
-    /// The position is looked up.
-    Find(Lookup),
-    Read(Position),
 }
 
 impl Positions {
@@ -190,245 +70,266 @@ impl Positions {
             rules,
             partitions: BTreeMap::new(),
             topics: BTreeMap::new(),
-            metadata: Metadata::default(),
+            metadata: MetadataState::default(),
             fetching: BTreeSet::new(),
             ready: VecDeque::new(),
             request_count: 0,
+            has_changed: false,
             failure: None,
         }
     }
 
-    /// Reads these partitions and no others. Those that are new begin where `starts` says, or else
-    /// by the reset rule.
-    pub(super) fn assign(
-        &mut self,
-        partitions: &BTreeSet<Partition>,
-        starts: &BTreeMap<Partition, Position>,
-        now: Instant,
-    ) {
+    /// Replaces the assignment. New partitions wait for [`Self::initialize`] or a seek.
+    pub(crate) fn assign(&mut self, partitions: &BTreeSet<TopicPartition>, now: Instant) {
         self.partitions.retain(|known, _| partitions.contains(known));
-        let topics: BTreeSet<_> = partitions.iter().map(|(topic, _)| topic).collect();
+        let topics: BTreeSet<_> = partitions.iter().map(|partition| &partition.topic).collect();
         self.topics.retain(|name, _| topics.contains(name));
         for partition in partitions {
-            if !self.partitions.contains_key(partition) {
-                let start = starts.get(partition).copied().map(Stage::Read);
-                let stage = start.unwrap_or_else(|| self.rules.stage());
-                let reading = Reading::new(stage, now);
-                self.partitions.insert(partition.clone(), reading);
-            }
+            let state = || PartitionState::new(Stage::Uninitialized, now);
+            self.partitions.entry(partition.clone()).or_insert_with(state);
         }
         self.metadata.due = None;
+        self.has_changed = true;
     }
 
-    /// Reads a partition on from elsewhere, if it is assigned.
-    pub(super) fn seek(&mut self, partition: &Partition, start: Start, now: Instant) {
-        if let Some(reading) = self.partitions.get_mut(partition) {
-            let stage = match start {
-                Start::At(position) => Stage::Read(position),
-                Start::Lookup(lookup) => Stage::Find(lookup),
-            };
-            *reading = Reading::new(stage, now);
+    /// The partitions that wait for their committed offsets.
+    pub(crate) fn uninitialized(&self) -> BTreeSet<TopicPartition> {
+        let states = self.partitions.iter();
+        let states = states.filter(|(_, state)| state.stage == Stage::Uninitialized);
+        states.map(|(partition, _)| partition.clone()).collect()
+    }
+
+    /// Starts all uninitialized partitions at their committed offsets, or by the reset policy.
+    pub(crate) fn initialize(&mut self, committed: &BTreeMap<TopicPartition, OffsetAndMetadata>) {
+        for (partition, state) in &mut self.partitions {
+            if state.stage == Stage::Uninitialized {
+                let start = committed.get(partition).map(|offset| Start::At(offset.into()));
+                state.stage = start.map_or_else(|| self.rules.reset_stage(), Stage::Started);
+            }
+        }
+        self.has_changed = true;
+    }
+
+    /// Moves a partition, if it is assigned, and discards its buffered records.
+    pub(crate) fn seek(&mut self, partition: &TopicPartition, start: Start, now: Instant) {
+        if let Some(state) = self.partitions.get_mut(partition) {
+            state.restart(Stage::Started(start), now);
+            self.has_changed = true;
         }
     }
 
-    /// The position of each partition that has one.
-    pub(super) fn positions(&self) -> impl Iterator<Item = (&Partition, Position)> {
-        let readings = self.partitions.iter();
-        readings.filter_map(|(partition, reading)| Some((partition, reading.position()?)))
+    /// Pauses or resumes a partition, if it is assigned. It keeps its buffered records.
+    pub(crate) fn set_paused(&mut self, partition: &TopicPartition, is_paused: bool) {
+        let Some(state) = self.partitions.get_mut(partition) else {
+            return;
+        };
+        if state.is_paused && !is_paused {
+            self.ready.extend(state.buffered().map(|_| partition.clone()));
+        }
+        state.is_paused = is_paused;
+        self.has_changed = true;
     }
 
-    /// Whether each partition has a position.
-    pub(super) fn are_found(&self) -> bool {
-        let mut readings = self.partitions.values();
-        readings.all(|reading| reading.position().is_some())
+    pub(crate) fn partitions(&self) -> impl Iterator<Item = &TopicPartition> {
+        self.partitions.keys()
     }
 
-    /// Has the next call of [`Self::take`] that finds no records fail.
-    pub(super) fn fail(&mut self, failure: KrafkaError) {
-        self.failure = Some(failure);
+    /// The ids of the topics that the positions belong to, as far as they are known.
+    pub(crate) fn topic_ids(&self) -> BTreeMap<String, Uuid> {
+        let known = self.partitions.iter().filter(|(_, state)| !state.topic_id.is_zero());
+        known.map(|(partition, state)| (partition.topic.clone(), state.topic_id)).collect()
     }
 
-    /// Number of partitions that are read.
-    pub(super) fn count(&self) -> usize {
-        self.partitions.len()
+    pub(crate) fn is_assigned(&self, partition: &TopicPartition) -> bool {
+        self.partitions.contains_key(partition)
     }
 
-    /// Number of records that the partition furthest behind has left.
-    pub(super) fn lag_max(&self) -> u64 {
-        let lags = self.partitions.values().filter_map(|reading| {
-            let lag = reading.end_offset? - reading.position()?.offset;
-            u64::try_from(lag).ok()
-        });
-        lags.max().unwrap_or_default()
+    pub(crate) fn is_paused(&self, partition: &TopicPartition) -> bool {
+        self.partitions.get(partition).is_some_and(|state| state.is_paused)
     }
 
-    /// Takes up to `count` records, in the order in which they came.
+    pub(crate) fn position(&self, partition: &TopicPartition) -> Option<Position> {
+        self.partitions.get(partition)?.position()
+    }
+
+    /// The number of offsets between the position and the end as of the last fetch.
+    pub(crate) fn lag(&self, partition: &TopicPartition) -> Option<u64> {
+        self.partitions.get(partition)?.lag()
+    }
+
+    pub(super) const fn has_changed(&self) -> bool {
+        self.has_changed
+    }
+
+    pub(super) const fn has_failure(&self) -> bool {
+        self.failure.is_some()
+    }
+
+    /// Moves up to `count` buffered records into the empty `records`, in order of arrival.
     ///
     /// # Errors
-    /// When a partition cannot be read on. It is tried again later, and the others go on.
+    /// If there are no records and a partition cannot be read. It is retried later, and the others
+    /// continue.
     pub(super) fn take(
         &mut self,
         count: usize,
         decompressor: &mut Decompressor,
         now: Instant,
-    ) -> Result<Vec<ConsumerRecord>, KrafkaError> {
-        let mut records = Vec::new();
+        records: &mut Vec<ConsumerRecord>,
+    ) -> Result<()> {
         while records.len() < count
-            && let Some(partition) = self.ready.pop_front()
+            && let Some(partition) = self.ready.front()
         {
-            let Some(reading) = self.partitions.get_mut(&partition) else {
-                continue;
-            };
-            let Some(mut fetched) = reading.fetched.take() else {
-                continue;
-            };
-            let taken = fetched.take(count - records.len(), decompressor, &mut records);
-            reading.stage = Stage::Read(fetched.position());
-            match taken {
-                Ok(false) => {}
-                Err(error) if records.is_empty() => {
-                    reading.postpone(&self.rules, now);
-                    return Err(error);
-                }
-                // An error comes again when these records are handed out.
-                Ok(true) | Err(_) => {
-                    reading.fetched = Some(fetched);
-                    self.ready.push_front(partition);
-                    break;
+            if let Some(state) = self.partitions.get_mut(partition) {
+                match state.take(count, decompressor, records) {
+                    Ok(false) => self.has_changed = true,
+                    Err(error) if records.is_empty() => {
+                        state.discard_buffer();
+                        state.back_off(&self.rules, now);
+                        return Err(error);
+                    }
+                    // The next call meets the error again.
+                    Ok(true) | Err(_) => break,
                 }
             }
+            self.ready.pop_front();
         }
-        match self.failure.take() {
-            Some(failure) if records.is_empty() => Err(failure),
-            failure => {
-                self.failure = failure;
-                Ok(records)
-            }
-        }
+        self.failure.take_if(|_| records.is_empty()).map_or(Ok(()), Err)
     }
 
-    /// The request for metadata that is due, if one is.
-    pub(super) fn topics_request(&mut self, now: Instant) -> Option<TopicsRequest> {
+    /// The topics of a metadata request, if one is due.
+    pub(super) fn topics_request(&mut self, now: Instant) -> Option<Vec<String>> {
         let metadata = &mut self.metadata;
-        if metadata.is_asked || metadata.due.is_some_and(|due| due > now) {
+        if metadata.is_in_flight || metadata.due.is_some_and(|due| due > now) {
             return None;
         }
         metadata.due = None;
-        let mut names = BTreeSet::new();
-        let (mut is_new, mut is_whole) = (false, true);
-        for (name, index) in self.partitions.keys() {
-            names.insert(name);
-            let topic = self.topics.get(name);
-            is_new |= topic.is_none();
-            is_whole &= topic.is_some_and(|topic| topic.leaders.contains_key(index));
-        }
-        let age = metadata.answered_at.map(|at| now.duration_since(at));
-        let is_old = age.is_some_and(|age| age >= self.rules.metadata_age_max);
-        let is_wrong = metadata.is_stale || is_old || !is_whole && !is_new;
-        if names.is_empty() || !is_new && !is_wrong {
+        let is_complete = self.partitions.keys().all(|partition| {
+            let topic = self.topics.get(&partition.topic);
+            topic.is_some_and(|topic| topic.leaders.contains_key(&partition.partition))
+        });
+        let age_max = self.rules.metadata_age_max.max(self.rules.backoff.first);
+        let is_old = metadata.received_at.is_some_and(|at| now.duration_since(at) >= age_max);
+        if self.partitions.is_empty() || is_complete && !is_old && !metadata.is_stale {
             return None;
         }
-        (metadata.is_asked, metadata.is_stale) = (true, false);
-        Some(TopicsRequest { names: names.into_iter().cloned().collect(), is_forced: is_wrong })
+        (metadata.is_in_flight, metadata.is_stale) = (true, false);
+        let names: BTreeSet<_> = self.partitions.keys().map(|it| &it.topic).collect();
+        Some(names.into_iter().cloned().collect())
     }
 
-    /// Takes the answer to a request for metadata; none if nobody answered.
-    pub(super) fn take_topics(&mut self, answer: Option<Topics>, now: Instant) {
-        let mut is_whole = answer.is_some();
-        let answer = answer.unwrap_or_default().into_iter();
-        let mut answer: BTreeMap<_, _> = answer
-            .map(|(name, topic)| {
-                let topic = topic.unwrap_or_else(|code| {
-                    if !is_retriable(code) {
-                        self.failure = Some(refusal(code));
-                    }
-                    Topic::default()
-                });
-                (name, topic)
-            })
-            .collect();
-        for ((name, index), reading) in &mut self.partitions {
-            let Some(topic) = answer.get(name) else {
+    /// Applies the outcome of a metadata request.
+    pub(super) fn on_topics(&mut self, response: Result<Topics>, now: Instant) {
+        let mut is_complete = response.is_ok();
+        let mut topics = BTreeMap::new();
+        for (name, topic) in self.or_empty(response) {
+            if let Err(code) = topic
+                && !is_retriable(code)
+            {
+                self.failure = Some(topic_error(&name, code));
+            }
+            topics.insert(name, topic.unwrap_or_default());
+        }
+        for (partition, state) in &mut self.partitions {
+            let leader_in = |topic: &Topic| topic.leaders.get(&partition.partition).copied();
+            let Some(leader) = topics.get(&partition.topic).map(leader_in) else {
                 continue;
             };
-            let leader = topic.leaders.get(index);
-            is_whole &= leader.is_some();
-            let known = self.topics.get(name);
-            if leader != known.and_then(|topic| topic.leaders.get(index)) {
-                reading.due = now;
+            is_complete &= leader.is_some();
+            if leader != self.topics.get(&partition.topic).and_then(leader_in) {
+                state.due = now;
             }
         }
-        self.topics.append(&mut answer);
+        self.topics.append(&mut topics);
         let metadata = &mut self.metadata;
-        (metadata.is_asked, metadata.answered_at) = (false, Some(now));
-        if is_whole {
+        (metadata.is_in_flight, metadata.received_at) = (false, Some(now));
+        if is_complete {
             metadata.failure_count = 0;
         } else {
             metadata.due = Some(now + self.rules.backoff.pause(metadata.failure_count));
-            metadata.failure_count += 1;
+            metadata.failure_count = metadata.failure_count.saturating_add(1);
         }
+        self.has_changed = true;
     }
 
     /// The requests that are due.
     pub(super) fn requests(&mut self, now: Instant) -> Vec<Request> {
+        self.has_changed = false;
+        let busy = self.busy_nodes(now);
         let mut parts = BTreeMap::<(i32, Kind), Vec<(u64, RequestPart)>>::new();
-        let mut lost = Vec::new();
-        for (partition, reading) in &mut self.partitions {
-            let Some(topic) = self.topics.get(&partition.0) else {
+        let mut undefined = Vec::new();
+        for (partition, state) in &mut self.partitions {
+            let Some(topic) = self.topics.get(&partition.topic) else {
                 continue;
             };
-            reading.follow(topic.id, &self.rules, now);
-            let (Some(leader), true) = (topic.leaders.get(&partition.1), reading.is_due(now))
-            else {
+            state.follow(topic.id, &self.rules, now);
+            let is_due = state.request.is_none() && state.due <= now;
+            let (Some(&leader), true) = (topic.leaders.get(&partition.partition), is_due) else {
                 continue;
             };
-            let (node, kind, start) = match reading.stage {
-                Stage::Lost => {
-                    lost.push(partition.clone());
-                    continue;
-                }
-                Stage::Find(lookup) => (leader.node, Kind::Find, Start::Lookup(lookup)),
-                Stage::Read(position) => {
-                    let is_led_anew = leader.epoch > reading.leader_epoch;
-                    let (node, kind) = match is_led_anew && position.leader_epoch >= 0 {
-                        true => (leader.node, Kind::Check),
-                        false => (reading.nearest(leader, now), Kind::Fetch),
-                    };
-                    (node, kind, Start::At(position))
-                }
+            if state.stage == Stage::Undefined {
+                undefined.push(partition.to_string());
+            }
+            let Some((kind, start)) = state.next_request(leader) else {
+                continue;
             };
-            if kind == Kind::Fetch && self.fetching.contains(&node) {
+            let node = if kind == Kind::Fetch { state.replica(leader, now) } else { leader.node };
+            if kind == Kind::Fetch && busy.contains(&node) {
                 continue;
             }
             let part = RequestPart {
                 partition: partition.clone(),
-                topic_id: reading.topic_id,
+                topic: Arc::clone(&topic.name),
+                topic_id: state.topic_id,
                 leader_epoch: leader.epoch,
                 start,
             };
-            let parts = parts.entry((node, kind)).or_default();
-            parts.push((reading.served, part));
+            parts.entry((node, kind)).or_default().push((state.served, part));
         }
-        if !lost.is_empty() {
-            self.failure = Some(KrafkaError::no_offset(lost));
+        if !undefined.is_empty() {
+            let names = undefined.join(", ");
+            let message =
+                format!("Undefined offset with no reset policy for partitions: [{names}]");
+            self.failure = Some(Error::new(ErrorKind::IllegalState, message));
         }
         let requests = parts.into_iter().map(|((node, kind), mut parts)| {
             if kind == Kind::Fetch {
                 parts.sort_by_key(|(served, _)| *served);
             }
-            let parts = parts.into_iter().map(|(_, part)| part).collect();
-            self.begin(node, kind, parts)
+            self.begin(node, kind, parts.into_iter().map(|(_, part)| part).collect())
         });
         requests.collect()
     }
 
-    /// Notes that a request is under way.
+    /// The nodes that get no fetch now: one is in flight, or buffered records must be taken first.
+    fn busy_nodes(&mut self, now: Instant) -> BTreeSet<i32> {
+        let mut busy = self.fetching.clone();
+        let mut responses = BTreeMap::<i32, BTreeSet<u64>>::new();
+        for (partition, state) in &mut self.partitions {
+            if state.is_paused || state.buffered().len() == 0 {
+                continue;
+            }
+            let topic = self.topics.get(&partition.topic);
+            let Some(&leader) = topic.and_then(|it| it.leaders.get(&partition.partition)) else {
+                continue;
+            };
+            let node = state.replica(leader, now);
+            let responses = responses.entry(node).or_default();
+            responses.extend(state.buffered());
+            if responses.len() >= BUFFERED_RESPONSES_MAX || state.next_request(leader).is_none() {
+                busy.insert(node);
+            }
+        }
+        busy
+    }
+
+    /// Records that a request is in flight.
     fn begin(&mut self, node: i32, kind: Kind, parts: Vec<RequestPart>) -> Request {
         self.request_count += 1;
         let id = self.request_count;
         for part in &parts {
-            if let Some(reading) = self.partitions.get_mut(&part.partition) {
-                reading.request = Some(id);
+            if let Some(state) = self.partitions.get_mut(&part.partition) {
+                state.request = Some(id);
             }
         }
         if kind == Kind::Fetch {
@@ -437,169 +338,89 @@ impl Positions {
         Request { id, node, kind, parts }
     }
 
-    /// Takes the answer to a request; none if the node did not answer.
-    pub(super) fn take_answer(&mut self, request: Request, answer: Option<Answer>, now: Instant) {
+    /// Applies the outcome of a request.
+    pub(super) fn on_response(
+        &mut self,
+        request: Request,
+        response: Result<Response>,
+        now: Instant,
+    ) {
+        self.has_changed = true;
         if request.kind == Kind::Fetch {
             self.fetching.remove(&request.node);
         }
-        let mut answer = answer.unwrap_or_default();
+        let mut response = self.or_empty(response);
         for part in request.parts {
-            let reading = self.partitions.get_mut(&part.partition);
-            let Some(reading) = reading.filter(|reading| reading.request == Some(request.id))
-            else {
+            let state = self.partitions.get_mut(&part.partition);
+            let Some(state) = state.filter(|state| state.request == Some(request.id)) else {
                 continue;
             };
-            reading.request = None;
-            // A node that leaves a partition out, or does not answer, may not be its leader.
-            let answer = answer.remove(&part.partition);
-            let code = match answer.unwrap_or(Err(ErrorCode::NOT_LEADER_OR_FOLLOWER)) {
-                Ok(answer) => {
-                    reading.failure_count = 0;
-                    match answer {
-                        AnswerPart::Records(fetched) => {
-                            if reading.take_records(&part, fetched, now) {
-                                reading.served = request.id;
-                                self.ready.push_back(part.partition);
-                            }
-                        }
-                        AnswerPart::Offset(found) => reading.take_offset(&part, found, &self.rules),
+            state.request = None;
+            // A node that omits a partition or does not respond may not be its leader.
+            let outcome = response.remove(&part.partition);
+            let code = match outcome.unwrap_or(Err(ErrorCode::NOT_LEADER_OR_FOLLOWER)) {
+                Ok(ResponsePart::Records(fetched)) => {
+                    if state.on_records(request.id, &part, fetched, now) {
+                        self.ready.push_back(part.partition);
                     }
                     continue;
                 }
+                Ok(ResponsePart::Offset(found)) => {
+                    state.on_offset(&part, found, &self.rules);
+                    continue;
+                }
+                Err(_) if state.defer_failure() => continue,
                 Err(code) => code,
             };
-            let is_follower = reading.preferred.take().is_some();
+            let is_follower = state.preferred.take().is_some();
             match code {
-                // A follower may lag behind; the leader knows better.
+                // A follower may lag behind, so the leader decides.
                 ErrorCode::OFFSET_OUT_OF_RANGE if is_follower => continue,
                 ErrorCode::OFFSET_OUT_OF_RANGE if self.rules.reset.is_some() => {
-                    reading.stage = self.rules.stage();
+                    state.stage = self.rules.reset_stage();
                     continue;
                 }
                 code if is_retriable(code) => self.metadata.is_stale = true,
-                code => {
-                    self.failure = Some(match part.start {
-                        Start::At(position) if code == ErrorCode::CORRUPT_MESSAGE => {
-                            damaged(&part.partition, position.offset)
-                        }
-                        _ => refusal(code),
-                    });
-                }
+                code => self.failure = Some(failure_of(code, &part)),
             }
-            reading.postpone(&self.rules, now);
+            state.back_off(&self.rules, now);
         }
     }
 
-    /// When the next requests are due if nothing is answered before. Those that were due at `now`
-    /// have been made.
+    /// The time of the next retry after `now`.
     pub(super) fn next_due(&self, now: Instant) -> Option<Instant> {
-        let due = self.partitions.values().map(|reading| reading.due);
-        let due = due.chain(self.metadata.due);
+        let due = self.partitions.values().map(|state| state.due).chain(self.metadata.due);
         due.filter(|due| *due > now).min()
     }
-}
 
-impl Rules {
-    /// The first stage of a partition without a position.
-    fn stage(&self) -> Stage {
-        self.reset.map_or(Stage::Lost, Stage::Find)
-    }
-}
-
-impl Reading {
-    const fn new(stage: Stage, now: Instant) -> Self {
-        Self {
-            stage,
-            topic_id: Uuid::ZERO,
-            leader_epoch: -1,
-            request: None,
-            due: now,
-            failure_count: 0,
-            preferred: None,
-            served: 0,
-            end_offset: None,
-            fetched: None,
-        }
-    }
-
-    const fn position(&self) -> Option<Position> {
-        match self.stage {
-            Stage::Read(position) => Some(position),
-            Stage::Lost | Stage::Find(_) => None,
-        }
-    }
-
-    fn is_due(&self, now: Instant) -> bool {
-        self.request.is_none() && self.fetched.is_none() && self.due <= now
-    }
-
-    /// Begins again if the topic is another one than that of the position: offsets of a topic that
-    /// was deleted mean nothing in the one that was created after it.
-    fn follow(&mut self, topic_id: Uuid, rules: &Rules, now: Instant) {
-        if topic_id.is_zero() || topic_id == self.topic_id {
-            return;
-        }
-        if !self.topic_id.is_zero() {
-            *self = Self::new(rules.stage(), now);
-        }
-        self.topic_id = topic_id;
-    }
-
-    /// The node to fetch from.
-    fn nearest(&mut self, leader: &Leader, now: Instant) -> i32 {
-        self.preferred = self.preferred.filter(|(_, until)| now < *until);
-        self.preferred.map_or(leader.node, |(node, _)| node)
-    }
-
-    fn postpone(&mut self, rules: &Rules, now: Instant) {
-        self.due = now + rules.backoff.pause(self.failure_count);
-        self.failure_count += 1;
-    }
-
-    /// Returns whether there are records to be taken.
-    fn take_records(&mut self, part: &RequestPart, fetched: FetchedPart, now: Instant) -> bool {
-        if let Some(node) = fetched.preferred_node {
-            self.preferred = Some((node, now + PREFERENCE_AGE_MAX));
-        }
-        self.end_offset = Some(fetched.end_offset);
-        self.leader_epoch = part.leader_epoch;
-        let (Stage::Read(position), false) = (self.stage, fetched.records.is_empty()) else {
-            return false;
-        };
-        let (topic, index) = &part.partition;
-        let partition = (Arc::from(topic.as_str()), *index);
-        let FetchedPart { records, aborted, .. } = fetched;
-        self.fetched = Some(Fetched::new(partition, records, position, aborted));
-        true
-    }
-
-    fn take_offset(&mut self, part: &RequestPart, found: Position, rules: &Rules) {
-        self.leader_epoch = part.leader_epoch;
-        self.stage = match part.start {
-            // There is no record as young as that.
-            Start::Lookup(_) if found.offset < 0 => Stage::Find(Lookup::End),
-            Start::Lookup(_) => Stage::Read(found),
-            // The leader knows nothing of the epoch of the position.
-            Start::At(_) if found.offset < 0 => rules.stage(),
-            // The records before the position are gone; it is where the leader has others.
-            Start::At(position) if found.offset < position.offset => Stage::Read(found),
-            Start::At(position) => Stage::Read(position),
-        };
+    /// The response, or an empty one after a failure, which is reported unless it is retriable.
+    fn or_empty<T: Default>(&mut self, response: Result<T>) -> T {
+        response.unwrap_or_else(|error| {
+            if !error.is_retriable() {
+                self.failure = Some(error);
+            }
+            T::default()
+        })
     }
 }
 
 /// Whether the same request may succeed later, perhaps at another node.
 fn is_retriable(code: ErrorCode) -> bool {
-    let is_damaged = code == ErrorCode::CORRUPT_MESSAGE;
-    code.is_retriable() && !is_damaged || code == ErrorCode(-1)
+    code.is_retriable() && code != ErrorCode::CORRUPT_MESSAGE || code == ErrorCode(-1)
 }
 
-/// The failure of a fetch whose records the node has found damaged.
-fn damaged((topic, index): &Partition, offset: i64) -> KrafkaError {
-    unreadable(format!(
-        "Encountered corrupt message when fetching offset {offset} for topic-partition \
-         {topic}-{index}. {SEEK_PAST}"
-    ))
+/// The error for a code that is not retriable.
+fn failure_of(code: ErrorCode, part: &RequestPart) -> Error {
+    match part.start {
+        Start::At(Position { offset, .. }) if code == ErrorCode::CORRUPT_MESSAGE => {
+            unreadable(format!(
+                "Encountered corrupt message when fetching offset {offset} for topic-partition {}. \
+                 {SEEK_PAST}",
+                part.partition
+            ))
+        }
+        _ => topic_error(&part.topic, code),
+    }
 }
 
 #[cfg(test)]

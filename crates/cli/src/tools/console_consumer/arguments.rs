@@ -198,6 +198,10 @@ fn consumer<E: Into<anyhow::Error>>(
     reset(&mut consumer, values.has("from-beginning"))?;
     consumer.set_default("client.id", "console-consumer");
     consumer.set_default("allow.auto.create.topics", "true");
+    if matches!(source, Source::Included(_)) {
+        // New topics are found sooner than by Kafka's tool.
+        consumer.set_default("metadata.max.age.ms", "5000");
+    }
     match values.last("isolation-level") {
         Some(level) => consumer.set("isolation.level", level),
         None => consumer.set_default("isolation.level", "read_uncommitted"),

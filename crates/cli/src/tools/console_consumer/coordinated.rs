@@ -3,7 +3,7 @@
 use std::io::Write;
 
 use anyhow::{Result, anyhow};
-use client::krafka::ConsumerRecord;
+use client::ConsumerRecord;
 use protocol::json::Json;
 
 use crate::coordinator_log::{CoordinatorLog, CoordinatorRecord};
@@ -80,11 +80,13 @@ impl Coordinated {
 
 #[cfg(test)]
 mod tests {
+    use super::super::test_record;
     use super::*;
 
     fn printed(name: &str, key: &[u8], value: Option<&[u8]>) -> Result<String> {
         let value = value.map(|value| value.to_vec().into());
-        let record = ConsumerRecord::new("t", 0, 7, Some(key.to_vec().into()), value);
+        let key = Some(key.to_vec().into());
+        let record = ConsumerRecord { key, value, ..test_record(0, 7) };
         let mut out = Vec::new();
         Coordinated::find(name).unwrap().write(&record, &mut out)?;
         Ok(String::from_utf8(out).unwrap())

@@ -8,8 +8,7 @@
 use std::io::{self, Write};
 
 use anyhow::{Error, Result, bail};
-use client::Properties;
-use client::krafka::{ConsumerRecord, TimestampType};
+use client::{ConsumerRecord, Header, Properties, TimestampType};
 
 use super::coordinated::Coordinated;
 use super::deserializer::Deserializer;
@@ -244,7 +243,7 @@ impl Line<'_> {
         if record.headers.is_empty() {
             self.out.extend_from_slice(b"NO_HEADERS");
         }
-        for (index, (key, value)) in record.headers.iter().enumerate() {
+        for (index, Header { key, value }) in record.headers.iter().enumerate() {
             if index > 0 {
                 self.out.extend_from_slice(&self.columns.headers_separator);
             }
@@ -273,12 +272,15 @@ impl Line<'_> {
 
 #[cfg(test)]
 mod tests {
+    use super::super::test_record;
     use super::*;
 
     fn record() -> ConsumerRecord {
-        let mut record = ConsumerRecord::new("t", 2, 7, Some("k".into()), Some("v".into()));
+        let mut record = test_record(2, 7);
+        (record.key, record.value) = (Some("k".into()), Some("v".into()));
         record.timestamp = 5;
-        record.headers = vec![("h".to_owned(), Some("1".into())), ("i".to_owned(), None)];
+        let header = |key: &str, value| Header { key: key.to_owned(), value };
+        record.headers = vec![header("h", Some("1".into())), header("i", None)];
         record
     }
 

@@ -2,7 +2,7 @@
 //!
 //! Not the job of this module: the records of coordinators, whose keys and values are JSON already.
 
-use client::krafka::ConsumerRecord;
+use client::{ConsumerRecord, Header};
 
 use super::deserializer::Deserializer;
 use super::formatter::type_of;
@@ -17,7 +17,7 @@ pub(super) fn object(
     record: &ConsumerRecord,
     [of_headers, of_key, of_value]: [Option<Deserializer>; 3],
 ) -> Result<Object, String> {
-    let headers = record.headers.iter().map(|(key, value)| {
+    let headers = record.headers.iter().map(|Header { key, value }| {
         let header = Object::new().with("key", key.as_str());
         let header = with_field(header, "value", value.as_deref(), of_headers)?;
         Ok(header.finish())
@@ -55,14 +55,16 @@ fn with_field(
 
 #[cfg(test)]
 mod tests {
+    use super::super::test_record;
     use super::*;
 
     #[test]
     fn a_record_is_an_object_with_all_there_is_of_it() {
-        let mut record =
-            ConsumerRecord::new("t", 2, 7, None, Some(5_i64.to_be_bytes().to_vec().into()));
+        let mut record = test_record(2, 7);
+        record.value = Some(5_i64.to_be_bytes().to_vec().into());
         record.timestamp = 9;
-        record.headers = vec![("h".to_owned(), Some("1".into())), ("h".to_owned(), None)];
+        let header = |key: &str, value| Header { key: key.to_owned(), value };
+        record.headers = vec![header("h", Some("1".into())), header("h", None)];
         let place =
             r#"{"topic":"t","partition":2,"offset":7,"timestamp":9,"timestampType":"CreateTime""#;
         let headers = r#""headers":[{"key":"h","value":"1"},{"key":"h","value":null}],"key":null"#;

@@ -13,7 +13,6 @@ mod coordinated;
 mod deserializer;
 mod formatter;
 mod json;
-mod lost_brokers;
 mod options;
 mod source;
 
@@ -24,7 +23,7 @@ use std::process::ExitCode;
 use std::time::Duration;
 
 use anyhow::{Context, Error, Result};
-use client::krafka::{ConsumerRecord, KrafkaError};
+use client::ConsumerRecord;
 use tokio::time::Instant;
 
 use self::arguments::{Arguments, Request};
@@ -57,7 +56,6 @@ pub(crate) fn run(call: &Call, out: &mut dyn Output) -> Result<ExitCode> {
     for warning in &arguments.warnings {
         writeln!(out, "{warning}")?;
     }
-    lost_brokers::tell();
     cluster::run_beside(consume(arguments, out))
 }
 
@@ -74,19 +72,18 @@ async fn consume(arguments: Arguments, out: &mut dyn Output) -> Result<ExitCode>
     };
     let deadline = timeout.map(|timeout| Instant::now() + timeout);
     let (servers, properties) = (&arguments.bootstrap_servers, &arguments.consumer);
-    let connecting = cluster::connect_until(servers, properties, deadline);
-    let end = match signals.unless_caught(connecting).await {
+    let opening = async {
+        let cluster = cluster::connect_cluster_until(servers, properties, deadline).await?;
+        Records::open(&cluster, arguments.source, properties).await
+    };
+    let end = match signals.unless_caught(opening).await {
         Err(signal) => End::Signal(signal),
         Ok(Err(error)) if cluster::is_retriable(&error) => End::Timeout,
-        Ok(kafka) => {
-            let opened = kafka.and_then(|it| Records::open(&it, arguments.source, properties));
-            let mut records = match opened {
-                Ok(records) => records,
-                Err(error) => {
-                    cluster::log_error(UNKNOWN, &cluster::exception_of(&error));
-                    return Ok(ExitCode::FAILURE);
-                }
-            };
+        Ok(Err(error)) => {
+            cluster::log_error(UNKNOWN, &cluster::exception_of(&error));
+            return Ok(ExitCode::FAILURE);
+        }
+        Ok(Ok(mut records)) => {
             let mut end = printing.print_all(&mut records, timeout, &mut signals).await;
             match signals.unless_caught(records.close()).await {
                 Ok(Ok(())) => {}
@@ -135,9 +132,9 @@ fn tell(end: &End) -> ExitCode {
         }
         End::Signal(signal) => return signal.exit_code().into(),
         End::Consumer(error) => {
-            let is_refused = matches!(error.downcast_ref(), Some(KrafkaError::Auth { .. }));
             cluster::log_error(terminating, &cluster::exception_of(error));
-            if is_refused {
+            let kind = error.downcast_ref().map(client::Error::kind);
+            if matches!(kind, Some(client::ErrorKind::Authentication | client::ErrorKind::Tls)) {
                 return ExitCode::FAILURE;
             }
         }
@@ -242,6 +239,22 @@ impl Printing<'_> {
     }
 }
 
+/// An empty record of the topic `t`.
+#[cfg(test)]
+fn test_record(partition: i32, offset: i64) -> ConsumerRecord {
+    ConsumerRecord {
+        topic: "t".into(),
+        partition,
+        offset,
+        leader_epoch: None,
+        timestamp: -1,
+        timestamp_type: client::TimestampType::CreateTime,
+        key: None,
+        value: None,
+        headers: Vec::new(),
+    }
+}
+
 #[cfg(test)]
 mod tests {
     use client::Properties;
@@ -273,7 +286,7 @@ mod tests {
     fn batch(values: &[&str]) -> Vec<ConsumerRecord> {
         let record = |(offset, value): (usize, &&str)| {
             let value = (*value).to_owned().into();
-            ConsumerRecord::new("t", 0, offset as i64, None, Some(value))
+            ConsumerRecord { value: Some(value), ..test_record(0, offset as i64) }
         };
         values.iter().enumerate().map(record).collect()
     }

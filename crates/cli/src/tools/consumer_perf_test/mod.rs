@@ -11,14 +11,11 @@ mod report;
 
 use std::collections::BTreeSet;
 use std::process::ExitCode;
-use std::sync::Arc;
 use std::time::Duration;
 
 use anyhow::Result;
-use client::Properties;
-use client::consumer::Consumer;
 use client::exception::Exception;
-use client::krafka::{ConsumerRecord, Kafka};
+use client::{Cluster, Consumer, ConsumerRecord, Properties};
 use tokio::time::Instant;
 
 use crate::call::Call;
@@ -65,8 +62,8 @@ async fn consume(plan: &Plan, properties: &Properties, out: &mut dyn Output) -> 
     let start_ms = system::wall_ms();
     let wait = Duration::from_millis(plan.timeout_ms.try_into().unwrap_or_default());
     let deadline = Some(Instant::now() + wait);
-    let kafka = match cluster::connect_until(&servers, properties, deadline).await {
-        Ok(kafka) => kafka,
+    let cluster = match cluster::connect_cluster_until(&servers, properties, deadline).await {
+        Ok(cluster) => cluster,
         // No node has answered: nothing was consumed in time.
         Err(error) if cluster::is_retriable(&error) => {
             return conclude(plan, &Progress::new(start_ms), (start_ms, 0), out);
@@ -74,10 +71,11 @@ async fn consume(plan: &Plan, properties: &Properties, out: &mut dyn Output) -> 
         Err(error) => return Err(error),
     };
     let start_ms = system::wall_ms();
-    let rebalances = Arc::new(Rebalances::new(start_ms));
-    let mut consumer = Consumer::new(&kafka, properties, rebalances.clone())?;
+    let rebalances = Rebalances::new(start_ms);
+    let mut consumer = Consumer::new(&cluster, properties)?;
+    consumer.set_rebalance_listener(rebalances.clone())?;
     cluster::warn_of_unknown(properties);
-    consumer.subscribe(topics(&kafka, &plan.topics)?)?;
+    consumer.subscribe(topics(&cluster, &plan.topics).await?)?;
     let mut progress = Progress::new(system::wall_ms());
     read(plan, &mut consumer, &rebalances, &mut progress, out).await?;
     conclude(plan, &progress, (start_ms, rebalances.total_ms()), out)?;
@@ -87,8 +85,7 @@ async fn consume(plan: &Plan, properties: &Properties, out: &mut dyn Output) -> 
     }
     if let Err(error) = consumer.close().await {
         // The results are valid all the same.
-        let words = Exception::of(&error).message;
-        cluster::warn(format_args!("failed to close the consumer: {words}"));
+        cluster::warn(format_args!("failed to close the consumer: {error}"));
     }
     Ok(())
 }
@@ -115,17 +112,16 @@ fn conclude(
     Ok(())
 }
 
-fn topics(kafka: &Kafka, topics: &Topics) -> Result<BTreeSet<String>> {
+async fn topics(cluster: &Cluster, topics: &Topics) -> Result<BTreeSet<String>> {
     match topics {
         Topics::Named(name) => {
-            client::topics::check_name(name)?;
-            cluster::warn_of_missing_topic(kafka, name);
+            cluster::warn_if_topic_is_missing(cluster, name).await;
             Ok(BTreeSet::from([name.clone()]))
         }
         Topics::Matching(pattern) => {
-            let mut known = client::topics::known(kafka);
-            known.retain(|topic| !topic.is_internal && pattern.is_match(&topic.name));
-            Ok(known.into_iter().map(|topic| topic.name).collect())
+            let metadata = cluster.refresh_all().await?;
+            let names = metadata.topics().filter(|it| !it.is_internal).map(|it| &*it.name);
+            Ok(names.filter(|name| pattern.is_match(name)).map(str::to_owned).collect())
         }
     }
 }

@@ -1,14 +1,15 @@
 //! Measures the time in which the consumer had no partitions.
 
-use std::sync::{Mutex, MutexGuard, PoisonError};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
-use client::group::{Listener, Partitions};
+use client::consumer::{Rebalance, RebalanceListener};
+use client::group::Partitions;
 
 use crate::system;
 
 /// The assigned partitions, and the time without any.
-#[derive(Debug)]
-pub(super) struct Rebalances(Mutex<State>);
+#[derive(Debug, Clone)]
+pub(super) struct Rebalances(Arc<Mutex<State>>);
 
 #[derive(Debug)]
 struct State {
@@ -21,12 +22,12 @@ struct State {
 
 impl Rebalances {
     pub(super) fn new(now_ms: i64) -> Self {
-        Self(Mutex::new(State {
+        Self(Arc::new(Mutex::new(State {
             assigned: Partitions::new(),
             start_ms: now_ms,
             total_ms: 0,
             since_report_ms: 0,
-        }))
+        })))
     }
 
     pub(super) fn total_ms(&self) -> i64 {
@@ -61,13 +62,19 @@ impl Rebalances {
     }
 }
 
-impl Listener for Rebalances {
-    fn assigned(&self, partitions: &Partitions) {
-        self.assign(partitions, system::wall_ms());
+impl RebalanceListener for Rebalances {
+    async fn on_assigned(&mut self, rebalance: &mut Rebalance) -> client::Result<()> {
+        self.assign(rebalance.partitions(), system::wall_ms());
+        Ok(())
     }
 
-    fn revoked(&self, partitions: &Partitions) {
-        self.revoke(partitions, system::wall_ms());
+    async fn on_revoked(&mut self, rebalance: &mut Rebalance) -> client::Result<()> {
+        self.revoke(rebalance.partitions(), system::wall_ms());
+        Ok(())
+    }
+
+    async fn on_lost(&mut self, rebalance: &mut Rebalance) -> client::Result<()> {
+        self.on_revoked(rebalance).await
     }
 }
 
@@ -77,8 +84,8 @@ mod tests {
 
     #[test]
     fn the_time_without_partitions_is_counted() {
-        let partition = Partitions::from([("t".to_owned(), 0)]);
-        let other = Partitions::from([("t".to_owned(), 1)]);
+        let partition = Partitions::from([client::TopicPartition::new("t", 0)]);
+        let other = Partitions::from([client::TopicPartition::new("t", 1)]);
         let rebalances = Rebalances::new(100);
         rebalances.assign(&partition, 150);
         assert_eq!(rebalances.take_since_report_ms(), 50);

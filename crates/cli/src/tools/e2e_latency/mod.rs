@@ -6,17 +6,15 @@
 mod options;
 
 use std::process::ExitCode;
-use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use anyhow::{Result, anyhow, bail};
 use client::admin::AdminClient;
-use client::consumer::Consumer;
+use client::consumer::SeekTo;
 use client::krafka::admin::{CreateTopicsOptions, NewTopic};
-use client::krafka::{ConsumerRecord, Kafka, Record};
+use client::krafka::{Kafka, Record};
 use client::producer::{self, Producer};
-use client::reader::{Lookup, Start};
-use client::{Properties, topics};
+use client::{Cluster, Consumer, ConsumerRecord, Properties, TopicPartition, topics};
 
 use crate::call::Call;
 use crate::cluster;
@@ -62,17 +60,17 @@ async fn measure(plan: &Plan, mut properties: Properties, out: &mut dyn Output) 
     }
     let block_max = producer::block_max(&properties)?;
     let producer = Producer::new(&kafka, &properties, cluster::warn)?;
-    let mut consumer = Consumer::new(&kafka, &properties, Arc::new(()))?;
+    let cluster = Cluster::connect_to(&plan.servers, &properties).await?;
+    let mut consumer = Consumer::new(&cluster, &properties)?;
     cluster::warn_of_unknown(&properties);
     let count = topics::partition_count(&kafka, &plan.topic, block_max).await?;
-    let partitions = (0..count).map(|index| (plan.topic.clone(), index));
-    let partitions = partitions.collect();
-    consumer.assign(&partitions);
-    for (topic, partition) in &partitions {
-        consumer.seek(topic, *partition, Start::Lookup(Lookup::End));
-    }
+    consumer.assign((0..count).map(|index| TopicPartition::new(&plan.topic, index)))?;
+    let partitions = consumer.assignment();
+    partitions.iter().try_for_each(|partition| consumer.seek(partition, SeekTo::End))?;
     // The end as of now, not as of the first record.
-    consumer.locate().await?;
+    for partition in &partitions {
+        consumer.position(partition).await?;
+    }
     let mut latencies = Vec::new();
     for index in 0..plan.record_count {
         let record = plan.record(index);
@@ -135,7 +133,8 @@ fn check(sent: &Record, received: &[ConsumerRecord]) -> Result<()> {
         let (sent, read) = (sent.key.as_deref(), received[0].key.as_deref());
         return Err(differs("key", sent, read));
     }
-    if received[0].headers != sent.headers {
+    let headers = received[0].headers.iter().map(|header| (&header.key, &header.value));
+    if headers.ne(sent.headers.iter().map(|(key, value)| (key, value))) {
         bail!("Header count mismatch between sent and received messages");
     }
     match received.len() {
@@ -217,8 +216,17 @@ mod tests {
 
     #[test]
     fn another_record_than_the_one_sent_is_an_error() {
-        let received =
-            |value: &'static str| ConsumerRecord::new("t", 0, 0, None, Some(value.into()));
+        let received = |value: &'static str| ConsumerRecord {
+            topic: "t".into(),
+            partition: 0,
+            offset: 0,
+            leader_epoch: None,
+            timestamp: -1,
+            timestamp_type: client::TimestampType::CreateTime,
+            key: None,
+            value: Some(value.into()),
+            headers: Vec::new(),
+        };
         let sent = Record::new("t", "AAA");
         assert!(check(&sent, &[received("AAA")]).is_ok());
         let error = check(&sent, &[received("B")]).unwrap_err().to_string();

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use client::group::Partitions;
-use client::krafka::ConsumerRecord;
+use client::{ConsumerRecord, TopicPartition};
 
 use crate::json_line::{Object, array};
 
@@ -15,14 +15,13 @@ pub(super) struct Consumed {
     pub(super) offset_max: i64,
 }
 
-/// A map by topic and partition.
-pub(super) type ByPartition<T> = BTreeMap<(String, i32), T>;
+type ByPartition<T> = BTreeMap<TopicPartition, T>;
 
 /// Sums records up by partition.
 pub(super) fn summary(records: &[ConsumerRecord]) -> ByPartition<Consumed> {
     let mut summary = BTreeMap::new();
     for record in records {
-        let partition = (record.topic.to_string(), record.partition);
+        let partition = TopicPartition::new(&*record.topic, record.partition);
         let consumed = summary.entry(partition).or_insert(Consumed {
             count: 0,
             offset_min: record.offset,
@@ -42,7 +41,7 @@ pub(super) fn plain(name: &str) -> String {
 /// `partitions_assigned` or `partitions_revoked`.
 pub(super) fn partitions(name: &str, partitions: &Partitions) -> String {
     let partitions = partitions.iter();
-    let partitions = partitions.map(|(topic, partition)| of(topic, *partition).finish());
+    let partitions = partitions.map(|partition| of(partition).finish());
     Object::event(name).with_json("partitions", &array(partitions)).finish()
 }
 
@@ -59,8 +58,8 @@ pub(super) fn record_data(record: &ConsumerRecord) -> String {
 
 /// The event for `received` records, of which those in the summary count.
 pub(super) fn records_consumed(received: usize, summary: &ByPartition<Consumed>) -> String {
-    let partitions = summary.iter().map(|((topic, partition), consumed)| {
-        of(topic, *partition)
+    let partitions = summary.iter().map(|(partition, consumed)| {
+        of(partition)
             .with("count", consumed.count)
             .with("minOffset", consumed.offset_min)
             .with("maxOffset", consumed.offset_max)
@@ -74,10 +73,8 @@ pub(super) fn records_consumed(received: usize, summary: &ByPartition<Consumed>)
 
 /// The event for a commit, with the error if it has failed.
 pub(super) fn offsets_committed(offsets: &ByPartition<i64>, error: Option<&str>) -> String {
-    let offsets = offsets.iter().map(|((topic, partition), offset)| {
-        let partition = of(topic, *partition);
-        partition.with("offset", *offset).finish()
-    });
+    let offsets =
+        offsets.iter().map(|(partition, offset)| of(partition).with("offset", *offset).finish());
     let mut event = Object::event("offsets_committed").with_json("offsets", &array(offsets));
     if let Some(error) = error {
         event = event.with("error", error);
@@ -85,9 +82,8 @@ pub(super) fn offsets_committed(offsets: &ByPartition<i64>, error: Option<&str>)
     event.with("success", error.is_none()).finish()
 }
 
-fn of(topic: &str, partition: i32) -> Object {
-    let object = Object::new().with("topic", topic);
-    object.with("partition", partition)
+fn of(partition: &TopicPartition) -> Object {
+    Object::new().with("topic", partition.topic.as_str()).with("partition", partition.partition)
 }
 
 #[cfg(test)]
@@ -101,7 +97,17 @@ mod tests {
     }
 
     fn record(partition: i32, offset: i64) -> ConsumerRecord {
-        ConsumerRecord::new("t", partition, offset, None, Some("v".into()))
+        ConsumerRecord {
+            topic: "t".into(),
+            partition,
+            offset,
+            leader_epoch: None,
+            timestamp: -1,
+            timestamp_type: client::TimestampType::CreateTime,
+            key: None,
+            value: Some("v".into()),
+            headers: Vec::new(),
+        }
     }
 
     #[test]
@@ -124,7 +130,7 @@ mod tests {
 
     #[test]
     fn a_failed_commit_tells_its_error() {
-        let offsets = BTreeMap::from([(("t".to_owned(), 0), 3)]);
+        let offsets = BTreeMap::from([(TopicPartition::new("t", 0), 3)]);
         let start =
             r#""name":"offsets_committed","offsets":[{"topic":"t","partition":0,"offset":3}]"#;
         check(&offsets_committed(&offsets, None), &format!("{start},\"success\":true}}"));

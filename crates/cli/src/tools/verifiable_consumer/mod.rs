@@ -6,37 +6,32 @@
 
 mod events;
 mod options;
+mod shutdown;
 
+use std::collections::BTreeMap;
 use std::io::{self, Write};
 use std::ops::ControlFlow;
 use std::pin::pin;
 use std::process::ExitCode;
-use std::sync::Arc;
 use std::time::Duration;
 
 use anyhow::{Result, anyhow};
-use client::consumer::Consumer;
+use client::consumer::{Rebalance, RebalanceListener};
 use client::exception::Exception;
-use client::group::{Listener, Partitions};
-use client::krafka::ConsumerRecord;
-use client::{Properties, topics};
-use tokio::time::timeout;
+use client::{Cluster, Consumer, ConsumerRecord, ErrorCode, ErrorKind, Properties, TopicPartition};
+use tokio::task::yield_now;
+use tokio::time::sleep;
 
 use crate::call::Call;
 use crate::cluster;
 use crate::shell::output::Output;
-use crate::signals::{OnHangup, Signals, StopSignal};
 
 use options::Plan;
 pub(crate) use options::TOOL;
+use shutdown::Shutdown;
 
-/// The longest wait of one poll.
-const POLL: Duration = Duration::from_secs(1);
-
-/// The pause after a temporary failure.
-const PAUSE: Duration = Duration::from_millis(100);
-
-const SHUTDOWN_REQUESTED: &str = "shutdown_requested";
+/// The backoff after a retriable failure.
+const RETRY_BACKOFF: Duration = Duration::from_millis(100);
 
 /// Runs the tool.
 ///
@@ -54,142 +49,136 @@ pub(crate) fn run(call: &Call, out: &mut dyn Output) -> Result<ExitCode> {
 }
 
 async fn consume(plan: &Plan, properties: &Properties) -> Result<ExitCode> {
-    let mut signals = Signals::catch(OnHangup::Stop)?;
-    tell(&events::plain("startup_complete"))?;
-    let servers = properties.get("bootstrap.servers").unwrap_or_default();
-    let connecting = cluster::connect_until(servers, properties, None);
-    let (caught, outcome) = match signals.unless_caught(connecting).await {
-        Err(signal) => {
-            tell(&events::plain(SHUTDOWN_REQUESTED))?;
-            (Some(signal), Ok(()))
+    let mut shutdown = Shutdown::new(plan.close_timeout)?;
+    print(&events::plain("startup_complete"))?;
+    if let Some(cluster) = shutdown.until_signal(connect(plan, properties)).await? {
+        let mut consumer = Consumer::new(&cluster?, properties)?;
+        cluster::warn_of_unknown(properties);
+        let outcome = read(plan, &mut consumer, &mut shutdown).await;
+        let closed = shutdown.finish(consumer.close()).await?;
+        if let Some(Err(error)) = closed.or_else(|| plan.is_auto_commit.then(unfinished_commit)) {
+            cluster::log_error(
+                "Failed to close the consumer",
+                &Exception::from(error).with_class(),
+            );
         }
-        Ok(kafka) => {
-            let kafka = kafka?;
-            cluster::warn_of_missing_topic(&kafka, &plan.topic);
-            let mut consumer = Consumer::new(&kafka, properties, Arc::new(Told))?;
-            cluster::warn_of_unknown(properties);
-            let (caught, outcome) = match read(plan, &mut consumer, &mut signals).await {
-                Ok(caught) => (caught, Ok(())),
-                Err(error) => (None, Err(error)),
-            };
-            if caught.is_some() {
-                tell(&events::plain(SHUTDOWN_REQUESTED))?;
+        match outcome {
+            Ok(()) => {}
+            Err(error) if error.is::<io::Error>() => return Err(error),
+            Err(error) => {
+                let what = "Error during processing, terminating consumer process:";
+                cluster::log_error(what, &cluster::exception_of(&error));
             }
-            // What is not done by then is given up, as by Kafka's consumer.
-            if let Ok(Err(error)) = timeout(plan.close_timeout, consumer.close()).await {
-                let exception = Exception::of(&error).with_class();
-                cluster::log_error("Failed to close the consumer", &exception);
-            }
-            (caught, outcome)
         }
-    };
-    if let Err(error) = outcome {
-        if error.is::<io::Error>() {
-            return Err(error);
-        }
-        let what = "Error during processing, terminating consumer process:";
-        cluster::log_error(what, &cluster::exception_of(&error));
     }
-    tell(&events::plain("shutdown_complete"))?;
-    if caught.is_none() {
+    print(&events::plain("shutdown_complete"))?;
+    let Some(signal) = shutdown.signal() else {
         // Kafka's tool prints this whenever its process ends.
-        tell(&events::plain(SHUTDOWN_REQUESTED))?;
-    }
-    Ok(caught.map_or(ExitCode::SUCCESS, |signal| signal.exit_code().into()))
+        shutdown::print_requested()?;
+        return Ok(ExitCode::SUCCESS);
+    };
+    Ok(signal.exit_code().into())
 }
 
-/// Prints an event at once, also from the tasks of the consumer.
-fn tell(event: &str) -> io::Result<()> {
+async fn connect(plan: &Plan, properties: &Properties) -> Result<Cluster> {
+    let servers = properties.get("bootstrap.servers").unwrap_or_default();
+    let cluster = cluster::connect_cluster_until(servers, properties, None).await?;
+    cluster::warn_if_topic_is_missing(&cluster, &plan.topic).await;
+    Ok(cluster)
+}
+
+/// Prints an event at once.
+fn print(event: &str) -> io::Result<()> {
     writeln!(io::stdout(), "{event}")
 }
 
-/// Reads until the requested number of records has come, or a signal, which is returned.
-async fn read(
-    plan: &Plan,
-    consumer: &mut Consumer,
-    signals: &mut Signals,
-) -> Result<Option<StopSignal>> {
-    topics::check_name(&plan.topic)?;
-    let topics = [plan.topic.clone()];
-    consumer.subscribe(topics.into())?;
+/// Reads until the requested number of records or a signal has arrived.
+async fn read(plan: &Plan, consumer: &mut Consumer, shutdown: &mut Shutdown) -> Result<()> {
+    consumer.set_rebalance_listener(EventPrinter)?;
+    consumer.subscribe([&plan.topic])?;
     let mut left = plan.record_count;
-    while left != Some(0) {
-        let records = match signals.unless_caught(next_records(consumer)).await {
-            Ok(records) => records?,
-            Err(signal) => return Ok(Some(signal)),
-        };
+    while left != Some(0)
+        && let Some(records) = shutdown.until_signal(next_records(consumer)).await?
+    {
+        let records = records?;
         let count = left.map_or(records.len(), |left| left.min(records.len()));
         left = left.map(|left| left - count);
-        let mut taking = pin!(take(plan, consumer, &records, count));
-        match signals.unless_caught(&mut taking).await {
-            Ok(taken) => taken?,
-            Err(signal) => {
-                // The records are printed: without their commit the next member prints them again.
-                let _ = signals.unless_caught(timeout(plan.close_timeout, taking)).await;
-                return Ok(Some(signal));
+        if plan.is_verbose {
+            for record in &records[..count] {
+                print(&events::record_data(record))?;
             }
         }
+        let summary = events::summary(&records[..count]);
+        print(&events::records_consumed(records.len(), &summary))?;
+        if !plan.is_auto_commit {
+            let offsets = summary.into_iter().map(|(key, it)| (key, it.offset_max + 1));
+            commit(consumer, &offsets.collect(), shutdown).await?;
+        }
     }
-    Ok(None)
+    Ok(())
 }
 
-/// Waits for one record at least. Temporary failures are logged.
+/// Waits for at least one record. Retriable failures are logged.
 async fn next_records(consumer: &mut Consumer) -> Result<Vec<ConsumerRecord>> {
+    // With a slow output, records are always ready. The caller must see signals all the same.
+    yield_now().await;
     loop {
-        match consumer.poll(POLL).await {
-            Ok(records) if records.is_empty() => {}
-            Ok(records) => return Ok(records),
+        match consumer.poll(Duration::MAX).await {
             Err(error) if error.is_retriable() => {
-                cluster::warn(format_args!("{}", Exception::of(&error).message));
-                tokio::time::sleep(PAUSE).await;
+                cluster::warn(format_args!("{error}"));
+                sleep(RETRY_BACKOFF).await;
             }
-            Err(error) => return Err(error.into()),
+            outcome => return Ok(outcome?),
         }
     }
 }
 
-/// Reports the first `count` records of those that were fetched together, and commits them.
-async fn take(
-    plan: &Plan,
+/// Commits and prints the outcome. A signal does not cancel the commit: the records are printed,
+/// and the next member would print them again.
+async fn commit(
     consumer: &mut Consumer,
-    records: &[ConsumerRecord],
-    count: usize,
+    offsets: &BTreeMap<TopicPartition, i64>,
+    shutdown: &mut Shutdown,
 ) -> Result<()> {
-    let summary = events::summary(&records[..count]);
-    if plan.is_verbose {
-        for record in &records[..count] {
-            tell(&events::record_data(record))?;
+    let request = offsets.iter().map(|(key, offset)| (key.clone(), (*offset).into())).collect();
+    let mut committing = pin!(consumer.commit(&request));
+    let outcome = match shutdown.until_signal(&mut committing).await? {
+        Some(outcome) => outcome,
+        None => shutdown.finish(committing).await?.unwrap_or_else(unfinished_commit),
+    };
+    match outcome {
+        // Another member has taken its place. No other failed commit ends the tool.
+        Err(error) if error.code() == Some(ErrorCode::FENCED_INSTANCE_ID) => Err(error.into()),
+        outcome => {
+            let error = outcome.as_ref().err().map(client::Error::message);
+            Ok(print(&events::offsets_committed(offsets, error))?)
         }
     }
-    tell(&events::records_consumed(records.len(), &summary))?;
-    if plan.is_auto_commit {
-        return Ok(());
-    }
-    let offsets = summary.into_iter();
-    let offsets = offsets.map(|(partition, consumed)| (partition, consumed.offset_max + 1));
-    let offsets: events::ByPartition<i64> = offsets.collect();
-    let committed = consumer.commit_offsets(&offsets).await;
-    let error = committed.as_ref().err().map(Exception::of);
-    if error.as_ref().is_some_and(|error| error.class == FENCED) {
-        return Ok(committed?);
-    }
-    let error = error.as_ref().map(|error| error.message.as_str());
-    Ok(tell(&events::offsets_committed(&offsets, error))?)
 }
 
-/// Another member has taken its place. It is the only failed commit that ends the tool.
-const FENCED: &str = "FencedInstanceIdException";
+/// The outcome of a commit that the shutdown has cut short.
+fn unfinished_commit() -> client::Result<()> {
+    let message = "The consumer was closed before successfully committing offsets";
+    Err(client::Error::new(ErrorKind::Timeout, message))
+}
 
-/// Reports partitions that are assigned and revoked.
-struct Told;
+/// Prints the partitions that are assigned and revoked. If the output is closed, the next event of
+/// the tool fails.
+struct EventPrinter;
 
-impl Listener for Told {
-    fn assigned(&self, partitions: &Partitions) {
-        // If the output is closed, the next event of the tool fails.
-        let _ = tell(&events::partitions("partitions_assigned", partitions));
+impl RebalanceListener for EventPrinter {
+    async fn on_assigned(&mut self, rebalance: &mut Rebalance) -> client::Result<()> {
+        let _ = print(&events::partitions("partitions_assigned", rebalance.partitions()));
+        Ok(())
     }
 
-    fn revoked(&self, partitions: &Partitions) {
-        let _ = tell(&events::partitions("partitions_revoked", partitions));
+    async fn on_revoked(&mut self, rebalance: &mut Rebalance) -> client::Result<()> {
+        let _ = print(&events::partitions("partitions_revoked", rebalance.partitions()));
+        Ok(())
+    }
+
+    /// Kafka's tool has no separate event for a loss.
+    async fn on_lost(&mut self, rebalance: &mut Rebalance) -> client::Result<()> {
+        self.on_revoked(rebalance).await
     }
 }

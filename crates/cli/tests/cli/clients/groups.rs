@@ -4,7 +4,8 @@ use std::net::SocketAddr;
 use std::sync::{Arc, Mutex};
 
 use client::admin::NewPartitions;
-use client::group::{Listener, Partitions};
+use client::consumer::{Rebalance, RebalanceListener};
+use client::group::Partitions;
 use tokio::sync::{Notify, oneshot};
 use tokio::task::JoinHandle;
 
@@ -46,11 +47,11 @@ fn whoever_takes_over_goes_on_behind_what_was_committed() {
         let kafka = connect(node.address).await;
         create_topic(node.address, "topic", 1).await;
         produce(&kafka, &[], "topic", &[("a", "1"), ("a", "2")]).await;
-        let mut first = subscribed(&kafka, Arc::new(()));
+        let mut first = subscribed(node.address).await;
         assert_eq!(read(&mut first, 2).await.len(), 2);
         first.close().await.unwrap();
         produce(&kafka, &[], "topic", &[("a", "3")]).await;
-        let mut second = subscribed(&kafka, Arc::new(()));
+        let mut second = subscribed(node.address).await;
         let records = read(&mut second, 1).await;
         let offsets = records.iter().map(|record| record.offset);
         assert_eq!(offsets.collect::<Vec<_>>(), [2]);
@@ -71,11 +72,9 @@ fn a_static_member_that_comes_back_gets_the_partitions_that_were_added_meanwhile
                 let outcomes = admin(node.address).await.create_partitions(&added).await;
                 assert_eq!(outcomes["topic"], Ok(()));
             }
-            let share = Arc::new(Share::default());
             let settings = [("group.instance.id", "one")];
-            let kafka = connect(node.address).await;
-            let mut consumer = subscribed_as(&kafka, share.clone(), &settings);
-            while share.count() < partition_count as usize {
+            let mut consumer = subscribed_as(node.address, &settings).await;
+            while consumer.assignment().len() < partition_count as usize {
                 consumer.poll(POLL).await.unwrap();
             }
             consumer.close().await.unwrap();
@@ -85,43 +84,38 @@ fn a_static_member_that_comes_back_gets_the_partitions_that_were_added_meanwhile
 
 /// A consumer that polls all the time, as one in a loop of its own does.
 struct Member {
-    share: Arc<Share>,
+    share: Share,
     stop: oneshot::Sender<()>,
     polling: JoinHandle<()>,
 }
 
 /// The partitions of a member.
-#[derive(Default)]
+#[derive(Clone)]
 struct Share {
-    partitions: Mutex<Partitions>,
+    partitions: Arc<Mutex<Partitions>>,
     changed: Arc<Notify>,
 }
 
-impl Share {
-    fn count(&self) -> usize {
-        self.partitions.lock().unwrap().len()
-    }
-}
-
-impl Listener for Share {
-    fn assigned(&self, partitions: &Partitions) {
-        self.partitions.lock().unwrap().extend(partitions.clone());
+impl RebalanceListener for Share {
+    async fn on_assigned(&mut self, rebalance: &mut Rebalance) -> client::Result<()> {
+        self.partitions.lock().unwrap().extend(rebalance.partitions().clone());
         self.changed.notify_one();
+        Ok(())
     }
 
-    fn revoked(&self, partitions: &Partitions) {
+    async fn on_revoked(&mut self, rebalance: &mut Rebalance) -> client::Result<()> {
         let mut owned = self.partitions.lock().unwrap();
-        owned.retain(|partition| !partitions.contains(partition));
+        owned.retain(|partition| !rebalance.partitions().contains(partition));
         self.changed.notify_one();
+        Ok(())
     }
 }
 
 impl Member {
-    /// Each has connections of its own: answers come in order on a connection, and that to a join
-    /// waits for all members.
     async fn join(address: SocketAddr, changed: &Arc<Notify>) -> Self {
-        let share = Arc::new(Share { partitions: Mutex::default(), changed: Arc::clone(changed) });
-        let mut consumer = subscribed(&connect(address).await, share.clone());
+        let share = Share { partitions: Arc::default(), changed: Arc::clone(changed) };
+        let mut consumer = subscribed(address).await;
+        consumer.set_rebalance_listener(share.clone()).unwrap();
         let (stop, mut stopped) = oneshot::channel::<()>();
         let polling = tokio::spawn(async move {
             loop {

@@ -1,19 +1,17 @@
 //! Whole clients against a whole node: the crate `client`, as tools and services use it.
 
+mod consumer;
 mod groups;
 mod records;
 mod topics;
 
 use std::net::SocketAddr;
-use std::sync::Arc;
 use std::time::Duration;
 
 use client::admin::NewTopic;
-use client::consumer::Consumer;
-use client::group::Listener;
-use client::krafka::{ConsumerRecord, Kafka, Record};
+use client::krafka::{Kafka, Record};
 use client::producer::Producer;
-use client::{Admin, Cluster, Properties, connection};
+use client::{Admin, Cluster, Consumer, ConsumerRecord, Properties, connection};
 
 use crate::node::process::TIMEOUT;
 
@@ -41,8 +39,12 @@ async fn connect(address: SocketAddr) -> Kafka {
     connection::connect(builder.unwrap()).await.unwrap()
 }
 
+async fn cluster(address: SocketAddr) -> Cluster {
+    Cluster::builder(&address.to_string()).connect().await.unwrap()
+}
+
 async fn admin(address: SocketAddr) -> Admin {
-    Admin::new(&Cluster::builder(&address.to_string()).connect().await.unwrap()).unwrap()
+    Admin::new(&cluster(address).await).unwrap()
 }
 
 async fn create_topic(address: SocketAddr, name: &str, partition_count: i32) {
@@ -69,16 +71,12 @@ async fn produce(
 
 /// A member of a group that reads the topic `topic`, from the beginning unless something is
 /// committed.
-fn subscribed(kafka: &Kafka, listener: Arc<dyn Listener>) -> Consumer {
-    subscribed_as(kafka, listener, &[])
+async fn subscribed(address: SocketAddr) -> Consumer {
+    subscribed_as(address, &[]).await
 }
 
 /// The same with further properties.
-fn subscribed_as(
-    kafka: &Kafka,
-    listener: Arc<dyn Listener>,
-    settings: &[(&str, &str)],
-) -> Consumer {
+async fn subscribed_as(address: SocketAddr, settings: &[(&str, &str)]) -> Consumer {
     let mut properties = properties(&[
         ("group.id", "group"),
         ("heartbeat.interval.ms", "100"),
@@ -86,8 +84,8 @@ fn subscribed_as(
         ("auto.offset.reset", "earliest"),
     ]);
     properties.extend(settings.iter().copied());
-    let mut consumer = Consumer::new(kafka, &properties, listener).unwrap();
-    consumer.subscribe(["topic".to_owned()].into()).unwrap();
+    let mut consumer = Consumer::new(&cluster(address).await, &properties).unwrap();
+    consumer.subscribe(["topic"]).unwrap();
     consumer
 }
 

@@ -1,7 +1,6 @@
 //! Records through producer and consumer.
 
 use std::collections::BTreeMap;
-use std::sync::Arc;
 
 use client::TopicPartition;
 use client::admin::OffsetSpec;
@@ -30,7 +29,7 @@ fn records_come_back_whatever_acks_and_codec_they_were_sent_with() {
                 expected.push(value);
             }
         }
-        let mut consumer = subscribed(&kafka, Arc::new(()));
+        let mut consumer = subscribed(node.address).await;
         let records = read(&mut consumer, expected.len()).await;
         let values = records.iter().map(|record| text(record.value.as_deref()));
         assert_eq!(values.collect::<Vec<_>>(), expected);
@@ -63,11 +62,11 @@ fn a_key_keeps_its_partition_and_its_order_and_headers_keep_theirs() {
         let producer = Producer::new(&kafka, &properties(&[]), |_| ()).unwrap();
         producer.send_and_wait(with_headers).await.unwrap();
 
-        let mut consumer = subscribed(&kafka, Arc::new(()));
+        let mut consumer = subscribed(node.address).await;
         let mut read = read(&mut consumer, 61).await;
         let directory = read.iter().position(|record| !record.headers.is_empty()).unwrap();
         let headers = read.remove(directory).headers;
-        let names: Vec<_> = headers.iter().map(|(name, _)| &**name).collect();
+        let names: Vec<_> = headers.iter().map(|header| &*header.key).collect();
         assert_eq!(names, ["a", "b", "a", "n"]);
         for (key, values) in by_key(&read) {
             assert!(values.is_sorted(), "{key}: {values:?}");
@@ -76,7 +75,7 @@ fn a_key_keeps_its_partition_and_its_order_and_headers_keep_theirs() {
     });
 }
 
-fn by_key(records: &[client::krafka::ConsumerRecord]) -> BTreeMap<String, Vec<u32>> {
+fn by_key(records: &[client::ConsumerRecord]) -> BTreeMap<String, Vec<u32>> {
     let mut by_key = BTreeMap::<String, Vec<u32>>::new();
     for record in records {
         let key = text(record.key.as_deref());
@@ -93,8 +92,7 @@ fn a_topic_that_is_created_again_is_read_from_the_beginning() {
     let directory = TestDirectory::new("client-created-again", "unused");
     let node = Node::start(&directory, AT_ONCE);
     run(async {
-        let kafka = connect(node.address).await;
-        let mut consumer = subscribed(&kafka, Arc::new(()));
+        let mut consumer = subscribed(node.address).await;
         for values in [&["1", "2", "3"][..], &["a", "b", "c", "d"]] {
             create_topic(node.address, "topic", 1).await;
             let records: Vec<_> = values.iter().map(|value| ("key", *value)).collect();
@@ -117,7 +115,7 @@ fn everything_is_there_again_after_a_restart() {
         let kafka = connect(node.address).await;
         create_topic(node.address, "topic", 1).await;
         produce(&kafka, &[], "topic", &before).await;
-        let mut consumer = subscribed(&kafka, Arc::new(()));
+        let mut consumer = subscribed(node.address).await;
         assert_eq!(read(&mut consumer, 2).await.len(), 2);
         consumer.close().await.unwrap();
     });
@@ -130,7 +128,7 @@ fn everything_is_there_again_after_a_restart() {
         let partitions = [TopicPartition::new("topic", 0)];
         let ends = admin(node.address).await.list_offsets(&partitions, OffsetSpec::Latest).await;
         assert_eq!(ends.into_values().next().unwrap().unwrap().unwrap().offset, 3);
-        let mut consumer = subscribed(&kafka, Arc::new(()));
+        let mut consumer = subscribed(node.address).await;
         let records = read(&mut consumer, 1).await;
         assert_eq!(text(records[0].value.as_deref()), "3");
         consumer.close().await.unwrap();

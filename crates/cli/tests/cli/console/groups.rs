@@ -2,7 +2,7 @@
 
 use rustix::process::Signal;
 
-use super::scene::{CONSOLE, COOPERATIVE, Kind, Scene, VERIFIABLE};
+use super::scene::{CONSOLE, COOPERATIVE, Kind, Scene, VERIFIABLE, VERIFIABLE_COOPERATIVE};
 use super::stage::Stage;
 
 #[test]
@@ -41,7 +41,7 @@ fn a_consumer_has_the_consumer_protocol_also_without_a_group_of_its_own() {
 
 #[test]
 fn consumers_share_partitions_one_too_many_idles_and_the_others_take_over() {
-    for kind in [CONSOLE, COOPERATIVE, VERIFIABLE] {
+    for kind in [CONSOLE, COOPERATIVE, VERIFIABLE, VERIFIABLE_COOPERATIVE] {
         share(kind);
     }
 }
@@ -93,6 +93,39 @@ fn a_verifiable_consumer_that_is_stopped_commits_what_it_has_printed() {
     let ran = consumer.stopped(Signal::TERM);
     let count = |words| ran.out.matches(words).count();
     assert_eq!(count("records_consumed"), count(r#""success":true"#), "{ran:?}");
+}
+
+#[test]
+fn a_verifiable_consumer_that_is_stopped_without_its_node_reports_the_failed_commit() {
+    // The stop ends with the timeout, or with a second signal.
+    for (close_timeout_ms, second_signal) in [(100, None), (3_600_000, Some(Signal::INT))] {
+        let stage = Stage::start(&format!("console-verifiable-down-{close_timeout_ms}"));
+        stage.create_topic("topic", 1);
+        stage.produce("topic", "", &"record\n".repeat(20_000)).succeeded();
+        stage.directory.write("singly", "max.poll.records=1\n");
+        let options = "--topic topic --group-id group --command-config singly --close-timeout";
+        let consumer = stage.tool(&format!("verifiable-consumer {options} {close_timeout_ms}"));
+        while !consumer.line().contains("offsets_committed") {}
+        stage.node.kill();
+        consumer.signal(Signal::TERM);
+        let mut last = String::new();
+        for line in std::iter::repeat_with(|| consumer.line()) {
+            if line.contains("shutdown_requested") {
+                break;
+            }
+            last = line;
+        }
+        let ran = match second_signal {
+            Some(signal) => consumer.stopped(signal),
+            None => consumer.ended(),
+        };
+        // With records in the buffer, the signal almost always meets a commit.
+        let is_committing = last.contains("records_consumed");
+        let failed = [r#""success":false"#].into_iter().filter(|_| is_committing);
+        let expected: Vec<_> = failed.chain(["partitions_revoked", "shutdown_complete"]).collect();
+        assert_eq!((ran.code, ran.out.lines().count()), (Some(143), expected.len()), "{ran:?}");
+        assert!(ran.out.lines().zip(expected).all(|(line, it)| line.contains(it)), "{ran:?}");
+    }
 }
 
 #[test]

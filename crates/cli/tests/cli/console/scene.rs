@@ -75,6 +75,13 @@ pub(super) const VERIFIABLE: Kind = Kind {
     last_words: "",
 };
 
+pub(super) const VERIFIABLE_COOPERATIVE: Kind = Kind {
+    name: "verifiable-cooperative",
+    call: "verifiable-consumer --group-id group --verbose --assignment-strategy \
+           org.apache.kafka.clients.consumer.CooperativeStickyAssignor",
+    ..VERIFIABLE
+};
+
 impl Scene {
     pub(super) fn start(kind: Kind) -> Self {
         let stage = Stage::start(&format!("group-{}", kind.name));

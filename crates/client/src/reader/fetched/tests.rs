@@ -23,19 +23,31 @@ fn batch(template: BatchTemplate, values: &[&str]) -> Vec<u8> {
     builder.finish(&mut Compressor::new()).unwrap()
 }
 
+fn with_valid_crc(mut bytes: Vec<u8>) -> Vec<u8> {
+    let mismatch = BatchView::parse(&bytes).unwrap().check_crc().unwrap_err();
+    let BatchError::CrcMismatch { computed, .. } = mismatch else {
+        panic!("{mismatch}");
+    };
+    let header = BatchHeader { crc: computed, ..BatchHeader::decode(&bytes).unwrap() };
+    bytes[..BatchHeader::SIZE].copy_from_slice(&header.encode());
+    bytes
+}
+
 fn fetched(bytes: Vec<u8>, offset: i64, aborted: Vec<AbortedTransaction>) -> Fetched {
     let partition = (Arc::from("t"), 0);
     Fetched::new(partition, bytes.into(), Position::at(offset), aborted)
 }
 
-/// All values with their offsets, and where it goes on.
+/// All values with their offsets, and the final position.
 fn read(mut fetched: Fetched) -> (Vec<(i64, String)>, i64) {
     let mut records = Vec::new();
     let mut decompressor = Decompressor::new();
-    while fetched.take(1, &mut decompressor, &mut records).unwrap() {}
+    let end = fetched.end();
+    while fetched.take(records.len() + 1, &mut decompressor, &mut records).unwrap() {}
+    assert_eq!(end, Some(fetched.position()));
     let values = records.iter().map(|record| {
         assert_eq!(record.key.as_deref(), Some(&b"k"[..]));
-        (record.offset, record.value_str().unwrap().to_owned())
+        (record.offset, String::from_utf8(record.value.as_deref().unwrap().to_vec()).unwrap())
     });
     (values.collect(), fetched.position().offset)
 }
@@ -82,13 +94,7 @@ fn gzip_in_several_members_and_zstd_behind_a_skippable_frame_are_read() {
         header.attributes = header.attributes.with_codec(codec);
         header.batch_length =
             (BatchHeader::SIZE - BatchHeader::LENGTH_OVERHEAD + packed.len()) as i32;
-        let mut bytes = [&header.encode()[..], &packed].concat();
-        let stored = BatchView::parse(&bytes).unwrap().check_crc().unwrap_err();
-        let BatchError::CrcMismatch { computed, .. } = stored else {
-            panic!("{stored}");
-        };
-        header.crc = computed;
-        bytes[..BatchHeader::SIZE].copy_from_slice(&header.encode());
+        let bytes = with_valid_crc([&header.encode()[..], &packed].concat());
         let expected = (values(&[(0, "a"), (1, "b"), (2, "c")]), 3);
         assert_eq!(read(fetched(bytes, 0, Vec::new())), expected, "{codec}");
     }
@@ -157,7 +163,7 @@ fn a_damaged_batch_is_an_error_each_time_and_the_records_before_it_are_not() {
     for _ in 0..2 {
         let error = fetched.take(9, &mut decompressor, &mut records).unwrap_err();
         assert!(!error.is_retriable());
-        let Exception { class, message } = Exception::of(&error);
+        let Exception { class, message } = Exception::from(&error);
         assert_eq!(class, "org.apache.kafka.common.KafkaException");
         let (words, cause) = message.split_once(", cause: ").unwrap();
         assert_eq!(
@@ -173,7 +179,32 @@ fn a_damaged_batch_is_an_error_each_time_and_the_records_before_it_are_not() {
 }
 
 #[test]
-fn an_answer_without_a_whole_batch_is_an_error() {
+fn keys_and_values_are_slices_of_the_response() {
+    let mut fetched = fetched(batch(BatchTemplate::new(0), &["a", "b"]), 0, Vec::new());
+    let response = fetched.bytes.as_ptr_range();
+    let mut records = Vec::new();
+    fetched.take(9, &mut Decompressor::new(), &mut records).unwrap();
+    let parts = records.iter().flat_map(|record| [&record.key, &record.value]).flatten();
+    assert_eq!(parts.filter(|part| response.contains(&part.as_ptr())).count(), 4);
+    assert!(records.iter().all(|record| record.headers.capacity() == 0));
+}
+
+#[test]
+fn a_corrupt_record_is_an_error_each_time_after_the_records_before_it() {
+    let mut bytes = batch(BatchTemplate::new(0), &["a", "b"]);
+    let mut header = BatchHeader::decode(&bytes).unwrap();
+    header.record_count = i32::MAX;
+    bytes[..BatchHeader::SIZE].copy_from_slice(&header.encode());
+    let mut fetched = fetched(with_valid_crc(bytes), 0, Vec::new());
+    let (mut records, mut decompressor) = (Vec::new(), Decompressor::new());
+    for _ in 0..2 {
+        assert!(fetched.take(usize::MAX, &mut decompressor, &mut records).is_err());
+        assert_eq!((records.len(), fetched.position().offset), (2, 2));
+    }
+}
+
+#[test]
+fn a_response_without_a_whole_batch_is_an_error() {
     let bytes = batch(BatchTemplate::new(0), &["a"])[..40].to_vec();
     let taken = fetched(bytes, 0, Vec::new()).take(1, &mut Decompressor::new(), &mut Vec::new());
     assert!(taken.unwrap_err().to_string().contains("Failed to make progress"));

@@ -1,10 +1,16 @@
-//! The core without sockets: what is asked in which situation, and what follows from answers.
+//! The core without sockets: its requests in each situation, and the effects of responses.
+
+use std::time::Duration;
 
 use protocol::compression::Compressor;
 use protocol::records::{BatchBuilder, BatchTemplate, NewRecord};
 
 use super::*;
+use crate::backoff::Backoff;
 use crate::exception::Exception;
+use crate::reader::messages::{FetchedPart, Leader, Lookup};
+
+const UNDEFINED: &str = "Undefined offset with no reset policy for partitions: [t-0]";
 
 const OLD: Uuid = Uuid::from_u128(7);
 const NEW: Uuid = Uuid::from_u128(8);
@@ -16,8 +22,8 @@ struct Scene {
     now: Instant,
 }
 
-fn partition(index: i32) -> Partition {
-    ("t".to_owned(), index)
+fn partition(index: i32) -> TopicPartition {
+    TopicPartition::new("t", index)
 }
 
 fn topic(id: Uuid, leaders: &[(i32, i32, i32)]) -> Topics {
@@ -27,7 +33,7 @@ fn topic(id: Uuid, leaders: &[(i32, i32, i32)]) -> Topics {
         (*index, Leader { node, epoch })
     });
     let leaders = leaders.collect();
-    Topics::from([("t".to_owned(), Ok(Topic { id, leaders }))])
+    Topics::from([("t".to_owned(), Ok(Topic { name: "t".into(), id, leaders }))])
 }
 
 /// A batch with these values.
@@ -44,16 +50,16 @@ fn batch(base_offset: i64, leader_epoch: i32, values: &[&str]) -> Vec<u8> {
     builder.finish(&mut Compressor::new()).unwrap()
 }
 
-fn records(bytes: Vec<u8>) -> Result<AnswerPart, ErrorCode> {
-    Ok(AnswerPart::Records(FetchedPart {
+fn records(bytes: Vec<u8>) -> Result<ResponsePart, ErrorCode> {
+    Ok(ResponsePart::Records(FetchedPart {
         records: bytes.into(),
         end_offset: 100,
         ..FetchedPart::default()
     }))
 }
 
-fn offset(offset: i64, leader_epoch: i32) -> Result<AnswerPart, ErrorCode> {
-    Ok(AnswerPart::Offset(Position { offset, leader_epoch }))
+fn offset(offset: i64, leader_epoch: i32) -> Result<ResponsePart, ErrorCode> {
+    Ok(ResponsePart::Offset(Position { offset, leader_epoch }))
 }
 
 impl Scene {
@@ -72,8 +78,9 @@ impl Scene {
             now: Instant::now(),
         };
         let partitions = (0..count).map(partition).collect();
-        scene.positions.assign(&partitions, &BTreeMap::new(), scene.now);
-        assert!(!scene.topics_request().unwrap().is_forced);
+        scene.positions.assign(&partitions, scene.now);
+        scene.positions.initialize(&BTreeMap::new());
+        assert_eq!(scene.topics_request().unwrap(), ["t"]);
         let leaders: Vec<_> = (0..count).map(|index| (index, 1, 3)).collect();
         scene.know(topic(OLD, &leaders));
         scene
@@ -83,16 +90,16 @@ impl Scene {
     fn reading() -> Self {
         let mut scene = Self::new(Some(Lookup::Beginning), 1);
         let request = scene.request();
-        scene.answer(request, offset(10, 3));
+        scene.respond(request, offset(10, 3));
         scene
     }
 
-    fn topics_request(&mut self) -> Option<TopicsRequest> {
+    fn topics_request(&mut self) -> Option<Vec<String>> {
         self.positions.topics_request(self.now)
     }
 
     fn know(&mut self, topics: Topics) {
-        self.positions.take_topics(Some(topics), self.now);
+        self.positions.on_topics(Ok(topics), self.now);
     }
 
     /// The only request that is due.
@@ -102,71 +109,156 @@ impl Scene {
         requests.remove(0)
     }
 
-    /// Answers the same for each partition.
-    fn answer(&mut self, request: Request, part: Result<AnswerPart, ErrorCode>) {
+    /// Responds for the first partition.
+    fn respond(&mut self, request: Request, part: Result<ResponsePart, ErrorCode>) {
         let partition = request.parts[0].partition.clone();
-        let answer = Answer::from([(partition, part)]);
-        self.positions.take_answer(request, Some(answer), self.now);
+        let response = Response::from([(partition, part)]);
+        self.positions.on_response(request, Ok(response), self.now);
     }
 
-    fn take(&mut self, count: usize) -> Result<Vec<(i64, String)>, KrafkaError> {
-        let taken = self.positions.take(count, &mut self.decompressor, self.now);
-        let taken = taken?.into_iter().map(|record| {
-            let value = record.value_str().unwrap_or_default().to_owned();
-            (record.offset, value)
+    fn take(&mut self, count: usize) -> Result<Vec<(i64, String)>> {
+        let mut taken = Vec::new();
+        self.positions.take(count, &mut self.decompressor, self.now, &mut taken)?;
+        let taken = taken.into_iter().map(|record| {
+            (record.offset, String::from_utf8(record.value.unwrap().into()).unwrap())
         });
         Ok(taken.collect())
     }
 
-    /// Goes on to the next time at which something is due.
+    /// Advances to the next time at which something is due.
     fn sleep(&mut self) {
         self.now = self.positions.next_due(self.now).unwrap();
     }
 
     fn position(&self) -> Option<Position> {
-        let mut positions = self.positions.positions();
-        positions.next().map(|(_, position)| position)
+        self.positions.position(&partition(0))
     }
 }
 
 #[test]
-fn records_are_taken_in_portions_and_the_next_are_asked_for_when_none_are_left() {
+fn records_are_taken_in_portions_and_the_next_are_fetched_meanwhile() {
     let mut scene = Scene::reading();
     let fetch = scene.request();
     assert_eq!((fetch.kind, fetch.node), (Kind::Fetch, 1));
     assert_eq!(fetch.parts[0].start, Start::At(Position { offset: 10, leader_epoch: 3 }));
     // The batch begins before the position.
-    scene.answer(fetch, records(batch(9, 3, &["no", "a", "b", "c"])));
+    scene.respond(fetch, records(batch(9, 3, &["no", "a", "b", "c"])));
     assert_eq!(scene.take(2).unwrap(), [(10, "a".to_owned()), (11, "b".to_owned())]);
     assert_eq!(scene.position(), Some(Position { offset: 12, leader_epoch: 3 }));
+    assert_eq!(scene.positions.lag(&partition(0)), Some(88));
+    let fetch = scene.request();
+    assert_eq!(fetch.parts[0].start, Start::At(Position { offset: 13, leader_epoch: 3 }));
+    scene.respond(fetch, records(batch(13, 3, &["d", "e"])));
+    // Two responses are buffered.
     assert_eq!(scene.positions.requests(scene.now), []);
-    assert_eq!(scene.take(2).unwrap(), [(12, "c".to_owned())]);
-    assert_eq!(scene.request().parts[0].start, Start::At(Position { offset: 13, leader_epoch: 3 }));
+    assert_eq!(scene.take(2).unwrap(), [(12, "c".to_owned()), (13, "d".to_owned())]);
+    assert!(scene.positions.has_changed());
+    assert_eq!(scene.request().parts[0].start, Start::At(Position { offset: 15, leader_epoch: 3 }));
+}
+
+#[test]
+fn a_failed_prefetch_is_repeated_after_the_buffered_records() {
+    let mut scene = Scene::reading();
+    let fetch = scene.request();
+    scene.respond(fetch, records(batch(10, 3, &["a", "b"])));
+    let prefetch = scene.request();
+    scene.respond(prefetch, Err(ErrorCode::OFFSET_OUT_OF_RANGE));
+    assert_eq!(scene.positions.requests(scene.now), []);
+    assert_eq!(scene.take(9).unwrap().len(), 2);
+    assert_eq!(scene.request().parts[0].start, Start::At(Position { offset: 12, leader_epoch: 3 }));
+}
+
+#[test]
+fn a_new_leader_is_checked_for_truncation_after_the_buffered_records() {
+    let mut scene = Scene::reading();
+    let fetch = scene.request();
+    scene.respond(fetch, records(batch(10, 3, &["a"])));
+    scene.know(topic(OLD, &[(0, 2, 4)]));
+    assert_eq!(scene.positions.requests(scene.now), []);
+    assert_eq!(scene.take(9).unwrap().len(), 1);
+    assert_eq!(scene.request().kind, Kind::OffsetForLeaderEpoch);
+}
+
+#[test]
+fn an_idle_partition_is_not_fetched_alone_while_another_has_a_full_buffer() {
+    let mut scene = Scene::new(None, 2);
+    for index in 0..2 {
+        scene.positions.seek(&partition(index), Start::At(Position::at(0)), scene.now);
+    }
+    for offset in 0..2 {
+        let fetch = scene.request();
+        let busy = (partition(0), records(batch(offset, 3, &["a"])));
+        let response = [busy, (partition(1), records(Vec::new()))];
+        scene.positions.on_response(fetch, Ok(response.into()), scene.now);
+    }
+    assert_eq!(scene.positions.requests(scene.now), []);
+    scene.positions.set_paused(&partition(0), true);
+    let parts = scene.request().parts;
+    assert_eq!((parts.len(), &parts[0].partition), (1, &partition(1)));
+}
+
+#[test]
+fn a_paused_partition_keeps_its_records_and_its_position_until_it_is_resumed() {
+    let mut scene = Scene::reading();
+    let fetch = scene.request();
+    scene.positions.set_paused(&partition(0), true);
+    scene.respond(fetch, records(batch(10, 3, &["a"])));
+    assert_eq!(scene.take(9).unwrap(), []);
+    assert_eq!(scene.positions.requests(scene.now), []);
+    assert_eq!(scene.position().unwrap().offset, 10);
+    scene.positions.set_paused(&partition(0), false);
+    assert_eq!(scene.take(9).unwrap(), [(10, "a".to_owned())]);
+}
+
+#[test]
+fn a_seek_takes_precedence_over_the_committed_offset() {
+    let mut scene = Scene::new(None, 1);
+    scene.positions.assign(&[1, 2].map(partition).into(), scene.now);
+    scene.positions.seek(&partition(1), Start::At(Position::at(3)), scene.now);
+    assert_eq!(scene.positions.uninitialized(), [partition(2)].into());
+    scene.positions.initialize(&[1, 2].map(|index| (partition(index), 7.into())).into());
+    let offset = |index| scene.positions.position(&partition(index)).map(|it| it.offset);
+    assert_eq!([0, 1, 2].map(offset), [None, Some(3), Some(7)]);
+}
+
+#[test]
+fn a_corrupt_batch_discards_the_prefetched_records() {
+    let mut scene = Scene::reading();
+    let mut corrupt = batch(10, 3, &["a"]);
+    *corrupt.last_mut().unwrap() ^= 1;
+    let fetch = scene.request();
+    scene.respond(fetch, records(corrupt));
+    let prefetch = scene.request();
+    assert!(scene.take(9).is_err());
+    scene.respond(prefetch, records(batch(11, 3, &["b"])));
+    assert_eq!(scene.take(9).unwrap(), []);
+    scene.sleep();
+    assert_eq!(scene.request().parts[0].start, Start::At(Position { offset: 10, leader_epoch: 3 }));
 }
 
 #[test]
 fn a_topic_that_was_created_again_is_read_by_the_reset_rule() {
     let mut scene = Scene::reading();
     let fetch = scene.request();
-    scene.answer(fetch, Err(ErrorCode::UNKNOWN_TOPIC_ID));
-    assert!(scene.topics_request().unwrap().is_forced);
+    scene.respond(fetch, Err(ErrorCode::UNKNOWN_TOPIC_ID));
+    assert!(scene.topics_request().is_some());
     // Deleted, and not there again yet.
     scene.know(Topics::from([("t".to_owned(), Err(ErrorCode::UNKNOWN_TOPIC_OR_PARTITION))]));
     assert_eq!(scene.positions.requests(scene.now), []);
     scene.sleep();
-    assert!(scene.topics_request().unwrap().is_forced);
+    assert!(scene.topics_request().is_some());
     scene.know(topic(NEW, &[(0, 1, 0)]));
     let find = scene.request();
     assert_eq!(find.parts[0].start, Start::Lookup(Lookup::Beginning));
-    scene.answer(find, offset(0, 0));
+    scene.respond(find, offset(0, 0));
     let fetch = scene.request();
     assert_eq!((fetch.parts[0].topic_id, fetch.parts[0].leader_epoch), (NEW, 0));
-    scene.answer(fetch, records(batch(0, 0, &["first"])));
+    scene.respond(fetch, records(batch(0, 0, &["first"])));
     assert_eq!(scene.take(9).unwrap(), [(0, "first".to_owned())]);
 }
 
 #[test]
-fn whatever_passes_is_tried_again_with_new_metadata_and_growing_pauses() {
+fn retriable_errors_refresh_the_metadata_and_back_off() {
     for code in [
         ErrorCode::NOT_LEADER_OR_FOLLOWER,
         ErrorCode::FENCED_LEADER_EPOCH,
@@ -180,8 +272,8 @@ fn whatever_passes_is_tried_again_with_new_metadata_and_growing_pauses() {
         let begun = scene.now;
         for pause in [100, 200, 400, 800, 1_000, 1_000] {
             let fetch = scene.request();
-            scene.answer(fetch, Err(code));
-            assert!(scene.topics_request().unwrap().is_forced, "{code}");
+            scene.respond(fetch, Err(code));
+            assert!(scene.topics_request().is_some(), "{code}");
             scene.know(topic(OLD, &[(0, 1, 3)]));
             let before = scene.now;
             scene.sleep();
@@ -193,16 +285,16 @@ fn whatever_passes_is_tried_again_with_new_metadata_and_growing_pauses() {
 }
 
 #[test]
-fn a_node_that_does_not_answer_is_left_for_the_new_leader_at_once() {
+fn a_node_that_does_not_respond_is_left_for_the_new_leader_at_once() {
     let mut scene = Scene::reading();
     let fetch = scene.request();
-    scene.positions.take_answer(fetch, None, scene.now);
-    assert!(scene.topics_request().unwrap().is_forced);
+    scene.positions.on_response(fetch, Err(Error::new(ErrorKind::Network, "")), scene.now);
+    assert!(scene.topics_request().is_some());
     scene.know(topic(OLD, &[(0, 2, 4)]));
     // It may lack the record before the position.
     let check = scene.request();
-    assert_eq!((check.kind, check.node), (Kind::Check, 2));
-    scene.answer(check, offset(10, 3));
+    assert_eq!((check.kind, check.node), (Kind::OffsetForLeaderEpoch, 2));
+    scene.respond(check, offset(10, 3));
     assert_eq!(scene.request().kind, Kind::Fetch);
 }
 
@@ -212,11 +304,11 @@ fn a_truncated_log_is_read_from_where_it_differs() {
         let mut scene = Scene::reading();
         scene.positions.rules.reset = reset;
         let fetch = scene.request();
-        scene.positions.take_answer(fetch, None, scene.now);
+        scene.positions.on_response(fetch, Err(Error::new(ErrorKind::Network, "")), scene.now);
         assert!(scene.topics_request().is_some());
         scene.know(topic(OLD, &[(0, 2, 4)]));
         let check = scene.request();
-        scene.answer(check, end);
+        scene.respond(check, end);
         scene
     };
     let reset = Some(Lookup::End);
@@ -226,19 +318,19 @@ fn a_truncated_log_is_read_from_where_it_differs() {
     assert_eq!(scene.request().parts[0].start, Start::Lookup(Lookup::End));
     let mut scene = truncated(None, offset(-1, -1));
     assert_eq!(scene.positions.requests(scene.now), []);
-    assert!(matches!(scene.take(1), Err(KrafkaError::NoOffset { .. })));
+    assert_eq!(scene.take(1).unwrap_err().to_string(), UNDEFINED);
 }
 
 #[test]
 fn an_offset_that_is_gone_is_replaced_by_the_reset_rule_or_an_error() {
     let mut scene = Scene::reading();
     let fetch = scene.request();
-    scene.answer(fetch, Err(ErrorCode::OFFSET_OUT_OF_RANGE));
+    scene.respond(fetch, Err(ErrorCode::OFFSET_OUT_OF_RANGE));
     assert_eq!(scene.request().parts[0].start, Start::Lookup(Lookup::Beginning));
     let mut scene = Scene::reading();
     scene.positions.rules.reset = None;
     let fetch = scene.request();
-    scene.answer(fetch, Err(ErrorCode::OFFSET_OUT_OF_RANGE));
+    scene.respond(fetch, Err(ErrorCode::OFFSET_OUT_OF_RANGE));
     assert!(scene.take(1).is_err());
     // It is not given up.
     scene.sleep();
@@ -250,7 +342,7 @@ fn without_a_reset_rule_a_partition_needs_a_position() {
     let mut scene = Scene::new(None, 1);
     for _ in 0..2 {
         assert_eq!(scene.positions.requests(scene.now), []);
-        assert!(matches!(scene.take(1), Err(KrafkaError::NoOffset { .. })));
+        assert_eq!(scene.take(1).unwrap_err().to_string(), UNDEFINED);
     }
     let start = Start::At(Position::at(4));
     scene.positions.seek(&partition(0), start, scene.now);
@@ -263,74 +355,74 @@ fn a_time_after_the_last_record_is_the_end() {
     let mut scene = Scene::new(Some(since), 1);
     let find = scene.request();
     assert_eq!(find.parts[0].start, Start::Lookup(since));
-    scene.answer(find, offset(-1, -1));
+    scene.respond(find, offset(-1, -1));
     assert_eq!(scene.request().parts[0].start, Start::Lookup(Lookup::End));
 }
 
 #[test]
-fn an_answer_from_before_a_seek_is_ignored() {
+fn a_response_from_before_a_seek_is_ignored() {
     let mut scene = Scene::reading();
     let fetch = scene.request();
     scene.positions.seek(&partition(0), Start::At(Position::at(50)), scene.now);
     // The node is busy with the old fetch.
     assert_eq!(scene.positions.requests(scene.now), []);
-    scene.answer(fetch, records(batch(10, 3, &["old"])));
+    scene.respond(fetch, records(batch(10, 3, &["old"])));
     assert_eq!(scene.take(1).unwrap(), []);
     assert_eq!(scene.request().parts[0].start, Start::At(Position::at(50)));
 }
 
 #[test]
-fn who_was_served_last_is_the_last_in_the_next_fetch() {
+fn the_partition_that_was_served_last_is_the_last_in_the_next_fetch() {
     let mut scene = Scene::new(Some(Lookup::Beginning), 3);
     let find = scene.request();
     let found = (0..3).map(|index| (partition(index), offset(0, -1)));
-    scene.positions.take_answer(find, Some(found.collect()), scene.now);
+    scene.positions.on_response(find, Ok(found.collect()), scene.now);
     let order = |request: &Request| {
         let parts = request.parts.iter();
-        parts.map(|part| part.partition.1).collect::<Vec<_>>()
+        parts.map(|part| part.partition.partition).collect::<Vec<_>>()
     };
     let fetch = scene.request();
     assert_eq!(order(&fetch), [0, 1, 2]);
     let empty = || records(Vec::new());
-    let answer = [
+    let response = [
         (partition(0), records(batch(0, 0, &["a"]))),
         (partition(1), empty()),
         (partition(2), empty()),
     ];
-    scene.positions.take_answer(fetch, Some(answer.into()), scene.now);
+    scene.positions.on_response(fetch, Ok(response.into()), scene.now);
     assert_eq!(scene.take(9).unwrap().len(), 1);
     assert_eq!(order(&scene.request()), [1, 2, 0]);
 }
 
 #[test]
-fn a_follower_is_read_while_it_answers() {
+fn a_follower_is_read_while_it_responds() {
     let mut scene = Scene::reading();
     let prefer = |node| {
-        Ok(AnswerPart::Records(FetchedPart {
+        Ok(ResponsePart::Records(FetchedPart {
             preferred_node: Some(node),
             ..FetchedPart::default()
         }))
     };
     let fetch = scene.request();
-    scene.answer(fetch, prefer(5));
+    scene.respond(fetch, prefer(5));
     let fetch = scene.request();
     assert_eq!(fetch.node, 5);
     // It lags behind: that is no reason for a reset.
-    scene.answer(fetch, Err(ErrorCode::OFFSET_OUT_OF_RANGE));
+    scene.respond(fetch, Err(ErrorCode::OFFSET_OUT_OF_RANGE));
     let fetch = scene.request();
     assert_eq!((fetch.node, fetch.kind), (1, Kind::Fetch));
 }
 
 #[test]
-fn a_partition_that_may_not_be_read_is_an_error_and_the_others_go_on() {
+fn a_partition_that_may_not_be_read_is_an_error_and_the_others_continue() {
     let mut scene = Scene::new(Some(Lookup::Beginning), 2);
     let find = scene.request();
-    let answer =
+    let response =
         [(partition(0), Err(ErrorCode::TOPIC_AUTHORIZATION_FAILED)), (partition(1), offset(0, 0))];
-    scene.positions.take_answer(find, Some(answer.into()), scene.now);
+    scene.positions.on_response(find, Ok(response.into()), scene.now);
     assert!(scene.take(1).is_err());
     let fetch = scene.request();
-    scene.answer(fetch, records(batch(0, 0, &["a"])));
+    scene.respond(fetch, records(batch(0, 0, &["a"])));
     assert_eq!(scene.take(1).unwrap().len(), 1);
 }
 
@@ -338,7 +430,7 @@ fn a_partition_that_may_not_be_read_is_an_error_and_the_others_go_on() {
 fn a_position_within_a_batch_has_the_epoch_of_that_batch() {
     let mut scene = Scene::reading();
     let fetch = scene.request();
-    scene.answer(fetch, records(batch(10, 5, &["a", "b"])));
+    scene.respond(fetch, records(batch(10, 5, &["a", "b"])));
     assert_eq!(scene.take(1).unwrap(), [(10, "a".to_owned())]);
     let expected = Position { offset: 11, leader_epoch: 5 };
     assert_eq!(scene.position(), Some(expected));
@@ -348,8 +440,8 @@ fn a_position_within_a_batch_has_the_epoch_of_that_batch() {
 fn a_record_that_the_node_finds_damaged_is_an_error_that_says_where_it_is() {
     let mut scene = Scene::reading();
     let fetch = scene.request();
-    scene.answer(fetch, Err(ErrorCode::CORRUPT_MESSAGE));
-    let exception = Exception::of(&scene.take(1).unwrap_err());
+    scene.respond(fetch, Err(ErrorCode::CORRUPT_MESSAGE));
+    let exception = Exception::from(&scene.take(1).unwrap_err());
     assert_eq!(
         exception.with_class(),
         "org.apache.kafka.common.KafkaException: Encountered corrupt message when fetching offset \

@@ -1,0 +1,251 @@
+//! Carries out the steps with which a consumer follows its group.
+//!
+//! Not the job of this module: which steps an event takes (`steps`).
+//!
+//! Invariants:
+//! - An event is acknowledged only after all its steps, and no records are returned meanwhile.
+//! - The future of the running step is stored, so each step runs once however often the caller's
+//!   future is dropped.
+
+use std::collections::VecDeque;
+use std::future::poll_fn;
+use std::task::{Context, Poll, ready};
+use std::time::Duration;
+
+use tokio::sync::{oneshot, watch};
+use tokio::time::Instant;
+
+use super::Consumer;
+use super::committer::{Committer, is_void};
+use super::listener::{BoxFuture, BoxedListener, Callback, Rebalance, RebalanceListener};
+use super::settings::GroupSettings;
+use super::steps::{self, Step};
+use crate::cluster::Cluster;
+use crate::error::Result;
+use crate::group::{ConsumerMember, MemberSettings, Partitions, Standing, Subscription};
+
+/// The state of a consumer that has a `group.id`.
+pub(super) struct Group {
+    pub(super) settings: GroupSettings,
+    pub(super) committer: Committer,
+    /// The start of the last periodic commit, and its outcome.
+    pub(super) committed_at: Instant,
+    pub(super) auto_commit: Option<oneshot::Receiver<Result<()>>>,
+    pub(super) assignment_count: u64,
+    standing: watch::Sender<Standing>,
+    /// None without a subscription.
+    member: Option<ConsumerMember>,
+    /// None while a callback runs.
+    listener: Option<Box<dyn BoxedListener>>,
+    steps: VecDeque<Step>,
+    running: Option<Running>,
+}
+
+/// A step that has started.
+enum Running {
+    AutoCommit(BoxFuture<'static, Result<()>>),
+    Callback(Callback, BoxFuture<'static, (Box<dyn BoxedListener>, Rebalance, Result<()>)>),
+    Leave(BoxFuture<'static, ()>),
+}
+
+/// The listener of a consumer that was given none.
+struct NoListener;
+
+impl RebalanceListener for NoListener {}
+
+impl Group {
+    pub(super) fn new(cluster: &Cluster, settings: GroupSettings) -> Self {
+        let (standing, published) = watch::channel(settings.member.outside());
+        Self {
+            committer: Committer::new(cluster, &settings, published),
+            settings,
+            committed_at: Instant::now(),
+            auto_commit: None,
+            assignment_count: 0,
+            standing,
+            member: None,
+            listener: None,
+            steps: VecDeque::new(),
+            running: None,
+        }
+    }
+
+    pub(super) const fn is_member(&self) -> bool {
+        self.member.is_some()
+    }
+
+    pub(super) fn is_leaving(&self) -> bool {
+        self.steps.back() == Some(&Step::Leave) || matches!(self.running, Some(Running::Leave(_)))
+    }
+
+    /// Replaces the subscription. The consumer joins the group with the first that is not empty.
+    pub(super) fn subscribe(&mut self, cluster: &Cluster, subscription: Subscription) {
+        if let Some(member) = &self.member {
+            member.subscribe(subscription);
+        } else if !subscription.topics.is_empty() || subscription.regex.is_some() {
+            let GroupSettings { member, protocol, .. } = &self.settings;
+            let (protocol, standing) = (protocol.clone(), self.standing.clone());
+            self.member =
+                Some(ConsumerMember::join(cluster, member, protocol, subscription, standing));
+        }
+    }
+
+    pub(super) fn set_owned(&self, partitions: &Partitions) {
+        if let Some(member) = &self.member {
+            member.set_owned(partitions.clone());
+        }
+    }
+}
+
+impl Consumer {
+    /// Sets the callbacks for changes of the assignment. [`RebalanceListener`] has an example.
+    ///
+    /// # Errors
+    /// If there is no `group.id`.
+    pub fn set_rebalance_listener(&mut self, listener: impl RebalanceListener) -> Result<()> {
+        let group = self.group.as_mut().ok_or_else(MemberSettings::missing_group_id)?;
+        group.listener = Some(Box::new(listener));
+        Ok(())
+    }
+
+    /// Follows the events of the group. Ready when none is left, so that records may be returned.
+    pub(super) fn poll_group(
+        &mut self,
+        context: &mut Context<'_>,
+        now: Instant,
+    ) -> Poll<Result<()>> {
+        if let Some(member) = self.group.as_ref().and_then(|group| group.member.as_ref()) {
+            member.record_poll(now);
+        }
+        loop {
+            ready!(self.poll_steps(context))?;
+            let Some(Group { member: Some(member), settings, steps, .. }) = &mut self.group else {
+                return Poll::Ready(Ok(()));
+            };
+            let Poll::Ready(event) = member.poll_event(context)? else {
+                return Poll::Ready(Ok(()));
+            };
+            let owned = self.reader.positions.partitions().cloned().collect();
+            let is_cooperative = settings.protocol.is_cooperative();
+            steps.extend(steps::follow(event, owned, is_cooperative, settings.api_timeout));
+        }
+    }
+
+    /// Gives up all partitions and leaves the group. An assignment that is not applied yet is
+    /// dropped. Returns the first error.
+    pub(super) async fn leave(&mut self, commit_timeout: Duration) -> Result<()> {
+        self.pattern = None;
+        let owned = self.assignment();
+        let Some(group) = &mut self.group else {
+            self.set_assignment(&Partitions::new());
+            return Ok(());
+        };
+        // The commit below supersedes it, and has its own timeout.
+        group.running.take_if(|running| matches!(running, Running::AutoCommit(_)));
+        group.steps = steps::leave(owned, commit_timeout).into();
+        let mut outcome = Ok(());
+        while let Err(error) = poll_fn(|context| self.poll_steps(context)).await {
+            outcome = outcome.and(Err(error));
+        }
+        outcome
+    }
+
+    /// Runs the steps until none is left, or one fails. The next call continues after that step.
+    fn poll_steps(&mut self, context: &mut Context<'_>) -> Poll<Result<()>> {
+        while let Some(group) = &mut self.group {
+            match &mut group.running {
+                None => match group.steps.pop_front() {
+                    Some(step) => self.start(step),
+                    None => break,
+                },
+                Some(Running::AutoCommit(commit)) => {
+                    let outcome = ready!(commit.as_mut().poll(context));
+                    group.running = None;
+                    outcome.or_else(|error| if is_void(&error) { Ok(()) } else { Err(error) })?;
+                }
+                Some(Running::Callback(callback, call)) => {
+                    let callback = *callback;
+                    let (listener, rebalance, outcome) = ready!(call.as_mut().poll(context));
+                    group.running = None;
+                    group.listener.get_or_insert(listener);
+                    self.finish_callback(callback, rebalance);
+                    outcome?;
+                }
+                Some(Running::Leave(leave)) => {
+                    ready!(leave.as_mut().poll(context));
+                    group.running = None;
+                    group.standing.send_replace(group.settings.member.outside());
+                }
+            }
+        }
+        Poll::Ready(Ok(()))
+    }
+
+    fn start(&mut self, step: Step) {
+        let (owned, positions) = (self.owned(), self.positions());
+        let Some(group) = &mut self.group else {
+            return;
+        };
+        let is_lost = group.standing.borrow().is_lost;
+        match step {
+            Step::AutoCommit(_) | Step::Add(_) if is_lost => {}
+            Step::AutoCommit(_) if group.settings.commit_interval.is_none() => {}
+            Step::AutoCommit(limit) => {
+                let committer = group.committer.clone();
+                let commit = async move { committer.commit_within(limit, positions, &owned).await };
+                group.running = Some(Running::AutoCommit(Box::pin(commit)));
+            }
+            // A manual assignment has no callbacks.
+            Step::Remove(removed) if group.member.is_none() => {
+                self.set_assignment(&(&owned.partitions - &removed));
+            }
+            Step::Remove(removed) if removed.is_disjoint(&owned.partitions) => {}
+            Step::Remove(removed) => {
+                let callback = if is_lost { Callback::Lost } else { Callback::Revoked };
+                self.start_callback(callback, &removed & &owned.partitions);
+            }
+            Step::Add(added) => {
+                group.assignment_count += 1;
+                self.set_assignment(&(&owned.partitions | &added));
+                self.start_callback(Callback::Assigned, added);
+            }
+            Step::Rejoin => group.member.iter().for_each(ConsumerMember::request_rebalance),
+            Step::Leave => {
+                group.running = group.member.take().map(|it| Running::Leave(Box::pin(it.leave())));
+            }
+        }
+    }
+
+    fn start_callback(&mut self, callback: Callback, partitions: Partitions) {
+        let (owned, positions) = (self.owned(), self.positions());
+        let Some(group) = &mut self.group else {
+            return;
+        };
+        let mut rebalance = Rebalance {
+            partitions,
+            owned,
+            positions,
+            committer: group.committer.clone(),
+            seeks: Vec::new(),
+            pauses: Vec::new(),
+        };
+        let mut listener = group.listener.take().unwrap_or_else(|| Box::new(NoListener));
+        let call = async move {
+            let outcome = listener.call(callback, &mut rebalance).await;
+            (listener, rebalance, outcome)
+        };
+        group.running = Some(Running::Callback(callback, Box::pin(call)));
+    }
+
+    fn finish_callback(&mut self, callback: Callback, rebalance: Rebalance) {
+        for (partition, start) in rebalance.seeks {
+            self.reader.positions.seek(&partition, start, Instant::now());
+        }
+        for partition in rebalance.pauses {
+            self.reader.positions.set_paused(&partition, true);
+        }
+        if callback != Callback::Assigned {
+            self.set_assignment(&(&rebalance.owned.partitions - &rebalance.partitions));
+        }
+    }
+}

@@ -1,0 +1,91 @@
+//! The protocol that members of a classic group speak through their coordinator, for which their
+//! subscriptions and assignments are opaque bytes.
+//!
+//! Not the job of this module: requests and heartbeats.
+
+use std::collections::BTreeMap;
+
+use bytes::Bytes;
+
+use crate::error::Result;
+
+/// The protocol type, subscriptions and assignor of a [`Member`](super::Member), which has an
+/// example.
+///
+/// The methods run in the member's task, and no heartbeat is sent meanwhile: they must finish well
+/// within `session.timeout.ms`. Their futures are dropped when the member leaves.
+pub trait GroupProtocol: Send + Sync + 'static {
+    /// The protocol type, such as `consumer` or `connect`. All members of a group have the same.
+    fn protocol_type(&self) -> &str;
+
+    /// The supported protocols in order of preference, each with this member's subscription. Called
+    /// for every join. `generation_id` is that of the current assignment, or -1 without one.
+    ///
+    /// # Errors
+    /// The member retries after any error, and reports those that are not retriable.
+    fn protocols(&mut self, generation_id: i32) -> Result<Vec<ProtocolMetadata>>;
+
+    /// Computes the assignment of each member, by member id. Called on the leader only, with the
+    /// protocol that the coordinator has selected.
+    ///
+    /// # Errors
+    /// The member rejoins after any error, and reports those that are not retriable.
+    fn assign(
+        &mut self,
+        protocol: &str,
+        members: &[MemberSubscription],
+    ) -> impl Future<Output = Result<BTreeMap<String, Bytes>>> + Send;
+
+    /// Called instead of [`Self::assign`] on a static leader that restarts while its previous
+    /// `assignments` are still in force (KIP-814).
+    ///
+    /// # Errors
+    /// As [`Self::assign`].
+    fn resume_leadership(
+        &mut self,
+        members: &[MemberSubscription],
+        assignments: &BTreeMap<String, Bytes>,
+    ) -> Result<()> {
+        let _ = (members, assignments);
+        Ok(())
+    }
+
+    /// Whether the assignments are out of date, which starts a rebalance. Called on the leader
+    /// after each heartbeat.
+    fn needs_rebalance(&mut self) -> impl Future<Output = bool> + Send {
+        async { false }
+    }
+}
+
+/// A protocol that a member supports.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct ProtocolMetadata {
+    /// The name, such as `range`.
+    pub name: String,
+    /// The member's subscription in this protocol, including any user data.
+    pub metadata: Bytes,
+}
+
+/// A member as the leader sees it.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct MemberSubscription {
+    /// The id that the coordinator has given it.
+    pub member_id: String,
+    /// The `group.instance.id` of a static member.
+    pub group_instance_id: Option<String>,
+    /// Its subscription in the selected protocol.
+    pub metadata: Bytes,
+}
+
+/// The result of a rebalance for one member.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Assignment {
+    /// The generation of the group.
+    pub generation_id: i32,
+    /// The selected protocol.
+    pub protocol: String,
+    /// The member id of the leader.
+    pub leader_id: String,
+    /// The bytes from the leader's [`GroupProtocol::assign`]. Empty if it left this member out.
+    pub data: Bytes,
+}

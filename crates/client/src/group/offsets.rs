@@ -1,0 +1,116 @@
+//! The requests that commit and fetch the offsets of a group, one attempt each.
+//!
+//! Not the job of this module: retries, and the order of commits.
+
+use std::collections::BTreeMap;
+
+use protocol::generated::offset_commit_request::{
+    OffsetCommitRequestPartition, OffsetCommitRequestTopic,
+};
+use protocol::generated::offset_fetch_request::OffsetFetchRequestTopic;
+use protocol::generated::{OffsetCommitRequest, OffsetFetchRequest};
+use protocol::{ErrorCode, Uuid};
+
+use super::assignor::Partitions;
+use super::coordinator::{Coordinator, by_topic};
+use crate::error::Result;
+use crate::record::{GroupMetadata, OffsetAndMetadata, TopicPartition};
+
+/// The first version with topic ids, and the last one with names.
+const OFFSET_COMMIT: i16 = 10;
+const OFFSET_COMMIT_BY_NAME: i16 = 9;
+/// Later versions fetch several groups at once.
+const OFFSET_FETCH: i16 = 7;
+
+/// Offsets by partition.
+pub(crate) type Offsets = BTreeMap<TopicPartition, OffsetAndMetadata>;
+
+/// The ids of topics, by name.
+pub(crate) type TopicIds = BTreeMap<String, Uuid>;
+
+/// The errors of a commit for a topic that was deleted.
+pub(crate) const DELETED_TOPIC: [ErrorCode; 2] =
+    [ErrorCode::UNKNOWN_TOPIC_OR_PARTITION, ErrorCode::UNKNOWN_TOPIC_ID];
+
+impl Coordinator {
+    /// Fetches committed offsets. Partitions without one are left out. With `require_stable`, an
+    /// offset in an open transaction is a retriable error.
+    pub(crate) async fn committed(
+        &self,
+        partitions: &Partitions,
+        require_stable: bool,
+    ) -> Result<Offsets> {
+        let topics = by_topic(partitions.iter().map(|each| (each, each.partition)));
+        let topics = topics.into_iter().map(|(name, partition_indexes)| OffsetFetchRequestTopic {
+            name: name.into(),
+            partition_indexes,
+        });
+        let request = OffsetFetchRequest {
+            group_id: self.group_id().into(),
+            topics: Some(topics.collect()),
+            require_stable,
+            ..OffsetFetchRequest::default()
+        };
+        let response = self.send(&request, OFFSET_FETCH).await?;
+        let response = response.decode()?;
+        self.check(response.error_code, None)?;
+        let mut committed = Offsets::new();
+        for topic in &response.topics {
+            for partition in &topic.partitions {
+                self.check(partition.error_code, None)?;
+                if partition.committed_offset < 0 {
+                    continue;
+                }
+                let offset = OffsetAndMetadata {
+                    offset: partition.committed_offset,
+                    leader_epoch: Some(partition.committed_leader_epoch).filter(|it| *it >= 0),
+                    metadata: partition.metadata.as_deref().unwrap_or_default().to_owned(),
+                };
+                let partition = TopicPartition::new(&*topic.name, partition.partition_index);
+                committed.insert(partition, offset);
+            }
+        }
+        Ok(committed)
+    }
+
+    /// Commits offsets as this member. If all topic ids are known and the broker supports them, the
+    /// offsets of a deleted topic cannot end up on a new topic with the same name.
+    pub(crate) async fn commit(
+        &self,
+        member: &GroupMetadata,
+        offsets: &Offsets,
+        topic_ids: &TopicIds,
+    ) -> Result<()> {
+        let partitions = offsets.iter().map(|(partition, offset)| {
+            let committed = OffsetCommitRequestPartition {
+                partition_index: partition.partition,
+                committed_offset: offset.offset,
+                committed_leader_epoch: offset.leader_epoch.unwrap_or(-1),
+                committed_metadata: Some(offset.metadata.clone()),
+                ..OffsetCommitRequestPartition::default()
+            };
+            (partition, committed)
+        });
+        let topics = by_topic(partitions).into_iter().map(|(name, partitions)| {
+            let topic_id = topic_ids.get(name).copied().unwrap_or_default();
+            OffsetCommitRequestTopic { name: name.into(), topic_id, partitions }
+        });
+        let request = OffsetCommitRequest {
+            group_id: self.group_id().into(),
+            generation_id_or_member_epoch: member.generation_id,
+            member_id: member.member_id.clone(),
+            group_instance_id: member.group_instance_id.clone(),
+            topics: topics.collect(),
+            ..OffsetCommitRequest::default()
+        };
+        let has_ids = request.topics.iter().all(|topic| !topic.topic_id.is_zero());
+        let version_max = if has_ids { OFFSET_COMMIT } else { OFFSET_COMMIT_BY_NAME };
+        let response = self.send(&request, version_max).await?;
+        let response = response.decode()?;
+        let partitions = response.topics.iter().flat_map(|topic| &topic.partitions);
+        let mut codes: Vec<_> = partitions.map(|partition| partition.error_code).collect();
+        // A deleted topic must not hide the errors of other partitions.
+        codes.sort_by_key(|code| DELETED_TOPIC.contains(code));
+        codes.into_iter().try_for_each(|code| self.check(code, None))
+    }
+}

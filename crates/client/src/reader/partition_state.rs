@@ -1,0 +1,235 @@
+//! The state of one assigned partition: its position, its buffered records, and its next request.
+//!
+//! Invariants:
+//! - The position moves only by records that were taken, by batches without records, by a seek, and
+//!   by `auto.offset.reset`.
+//! - Buffered responses are consecutive, and the first one starts at the position.
+//! - Errors and truncation are handled only once the buffer is empty.
+
+use std::collections::VecDeque;
+use std::sync::Arc;
+use std::time::Duration;
+
+use protocol::Uuid;
+use protocol::compression::Decompressor;
+use tokio::time::Instant;
+
+use super::fetched::Fetched;
+use super::messages::{FetchedPart, Kind, Leader, Lookup, Position, RequestPart, Start};
+use crate::backoff::Backoff;
+use crate::error::Result;
+use crate::record::ConsumerRecord;
+
+/// The time for which a preferred read replica is used (`metadata.max.age.ms` in Kafka).
+const PREFERENCE_AGE_MAX: Duration = Duration::from_secs(300);
+
+/// The properties of a consumer that its positions depend on.
+#[derive(Debug, Clone)]
+pub(crate) struct Rules {
+    /// `auto.offset.reset`; none makes a missing position an error.
+    pub(crate) reset: Option<Lookup>,
+    pub(crate) metadata_age_max: Duration,
+    pub(crate) backoff: Backoff,
+}
+
+/// The state of an assigned partition.
+#[derive(Debug)]
+pub(super) struct PartitionState {
+    pub(super) stage: Stage,
+    pub(super) is_paused: bool,
+    /// The topic that the position belongs to; zero while it is unknown.
+    pub(super) topic_id: Uuid,
+    /// The leader epoch in which the position was last validated, or -1.
+    leader_epoch: i32,
+    /// The id of the request in flight.
+    pub(super) request: Option<u64>,
+    /// The end of the retry backoff.
+    pub(super) due: Instant,
+    failure_count: u32,
+    /// The preferred read replica and the expiry of the preference (KIP-392).
+    pub(super) preferred: Option<(i32, Instant)>,
+    /// The id of the last request that returned records. The size of a response is limited, so the
+    /// partition that was served last comes last in the next fetch.
+    pub(super) served: u64,
+    /// The end of the partition as of the last fetch.
+    end_offset: Option<i64>,
+    /// Responses with the ids of their requests.
+    buffer: VecDeque<(u64, Fetched)>,
+    /// The start of the next fetch while records are buffered; none if it must wait for them.
+    buffer_end: Option<Position>,
+}
+
+/// The progress of a partition towards a position.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum Stage {
+    /// The committed offset is not known yet.
+    Uninitialized,
+    /// There is neither a position nor a reset policy.
+    Undefined,
+    Started(Start),
+}
+
+impl Rules {
+    /// The stage of a partition without a valid position.
+    pub(super) fn reset_stage(&self) -> Stage {
+        self.reset.map_or(Stage::Undefined, |lookup| Stage::Started(Start::Lookup(lookup)))
+    }
+}
+
+impl PartitionState {
+    pub(super) const fn new(stage: Stage, now: Instant) -> Self {
+        Self {
+            stage,
+            is_paused: false,
+            topic_id: Uuid::ZERO,
+            leader_epoch: -1,
+            request: None,
+            due: now,
+            failure_count: 0,
+            preferred: None,
+            served: 0,
+            end_offset: None,
+            buffer: VecDeque::new(),
+            buffer_end: None,
+        }
+    }
+
+    /// Discards the buffer and the request in flight.
+    pub(super) fn restart(&mut self, stage: Stage, now: Instant) {
+        *self = Self { is_paused: self.is_paused, ..Self::new(stage, now) };
+    }
+
+    pub(super) const fn position(&self) -> Option<Position> {
+        match self.stage {
+            Stage::Started(Start::At(position)) => Some(position),
+            _ => None,
+        }
+    }
+
+    pub(super) fn lag(&self) -> Option<u64> {
+        let lag = self.end_offset?.saturating_sub(self.position()?.offset);
+        Some(lag.try_into().unwrap_or_default())
+    }
+
+    /// The ids of the requests whose responses are buffered.
+    pub(super) fn buffered(&self) -> impl ExactSizeIterator<Item = u64> {
+        self.buffer.iter().map(|(request, _)| *request)
+    }
+
+    /// Resets the position if the topic was deleted and created again, which voids its offsets.
+    pub(super) fn follow(&mut self, topic_id: Uuid, rules: &Rules, now: Instant) {
+        if topic_id.is_zero() || topic_id == self.topic_id || self.stage == Stage::Uninitialized {
+            return;
+        }
+        if !self.topic_id.is_zero() {
+            self.restart(rules.reset_stage(), now);
+        }
+        self.topic_id = topic_id;
+    }
+
+    /// The node to fetch from.
+    pub(super) fn replica(&mut self, leader: Leader, now: Instant) -> i32 {
+        self.preferred = self.preferred.filter(|(_, expiry)| now < *expiry);
+        self.preferred.map_or(leader.node, |(node, _)| node)
+    }
+
+    /// The request that the partition needs next, whether or not it is due.
+    pub(super) fn next_request(&self, leader: Leader) -> Option<(Kind, Start)> {
+        let position = match self.stage {
+            Stage::Uninitialized | Stage::Undefined => return None,
+            Stage::Started(start @ Start::Lookup(_)) => return Some((Kind::ListOffsets, start)),
+            Stage::Started(Start::At(_)) if self.is_paused => return None,
+            Stage::Started(Start::At(position)) if self.buffer.is_empty() => position,
+            Stage::Started(Start::At(_)) => self.buffer_end?,
+        };
+        let start = Start::At(position);
+        if leader.epoch > self.leader_epoch && position.leader_epoch >= 0 {
+            return self.buffer.is_empty().then_some((Kind::OffsetForLeaderEpoch, start));
+        }
+        Some((Kind::Fetch, start))
+    }
+
+    /// Starts the retry backoff.
+    pub(super) fn back_off(&mut self, rules: &Rules, now: Instant) {
+        self.due = now + rules.backoff.pause(self.failure_count);
+        self.failure_count = self.failure_count.saturating_add(1);
+    }
+
+    /// Postpones the handling of a failed fetch until the buffer is empty and the fetch is
+    /// repeated. Returns false if the buffer is empty now.
+    pub(super) fn defer_failure(&mut self) -> bool {
+        self.buffer_end = None;
+        !self.buffer.is_empty()
+    }
+
+    /// Buffers a fetch response, and returns whether it has records.
+    pub(super) fn on_records(
+        &mut self,
+        request: u64,
+        part: &RequestPart,
+        fetched: FetchedPart,
+        now: Instant,
+    ) -> bool {
+        self.failure_count = 0;
+        self.leader_epoch = part.leader_epoch;
+        if let Some(node) = fetched.preferred_node {
+            self.preferred = Some((node, now + PREFERENCE_AGE_MAX));
+        }
+        self.end_offset = Some(fetched.end_offset);
+        let (Start::At(position), false) = (part.start, fetched.records.is_empty()) else {
+            return false;
+        };
+        let partition = (Arc::clone(&part.topic), part.partition.partition);
+        let fetched = Fetched::new(partition, fetched.records, position, fetched.aborted);
+        self.buffer_end = fetched.end();
+        self.buffer.push_back((request, fetched));
+        self.served = request;
+        true
+    }
+
+    /// Applies the response to ListOffsets or OffsetForLeaderEpoch.
+    pub(super) fn on_offset(&mut self, part: &RequestPart, found: Position, rules: &Rules) {
+        self.failure_count = 0;
+        self.leader_epoch = part.leader_epoch;
+        self.stage = match part.start {
+            // No record is as recent as the timestamp.
+            Start::Lookup(_) if found.offset < 0 => Stage::Started(Start::Lookup(Lookup::End)),
+            Start::Lookup(_) => Stage::Started(Start::At(found)),
+            // The leader does not know the epoch of the position.
+            Start::At(_) if found.offset < 0 => rules.reset_stage(),
+            // The log was truncated: continue where it diverges.
+            Start::At(position) if found.offset < position.offset => {
+                Stage::Started(Start::At(found))
+            }
+            start @ Start::At(_) => Stage::Started(start),
+        };
+    }
+
+    /// Appends records of the first buffered response until `records` has `count`. Returns whether
+    /// that response may have more.
+    ///
+    /// # Errors
+    /// If the next batch is corrupt. It stays in the buffer.
+    pub(super) fn take(
+        &mut self,
+        count: usize,
+        decompressor: &mut Decompressor,
+        records: &mut Vec<ConsumerRecord>,
+    ) -> Result<bool> {
+        let Some((_, fetched)) = self.buffer.front_mut().filter(|_| !self.is_paused) else {
+            return Ok(false);
+        };
+        let has_more = fetched.take(count, decompressor, records);
+        self.stage = Stage::Started(Start::At(fetched.position()));
+        if has_more == Ok(false) {
+            self.buffer.pop_front();
+        }
+        has_more
+    }
+
+    /// Discards the buffer, and the request in flight for the records after it.
+    pub(super) fn discard_buffer(&mut self) {
+        self.buffer.clear();
+        self.request = None;
+    }
+}
