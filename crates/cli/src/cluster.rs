@@ -6,7 +6,6 @@
 mod absent;
 mod bootstrap;
 mod failure;
-mod krafka;
 mod new_topic;
 pub(crate) mod quorum;
 mod quorum_warning;
@@ -34,8 +33,7 @@ use absent::AbsentNode;
 pub(crate) use absent::{LOCAL_CLUSTER, SILENCE};
 pub(crate) use bootstrap::Bootstrap;
 pub(crate) use failure::{OUTCOME_COLUMNS, failure, outcome_cells};
-pub(crate) use krafka::{connect, connect_until};
-pub(crate) use new_topic::{warn_if_topic_is_missing, warn_of_missing_topic};
+pub(crate) use new_topic::warn_if_topic_is_missing;
 pub(crate) use quorum_warning::is_quorum_missing;
 
 /// The client id of tools for which Kafka's admin client makes one up.

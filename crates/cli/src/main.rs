@@ -15,6 +15,7 @@ mod json_file;
 mod json_line;
 mod listed_offsets;
 mod measures;
+mod producing;
 mod server;
 mod shell;
 mod signals;

@@ -64,6 +64,7 @@ pub use error::{Error, ErrorKind, Result, Severity};
 pub use krafka;
 pub use metrics::ConnectionMetrics;
 pub use net::transport::{self, Address};
+pub use producer::Producer;
 pub use properties::{Properties, PropertyError};
 pub use protocol::{self, ErrorCode, Uuid};
 pub use record::{

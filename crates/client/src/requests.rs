@@ -52,20 +52,6 @@ pub(crate) async fn ask<'a, R: Request<'a>>(
     Ok(Answer { bytes: sent.await?, version, request: PhantomData })
 }
 
-/// The same for a request that is not answered.
-pub(crate) async fn tell<'a, R: Request<'a>>(
-    connection: &BrokerConnection,
-    request: &R,
-    version_max: i16,
-) -> Result<(), KrafkaError> {
-    let (key, version, body) = encode(connection, request, version_max)?;
-    let sent = connection.send_fire_and_forget(key, version, |buffer| {
-        buffer.extend_from_slice(body.buffer());
-        Ok(())
-    });
-    sent.await
-}
-
 fn encode<'a, R: Request<'a>>(
     connection: &BrokerConnection,
     request: &R,

@@ -1,7 +1,6 @@
 //! The warning about a topic that does not exist. Producers and consumers let the broker create
 //! their topic, so that a mistyped name would go unnoticed.
 
-use client::krafka::Kafka;
 use client::{Cluster, topics};
 use config::nearest;
 
@@ -22,15 +21,6 @@ pub(crate) async fn warn_if_topic_is_missing(cluster: &Cluster, topic: &str) {
         if let Some(warning) = warning(topic, known.into_iter()) {
             warn(format_args!("{warning}"));
         }
-    }
-}
-
-/// Warns if there is no topic of this name, and names a similar one.
-pub(crate) fn warn_of_missing_topic(kafka: &Kafka, topic: &str) {
-    let known = topics::known(kafka);
-    let known = known.iter().map(|each| (each.name.as_str(), each.is_internal));
-    if let Some(warning) = warning(topic, known) {
-        warn(format_args!("{warning}"));
     }
 }
 

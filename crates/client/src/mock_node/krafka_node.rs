@@ -53,14 +53,6 @@ pub(crate) async fn start(
     start_cluster(None, false, react).await
 }
 
-/// The same beside another node.
-pub(crate) async fn start_beside(
-    other: OtherNode,
-    react: impl FnMut(&RequestBody<'_>) -> Reaction + Send + 'static,
-) -> Kafka {
-    start_cluster(Some(other), false, react).await
-}
-
 async fn start_cluster(
     other: Option<OtherNode>,
     has_telemetry: bool,

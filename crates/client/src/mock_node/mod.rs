@@ -26,7 +26,7 @@ use tokio::time::Instant;
 
 use crate::{Cluster, ClusterBuilder};
 
-pub(crate) use krafka_node::{OtherNode, start, start_beside};
+pub(crate) use krafka_node::start;
 
 /// The id of all topics.
 pub(crate) const TOPIC_ID: Uuid = Uuid::from_bytes([7; 16]);

@@ -1,29 +1,32 @@
-//! Records that wait to be sent: batches by partition, when they are due, and what follows from the
-//! answer to each. A pure core: it is given the time, the leaders and the answers.
+//! The batches of all partitions: when each is due, and what follows from its response. A pure
+//! core: it is given the time, the leaders and the responses.
 //!
-//! Departure from Kafka's producer: without idempotence a partition has one batch under way at a
-//! time, so that records keep their order when one is sent again.
+//! Difference from Kafka's producer: without idempotence a partition has one batch in flight at a
+//! time, so that retries do not reorder records.
 //!
 //! Invariants:
-//! - Each record ends once: with its offset or with an error.
-//! - A batch is sent once and `retries` times more at most, and not after `delivery.timeout.ms`.
+//! - Each record completes once: with its offset or with an error.
+//! - A batch is sent once and retried at most `retries` times, and not after `delivery.timeout.ms`.
 //! - An idempotent batch keeps its producer id, epoch and sequence while it may have been written.
+//! - The epoch of a transactional producer changes only through [`Batches::set_producer`].
 
 mod queue;
 
 use std::collections::BTreeMap;
+use std::ops::Range;
 use std::sync::Arc;
 use std::time::Duration;
 
-use krafka::Record;
 use protocol::ErrorCode;
-use protocol::records::ProducerFields;
+use protocol::compression::Compression;
+use protocol::records::{NewRecord, ProducerFields};
 use tokio::time::Instant;
 
-use super::refusal::Refusal;
+use super::content::Content;
+use super::delivery::{Acknowledgement, Completion, Slot};
+use super::failure;
 use crate::backoff::Backoff;
-use crate::exception::Exception;
-use crate::reader::Partition;
+use crate::{Error, Result, TopicPartition};
 use queue::{Batch, Queue};
 
 /// The properties of a producer that its batches depend on.
@@ -31,14 +34,50 @@ use queue::{Batch, Queue};
 pub(super) struct Rules {
     pub(super) batch_bytes: usize,
     pub(super) request_bytes_max: usize,
+    pub(super) compression: Compression,
     pub(super) linger: Duration,
     pub(super) delivery_timeout: Duration,
-    /// Number of repetitions of a batch.
     pub(super) retry_count: u32,
     pub(super) backoff: Backoff,
-    /// Requests to one node that are under way at a time.
+    /// Requests that may be in flight to one node.
     pub(super) in_flight_max: usize,
-    pub(super) is_idempotent: bool,
+    pub(super) mode: Mode,
+}
+
+/// The guarantee of a producer.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum Mode {
+    Plain,
+    Idempotent,
+    Transactional,
+}
+
+/// A producer id with its epoch.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) struct ProducerEpoch {
+    pub(super) id: i64,
+    pub(super) epoch: i16,
+}
+
+/// A record to append.
+#[derive(Debug)]
+pub(super) struct Entry<'a> {
+    pub(super) topic: &'a Arc<str>,
+    pub(super) partition: i32,
+    pub(super) record: NewRecord<'a>,
+    /// The expected size on the wire.
+    pub(super) bytes: usize,
+    /// The share of `buffer.memory`.
+    pub(super) buffer_bytes: usize,
+}
+
+/// An appended record.
+#[derive(Debug)]
+pub(super) struct Appended<'a> {
+    pub(super) completion: &'a Arc<Completion>,
+    pub(super) slot: Slot,
+    /// Whether something is now due before the time that [`Batches::next_due`] last returned.
+    pub(super) is_due_earlier: bool,
 }
 
 /// Batches for one node.
@@ -49,229 +88,236 @@ pub(super) struct Request {
     pub(super) parts: Vec<RequestPart>,
 }
 
-/// A batch as it is sent.
+/// A batch in a request, which owns its bytes until the response is handled.
 #[derive(Debug)]
 pub(super) struct RequestPart {
-    pub(super) partition: Partition,
-    pub(super) records: Arc<Vec<Record>>,
+    pub(super) partition: TopicPartition,
+    pub(super) content: Content,
+    pub(super) record_count: usize,
     pub(super) producer: Option<ProducerFields>,
 }
 
-/// The offset of the first record of each batch, -1 if it is not known, or why it was refused.
-pub(super) type Answer = BTreeMap<Partition, Result<i64, Refusal>>;
+/// The result of each batch of a request.
+pub(super) type Response = BTreeMap<TopicPartition, Result<Acknowledgement>>;
 
-/// The node that leads a partition.
+/// The leader of a partition.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Leader {
     Unknown,
-    /// It is known, and not connected yet.
-    Connecting,
-    Connected(i32),
+    /// It is known, but cannot be sent the partition's batches yet.
+    NotReady,
+    Ready(i32),
 }
 
-/// Records that have ended.
+/// A batch whose result is final. Report it, then pass it to [`Batches::forget`].
 #[derive(Debug)]
-pub(super) struct Ended<D> {
-    pub(super) partition: Partition,
-    pub(super) kept: Vec<D>,
-    /// The offset of the first, or -1.
-    pub(super) outcome: Result<i64, Exception>,
-    pub(super) generation: u64,
-}
-
-/// All batches that have not ended. `D` is what is kept of each record for its end.
-#[derive(Debug)]
-pub(super) struct Batches<D> {
-    rules: Rules,
-    queues: BTreeMap<Partition, Queue<D>>,
-    /// Requests under way, by node.
-    in_flight: BTreeMap<i32, usize>,
-    request_count: u64,
-    identity: Identity,
-    /// Counted up by each flush.
+pub(super) struct Completed {
+    pub(super) result: Result<Acknowledgement>,
+    pub(super) buffer_bytes: usize,
+    completion: Arc<Completion>,
+    /// The indexes of its records in the completion.
+    records: Range<usize>,
     generation: u64,
-    /// Batches of earlier generations do not wait for more records.
-    open_generation: u64,
-    /// Batches that have not ended, by generation.
-    unended: BTreeMap<u64, usize>,
 }
 
-/// The producer id and epoch of an idempotent producer.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-enum Identity {
-    /// Asked for from this time on.
-    Due(Instant),
-    Asked,
-    Known(i64, i16),
-}
-
-/// The consequences of an answer.
-#[derive(Debug)]
-pub(super) struct Taken<D> {
-    pub(super) ended: Vec<Ended<D>>,
-    /// Refusals after which a batch is sent again.
+/// The consequences of a response.
+#[derive(Debug, Default)]
+pub(super) struct Handled {
+    pub(super) completed: Vec<Completed>,
+    /// Failures after which a batch is retried.
     pub(super) warnings: Vec<String>,
 }
 
-impl<D> Batches<D> {
+/// All incomplete batches.
+#[derive(Debug)]
+pub(super) struct Batches {
+    rules: Rules,
+    queues: BTreeMap<Arc<str>, BTreeMap<i32, Queue>>,
+    /// Requests in flight, by node.
+    in_flight: BTreeMap<i32, usize>,
+    request_count: u64,
+    identity: Identity,
+    /// Incremented by each flush.
+    generation: u64,
+    /// Batches of earlier generations do not linger.
+    open_generation: u64,
+    /// The number of incomplete batches, by generation.
+    incomplete: BTreeMap<u64, usize>,
+    /// The last result of [`Self::next_due`], lowered by later appends.
+    next_due: Option<Instant>,
+}
+
+/// The producer id and epoch of new batches.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum Identity {
+    /// To be requested from this time on.
+    Due(Instant),
+    /// Requested, or not needed.
+    Absent,
+    Known(ProducerEpoch),
+}
+
+impl Batches {
     pub(super) const fn new(rules: Rules, now: Instant) -> Self {
+        let identity = match rules.mode {
+            Mode::Idempotent => Identity::Due(now),
+            Mode::Plain | Mode::Transactional => Identity::Absent,
+        };
         Self {
             rules,
             queues: BTreeMap::new(),
             in_flight: BTreeMap::new(),
             request_count: 0,
-            identity: Identity::Due(now),
+            identity,
             generation: 0,
             open_generation: 0,
-            unended: BTreeMap::new(),
+            incomplete: BTreeMap::new(),
+            next_due: None,
         }
     }
 
-    /// Adds a record that takes so many bytes on the wire. Returns whether something may be due
-    /// earlier than before.
+    /// Encodes a record into its partition's open batch, or into a new one. `now` is called only
+    /// when a batch begins or becomes full.
     pub(super) fn append(
         &mut self,
-        partition: Partition,
-        (record, kept): (Record, D),
-        bytes: usize,
-        now: Instant,
-    ) -> bool {
-        let queue = self.queues.entry(partition).or_insert_with(|| Queue::new(now));
-        queue.note_append(now);
-        if let Some(batch) = queue.open_batch(bytes, self.generation, &self.rules) {
-            batch.push(record, kept, bytes);
-            return batch.bytes >= self.rules.batch_bytes;
+        entry: &Entry<'_>,
+        now: impl Fn() -> Instant,
+    ) -> Result<Appended<'_>> {
+        let Entry { topic, partition, .. } = *entry;
+        let queue = self.queues.entry(Arc::clone(topic)).or_default().entry(partition);
+        let queue =
+            queue.or_insert_with(|| Queue::new(TopicPartition::new(&**topic, partition), now()));
+        let has_begun = queue.append(entry, self.generation, &self.rules, &now)?;
+        if has_begun {
+            *self.incomplete.entry(self.generation).or_default() += 1;
         }
-        queue.begin_batch(self.generation, now).push(record, kept, bytes);
-        *self.unended.entry(self.generation).or_default() += 1;
-        true
+        let batch = queue.last().expect("a record was appended");
+        let mut is_due_earlier = false;
+        // Behind a complete batch, the queue is waiting for a response, a backoff or a leader.
+        let waiting_count = queue.waiting_count() - usize::from(has_begun);
+        if (has_begun || batch.bytes >= self.rules.batch_bytes) && waiting_count <= 1 {
+            let due = queue.due(&self.rules, self.open_generation);
+            is_due_earlier = self.next_due.is_none() || due < self.next_due;
+            if is_due_earlier {
+                self.next_due = due;
+            }
+        }
+        let timestamp = entry.record.timestamp_ms;
+        let slot = Slot { partition, index: batch.records.end - 1, timestamp };
+        Ok(Appended { completion: &batch.completion, slot, is_due_earlier })
     }
 
-    /// Sends all records so far without waiting for more. Returns the number that
-    /// [`Self::is_flushed`] takes.
+    /// Makes all records so far due. Returns the argument for [`Self::is_flushed`].
     pub(super) const fn flush(&mut self) -> u64 {
         self.generation += 1;
         self.generation - 1
     }
 
-    /// Notes that the records of an ended batch have been reported.
-    pub(super) fn forget(&mut self, generation: u64) {
-        if let Some(count) = self.unended.get_mut(&generation) {
+    /// Notes that the result of a batch has been reported.
+    pub(super) fn forget(&mut self, batch: &Completed) {
+        if let Some(count) = self.incomplete.get_mut(&batch.generation) {
             *count -= 1;
             if *count == 0 {
-                self.unended.remove(&generation);
+                self.incomplete.remove(&batch.generation);
             }
         }
     }
 
-    /// Whether all records from before that flush have ended.
-    pub(super) fn is_flushed(&self, flush: u64) -> bool {
-        self.unended.range(..=flush).next().is_none()
-    }
-
-    /// Number of batches that wait to be sent to a partition.
-    pub(super) fn waiting_count(&self, partition: &Partition) -> usize {
-        self.queues.get(partition).map_or(0, Queue::waiting_count)
-    }
-
-    /// The topics of the records that came since then or have not ended.
-    pub(super) fn topics(&self, since: Instant) -> Vec<String> {
-        let queues = self.queues.iter();
-        let used = queues.filter(|(_, queue)| queue.is_used(since));
-        let mut topics: Vec<_> = used.map(|((topic, _), _)| topic.clone()).collect();
-        topics.dedup();
-        topics
-    }
-
-    /// Whether a producer id is to be asked for now. [`Self::take_identity`] takes the answer.
-    pub(super) fn wants_identity(&mut self, now: Instant) -> bool {
-        let is_due = matches!(self.identity, Identity::Due(due) if due <= now);
-        let is_wanted = is_due && self.rules.is_idempotent && !self.unended.is_empty();
-        if is_wanted {
-            self.identity = Identity::Asked;
+    /// Whether an idempotent producer has to request a producer id now. The response goes to
+    /// [`Self::handle_producer_id`].
+    pub(super) fn wants_producer_id(&mut self, now: Instant) -> bool {
+        let is_wanted = matches!(self.identity, Identity::Due(due) if due <= now);
+        if is_wanted && !self.is_empty() {
+            self.identity = Identity::Absent;
+            return true;
         }
-        is_wanted
+        false
     }
 
-    /// Takes the producer id and epoch. Without one nothing can be sent: all waiting records end
-    /// with a refusal that is final.
-    pub(super) fn take_identity(
+    /// Nothing can be sent without a producer id, so a permanent error fails all waiting records.
+    pub(super) fn handle_producer_id(
         &mut self,
-        answer: Result<(i64, i16), Refusal>,
+        response: Result<ProducerEpoch>,
         now: Instant,
-    ) -> Vec<Ended<D>> {
-        let refusal = match answer {
-            Ok((id, epoch)) => {
-                self.identity = Identity::Known(id, epoch);
-                return Vec::new();
+    ) -> Vec<Completed> {
+        match response {
+            Ok(producer) => self.identity = Identity::Known(producer),
+            Err(error) => {
+                self.identity = Identity::Due(now + self.rules.backoff.first);
+                if !error.is_retriable() {
+                    return self.fail_waiting(&failure::of_idempotence(error), |_| true, now);
+                }
             }
-            Err(refusal) => refusal,
-        };
-        self.identity = Identity::Due(now + self.rules.backoff.first);
-        match refusal.code.is_retriable() {
-            true => Vec::new(),
-            false => self.refuse(&refusal, |_| true, now),
         }
+        Vec::new()
     }
 
-    /// Ends the waiting records of partitions that cannot be written to.
-    pub(super) fn refuse(
+    /// Sets the epoch of a transactional producer. Nothing is sent without one.
+    pub(super) fn set_producer(&mut self, producer: Option<ProducerEpoch>) {
+        self.identity = producer.map_or(Identity::Absent, Identity::Known);
+    }
+
+    /// Fails the batches that are not in flight, in the affected partitions.
+    pub(super) fn fail_waiting(
         &mut self,
-        refusal: &Refusal,
-        is_concerned: impl Fn(&Partition) -> bool,
+        error: &Error,
+        is_affected: impl Fn(&TopicPartition) -> bool,
         now: Instant,
-    ) -> Vec<Ended<D>> {
-        let mut ended = Vec::new();
-        for (partition, queue) in &mut self.queues {
-            if !is_concerned(partition) {
-                continue;
-            }
+    ) -> Vec<Completed> {
+        let mut completed = Vec::new();
+        for queue in queues(&mut self.queues).filter(|queue| is_affected(&queue.partition)) {
             for batch in queue.take_waiting() {
-                renew(&mut self.identity, batch.producer, now);
-                ended.push(batch.end(partition, Err(refusal.exception(&partition.0))));
+                self.identity.bump(batch.producer, &self.rules, now);
+                completed.push(batch.complete(Err(error.clone())));
             }
         }
-        ended
+        completed
     }
 
-    /// The requests that are due, and the topics of partitions that should be sent to and have no
-    /// leader. There may be more when there are some. While the buffer is exhausted no batch waits
-    /// for more records.
+    /// Fails all batches, in flight or not. The producer must not send afterwards.
+    pub(super) fn fail_all(&mut self, error: &Error) -> Vec<Completed> {
+        let batches = queues(&mut self.queues).flat_map(Queue::take_all);
+        batches.map(|batch| batch.complete(Err(error.clone()))).collect()
+    }
+
+    /// The requests that are due, at most one for each node, and the topics that have a due batch
+    /// without a leader. No batch lingers while the buffer is exhausted.
     pub(super) fn requests(
         &mut self,
         now: Instant,
         is_exhausted: bool,
-        mut leader_of: impl FnMut(&Partition) -> Leader,
+        mut leader_of: impl FnMut(&TopicPartition) -> Leader,
     ) -> (Vec<Request>, Vec<String>) {
         let mut leaderless = Vec::new();
-        if self.rules.is_idempotent && !matches!(self.identity, Identity::Known(..)) {
-            return (Vec::new(), leaderless);
-        }
         self.open_generation = self.generation + u64::from(is_exhausted);
-        let queues = self.queues.iter_mut();
-        let due = queues.filter(|(_, queue)| {
+        let producer = match self.identity {
+            Identity::Known(producer) => Some(producer),
+            _ if self.rules.mode == Mode::Plain => None,
+            _ => return (Vec::new(), leaderless),
+        };
+        let due = queues(&mut self.queues).filter(|queue| {
             queue.due(&self.rules, self.open_generation).is_some_and(|due| due <= now)
         });
         let mut due: Vec<_> = due.collect();
-        // The oldest first: where not all have room, none is passed over for ever.
-        due.sort_by_key(|(_, queue)| queue.first().map(Batch::created_at));
+        // The oldest first, so that no partition starves when requests are full.
+        due.sort_by_key(|queue| queue.first().map(|batch| batch.created_at));
         let mut requests = BTreeMap::<i32, (usize, Request)>::new();
-        for (partition, queue) in due {
-            let node = match leader_of(partition) {
+        for queue in due {
+            let node = match leader_of(&queue.partition) {
                 Leader::Unknown => None,
-                Leader::Connecting => continue,
-                Leader::Connected(node) => Some(node),
+                Leader::NotReady => continue,
+                Leader::Ready(node) => Some(node),
             };
-            if queue.is_paused(node, now) {
+            if queue.is_backing_off(node, now) {
                 continue;
             }
             let Some(node) = node else {
-                queue.pause(None, &self.rules, now);
-                leaderless.push(partition.0.clone());
+                queue.back_off(None, &self.rules, now);
+                leaderless.push(queue.partition.topic.clone());
                 continue;
             };
             let is_busy = self.in_flight.get(&node) >= Some(&self.rules.in_flight_max);
-            if is_busy || !queue.may_send(node, self.identity) {
+            if is_busy || !queue.may_send(node, producer) {
                 continue;
             }
             let (bytes, request) = requests.entry(node).or_insert_with(|| {
@@ -283,7 +329,7 @@ impl<D> Batches<D> {
                 continue;
             }
             *bytes += size;
-            request.parts.extend(queue.send(partition, (request.id, node), self.identity));
+            request.parts.extend(queue.send(request.id, node, producer));
         }
         for node in requests.keys() {
             *self.in_flight.entry(*node).or_default() += 1;
@@ -292,62 +338,62 @@ impl<D> Batches<D> {
         (requests.collect(), leaderless)
     }
 
-    /// Takes the answer to a request.
-    pub(super) fn take_answer(
+    pub(super) fn handle_response(
         &mut self,
         request: Request,
-        mut answer: Answer,
+        mut response: Response,
         now: Instant,
-    ) -> Taken<D> {
+    ) -> Handled {
         if let Some(count) = self.in_flight.get_mut(&request.node) {
             *count -= 1;
         }
-        let mut taken = Taken { ended: Vec::new(), warnings: Vec::new() };
-        for RequestPart { partition, .. } in request.parts {
-            let Some(queue) = self.queues.get_mut(&partition) else {
+        let mut handled = Handled::default();
+        for RequestPart { partition, content, .. } in request.parts {
+            let topic = self.queues.get_mut(partition.topic.as_str());
+            let Some(queue) = topic.and_then(|topic| topic.get_mut(&partition.partition)) else {
                 continue;
             };
-            // None if the batch has expired meanwhile.
-            let Some(batch) = queue.take_sent(request.id) else {
+            // The batch may have expired meanwhile.
+            let Some(batch) = queue.take_sent(request.id, content) else {
                 continue;
             };
-            let missing = || Err(Refusal::from(ErrorCode(-1)));
-            match answer.remove(&partition).unwrap_or_else(missing) {
-                Ok(offset) => {
+            match response.remove(&partition).unwrap_or_else(|| Err(failure::missing(&partition))) {
+                Ok(acknowledgement) => {
                     queue.note_success();
-                    taken.ended.push(batch.end(&partition, Ok(offset)));
+                    handled.completed.push(batch.complete(Ok(acknowledgement)));
                 }
-                Err(refusal) => {
-                    let batch = (request.node, batch);
-                    self.take_refusal(&partition, batch, &refusal, now, &mut taken);
+                Err(error) => {
+                    self.handle_error(&partition, (request.node, batch), error, now, &mut handled);
                 }
             }
         }
-        taken
+        handled
     }
 
-    /// Decides what becomes of a batch that a node has refused.
-    fn take_refusal(
+    /// Retries, splits or fails a batch.
+    fn handle_error(
         &mut self,
-        partition: &Partition,
-        (node, mut batch): (i32, Batch<D>),
-        refusal: &Refusal,
+        partition: &TopicPartition,
+        (node, mut batch): (i32, Batch),
+        error: Error,
         now: Instant,
-        taken: &mut Taken<D>,
+        handled: &mut Handled,
     ) {
-        let Some(queue) = self.queues.get_mut(partition) else {
-            return;
-        };
-        let code = refusal.code;
+        let topic = self.queues.get_mut(partition.topic.as_str());
+        let queue = topic.and_then(|topic| topic.get_mut(&partition.partition));
+        let queue = queue.expect("the batch came from this queue");
+        let code = error.code().unwrap_or(ErrorCode::NONE);
         let retries_left = self.rules.retry_count.saturating_sub(batch.attempt_count);
         if code == ErrorCode::DUPLICATE_SEQUENCE_NUMBER {
-            // It was written the first time, and the node does not know any more where.
-            return taken.ended.push(batch.end(partition, Ok(-1)));
+            // An earlier attempt was written, and the broker no longer knows its offset.
+            return handled.completed.push(batch.complete(Ok(Acknowledgement::UNKNOWN)));
         }
-        if code == ErrorCode::MESSAGE_TOO_LARGE && batch.records.len() > 1 {
-            *self.unended.entry(batch.generation).or_default() += 1;
-            queue.put_back_halves(batch);
-            return taken.warnings.push(refusal.warning(partition, retries_left));
+        if code == ErrorCode::MESSAGE_TOO_LARGE
+            && let Some(halves) = batch.split(&self.rules)
+        {
+            *self.incomplete.entry(batch.generation).or_default() += 1;
+            halves.into_iter().for_each(|half| queue.put_back(half));
+            return handled.warnings.push(failure::warning(&error, partition, retries_left));
         }
         let is_out_of_order = batch.producer.is_some()
             && matches!(
@@ -356,78 +402,131 @@ impl<D> Batches<D> {
             );
         let is_old = batch.producer.is_some_and(|producer| !self.identity.is_of(producer));
         if is_out_of_order && (is_old || queue.has_before(&batch)) {
-            // An earlier batch was refused or has expired, so that this one could not be written.
+            // An earlier batch was rejected or has expired, so this batch could not be written.
             batch.attempt_count -= 1;
             batch.producer = batch.producer.filter(|_| !is_old);
             return queue.put_back(batch);
         }
-        let is_retriable = code.is_retriable() || is_out_of_order;
-        let is_over = batch.deadline(&self.rules) <= now;
-        let is_sent_again =
-            is_retriable && !is_over && batch.attempt_count <= self.rules.retry_count;
-        if is_out_of_order || !is_sent_again {
-            // The next batch cannot follow the sequence of this one.
-            renew(&mut self.identity, batch.producer, now);
+        // A transaction cannot restart its sequences: earlier records may have been lost.
+        let is_restarted = is_out_of_order && self.rules.mode == Mode::Idempotent;
+        let is_retriable = error.is_retriable() || is_restarted;
+        let is_expired = batch.deadline(&self.rules) <= now;
+        let is_retried =
+            is_retriable && !is_expired && batch.attempt_count <= self.rules.retry_count;
+        if is_restarted || !is_retried {
+            // The next batch cannot continue this batch's sequence.
+            self.identity.bump(batch.producer, &self.rules, now);
         }
-        if !is_sent_again {
-            let exception = match is_retriable && is_over {
-                true => batch.expiry(partition, now),
-                false => refusal.exception(&partition.0),
-            };
-            return taken.ended.push(batch.end(partition, Err(exception)));
+        if !is_retried {
+            let has_timed_out = is_retriable && is_expired;
+            let error = if has_timed_out { batch.expiry(partition, now) } else { error };
+            return handled.completed.push(batch.complete(Err(error)));
         }
-        if is_out_of_order {
-            // The node has lost what it knew of this producer.
+        if is_restarted {
+            // The broker has lost the state of this producer.
             batch.producer = None;
         }
-        taken.warnings.push(refusal.warning(partition, retries_left));
+        handled.warnings.push(failure::warning(&error, partition, retries_left));
         if !queue.has_before(&batch) {
-            queue.pause(Some(node), &self.rules, now);
+            queue.back_off(Some(node), &self.rules, now);
         }
         queue.put_back(batch);
     }
 
-    /// Ends the records whose time is over, whether they were sent or not.
-    pub(super) fn expire(&mut self, now: Instant) -> Vec<Ended<D>> {
-        let mut ended = Vec::new();
-        for (partition, queue) in &mut self.queues {
+    /// Fails the batches that have reached `delivery.timeout.ms`, in flight or not.
+    pub(super) fn expire(&mut self, now: Instant) -> Vec<Completed> {
+        let mut completed = Vec::new();
+        for queue in queues(&mut self.queues) {
             for batch in queue.take_expired(&self.rules, now) {
-                renew(&mut self.identity, batch.producer, now);
-                let exception = batch.expiry(partition, now);
-                ended.push(batch.end(partition, Err(exception)));
+                self.identity.bump(batch.producer, &self.rules, now);
+                let error = batch.expiry(&queue.partition, now);
+                completed.push(batch.complete(Err(error)));
             }
         }
-        ended
+        completed
     }
 
-    /// When something is due if there is no answer before. What was due at `now` is done.
-    pub(super) fn next_due(&self, now: Instant) -> Option<Instant> {
+    /// When something is due unless a response arrives first. What was due at `now` is done.
+    pub(super) fn next_due(&mut self, now: Instant) -> Option<Instant> {
         let identity = match self.identity {
             Identity::Due(due) => Some(due),
-            Identity::Asked | Identity::Known(..) => None,
+            Identity::Absent | Identity::Known(..) => None,
         };
-        let queues = self.queues.values();
-        let due = queues.flat_map(|queue| queue.next_due(&self.rules, self.open_generation));
-        due.chain([identity]).flatten().filter(|due| *due > now).min()
+        let due = queues(&mut self.queues)
+            .flat_map(|queue| queue.next_due(&self.rules, self.open_generation));
+        self.next_due = due.chain([identity]).flatten().filter(|due| *due > now).min();
+        self.next_due
+    }
+
+    /// Whether all records from before that flush have completed.
+    pub(super) fn is_flushed(&self, flush: u64) -> bool {
+        self.incomplete.range(..=flush).next().is_none()
+    }
+
+    /// Whether all records have completed.
+    pub(super) fn is_empty(&self) -> bool {
+        self.incomplete.is_empty()
+    }
+
+    /// The number of a partition's batches that wait to be sent.
+    pub(super) fn waiting_count(&self, topic: &str, partition: i32) -> usize {
+        let queue = self.queues.get(topic).and_then(|topic| topic.get(&partition));
+        queue.map_or(0, Queue::waiting_count)
+    }
+
+    /// The topics with batches that are incomplete, or were begun since that time.
+    pub(super) fn topics(&self, since: Instant) -> Vec<String> {
+        let topics = self.queues.iter();
+        let used = topics.filter(|(_, queues)| queues.values().any(|queue| queue.is_used(since)));
+        used.map(|(topic, _)| topic.to_string()).collect()
+    }
+}
+
+impl Request {
+    /// The response in which all batches have the same result.
+    pub(super) fn response(&self, result: &Result<Acknowledgement>) -> Response {
+        self.parts.iter().map(|part| (part.partition.clone(), result.clone())).collect()
+    }
+}
+
+impl Completed {
+    /// Calls the callbacks and wakes the futures of the batch's records.
+    pub(super) fn report(&self) {
+        self.completion.complete(self.records.clone(), &self.result);
+    }
+}
+
+impl ProducerEpoch {
+    const fn of(ProducerFields { id, epoch, .. }: ProducerFields) -> Self {
+        Self { id, epoch }
     }
 }
 
 impl Identity {
-    fn is_of(self, ProducerFields { id, epoch, .. }: ProducerFields) -> bool {
-        self == Self::Known(id, epoch)
+    /// Moves an idempotent producer to the next epoch (KIP-360), unless the failed batch had an
+    /// earlier epoch or none. Each partition then restarts at sequence 0.
+    fn bump(&mut self, failed: Option<ProducerFields>, rules: &Rules, now: Instant) {
+        if let Some(producer) = failed
+            && self.is_of(producer)
+            && rules.mode == Mode::Idempotent
+        {
+            *self = match producer.epoch.checked_add(1) {
+                Some(epoch) => Self::Known(ProducerEpoch { id: producer.id, epoch }),
+                None => Self::Due(now),
+            };
+        }
+    }
+
+    fn is_of(self, producer: ProducerFields) -> bool {
+        self == Self::Known(ProducerEpoch::of(producer))
     }
 }
 
-/// Takes the next epoch, as Kafka's producer does (KIP-360), unless the batch had an earlier one.
-/// Each partition begins with sequence 0 then.
-fn renew(identity: &mut Identity, producer: Option<ProducerFields>, now: Instant) {
-    if let Some(producer) = producer.filter(|producer| identity.is_of(*producer)) {
-        *identity = match producer.epoch.checked_add(1) {
-            Some(epoch) => Identity::Known(producer.id, epoch),
-            None => Identity::Due(now),
-        };
-    }
+fn queues(
+    topics: &mut BTreeMap<Arc<str>, BTreeMap<i32, Queue>>,
+) -> impl Iterator<Item = &mut Queue> {
+    topics.values_mut().flat_map(BTreeMap::values_mut)
 }
 
 #[cfg(test)]
-mod tests;
+pub(super) mod tests;

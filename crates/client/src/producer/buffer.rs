@@ -1,20 +1,19 @@
-//! The memory for records that have not ended (`buffer.memory`).
+//! The space for incomplete records (`buffer.memory`). Callers that wait get it in order.
 //!
-//! Not the job of this module: how much a record takes.
+//! Not the job of this module: how much space a record takes.
 
-use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
 
-use tokio::sync::{Notify, OwnedSemaphorePermit, Semaphore};
+use tokio::sync::{Notify, Semaphore, SemaphorePermit};
 use tokio::time::{Instant, timeout_at};
 
-/// The memory of one record, which is free again when this is dropped.
-pub(super) type Room = OwnedSemaphorePermit;
+/// The space of one record. Dropping it frees the space; `forget` leaves that to
+/// [`Buffer::release`].
+pub(super) type Reservation<'a> = SemaphorePermit<'a>;
 
-/// Memory that records share.
 pub(super) struct Buffer {
-    free: Arc<Semaphore>,
-    /// Number of records that wait for room.
+    free: Semaphore,
+    /// The number of records that wait for space.
     waiting_count: AtomicUsize,
 }
 
@@ -23,28 +22,33 @@ struct Waiting<'a>(&'a AtomicUsize);
 
 impl Buffer {
     pub(super) fn new(bytes: usize) -> Self {
-        Self { free: Arc::new(Semaphore::new(bytes)), waiting_count: AtomicUsize::new(0) }
+        Self { free: Semaphore::new(bytes), waiting_count: AtomicUsize::new(0) }
     }
 
-    /// Takes room for a record; none if there is too little until the deadline. `wake` is notified
-    /// if there is too little at first.
-    pub(super) async fn take(
+    pub(super) fn try_reserve(&self, bytes: usize) -> Option<Reservation<'_>> {
+        self.free.try_acquire_many(u32::try_from(bytes).ok()?).ok()
+    }
+
+    /// Reserves space, or gives up at the deadline. `wake` is notified if the record has to wait.
+    pub(super) async fn reserve(
         &self,
         bytes: usize,
         deadline: Instant,
         wake: &Notify,
-    ) -> Option<Room> {
-        let count = u32::try_from(bytes).unwrap_or(u32::MAX);
-        if let Ok(room) = Arc::clone(&self.free).try_acquire_many_owned(count) {
-            return Some(room);
+    ) -> Option<Reservation<'_>> {
+        if let Some(reservation) = self.try_reserve(bytes) {
+            return Some(reservation);
         }
         let _waiting = Waiting::begin(&self.waiting_count);
         wake.notify_one();
-        let room = Arc::clone(&self.free).acquire_many_owned(count);
-        timeout_at(deadline, room).await.ok()?.ok()
+        timeout_at(deadline, self.free.acquire_many(u32::try_from(bytes).ok()?)).await.ok()?.ok()
     }
 
-    /// Whether a record waits for room, so that batches cannot grow by waiting.
+    pub(super) fn release(&self, bytes: usize) {
+        self.free.add_permits(bytes);
+    }
+
+    /// Whether a record waits for space, so that batches cannot grow by lingering.
     pub(super) fn is_exhausted(&self) -> bool {
         self.waiting_count.load(Ordering::Relaxed) > 0
     }

@@ -2,11 +2,9 @@
 //!
 //! Metrics that only Kafka's has are left out.
 
-use krafka::metrics::ConnectionMetrics;
+use crate::metrics::{ConnectionMetrics, Metric, of_connections};
 
-use crate::metrics::{Metric, of_connections};
-
-/// Counters of a producer since its start. What is sent again counts again, as in Kafka.
+/// Counters of a producer since its start. As in Kafka, a retry counts again for its topic.
 #[derive(Debug, Clone)]
 pub struct ProducerMetrics {
     /// Records by topic.
@@ -42,7 +40,7 @@ impl ProducerMetrics {
         };
         let records = self.topics.iter().map(|topic| topic.record_count);
         let (bytes, plain_bytes) = (self.batch_bytes, self.plain_bytes);
-        let mut all = of_connections(group, &self.connections);
+        let mut all = of_connections(group, self.connections);
         all.extend([
             Metric::new(group, "record-send-total", records.sum::<u64>() as f64),
             Metric::new(group, "batch-size-avg", share(bytes, self.batch_count, f64::NAN)),

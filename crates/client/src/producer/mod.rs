@@ -1,321 +1,312 @@
-//! A producer: sends records in batches, with Kafka's properties.
+//! The producer: sends records in batches, idempotently by default, and optionally in transactions.
+//! It takes the properties of Kafka's Java producer. Start at [`Producer`].
 //!
-//! krafka's producer ignores `retries` and sends a record again until `delivery.timeout.ms` is
-//! over, so that it may be written twice. It is used for transactions only.
+//! The pure cores are `batches` (what is sent when), `transaction` (the coordinator protocol) and
+//! `pipeline`, which joins them. `shared` encodes records into batches on the caller's task, and
+//! `sender` is the one task that performs the requests.
 //!
-//! Parts: `batches` decides what is sent when and how often, `partitioner` where to, and `sender`
-//! sends it over the connections of `nodes`.
-//!
-//! Not the job of this module: which records are sent.
-//!
-//! Invariant: the function that comes with a record is called once, unless the record is refused.
+//! Invariants:
+//! - Every queued record completes exactly once, with its offset or an error.
+//! - With idempotence, an acknowledged record is in its partition once, in the order of the sends.
 
 mod batches;
 mod buffer;
+mod builder;
 mod compression;
+mod content;
+mod coordinators;
+mod delivery;
+mod failure;
 mod metrics;
 mod nodes;
 mod partitioner;
-mod refusal;
+mod pipeline;
+mod produce;
 mod sender;
 mod settings;
+mod shared;
+mod transaction;
 mod transactional;
 
-use std::collections::BTreeMap;
 use std::fmt;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
-use std::time::{SystemTime, UNIX_EPOCH};
+use std::sync::{Arc, Mutex, PoisonError};
+use std::task::Poll;
 
-use krafka::{__private as inner, Kafka, KrafkaError, Record};
-use tokio::sync::{Notify, oneshot, watch};
-use tokio::task::JoinHandle;
-use tokio::time::{Instant, timeout_at};
+use tokio::task::AbortHandle;
 
-use crate::exception::Exception;
-use crate::properties::{Properties, PropertyError};
 use crate::telemetry::Telemetry;
-use crate::topics;
-use batches::{Batches, Ended};
-use buffer::{Buffer, Room};
-use compression::CompressionRatios;
-use partitioner::Partitioner;
+use crate::{Cluster, Properties, Record, Result};
+use sender::Sender;
 use settings::Settings;
+use shared::Shared;
 
+pub use builder::{Acks, Compression, ProducerBuilder};
+pub use delivery::{Delivery, RecordMetadata};
 pub use metrics::{ProducerMetrics, TopicMetrics};
 pub use settings::block_max;
-pub use transactional::TransactionalProducer;
 
-const TRANSACTIONAL_ID: &str = "transactional.id";
-
-/// A producer. Records that wait when it is dropped are lost; see [`Producer::close`].
+/// Sends records to a cluster. Clones share batches, connections and the transaction, and can be
+/// used from several tasks.
+///
+/// Dropping the last clone fails all incomplete records; call [`close`](Self::close) first.
+///
+/// ```no_run
+/// # async fn example() -> klamm_client::Result<()> {
+/// use klamm_client::{Cluster, Producer, Record};
+///
+/// let cluster = Cluster::builder("localhost:9092").connect().await?;
+/// let producer = Producer::builder(&cluster).build()?;
+/// let delivery = producer.send(Record::new("orders", "two apples").with_key("alice")).await?;
+/// let written = delivery.await?;
+/// println!("partition {}, offset {}", written.partition, written.offset);
+/// producer.close().await;
+/// # Ok(()) }
+/// ```
+#[derive(Clone)]
 pub struct Producer {
     shared: Arc<Shared>,
-    sender: JoinHandle<()>,
-    telemetry: Option<Telemetry>,
+    tasks: Arc<Tasks>,
 }
 
-/// The position of a record that was written.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Written {
-    /// Its topic.
-    pub topic: String,
-    /// Its partition.
-    pub partition: i32,
-    /// Its offset, or -1 if the node did not say: with `acks=0`, or when only a repetition was
-    /// answered.
-    pub offset: i64,
-}
-
-/// Called with the outcome of a record.
-type OnEnd = Box<dyn FnOnce(Result<Written, Exception>) + Send>;
-
-/// Reports a failure after which a batch is sent again.
-type Warn = fn(fmt::Arguments<'_>);
-
-/// A record that has not ended, without its content.
-struct Pending {
-    on_end: OnEnd,
-    /// Its share of the buffer.
-    _room: Room,
-}
-
-struct Shared {
-    kafka: Kafka,
-    settings: Settings,
-    warn: Warn,
-    state: Mutex<State>,
-    /// Notified when something is due earlier than the sender knows.
-    wake: Notify,
-    /// Changes when records have ended.
-    ended: watch::Sender<()>,
-    buffer: Buffer,
-}
-
-struct State {
-    batches: Batches<Pending>,
-    partitioner: Partitioner,
-    ratios: CompressionRatios,
-    counts: Counts,
-}
-
-#[derive(Debug, Clone, Default)]
-struct Counts {
-    /// Records and their bytes, by topic.
-    topics: BTreeMap<String, (u64, u64)>,
-    batch_count: u64,
-    batch_bytes: u64,
-    plain_bytes: u64,
+/// The background tasks, which end with the last clone of their producer.
+struct Tasks {
+    sender: AbortHandle,
+    telemetry: Mutex<Option<Telemetry>>,
 }
 
 impl Producer {
-    /// A producer with the properties of Kafka's. It sends on the present runtime, and calls `warn`
-    /// for failures after which it tries again.
+    /// Starts a typed configuration.
+    ///
+    /// ```no_run
+    /// # fn example(cluster: &klamm_client::Cluster) -> klamm_client::Result<()> {
+    /// use std::time::Duration;
+    /// use klamm_client::producer::{Compression, Producer};
+    ///
+    /// let producer = Producer::builder(cluster)
+    ///     .compression(Compression::Zstd)
+    ///     .linger(Duration::from_millis(20))
+    ///     .build()?;
+    /// # Ok(()) }
+    /// ```
+    pub fn builder(cluster: &Cluster) -> ProducerBuilder {
+        ProducerBuilder::new(cluster)
+    }
+
+    /// Creates a producer from the properties of Kafka's Java producer. Connection properties, such
+    /// as `client.id` and `security.protocol`, belong to the cluster. Afterwards,
+    /// [`Properties::unread`] lists the unknown names.
+    ///
+    /// ```no_run
+    /// # fn example(cluster: &klamm_client::Cluster) -> klamm_client::Result<()> {
+    /// use klamm_client::{Producer, Properties};
+    ///
+    /// let properties = Properties::from_iter([("compression.type", "lz4"), ("linger.ms", "20")]);
+    /// let producer = Producer::new(cluster, &properties)?;
+    /// # Ok(()) }
+    /// ```
     ///
     /// # Errors
-    /// When a property has a value that it does not take, or asks for transactions, for which there
-    /// is [`TransactionalProducer`].
-    pub fn new(kafka: &Kafka, properties: &Properties, warn: Warn) -> Result<Self, PropertyError> {
-        if properties.get(TRANSACTIONAL_ID).is_some() {
-            return Err(PropertyError::Unsupported {
-                name: TRANSACTIONAL_ID,
-                reason: "records would be written without transactions".to_owned(),
-            });
-        }
-        let settings = Settings::read(properties)?;
-        let state = State {
-            batches: Batches::new(settings.rules.clone(), Instant::now()),
-            partitioner: Partitioner::new(settings.strategy, settings.is_adaptive),
-            ratios: CompressionRatios::default(),
-            counts: Counts::default(),
-        };
-        let shared = Arc::new(Shared {
-            kafka: kafka.clone(),
-            buffer: Buffer::new(settings.buffer_bytes),
-            settings,
-            warn,
-            state: Mutex::new(state),
-            wake: Notify::new(),
-            ended: watch::Sender::new(()),
-        });
+    /// When a property is invalid.
+    ///
+    /// # Panics
+    /// Outside a tokio runtime.
+    pub fn new(cluster: &Cluster, properties: &Properties) -> Result<Self> {
+        let settings = Settings::read(properties, cluster)?;
+        let shared = Arc::new(Shared::new(cluster, settings));
         let measured = Arc::clone(&shared);
-        let measure = move || measured.metrics().list();
-        let telemetry = Telemetry::start(kafka, properties, measure)?;
-        let sender = tokio::spawn(sender::run(Arc::clone(&shared)));
-        Ok(Self { shared, sender, telemetry })
+        let telemetry = Telemetry::start(cluster, properties, move || measured.metrics().list())?;
+        let sender = tokio::spawn(Sender::new(Arc::clone(&shared)).run()).abort_handle();
+        Ok(Self { shared, tasks: Arc::new(Tasks { sender, telemetry: Mutex::new(telemetry) }) })
     }
 
-    /// Queues a record. `on_end` is called when it is written or has failed.
+    /// Calls `listener` for each failure that the producer retries, such as a lost connection. It
+    /// replaces the previous listener, and must not block.
+    ///
+    /// ```no_run
+    /// # fn example(producer: &klamm_client::Producer) {
+    /// producer.on_warning(|warning| eprintln!("WARN {warning}"));
+    /// # }
+    /// ```
+    pub fn on_warning(&self, listener: impl Fn(&str) + Send + Sync + 'static) {
+        self.shared.lock().on_warning = Arc::new(listener);
+    }
+
+    /// Queues a record, and returns a future for its result. This waits only for the topic's
+    /// metadata and for space in `buffer.memory`, together for at most `max.block.ms`.
+    ///
+    /// For throughput, queue many records before awaiting their deliveries:
+    ///
+    /// ```no_run
+    /// # async fn example(producer: &klamm_client::Producer) -> klamm_client::Result<()> {
+    /// use klamm_client::Record;
+    ///
+    /// let mut deliveries = Vec::new();
+    /// for number in 0..1000 {
+    ///     deliveries.push(producer.send(Record::new("numbers", number.to_string())).await?);
+    /// }
+    /// for delivery in deliveries {
+    ///     delivery.await?;
+    /// }
+    /// # Ok(()) }
+    /// ```
     ///
     /// # Errors
-    /// When the record is not queued: it is too large, its topic is not there, or the buffer is
-    /// full for longer than `max.block.ms`. `on_end` is not called then.
-    pub async fn send(
+    /// When the record is not queued: it is too large, its topic is invalid, `max.block.ms` has
+    /// elapsed, the producer is closed, or a transactional producer has no open transaction.
+    ///
+    /// If a delivery fails with a retriable error, the producer has exhausted its own retries and
+    /// the record may have been written. In a transaction, any failure of a record, here or in its
+    /// delivery, prevents the commit.
+    ///
+    /// # Cancel safety
+    /// If this future is dropped before it completes, the record is not queued.
+    pub async fn send(&self, record: Record) -> Result<Delivery> {
+        self.shared.send(&record, Delivery::new).await
+    }
+
+    /// As [`send`](Self::send), but passes the result to `callback`. The callbacks of a partition's
+    /// acknowledged records are called in order, on the producer's task, and must not block.
+    ///
+    /// ```no_run
+    /// # async fn example(producer: &klamm_client::Producer) -> klamm_client::Result<()> {
+    /// let record = klamm_client::Record::new("clicks", "home");
+    /// producer.send_with_callback(record, |result| println!("{result:?}")).await?;
+    /// # Ok(()) }
+    /// ```
+    ///
+    /// # Errors
+    /// When the record is not queued. `callback` is not called then.
+    ///
+    /// # Cancel safety
+    /// If this future is dropped before it completes, the record is not queued.
+    pub async fn send_with_callback(
         &self,
-        mut record: Record,
-        on_end: impl FnOnce(Result<Written, Exception>) + Send + 'static,
-    ) -> Result<(), Exception> {
-        let Settings { block_max, buffer_bytes, rules, .. } = &self.shared.settings;
-        let deadline = Instant::now() + *block_max;
-        topics::check_name(&record.topic)?;
-        let count = self.partition_count(&record, deadline).await?;
-        let bytes = settings::record_bytes(&record);
-        settings::check_size(bytes, rules.request_bytes_max, *buffer_bytes)?;
-        let pending =
-            Pending { on_end: Box::new(on_end), _room: self.room(bytes, deadline).await? };
-        record.timestamp.get_or_insert_with(|| {
-            let now = SystemTime::now().duration_since(UNIX_EPOCH);
-            i64::try_from(now.unwrap_or_default().as_millis()).unwrap_or(i64::MAX)
-        });
-        let metadata = inner::kafka_metadata(&self.shared.kafka);
-        let mut state = self.shared.lock();
-        let State { batches, partitioner, ratios, .. } = &mut *state;
-        let bytes = ratios.compressed_bytes(&record.topic, bytes);
-        let partition = record.partition.unwrap_or_else(|| {
-            let queue_of = |index| {
-                metadata.leader(&record.topic, index)?;
-                Some(batches.waiting_count(&(record.topic.clone(), index)))
-            };
-            let key = record.key.as_deref();
-            partitioner.choose((&record.topic, key), bytes, count, queue_of)
-        });
-        let partition = (record.topic.clone(), partition);
-        if batches.append(partition, (record, pending), bytes, Instant::now()) {
-            self.shared.wake.notify_one();
-        }
-        Ok(())
+        record: Record,
+        callback: impl FnOnce(Result<RecordMetadata>) + Send + 'static,
+    ) -> Result<()> {
+        let callback = Box::new(callback);
+        self.shared.send(&record, |completion, slot| completion.add_callback(slot, callback)).await
     }
 
-    /// Sends a record without waiting for others, and waits until it is written.
+    /// Sends a record without lingering, and waits for its result.
+    ///
+    /// ```no_run
+    /// # async fn example(producer: &klamm_client::Producer) -> klamm_client::Result<()> {
+    /// let written = producer.send_and_wait(klamm_client::Record::new("orders", "a pear")).await?;
+    /// println!("offset {}", written.offset);
+    /// # Ok(()) }
+    /// ```
     ///
     /// # Errors
-    /// When it is not.
-    pub async fn send_and_wait(&self, record: Record) -> Result<Written, Exception> {
-        let (sender, ended) = oneshot::channel();
-        // Nobody may be waiting any more.
-        self.send(record, |outcome| drop(sender.send(outcome))).await?;
+    /// When the record is not queued or its delivery fails; see [`send`](Self::send).
+    ///
+    /// # Cancel safety
+    /// If this future is dropped, the record may still be sent.
+    pub async fn send_and_wait(&self, record: Record) -> Result<RecordMetadata> {
+        let delivery = self.send(record).await?;
         self.begin_flush();
-        let ended = ended.await;
-        ended.unwrap_or_else(|_| Err(Exception::of(&KrafkaError::closed("producer"))))
+        delivery.await
     }
 
-    /// Sends all records that are queued, without waiting for batches to fill.
+    /// Sends all queued records without lingering, and returns at once.
+    ///
+    /// ```no_run
+    /// # fn example(producer: &klamm_client::Producer) {
+    /// producer.begin_flush();
+    /// # }
+    /// ```
     pub fn begin_flush(&self) {
-        self.shared.lock().batches.flush();
-        self.shared.wake.notify_one();
+        self.shared.begin_flush();
     }
 
-    /// Sends all records that are queued, and waits until each of them has ended.
+    /// Sends all queued records without lingering, and waits until each has succeeded or failed.
+    /// Failures are reported only by the records' deliveries and callbacks.
+    ///
+    /// ```no_run
+    /// # async fn example(producer: &klamm_client::Producer) {
+    /// producer.flush().await;
+    /// # }
+    /// ```
+    ///
+    /// # Cancel safety
+    /// If this future is dropped, the records are still sent.
     pub async fn flush(&self) {
-        let mut ended = self.shared.ended.subscribe();
-        let flush = self.shared.lock().batches.flush();
-        self.shared.wake.notify_one();
-        while !self.shared.lock().batches.is_flushed(flush) {
-            // Its sender lives as long as the producer.
-            let _ = ended.changed().await;
-        }
+        let flush = self.shared.begin_flush();
+        let poll = |pipeline: &mut pipeline::Pipeline| {
+            if pipeline.batches.is_flushed(flush) { Poll::Ready(()) } else { Poll::Pending }
+        };
+        self.shared.wait_until(poll).await;
     }
 
-    /// Waits until all records have ended.
-    pub async fn close(mut self) {
+    /// Closes the producer and all its clones. It rejects further records, aborts an open
+    /// transaction, and waits until the queued records have completed, which takes at most
+    /// `delivery.timeout.ms`.
+    ///
+    /// ```no_run
+    /// # async fn example(producer: klamm_client::Producer) {
+    /// producer.close().await;
+    /// # }
+    /// ```
+    ///
+    /// # Cancel safety
+    /// If this future is dropped, the producer continues to send its queued records, and `close`
+    /// can be called again.
+    pub async fn close(&self) {
+        self.shared.lock().pipeline.begin_close();
+        self.end_open_transaction().await;
         self.flush().await;
-        if let Some(telemetry) = self.telemetry.take() {
+        self.shared.close();
+        self.tasks.sender.abort();
+        let telemetry = self.tasks.telemetry.lock().unwrap_or_else(PoisonError::into_inner).take();
+        if let Some(telemetry) = telemetry {
             telemetry.close().await;
         }
     }
 
+    /// The number of partitions of a topic. As in [`send`](Self::send), this waits for the topic
+    /// for at most `max.block.ms`, and a broker may create it.
+    ///
+    /// ```no_run
+    /// # async fn example(producer: &klamm_client::Producer) -> klamm_client::Result<()> {
+    /// let count = producer.partition_count("orders").await?;
+    /// # Ok(()) }
+    /// ```
+    ///
+    /// # Errors
+    /// When the name is invalid, access is denied, or the topic does not appear in time.
+    ///
+    /// # Cancel safety
+    /// This future is cancel safe.
+    pub async fn partition_count(&self, topic: &str) -> Result<i32> {
+        self.shared.partition_count(topic).await
+    }
+
     /// The counters of this producer.
+    ///
+    /// ```no_run
+    /// # fn example(producer: &klamm_client::Producer) {
+    /// println!("{} batches sent", producer.metrics().batch_count);
+    /// # }
+    /// ```
     pub fn metrics(&self) -> ProducerMetrics {
         self.shared.metrics()
     }
+}
 
-    /// The number of partitions of a record's topic. As long as there is no such topic, or not the
-    /// partition that the record names, it is waited for.
-    async fn partition_count(&self, record: &Record, deadline: Instant) -> Result<i32, Exception> {
-        let Shared { kafka, settings, .. } = &*self.shared;
-        let (topic, block_max) = (record.topic.as_str(), settings.block_max);
-        let names = [topic];
-        loop {
-            let count = topics::partition_count(kafka, topic, block_max).await?;
-            let Some(partition) = record.partition.filter(|partition| *partition >= count) else {
-                return Ok(count);
-            };
-            let refreshed = inner::kafka_metadata(kafka).force_refresh(Some(&names));
-            if timeout_at(deadline, refreshed).await.is_err() {
-                let ms = block_max.as_millis();
-                return Err(Exception {
-                    class: "TimeoutException",
-                    message: format!(
-                        "Partition {partition} of topic {topic} with partition count {count} is \
-                         not present in metadata after {ms} ms."
-                    ),
-                });
-            }
-        }
-    }
-
-    /// Room in the buffer, which is sent at once while it is full.
-    async fn room(&self, bytes: usize, deadline: Instant) -> Result<Room, Exception> {
-        let Shared { buffer, settings, wake, .. } = &*self.shared;
-        let room = buffer.take(bytes, deadline, wake).await;
-        room.ok_or_else(|| Exception {
-            class: "org.apache.kafka.clients.producer.BufferExhaustedException",
-            message: format!(
-                "Failed to allocate {bytes} bytes within the configured max blocking time {} ms. \
-                 Total memory: {} bytes. Available memory: {} bytes.",
-                settings.block_max.as_millis(),
-                settings.buffer_bytes,
-                buffer.free_bytes()
-            ),
-        })
+impl fmt::Debug for Producer {
+    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let id = &self.shared.settings.transactional_id;
+        formatter.debug_struct("Producer").field("transactional_id", id).finish_non_exhaustive()
     }
 }
 
-impl Drop for Producer {
+impl Drop for Tasks {
     fn drop(&mut self) {
         self.sender.abort();
     }
 }
 
-impl Shared {
-    /// A thread that panicked left the state consistent.
-    fn lock(&self) -> MutexGuard<'_, State> {
-        self.state.lock().unwrap_or_else(PoisonError::into_inner)
-    }
-
-    fn metrics(&self) -> ProducerMetrics {
-        let counts = self.lock().counts.clone();
-        let topics = counts.topics.into_iter();
-        let topics = topics.map(|(topic, (record_count, bytes))| TopicMetrics {
-            topic,
-            record_count,
-            bytes,
-        });
-        ProducerMetrics {
-            topics: topics.collect(),
-            batch_count: counts.batch_count,
-            batch_bytes: counts.batch_bytes,
-            plain_bytes: counts.plain_bytes,
-            connections: inner::kafka_pool(&self.kafka).metrics(),
-        }
-    }
-
-    /// Reports the outcome of records that have ended.
-    fn end(&self, ended: Vec<Ended<Pending>>) {
-        for batch in ended {
-            let (topic, partition) = batch.partition;
-            for (index, pending) in batch.kept.into_iter().enumerate() {
-                let outcome = batch.outcome.clone().map(|offset| Written {
-                    topic: topic.clone(),
-                    partition,
-                    offset: if offset < 0 { -1 } else { offset + index as i64 },
-                });
-                (pending.on_end)(outcome);
-            }
-            self.lock().batches.forget(batch.generation);
-            self.ended.send_replace(());
-        }
-    }
-}
-
+#[cfg(test)]
+mod simulation;
 #[cfg(test)]
 mod tests;

@@ -1,27 +1,38 @@
-//! The connections to the nodes that lead partitions. Batches are only taken for nodes that are
-//! connected: until then they can go to another leader, and what expires was never sent.
+//! The connections to partition leaders, and the Produce requests in flight on each. Batches are
+//! taken only for connected nodes: until then they can move to another leader, and a batch that
+//! expires was never sent.
 //!
-//! Not the job of this module: the connections themselves, which are krafka's.
+//! Invariants:
+//! - A node's requests are written, and their responses returned, in order.
+//! - A node gets a new connection only after all requests on its old connection have ended.
+//! - A node that stops reading or responding delays no other node.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, VecDeque};
+use std::pin::Pin;
 use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::task::{Context, Poll};
 use std::time::Duration;
 
-use krafka::__private::network::BrokerConnection;
-use krafka::{__private as inner, Kafka, KrafkaError};
 use tokio::time::{sleep, timeout};
 
+use super::batches::{Request, Response};
 use crate::backoff::Backoff;
+use crate::cluster::{Connection, Purpose};
+use crate::{Cluster, Result};
 
-/// The pauses between attempts; krafka refuses earlier ones.
+/// The backoff between attempts to connect.
 const RECONNECT: Backoff =
     Backoff { first: Duration::from_millis(50), longest: Duration::from_secs(1) };
 
-/// The time after which the leaders are asked for again, while the attempt goes on.
-const TIMEOUT: Duration = Duration::from_secs(1);
+/// The time after which metadata is refreshed while an attempt to connect continues.
+const SLOW_CONNECT: Duration = Duration::from_secs(1);
 
-/// A connection, or none if it is still being made.
-pub(super) type Connected = Result<Option<Arc<BrokerConnection>>, KrafkaError>;
+/// A connection, or none if it is still being opened.
+pub(super) type Connected = Result<Option<Connection>>;
+
+/// Sends a request and returns it with its response.
+pub(super) type Exchange = Pin<Box<dyn Future<Output = (Request, Response)> + Send>>;
 
 /// Nodes by id.
 #[derive(Default)]
@@ -29,56 +40,109 @@ pub(super) struct Nodes(BTreeMap<i32, Node>);
 
 #[derive(Default)]
 struct Node {
-    connection: Option<Arc<BrokerConnection>>,
+    connection: Option<Connection>,
     is_wanted: bool,
     is_connecting: bool,
-    /// Failed attempts in a row.
+    /// Consecutive failed attempts to connect.
     failure_count: u32,
+    in_flight: VecDeque<InFlight>,
+    /// Set until the last request has its place on the connection.
+    is_writing: Arc<AtomicBool>,
+}
+
+enum InFlight {
+    Pending(Exchange),
+    /// It has ended before an earlier request.
+    Done(Request, Response),
 }
 
 impl Nodes {
-    /// Whether there is a connection to a node. If not, [`Self::take_wanted`] returns the node.
-    pub(super) fn is_connected(&mut self, id: i32) -> bool {
+    /// Whether a node can take a request. If it needs a connection, [`Self::take_wanted`] says so.
+    pub(super) fn is_ready(&mut self, id: i32) -> bool {
         let node = self.0.entry(id).or_default();
-        let is_connected = node.connection.as_ref().is_some_and(|it| it.is_usable());
-        node.is_wanted = !is_connected;
-        is_connected
+        let is_connected = node.connection.as_ref().is_some_and(Connection::is_usable);
+        node.is_wanted = !is_connected && node.in_flight.is_empty();
+        is_connected && !node.is_writing.load(Ordering::Relaxed)
     }
 
-    /// The nodes to [`connect`] to, each with the pause before.
+    /// The nodes to [`connect`] to, each with its backoff.
     pub(super) fn take_wanted(&mut self) -> Vec<(i32, Duration)> {
         let nodes = self.0.iter_mut();
         let wanted = nodes.filter(|(_, node)| node.is_wanted && !node.is_connecting);
         let wanted = wanted.map(|(id, node)| {
             (node.is_wanted, node.is_connecting) = (false, true);
-            let pause = node.failure_count.checked_sub(1).map(|count| RECONNECT.pause(count));
-            (*id, pause.unwrap_or_default())
+            let backoff = node.failure_count.checked_sub(1).map(|count| RECONNECT.pause(count));
+            (*id, backoff.unwrap_or_default())
         });
         wanted.collect()
     }
 
-    /// Takes the end of [`connect`].
-    pub(super) fn take(&mut self, id: i32, connected: &Connected) {
+    /// Takes the result of [`connect`].
+    pub(super) fn handle_connection(&mut self, id: i32, connected: &Connected) {
         let node = self.0.entry(id).or_default();
-        node.is_connecting = false;
+        (node.is_wanted, node.is_connecting) = (false, false);
         match connected {
             Ok(None) => {}
-            Ok(connection) => {
-                (node.connection, node.failure_count) = (connection.clone(), 0);
-            }
-            Err(_) => node.failure_count += 1,
+            Ok(connection) => (node.connection, node.failure_count) = (connection.clone(), 0),
+            Err(_) => node.failure_count = node.failure_count.saturating_add(1),
         }
     }
 
-    /// The last connection to a node, which may be lost by now.
-    pub(super) fn connection(&self, id: i32) -> Option<&Arc<BrokerConnection>> {
-        self.0.get(&id)?.connection.as_ref()
+    /// Starts a request to a node that is ready. The exchange clears the flag that it is given once
+    /// the next request may be written.
+    pub(super) fn send(
+        &mut self,
+        id: i32,
+        exchange: impl FnOnce(Connection, Arc<AtomicBool>) -> Exchange,
+    ) {
+        let node = self.0.entry(id).or_default();
+        let connection = node.connection.clone().expect("batches are taken only for ready nodes");
+        node.is_writing.store(true, Ordering::Relaxed);
+        let exchange = exchange(connection, Arc::clone(&node.is_writing));
+        node.in_flight.push_back(InFlight::Pending(exchange));
+    }
+
+    /// Ready with the responses that have arrived, or without any if a request was written.
+    pub(super) fn poll(&mut self, context: &mut Context<'_>) -> Poll<Vec<(Request, Response)>> {
+        let mut responses = Vec::new();
+        let mut has_written = false;
+        for node in self.0.values_mut() {
+            let was_writing = node.is_writing.load(Ordering::Relaxed);
+            if was_writing && let Some(last) = node.in_flight.back_mut() {
+                last.poll(context);
+            }
+            while let Some(InFlight::Done(request, response)) =
+                node.in_flight.pop_front_if(|first| first.poll(context))
+            {
+                responses.push((request, response));
+            }
+            has_written |= was_writing && !node.is_writing.load(Ordering::Relaxed);
+        }
+        if has_written || !responses.is_empty() { Poll::Ready(responses) } else { Poll::Pending }
     }
 }
 
-/// Connects to a node after a pause.
-pub(super) async fn connect(kafka: &Kafka, id: i32, pause: Duration) -> Connected {
-    sleep(pause).await;
-    let connecting = inner::kafka_metadata(kafka).get_broker_connection(id);
-    timeout(TIMEOUT, connecting).await.ok().transpose()
+impl InFlight {
+    /// Returns whether the request has ended.
+    fn poll(&mut self, context: &mut Context<'_>) -> bool {
+        if let Self::Pending(exchange) = self
+            && let Poll::Ready((request, response)) = exchange.as_mut().poll(context)
+        {
+            *self = Self::Done(request, response);
+        }
+        matches!(self, Self::Done(..))
+    }
+}
+
+/// Connects to a node after a backoff.
+pub(super) async fn connect(
+    cluster: &Cluster,
+    purpose: Purpose,
+    id: i32,
+    backoff: Duration,
+) -> Connected {
+    if !backoff.is_zero() {
+        sleep(backoff).await;
+    }
+    timeout(SLOW_CONNECT, cluster.connection(id, purpose)).await.ok().transpose()
 }

@@ -1,30 +1,24 @@
 //! The partition of a record, as Kafka's producer chooses it.
 
-use std::collections::BTreeMap;
-use std::hash::{BuildHasher, RandomState};
-
-use krafka::producer::murmur2;
-
-/// Chooses partitions for records that name none.
+/// Chooses partitions for the records of one topic.
 #[derive(Debug)]
 pub(super) struct Partitioner {
     strategy: Strategy,
     /// Whether records without a key prefer partitions with short queues.
     is_adaptive: bool,
-    random: RandomState,
-    /// Counted up by each random number.
-    random_count: u64,
-    /// The partition of the records without a key, by topic.
-    sticky: BTreeMap<String, Sticky>,
+    /// The state of a linear congruential generator.
+    random: u64,
+    /// The partition of the records without a key.
+    sticky: Option<Sticky>,
 }
 
 /// The strategies of `partitioner.class` and `partitioner.ignore.keys`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Strategy {
-    /// The same partition for the same key; without one, a partition until it has had this many
-    /// bytes (KIP-794).
+    /// The same partition for the same key. Records without a key stay with a partition for this
+    /// many bytes (KIP-794).
     Keyed { batch_bytes: usize },
-    /// The same, and keys do not count.
+    /// The same, but keys are ignored.
     Keyless { batch_bytes: usize },
     /// One partition after the other.
     RoundRobin,
@@ -38,22 +32,16 @@ struct Sticky {
 }
 
 impl Partitioner {
-    pub(super) fn new(strategy: Strategy, is_adaptive: bool) -> Self {
-        Self {
-            strategy,
-            is_adaptive,
-            random: RandomState::new(),
-            random_count: 0,
-            sticky: BTreeMap::new(),
-        }
+    pub(super) const fn new(strategy: Strategy, is_adaptive: bool, seed: u64) -> Self {
+        Self { strategy, is_adaptive, random: seed, sticky: None }
     }
 
-    /// The partition of a record of so many bytes, of those from 0 to `count`, which is not 0.
-    /// `queue_of` has the number of batches that wait for a partition, and none without a leader.
-    /// Such a partition is only chosen by a key, or if all are so.
+    /// The partition, below a positive `count`, for a record of so many bytes. `queue_of` gives the
+    /// number of a partition's waiting batches, and none if it has no leader. Such a partition is
+    /// chosen only by a key, or if no partition has a leader.
     pub(super) fn choose(
         &mut self,
-        (topic, key): (&str, Option<&[u8]>),
+        key: Option<&[u8]>,
         bytes: usize,
         count: i32,
         queue_of: impl Fn(i32) -> Option<usize>,
@@ -65,15 +53,15 @@ impl Partitioner {
             (Strategy::Keyed { batch_bytes } | Strategy::Keyless { batch_bytes }, _) => batch_bytes,
             (Strategy::RoundRobin, _) => 0,
         };
-        let last = self.sticky.get_mut(topic).filter(|last| last.partition < count);
-        let last = match last {
-            Some(last) if last.bytes < bytes_max => {
+        let last = match self.sticky.as_mut().filter(|last| last.partition < count) {
+            // The same test as for a batch, so that a switch leaves no batch of one record behind.
+            Some(last) if last.bytes + bytes <= bytes_max => {
                 last.bytes += bytes;
                 return last.partition;
             }
             last => last.map(|last| last.partition),
         };
-        // The first partition with a leader from this one on.
+        // The first partition with a leader from `first` on.
         let next = |first: i32| {
             let first = first % count;
             let mut all = (first..count).chain(0..first);
@@ -84,21 +72,37 @@ impl Partitioner {
             _ => {
                 let first = next(self.random() % count);
                 let second = next(first + 1 + self.random() % (count - 1).max(1));
-                match self.is_adaptive {
-                    // A slow node would fill the buffer with its batches.
-                    true if queue_of(second) < queue_of(first) => second,
-                    _ => first,
-                }
+                // A slow broker would fill the buffer with its batches.
+                let is_shorter = self.is_adaptive && queue_of(second) < queue_of(first);
+                if is_shorter { second } else { first }
             }
         };
-        self.sticky.insert(topic.to_owned(), Sticky { partition, bytes });
+        self.sticky = Some(Sticky { partition, bytes });
         partition
     }
 
-    fn random(&mut self) -> i32 {
-        self.random_count += 1;
-        (self.random.hash_one(self.random_count) >> 33) as i32
+    const fn random(&mut self) -> i32 {
+        self.random = self.random.wrapping_mul(0x5851_f42d_4c95_7f2d).wrapping_add(1);
+        (self.random >> 33) as i32
     }
+}
+
+/// The 32-bit MurmurHash2, with the seed of Kafka's producer.
+fn murmur2(bytes: &[u8]) -> u32 {
+    const SEED: u32 = 0x9747_b28c;
+    const FACTOR: u32 = 0x5bd1_e995;
+    let (words, tail) = bytes.as_chunks();
+    let mut hash = SEED ^ bytes.len() as u32;
+    for word in words {
+        let word = u32::from_le_bytes(*word).wrapping_mul(FACTOR);
+        hash = hash.wrapping_mul(FACTOR) ^ (word ^ (word >> 24)).wrapping_mul(FACTOR);
+    }
+    if !tail.is_empty() {
+        let word = tail.iter().rev().fold(0, |word, byte| (word << 8) | u32::from(*byte));
+        hash = (hash ^ word).wrapping_mul(FACTOR);
+    }
+    hash = (hash ^ (hash >> 13)).wrapping_mul(FACTOR);
+    hash ^ (hash >> 15)
 }
 
 #[cfg(test)]
@@ -107,52 +111,54 @@ mod tests {
 
     #[test]
     fn a_key_has_the_partition_that_java_gives_it() {
-        let mut partitioner = Partitioner::new(Strategy::Keyed { batch_bytes: 10 }, true);
-        // Of Kafka's own tests: the hashes of these keys, as signed numbers.
-        for (key, hash) in [("21", -973_932_308), ("foobar", -790_332_482), ("a", -1_563_381_124)] {
-            let expected = (hash & 0x7fff_ffff) % 7;
-            let key = key.as_bytes();
-            assert_eq!(partitioner.choose(("t", Some(key)), 100, 7, |_| None), expected);
+        let mut partitioner = Partitioner::new(Strategy::Keyed { batch_bytes: 10 }, true, 0);
+        // The hashes of Java's producer, as signed numbers.
+        for (key, hash) in [
+            ("21", -973_932_308),
+            ("foobar", -790_332_482),
+            ("a", -1_563_381_124),
+            ("abc", 479_470_107),
+            ("a-little-bit-long-string", -985_981_536),
+        ] {
+            assert_eq!(murmur2(key.as_bytes()) as i32, hash);
+            let partition = partitioner.choose(Some(key.as_bytes()), 100, 7, |_| None);
+            assert_eq!(partition, (hash & 0x7fff_ffff) % 7);
         }
     }
 
     #[test]
     fn records_without_a_key_stay_together_until_a_batch_is_full() {
-        let mut partitioner = Partitioner::new(Strategy::Keyless { batch_bytes: 10 }, true);
+        let mut partitioner = Partitioner::new(Strategy::Keyless { batch_bytes: 10 }, true, 0);
         let mut seen = [false; 3];
-        while seen.contains(&false) {
-            let choose = |partitioner: &mut Partitioner| {
-                partitioner.choose(("t", Some(b"k")), 5, 3, |_| Some(0))
-            };
-            let first = choose(&mut partitioner);
-            assert_eq!(choose(&mut partitioner), first);
+        for _ in 0..30 {
+            let mut choose = || partitioner.choose(Some(b"k"), 4, 3, |_| Some(0));
+            let first = choose();
+            assert_eq!(choose(), first);
             seen[first as usize] = true;
         }
+        assert_eq!(seen, [true; 3]);
         for _ in 0..2 {
             let is_seventh = |partition| (partition == 7).then_some(0);
-            assert_eq!(partitioner.choose(("u", None), 99, 1, |_| Some(0)), 0);
-            assert_eq!(partitioner.choose(("v", None), 99, 9, is_seventh), 7);
+            assert_eq!(partitioner.choose(None, 99, 1, |_| Some(0)), 0);
+            assert_eq!(partitioner.choose(None, 99, 9, is_seventh), 7);
         }
     }
 
     #[test]
     fn records_without_a_key_avoid_the_longest_queue() {
-        let mut partitioner = Partitioner::new(Strategy::Keyed { batch_bytes: 1 }, true);
+        let mut partitioner = Partitioner::new(Strategy::Keyed { batch_bytes: 1 }, true, 0);
         for _ in 0..99 {
             let queue_of = |partition| Some(if partition == 1 { 9 } else { 8 });
-            assert_ne!(partitioner.choose(("t", None), 1, 3, queue_of), 1);
+            assert_ne!(partitioner.choose(None, 1, 3, queue_of), 1);
         }
     }
 
     #[test]
-    fn round_robin_passes_over_nobody() {
-        let mut partitioner = Partitioner::new(Strategy::RoundRobin, true);
-        let first = partitioner.choose(("t", Some(b"k")), 1, 3, |_| Some(0));
+    fn round_robin_skips_no_partition() {
+        let mut partitioner = Partitioner::new(Strategy::RoundRobin, true, 0);
+        let first = partitioner.choose(Some(b"k"), 1, 3, |_| Some(0));
         for step in 1..7 {
-            assert_eq!(
-                partitioner.choose(("t", Some(b"k")), 1, 3, |_| Some(0)),
-                (first + step) % 3
-            );
+            assert_eq!(partitioner.choose(Some(b"k"), 1, 3, |_| Some(0)), (first + step) % 3);
         }
     }
 }

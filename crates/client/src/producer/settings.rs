@@ -4,26 +4,27 @@
 
 use std::time::Duration;
 
-use krafka::Record;
+use protocol::ErrorCode;
 use protocol::compression::{Codec, Compression};
 use protocol::records::BatchHeader;
 use protocol::wire::varint_size;
 use tokio::sync::Semaphore;
 
-use super::batches::Rules;
+use super::batches::{Mode, Rules};
 use super::partitioner::Strategy;
 use crate::backoff::Backoff;
-use crate::connection::REQUEST_TIMEOUT;
-use crate::exception::Exception;
 use crate::properties::{Properties, PropertyError, invalid};
+use crate::{Cluster, Error, Record};
 
 /// Kafka's default of `max.block.ms`.
 const BLOCK_MAX: Duration = Duration::from_secs(60);
 
-/// krafka leaves this time between two requests for metadata.
+/// Metadata is not refreshed more often than this.
 const METADATA_AGE_MIN: Duration = Duration::from_millis(100);
 
 const IN_FLIGHT_MAX: &str = "max.in.flight.requests.per.connection";
+
+const TRANSACTIONAL_ID: &str = "transactional.id";
 
 const ADAPTIVE: &str = "partitioner.adaptive.partitioning.enable";
 
@@ -31,21 +32,14 @@ const ADAPTIVE: &str = "partitioner.adaptive.partitioning.enable";
 const ALL: i16 = -1;
 
 /// Properties of Kafka's producer that have no effect here.
-const WITHOUT_MEANING: [&str; 6] = [
-    "client.rack",
-    "metadata.max.idle.ms",
-    "partitioner.availability.timeout.ms",
-    "reconnect.backoff.max.ms",
-    "reconnect.backoff.ms",
-    "transaction.timeout.ms",
-];
+const WITHOUT_MEANING: [&str; 3] =
+    ["client.rack", "metadata.max.idle.ms", "partitioner.availability.timeout.ms"];
 
 /// The properties of a producer.
 #[derive(Debug, Clone)]
 pub(super) struct Settings {
     pub(super) rules: Rules,
     pub(super) acks: i16,
-    pub(super) compression: Compression,
     pub(super) strategy: Strategy,
     /// Whether records without a key prefer partitions with short queues.
     pub(super) is_adaptive: bool,
@@ -53,41 +47,49 @@ pub(super) struct Settings {
     pub(super) block_max: Duration,
     pub(super) request_timeout: Duration,
     pub(super) metadata_age_max: Duration,
+    pub(super) transactional_id: Option<String>,
+    pub(super) transaction_timeout_ms: i32,
 }
 
 impl Settings {
     /// Reads the properties; those that are not given have Kafka's defaults.
-    pub(super) fn read(properties: &Properties) -> Result<Self, PropertyError> {
+    pub(super) fn read(properties: &Properties, cluster: &Cluster) -> Result<Self, PropertyError> {
         for name in WITHOUT_MEANING {
             properties.get(name);
         }
-        let time = |name, default_ms| properties.milliseconds_or(name, default_ms);
         let acks = acks(properties)?;
         let batch_bytes = properties.number("batch.size")?.unwrap_or(16_384);
-        let linger = time("linger.ms", 5)?;
-        let request_timeout = time("request.timeout.ms", REQUEST_TIMEOUT.as_millis() as u64)?;
+        let linger = properties.milliseconds_or("linger.ms", 5)?;
+        let request_timeout = properties.milliseconds("request.timeout.ms")?;
+        let request_timeout = request_timeout.unwrap_or(cluster.request_timeout());
+        let metadata_age_max = properties.milliseconds("metadata.max.age.ms")?;
+        let metadata_age_max = metadata_age_max.unwrap_or(cluster.metadata_max_age());
+        let transactional_id = properties.get(TRANSACTIONAL_ID);
         let retry_count = properties.number("retries")?.unwrap_or(i32::MAX as u32);
         let in_flight_max = properties.number(IN_FLIGHT_MAX)?.unwrap_or(5).max(1);
         let buffer_bytes = properties.number("buffer.memory")?.unwrap_or(32 << 20);
+        let is_idempotent = is_idempotent(properties, acks, retry_count, in_flight_max)?;
         Ok(Self {
             rules: Rules {
                 batch_bytes,
                 request_bytes_max: properties.number("max.request.size")?.unwrap_or(1 << 20),
+                compression: compression(properties)?,
                 linger,
                 delivery_timeout: delivery_timeout(properties, linger + request_timeout)?,
                 retry_count,
                 backoff: Backoff::read(properties)?,
                 in_flight_max,
-                is_idempotent: is_idempotent(properties, acks, retry_count, in_flight_max)?,
+                mode: mode(transactional_id, is_idempotent)?,
             },
             acks,
-            compression: compression(properties)?,
             strategy: strategy(properties, batch_bytes)?,
             is_adaptive: properties.boolean(ADAPTIVE)?.unwrap_or(true),
             buffer_bytes: buffer_bytes.min(Semaphore::MAX_PERMITS),
             block_max: block_max(properties)?,
             request_timeout,
-            metadata_age_max: time("metadata.max.age.ms", 300_000)?.max(METADATA_AGE_MIN),
+            metadata_age_max: metadata_age_max.max(METADATA_AGE_MIN),
+            transactional_id: transactional_id.map(str::to_owned),
+            transaction_timeout_ms: properties.number("transaction.timeout.ms")?.unwrap_or(60_000),
         })
     }
 }
@@ -112,6 +114,19 @@ fn delivery_timeout(properties: &Properties, least: Duration) -> Result<Duration
             "delivery.timeout.ms should be equal to or larger than linger.ms + request.timeout.ms",
         )),
         Some(given) => Ok(given),
+    }
+}
+
+fn mode(transactional_id: Option<&str>, is_idempotent: bool) -> Result<Mode, PropertyError> {
+    match (transactional_id, is_idempotent) {
+        (None, false) => Ok(Mode::Plain),
+        (None, true) => Ok(Mode::Idempotent),
+        (Some(""), _) => Err(invalid(TRANSACTIONAL_ID, "", "String must be non-empty")),
+        (Some(_), true) => Ok(Mode::Transactional),
+        (Some(id), false) => {
+            let reason = "Cannot set a transactional.id without also enabling idempotence.";
+            Err(invalid(TRANSACTIONAL_ID, id, reason))
+        }
     }
 }
 
@@ -145,13 +160,13 @@ fn is_idempotent(
     }
 }
 
-/// Refuses a record of so many bytes that no request or no buffer may hold, counted as Kafka's
+/// Rejects a record of so many bytes that no request or no buffer may hold, counted as Kafka's
 /// producer does.
 pub(super) fn check_size(
     record_bytes: usize,
     request_bytes_max: usize,
     buffer_bytes: usize,
-) -> Result<(), Exception> {
+) -> Result<(), Error> {
     let size = BatchHeader::SIZE + record_bytes;
     let limit = if size > request_bytes_max {
         format!("{request_bytes_max}, which is the value of the max.request.size configuration.")
@@ -160,12 +175,9 @@ pub(super) fn check_size(
     } else {
         return Ok(());
     };
-    Err(Exception {
-        class: "RecordTooLargeException",
-        message: format!(
-            "The message is {size} bytes when serialized which is larger than {limit}"
-        ),
-    })
+    let message =
+        format!("The message is {size} bytes when serialized which is larger than {limit}");
+    Err(Error::broker(ErrorCode::MESSAGE_TOO_LARGE, Some(&message)))
 }
 
 /// The largest size that a record may have in a batch, uncompressed.
@@ -174,9 +186,9 @@ pub(super) fn record_bytes(record: &Record) -> usize {
     const NUMBERS_BYTES: usize = 21;
     let text = |bytes: usize| varint_size(bytes as i32) + bytes;
     let nullable = |bytes: Option<usize>| bytes.map_or(1, text);
-    let headers = record.headers.iter().map(|(name, value)| {
-        let value = value.as_ref().map(|value| value.len());
-        text(name.len()) + nullable(value)
+    let headers = record.headers.iter().map(|header| {
+        let value = header.value.as_ref().map(|value| value.len());
+        text(header.key.len()) + nullable(value)
     });
     let headers = varint_size(record.headers.len() as i32) + headers.sum::<usize>();
     let key = record.key.as_ref().map(|key| key.len());
@@ -237,32 +249,36 @@ mod tests {
         let refused = check_size(record, 100, 186).unwrap_err();
         let words = "The message is 186 bytes when serialized which is larger than 100, which is \
                      the value of the max.request.size configuration.";
-        assert_eq!(refused.message, words);
+        assert_eq!(refused.message(), words);
         let refused = check_size(record, 186, 100).unwrap_err();
         let words = "The message is 186 bytes when serialized which is larger than the total \
                      memory buffer you have configured with the buffer.memory configuration.";
-        assert_eq!(refused.message, words);
+        assert_eq!(refused.message(), words);
         let sizes = [0, 63, 64, 8191, 8192].map(varint_size);
         assert_eq!(sizes, [1, 1, 2, 2, 3]);
     }
 
-    #[test]
-    fn idempotence_is_on_unless_something_rules_it_out() {
+    #[tokio::test]
+    async fn idempotence_is_on_unless_something_rules_it_out() {
+        let cluster = crate::mock_node::MockCluster::new().builder("node:9092").build().unwrap();
         let read = |pairs: &[(&str, &str)]| {
             let mut properties = Properties::new();
             properties.extend(pairs.iter().copied());
-            Settings::read(&properties).map(|settings| settings.rules.is_idempotent)
+            Settings::read(&properties, &cluster).map(|settings| settings.rules.mode)
         };
         let check = |pairs: &[(&str, &str)], expected| {
             assert_eq!(read(pairs).ok(), expected, "{pairs:?}");
         };
-        check(&[], Some(true));
-        check(&[("acks", "1")], Some(false));
-        check(&[("retries", "0")], Some(false));
-        check(&[("enable.idempotence", "false")], Some(false));
+        check(&[], Some(Mode::Idempotent));
+        check(&[("transactional.id", "a")], Some(Mode::Transactional));
+        check(&[("transactional.id", "a"), ("acks", "1")], None);
+        check(&[("transactional.id", "")], None);
+        check(&[("acks", "1")], Some(Mode::Plain));
+        check(&[("retries", "0")], Some(Mode::Plain));
+        check(&[("enable.idempotence", "false")], Some(Mode::Plain));
         check(&[("enable.idempotence", "true"), ("retries", "0")], None);
         check(&[("max.in.flight.requests.per.connection", "6")], None);
         check(&[("delivery.timeout.ms", "30004")], None);
-        check(&[("delivery.timeout.ms", "30005")], Some(true));
+        check(&[("delivery.timeout.ms", "30005")], Some(Mode::Idempotent));
     }
 }

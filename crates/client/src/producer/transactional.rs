@@ -1,139 +1,180 @@
-//! A producer with transactions, which is krafka's, with the same properties.
+//! The transactional methods of [`Producer`]. They change the state in `transaction`, and wait
+//! while the sender performs the requests.
+//!
+//! Invariant: one call waits at a time, so that a call never acts on a later transaction.
 
-use krafka::producer::{Acks, RoundRobinPartitioner};
-use krafka::{Compression, Kafka, KrafkaError, Record};
-use protocol::compression::Codec;
+use std::collections::BTreeMap;
+use std::task::Poll;
 
-use super::partitioner::Strategy;
-use super::settings::Settings;
-use super::{ProducerMetrics, TopicMetrics, Written};
-use crate::exception::Exception;
-use crate::properties::Properties;
+use tokio::time::timeout_at;
 
-/// Room for what a request has around its records. Kafka's limit is for the records alone, krafka's
-/// for both.
-const FRAME_BYTES_MAX: usize = 4096;
+use super::Producer;
+use super::pipeline::Pipeline;
+use super::transaction::Offsets;
+use crate::{Error, ErrorKind, GroupMetadata, OffsetAndMetadata, Result, TopicPartition};
 
-/// A producer whose records are part of transactions.
-pub struct TransactionalProducer(krafka::producer::TransactionalProducer);
-
-impl TransactionalProducer {
-    /// The producer with this `transactional.id`.
+impl Producer {
+    /// Obtains the epoch for `transactional.id`. This completes or aborts a transaction that an
+    /// earlier producer with the same id left open, and fences that producer. Call it once, before
+    /// the first transaction.
+    ///
+    /// ```no_run
+    /// # async fn example(cluster: &klamm_client::Cluster) -> klamm_client::Result<()> {
+    /// use klamm_client::{Producer, Record};
+    ///
+    /// let producer = Producer::builder(cluster).transactional_id("billing-1").build()?;
+    /// producer.init_transactions().await?;
+    /// producer.begin_transaction()?;
+    /// producer.send(Record::new("bookings", "ada -5")).await?;
+    /// producer.send(Record::new("bookings", "bob 5")).await?;
+    /// producer.commit_transaction().await?;
+    /// # Ok(()) }
+    /// ```
     ///
     /// # Errors
-    /// When a property has a value that it does not take, or the transactional id is refused.
-    pub async fn new(kafka: &Kafka, properties: &Properties, id: &str) -> Result<Self, Exception> {
-        let invalid = |error: crate::PropertyError| Exception {
-            class: "org.apache.kafka.common.config.ConfigException",
-            message: error.to_string(),
-        };
-        let settings = Settings::read(properties).map_err(invalid)?;
-        let timeout = properties.milliseconds("transaction.timeout.ms").map_err(invalid)?;
-        let is_pushed = properties.boolean("enable.metrics.push").map_err(invalid)?;
-        let Settings { rules, compression, .. } = &settings;
-        let (codec, has_level) = match compression.codec() {
-            Codec::None => (Compression::None, false),
-            Codec::Gzip => (Compression::Gzip, true),
-            Codec::Snappy => (Compression::Snappy, false),
-            Codec::Lz4 => (Compression::Lz4, false),
-            Codec::Zstd => (Compression::Zstd, true),
-        };
-        let mut builder = kafka
-            .producer()
-            .acks(Acks::All)
-            .idempotent(true)
-            .compression(codec)
-            .compression_level(has_level.then(|| compression.level()))
-            .batch_size(rules.batch_bytes.min(rules.request_bytes_max))
-            .max_request_size(rules.request_bytes_max.saturating_add(FRAME_BYTES_MAX))
-            .linger(rules.linger)
-            .delivery_timeout(rules.delivery_timeout)
-            .retry_backoff(rules.backoff.first)
-            .buffer_memory(settings.buffer_bytes)
-            .max_block(settings.block_max)
-            .metrics_push(is_pushed.unwrap_or(true));
-        if let Some(timeout) = timeout {
-            builder = builder.transaction_timeout(timeout);
-        }
-        if let Some(rack) = properties.get("client.rack") {
-            builder = builder.client_rack(rack);
-        }
-        if settings.strategy == Strategy::RoundRobin {
-            builder = builder.partitioner(RoundRobinPartitioner::new());
-        }
-        let producer = builder.build_transactional(id).await;
-        Ok(Self(producer.map_err(|error| Exception::of(&error))?))
+    /// Retriable after `max.block.ms`. Fatal without a transactional id, or if the coordinator
+    /// rejects it.
+    ///
+    /// # Cancel safety
+    /// If this future is dropped, initialization continues. Call it again for the result.
+    pub async fn init_transactions(&self) -> Result<()> {
+        self.run("InitProducerId", |pipeline| pipeline.transaction()?.init()).await
     }
 
-    /// Begins a transaction.
+    /// Begins a transaction. It sends no request.
+    ///
+    /// ```no_run
+    /// # fn example(producer: &klamm_client::Producer) -> klamm_client::Result<()> {
+    /// producer.begin_transaction()?;
+    /// # Ok(()) }
+    /// ```
     ///
     /// # Errors
-    /// When there is one already.
-    pub fn begin(&self) -> Result<(), KrafkaError> {
-        self.0.begin()
+    /// Before [`init_transactions`](Self::init_transactions) or the previous commit or abort has
+    /// succeeded, and after a fatal error.
+    pub fn begin_transaction(&self) -> Result<()> {
+        self.shared.lock().pipeline.transaction()?.begin()
     }
 
-    /// Commits the transaction, when all its records are written.
+    /// Adds a consumer's offsets to the transaction, so that they are committed if and only if the
+    /// transaction is. Each offset is that of the next record to consume. With `group`, the group
+    /// coordinator rejects the offsets of a member that has lost its partitions.
+    ///
+    /// ```no_run
+    /// # use klamm_client::{GroupMetadata, Producer, Result, TopicPartition};
+    /// # async fn example(producer: &Producer, group: &GroupMetadata) -> Result<()> {
+    /// let offsets = [(TopicPartition::new("transfers", 0), 18.into())].into();
+    /// producer.send_offsets_to_transaction(&offsets, group).await?;
+    /// # Ok(()) }
+    /// ```
     ///
     /// # Errors
-    /// When one is not, or the coordinator refuses.
-    pub async fn commit(&self) -> Result<(), KrafkaError> {
-        self.0.commit().await
-    }
-
-    /// As [`super::Producer::send`].
+    /// Retriable after `max.block.ms`. Abortable if the group has rebalanced or a record has
+    /// failed. Fatal if the producer is fenced.
     ///
-    /// # Errors
-    /// When the record is not queued.
-    pub async fn send(
+    /// # Cancel safety
+    /// If this future is dropped or times out, the offsets may be part of the transaction. Call it
+    /// again, or abort.
+    pub async fn send_offsets_to_transaction(
         &self,
-        record: Record,
-        on_end: impl FnOnce(Result<Written, Exception>) + Send + 'static,
-    ) -> Result<(), Exception> {
-        let queued = self.0.enqueue(record).await;
-        let queued = queued.map_err(|error| Exception::of(&error))?;
-        tokio::spawn(async move {
-            let written = queued.await.map(|record| Written {
-                topic: record.topic,
-                partition: record.partition,
-                offset: record.offset,
-            });
-            on_end(written.map_err(|error| Exception::of(&error)));
-        });
-        Ok(())
+        offsets: &BTreeMap<TopicPartition, OffsetAndMetadata>,
+        group: &GroupMetadata,
+    ) -> Result<()> {
+        let mut unsent = Some(Offsets { offsets: offsets.clone(), group: group.clone() });
+        let poll = |pipeline: &mut Pipeline| {
+            let transaction = pipeline.transaction()?;
+            if let Some(offsets) = unsent.take() {
+                transaction.add_offsets(offsets)?;
+            }
+            transaction.poll_offsets()
+        };
+        self.run("TxnOffsetCommit", poll).await
     }
 
-    /// Waits until all records are written.
+    /// Sends the transaction's remaining records, and commits it. It never succeeds if one of them
+    /// has failed, so their deliveries need not be awaited.
+    ///
+    /// ```no_run
+    /// # async fn example(producer: &klamm_client::Producer) -> klamm_client::Result<()> {
+    /// use klamm_client::Severity;
+    ///
+    /// while let Err(error) = producer.commit_transaction().await {
+    ///     match error.severity() {
+    ///         Severity::Retriable => continue,
+    ///         Severity::Abortable => return producer.abort_transaction().await,
+    ///         Severity::Fatal => return Err(error),
+    ///     }
+    /// }
+    /// # Ok(()) }
+    /// ```
     ///
     /// # Errors
-    /// When one is not.
-    pub async fn flush(&self) -> Result<(), KrafkaError> {
-        self.0.flush().await
+    /// - Retriable after `max.block.ms`: the outcome is unknown, and the only way to continue is to
+    ///   call this method again.
+    /// - Abortable if a record or an offset has failed.
+    /// - Fatal if the producer is fenced. The transaction may have been committed.
+    ///
+    /// # Cancel safety
+    /// If this future is dropped, the commit continues. Call it again for the result.
+    pub async fn commit_transaction(&self) -> Result<()> {
+        self.run("EndTxn(true)", |pipeline| pipeline.end_transaction(true)).await
     }
 
-    /// Ends the producer.
+    /// Aborts the transaction. Its unsent records fail, and consumers with `read_committed` never
+    /// see its written records.
+    ///
+    /// ```no_run
+    /// # async fn example(producer: &klamm_client::Producer) -> klamm_client::Result<()> {
+    /// producer.begin_transaction()?;
+    /// producer.send(klamm_client::Record::new("bookings", "a mistake")).await?;
+    /// producer.abort_transaction().await?;
+    /// # Ok(()) }
+    /// ```
     ///
     /// # Errors
-    /// When records are not written.
-    pub async fn close(self) -> Result<(), KrafkaError> {
-        self.0.close().await
+    /// Retriable after `max.block.ms`. Fatal if the producer is fenced.
+    ///
+    /// # Cancel safety
+    /// If this future is dropped, the abort continues. Call it again for the result.
+    pub async fn abort_transaction(&self) -> Result<()> {
+        self.run("EndTxn(false)", |pipeline| pipeline.end_transaction(false)).await
     }
 
-    /// The counters of this producer.
-    pub fn metrics(&self) -> ProducerMetrics {
-        let metrics = self.0.metrics();
-        let topics = metrics.producer.topics.into_iter();
-        let topics = topics.map(|topic| TopicMetrics {
-            topic: topic.topic,
-            record_count: topic.records_sent,
-            bytes: topic.bytes_sent,
-        });
-        ProducerMetrics {
-            topics: topics.collect(),
-            batch_count: metrics.producer.batches_sent,
-            batch_bytes: metrics.producer.bytes_sent,
-            plain_bytes: metrics.producer.uncompressed_bytes,
-            connections: metrics.connections,
-        }
+    /// Completes a commit that has begun, or else aborts. If that fails, the coordinator aborts the
+    /// transaction after `transaction.timeout.ms`.
+    pub(super) async fn end_open_transaction(&self) {
+        let poll = |pipeline: &mut Pipeline| {
+            let transaction = pipeline.transaction()?;
+            transaction.pending_end().map_or(Poll::Ready(Ok(())), |it| transaction.end(it))
+        };
+        let _ = self.run("EndTxn", poll).await;
+    }
+
+    /// Calls `poll` until it is ready, for at most `max.block.ms`.
+    async fn run(
+        &self,
+        awaited: &str,
+        mut poll: impl FnMut(&mut Pipeline) -> Poll<Result<()>>,
+    ) -> Result<()> {
+        let shared = &*self.shared;
+        let call = async {
+            let _turn = shared.transactional_call.lock().await;
+            let first = poll(&mut shared.lock().pipeline);
+            let result = match first {
+                Poll::Ready(result) => result,
+                Poll::Pending => {
+                    shared.wake.notify_one();
+                    shared.wait_until(poll).await
+                }
+            };
+            // An epoch bump may now be due.
+            shared.wake.notify_one();
+            result
+        };
+        timeout_at(shared.block_deadline(), call).await.unwrap_or_else(|_| {
+            let ms = shared.settings.block_max.as_millis();
+            let message = format!("Timeout expired after {ms}ms while awaiting {awaited}");
+            Err(Error::new(ErrorKind::Timeout, message))
+        })
     }
 }

@@ -7,8 +7,7 @@
 //! U+FFFD.
 
 use anyhow::{Context, Result, bail};
-use client::Properties;
-use client::krafka::Record;
+use client::{Header, Properties, Record};
 use regex::bytes::Regex;
 
 /// The fields of a line and their separators.
@@ -94,10 +93,10 @@ impl LineFormat {
         };
         let mut record = Record::new(topic, rest.to_vec());
         if self.is_null(rest) {
-            record = record.without_value();
+            record.value = None;
         }
         if let Some(key) = key.filter(|key| !self.is_null(key)) {
-            record = record.key(key.to_vec());
+            record = record.with_key(key.to_vec());
         }
         match headers {
             None => Ok(record),
@@ -143,7 +142,7 @@ impl LineFormat {
             let text = |bytes| String::from_utf8_lossy(bytes).into_owned();
             let Some(at) = position(pair, &format.key_separator) else {
                 if self.is_error_ignored {
-                    record = record.null_header(text(pair));
+                    record.headers.push(Header { key: text(pair), value: None });
                     continue;
                 }
                 let pair = text(pair);
@@ -160,10 +159,8 @@ impl LineFormat {
                      as they can't be null"
                 );
             }
-            record = match self.is_null(value) {
-                true => record.null_header(text(key)),
-                false => record.header(text(key), value.to_vec()),
-            };
+            let value = (!self.is_null(value)).then(|| value.to_vec().into());
+            record.headers.push(Header { key: text(key), value });
         }
         Ok(record)
     }
@@ -208,8 +205,8 @@ mod tests {
             Err(error) => error.to_string(),
             Ok(record) => {
                 let headers = record.headers.iter();
-                let headers =
-                    headers.map(|(key, value)| format!("{key}={}", text(value.as_deref())));
+                let headers = headers
+                    .map(|Header { key, value }| format!("{key}={}", text(value.as_deref())));
                 let headers = headers.collect::<Vec<_>>().join(" ");
                 let key = text(record.key.as_deref());
                 format!("{headers}|{key}|{}", text(record.value.as_deref()))

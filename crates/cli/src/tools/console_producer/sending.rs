@@ -1,30 +1,27 @@
 //! Sends records, and reports those that fail on standard error. The producer is created when the
-//! first broker answers.
+//! first broker responds.
 //!
 //! Not the job of this module: where records come from.
 
 use std::io::{self, Write};
 use std::sync::Arc;
-use std::time::Duration;
 
-use anyhow::{Error, Result};
-use client::Properties;
+use anyhow::{Error, Result, anyhow};
 use client::exception::Exception;
-use client::krafka::{Kafka, Record};
-use client::producer::{self, Producer, Written};
-use tokio::time::{Instant, timeout};
+use client::producer::{self, Producer, RecordMetadata};
+use client::{Cluster, ErrorKind, Properties, Record};
+use tokio::time::timeout;
 
-use crate::cluster;
 use crate::json_line::Object;
+use crate::{cluster, producing};
 
 /// A producer for one topic.
 pub(super) struct Sending {
     bootstrap_servers: String,
     properties: Properties,
     topic: Arc<str>,
-    block_max: Duration,
-    /// None until a broker has answered.
-    producer: Option<Producer>,
+    /// None until a broker has responded.
+    producer: Option<(Cluster, Producer)>,
     on_arrival: OnArrival,
     /// Whether records were queued since the last flush.
     is_queued: bool,
@@ -46,18 +43,18 @@ struct Sizes {
 }
 
 impl Sending {
-    /// Connects if a broker answers at once; otherwise [`Self::send`] goes on trying.
+    /// Connects if a broker responds at once; otherwise [`Self::send`] keeps trying.
     ///
     /// # Errors
-    /// When a property cannot be applied, or a broker refuses the connection for good.
+    /// When a property cannot be applied, or a broker rejects the connection permanently.
     pub(super) async fn open(
         bootstrap_servers: String,
         properties: Properties,
         topic: &str,
         on_arrival: OnArrival,
     ) -> Result<Self> {
+        let block_max = producer::block_max(&properties)?;
         let mut sending = Self {
-            block_max: producer::block_max(&properties)?,
             bootstrap_servers,
             properties,
             topic: topic.into(),
@@ -65,9 +62,9 @@ impl Sending {
             on_arrival,
             is_queued: false,
         };
-        let connecting = cluster::connect(&sending.bootstrap_servers, &sending.properties);
-        match timeout(sending.block_max, connecting).await {
-            Ok(Ok(kafka)) => sending.produce_to(&kafka)?,
+        let connecting = cluster::connect_cluster(&sending.bootstrap_servers, &sending.properties);
+        match timeout(block_max, connecting).await {
+            Ok(Ok(cluster)) => sending.produce_to(cluster).await?,
             Ok(Err(error)) if !cluster::is_retriable(&error) => return Err(with_class(&error)),
             Ok(Err(_)) | Err(_) => {}
         }
@@ -78,19 +75,15 @@ impl Sending {
     pub(super) async fn send(&mut self, record: Record) {
         let sizes = Sizes::of(&record);
         let (topic, on_arrival) = (Arc::clone(&self.topic), self.on_arrival);
-        let queued = match self.producer().await {
-            Err(error) => Err(error),
-            Ok(producer) => {
-                let queued = producer.send(record, move |outcome| match outcome {
-                    Ok(written) => on_arrival.tell(&written),
-                    Err(exception) => log_failure(&topic, sizes, &exception.with_class()),
-                });
-                queued.await.map_err(Error::from)
-            }
+        let report = move |result: client::Result<RecordMetadata>| match result {
+            Ok(written) => on_arrival.tell(&topic, written),
+            // A second signal ends the tool without a report of each record.
+            Err(error) if error.kind() == ErrorKind::Closed => {}
+            Err(error) => log_failure(&topic, sizes, &Exception::from(error).with_class()),
         };
-        match queued {
-            Ok(()) => self.is_queued = true,
-            Err(error) => log_failure(&self.topic, sizes, &cluster::exception_of(&error)),
+        let queued = self.queue(async |producer| producer.send_with_callback(record, report).await);
+        if let Err(error) = queued.await {
+            log_failure(&self.topic, sizes, &cluster::exception_of(&error));
         }
     }
 
@@ -99,19 +92,19 @@ impl Sending {
     /// # Errors
     /// The failure, in the words of Kafka's tool.
     pub(super) async fn send_and_wait(&mut self, record: Record) -> Result<()> {
-        let on_arrival = self.on_arrival;
-        let sent = match self.producer().await {
-            Ok(producer) => producer.send_and_wait(record).await.map_err(Error::from),
-            Err(error) => Err(error),
+        let sent = async {
+            let delivery = self.queue(async |producer| producer.send(record).await).await?;
+            self.begin_flush();
+            self.on_arrival.tell(&self.topic, delivery.await?);
+            Ok(())
         };
         let failed = "java.util.concurrent.ExecutionException";
-        sent.map(|written| on_arrival.tell(&written))
-            .map_err(|error| Error::msg(format!("{failed}: {}", cluster::exception_of(&error))))
+        sent.await.map_err(|error| anyhow!("{failed}: {}", cluster::exception_of(&error)))
     }
 
     /// Sends queued records without waiting for a batch to fill.
     pub(super) fn begin_flush(&mut self) {
-        if let Some(producer) = &self.producer
+        if let Some((_, producer)) = &self.producer
             && std::mem::take(&mut self.is_queued)
         {
             producer.begin_flush();
@@ -120,31 +113,34 @@ impl Sending {
 
     /// Waits until all that is queued is acknowledged or has failed.
     pub(super) async fn close(self) {
-        if let Some(producer) = self.producer {
+        if let Some((_, producer)) = self.producer {
             producer.close().await;
         }
     }
 
-    /// The producer; a broker is waited for as long as a record may wait.
-    async fn producer(&mut self) -> Result<&Producer> {
+    /// Queues a record with `send`. A broker is waited for as long as a record may wait.
+    async fn queue<T>(
+        &mut self,
+        send: impl AsyncFnOnce(&Producer) -> client::Result<T>,
+    ) -> Result<T> {
         if self.producer.is_none() {
-            let deadline = Some(Instant::now() + self.block_max);
-            let (servers, properties) = (&self.bootstrap_servers, &self.properties);
-            let connected = cluster::connect_until(servers, properties, deadline).await;
-            let kafka = connected.map_err(|error| match cluster::is_retriable(&error) {
-                true => Exception::no_metadata(&self.topic, self.block_max).into(),
-                false => error,
-            })?;
-            self.produce_to(&kafka)?;
+            let connecting =
+                producing::connect(&self.bootstrap_servers, &self.properties, &self.topic);
+            let cluster = connecting.await?;
+            self.produce_to(cluster).await?;
         }
-        Ok(self.producer.as_ref().expect("it was created"))
+        let (cluster, producer) = self.producer.as_ref().expect("it was created");
+        let queued = send(producer).await;
+        self.is_queued |= queued.is_ok();
+        Ok(queued.map_err(|error| producing::rejection(&error, cluster, &self.topic))?)
     }
 
-    fn produce_to(&mut self, kafka: &Kafka) -> Result<()> {
-        let producer = Producer::new(kafka, &self.properties, cluster::warn);
-        self.producer = Some(producer.map_err(|error| with_class(&error.into()))?);
+    async fn produce_to(&mut self, cluster: Cluster) -> Result<()> {
+        let producer = producing::non_transactional(&cluster, &self.properties);
+        let producer = producer.map_err(|error| with_class(&error))?;
         cluster::warn_of_unknown(&self.properties);
-        cluster::warn_of_missing_topic(kafka, &self.topic);
+        cluster::warn_if_topic_is_missing(&cluster, &self.topic).await;
+        self.producer = Some((cluster, producer));
         Ok(())
     }
 }
@@ -155,18 +151,18 @@ fn with_class(error: &Error) -> Error {
 }
 
 impl OnArrival {
-    fn tell(self, record: &Written) {
+    fn tell(self, topic: &str, record: RecordMetadata) {
         if self == Self::PrintJson {
             // Records are sent even if nothing reads the output.
-            let _ = writeln!(io::stdout(), "{}", place(record).finish());
+            let _ = writeln!(io::stdout(), "{}", place(topic, record).finish());
         }
     }
 }
 
 /// The position of a record. Its offset is unknown if acknowledgements are off.
-fn place(record: &Written) -> Object {
+fn place(topic: &str, record: RecordMetadata) -> Object {
     Object::new()
-        .with("topic", record.topic.as_str())
+        .with("topic", topic)
         .with("partition", record.partition)
         .with("offset", Some(record.offset).filter(|offset| *offset >= 0))
 }

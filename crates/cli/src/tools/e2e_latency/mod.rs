@@ -9,16 +9,14 @@ use std::process::ExitCode;
 use std::time::{Duration, Instant};
 
 use anyhow::{Result, anyhow, bail};
-use client::admin::AdminClient;
+use client::admin::NewTopic;
 use client::consumer::SeekTo;
-use client::krafka::admin::{CreateTopicsOptions, NewTopic};
-use client::krafka::{Kafka, Record};
-use client::producer::{self, Producer};
-use client::{Cluster, Consumer, ConsumerRecord, Properties, TopicPartition, topics};
+use client::{Admin, Cluster, Consumer, ConsumerRecord, Properties, Record, TopicPartition};
 
 use crate::call::Call;
 use crate::cluster;
 use crate::json_line::Object;
+use crate::producing;
 use crate::shell::arguments::KAFKA_VERSION;
 use crate::shell::output::Output;
 
@@ -53,17 +51,14 @@ pub(crate) fn run(call: &Call, out: &mut dyn Output) -> Result<ExitCode> {
 async fn measure(plan: &Plan, mut properties: Properties, out: &mut dyn Output) -> Result<()> {
     properties.set("linger.ms", "0");
     properties.set("acks", plan.acks.as_str());
-    let kafka = cluster::connect_until(&plan.servers, &properties, None).await?;
-    let known = topics::known(&kafka);
-    if !known.iter().any(|topic| topic.name == plan.topic) {
-        create(&plan.topic, &kafka, out).await?;
+    let cluster = cluster::connect_cluster_until(&plan.servers, &properties, None).await?;
+    if cluster.refresh(&[&plan.topic]).await?.topic(&plan.topic).is_none() {
+        create(&plan.topic, &cluster, out).await?;
     }
-    let block_max = producer::block_max(&properties)?;
-    let producer = Producer::new(&kafka, &properties, cluster::warn)?;
-    let cluster = Cluster::connect_to(&plan.servers, &properties).await?;
+    let producer = producing::non_transactional(&cluster, &properties)?;
     let mut consumer = Consumer::new(&cluster, &properties)?;
     cluster::warn_of_unknown(&properties);
-    let count = topics::partition_count(&kafka, &plan.topic, block_max).await?;
+    let count = producer.partition_count(&plan.topic).await?;
     consumer.assign((0..count).map(|index| TopicPartition::new(&plan.topic, index)))?;
     let partitions = consumer.assignment();
     partitions.iter().try_for_each(|partition| consumer.seek(partition, SeekTo::End))?;
@@ -92,19 +87,14 @@ async fn measure(plan: &Plan, mut properties: Properties, out: &mut dyn Output) 
     Ok(consumer.close().await?)
 }
 
-async fn create(topic: &str, kafka: &Kafka, out: &mut dyn Output) -> Result<()> {
+async fn create(topic: &str, cluster: &Cluster, out: &mut dyn Output) -> Result<()> {
     writeln!(
         out,
         "Topic \"{topic}\" does not exist. Will create topic with 1 partition(s) and replication \
          factor = 1"
     )?;
-    let topic = NewTopic::new(topic, 1, 1)?;
-    let admin = AdminClient::new(kafka);
-    let created = admin.create_topics(vec![topic], CreateTopicsOptions::default());
-    for outcome in created.await?.into_values() {
-        outcome?;
-    }
-    Ok(())
+    let admin = Admin::new(cluster)?;
+    cluster::first_failure(admin.create_topics(&[NewTopic::new(topic, 1, 1)]).await)
 }
 
 /// The next records; it is an error if none come.
@@ -133,8 +123,7 @@ fn check(sent: &Record, received: &[ConsumerRecord]) -> Result<()> {
         let (sent, read) = (sent.key.as_deref(), received[0].key.as_deref());
         return Err(differs("key", sent, read));
     }
-    let headers = received[0].headers.iter().map(|header| (&header.key, &header.value));
-    if headers.ne(sent.headers.iter().map(|(key, value)| (key, value))) {
+    if received[0].headers != sent.headers {
         bail!("Header count mismatch between sent and received messages");
     }
     match received.len() {

@@ -4,7 +4,7 @@ use std::io::Write;
 
 use anyhow::{Result, bail};
 use client::exception::Exception;
-use client::krafka::Record;
+use client::{Header, Record};
 
 use crate::call::Call;
 use crate::shell::arguments::OptionSpec;
@@ -150,14 +150,11 @@ impl Plan {
         let text = |bytes: usize| letter.to_string().repeat(bytes);
         let mut record = Record::new(self.topic.as_str(), text(self.value_bytes));
         if self.key_bytes > 0 {
-            record = record.key(text(self.key_bytes));
+            record = record.with_key(text(self.key_bytes));
         }
         for _ in 0..self.header_count {
-            let key = text(self.header_key_bytes);
-            record = match self.header_value_bytes {
-                Some(bytes) => record.header(key, text(bytes)),
-                None => record.null_header(key),
-            };
+            let value = self.header_value_bytes.map(|bytes| text(bytes).into());
+            record.headers.push(Header { key: text(self.header_key_bytes), value });
         }
         record
     }

@@ -16,15 +16,14 @@ use std::process::ExitCode;
 use std::sync::{Arc, Mutex, PoisonError};
 
 use anyhow::{Result, anyhow};
-use client::Properties;
 use client::exception::Exception;
-use client::krafka::{Kafka, KrafkaError, Record};
-use client::producer::{self, Producer, ProducerMetrics, TransactionalProducer, Written};
-use tokio::time::Instant;
+use client::producer::{Producer, RecordMetadata};
+use client::{Cluster, Properties, Record};
 
 use crate::call::Call;
 use crate::cluster;
 use crate::measures;
+use crate::producing;
 use crate::shell::output::Output;
 use crate::shell::terminal::{self, Progress, Style, Unit};
 use crate::system;
@@ -54,10 +53,11 @@ pub(crate) fn run(call: &Call, out: &mut dyn Output) -> Result<ExitCode> {
     cluster::report_outcome(outcome, cluster::exception_of)
 }
 
-/// A producer, with transactions or without.
-enum Sender {
-    Plain(Producer),
-    Transactional(Box<TransactionalProducer>),
+/// The producer and its cluster.
+struct Sender {
+    cluster: Cluster,
+    producer: Producer,
+    is_transactional: bool,
 }
 
 /// Statistics of the acknowledged records.
@@ -96,7 +96,7 @@ impl Arrivals {
     }
 
     /// Counts a record that was written, or reports that it was not.
-    fn end(&self, sent: &Sent, outcome: Result<Written, Exception>) {
+    fn end(&self, sent: &Sent, outcome: Result<RecordMetadata, Exception>) {
         if let Err(exception) = outcome {
             let exception = exception.with_class();
             return terminal::complain(&exception, &exception, Style::Failure);
@@ -131,19 +131,22 @@ async fn produce(
 ) -> Result<()> {
     let servers = properties.get("bootstrap.servers").unwrap_or_default().to_owned();
     properties.set_default("client.id", CLIENT_ID);
-    let kafka = connect(&plan, &servers, properties).await?;
-    cluster::warn_of_missing_topic(&kafka, &plan.topic);
+    let is_transactional = properties.get("transactional.id").is_some();
+    if is_transactional {
+        require_idempotence(properties);
+    }
+    // Without a broker, Kafka's tool continues with the next record, and ends successfully.
+    let cluster = producing::connect(&servers, properties, &plan.topic).await?;
+    cluster::warn_if_topic_is_missing(&cluster, &plan.topic).await;
     let all = Stats::new(plan.record_count, plan.reporting_interval_ms, false, system::wall_ms());
     let totals = Arc::new(Mutex::new(Totals { progress: None, all, steady: None }));
     let arrivals =
         Arc::new(Arrivals { totals: Arc::clone(&totals), is_json: out.objects().is_some() });
-    let sender = match properties.get("transactional.id") {
-        None => Sender::Plain(Producer::new(&kafka, properties, cluster::warn)?),
-        Some(id) => {
-            let producer = TransactionalProducer::new(&kafka, properties, id).await?;
-            Sender::Transactional(Box::new(producer))
-        }
-    };
+    let producer = producing::producer(&cluster, properties)?;
+    if is_transactional {
+        producer.init_transactions().await?;
+    }
+    let sender = Sender { cluster, producer, is_transactional };
     cluster::warn_of_unknown(properties);
     if plan.warmup_count > 0 {
         writeln!(
@@ -157,44 +160,48 @@ async fn produce(
     let start_ms = system::wall_ms();
     lock(&totals).all = Stats::new(plan.record_count, plan.reporting_interval_ms, false, start_ms);
     lock(&totals).progress = Some(Progress::start(Unit::Records, plan.record_count));
-    send_all(&plan, &sender, &mut payloads, &arrivals).await?;
-    if plan.with_metrics {
-        sender.flush().await?;
-        print_totals(&totals, out)?;
-        let client_id = properties.get("client.id").unwrap_or(CLIENT_ID);
-        measures::print(&sender.metrics().list(), client_id, out)?;
-        sender.close().await?;
-    } else {
-        sender.close().await?;
-        print_totals(&totals, out)?;
+    let sent = send_all(&plan, &sender, &mut payloads, &arrivals).await;
+    if sent.is_err() {
+        // Aborts the transaction, so that it does not block consumers until its timeout.
+        sender.producer.close().await;
+        return sent;
     }
+    sender.producer.flush().await;
+    print_totals(&totals, out)?;
+    if plan.with_metrics {
+        let client_id = properties.get("client.id").unwrap_or(CLIENT_ID);
+        measures::print(&sender.producer.metrics().list(), client_id, out)?;
+    }
+    sender.producer.close().await;
     Ok(())
 }
 
-/// Waits for a broker as long as one record would. Kafka's tool goes on to the next record then,
-/// and ends successfully.
-async fn connect(plan: &Plan, servers: &str, properties: &Properties) -> Result<Kafka> {
-    let block_max = producer::block_max(properties)?;
-    let deadline = Some(Instant::now() + block_max);
-    let connected = cluster::connect_until(servers, properties, deadline).await;
-    connected.map_err(|error| match cluster::is_retriable(&error) {
-        true => Exception::no_metadata(&plan.topic, block_max).into(),
-        false => error,
-    })
+/// Overrides the properties that rule out transactions.
+fn require_idempotence(properties: &mut Properties) {
+    for (name, conflicting, required) in [
+        ("acks", &["0", "1"][..], "all"),
+        ("enable.idempotence", &["false"], "true"),
+        ("retries", &["0"], "2147483647"),
+    ] {
+        if properties.get(name).is_some_and(|value| conflicting.contains(&value)) {
+            properties.set(name, required);
+        }
+    }
 }
 
 async fn send_all(
     plan: &Plan,
-    sender: &Sender,
+    Sender { cluster, producer, is_transactional }: &Sender,
     payloads: &mut payloads::Payloads,
     arrivals: &Arc<Arrivals>,
 ) -> Result<()> {
     let mut throttle = Throttle::new(plan.throughput, system::wall_ms());
     let mut transaction_start_ms = None;
+    let topic = Arc::<str>::from(plan.topic.as_str());
     let mut keys = plan.keys.keys(plan.seed);
     for index in 0..plan.record_count {
-        if let (Sender::Transactional(producer), None) = (sender, transaction_start_ms) {
-            producer.begin()?;
+        if *is_transactional && transaction_start_ms.is_none() {
+            producer.begin_transaction()?;
             transaction_start_ms = Some(system::wall_ms());
         }
         let now_ms = system::wall_ms();
@@ -205,30 +212,32 @@ async fn send_all(
             totals.steady = Some(Stats::new(steady_count, interval_ms, true, now_ms));
             totals.all.suppress_reports();
         }
-        let mut record = Record::new(plan.topic.as_str(), payloads.next(index)).timestamp(now_ms);
+        let mut record =
+            Record::new(Arc::clone(&topic), payloads.next(index)).with_timestamp(now_ms);
         if let Some(key) = keys.next(index) {
-            record = record.key(key);
+            record = record.with_key(key);
         }
         // Records are only queued here. [`Arrivals`] counts them and reports failures.
         let (sent, counting) = (arrivals.begin(&record), Arc::clone(arrivals));
-        let on_end = move |outcome| counting.end(&sent, outcome);
-        let refused = match sender {
-            Sender::Plain(producer) => producer.send(record, on_end).await,
-            Sender::Transactional(producer) => producer.send(record, on_end).await,
+        let report = move |result: client::Result<RecordMetadata>| {
+            counting.end(&sent, result.map_err(Exception::from));
         };
-        if let Err(exception) = refused {
+        if let Err(error) = producer.send_with_callback(record, report).await {
+            let exception = producing::rejection(&error, cluster, &topic);
+            // The transaction can no longer commit.
+            if *is_transactional {
+                return Err(exception.into());
+            }
             arrivals.end(&sent, Err(exception));
         }
-        if let (Sender::Transactional(producer), Some(start_ms)) = (sender, transaction_start_ms)
-            && now_ms - start_ms >= plan.transaction_ms
-        {
-            producer.commit().await?;
+        if transaction_start_ms.is_some_and(|start_ms| now_ms - start_ms >= plan.transaction_ms) {
+            producer.commit_transaction().await?;
             transaction_start_ms = None;
         }
         throttle.pass(index, now_ms).await;
     }
-    if let (Sender::Transactional(producer), Some(_)) = (sender, transaction_start_ms) {
-        producer.commit().await?;
+    if transaction_start_ms.is_some() {
+        producer.commit_transaction().await?;
     }
     Ok(())
 }
@@ -247,33 +256,4 @@ fn print_totals(totals: &Mutex<Totals>, out: &mut dyn Output) -> Result<()> {
 /// A thread that panicked left the data consistent: each record is added in one step.
 fn lock(totals: &Mutex<Totals>) -> std::sync::MutexGuard<'_, Totals> {
     totals.lock().unwrap_or_else(PoisonError::into_inner)
-}
-
-impl Sender {
-    async fn flush(&self) -> Result<(), KrafkaError> {
-        match self {
-            Self::Plain(producer) => {
-                producer.flush().await;
-                Ok(())
-            }
-            Self::Transactional(producer) => producer.flush().await,
-        }
-    }
-
-    async fn close(self) -> Result<(), KrafkaError> {
-        match self {
-            Self::Plain(producer) => {
-                producer.close().await;
-                Ok(())
-            }
-            Self::Transactional(producer) => producer.close().await,
-        }
-    }
-
-    fn metrics(&self) -> ProducerMetrics {
-        match self {
-            Self::Plain(producer) => producer.metrics(),
-            Self::Transactional(producer) => producer.metrics(),
-        }
-    }
 }

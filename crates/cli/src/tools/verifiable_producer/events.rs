@@ -1,7 +1,7 @@
 //! The events of the tool, one line of JSON each, in the format that test harnesses read.
 
 use client::exception::Exception;
-use client::producer::Written;
+use client::producer::RecordMetadata;
 
 use crate::java_text::numbers;
 use crate::json_line::Object;
@@ -28,10 +28,10 @@ pub(super) fn shutdown_complete() -> Object {
     Object::event("shutdown_complete")
 }
 
-pub(super) fn send_success(sent: &Sent, written: &Written) -> String {
+pub(super) fn send_success(sent: &Sent, topic: &str, written: RecordMetadata) -> String {
     of_record("producer_send_success", sent)
         .with("offset", written.offset)
-        .with("topic", written.topic.as_str())
+        .with("topic", topic)
         .with("partition", written.partition)
         .finish()
 }

@@ -10,18 +10,16 @@ use std::process::ExitCode;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use anyhow::{Result, anyhow};
-use client::Properties;
 use client::exception::Exception;
-use client::krafka::Record;
-use client::producer::{self, Producer, Written};
-use tokio::time::Instant;
+use client::producer::{Producer, RecordMetadata};
+use client::{Cluster, Properties, Record};
 
 use crate::call::Call;
-use crate::cluster;
 use crate::shell::output::Output;
 use crate::signals::{OnHangup, Signals};
 use crate::system;
 use crate::throttle::Throttle;
+use crate::{cluster, producing};
 
 use events::{Sent, Totals};
 use options::Plan;
@@ -59,7 +57,7 @@ async fn produce(plan: &Plan, properties: &Properties, out: &mut dyn Output) -> 
         Ok(sent) => sent.map(|()| None)?,
         Err(signal) => Some(signal),
     };
-    if let Some(producer) = sending.producer {
+    if let Some((_, producer)) = sending.producer {
         // Records that are not acknowledged are reported as errors.
         producer.close().await;
     }
@@ -76,12 +74,12 @@ struct Reporter(Mutex<Totals>);
 
 impl Reporter {
     /// Reports a record. The lock keeps events apart.
-    fn tell(&self, sent: &Sent, topic: &str, outcome: Result<Written, Exception>) {
+    fn tell(&self, sent: &Sent, topic: &str, outcome: Result<RecordMetadata, Exception>) {
         let mut totals = self.totals();
         let event = match outcome {
             Ok(written) => {
                 totals.acknowledged += 1;
-                events::send_success(sent, &written)
+                events::send_success(sent, topic, written)
             }
             Err(exception) => events::send_error(sent, topic, &exception),
         };
@@ -99,8 +97,8 @@ impl Reporter {
 struct Sending<'a> {
     plan: &'a Plan,
     reporter: Arc<Reporter>,
-    /// None until a broker has answered.
-    producer: Option<Producer>,
+    /// None until a broker has responded.
+    producer: Option<(Cluster, Producer)>,
     /// The timestamp of the next record; none for the present time.
     create_ms: Option<i64>,
     start_ms: i64,
@@ -118,16 +116,22 @@ impl Sending<'_> {
                 self.connect(properties, &sent).await?;
             }
             let create_ms = self.next_create_ms(now_ms);
-            if let Some(producer) = &self.producer {
+            if let Some((cluster, producer)) = &self.producer {
                 let topic = self.plan.topic.as_str();
-                let mut record = Record::new(topic, sent.value.clone()).timestamp(create_ms);
+                let mut record = Record::new(topic, sent.value.clone()).with_timestamp(create_ms);
                 record.key = sent.key.clone().map(Into::into);
                 let reporter = Arc::clone(&self.reporter);
                 let (name, queued) = (topic.to_owned(), sent.clone());
-                let report = move |outcome| reporter.tell(&queued, &name, outcome);
+                let report = move |result: client::Result<RecordMetadata>| {
+                    reporter.tell(&queued, &name, result.map_err(Exception::from));
+                };
                 // Records are only queued here.
-                if let Err(refused) = producer.send(record, report).await {
-                    self.reporter.tell(&sent, topic, Err(refused));
+                if let Err(error) = producer.send_with_callback(record, report).await {
+                    self.reporter.tell(
+                        &sent,
+                        topic,
+                        Err(producing::rejection(&error, cluster, topic)),
+                    );
                 }
             }
             throttle.pass(index, now_ms).await;
@@ -149,21 +153,18 @@ impl Sending<'_> {
 
     /// Waits for a broker as long as a record may, and then reports the record as failed.
     async fn connect(&mut self, properties: &Properties, sent: &Sent) -> Result<()> {
-        let block_max = producer::block_max(properties)?;
         let servers = properties.get("bootstrap.servers").unwrap_or_default();
-        let deadline = Some(Instant::now() + block_max);
-        let kafka = match cluster::connect_until(servers, properties, deadline).await {
-            Ok(kafka) => kafka,
-            Err(error) if cluster::is_retriable(&error) => {
-                let topic = &self.plan.topic;
-                let exception = Exception::no_metadata(topic, block_max);
-                self.reporter.tell(sent, topic, Err(exception));
+        let topic = &self.plan.topic;
+        let cluster = match producing::connect(servers, properties, topic).await {
+            Ok(cluster) => cluster,
+            Err(error) => {
+                self.reporter.tell(sent, topic, Err(error.downcast()?));
                 return Ok(());
             }
-            Err(error) => return Err(error),
         };
-        cluster::warn_of_missing_topic(&kafka, &self.plan.topic);
-        self.producer = Some(Producer::new(&kafka, properties, cluster::warn)?);
+        cluster::warn_if_topic_is_missing(&cluster, topic).await;
+        let producer = producing::non_transactional(&cluster, properties)?;
+        self.producer = Some((cluster, producer));
         cluster::warn_of_unknown(properties);
         Ok(())
     }

@@ -15,7 +15,7 @@ use client::{
     Bytes, Cluster, Consumer, ConsumerRecord, ErrorCode, OffsetAndMetadata, Result, TopicPartition,
 };
 
-use super::{POLL, admin, cluster, connect, create_topic, produce, properties, read, run, text};
+use super::{POLL, admin, cluster, create_topic, produce, properties, read, run, text};
 use crate::node::process::Node;
 use crate::program::TestDirectory;
 
@@ -46,7 +46,7 @@ fn with_records(name: &str, partition_count: i32, test: impl AsyncFnOnce(&Node, 
         create_topic(node.address, "topic", partition_count).await;
         let values: Vec<_> = (0..10).map(|number| number.to_string()).collect();
         let records: Vec<_> = values.iter().map(|value| (&**value, &**value)).collect();
-        produce(&connect(node.address).await, &[], "topic", &records).await;
+        produce(node.address, &[], "topic", &records).await;
         test(&node, cluster(node.address).await).await;
     });
 }
@@ -148,7 +148,7 @@ fn positions_in_a_deleted_topic_are_not_committed_for_a_new_one_with_its_name() 
         read(&mut consumer, 10).await;
         assert_eq!(admin(node.address).await.delete_topics(&["topic"]).await["topic"], Ok(()));
         create_topic(node.address, "topic", 1).await;
-        produce(&connect(node.address).await, &[], "topic", &[("key", "new")]).await;
+        produce(node.address, &[], "topic", &[("key", "new")]).await;
         let error = consumer.commit_positions().await.unwrap_err();
         assert_eq!(error.code(), Some(ErrorCode::UNKNOWN_TOPIC_ID));
         consumer.close().await.unwrap();

@@ -9,9 +9,7 @@ use client::group::Partitions;
 use tokio::sync::{Notify, oneshot};
 use tokio::task::JoinHandle;
 
-use super::{
-    AT_ONCE, POLL, admin, connect, create_topic, produce, read, run, subscribed, subscribed_as,
-};
+use super::{AT_ONCE, POLL, admin, create_topic, produce, read, run, subscribed, subscribed_as};
 use crate::node::process::Node;
 use crate::program::TestDirectory;
 
@@ -44,13 +42,12 @@ fn whoever_takes_over_goes_on_behind_what_was_committed() {
     let directory = TestDirectory::new("client-resume", "unused");
     let node = Node::start(&directory, AT_ONCE);
     run(async {
-        let kafka = connect(node.address).await;
         create_topic(node.address, "topic", 1).await;
-        produce(&kafka, &[], "topic", &[("a", "1"), ("a", "2")]).await;
+        produce(node.address, &[], "topic", &[("a", "1"), ("a", "2")]).await;
         let mut first = subscribed(node.address).await;
         assert_eq!(read(&mut first, 2).await.len(), 2);
         first.close().await.unwrap();
-        produce(&kafka, &[], "topic", &[("a", "3")]).await;
+        produce(node.address, &[], "topic", &[("a", "3")]).await;
         let mut second = subscribed(node.address).await;
         let records = read(&mut second, 1).await;
         let offsets = records.iter().map(|record| record.offset);

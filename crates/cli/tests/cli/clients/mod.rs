@@ -2,6 +2,7 @@
 
 mod consumer;
 mod groups;
+mod producer;
 mod records;
 mod topics;
 
@@ -9,9 +10,7 @@ use std::net::SocketAddr;
 use std::time::Duration;
 
 use client::admin::NewTopic;
-use client::krafka::{Kafka, Record};
-use client::producer::Producer;
-use client::{Admin, Cluster, Consumer, ConsumerRecord, Properties, connection};
+use client::{Admin, Cluster, Consumer, ConsumerRecord, Producer, Properties, Record};
 
 use crate::node::process::TIMEOUT;
 
@@ -34,11 +33,6 @@ fn properties(pairs: &[(&str, &str)]) -> Properties {
     properties
 }
 
-async fn connect(address: SocketAddr) -> Kafka {
-    let builder = connection::builder(&address.to_string(), &Properties::new());
-    connection::connect(builder.unwrap()).await.unwrap()
-}
-
 async fn cluster(address: SocketAddr) -> Cluster {
     Cluster::builder(&address.to_string()).connect().await.unwrap()
 }
@@ -54,15 +48,15 @@ async fn create_topic(address: SocketAddr, name: &str, partition_count: i32) {
 
 /// Sends records with keys and values, in this order; where each of them went.
 async fn produce(
-    kafka: &Kafka,
+    address: SocketAddr,
     settings: &[(&str, &str)],
     topic: &str,
     records: &[(&str, &str)],
 ) -> Vec<(i32, i64)> {
-    let producer = Producer::new(kafka, &properties(settings), |_| ()).unwrap();
+    let producer = Producer::new(&cluster(address).await, &properties(settings)).unwrap();
     let mut places = Vec::new();
     for (key, value) in records {
-        let record = Record::new(topic, value.to_string()).key(key.to_string());
+        let record = Record::new(topic, value.to_string()).with_key(key.to_string());
         let written = producer.send_and_wait(record).await.unwrap();
         places.push((written.partition, written.offset));
     }

@@ -2,14 +2,10 @@
 
 use std::collections::BTreeMap;
 
-use client::TopicPartition;
 use client::admin::OffsetSpec;
-use client::krafka::Record;
-use client::producer::Producer;
+use client::{Header, Producer, Record, TopicPartition};
 
-use super::{
-    AT_ONCE, admin, connect, create_topic, produce, properties, read, run, subscribed, text,
-};
+use super::{AT_ONCE, admin, cluster, create_topic, produce, read, run, subscribed, text};
 use crate::node::process::Node;
 use crate::program::TestDirectory;
 
@@ -18,14 +14,13 @@ fn records_come_back_whatever_acks_and_codec_they_were_sent_with() {
     let directory = TestDirectory::new("client-records", "unused");
     let node = Node::start(&directory, AT_ONCE);
     run(async {
-        let kafka = connect(node.address).await;
         create_topic(node.address, "topic", 1).await;
         let mut expected = Vec::new();
         for acks in ["0", "1", "all"] {
             for codec in ["none", "gzip", "snappy", "lz4", "zstd"] {
                 let settings = [("acks", acks), ("compression.type", codec)];
                 let value = format!("{acks} {codec} {}", "x".repeat(1_000));
-                produce(&kafka, &settings, "topic", &[("key", &value)]).await;
+                produce(node.address, &settings, "topic", &[("key", &value)]).await;
                 expected.push(value);
             }
         }
@@ -43,12 +38,11 @@ fn a_key_keeps_its_partition_and_its_order_and_headers_keep_theirs() {
     let directory = TestDirectory::new("client-keys", "unused");
     let node = Node::start(&directory, AT_ONCE);
     run(async {
-        let kafka = connect(node.address).await;
         create_topic(node.address, "topic", 3).await;
         let keys: Vec<String> = (0..60).map(|number| format!("key-{}", number % 12)).collect();
         let values: Vec<String> = (0..60).map(|number| number.to_string()).collect();
         let records: Vec<_> = keys.iter().zip(&values).map(|(k, v)| (&**k, &**v)).collect();
-        let places = produce(&kafka, &[], "topic", &records).await;
+        let places = produce(node.address, &[], "topic", &records).await;
         let mut partitions = BTreeMap::new();
         for ((key, _), (partition, _)) in records.iter().zip(&places) {
             assert_eq!(partitions.entry(*key).or_insert(*partition), partition);
@@ -57,9 +51,10 @@ fn a_key_keeps_its_partition_and_its_order_and_headers_keep_theirs() {
         assert_eq!(partitions["key-0"], 1);
         assert_eq!(partitions["key-1"], 0);
 
-        let with_headers = Record::new("topic", "value").key("key-0").header("a", "1");
-        let with_headers = with_headers.header("b", "2").header("a", "3").null_header("n");
-        let producer = Producer::new(&kafka, &properties(&[]), |_| ()).unwrap();
+        let with_headers = Record::new("topic", "value").with_key("key-0").with_header("a", "1");
+        let mut with_headers = with_headers.with_header("b", "2").with_header("a", "3");
+        with_headers.headers.push(Header { key: "n".to_owned(), value: None });
+        let producer = Producer::builder(&cluster(node.address).await).build().unwrap();
         producer.send_and_wait(with_headers).await.unwrap();
 
         let mut consumer = subscribed(node.address).await;
@@ -97,7 +92,7 @@ fn a_topic_that_is_created_again_is_read_from_the_beginning() {
             create_topic(node.address, "topic", 1).await;
             let records: Vec<_> = values.iter().map(|value| ("key", *value)).collect();
             // A client of its own: the other one has to learn of the topic by itself.
-            produce(&connect(node.address).await, &[], "topic", &records).await;
+            produce(node.address, &[], "topic", &records).await;
             let read = read(&mut consumer, values.len()).await;
             let read = read.iter().map(|record| text(record.value.as_deref()));
             assert_eq!(read.collect::<Vec<_>>(), values);
@@ -112,9 +107,8 @@ fn everything_is_there_again_after_a_restart() {
     let node = Node::start(&directory, AT_ONCE);
     let before = [("a", "1"), ("b", "2")];
     run(async {
-        let kafka = connect(node.address).await;
         create_topic(node.address, "topic", 1).await;
-        produce(&kafka, &[], "topic", &before).await;
+        produce(node.address, &[], "topic", &before).await;
         let mut consumer = subscribed(node.address).await;
         assert_eq!(read(&mut consumer, 2).await.len(), 2);
         consumer.close().await.unwrap();
@@ -122,8 +116,7 @@ fn everything_is_there_again_after_a_restart() {
     assert_eq!(node.stop().code(), Some(143));
     let node = Node::start(&directory, AT_ONCE);
     run(async {
-        let kafka = connect(node.address).await;
-        let sent = produce(&kafka, &[], "topic", &[("c", "3")]).await;
+        let sent = produce(node.address, &[], "topic", &[("c", "3")]).await;
         assert_eq!(sent, [(0, 2)]);
         let partitions = [TopicPartition::new("topic", 0)];
         let ends = admin(node.address).await.list_offsets(&partitions, OffsetSpec::Latest).await;

@@ -1,0 +1,134 @@
+//! The producer's transactions against a node, with both transaction versions.
+
+use client::{ErrorCode, ErrorKind, GroupMetadata, Producer, Record, TopicPartition};
+
+use super::{cluster, run};
+use crate::node::process::Node;
+use crate::program::TestDirectory;
+
+/// A node with the topic `topic`, of one partition, that takes batches of at most 1000 bytes.
+struct Stage {
+    node: Node,
+    directory: TestDirectory,
+}
+
+impl Stage {
+    fn new(name: &str, transaction_version: i16) -> Self {
+        let directory = TestDirectory::new(&format!("{name}-{transaction_version}"), "unused");
+        let stage = Self { node: Node::start(&directory, &[]), directory };
+        if transaction_version == 1 {
+            stage.klamm("features", "downgrade --feature transaction.version=1");
+        }
+        stage.klamm("topics", "--create --topic topic --config max.message.bytes=1000");
+        stage
+    }
+
+    fn klamm(&self, tool: &str, arguments: &str) -> String {
+        let command = format!("{tool} --bootstrap-server {} {arguments}", self.node.address);
+        let ran = self.directory.klamm(&command);
+        assert_eq!(ran.code, Some(0), "{ran:?}");
+        ran.out
+    }
+
+    /// The first values that a consumer with `read_committed` receives.
+    fn committed(&self, count: usize) -> Vec<String> {
+        let arguments = format!(
+            "--topic topic --partition 0 --offset earliest --isolation-level read_committed \
+             --max-messages {count}"
+        );
+        self.klamm("console-consumer", &arguments).lines().map(str::to_owned).collect()
+    }
+
+    async fn producer(&self) -> Producer {
+        let cluster = cluster(self.node.address).await;
+        let producer = Producer::builder(&cluster).transactional_id("teller").build().unwrap();
+        producer.init_transactions().await.unwrap();
+        producer
+    }
+}
+
+/// Begins a transaction with a written record and the offset of a group.
+async fn begin(producer: &Producer, value: &'static str, offset: i64) {
+    producer.begin_transaction().unwrap();
+    producer.send_and_wait(Record::new("topic", value)).await.unwrap();
+    let group = GroupMetadata {
+        group_id: "group".to_owned(),
+        generation_id: -1,
+        member_id: String::new(),
+        group_instance_id: None,
+    };
+    let offsets = [(TopicPartition::new("topic", 0), offset.into())].into();
+    producer.send_offsets_to_transaction(&offsets, &group).await.unwrap();
+}
+
+#[test]
+fn only_the_records_and_offsets_of_committed_transactions_are_visible() {
+    for (version, last_epoch) in [(1, 0), (2, 4)] {
+        let stage = Stage::new("client-transactions", version);
+        run(async {
+            let producer = stage.producer().await;
+            for (value, offset) in [("first", 1), ("aborted", 2), ("last", 3), ("aborted", 4)] {
+                begin(&producer, value, offset).await;
+                match value {
+                    "aborted" => producer.abort_transaction().await.unwrap(),
+                    _ => producer.commit_transaction().await.unwrap(),
+                }
+            }
+            producer.close().await;
+        });
+        assert_eq!(stage.committed(2), ["first", "last"]);
+        let row = |table: String, start: &str| -> Vec<String> {
+            let line = table.lines().find(|line| line.contains(start)).unwrap();
+            line.split_whitespace().map(str::to_owned).collect()
+        };
+        let offsets = row(stage.klamm("consumer-groups", "--describe --group group"), " topic ");
+        assert_eq!(offsets[..4], ["group", "topic", "0", "3"]);
+        // Only version 2 has an epoch for each transaction.
+        let state =
+            row(stage.klamm("transactions", "describe --transactional-id teller"), "teller");
+        assert_eq!(state[3], last_epoch.to_string());
+    }
+}
+
+#[test]
+fn a_rejected_record_prevents_the_commit_and_the_producer_recovers_by_an_abort() {
+    for version in [1, 2] {
+        let stage = Stage::new("client-abortable", version);
+        run(async {
+            let producer = stage.producer().await;
+            begin(&producer, "aborted", 1).await;
+            producer.send(Record::new("topic", vec![b'x'; 2000])).await.unwrap();
+            let failed = producer.commit_transaction().await.unwrap_err();
+            assert_eq!(failed.code(), Some(ErrorCode::MESSAGE_TOO_LARGE));
+            assert!(failed.is_abortable());
+            producer.abort_transaction().await.unwrap();
+            // Together they are too large, so their batch is split.
+            producer.begin_transaction().unwrap();
+            for letter in ["a", "b", "c"] {
+                producer.send(Record::new("topic", letter.repeat(600))).await.unwrap();
+            }
+            producer.commit_transaction().await.unwrap();
+        });
+        assert_eq!(stage.committed(3), ["a", "b", "c"].map(|letter| letter.repeat(600)));
+    }
+}
+
+#[test]
+fn a_new_producer_fences_the_old_one_and_aborts_its_transaction() {
+    for version in [1, 2] {
+        let stage = Stage::new("client-fencing", version);
+        run(async {
+            let old = stage.producer().await;
+            begin(&old, "zombie", 1).await;
+            let new = stage.producer().await;
+            let fenced = old.commit_transaction().await.unwrap_err();
+            assert_eq!(fenced.kind(), ErrorKind::Broker(ErrorCode::PRODUCER_FENCED));
+            assert!(fenced.is_fatal());
+            assert_eq!(old.abort_transaction().await, Err(fenced.clone()));
+            assert_eq!(old.send(Record::new("topic", "late")).await.unwrap_err(), fenced);
+            begin(&new, "successor", 1).await;
+            new.commit_transaction().await.unwrap();
+        });
+        assert_eq!(stage.committed(1), ["successor"]);
+    }
+}
