@@ -1,59 +1,52 @@
-//! A teller: books each transfer twice, as money that goes and money that comes.
+//! A teller: books each transfer twice, as a debit and as a credit.
 //!
-//! Both bookings and the offset of the transfer are one transaction: all of them are there, or
-//! none. A teller that is killed, or fails, has just ended; the next one goes on at the last
-//! committed offset.
+//! The bookings and the offsets of their transfers are one transaction: all of them are committed,
+//! or none. A teller that fails simply exits, and the next one resumes at the committed offsets.
 
 use std::env;
+use std::error::Error;
 use std::time::Duration;
 
-use anyhow::{Context, Result};
-use rdkafka::consumer::{BaseConsumer, Consumer};
-use rdkafka::producer::{BaseProducer, BaseRecord, Producer};
-use rdkafka::{ClientConfig, Message};
+use klamm_client::consumer::OffsetReset;
+use klamm_client::{Cluster, Consumer, Producer, Record};
 
-const TIMEOUT: Duration = Duration::from_secs(30);
-
-fn main() -> Result<()> {
-    let broker = env::var("BOOTSTRAP_SERVERS").unwrap_or_else(|_| "127.0.0.1:9092".to_owned());
-    let consumer: BaseConsumer = ClientConfig::new()
-        .set("bootstrap.servers", &broker)
-        .set("group.id", "bank-tellers")
-        // The next one with this name has the same partitions at once.
-        .set("group.instance.id", "rust")
-        // If there is none in six seconds, the other tellers take over.
-        .set("session.timeout.ms", "6000")
-        .set("auto.offset.reset", "earliest")
-        // The transaction commits them.
-        .set("enable.auto.commit", "false")
-        .create()?;
-    let producer: BaseProducer = ClientConfig::new()
-        .set("bootstrap.servers", &broker)
-        // The next one with this id ends what this one leaves unfinished.
-        .set("transactional.id", "bank-rust")
-        .create()?;
-    producer.init_transactions(TIMEOUT)?;
-    consumer.subscribe(&["bank-transfers"])?;
+#[tokio::main(flavor = "current_thread")]
+async fn main() -> Result<(), Box<dyn Error>> {
+    let servers = env::var("BOOTSTRAP_SERVERS").unwrap_or_else(|_| "127.0.0.1:9092".to_owned());
+    let cluster = Cluster::builder(&servers).connect().await?;
+    // The next teller with this id ends the transaction that this teller leaves open.
+    let producer = Producer::builder(&cluster).transactional_id("bank-rust").build()?;
+    producer.init_transactions().await?;
+    let mut consumer = Consumer::builder(&cluster)
+        .group_id("bank-tellers")
+        // The next teller with this name gets the same partitions at once.
+        .group_instance_id("rust")
+        // If none starts within six seconds, the other tellers take over.
+        .session_timeout(Duration::from_secs(6))
+        .auto_offset_reset(OffsetReset::Earliest)
+        // The transaction commits the offsets.
+        .enable_auto_commit(false)
+        .build()?;
+    consumer.subscribe(["bank-transfers"])?;
     loop {
-        let Some(transfer) = consumer.poll(Duration::from_millis(100)) else {
+        let transfers = consumer.poll(Duration::from_millis(100)).await?;
+        if transfers.is_empty() {
             continue;
-        };
-        let transfer = transfer?;
-        let text = transfer.payload_view::<str>().context("a transfer without text")??;
-        let words: Vec<_> = text.split(' ').collect();
-        let [giver, taker, amount] = words[..] else {
-            anyhow::bail!("no transfer: {text}");
-        };
-        let number = format!("{}-{}", transfer.partition(), transfer.offset());
-        producer.begin_transaction()?;
-        for booking in [format!("{number} {giver} -{amount}"), format!("{number} {taker} {amount}")]
-        {
-            let record = BaseRecord::<(), _>::to("bank-bookings").payload(&booking);
-            producer.send(record).map_err(|(error, _)| error)?;
         }
-        let group = consumer.group_metadata().context("no member of the group")?;
-        producer.send_offsets_to_transaction(&consumer.position()?, &group, TIMEOUT)?;
-        producer.commit_transaction(TIMEOUT)?;
-        println!("rust: booked {text}");
+        producer.begin_transaction()?;
+        for transfer in &transfers {
+            let text = str::from_utf8(transfer.value.as_deref().unwrap_or_default())?;
+            let [giver, taker, amount] = text.split(' ').collect::<Vec<_>>()[..] else {
+                return Err(format!("not a transfer: {text}").into());
+            };
+            let number = format!("{}-{}", transfer.partition, transfer.offset);
+            for booking in [format!("{giver} -{amount}"), format!("{taker} {amount}")] {
+                producer.send(Record::new("bank-bookings", format!("{number} {booking}"))).await?;
+            }
+        }
+        let group = consumer.group_metadata().ok_or("the consumer has no group")?;
+        producer.send_offsets_to_transaction(&consumer.positions(), &group).await?;
+        producer.commit_transaction().await?;
+        println!("rust: booked {}", transfers.len());
     }
 }
