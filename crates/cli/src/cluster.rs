@@ -20,7 +20,6 @@ use std::time::Duration;
 use anyhow::{Context, Result, bail};
 use client::admin::{Outcomes, api_timeout};
 use client::exception::Exception;
-use client::krafka::KrafkaError;
 use client::{Admin, Cluster, ErrorKind, Properties, PropertyError};
 use config::{parse_properties, resolve};
 use tokio::time::Instant;
@@ -232,7 +231,6 @@ const RECONNECT_BACKOFF_MAX: Duration = Duration::from_secs(1);
 /// Whether a failure may be temporary: no node answers, or not yet.
 pub(crate) fn is_retriable(error: &anyhow::Error) -> bool {
     error.downcast_ref().is_some_and(client::Error::is_retriable)
-        || error.downcast_ref().is_some_and(KrafkaError::is_retriable)
 }
 
 /// Reports the outcome of a tool that prints failures to standard error, in the words of `tell`.
@@ -341,8 +339,7 @@ pub(crate) fn find_exception(error: &anyhow::Error) -> Option<Exception> {
         Some(_) => None,
         None => {
             let exception = error.downcast_ref::<Exception>().cloned();
-            let exception = exception.or_else(|| of_client.map(Exception::from));
-            exception.or_else(|| error.downcast_ref::<KrafkaError>().map(Exception::of))
+            exception.or_else(|| of_client.map(Exception::from))
         }
     }
 }

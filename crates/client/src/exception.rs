@@ -6,9 +6,6 @@
 use std::fmt;
 use std::time::Duration;
 
-use krafka::error::ErrorCode;
-use krafka::{KrafkaError, ProtocolErrorKind};
-
 use crate::error::{Error, ErrorKind};
 
 /// The package of Kafka's exceptions.
@@ -25,50 +22,6 @@ pub struct Exception {
 }
 
 impl Exception {
-    /// The exception that Kafka's clients throw for this error.
-    pub fn of(error: &KrafkaError) -> Self {
-        let class = match error {
-            KrafkaError::Broker { code, .. } => class_of(code.to_i16()),
-            KrafkaError::Network(_) => "DisconnectException",
-            KrafkaError::Auth { .. } => "SaslAuthenticationException",
-            KrafkaError::Timeout { .. } | KrafkaError::DeliveryTimeout { .. } => "TimeoutException",
-            KrafkaError::Serialization { .. } => "SerializationException",
-            KrafkaError::RecordDeserialization { .. } => "RecordDeserializationException",
-            KrafkaError::Wakeup => "WakeupException",
-            KrafkaError::Fenced { .. } => "ProducerFencedException",
-            KrafkaError::TransactionAbortable { .. } => "TransactionAbortableException",
-            KrafkaError::UnknownTopic { .. } => "UnknownTopicOrPartitionException",
-            KrafkaError::OutOfOrderSequence { .. } => "OutOfOrderSequenceException",
-            KrafkaError::Protocol { kind: ProtocolErrorKind::UnknownApiVersion, .. } => {
-                "UnsupportedVersionException"
-            }
-            KrafkaError::Protocol { kind: ProtocolErrorKind::CrcMismatch, .. } => {
-                "org.apache.kafka.common.KafkaException"
-            }
-            KrafkaError::Protocol { message, .. } if message.starts_with("topic name ") => {
-                "InvalidTopicException"
-            }
-            KrafkaError::Config { message, .. } if message.starts_with("record size ") => {
-                "RecordTooLargeException"
-            }
-            _ => "ApiException",
-        };
-        let message = match error {
-            KrafkaError::Broker { code, message, .. } if is_filler(*code, message) => {
-                protocol::ErrorCode(code.to_i16()).message().unwrap_or(message).to_owned()
-            }
-            KrafkaError::Broker { code, message, .. } => {
-                unrouted(*code, message).unwrap_or_else(|| message.clone())
-            }
-            KrafkaError::Protocol {
-                kind: ProtocolErrorKind::UnknownApiVersion | ProtocolErrorKind::CrcMismatch,
-                message,
-            } => message.clone(),
-            error => error.to_string(),
-        };
-        Self { class, message }
-    }
-
     /// The exception for an error code other than 0, with what was said with it.
     pub fn of_code(code: i16, message: Option<&str>) -> Self {
         let message = message.filter(|message| !message.is_empty());
@@ -102,25 +55,6 @@ impl Exception {
             return self.class.to_owned();
         }
         format!("{PACKAGE}{}", self.class)
-    }
-}
-
-/// Whether krafka has filled this in where the broker has said nothing: the name of the code, or
-/// what was asked.
-fn is_filler(code: ErrorCode, message: &str) -> bool {
-    let is_produce = message.starts_with("produce to ") && message.contains(" failed");
-    is_produce || message.starts_with("ListOffsets error for ") || message == format!("{code:?}")
-}
-
-/// The message of Kafka's clients where krafka finds no leader because of the topic.
-fn unrouted(code: ErrorCode, message: &str) -> Option<String> {
-    let topic = message.strip_prefix("topic ")?.strip_suffix(" cannot be routed")?;
-    match code {
-        ErrorCode::UnknownTopicOrPartition => {
-            Some(format!("metadata for topic `{topic}` could not be found"))
-        }
-        ErrorCode::InvalidTopic => Some(format!("invalid topic `{topic}`")),
-        _ => None,
     }
 }
 
@@ -308,47 +242,12 @@ mod tests {
     use super::*;
 
     #[test]
-    fn an_error_of_the_broker_has_the_class_of_its_code_and_the_brokers_words() {
-        let error = KrafkaError::broker(ErrorCode::TopicAlreadyExists, "Topic 'a' already exists.");
-        let exception = Exception::of(&error);
-        assert_eq!(exception.message, "Topic 'a' already exists.");
-        assert_eq!(
-            exception.qualified_class(),
-            "org.apache.kafka.common.errors.TopicExistsException"
-        );
-        assert_eq!(class_of(9_999), "UnknownServerException");
-    }
-
-    #[test]
-    fn a_code_without_words_of_the_broker_has_those_of_kafkas_clients() {
-        let error = KrafkaError::broker(ErrorCode::NonEmptyGroup, "NonEmptyGroup");
-        assert_eq!(Exception::of(&error).message, "The group is not empty.");
-        let message = "produce to small-0 failed";
-        let error = KrafkaError::broker(ErrorCode::MessageTooLarge, message);
-        let words = "The request included a message larger than the max message size the server \
-                     will accept.";
-        assert_eq!(Exception::of(&error).message, words);
-        let message = "ListOffsets error for topic-0";
-        let error = KrafkaError::broker(ErrorCode::UnsupportedVersion, message);
-        let words = "The version of API is not supported.";
-        assert_eq!(Exception::of(&error).message, words);
-    }
-
-    #[test]
-    fn a_topic_that_is_not_found_is_named_as_by_kafkas_clients() {
-        let message = "topic t cannot be routed";
-        let words = |code| Exception::of(&KrafkaError::broker(code, message)).message;
-        let expected = "metadata for topic `t` could not be found";
-        assert_eq!(words(ErrorCode::UnknownTopicOrPartition), expected);
-        assert_eq!(words(ErrorCode::InvalidTopic), "invalid topic `t`");
-    }
-
-    #[test]
     fn an_error_code_has_the_words_that_came_with_it_or_those_of_kafkas_clients() {
         let of = |code, message| Exception::of_code(code, message).message;
         assert_eq!(of(68, Some("Not yet.")), "Not yet.");
         assert_eq!(of(68, Some("")), "The group is not empty.");
         assert_eq!(of(127, None), "VoterNotFoundException");
+        assert_eq!(class_of(9_999), "UnknownServerException");
     }
 
     #[test]
@@ -367,19 +266,5 @@ mod tests {
         assert_eq!(exception.qualified_class(), class);
         assert_eq!(exception.with_class(), "java.lang.IllegalArgumentException: no");
         assert_eq!(exception.to_string(), "no");
-    }
-
-    #[test]
-    fn a_record_that_krafka_finds_too_large_is_so() {
-        let error = KrafkaError::config("record size 2 B exceeds max_request_size (1 B)");
-        assert_eq!(Exception::of(&error).class, "RecordTooLargeException");
-    }
-
-    #[test]
-    fn an_api_that_the_broker_lacks_is_an_unsupported_version() {
-        let kind = ProtocolErrorKind::UnknownApiVersion;
-        let exception = Exception::of(&KrafkaError::protocol_kind(kind, "no such request"));
-        assert_eq!(exception.class, "UnsupportedVersionException");
-        assert_eq!(exception.message, "no such request");
     }
 }

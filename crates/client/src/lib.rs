@@ -35,7 +35,6 @@
 pub mod admin;
 mod backoff;
 pub mod cluster;
-pub mod connection;
 pub mod consumer;
 mod error;
 pub mod exception;
@@ -46,10 +45,8 @@ mod mock_node;
 pub mod probe;
 pub mod producer;
 pub mod properties;
-pub mod reader;
+mod reader;
 mod record;
-mod requests;
-mod security;
 mod telemetry;
 pub mod topics;
 
@@ -61,10 +58,9 @@ pub use cluster::{
 };
 pub use consumer::{Consumer, ConsumerBuilder};
 pub use error::{Error, ErrorKind, Result, Severity};
-pub use krafka;
 pub use metrics::ConnectionMetrics;
 pub use net::transport::{self, Address};
-pub use producer::Producer;
+pub use producer::{Producer, ProducerBuilder};
 pub use properties::{Properties, PropertyError};
 pub use protocol::{self, ErrorCode, Uuid};
 pub use record::{

@@ -38,30 +38,10 @@ impl Metric {
 }
 
 /// The metrics of a client's connections, as metrics of `group`.
-pub(crate) fn of_connections(
-    group: &'static str,
-    connections: impl Into<ConnectionMetrics>,
-) -> Vec<Metric> {
-    let connections = connections.into();
+pub(crate) fn of_connections(group: &'static str, connections: ConnectionMetrics) -> Vec<Metric> {
     vec![
         Metric::new(group, "connection-count", connections.active_connections as f64),
         Metric::new(group, "connection-creation-total", connections.connections_created as f64),
         Metric::new(group, "connection-close-total", connections.connections_closed as f64),
     ]
-}
-
-impl From<&krafka::metrics::ConnectionMetrics> for ConnectionMetrics {
-    fn from(counts: &krafka::metrics::ConnectionMetrics) -> Self {
-        Self {
-            connections_created: counts.connections_created,
-            connections_closed: counts.connections_closed,
-            active_connections: counts.active_connections,
-        }
-    }
-}
-
-impl From<&Self> for ConnectionMetrics {
-    fn from(counts: &Self) -> Self {
-        *counts
-    }
 }

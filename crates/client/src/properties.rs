@@ -44,14 +44,6 @@ pub enum PropertyError {
     /// None of the names in `bootstrap.servers` leads to an address.
     #[error("No resolvable bootstrap urls given in bootstrap.servers")]
     Unresolvable,
-    /// A secret is missing or malformed.
-    #[error("read {name}: {reason}")]
-    Secret {
-        /// The name of the property.
-        name: &'static str,
-        /// The fault, without the value.
-        reason: &'static str,
-    },
     /// The property asks for something that is not done here.
     #[error("{name} is not supported: {reason}")]
     Unsupported {

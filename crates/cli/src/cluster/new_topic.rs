@@ -30,7 +30,7 @@ fn warning<'a>(
     known: impl Iterator<Item = (&'a str, bool)> + Clone,
 ) -> Option<String> {
     // A name that no topic can have is refused.
-    if topics::check_name(topic).is_err() || known.clone().any(|(name, _)| name == topic) {
+    if topics::validate_name(topic).is_err() || known.clone().any(|(name, _)| name == topic) {
         return None;
     }
     let others = known.filter(|(_, is_internal)| !is_internal).map(|(name, _)| name);

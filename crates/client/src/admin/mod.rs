@@ -14,7 +14,6 @@ mod cluster;
 mod configs;
 mod features;
 mod groups;
-mod krafka_client;
 mod offsets;
 mod partitions;
 mod quorum;
@@ -42,7 +41,6 @@ pub use configs::{
 };
 pub use features::{FeatureMetadata, UpgradeType};
 pub use groups::{ConsumerGroupDescription, GroupListing, GroupType, MemberDescription};
-pub use krafka_client::AdminClient;
 pub use offsets::{ListedOffset, OffsetSpec};
 pub use quorum::{QuorumInfo, QuorumReplica, VoterEndpoint};
 pub use quotas::{ClientQuotaEntity, QuotaMatch, QuotaOp};

@@ -1,8 +1,6 @@
 //! Nodes for tests, on the memory transport. Every topic exists and has two partitions; each test
 //! scripts the responses to the requests that it is about.
 
-mod krafka_node;
-
 use std::collections::BTreeSet;
 use std::net::IpAddr;
 use std::sync::{Arc, Mutex};
@@ -25,8 +23,6 @@ use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::time::Instant;
 
 use crate::{Cluster, ClusterBuilder};
-
-pub(crate) use krafka_node::start;
 
 /// The id of all topics.
 pub(crate) const TOPIC_ID: Uuid = Uuid::from_bytes([7; 16]);

@@ -36,9 +36,6 @@ pub(crate) use messages::{Lookup, Position, Start};
 pub(crate) use partition_state::Rules;
 pub(crate) use positions::Positions;
 
-/// A topic and a partition index, for the modules that still use krafka.
-pub type Partition = (String, i32);
-
 /// The properties of fetching. Names and defaults are those of Kafka's consumer.
 #[derive(Debug, Clone)]
 pub(crate) struct ReaderSettings {

@@ -56,19 +56,16 @@ impl Telemetry {
     /// # Errors
     /// When the property is neither true nor false.
     pub(crate) fn start(
-        source: &impl Source,
+        cluster: &Cluster,
         properties: &Properties,
         measure: impl Fn() -> Vec<Metric> + Send + 'static,
     ) -> Result<Option<Self>, PropertyError> {
         if properties.boolean("enable.metrics.push")? == Some(false) {
             return Ok(None);
         }
-        let Some(cluster) = source.cluster(properties) else {
-            return Ok(None);
-        };
         let reporter = Reporter {
-            pushed_ns: now_ns(&cluster),
-            cluster,
+            pushed_ns: now_ns(cluster),
+            cluster: cluster.clone(),
             measure: Box::new(measure),
             instance_id: Uuid::ZERO,
             totals: BTreeMap::new(),
@@ -210,24 +207,4 @@ fn pause_after(code: ErrorCode, interval: Duration) -> Option<Duration> {
 
 fn now_ns(cluster: &Cluster) -> u64 {
     u64::try_from(cluster.wall_ms()).unwrap_or_default().saturating_mul(1_000_000)
-}
-
-/// The cluster of a client, whether or not the client still uses krafka.
-pub(crate) trait Source {
-    fn cluster(&self, properties: &Properties) -> Option<Cluster>;
-}
-
-impl Source for Cluster {
-    fn cluster(&self, _: &Properties) -> Option<Cluster> {
-        Some(self.clone())
-    }
-}
-
-impl Source for krafka::Kafka {
-    fn cluster(&self, properties: &Properties) -> Option<Cluster> {
-        let brokers = krafka::__private::kafka_metadata(self).brokers();
-        let broker = brokers.first()?;
-        let address = crate::Address::new(broker.host(), u16::try_from(broker.port()).ok()?);
-        Cluster::builder(&address.to_string()).properties(properties).build().ok()
-    }
 }
