@@ -13,7 +13,7 @@ use crate::{certificates, workspace};
 /// Builds the client and runs it.
 pub(super) const BUILD_AND_RUN: &str = "benches/load/run";
 /// The built client, called directly: Go's check for changes would disturb the measurement.
-const CLIENT: &str = "benches/load/.bin/load";
+pub(super) const CLIENT: &str = "benches/load/.bin/load";
 /// Time limit of a call; the longest one runs for ten minutes.
 const SECONDS_MAX: &str = "720";
 /// Size of a record's value; key and headers are empty.
@@ -196,6 +196,24 @@ impl<'a> Load<'a> {
         transfer(&self.call(CLIENT, "consume", topic, &arguments)?, records)
     }
 
+    /// Runs `produce` or `consume` with another program that has these commands.
+    ///
+    /// # Errors
+    /// When it transfers fewer records.
+    pub(super) fn transfer_with(
+        &self,
+        program: &Path,
+        command: &str,
+        topic: &str,
+        records: u64,
+        options: &[&str],
+    ) -> Result<()> {
+        let number = records.to_string();
+        let arguments = [&["--records", number.as_str()], options].concat();
+        transfer(&self.call(program, command, topic, &arguments)?, records)?;
+        Ok(())
+    }
+
     /// Produces into these partitions until the result is dropped.
     pub(super) fn keep_producing(&self, topic: &str, partitions: &[u32]) -> Result<Producing> {
         let mut command = Command::new(self.root.join(CLIENT));
@@ -254,7 +272,13 @@ impl<'a> Load<'a> {
         seconds(&self.call(CLIENT, "in-sync", topic, &["--replicas", &replicas.to_string()])?)
     }
 
-    fn call(&self, program: &str, what: &str, topic: &str, rest: &[&str]) -> Result<String> {
+    fn call(
+        &self,
+        program: impl AsRef<Path>,
+        what: &str,
+        topic: &str,
+        rest: &[&str],
+    ) -> Result<String> {
         let mut command = Command::new("timeout");
         command.arg(SECONDS_MAX).arg(self.root.join(program)).arg(what);
         command.args(["--bootstrap", &self.address.to_string(), "--topic", topic]);

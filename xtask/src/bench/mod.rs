@@ -9,6 +9,7 @@
 //! Invariant: nothing is written to `docs` without `--page`, nor from a run that is too small.
 
 mod beside;
+mod clients;
 mod cluster;
 mod failover;
 mod lifecycle;
@@ -205,6 +206,11 @@ fn measure(root: &Path, options: &Options) -> Result<Results> {
         Chosen::Rates => bench.rounds(options, pair, rates::visit, &mut record)?,
         Chosen::Failover => bench.rounds(options, pair, failover::visit, &mut record)?,
         Chosen::Tls => bench.rounds(options, pair, tls::visit, &mut record)?,
+        Chosen::Clients => {
+            let libraries = clients::libraries(root)?;
+            let visit = |bench: &Bench, _, keep: Keep| clients::visit(bench, &libraries, keep);
+            bench.rounds(options, [Server::Klamm], visit, &mut record)?;
+        }
         _ if options.beside.is_some() => {
             bench.rounds(options, pair, visit, &mut record)?;
         }

@@ -27,6 +27,8 @@ pub(super) enum Chosen {
     Failover,
     /// Transfers and new connections over TLS, in rounds.
     Tls,
+    /// The CPU time of client libraries, in rounds.
+    Clients,
     /// A clean release build.
     Build,
     /// Only the page, from the stored results.
@@ -163,6 +165,7 @@ impl Options {
                     options.program = Some(program.into());
                 }
                 "tls" => options.choose(Chosen::Tls)?,
+                "client" => options.choose(Chosen::Clients)?,
                 "txn" => options.choose(Chosen::Transactions)?,
                 "cluster" => options.choose(Chosen::Cluster)?,
                 "rates" => options.choose(Chosen::Rates)?,
@@ -218,7 +221,7 @@ impl Options {
         let is_first = self.chosen == Chosen::Rounds;
         ensure!(
             is_first,
-            "read arguments: one of txn, cluster, rates, failover, tls, --recovery, \
+            "read arguments: one of txn, cluster, rates, failover, tls, client, --recovery, \
              --slow-disk, --scale, --build, --again"
         );
         self.chosen = chosen;

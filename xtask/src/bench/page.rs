@@ -7,6 +7,7 @@ use std::path::Path;
 use anyhow::{Context, Result};
 
 use super::STEAL;
+use super::clients::{FRANZ_GO, KLAMM_CLIENT, RDKAFKA};
 use super::plot::{self, Bar};
 use super::results::Results;
 use super::servers::Server;
@@ -56,6 +57,7 @@ cargo xtask bench cluster --page     # three brokers
 cargo xtask bench rates --page       # steady rates; with --only sustained one scenario
 cargo xtask bench failover --page    # three nodes, one of which fails; with --only kill one kind
 cargo xtask bench tls --page         # transfers and new connections over TLS
+cargo xtask bench client --page      # client libraries
 cargo xtask bench --slow-disk --page # beside a slow disk
 cargo xtask bench --scale --page     # partitions, groups, compaction
 cargo xtask bench --recovery --page  # the start after a kill
@@ -212,6 +214,12 @@ const BUSY: &[Measure] = &[
     row("fencings", "fenced brokers", 0),
     row("java_ms", "longest wait, Java, ms", 0),
     row("franz_go_ms", "longest wait, franz-go, ms", 0),
+];
+
+const LIBRARIES: &[Measure] = &[
+    row(KLAMM_CLIENT, "`klamm-client`, records per CPU second", 0),
+    row(RDKAFKA, "rdkafka, records per CPU second", 0),
+    row(FRANZ_GO, "franz-go, records per CPU second", 0),
 ];
 
 const SECTIONS: &[Section] = &[
@@ -450,6 +458,32 @@ const SECTIONS: &[Section] = &[
             row("cpu_ms", "server CPU per connection, ms", 2),
             row("anonymous_mib", "anonymous memory, MiB", 1),
         ],
+    },
+    Section {
+        scenario: "client-produce-1024",
+        title: "Client libraries: produce 1 KiB",
+        counted: "Each library produces 1,000,000 records of 1 KiB into 6 partitions of one Klamm \
+            node, with the\nsettings in `benches/clients`. CPU is the user and system time of the \
+            client process.",
+        measures: LIBRARIES,
+    },
+    Section {
+        scenario: "client-consume-1024",
+        title: "Client libraries: consume 1 KiB",
+        counted: "Each library consumes the records that franz-go has produced, without a group.",
+        measures: LIBRARIES,
+    },
+    Section {
+        scenario: "client-produce-100",
+        title: "Client libraries: produce 100 B",
+        counted: "The same with 5,000,000 records of 100 bytes.",
+        measures: LIBRARIES,
+    },
+    Section {
+        scenario: "client-consume-100",
+        title: "Client libraries: consume 100 B",
+        counted: "The same with 5,000,000 records of 100 bytes.",
+        measures: LIBRARIES,
     },
     Section {
         scenario: "ready",

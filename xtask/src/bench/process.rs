@@ -12,6 +12,9 @@ use anyhow::{Context, Result};
 
 /// The unit of times in `/proc/PID/stat`: Linux shows hundredths of a second on every machine.
 const TICKS_PER_SECOND: f64 = 100.0;
+/// Positions of user times in `/proc/PID/stat`, after the name. Each has its system time behind it.
+const OWN_TIMES: usize = 11;
+const TIMES_OF_CHILDREN: usize = 13;
 const SAMPLE_EACH: Duration = Duration::from_millis(20);
 const MEBIBYTE: f64 = 1_048_576.0;
 
@@ -101,6 +104,17 @@ pub(super) fn watch_idle(ids: &[u32], time: Duration) -> Result<(f64, Used)> {
     Ok((used.cpu_seconds / time.as_secs_f64() * 100.0, used))
 }
 
+/// Does `work`, and returns the CPU seconds of the processes that it has started and waited for.
+///
+/// # Errors
+/// That of the work.
+pub(super) fn cpu_seconds_of_children(work: impl FnOnce() -> Result<()>) -> Result<f64> {
+    let total = || seconds_at(std::process::id(), TIMES_OF_CHILDREN);
+    let before = total()?;
+    work()?;
+    Ok(total()? - before)
+}
+
 fn sample(ids: &[u32], is_over: &AtomicBool) -> Result<Memory> {
     let memory_of = |id| memory(&read(id, "status")?);
     let mut largest: Memory = sum(ids, memory_of)?;
@@ -116,7 +130,11 @@ fn sum<T: Sum>(ids: &[u32], read: impl Fn(u32) -> Result<T>) -> Result<T> {
 }
 
 fn cpu_seconds(id: u32) -> Result<f64> {
-    let ticks = cpu_ticks(&read(id, "stat")?).context("read /proc/PID/stat: no times")?;
+    seconds_at(id, OWN_TIMES)
+}
+
+fn seconds_at(id: u32, position: usize) -> Result<f64> {
+    let ticks = cpu_ticks(&read(id, "stat")?, position).context("read /proc/PID/stat: no times")?;
     Ok(ticks as f64 / TICKS_PER_SECOND)
 }
 
@@ -130,10 +148,9 @@ fn read(id: u32, name: &str) -> Result<String> {
 }
 
 /// The program's name is in parentheses and may hold anything, blanks and parentheses too.
-fn cpu_ticks(stat: &str) -> Option<u64> {
-    const USER_TIME: usize = 11;
+fn cpu_ticks(stat: &str, position: usize) -> Option<u64> {
     let (_, fields) = stat.rsplit_once(')')?;
-    let mut times = fields.split_whitespace().skip(USER_TIME);
+    let mut times = fields.split_whitespace().skip(position);
     let user: u64 = times.next()?.parse().ok()?;
     let system: u64 = times.next()?.parse().ok()?;
     Some(user + system)
@@ -161,9 +178,10 @@ mod tests {
 
     #[test]
     fn times_are_found_behind_any_program_name() {
-        let stat = "42 (a) b (c)) S 1 2 3 4 5 6 7 8 9 10 250 50 0 0 20 0";
-        assert_eq!(cpu_ticks(stat), Some(300));
-        assert_eq!(cpu_ticks("42 (a) S 1"), None);
+        let stat = "42 (a) b (c)) S 1 2 3 4 5 6 7 8 9 10 250 50 7 2 20 0";
+        assert_eq!(cpu_ticks(stat, OWN_TIMES), Some(300));
+        assert_eq!(cpu_ticks(stat, TIMES_OF_CHILDREN), Some(9));
+        assert_eq!(cpu_ticks("42 (a) S 1", OWN_TIMES), None);
     }
 
     #[test]

@@ -1,5 +1,6 @@
 //! Targets for the figures, and whether they are met.
 
+use super::clients::{FRANZ_GO, KLAMM_CLIENT, RDKAFKA};
 use super::results::Results;
 use super::servers::Server;
 
@@ -233,6 +234,26 @@ pub(super) const TARGETS: &[Target] = &[
         aim: "at least as many new TLS connections per second as Kafka",
         outcome: |results| at_least_kafkas(results, "tls-connect", "per_s"),
     },
+    Target {
+        aim: "`klamm-client` produces at least as many 1 KiB records per CPU second as \
+              rdkafka and franz-go",
+        outcome: |results| at_least_other_clients(results, "client-produce-1024"),
+    },
+    Target {
+        aim: "`klamm-client` produces at least as many 100 B records per CPU second as \
+              rdkafka and franz-go",
+        outcome: |results| at_least_other_clients(results, "client-produce-100"),
+    },
+    Target {
+        aim: "`klamm-client` consumes at least as many 1 KiB records per CPU second as \
+              rdkafka and franz-go",
+        outcome: |results| at_least_other_clients(results, "client-consume-1024"),
+    },
+    Target {
+        aim: "`klamm-client` consumes at least as many 100 B records per CPU second as \
+              rdkafka and franz-go",
+        outcome: |results| at_least_other_clients(results, "client-consume-100"),
+    },
 ];
 
 fn kill(results: &Results, measure: &str) -> Option<Outcome> {
@@ -275,6 +296,16 @@ fn at_least_kafkas(results: &Results, scenario: &str, measure: &str) -> Option<O
     Some(Outcome {
         measured: format!("{:.2} of Kafka's ({ours:.0} to {kafka:.0})", ours / kafka),
         is_met: ours >= kafka,
+    })
+}
+
+/// Compares `klamm-client` with the faster of the other libraries.
+fn at_least_other_clients(results: &Results, scenario: &str) -> Option<Outcome> {
+    let median = |library| Some(results.summary(scenario, OURS, library)?.median);
+    let (ours, best) = (median(KLAMM_CLIENT)?, median(RDKAFKA)?.max(median(FRANZ_GO)?));
+    Some(Outcome {
+        measured: format!("{:.2} of the faster one's ({ours:.0} to {best:.0})", ours / best),
+        is_met: ours >= best,
     })
 }
 
@@ -340,6 +371,15 @@ mod tests {
         assert!(!beside_kafka(&results, "produce", "cpu_s_per_gb", 1.0 / 3.0).unwrap().is_met);
         assert!(beside_kafka(&results, "produce", "cpu_s_per_gb", 0.5).unwrap().is_met);
         assert_eq!(beside_kafka(&results, "consume", "cpu_s_per_gb", 1.0), None);
+    }
+
+    #[test]
+    fn the_client_is_compared_with_the_faster_of_the_other_libraries() {
+        let rates = [(KLAMM_CLIENT, 3.0), (RDKAFKA, 2.0), (FRANZ_GO, 4.0)];
+        let results = results(&rates.map(|(library, rate)| ("a", "klamm", library, rate)));
+        let outcome = at_least_other_clients(&results, "a").unwrap();
+        assert_eq!(outcome.measured, "0.75 of the faster one's (3 to 4)");
+        assert!(!outcome.is_met);
     }
 
     #[test]

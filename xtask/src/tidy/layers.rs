@@ -97,6 +97,7 @@ const LAYERS: &[Layer] = &[
     chore("compat-quorum", &["protocol", "raft", "metadata", "storage", "quorum"]),
     chore("compat-storage", &["protocol", "storage"]),
     chore("fuzz", &["protocol", "security"]),
+    chore("load-klamm", &["klamm-client"]),
     chore("null-server", &["protocol"]),
     chore("xtask", &[]),
 ];
@@ -120,7 +121,7 @@ const BANNED_IN_PURE: &[(&str, &str)] = &[
 ];
 
 const ANYHOW_ALLOWED: &[&str] =
-    &["compat-quorum", "compat-storage", "klamm", "null-server", "xtask"];
+    &["compat-quorum", "compat-storage", "klamm", "load-klamm", "null-server", "xtask"];
 
 /// The row of a crate.
 pub(super) fn of(name: &str) -> Option<&'static Layer> {
