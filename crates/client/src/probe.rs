@@ -152,7 +152,7 @@ pub async fn join_all<F: Future>(futures: impl IntoIterator<Item = F>) -> Vec<F:
 
 #[cfg(test)]
 mod tests {
-    use tokio::time::sleep;
+    use tokio::time::timeout;
 
     use super::*;
 
@@ -160,7 +160,8 @@ mod tests {
     async fn timeouts_of_several_brokers_overlap() {
         let start = Instant::now();
         let waits = [3, 1, 3].map(|seconds| async move {
-            sleep(Duration::from_secs(seconds)).await;
+            let silent = std::future::pending::<()>();
+            assert!(timeout(Duration::from_secs(seconds), silent).await.is_err());
             seconds
         });
         assert_eq!(join_all(waits).await, [3, 1, 3]);

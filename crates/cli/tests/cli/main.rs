@@ -19,6 +19,7 @@ mod node;
 mod program;
 mod reassigning;
 mod released;
+mod secured_tools;
 mod server_control;
 mod storage;
 mod top_level;

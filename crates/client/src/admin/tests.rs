@@ -133,9 +133,8 @@ async fn a_request_that_waits_for_the_controller_delays_no_other() {
     });
     let admin = admin.await;
     let waiting = admin.clone();
-    // Spawning also shows that the future of a call is `Send`.
-    let waiting = tokio::spawn(async move { waiting.create_topics(&new_topics(["a"])).await });
-    tokio::time::sleep(Duration::from_secs(1)).await;
+    let mut waiting = tokio::spawn(async move { waiting.create_topics(&new_topics(["a"])).await });
+    assert!(tokio::time::timeout(Duration::from_secs(1), &mut waiting).await.is_err());
     assert_eq!(kinds(admin.describe_log_dirs(&[1], None).await), [None]);
     assert!(!waiting.is_finished());
     assert_eq!(kinds(waiting.await.unwrap()), [Some(ErrorKind::Timeout)]);
