@@ -101,10 +101,7 @@ pub(crate) fn file(path: &str) -> Result<BTreeMap<String, String>> {
 ///
 /// # Errors
 /// When a property is invalid, no bootstrap server responds, or they are controllers.
-pub(crate) async fn connect_cluster(
-    bootstrap_servers: &str,
-    properties: &Properties,
-) -> Result<Cluster> {
+pub(crate) async fn connect(bootstrap_servers: &str, properties: &Properties) -> Result<Cluster> {
     let cluster = Cluster::connect_to(bootstrap_servers, properties).await?;
     quorum_warning::watch(bootstrap_servers, properties);
     Ok(cluster)
@@ -114,14 +111,13 @@ pub(crate) async fn connect_cluster(
 /// `deadline`.
 ///
 /// # Errors
-/// As [`connect_cluster`]; a retriable error only at the deadline.
-pub(crate) async fn connect_cluster_until(
+/// As [`connect`]; a retriable error only at the deadline.
+pub(crate) async fn connect_until(
     bootstrap_servers: &str,
     properties: &Properties,
     deadline: Option<Instant>,
 ) -> Result<Cluster> {
-    retry_until(bootstrap_servers, deadline, || connect_cluster(bootstrap_servers, properties))
-        .await
+    retry_until(bootstrap_servers, deadline, || connect(bootstrap_servers, properties)).await
 }
 
 /// The first request of an admin tool.
@@ -153,7 +149,7 @@ pub(crate) async fn admin(
     let timeout = api_timeout(properties)?;
     let deadline = Some(Instant::now() + first.timeout.unwrap_or(timeout));
     let connected = match bootstrap {
-        Bootstrap::Brokers(servers) => connect_cluster_until(servers, properties, deadline).await,
+        Bootstrap::Brokers(servers) => connect_until(servers, properties, deadline).await,
         Bootstrap::Controllers(list) => {
             let connect = || async { Ok(Cluster::connect_to_controllers(list, properties).await?) };
             retry_until(list, deadline, connect).await

@@ -20,7 +20,7 @@ pub(crate) async fn connect(
 ) -> Result<Cluster> {
     let block_max = producer::block_max(properties)?;
     let deadline = Some(Instant::now() + block_max);
-    let connected = cluster::connect_cluster_until(servers, properties, deadline).await;
+    let connected = cluster::connect_until(servers, properties, deadline).await;
     connected.map_err(|error| {
         let timed_out = Exception::no_metadata(topic, block_max);
         if cluster::is_retriable(&error) { timed_out.into() } else { error }

@@ -2,17 +2,16 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use protocol::generated::consumer_protocol::consumer_protocol_assignment as assignment;
 use protocol::generated::{
     ConsumerGroupDescribeRequest, DeleteGroupsRequest, DescribeGroupsRequest, ListGroupsRequest,
     consumer_group_describe_response as modern, describe_groups_response as classic,
 };
-use protocol::wire::{Message, Reader};
 use protocol::{ApiKey, ErrorCode};
 
 use super::call::{Call, Route};
 use super::retry::{Attempt, missing_item};
-use super::{Admin, Outcomes};
+use super::{Admin, Outcomes, partitions};
+use crate::group::decode_assignment;
 use crate::{Error, Node, Result, TopicPartition};
 
 /// The protocol type of consumers.
@@ -235,19 +234,17 @@ fn of_modern(
     coordinator: &Node,
 ) -> Result<ConsumerGroupDescription> {
     Error::check(group.error_code, group.error_message.as_deref())?;
-    let partitions = |assignment: &modern::Assignment<'_>| {
-        let topics = assignment.topic_partitions.iter();
-        Some(topics.flat_map(|topic| partitions_of(&topic.topic_name, &topic.partitions)).collect())
-    };
-    let members = group.members.into_iter().map(|member| MemberDescription {
-        assignment: partitions(&member.assignment),
-        target_assignment: partitions(&member.target_assignment),
-        member_id: member.member_id.into_owned(),
-        instance_id: member.instance_id.map(Into::into),
-        client_id: member.client_id.into_owned(),
-        client_host: member.client_host.into_owned(),
-        member_epoch: Some(member.member_epoch),
-        is_upgraded: matches!(member.member_type, 0 | 1).then_some(member.member_type == 1),
+    let members = group.members.into_iter().map(|member| {
+        Ok(MemberDescription {
+            assignment: Some(partitions_of(&member.assignment)?),
+            target_assignment: Some(partitions_of(&member.target_assignment)?),
+            member_id: member.member_id.into_owned(),
+            instance_id: member.instance_id.map(Into::into),
+            client_id: member.client_id.into_owned(),
+            client_host: member.client_host.into_owned(),
+            member_epoch: Some(member.member_epoch),
+            is_upgraded: matches!(member.member_type, 0 | 1).then_some(member.member_type == 1),
+        })
     });
     Ok(ConsumerGroupDescription {
         group_id: group.group_id.into_owned(),
@@ -258,7 +255,7 @@ fn of_modern(
         coordinator: coordinator.clone(),
         group_epoch: Some(group.group_epoch),
         assignment_epoch: Some(group.assignment_epoch),
-        members: members.collect(),
+        members: members.collect::<Result<_>>()?,
     })
 }
 
@@ -274,7 +271,7 @@ fn of_classic(
         client_id: member.client_id.into_owned(),
         client_host: member.client_host.into_owned(),
         member_epoch: None,
-        assignment: is_of_consumers.then(|| read_assignment(&member.member_assignment)).flatten(),
+        assignment: decode_assignment(&member.member_assignment).ok().filter(|_| is_of_consumers),
         target_assignment: None,
         is_upgraded: None,
     });
@@ -291,18 +288,9 @@ fn of_classic(
     })
 }
 
-/// All versions of an assignment start with its partitions. It is empty during a rebalance.
-fn read_assignment(bytes: &[u8]) -> Option<BTreeSet<TopicPartition>> {
-    if bytes.is_empty() {
-        return Some(BTreeSet::new());
-    }
-    let mut reader = Reader::new(bytes);
-    reader.i16().ok()?;
-    let decoded = assignment::ConsumerProtocolAssignment::decode(&mut reader, 0).ok()?;
-    let topics = decoded.assigned_partitions;
-    Some(topics.iter().flat_map(|topic| partitions_of(&topic.topic, &topic.partitions)).collect())
-}
-
-fn partitions_of(topic: &str, indexes: &[i32]) -> Vec<TopicPartition> {
-    indexes.iter().map(|index| TopicPartition::new(topic, *index)).collect()
+fn partitions_of(assignment: &modern::Assignment<'_>) -> Result<BTreeSet<TopicPartition>> {
+    let partitions = assignment.topic_partitions.iter().flat_map(|topic| {
+        topic.partitions.iter().map(|index| partitions::listed(&topic.topic_name, *index))
+    });
+    partitions.collect()
 }

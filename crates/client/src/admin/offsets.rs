@@ -17,7 +17,7 @@ use protocol::generated::{
 use protocol::{ApiKey, ErrorCode};
 
 use super::call::{Call, Route};
-use super::partitions::{by_topic, to_leaders};
+use super::partitions::{self, by_topic, to_leaders};
 use super::retry::Attempt;
 use super::{Admin, Outcomes};
 use crate::{Error, OffsetAndMetadata, Result, TopicPartition};
@@ -110,7 +110,7 @@ impl Admin {
             for topic in response.decode()?.topics {
                 for result in topic.partitions {
                     let outcome = Error::check(result.error_code, None);
-                    let partition = TopicPartition::new(&*topic.name, result.partition_index);
+                    let partition = partitions::listed(&topic.name, result.partition_index)?;
                     outcomes.insert(partition, outcome.map(|()| result.low_watermark));
                 }
             }
@@ -155,7 +155,7 @@ impl Admin {
                             metadata: it.metadata.unwrap_or_default().into_owned(),
                         };
                         offsets
-                            .insert(TopicPartition::new(&*topic.name, it.partition_index), offset);
+                            .insert(partitions::listed(&topic.name, it.partition_index)?, offset);
                     }
                 }
             }
@@ -192,7 +192,7 @@ impl Admin {
             let mut outcomes = Outcomes::new();
             for topic in response.decode()?.topics {
                 for result in topic.partitions {
-                    let partition = TopicPartition::new(&*topic.name, result.partition_index);
+                    let partition = partitions::listed(&topic.name, result.partition_index)?;
                     outcomes.insert(partition, Error::check(result.error_code, None));
                 }
             }
@@ -221,7 +221,7 @@ impl Admin {
             let mut outcomes = Outcomes::new();
             for topic in response.topics {
                 for result in topic.partitions {
-                    let partition = TopicPartition::new(&*topic.name, result.partition_index);
+                    let partition = partitions::listed(&topic.name, result.partition_index)?;
                     outcomes.insert(partition, Error::check(result.error_code, None));
                 }
             }
@@ -261,7 +261,7 @@ async fn list_offsets(
                 timestamp: Some(result.timestamp).filter(|timestamp| *timestamp >= 0),
                 leader_epoch: Some(result.leader_epoch).filter(|epoch| *epoch >= 0),
             });
-            let partition = TopicPartition::new(&*topic.name, result.partition_index);
+            let partition = partitions::listed(&topic.name, result.partition_index)?;
             outcomes.insert(partition, Error::check(result.error_code, None).map(|()| listed));
         }
     }

@@ -3,7 +3,10 @@
 use std::collections::BTreeMap;
 
 use super::call::Route;
-use crate::TopicPartition;
+use crate::{Error, ErrorKind, Result, TopicPartition};
+
+/// The longest name that a topic can have.
+const TOPIC_LENGTH_MAX: usize = 249;
 
 /// One element for each topic, made by `topic` from its name and the elements of its partitions.
 pub(super) fn by_topic<'a, P, T>(
@@ -28,4 +31,14 @@ pub(super) fn to_leaders<'a>(
     partitions: impl IntoIterator<Item = &'a TopicPartition>,
 ) -> BTreeMap<TopicPartition, Route> {
     partitions.into_iter().map(|it| (it.clone(), Route::Leader(it.clone()))).collect()
+}
+
+/// A partition in a response. Each one copies the name, so a long name would multiply the size of
+/// the response.
+pub(super) fn listed(topic: &str, index: i32) -> Result<TopicPartition> {
+    if topic.len() > TOPIC_LENGTH_MAX {
+        let message = format!("The response names a topic of {} bytes.", topic.len());
+        return Err(Error::new(ErrorKind::Malformed, message));
+    }
+    Ok(TopicPartition::new(topic, index))
 }

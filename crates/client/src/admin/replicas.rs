@@ -19,7 +19,7 @@ use protocol::generated::{
 };
 
 use super::call::{Call, Route};
-use super::partitions::{by_topic, index};
+use super::partitions::{self, by_topic, index};
 use super::retry::{Attempt, missing_item};
 use super::{Admin, Outcomes};
 use crate::{Error, Result, TopicPartition};
@@ -83,7 +83,7 @@ impl Reassignment {
                     adding: found.adding_replicas,
                     removing: found.removing_replicas,
                 };
-                all.insert(TopicPartition::new(&*topic.name, found.partition_index), reassignment);
+                all.insert(partitions::listed(&topic.name, found.partition_index)?, reassignment);
             }
         }
         Ok(all)
@@ -124,7 +124,7 @@ impl Admin {
                         code => Error::check(code, result.error_message.as_deref()).map(|()| true),
                     };
                     outcomes
-                        .insert(TopicPartition::new(&*topic.topic, result.partition_id), outcome);
+                        .insert(partitions::listed(&topic.topic, result.partition_id)?, outcome);
                 }
             }
             Ok(outcomes)
@@ -190,7 +190,7 @@ impl Admin {
             for topic in response.responses {
                 for it in topic.partitions {
                     let outcome = Error::check(it.error_code, it.error_message.as_deref());
-                    outcomes.insert(TopicPartition::new(&*topic.name, it.partition_index), outcome);
+                    outcomes.insert(partitions::listed(&topic.name, it.partition_index)?, outcome);
                 }
             }
             Ok(outcomes)
@@ -250,7 +250,7 @@ impl Admin {
             let mut outcomes = Outcomes::new();
             for topic in response.decode()?.results {
                 for result in topic.partitions {
-                    let partition = TopicPartition::new(&*topic.topic_name, result.partition_index);
+                    let partition = partitions::listed(&topic.topic_name, result.partition_index)?;
                     outcomes.insert((broker_id, partition), Error::check(result.error_code, None));
                 }
             }
@@ -271,7 +271,7 @@ fn log_dir_of(result: &DescribeLogDirsResult<'_>) -> Result<LogDirDescription> {
                 offset_lag: replica.offset_lag,
                 is_future: replica.is_future_key,
             };
-            replicas.insert(TopicPartition::new(&*topic.name, replica.partition_index), info);
+            replicas.insert(partitions::listed(&topic.name, replica.partition_index)?, info);
         }
     }
     let known = |bytes: i64| (bytes >= 0).then_some(bytes);

@@ -14,14 +14,17 @@ use protocol::generated::describe_transactions_response::TransactionState;
 use protocol::generated::list_offsets_response::{
     ListOffsetsPartitionResponse, ListOffsetsTopicResponse,
 };
+use protocol::generated::list_partition_reassignments_response::{
+    OngoingPartitionReassignment, OngoingTopicReassignment,
+};
 use protocol::generated::write_txn_markers_response::{
     WritableTxnMarkerPartitionResult, WritableTxnMarkerResult, WritableTxnMarkerTopicResult,
 };
 use protocol::generated::{
     CreateTopicsResponse, DescribeGroupsResponse, DescribeLogDirsResponse,
     DescribeProducersResponse, DescribeTopicPartitionsResponse, DescribeTransactionsResponse,
-    ListOffsetsResponse, ListTransactionsResponse, RequestBody, ResponseBody,
-    WriteTxnMarkersResponse,
+    ListOffsetsResponse, ListPartitionReassignmentsResponse, ListTransactionsResponse, RequestBody,
+    ResponseBody, WriteTxnMarkersResponse,
 };
 use protocol::{ApiKey, ErrorCode};
 use tokio::time::Instant;
@@ -188,6 +191,18 @@ async fn a_partition_follows_its_leader_and_a_missing_offset_is_none() {
     let listed = Admin::new(&cluster).unwrap().list_offsets(&partitions, OffsetSpec::Latest).await;
     let listed = listed.into_values().map(|outcome| outcome.unwrap().map(|it| it.offset));
     assert_eq!(listed.collect::<Vec<_>>(), [None, Some(20)]);
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_long_topic_name_in_a_response_is_not_copied_for_each_partition() {
+    let admin = admin(|_| {
+        let partitions = vec![OngoingPartitionReassignment::default(); 100];
+        let topics = vec![OngoingTopicReassignment { name: "a".repeat(30_000).into(), partitions }];
+        let response = ListPartitionReassignmentsResponse { topics, ..Default::default() };
+        Reaction::Answer(ResponseBody::ListPartitionReassignments(response))
+    });
+    let listed = admin.await.list_partition_reassignments(None).await;
+    assert_eq!(listed.err().map(|error| error.kind()), Some(ErrorKind::Malformed));
 }
 
 /// A page with the one partition at the cursor of the request.

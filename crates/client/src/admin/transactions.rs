@@ -17,7 +17,7 @@ use protocol::generated::{
 };
 
 use super::call::{Call, Route};
-use super::partitions::{by_topic, index, to_leaders};
+use super::partitions::{self, by_topic, index, to_leaders};
 use super::retry::{Attempt, missing_item};
 use super::{Admin, Outcomes};
 use crate::{Error, Result, TopicPartition};
@@ -289,7 +289,7 @@ async fn describe_producers(
         for result in topic.partitions {
             let producers = result.active_producers.iter().map(producer_of);
             let outcome = Error::check(result.error_code, None).map(|()| producers.collect());
-            outcomes.insert(TopicPartition::new(&*topic.name, result.partition_index), outcome);
+            outcomes.insert(partitions::listed(&topic.name, result.partition_index)?, outcome);
         }
     }
     Ok(outcomes)
@@ -312,7 +312,7 @@ fn transaction_of(
 ) -> Result<DescribedTransaction> {
     Error::check(state.error_code, None)?;
     let partitions = state.topics.iter().flat_map(|topic| {
-        topic.partitions.iter().map(|index| TopicPartition::new(&*topic.topic, *index))
+        topic.partitions.iter().map(|index| partitions::listed(&topic.topic, *index))
     });
     Ok(DescribedTransaction {
         coordinator_id,
@@ -320,7 +320,7 @@ fn transaction_of(
         producer_epoch: state.producer_epoch,
         timeout_ms: state.transaction_timeout_ms,
         start_ms: Some(state.transaction_start_time_ms).filter(|start| *start >= 0),
-        partitions: partitions.collect(),
+        partitions: partitions.collect::<Result<_>>()?,
         state: state.transaction_state.into_owned(),
     })
 }

@@ -26,6 +26,6 @@ pub(crate) use consumer_member::{ConsumerMember, RebalanceProtocol};
 pub(crate) use coordinator::{Coordinator, RETRY_BACKOFF};
 pub(crate) use offsets::{DELETED_TOPIC, Offsets, TopicIds};
 pub(crate) use session::{MemberSettings, Standing};
-pub(crate) use subscription::Subscription;
 #[cfg(test)]
 pub(crate) use subscription::encode_assignment;
+pub(crate) use subscription::{Subscription, decode_assignment};

@@ -67,7 +67,7 @@ pub(crate) fn encode_assignment(share: &Partitions) -> Result<Bytes> {
     encode(&message, ASSIGNMENT)
 }
 
-pub(super) fn decode_assignment(bytes: &[u8]) -> Result<Partitions> {
+pub(crate) fn decode_assignment(bytes: &[u8]) -> Result<Partitions> {
     // The leader did not know this member.
     if bytes.is_empty() {
         return Ok(Partitions::new());

@@ -52,7 +52,7 @@ pub(crate) fn run(call: &Call, out: &mut dyn Output) -> Result<ExitCode> {
     properties.set_default("request.timeout.ms", REQUEST_TIMEOUT_MS);
     let outcome = cluster::run(async {
         // As Kafka's tool, this one tries once.
-        let admin = Admin::new(&cluster::connect_cluster(servers, &properties).await?)?;
+        let admin = Admin::new(&cluster::connect(servers, &properties).await?)?;
         cluster::warn_of_unknown(&properties);
         print_apis(&admin, out).await
     });

@@ -73,7 +73,7 @@ async fn consume(arguments: Arguments, out: &mut dyn Output) -> Result<ExitCode>
     let deadline = timeout.map(|timeout| Instant::now() + timeout);
     let (servers, properties) = (&arguments.bootstrap_servers, &arguments.consumer);
     let opening = async {
-        let cluster = cluster::connect_cluster_until(servers, properties, deadline).await?;
+        let cluster = cluster::connect_until(servers, properties, deadline).await?;
         Records::open(&cluster, arguments.source, properties).await
     };
     let end = match signals.unless_caught(opening).await {

@@ -62,7 +62,7 @@ impl Sending {
             on_arrival,
             is_queued: false,
         };
-        let connecting = cluster::connect_cluster(&sending.bootstrap_servers, &sending.properties);
+        let connecting = cluster::connect(&sending.bootstrap_servers, &sending.properties);
         match timeout(block_max, connecting).await {
             Ok(Ok(cluster)) => sending.produce_to(cluster).await?,
             Ok(Err(error)) if !cluster::is_retriable(&error) => return Err(with_class(&error)),

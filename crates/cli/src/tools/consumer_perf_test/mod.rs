@@ -62,7 +62,7 @@ async fn consume(plan: &Plan, properties: &Properties, out: &mut dyn Output) -> 
     let start_ms = system::wall_ms();
     let wait = Duration::from_millis(plan.timeout_ms.try_into().unwrap_or_default());
     let deadline = Some(Instant::now() + wait);
-    let cluster = match cluster::connect_cluster_until(&servers, properties, deadline).await {
+    let cluster = match cluster::connect_until(&servers, properties, deadline).await {
         Ok(cluster) => cluster,
         // No node has answered: nothing was consumed in time.
         Err(error) if cluster::is_retriable(&error) => {

@@ -51,7 +51,7 @@ pub(crate) fn run(call: &Call, out: &mut dyn Output) -> Result<ExitCode> {
 async fn measure(plan: &Plan, mut properties: Properties, out: &mut dyn Output) -> Result<()> {
     properties.set("linger.ms", "0");
     properties.set("acks", plan.acks.as_str());
-    let cluster = cluster::connect_cluster_until(&plan.servers, &properties, None).await?;
+    let cluster = cluster::connect_until(&plan.servers, &properties, None).await?;
     if cluster.refresh(&[&plan.topic]).await?.topic(&plan.topic).is_none() {
         create(&plan.topic, &cluster, out).await?;
     }

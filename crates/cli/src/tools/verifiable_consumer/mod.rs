@@ -82,7 +82,7 @@ async fn consume(plan: &Plan, properties: &Properties) -> Result<ExitCode> {
 
 async fn connect(plan: &Plan, properties: &Properties) -> Result<Cluster> {
     let servers = properties.get("bootstrap.servers").unwrap_or_default();
-    let cluster = cluster::connect_cluster_until(servers, properties, None).await?;
+    let cluster = cluster::connect_until(servers, properties, None).await?;
     cluster::warn_if_topic_is_missing(&cluster, &plan.topic).await;
     Ok(cluster)
 }
