@@ -62,6 +62,10 @@ counters! {
     producers_replaced "txn-replaced" 100,
     /// Records of transactions that a consumer with read_committed has got.
     copies_read "copies-read" 50_000,
+    /// Records of the idempotent producer on `klamm-client` that were acknowledged.
+    library_acked "library-acked" 10_000,
+    /// Transactions of the copier on `klamm-client` that were committed.
+    library_committed "library-committed" 1_000,
     /// Changes of topics.
     topics_changed "topics-changed" 50,
     /// Records that a crash removed, as it may.

@@ -9,6 +9,7 @@ use crate::clients::consumer::Consumer;
 use crate::clients::consumer_member::ConsumerMember;
 use crate::clients::copier::{Copier, copier_name};
 use crate::clients::idempotent_producer::{IdempotentProducer, ProducerState};
+use crate::clients::library;
 use crate::clients::member::{Member, member_name};
 use crate::clients::producer::Producer;
 use crate::clients::routes::Coordinated;
@@ -63,8 +64,15 @@ impl Workload {
             clients.spawn(Consumer::new(parts, number).run());
         }
         for number in 0..parts.copier_count() {
-            clients.spawn(Copier::new(parts, number).run());
+            if number != library::copier::NUMBER {
+                clients.spawn(Copier::new(parts, number).run());
+                continue;
+            }
+            for member in 0..library::copier::MEMBER_COUNT {
+                clients.spawn(library::copier::run(parts.clone(), member));
+            }
         }
+        clients.spawn(library::producer::run(parts.clone()));
         clients.spawn(CommittedReader::new(parts).run());
         for (group, count) in GROUPS {
             for number in 0..count {
@@ -88,7 +96,7 @@ impl Workload {
         names.extend(idempotent.map(|id| format!("idempotent producer {id}")));
         names.extend((0..CONSUMER_COUNT).map(|id| format!("consumer {id}")));
         names.extend((0..parts.copier_count()).map(copier_name));
-        names.push(committed_reader::NAME.to_owned());
+        names.extend([committed_reader::NAME, library::producer::NAME].map(str::to_owned));
         for (group, count) in GROUPS.into_iter().chain(CONSUMER_GROUPS) {
             names.extend((0..count).map(|number| member_name(group, number)));
         }

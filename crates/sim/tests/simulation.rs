@@ -53,7 +53,8 @@ fn nothing_is_broken_and_enough_happens_in_a_cluster() {
     }
     let each = [total.acked, total.read, total.committed, total.assigned, total.topics_changed];
     let of_transactions = [total.transactions_committed, total.copies_read];
-    let each = [each.as_slice(), &of_transactions].concat();
+    let of_library = [total.library_acked, total.library_committed];
+    let each = [each.as_slice(), &of_transactions, &of_library].concat();
     assert!(each.iter().all(|count| *count >= 10 * CLUSTERS), "{total}");
 }
 

@@ -92,6 +92,7 @@ const LAYERS: &[Layer] = &[
             "quorum",
             "config",
             "broker",
+            "klamm-client",
         ],
     ),
     chore("compat-quorum", &["protocol", "raft", "metadata", "storage", "quorum"]),

@@ -20,6 +20,17 @@ impl Checker {
         self.acked_to(id, base_offset + count as i64);
     }
 
+    /// A consumer returned a record with this value.
+    pub(crate) fn consumed(&mut self, id: PartitionId, offset: i64, value: &[u8]) {
+        match Value::from_bytes(value) {
+            Some(value) => self.agree(id, offset, Content::Value(value), false),
+            None => {
+                let name = self.name_of(id);
+                self.violate(NAME, &name, &format!("no producer wrote the value at {offset}"));
+            }
+        }
+    }
+
     /// An answer named the record at an offset.
     pub(super) fn agree(&mut self, id: PartitionId, offset: i64, content: Content, acked: bool) {
         let partition = self.partitions.entry(id).or_default();

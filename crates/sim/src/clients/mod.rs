@@ -13,6 +13,7 @@ pub(crate) mod consumer;
 pub(crate) mod consumer_member;
 pub(crate) mod copier;
 pub(crate) mod idempotent_producer;
+pub(crate) mod library;
 pub(crate) mod member;
 pub(crate) mod producer;
 pub(crate) mod reading;
@@ -36,7 +37,7 @@ pub(crate) const NODE: IpAddr = IpAddr::V4(Ipv4Addr::new(10, 0, 0, 1));
 /// Address of all clients.
 pub(crate) const CLIENTS: IpAddr = IpAddr::V4(Ipv4Addr::new(10, 0, 0, 200));
 pub(crate) const PORT: u16 = 9092;
-const COPIER_COUNT: u32 = 2;
+const COPIER_COUNT: u32 = library::copier::NUMBER + 1;
 
 /// The parts that a client works with in one life of the node.
 #[derive(Debug, Clone)]
