@@ -30,7 +30,8 @@ fuzz_target!(|input: &[u8]| {
     let tokens = || input.split(|byte| *byte == b'\n');
     for mechanism in [Mechanism::Plain, SCRAM] {
         let mechanisms = vec![EnabledMechanism { mechanism, session_lifetime_ms: None }];
-        let config = SaslServerConfig { mechanisms, plain_users: BTreeMap::new(), frame_bytes_max: 0 };
+        let config =
+            SaslServerConfig { mechanisms, plain_users: BTreeMap::new(), frame_bytes_max: 0 };
         let context = TokenContext { config: &config, scram: &AnyUser, nonce: "server", now_ms: 0 };
         let mut server = Authenticator::default();
         server.handshake(&config, mechanism.name(), 1).expect("the mechanism is enabled");

@@ -2,6 +2,8 @@
 
 use std::fmt;
 
+use security::SecurityProtocol;
+
 /// A host and a port.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
 pub struct HostPort {
@@ -58,4 +60,9 @@ pub(super) fn split_address(text: &str) -> Option<(&str, u16)> {
 /// Whether the text has only what names and addresses of hosts are made of.
 pub(super) fn is_host(text: &str) -> bool {
     text.bytes().all(|byte| byte.is_ascii_alphanumeric() || b"-%._:".contains(&byte))
+}
+
+/// Whether this is the name of a protocol with TLS or SASL.
+pub(super) fn is_secured_protocol(name: &str) -> bool {
+    SecurityProtocol::from_name(name).is_some_and(|it| it != SecurityProtocol::Plaintext)
 }

@@ -8,9 +8,9 @@
 
 use std::collections::BTreeMap;
 
+use crate::endpoint::is_secured_protocol;
 use crate::key::Support;
 use crate::keys::{base_name, broker_key};
-use crate::listeners::is_secured_protocol;
 use crate::value::{Value, asks_for_something};
 
 const PROTOCOL_MAP: &str = "listener.security.protocol.map";

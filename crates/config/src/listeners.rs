@@ -9,7 +9,7 @@ use std::net::IpAddr;
 
 use security::SecurityProtocol;
 
-use crate::endpoint::split_address;
+use crate::endpoint::{is_secured_protocol, split_address};
 use crate::error::ConfigError;
 use crate::node::NodeConfig;
 use crate::quorum::QuorumConfig;
@@ -221,11 +221,6 @@ impl ListenersConfig {
         }
         Ok(())
     }
-}
-
-/// Whether this is the name of a protocol with TLS or SASL.
-pub(super) fn is_secured_protocol(name: &str) -> bool {
-    SecurityProtocol::from_name(name).is_some_and(|it| it != SecurityProtocol::Plaintext)
 }
 
 /// The security protocol of each listener. Without a map of the user's, the controller's listeners

@@ -8,8 +8,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use crate::endpoint::is_secured_protocol;
 use crate::error::ConfigWarning;
-use crate::listeners::is_secured_protocol;
 
 type Given = BTreeMap<String, String>;
 

@@ -1,4 +1,4 @@
-//! How nodes, tools and libraries reach a listener: the network, and the TLS and SASL settings.
+//! The way to a listener for nodes, tools and libraries: the network, and TLS and SASL settings.
 //!
 //! Not the job of this module: API versions and the SASL exchange, which `peer` runs on the
 //! connections that are opened here.

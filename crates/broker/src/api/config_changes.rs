@@ -3,7 +3,8 @@
 //! rest (KIP-226, KIP-412).
 //!
 //! - A broker takes changes of itself and, under an empty name, of all brokers, and checks that it
-//!   could go on with them, new key stores included. On listeners of controllers only the controller looks at them.
+//!   can apply them, new key stores included. On controller listeners only the controller checks
+//!   them.
 //! - Levels of the node's loggers are changed here and now.
 //! - A resource that occurs twice is altered neither time.
 //! - Answers come in the order of the request.

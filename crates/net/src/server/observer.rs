@@ -15,7 +15,7 @@ use tokio::time::Instant;
 pub trait Observer: Send + Sync + 'static {
     fn connection_opened(&self, connection: &ConnectionContext);
 
-    /// A client has completed its TLS handshake and its SASL login, as far as the listener has them.
+    /// A client has completed the TLS handshake and the SASL login that its listener requires.
     fn connection_authenticated(&self, _connection: &ConnectionContext, _is_renewal: bool) {}
 
     fn connection_closed(&self, connection: &ConnectionContext, reason: &CloseReason);

@@ -8,7 +8,7 @@ use std::sync::Arc;
 use std::time::Duration;
 use tokio::sync::watch;
 
-/// How a listener authenticates its clients. The default is `PLAINTEXT`.
+/// The authentication that a listener requires. The default is `PLAINTEXT`.
 #[derive(Debug, Clone, Default)]
 pub struct ListenerSecurity {
     pub tls: Option<TlsAcceptor>,

@@ -8,7 +8,7 @@ use super::{Certificate, CertificateError, Purpose, Stores, Timestamp};
 /// The time before its expiry from which a certificate is reported.
 const EXPIRY_NOTICE_SECONDS: i64 = 14 * 24 * 60 * 60;
 
-/// What a renewal may change, and what the node needs of its certificates.
+/// The changes that a renewal may make, and the node's requirements for its certificates.
 #[derive(Debug, Clone, Copy)]
 pub struct RenewalRules<'a> {
     /// `ssl.allow.dn.changes`.
@@ -53,7 +53,7 @@ impl Stores {
         all
     }
 
-    /// Certificates that expire within 14 days, and the reason if other nodes would reject this one.
+    /// Certificates that expire within 14 days, and any reason for peers to reject this node.
     pub fn problems(&self, peer_purposes: &[Purpose], now: Timestamp) -> Vec<OwnCertificateError> {
         let expiring = self.own_certificates().into_iter().filter_map(|certificate| {
             let (subject, not_after) = (certificate.subject.clone(), certificate.not_after);

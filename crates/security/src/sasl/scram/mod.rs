@@ -25,7 +25,7 @@ pub enum ScramMechanism {
     Sha512 = 2,
 }
 
-/// What a server stores to check a password.
+/// The values that a server stores to check a password.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct ScramCredential {
     pub salt: Secret<Vec<u8>>,
