@@ -220,8 +220,13 @@ const NAMES: &[(&str, &str, &[&str])] = &[
             "connection-close-total",
             "connection-count",
             "connection-creation-total",
+            "expired-connections-killed-count",
+            "failed-authentication-total",
+            "failed-reauthentication-total",
             "incoming-byte-total",
             "outgoing-byte-total",
+            "successful-authentication-total",
+            "successful-reauthentication-total",
         ],
     ),
     (

@@ -32,7 +32,8 @@ public final class Main {
         ApiKeys.GET_TELEMETRY_SUBSCRIPTIONS, ApiKeys.PUSH_TELEMETRY, ApiKeys.ELECT_LEADERS,
         ApiKeys.ALTER_PARTITION_REASSIGNMENTS, ApiKeys.LIST_PARTITION_REASSIGNMENTS, ApiKeys.DESCRIBE_QUORUM,
         ApiKeys.UPDATE_FEATURES, ApiKeys.UNREGISTER_BROKER, ApiKeys.LIST_CONFIG_RESOURCES,
-        ApiKeys.DESCRIBE_TOPIC_PARTITIONS, ApiKeys.ADD_RAFT_VOTER, ApiKeys.REMOVE_RAFT_VOTER)).toList();
+        ApiKeys.DESCRIBE_TOPIC_PARTITIONS, ApiKeys.ADD_RAFT_VOTER, ApiKeys.REMOVE_RAFT_VOTER,
+        ApiKeys.SASL_HANDSHAKE, ApiKeys.SASL_AUTHENTICATE)).toList();
     /** What only controllers serve. */
     static final List<ApiKeys> CONTROLLER_KEYS = List.of(
         ApiKeys.ALTER_PARTITION, ApiKeys.BROKER_REGISTRATION, ApiKeys.BROKER_HEARTBEAT, ApiKeys.ALLOCATE_PRODUCER_IDS,
@@ -73,6 +74,7 @@ public final class Main {
             ConfigCases.run(sweep);
             QuotaCases.run(sweep);
             ScramCases.run(sweep);
+            SaslCases.run(sweep);
             AclCases.run(sweep);
             TelemetryCases.run(sweep);
             QuorumCases.run(sweep);
