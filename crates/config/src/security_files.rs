@@ -9,7 +9,7 @@ use std::path::Path;
 
 use security::SettingError;
 use security::jaas::{JaasFile, LoginContext};
-use security::java_options::{JAAS_FILE, JavaOptions, VARIABLE};
+use security::java_options::{JAAS_FILE, JavaOptions};
 
 use crate::text_file::to_utf8;
 
@@ -26,12 +26,11 @@ const PASSWORD_VARIABLES: [(&str, &str); 3] = [
     ("KAFKA_SSL_KEYSTORE_CREDENTIALS", "ssl.keystore.password"),
     ("KAFKA_SSL_TRUSTSTORE_CREDENTIALS", "ssl.truststore.password"),
 ];
-/// The system property with which Java checks revocation lists.
-const CHECK_REVOCATION: &str = "com.sun.net.ssl.checkRevocation";
 
 /// The outcome of reading the files.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub(super) struct SecurityFiles {
+    options: JavaOptions,
     jaas: Option<Result<JaasFile, SettingError>>,
     /// The reason why no listener can use TLS.
     tls_error: Option<SettingError>,
@@ -45,16 +44,15 @@ pub(super) fn is_image_variable(variable: &str) -> bool {
 impl SecurityFiles {
     /// Reads what `KAFKA_OPTS` names.
     pub(super) fn of_java_options(environment: &[(String, String)]) -> Self {
-        let options = JavaOptions::parse(variable(environment, VARIABLE).unwrap_or_default());
+        let options =
+            JavaOptions::of_environment(|name| variable(environment, name).map(str::to_owned));
         let jaas = options.jaas_file().map(|path| {
             let parse =
                 |text: String| JaasFile::parse(&text, &options).map_err(|it| it.to_string());
             let error = |cause| format!("read {}: {cause}", path.display());
             read_text(path).and_then(parse).map_err(|it| SettingError::new(JAAS_FILE, error(it)))
         });
-        let revocation = options.get(CHECK_REVOCATION).filter(|it| it.eq_ignore_ascii_case("true"));
-        let reason = "certificate revocation is not implemented";
-        Self { jaas, tls_error: revocation.map(|_| SettingError::new(CHECK_REVOCATION, reason)) }
+        Self { options, jaas, tls_error: None }
     }
 
     /// Sets the keys that the images' variables stand for.
@@ -82,8 +80,9 @@ impl SecurityFiles {
         }
     }
 
-    pub(super) fn check_tls(&self) -> Result<(), SettingError> {
-        self.tls_error.clone().map_or(Ok(()), Err)
+    /// The system properties for a listener with TLS.
+    pub(super) fn tls_options(&self) -> Result<&JavaOptions, SettingError> {
+        self.tls_error.clone().map_or(Ok(&self.options), Err)
     }
 
     /// The section of the JAAS file for a listener: `name.KafkaServer`, or else `KafkaServer`.

@@ -73,6 +73,11 @@ impl Settings {
             Base::File(bytes) | Base::Mounted(bytes) => parse_properties(bytes)?,
             Base::Standalone(_) => BTreeMap::new(),
         };
+        // The lines of the private key would be logged as unknown keys.
+        if given.keys().any(|key| key.starts_with("-----END")) {
+            let reason = "a PEM value spans several lines; end all but the last with a backslash";
+            return Err(ConfigError::Malformed(reason.to_owned()));
+        }
         let ignored = add_environment(&mut given, sources, &mut warnings);
         let mut security_files = SecurityFiles::of_java_options(sources.environment);
         if !matches!(sources.base, Base::File(_)) {

@@ -188,6 +188,9 @@ impl<'a> Parser<'a> {
             match self.next_char() {
                 None => return Ok(Token::End),
                 Some(blank) if blank.is_whitespace() => {}
+                // A line continuation in an environment variable, which the images write to a
+                // properties file.
+                Some('\\') if self.input.peek().is_some_and(|next| next.is_whitespace()) => {}
                 Some('/') if self.input.next_if_eq(&'/').is_some() => {
                     while self.input.next_if(|it| *it != '\n').is_some() {}
                 }
@@ -267,6 +270,7 @@ mod tests {
         assert_eq!(password(r#"password="a b;c='d'""#), "a b;c='d'");
         assert_eq!(password(r#"password = 'a"\'\\\t\101\q'"#), "a\"'\\\tAq");
         assert_eq!(password("/* old */ password=a-b_c.1 // new\n"), "a-b_c.1");
+        assert_eq!(password("\\\n  password=a \\ debug=true"), "a");
         assert_eq!(password(r#"password="//${x}""#), "//${x}");
     }
 

@@ -7,6 +7,15 @@ use crate::Secret;
 
 /// The environment variable with the options.
 pub const VARIABLE: &str = "KAFKA_OPTS";
+/// All variables whose options reach Kafka's JVM. A later one overrides an earlier one.
+const VARIABLES: [&str; 6] = [
+    "JAVA_TOOL_OPTIONS",
+    "KAFKA_HEAP_OPTS",
+    "KAFKA_JVM_PERFORMANCE_OPTS",
+    "KAFKA_JMX_OPTS",
+    VARIABLE,
+    "EXTRA_ARGS",
+];
 /// The property that names the JAAS file.
 pub const JAAS_FILE: &str = "java.security.auth.login.config";
 
@@ -15,6 +24,11 @@ pub const JAAS_FILE: &str = "java.security.auth.login.config";
 pub struct JavaOptions(BTreeMap<String, Secret>);
 
 impl JavaOptions {
+    /// The options in the environment, whose variables `lookup` returns.
+    pub fn of_environment(lookup: impl Fn(&str) -> Option<String>) -> Self {
+        Self::parse(&VARIABLES.map(|name| lookup(name).unwrap_or_default()).join(" "))
+    }
+
     /// Splits at whitespace, as Kafka's scripts do. Quotes that an env file has left are removed.
     pub fn parse(text: &str) -> Self {
         let quotes = ['"', '\''];
@@ -40,6 +54,16 @@ impl JavaOptions {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn kafka_opts_overrides_the_other_variables_of_the_scripts() {
+        let options = JavaOptions::of_environment(|name| match name {
+            "KAFKA_JMX_OPTS" => Some("-Da=jmx -Db=jmx".to_owned()),
+            VARIABLE => Some("-Db=own".to_owned()),
+            _ => None,
+        });
+        assert_eq!((options.get("a"), options.get("b")), (Some("jmx"), Some("own")));
+    }
 
     #[test]
     fn the_jaas_file_is_found_in_all_its_spellings() {

@@ -7,10 +7,11 @@ use crate::api::{Call, Unanswerable};
 use crate::node_context::NodeContext;
 use net::server::Handled;
 use protocol::ErrorCode;
-use protocol::generated::SaslHandshakeResponse;
+use protocol::generated::{SaslHandshakeRequest, SaslHandshakeResponse};
 use std::sync::Arc;
 
 pub(super) async fn handle(_: Arc<NodeContext>, call: Call) -> Result<Handled, Unanswerable> {
+    call.decode::<SaslHandshakeRequest<'_>>()?;
     let error_code = ErrorCode::ILLEGAL_SASL_STATE;
     call.answer(&SaslHandshakeResponse { error_code, mechanisms: Vec::new() })
 }

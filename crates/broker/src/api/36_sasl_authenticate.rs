@@ -6,10 +6,11 @@ use crate::api::{Call, Unanswerable};
 use crate::node_context::NodeContext;
 use net::server::Handled;
 use protocol::ErrorCode;
-use protocol::generated::SaslAuthenticateResponse;
+use protocol::generated::{SaslAuthenticateRequest, SaslAuthenticateResponse};
 use std::sync::Arc;
 
 pub(super) async fn handle(_: Arc<NodeContext>, call: Call) -> Result<Handled, Unanswerable> {
+    call.decode::<SaslAuthenticateRequest<'_>>()?;
     let message = "SaslAuthenticate request received after successful authentication";
     call.answer(&SaslAuthenticateResponse {
         error_code: ErrorCode::ILLEGAL_SASL_STATE,

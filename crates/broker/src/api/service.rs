@@ -43,8 +43,14 @@ impl<S: Served> Service for NodeService<S> {
             ));
             return Box::pin(async move { Handled::Done(refused.close()) });
         };
-        let throttle = self.server.quotas.throttle(&request.context, Usage::Request);
-        let context = self.server.quotas.measures_requests().then(|| request.context.clone());
+        // Clients that have not logged in would share one quota, and delay each other's logins.
+        let has_quota = key != ApiKey::ApiVersions
+            || !self.server.security.awaits_login(&request.context.connection);
+        let quotas = has_quota.then_some(&self.server.quotas);
+        let throttle = quotas.map(|quotas| quotas.throttle(&request.context, Usage::Request));
+        let throttle = throttle.unwrap_or_default();
+        let is_measured = quotas.is_some_and(|quotas| quotas.measures_requests());
+        let context = is_measured.then(|| request.context.clone());
         let handled = handler(Arc::clone(&self.server), Call::new(request, S::LISTENER, throttle));
         Box::pin(async move {
             let handled = match context {

@@ -3,7 +3,8 @@
 //!
 //! Invariants:
 //! - New settings apply to new connections; open connections stay.
-//! - Settings or files that cannot be used change nothing.
+//! - Settings or files that cannot be used change nothing. At the start they stop the node, which
+//!   would otherwise fall back to static settings that may admit more clients.
 
 mod loaded;
 mod scram;
@@ -17,8 +18,10 @@ use crate::telemetry::gauges::GaugeSource;
 use config::{SecuredListener, SecurityConfig};
 use loaded::{LoadError, Loaded, read_files};
 use net::connector::{ClientSecurity, Connector};
+use net::request_context::ConnectionContext;
 use net::server::ListenerSecurity;
 use scram::MetadataCredentials;
+use security::Principal;
 use security::tls::Timestamp;
 use std::collections::BTreeMap;
 use std::sync::{Arc, Weak};
@@ -133,30 +136,34 @@ impl NodeSecurity {
         Ok(())
     }
 
+    /// Applies the dynamic settings from before the node's start. They skip the renewal checks,
+    /// because the static stores may be many renewals older.
+    pub(crate) async fn restore(&self) -> Result<(), SecurityError> {
+        for (name, listener) in &self.listeners {
+            let _reloading = listener.reload_error.lock().await;
+            let updated = self.update(name, listener, false).await;
+            updated.map_err(|source| SecurityError { listener: name.clone(), source })?;
+        }
+        Ok(())
+    }
+
     /// Applies the configuration in effect and the current content of the files.
     pub(crate) async fn reload(&self) {
         for (name, listener) in &self.listeners {
             let mut logged = listener.reload_error.lock().await;
-            let config = self.config.current();
-            let Some(settings) = config.config().security.listeners.get(name) else {
-                continue;
-            };
-            // New settings were checked when they were proposed, perhaps before a restart.
-            let has_same_settings = listener.loaded.borrow().settings == *settings;
-            let replacement = self.replacement(listener, settings, has_same_settings).await;
-            let error = replacement.as_ref().err();
-            if let Some(error) = error.filter(|error| logged.as_ref() != Some(*error)) {
+            let error = self.update(name, listener, true).await.err();
+            if let Some(error) = error.as_ref().filter(|error| logged.as_ref() != Some(*error)) {
                 warn!("listener {name} keeps its current security settings: {error}");
             }
-            *logged = error.cloned();
-            if let Ok(Some(loaded)) = replacement {
-                listener.server.send_replace(self.server_security(&loaded));
-                listener.client.send_replace(loaded.client_security());
-                listener.loaded.send_replace(Arc::new(loaded));
-                info!("listener {name} uses new security settings for new connections");
-                self.log_warnings();
-            }
+            *logged = error;
         }
+    }
+
+    /// Whether the client has yet to log in with SASL.
+    pub(crate) fn awaits_login(&self, connection: &ConnectionContext) -> bool {
+        let listener = self.listeners.get(connection.listener.as_str());
+        listener.is_some_and(|listener| listener.server.borrow().sasl.is_some())
+            && connection.principal == Principal::anonymous()
     }
 
     /// Certificates that expire soon, or that other nodes would reject.
@@ -166,6 +173,26 @@ impl NodeSecurity {
             problems.iter().map(|problem| format!("listener {name}: {problem}")).collect::<Vec<_>>()
         };
         self.listeners.iter().flat_map(of_listener).collect()
+    }
+
+    async fn update(
+        &self,
+        name: &str,
+        listener: &Listener,
+        checks_renewal: bool,
+    ) -> Result<(), LoadError> {
+        let config = self.config.current();
+        let Some(settings) = config.config().security.listeners.get(name) else {
+            return Ok(());
+        };
+        if let Some(loaded) = self.replacement(listener, settings, checks_renewal).await? {
+            listener.server.send_replace(self.server_security(&loaded));
+            listener.client.send_replace(loaded.client_security());
+            listener.loaded.send_replace(Arc::new(loaded));
+            info!("listener {name} uses new security settings for new connections");
+            self.log_warnings();
+        }
+        Ok(())
     }
 
     /// The new state of a listener; none if neither its settings nor its files have changed.

@@ -10,6 +10,7 @@ use crate::client_telemetry::ClientTelemetry;
 use crate::coordinators::groups::Groups;
 use crate::coordinators::transactions::Transactions;
 use crate::effective_config::EffectiveConfig;
+use crate::fatal::Fatal;
 use crate::listener_security::NodeSecurity;
 use crate::metadata_cache::MetadataCache;
 use crate::metadata_follower::MetadataPublisher;
@@ -20,6 +21,7 @@ use crate::telemetry::ControllerMetrics;
 use metadata::image::{ConfigResource, MetadataDelta, MetadataImage, ResourceKind};
 use net::BoxFuture;
 use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
 use tokio::sync::OnceCell;
 use tracing::{error, warn};
 
@@ -32,6 +34,8 @@ pub(super) struct NodePublisher {
     pub(super) limits: Arc<NodeLimits>,
     pub(super) security: Arc<NodeSecurity>,
     pub(super) controller_metrics: Arc<ControllerMetrics>,
+    pub(super) fatal: Fatal,
+    pub(super) has_applied: AtomicBool,
 }
 
 /// Applies a change to the partitions of a broker.
@@ -68,8 +72,13 @@ impl MetadataPublisher for NodePublisher {
                     warn!("apply metadata: {warning}");
                 }
             }
+            let is_first = !self.has_applied.swap(true, Ordering::Relaxed);
             if delta.configs.iter().any(|resource| resource.kind == ResourceKind::BROKER) {
-                self.security.reload().await;
+                if !is_first {
+                    self.security.reload().await;
+                } else if let Err(error) = self.security.restore().await {
+                    self.fatal.report("dynamic configuration", error);
+                }
             }
             self.limits.change(&self.config.current().config().network).await;
         })

@@ -500,6 +500,8 @@ impl Starting {
             limits: Arc::clone(&self.limits),
             security: Arc::clone(&self.security),
             controller_metrics: Arc::clone(self.telemetry.controller()),
+            fatal: self.fatal.clone(),
+            has_applied: false.into(),
         });
         MetadataFollower::start(FollowerParts {
             committed: metadata_log.committed(),

@@ -11,7 +11,7 @@ use std::time::{SystemTime, UNIX_EPOCH};
 
 use net::transport::Transport;
 use net::transport::tcp::{TcpOptions, TcpTransport};
-use security::java_options::{self, JavaOptions};
+use security::java_options::JavaOptions;
 
 /// Returns milliseconds since 1970.
 pub(super) type WallClock = Box<dyn Fn() -> i64 + Send + Sync>;
@@ -32,9 +32,9 @@ impl Environment {
     pub(super) fn system(sockets: TcpOptions) -> Self {
         let transport = Arc::new(TcpTransport::new(sockets));
         let seed = RandomState::new().hash_one(0);
-        let options = std::env::var(java_options::VARIABLE).unwrap_or_default();
+        let java_options = JavaOptions::of_environment(|name| std::env::var(name).ok());
         let environment = Self::new(transport, Box::new(system_wall_ms), seed);
-        Self { java_options: JavaOptions::parse(&options), ..environment }
+        Self { java_options, ..environment }
     }
 
     /// SplitMix64, by Sebastiano Vigna. Not for secrets.

@@ -55,13 +55,14 @@ pub(super) fn read(properties: &Properties, java_options: &JavaOptions) -> Resul
     let credentials = protocol.uses_sasl().then(|| credentials(properties, java_options));
     Ok(ClientSecurity {
         credentials: credentials.transpose().map_err(PropertyError::from)?,
-        tls: protocol.uses_tls().then(|| tls(properties)).transpose()?,
+        tls: protocol.uses_tls().then(|| tls(properties, java_options)).transpose()?,
     })
 }
 
-fn tls(properties: &Properties) -> Result<TlsConnector> {
+fn tls(properties: &Properties, java_options: &JavaOptions) -> Result<TlsConnector> {
     let lookup = |name| properties.get(name).filter(|_| !WITHOUT_EFFECT.contains(&name));
-    let config = TlsConfig::read(lookup).map_err(PropertyError::from)?;
+    let config = TlsConfig::read(lookup).and_then(|it| it.with_java_options(java_options));
+    let config = config.map_err(PropertyError::from)?;
     load_stores(&config).map_err(|error| Error::new(ErrorKind::Config, error.to_string()))
 }
 

@@ -138,8 +138,8 @@ fn tls(
     protocol: SecurityProtocol,
     is_served: bool,
 ) -> Result<ListenerTls, SettingError> {
-    scope.settings().security_files().check_tls()?;
-    let config = TlsConfig::read(|key| scope.get(key))?;
+    let options = scope.settings().security_files().tls_options()?;
+    let config = TlsConfig::read(|key| scope.get(key))?.with_java_options(options)?;
     if is_served && config.key_store.is_none() {
         let reason = "a listener with TLS needs a key store; set this key, or ssl.keystore.key \
                       with ssl.keystore.certificate.chain";

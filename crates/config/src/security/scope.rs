@@ -60,9 +60,13 @@ impl<'a> Scope<'a> {
     /// The error for a mechanism that has no JAAS configuration.
     pub(super) fn missing_jaas(&self) -> SettingError {
         let prefix = self.prefixes.last().map_or("", String::as_str);
+        let hint = match prefix.contains('_') {
+            true => " (in an environment variable, _ is written __)",
+            false => "",
+        };
         let reason = format!(
-            "it is missing; set {prefix}{JAAS}, or name a file with a KafkaServer section by \
-             -D{JAAS_FILE} in {VARIABLE}"
+            "it is missing; set {prefix}{JAAS}{hint}, or name a file with a KafkaServer section \
+             by -D{JAAS_FILE} in {VARIABLE}"
         );
         SettingError::new(JAAS, reason)
     }

@@ -60,6 +60,10 @@ impl SecurityConfig {
         });
         let protocols = if is_tls { "SSL or SASL_SSL" } else { "SASL_PLAINTEXT or SASL_SSL" };
         let reason = match named {
+            Some(named) if self.has_longer_name(named) && !is_used => format!(
+                "no listener is named {named}; in an environment variable, write each _ of a \
+                 listener's name as __"
+            ),
             Some(named) if !is_used => format!("no listener named {named} uses {protocols}"),
             None if !is_used => format!("no listener uses {protocols}"),
             _ if base_name(name) == JAAS => {
@@ -68,6 +72,12 @@ impl SecurityConfig {
             _ => return None,
         };
         Some(format!("configuration {name} has no effect: {reason}"))
+    }
+
+    /// Whether this is the part of a listener's name before an underscore.
+    fn has_longer_name(&self, start: &str) -> bool {
+        let start = format!("{}_", start.to_ascii_uppercase());
+        self.listeners.keys().any(|name| name.starts_with(&start))
     }
 }
 

@@ -99,7 +99,7 @@ fn settings_that_are_missing_or_not_implemented_prevent_the_start_by_name() {
     let own_jaas = "listener.name.client-1.plain.sasl.jaas.config";
     for (lines, expected) in [
         (secured("SSL", ""), "listener CLIENT-1: ssl.keystore.location: a listener with TLS"),
-        (secured("SASL_PLAINTEXT", ""), "the mechanism GSSAPI is not supported"),
+        (secured("SASL_PLAINTEXT", ""), "GSSAPI, which is the default, is not supported"),
         (with_tls("ssl.engine.factory.class=a.Factory"), "a.Factory is not supported"),
         (with_tls("ssl.trustmanager.algorithm=Spiffe"), "Spiffe is not supported"),
         (with_tls("ssl.keystore.type=PKCS11"), "PKCS11 is not supported"),
@@ -210,4 +210,36 @@ fn an_ignored_variable_that_demands_client_certificates_prevents_the_start() {
     let variable = "KAFKA_SSL_CLIENT_AUTH";
     let error = load_over(Base::File(file.as_bytes()), &[(variable, "required")], &[]).unwrap_err();
     assert_eq!(error, ConfigError::SecurityIgnored { variable: variable.to_owned() });
+}
+
+#[test]
+fn system_properties_name_the_default_trust_store_and_cannot_ask_for_revocation_checks() {
+    let trust_store = |lines: &str, options: &str| {
+        let file = format!("{BASE}{}", with_tls(lines));
+        let (config, _) = load_over(Base::File(file.as_bytes()), &[("KAFKA_OPTS", options)], &[])?;
+        let tls = config.security.listeners["CLIENT-1"].tls.clone().unwrap();
+        Ok::<_, ConfigError>(tls.config.trust_store.unwrap())
+    };
+    let options = "-Djavax.net.ssl.trustStore=/java -Djavax.net.ssl.trustStorePassword=a";
+    let of_java = StoreSource::File { path: "/java".into(), password: Some(Secret::new("a")) };
+    assert_eq!(trust_store("", options), Ok(of_java));
+    let own = trust_store("ssl.truststore.location=/own", options).unwrap();
+    assert_eq!(own.path(), Some(Path::new("/own")));
+    let error = trust_store("", "-Dcom.sun.net.ssl.checkRevocation=true").unwrap_err();
+    assert!(error.to_string().contains("revocation is not implemented"), "{error}");
+}
+
+#[test]
+fn a_pem_value_without_line_continuations_is_rejected_without_showing_it() {
+    for separator in ["", "\n"] {
+        let pem = "-----BEGIN PRIVATE KEY-----\nhunter2\n-----END PRIVATE KEY-----";
+        let error = load(&format!("ssl.keystore.key={separator}{pem}")).unwrap_err().to_string();
+        assert!(error.contains("backslash") && !error.contains("hunter2"), "{error}");
+    }
+}
+
+#[test]
+fn a_variable_with_one_underscore_in_the_name_of_a_listener_gets_a_hint() {
+    let lines = with_tls("listener.name.client.1.ssl.client.auth=required");
+    check_warned(&lines.replace("CLIENT-1", "CLIENT_1"), "as __");
 }

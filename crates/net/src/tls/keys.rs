@@ -5,7 +5,7 @@ use rustls::client::ResolvesClientCert;
 use rustls::crypto::CryptoProvider;
 use rustls::server::{ClientHello, ResolvesServerCert};
 use rustls::sign::CertifiedKey;
-use security::tls::{KeyEntry, StoreError, StoreFault, Stores, TlsConfig};
+use security::tls::{KeyEntry, StoreError, StoreFault, Stores, TlsConfig, TlsVersion};
 use std::sync::Arc;
 
 #[derive(Debug)]
@@ -30,6 +30,29 @@ impl Keys {
         let keys = stores.keys.iter().map(|entry| Key::new(entry, provider));
         let keys = keys.collect::<Result<_, _>>();
         keys.map(Self).map_err(|fault| StoreError::of_key_store(source, fault))
+    }
+
+    /// Checks that a server can use some key with some cipher suite. Those of TLS 1.2 depend on the
+    /// key's algorithm.
+    pub(super) fn check_cipher_suites(
+        &self,
+        config: &TlsConfig,
+        provider: &CryptoProvider,
+    ) -> Result<(), StoreError> {
+        let mut suites = provider.cipher_suites.iter().filter(|suite| {
+            let version = if suite.tls13().is_some() { TlsVersion::V1_3 } else { TlsVersion::V1_2 };
+            config.versions.contains(&version)
+        });
+        let algorithms = self.0.iter().map(|key| key.certified.key.algorithm());
+        let is_usable = suites.any(|suite| {
+            algorithms.clone().any(|algorithm| suite.usable_for_signature_algorithm(algorithm))
+        });
+        let reason =
+            "its key fits none of ssl.cipher.suites; ECDSA and RSA keys need different ones";
+        match config.key_store.as_ref().filter(|_| !is_usable) {
+            Some(source) => Err(StoreError::of_key_store(source, StoreFault::Unsupported(reason))),
+            None => Ok(()),
+        }
     }
 
     /// A key that can sign with one of the schemes, preferably from one of the authorities. A

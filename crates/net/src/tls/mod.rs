@@ -5,19 +5,23 @@
 //! Invariants:
 //! - A failed handshake has an error that names its cause on both sides. A server delivers its
 //!   alert before it closes, because clients retry after a bare disconnect.
-//! - Each acceptor and connector has its own session cache, so no session is resumed after the
-//!   trust store has been replaced.
+//! - A peer's certificate is verified on every connection. A resumed session skips verification,
+//!   so only servers that ask for no certificate resume sessions.
 
 mod error;
 mod keys;
 mod stream;
+#[cfg(test)]
+mod tests;
 mod verifier;
 
 use crate::timers::Timers;
 use crate::transport::Connection;
 use keys::Keys;
+use rustls::client::Resumption;
 use rustls::crypto::{CryptoProvider, aws_lc_rs};
 use rustls::pki_types::ServerName;
+use rustls::server::NoServerSessionStorage;
 use rustls::{ClientConfig, ServerConfig, SupportedProtocolVersion};
 use security::Principal;
 use security::tls::{
@@ -53,12 +57,17 @@ impl TlsAcceptor {
     ) -> Result<Self, StoreError> {
         let provider = provider(config);
         let keys = Keys::new(config, stores, &provider)?;
+        keys.check_cipher_suites(config, &provider)?;
         let verifier = Verifier::of_clients(&stores.trust, &provider, client_auth);
-        let config = ServerConfig::builder_with_provider(provider)
+        let mut config = ServerConfig::builder_with_provider(provider)
             .with_protocol_versions(&versions(&config.versions))
             .expect(USABLE_VERSIONS)
             .with_client_cert_verifier(Arc::new(verifier))
             .with_cert_resolver(Arc::new(keys));
+        if client_auth != ClientAuth::None {
+            config.session_storage = Arc::new(NoServerSessionStorage {});
+            config.send_tls13_tickets = 0;
+        }
         Ok(Self(Arc::new(config).into()))
     }
 
@@ -104,12 +113,13 @@ impl TlsConnector {
         let provider = provider(config);
         let keys = Keys::new(config, stores, &provider)?;
         let verifier = Verifier::of_servers(&stores.trust, &provider, config.verifies_host_name);
-        let config = ClientConfig::builder_with_provider(provider)
+        let mut config = ClientConfig::builder_with_provider(provider)
             .with_protocol_versions(&versions(&config.client_versions))
             .expect(USABLE_VERSIONS)
             .dangerous()
             .with_custom_certificate_verifier(Arc::new(verifier))
             .with_client_cert_resolver(Arc::new(keys));
+        config.resumption = Resumption::disabled();
         Ok(Self(Arc::new(config).into()))
     }
 

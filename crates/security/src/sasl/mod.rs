@@ -53,8 +53,10 @@ impl Mechanism {
     /// When it is not supported.
     pub fn of_setting(key: &'static str, name: &str) -> Result<Self, SettingError> {
         Self::ALL.into_iter().find(|mechanism| mechanism.name() == name).ok_or_else(|| {
+            let default = if name == "GSSAPI" { ", which is the default," } else { "" };
             let reason = format!(
-                "the mechanism {name} is not supported; use PLAIN, SCRAM-SHA-256 or SCRAM-SHA-512"
+                "the mechanism {name}{default} is not supported; use PLAIN, SCRAM-SHA-256 or \
+                 SCRAM-SHA-512"
             );
             SettingError::new(key, reason)
         })

@@ -4,6 +4,7 @@
 
 use std::path::{Path, PathBuf};
 
+use crate::java_options::JavaOptions;
 use crate::setting::{Lookup, non_blank, reject_java_class};
 use crate::{Secret, SettingError};
 
@@ -112,6 +113,22 @@ impl TlsConfig {
             verifies_host_name: identification.is_none_or(|it| !it.trim().is_empty()),
             skipped,
         })
+    }
+
+    /// Applies the system properties with which a JVM changes what it trusts.
+    ///
+    /// # Errors
+    /// When they ask for revocation checks.
+    pub fn with_java_options(mut self, options: &JavaOptions) -> Result<Self, SettingError> {
+        let revocation = "com.sun.net.ssl.checkRevocation";
+        if options.get(revocation).is_some_and(|value| value.eq_ignore_ascii_case("true")) {
+            return Err(SettingError::new(revocation, "certificate revocation is not implemented"));
+        }
+        if self.trust_store.is_none() {
+            let keys = ["javax.net.ssl.trustStore", "javax.net.ssl.trustStorePassword"];
+            self.trust_store = source(&|key| options.get(key), keys, None)?;
+        }
+        Ok(self)
     }
 }
 

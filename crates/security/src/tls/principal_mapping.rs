@@ -73,8 +73,10 @@ impl Rule {
         let compile = |pattern: &str| {
             Regex::new(pattern).map_err(|error| SettingError::new(KEY, error.to_string()))
         };
+        // Java reads the hyphen in `[\w-.]` as a literal, and `regex` as a malformed range.
+        let pattern = pattern.replace(r"\w-", r"\w\-").replace(r"\d-", r"\d\-");
         let rule = Self::Replace {
-            pattern: compile(pattern)?,
+            pattern: compile(&pattern)?,
             whole: compile(&format!("^(?:{pattern})$"))?,
             replacement: replacement.to_owned(),
             change_case,
@@ -177,6 +179,7 @@ mod tests {
             (r"RULE:^CN=(a)\/(b)$/$12\/\$2/", "CN=a/b", "a2/$2"),
             (r"RULE:^CN=(?<n>\w+)(x)?$/${n}$2/", "CN=é", "é"),
             (r"RULE:(?i)^cn=([^,]*)\\,.*$/$1/", r"CN=a\,b", "a"),
+            (r"RULE:^CN=([\w-.]+),O=\d-\w-$/$1/", "CN=a-b.c,O=1-x-", "a-b.c"),
             ("RULE:^CN=(.*?)/$1/", "CN=a,O=b", "a,O=b"),
         ] {
             assert_eq!(user(rules, name).as_deref(), Some(expected), "{rules}");

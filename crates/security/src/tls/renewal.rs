@@ -3,7 +3,7 @@
 
 use thiserror::Error;
 
-use super::{Certificate, CertificateError, Purpose, Stores, Timestamp};
+use super::{Certificate, CertificateError, Purpose, Stores, Timestamp, TrustStore};
 
 /// The time before its expiry from which a certificate is reported.
 const EXPIRY_NOTICE_SECONDS: i64 = 14 * 24 * 60 * 60;
@@ -65,7 +65,7 @@ impl Stores {
                 _ => None,
             }
         });
-        expiring.chain(self.verify_own(peer_purposes, now).err()).collect()
+        expiring.chain(self.verify_own(&self.trust, peer_purposes, now).err()).collect()
     }
 
     /// Checks that these stores may replace `current`.
@@ -97,18 +97,26 @@ impl Stores {
             let (subject, not_after) = (expired.subject.clone(), expired.not_after);
             return Err(OwnCertificateError::Expired { subject, not_after });
         }
-        if current.verify_own(rules.peer_purposes, now).is_ok() {
-            self.verify_own(rules.peer_purposes, now)?;
+        // Other nodes may have either the current or the new stores.
+        if current.verify_own(&current.trust, rules.peer_purposes, now).is_ok() {
+            for (stores, peer) in [(self, self), (self, current), (current, self)] {
+                stores.verify_own(&peer.trust, rules.peer_purposes, now)?;
+            }
         }
         Ok(())
     }
 
-    /// Checks that for each purpose some key has a certificate that the trust store accepts.
-    fn verify_own(&self, purposes: &[Purpose], now: Timestamp) -> Result<(), OwnCertificateError> {
+    /// Checks that for each purpose some key has a certificate that `trust` accepts.
+    fn verify_own(
+        &self,
+        trust: &TrustStore,
+        purposes: &[Purpose],
+        now: Timestamp,
+    ) -> Result<(), OwnCertificateError> {
         purposes.iter().try_for_each(|purpose| {
             let results = self.keys.iter().map(|key| {
                 let issuers: Vec<_> = key.issuers.iter().map(|issuer| issuer.der.clone()).collect();
-                self.trust.verify(&key.certificate.der, &issuers, *purpose, None, now)
+                trust.verify(&key.certificate.der, &issuers, *purpose, None, now)
             });
             results.reduce(Result::or).unwrap_or(Ok(())).map_err(OwnCertificateError::Untrusted)
         })

@@ -162,6 +162,8 @@ fn certificates_that_java_accepts_are_accepted() {
     for chain in issued_by!("v1-root") {
         assert_eq!(verify_with(file!("chains/v1-root.crt"), chain, "localhost"), Ok(()));
     }
+    let any_purpose = file!("chains/any-purpose.crt");
+    assert_eq!(verify_with(file!("chains/any-root.crt"), any_purpose, "localhost"), Ok(()));
     for pinned in [file!("pinned.pem"), file!("chains/pinned-leaf.crt")] {
         assert_eq!(verify_with(pinned, pinned, "localhost"), Ok(()));
         assert!(matches!(verify(pinned, ""), Err(Rejection::UnknownIssuer(_))));
@@ -272,6 +274,28 @@ fn a_renewal_keeps_the_identity_and_the_trust_of_other_nodes() {
     assert!(check(file!("expired.pem"), lenient).contains("expired on 2021"));
     assert!(check(file!("foreign.pem"), lenient).contains("other nodes"));
     assert!(check(file!("server-only.pem"), strict).contains("clientAuth"));
+}
+
+#[test]
+fn a_move_to_another_ca_needs_a_step_in_which_both_are_trusted() {
+    let peer_purposes = &[Purpose::Server];
+    let rules = RenewalRules { allows_dn_changes: true, allows_san_changes: true, peer_purposes };
+    let (old, new) = (file!("ca.crt"), file!("other-ca.crt"));
+    let with = |identity, trusted: &[&[u8]]| Stores {
+        trust: trust(&trusted.concat(), "").unwrap(),
+        ..stores(identity)
+    };
+    let steps = [
+        with(file!("node.pem"), &[old]),
+        with(file!("node.pem"), &[old, new]),
+        with(file!("foreign.pem"), &[old, new]),
+        with(file!("foreign.pem"), &[new]),
+    ];
+    for (from, current) in steps.iter().enumerate() {
+        for (to, next) in steps.iter().enumerate().skip(from + 1) {
+            assert_eq!(next.check_renewal(current, rules, NOW).is_ok(), to == from + 1);
+        }
+    }
 }
 
 #[test]

@@ -19,7 +19,7 @@ use std::time::Duration;
 
 use rustls_pki_types::{CertificateDer, ServerName, TrustAnchor, UnixTime};
 use thiserror::Error;
-use webpki::{ALL_VERIFICATION_ALGS, EndEntityCert, KeyUsage};
+use webpki::{ALL_VERIFICATION_ALGS, EndEntityCert, ExtendedKeyUsageValidator, KeyPurposeIdIter};
 
 use super::{Certificate, Purpose, Timestamp};
 
@@ -151,28 +151,27 @@ impl TrustStore {
                 Rejection::Other(format!("an intermediate certificate expired on {not_after}"))
             }
             webpki::Error::UnsupportedSignatureAlgorithmContext(_) => {
-                Rejection::Other("its signature algorithm, such as SHA-1, is not supported".into())
+                let reason = "its signature algorithm is not supported; examples are SHA-1, and \
+                              RSA-PSS whose salt is longer than its digest";
+                Rejection::Other(reason.to_owned())
             }
             other => Rejection::Other(format!("{other:?}")),
-        };
-        let usage = match purpose {
-            Purpose::Server => KeyUsage::server_auth(),
-            Purpose::Client => KeyUsage::client_auth(),
         };
         let time = UnixTime::since_unix_epoch(Duration::from_secs(now.0.max(0) as u64));
         let (algorithms, anchors) = (ALL_VERIFICATION_ALGS, &self.anchors);
         let end_entity = EndEntityCert::try_from(&peer.der).map_err(rejection)?;
         let path = end_entity
-            .verify_for_usage(algorithms, anchors, intermediates, time, usage, None, None)
+            .verify_for_usage(algorithms, anchors, intermediates, time, AnyPurpose, None, None)
             .map_err(rejection)?;
         let mut is_constrained = path.anchor().name_constraints.is_some();
         for issuer in path.intermediate_certificates() {
             let issuer = Certificate::parse(&issuer.der()).ok_or(Rejection::Malformed)?;
             // webpki ignores the key usage.
-            if issuer.extensions.forbids_issuing {
+            let extensions = &issuer.extensions;
+            if extensions.forbids_issuing || extensions.forbidden_purposes.contains(&purpose) {
                 return Err(Rejection::UnfitIssuer(issuer.subject));
             }
-            is_constrained |= issuer.extensions.has_name_constraints;
+            is_constrained |= extensions.has_name_constraints;
         }
         Ok(is_constrained)
     }
@@ -208,6 +207,15 @@ impl TrustStore {
             }
         }
         Err(Rejection::UnknownIssuer(peer.issuer.clone()))
+    }
+}
+
+/// Leaves the extended key usage to this module, because webpki rejects `anyExtendedKeyUsage`.
+struct AnyPurpose;
+
+impl ExtendedKeyUsageValidator for AnyPurpose {
+    fn validate(&self, _: KeyPurposeIdIter<'_, '_>) -> Result<(), webpki::Error> {
+        Ok(())
     }
 }
 

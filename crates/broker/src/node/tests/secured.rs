@@ -97,14 +97,7 @@ impl Cluster {
         let transport = self.machines.network.node("client", [10, 0, 0, 99].into());
         let connector = Connector::new(Arc::new(transport), &Timers::start())
             .with_security(watch::channel(ClientSecurity { tls, credentials }).1);
-        let connection = RequestConnectionOptions {
-            client_id: "client".to_owned(),
-            response_bytes_max: 1 << 20,
-            in_flight_count_max: 1,
-            connect_timeout: SECOND,
-        };
-        let options = PeerOptions { connection, pause_min: SECOND, pause_max: SECOND };
-        Peer::new(connector, Address::new(address(1).to_string(), 1), options)
+        peer(connector, 1)
     }
 
     fn admin(&self, trusted: &str) -> Peer {
@@ -118,6 +111,10 @@ impl Cluster {
 
     /// Sets a key of broker 1 through its listener, and returns the message of a rejection.
     async fn alter(&self, key: &str, value: &str) -> Option<String> {
+        Self::alter_through(&self.admin("ca.crt"), key, value).await
+    }
+
+    async fn alter_through(peer: &Peer, key: &str, value: &str) -> Option<String> {
         let configs = vec![AlterableConfig {
             name: key.into(),
             config_operation: 0,
@@ -127,12 +124,23 @@ impl Cluster {
         let resources =
             vec![AlterConfigsResource { resource_type, resource_name: "1".into(), configs }];
         let request = IncrementalAlterConfigsRequest { resources, validate_only: false };
-        let response = self.admin("ca.crt").ask(60 * SECOND, |_| request).await.unwrap();
+        let response = peer.ask(60 * SECOND, |_| request).await.unwrap();
         let response = response.decode().unwrap().responses.remove(0);
         assert!([ErrorCode::NONE, ErrorCode::INVALID_REQUEST].contains(&response.error_code));
         (response.error_code != ErrorCode::NONE)
             .then(|| response.error_message.unwrap().into_owned())
     }
+}
+
+fn peer(connector: Connector, id: i32) -> Peer {
+    let connection = RequestConnectionOptions {
+        client_id: "client".to_owned(),
+        response_bytes_max: 1 << 20,
+        in_flight_count_max: 1,
+        connect_timeout: SECOND,
+    };
+    let options = PeerOptions { connection, pause_min: SECOND, pause_max: SECOND };
+    Peer::new(connector, Address::new(address(id).to_string(), 1), options)
 }
 
 async fn produce(client: &Peer) -> ErrorCode {
@@ -244,6 +252,43 @@ async fn a_certificate_is_renewed_by_configuration_and_the_change_outlives_a_res
     pass(SECOND).await;
     cluster.broker = cluster.machines.start(1, &keys(1)).await.unwrap();
     assert!(cluster.presents("node-renewed.pem").await && !cluster.presents("node.pem").await);
+    cluster.broker.stop().await;
+    pass(SECOND).await;
+    install(&cluster.machines, 1, "/new.pem", "ca.crt").await;
+    let error = cluster.machines.start(1, &keys(1)).await.unwrap_err().to_string();
+    assert!(error.contains("listener SECURE: load key store /new.pem"), "{error}");
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_renewal_that_was_sent_to_the_controller_is_checked_when_it_is_applied() {
+    let cluster = Cluster::start().await;
+    let controller = peer(cluster.broker.context.security.connector("CONTROLLER"), CONTROLLER);
+    for (name, is_applied) in [("v1.pem", false), ("node-renewed.pem", true)] {
+        let path = format!("/{name}");
+        install(&cluster.machines, 1, &path, name).await;
+        assert_eq!(Cluster::alter_through(&controller, KEY_STORE, &path).await, None);
+        pass(SECOND).await;
+        assert_eq!(cluster.presents(name).await, is_applied, "{name}");
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn requests_before_a_login_count_towards_no_quota() {
+    use protocol::generated::AlterClientQuotasRequest;
+    use protocol::generated::alter_client_quotas_request::{EntityData, EntryData, OpData};
+    let cluster = Cluster::start().await;
+    let entity =
+        vec![EntityData { entity_type: "user".into(), entity_name: Some("ANONYMOUS".into()) }];
+    let ops = vec![OpData { key: "request_percentage".into(), value: 1e-9, remove: false }];
+    let entries = vec![EntryData { entity, ops }];
+    let request = AlterClientQuotasRequest { entries, validate_only: false };
+    cluster.admin("ca.crt").ask(60 * SECOND, |_| request).await.unwrap();
+    pass(SECOND).await;
+    let start = Instant::now();
+    for _ in 0..3 {
+        assert!(cluster.presents("ca.crt").await);
+    }
+    assert!(start.elapsed() < SECOND / 2);
 }
 
 #[tokio::test(start_paused = true)]

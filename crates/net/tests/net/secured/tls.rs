@@ -69,12 +69,8 @@ async fn every_kind_of_certificate_authenticates_both_sides_in_both_versions() {
         for version in VERSIONS {
             let side = Side::new(identity, trusted, &[("ssl.enabled.protocols", version)]);
             let listener = Listener::start(side.server(ClientAuth::Required)).await;
-            let client = side.client();
-            // The second connection resumes the session.
-            for _ in 0..2 {
-                let seen = principal(&listener.peer(client.clone())).await;
-                assert_eq!(seen.unwrap(), format!("User:{subject}"), "{identity} {version}");
-            }
+            let seen = principal(&listener.peer(side.client())).await;
+            assert_eq!(seen.unwrap(), format!("User:{subject}"), "{identity} {version}");
         }
     }
 }
@@ -181,6 +177,15 @@ async fn a_new_trust_store_keeps_connections_and_ends_resumption() {
         .send_replace(Side::new("node.pem", "other-ca.crt", &[]).server(ClientAuth::Required));
     listener.check_rejects(alice, "does not trust the CA", "CN=alice").await;
     principal(&open).await.unwrap();
+}
+
+#[test]
+fn a_server_key_that_fits_no_cipher_suite_is_rejected() {
+    let suites = [("ssl.cipher.suites", "TLS_ECDHE_ECDSA_WITH_AES_256_GCM_SHA384")];
+    for (identity, fits) in [("node.pem", false), ("node-renewed.pem", true)] {
+        let Side { config, stores } = Side::new(identity, "ca.crt", &suites);
+        assert_eq!(TlsAcceptor::new(&config, &stores, ClientAuth::None).is_ok(), fits);
+    }
 }
 
 #[test]
