@@ -35,6 +35,7 @@ mod partitions;
 mod producers;
 mod quotas;
 pub mod random;
+mod repeated_events;
 pub mod replica_metadata;
 mod replication;
 mod telemetry;

@@ -10,6 +10,8 @@ use crate::timers::Timers;
 use crate::tls::TlsConnector;
 use crate::transport::{Address, Transport};
 use security::sasl::Credentials;
+use std::error::Error;
+use std::fmt::Debug;
 use std::io::{self, ErrorKind};
 use std::sync::Arc;
 use tokio::sync::watch;
@@ -24,6 +26,12 @@ pub struct Connector {
     timers: Timers,
     security: watch::Receiver<ClientSecurity>,
     software_name: &'static str,
+    observer: Option<Arc<dyn ConnectObserver>>,
+}
+
+/// Learns of each connection whose TLS handshake or SASL login has failed.
+pub trait ConnectObserver: Debug + Send + Sync {
+    fn authentication_failed(&self, address: &Address, error: &dyn Error);
 }
 
 /// The security of outgoing connections. The default is `PLAINTEXT`.
@@ -38,7 +46,13 @@ impl Connector {
     /// A node's connector for `PLAINTEXT`.
     pub fn new(transport: Arc<dyn Transport>, timers: &Timers) -> Self {
         let security = watch::channel(ClientSecurity::default()).1;
-        Self { transport, timers: timers.clone(), security, software_name: NODE_SOFTWARE_NAME }
+        Self {
+            transport,
+            timers: timers.clone(),
+            security,
+            software_name: NODE_SOFTWARE_NAME,
+            observer: None,
+        }
     }
 
     /// Uses the latest value of `security`, whose sender may be gone.
@@ -53,6 +67,11 @@ impl Connector {
         Self { software_name, ..self }
     }
 
+    #[must_use]
+    pub fn with_observer(self, observer: Arc<dyn ConnectObserver>) -> Self {
+        Self { observer: Some(observer), ..self }
+    }
+
     pub fn transport(&self) -> &dyn Transport {
         &*self.transport
     }
@@ -63,6 +82,10 @@ impl Connector {
 
     pub(crate) const fn software_name(&self) -> &'static str {
         self.software_name
+    }
+
+    pub(crate) fn observer(&self) -> Option<&dyn ConnectObserver> {
+        self.observer.as_deref()
     }
 
     pub(crate) fn credentials(&self) -> Option<Credentials> {

@@ -147,6 +147,10 @@ impl Peer {
                 Ok(open)
             }
             Err(error) => {
+                if let Some(observer) = self.connector.observer().filter(|_| error.is_of_security())
+                {
+                    observer.authentication_failed(&self.address, &error);
+                }
                 let pause = self.options.pause_min.saturating_mul(1 << failure_count.min(16));
                 *state = State::Paused {
                     until: Instant::now() + pause.min(self.options.pause_max),

@@ -73,6 +73,13 @@ async fn read_file(disk: &dyn Disk, source: &StoreSource) -> Result<Secret<Vec<u
 }
 
 impl Loaded {
+    pub(super) async fn read(
+        disk: &dyn Disk,
+        settings: &SecuredListener,
+    ) -> Result<Self, LoadError> {
+        Self::new(settings, read_files(disk, settings).await?)
+    }
+
     pub(super) fn new(settings: &SecuredListener, files: StoreFiles) -> Result<Self, LoadError> {
         let tls = settings.tls.as_ref().map(|tls| {
             let stores = Stores::parse(&tls.config, &files)?;
@@ -105,12 +112,13 @@ impl Loaded {
     }
 
     pub(super) fn problems(&self, now: Timestamp) -> Vec<OwnCertificateError> {
-        self.tls.iter().flat_map(|tls| tls.stores.problems(self.peer_purposes(), now)).collect()
+        let problems = self.tls.iter().flat_map(|it| it.stores.problems(self.peer_purposes(), now));
+        problems.chain(self.verify_own_host().err()).collect()
     }
 
     /// Checks that these stores may replace the `current` ones.
     pub(super) fn check_renewal(&self, current: &Self, now: Timestamp) -> Result<(), LoadError> {
-        let (Some(settings), Some(new), Some(current)) =
+        let (Some(settings), Some(new), Some(current_tls)) =
             (&self.settings.tls, &self.tls, &current.tls)
         else {
             return Ok(());
@@ -120,7 +128,22 @@ impl Loaded {
             allows_san_changes: settings.allows_san_changes,
             peer_purposes: self.peer_purposes(),
         };
-        Ok(new.stores.check_renewal(&current.stores, rules, now)?)
+        new.stores.check_renewal(&current_tls.stores, rules, now)?;
+        if current.verify_own_host().is_ok() {
+            self.verify_own_host()?;
+        }
+        Ok(())
+    }
+
+    /// Checks the certificate against the advertised host, if other nodes do.
+    fn verify_own_host(&self) -> Result<(), OwnCertificateError> {
+        let SecuredListener { is_outgoing, advertised_host, tls, .. } = &self.settings;
+        let is_checked =
+            *is_outgoing && tls.as_ref().is_some_and(|it| it.config.verifies_host_name);
+        match (&self.tls, advertised_host) {
+            (Some(tls), Some(host)) if is_checked => tls.stores.verify_own_host(host),
+            _ => Ok(()),
+        }
     }
 
     /// The roles in which other nodes see this node's certificate on the listener.

@@ -6,6 +6,7 @@
 //! - Settings or files that cannot be used change nothing. At the start they stop the node, which
 //!   would otherwise fall back to static settings that may admit more clients.
 
+mod failure_log;
 mod loaded;
 mod scram;
 
@@ -16,16 +17,18 @@ use crate::telemetry::exposition::Exposition;
 use crate::telemetry::families;
 use crate::telemetry::gauges::GaugeSource;
 use config::{SecuredListener, SecurityConfig};
+use failure_log::FailureLog;
 use loaded::{LoadError, Loaded, read_files};
 use net::connector::{ClientSecurity, Connector};
 use net::request_context::ConnectionContext;
 use net::server::ListenerSecurity;
 use scram::MetadataCredentials;
 use security::Principal;
-use security::tls::Timestamp;
+use security::tls::{OwnCertificateError, Timestamp};
 use std::collections::BTreeMap;
 use std::sync::{Arc, Weak};
 use std::time::Duration;
+use storage::disk::Disk;
 use thiserror::Error;
 use tokio::sync::{Mutex, watch};
 use tokio::time::sleep;
@@ -43,6 +46,7 @@ pub(crate) struct NodeSecurity {
     config: Arc<EffectiveConfig>,
     credentials: Arc<MetadataCredentials>,
     listeners: BTreeMap<String, Listener>,
+    failures: Arc<FailureLog>,
 }
 
 #[derive(Debug)]
@@ -62,6 +66,37 @@ pub struct SecurityError {
     source: LoadError,
 }
 
+/// A node's static TLS and SASL settings with their stores, for commands that act on its behalf.
+#[derive(Debug, Default)]
+pub struct NodeCredentials {
+    /// By listener: the node's own certificate and login.
+    pub listeners: BTreeMap<String, ClientSecurity>,
+    /// The reasons for which clients or other nodes would reject its certificates.
+    pub problems: Vec<String>,
+}
+
+impl NodeCredentials {
+    /// # Errors
+    /// When a store cannot be used, so that the node would not start.
+    pub async fn load(
+        disk: &dyn Disk,
+        config: &SecurityConfig,
+        now: Timestamp,
+    ) -> Result<Self, SecurityError> {
+        let mut credentials = Self::default();
+        for (name, settings) in &config.listeners {
+            let loaded = Loaded::read(disk, settings).await;
+            let loaded =
+                loaded.map_err(|source| SecurityError { listener: name.clone(), source })?;
+            let mut problems = loaded.problems(now);
+            problems.retain(|it| !matches!(it, OwnCertificateError::ExpiresSoon { .. }));
+            credentials.problems.extend(problems.iter().map(|it| format!("listener {name}: {it}")));
+            credentials.listeners.insert(name.clone(), loaded.client_security());
+        }
+        Ok(credentials)
+    }
+}
+
 impl NodeSecurity {
     /// A node whose listeners are all `PLAINTEXT`, until [`Self::load`] adds others.
     pub(crate) fn new(
@@ -74,6 +109,7 @@ impl NodeSecurity {
             config: Arc::clone(config),
             credentials: Arc::new(MetadataCredentials(Arc::clone(metadata))),
             listeners: BTreeMap::new(),
+            failures: Arc::default(),
         }
     }
 
@@ -81,8 +117,7 @@ impl NodeSecurity {
     pub(crate) async fn load(mut self) -> Result<Arc<Self>, SecurityError> {
         let config = self.config.current();
         for (name, settings) in &config.config().security.listeners {
-            let files = read_files(&*self.environment.disk, settings).await;
-            let loaded = files.and_then(|files| Loaded::new(settings, files));
+            let loaded = Loaded::read(&*self.environment.disk, settings).await;
             let loaded =
                 loaded.map_err(|source| SecurityError { listener: name.clone(), source })?;
             let listener = Listener {
@@ -109,7 +144,8 @@ impl NodeSecurity {
 
     /// Opens connections to the listener of this name on other nodes.
     pub(crate) fn connector(&self, name: &str) -> Connector {
-        let connector = self.environment.plaintext_connector();
+        let observer = Arc::clone(&self.failures) as _;
+        let connector = self.environment.plaintext_connector().with_observer(observer);
         match self.listeners.get(name) {
             Some(listener) => connector.with_security(listener.client.subscribe()),
             None => connector,
@@ -186,11 +222,14 @@ impl NodeSecurity {
             return Ok(());
         };
         if let Some(loaded) = self.replacement(listener, settings, checks_renewal).await? {
+            let has_other_stores = loaded.expiry_dates != listener.loaded.borrow().expiry_dates;
             listener.server.send_replace(self.server_security(&loaded));
             listener.client.send_replace(loaded.client_security());
             listener.loaded.send_replace(Arc::new(loaded));
             info!("listener {name} uses new security settings for new connections");
-            self.log_warnings();
+            if has_other_stores {
+                self.log_warnings();
+            }
         }
         Ok(())
     }

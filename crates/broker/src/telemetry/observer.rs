@@ -6,21 +6,23 @@
 
 use super::listeners::{CloseKind, ListenerMetrics};
 use super::requests::RequestMetrics;
+use crate::repeated_events::RepeatedEvents;
 use net::request_context::{ConnectionContext, ListenerName, RequestContext};
 use net::server::{CloseReason, Observer, Refusal, RequestSizes, RequestTimes};
 use std::io;
-use std::net::SocketAddr;
+use std::net::{IpAddr, SocketAddr};
 use std::sync::Arc;
 use tracing::{debug, info, warn};
 
 pub(super) struct ListenerObserver {
     listener: Arc<ListenerMetrics>,
     requests: Arc<RequestMetrics>,
+    failed_logins: RepeatedEvents<(IpAddr, String)>,
 }
 
 impl ListenerObserver {
-    pub(super) const fn new(listener: Arc<ListenerMetrics>, requests: Arc<RequestMetrics>) -> Self {
-        Self { listener, requests }
+    pub(super) fn new(listener: Arc<ListenerMetrics>, requests: Arc<RequestMetrics>) -> Self {
+        Self { listener, requests, failed_logins: RepeatedEvents::default() }
     }
 }
 
@@ -42,11 +44,16 @@ impl Observer for ListenerObserver {
         self.listener.count_closed(kind);
         let ConnectionContext { id, listener, peer, .. } = connection;
         match kind {
+            // A misconfigured client or node retries several times a second.
+            CloseKind::AuthenticationFailed => {
+                if let Some(repeats) = self.failed_logins.note((peer.ip(), reason.to_string())) {
+                    info!(connection = %id, %listener, %peer, "close connection: {reason}{repeats}");
+                }
+            }
             CloseKind::Malformed
             | CloseKind::Silent
             | CloseKind::SlowFrame
             | CloseKind::StalledWrite
-            | CloseKind::AuthenticationFailed
             | CloseKind::ReauthenticationFailed
             | CloseKind::SessionExpired
             | CloseKind::UnfinishedHandshake

@@ -11,13 +11,14 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 
 use anyhow::{Context, Result, bail};
-use client::{Cluster, Purpose};
+use client::{ClusterBuilder, Purpose};
 use net::transport::Address;
 use protocol::generated::{MetadataRequest, MetadataResponse};
 use protocol::wire::Message;
 use rustix::process::Pid;
 use tokio::time::{Instant, sleep};
 
+use super::own_access::OwnAccess;
 use super::running::RunningNode;
 use crate::cluster;
 use crate::measures::duration;
@@ -50,14 +51,14 @@ struct Lacking {
 ///
 /// # Errors
 /// When it has ended, does not answer, or gets no further; the message names partitions.
-pub(super) fn wait(pid: Pid) -> Result<()> {
+pub(super) fn wait(pid: Pid, access: &OwnAccess) -> Result<()> {
     let node = RunningNode::at(pid).context("it exited after it became ready")?;
     let name = node.statement.name();
     cluster::run(async {
         let mut lacking = Lacking { least: usize::MAX, since: Instant::now(), reported: None };
         let mut pause = PAUSE_MIN;
         loop {
-            let partitions = ask(&node).await?;
+            let partitions = ask(&node, access).await?;
             if let Some(line) = lacking.report(&name, partitions.len(), Instant::now()) {
                 complain(&line, "", Style::Warning);
             }
@@ -115,20 +116,19 @@ fn stuck(name: &str, partitions: &BTreeSet<String>) -> String {
 }
 
 /// The partitions that a broker has a replica of which is not in sync.
-async fn ask(node: &RunningNode) -> Result<BTreeSet<String>> {
+async fn ask(node: &RunningNode, access: &OwnAccess) -> Result<BTreeSet<String>> {
     let (Some(known), Some(serving)) = (&node.statement.node, &node.statement.serving) else {
         return Ok(BTreeSet::new());
     };
-    let listeners = serving.listeners.iter().filter(|listener| !listener.is_for_controllers);
-    let addresses: Vec<_> = listeners.map(|listener| &listener.address).collect();
     if !known.roles.iter().any(|role| role == "broker") {
         return Ok(BTreeSet::new());
     }
     let deadline = Instant::now() + ANSWERS_WITHIN;
     loop {
         let mut failure = None;
-        for address in &addresses {
-            match ask_at(address, known.node_id).await {
+        for listener in access.listeners(serving).filter(|it| !it.is_for_controllers) {
+            let address = &listener.address;
+            match ask_at(access.builder(listener), address, known.node_id).await {
                 Ok(partitions) => return Ok(partitions),
                 Err(error) => failure = Some(error.context(format!("query it at {address}"))),
             }
@@ -144,8 +144,12 @@ async fn ask(node: &RunningNode) -> Result<BTreeSet<String>> {
     }
 }
 
-async fn ask_at(address: &Address, broker_id: i32) -> Result<BTreeSet<String>> {
-    let cluster = Cluster::builder(&address.to_string()).build()?;
+async fn ask_at(
+    builder: ClusterBuilder,
+    address: &Address,
+    broker_id: i32,
+) -> Result<BTreeSet<String>> {
+    let cluster = builder.build()?;
     let broker = cluster.connection_to(address, Purpose::CONTROL).await?;
     let all = MetadataRequest { topics: None, ..MetadataRequest::default() };
     let answer = broker.send(&all, *MetadataRequest::VERSIONS.end()).await?;

@@ -16,6 +16,7 @@ mod host_name;
 mod log_levels;
 mod logging;
 mod occupants;
+mod own_access;
 mod panics;
 mod ports;
 mod presence;

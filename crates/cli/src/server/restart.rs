@@ -49,17 +49,22 @@ pub(crate) fn run(call: &Call, out: &mut dyn Output) -> Result<ExitCode> {
         bail!("no node to restart; `klamm server start` starts one");
     }
     for (index, node) in nodes.iter().enumerate() {
-        let confirmed = confirm(&restart_risks::find(&node.statement), &values);
-        confirmed.with_context(|| format!("restart {}", node.statement.name()))?;
+        let context = || format!("restart {}, which keeps running", node.statement.name());
+        let invocation = node.invocation().context("read its command line");
+        let invocation = invocation.with_context(context)?;
+        // What is refused now, or is gone, would leave no node at all.
+        let access = restart_checks::check(node, &invocation).with_context(context)?;
+        let risks = [access.problems(), &restart_risks::find(&node.statement, &access)].concat();
+        confirm(&risks, &values).with_context(|| format!("restart {}", node.statement.name()))?;
         // The timeout applies to each node.
         let deadline = stop::deadline(&values)?;
-        let pid = match restart(node, deadline, out)? {
+        let pid = match restart(node, invocation, deadline, out)? {
             Ok(pid) => pid,
             Err(code) => return Ok(code),
         };
         let next = &nodes[index + 1..];
         if !next.is_empty()
-            && let Err(error) = catching_up::wait(pid)
+            && let Err(error) = catching_up::wait(pid, &access)
         {
             bail!("{}", interrupted(next, &message(&error)));
         }
@@ -84,14 +89,10 @@ fn interrupted(nodes: &[RunningNode], reason: &str) -> String {
 /// Returns the new process, or the exit code of one that has failed.
 fn restart(
     node: &RunningNode,
+    invocation: Invocation,
     deadline: Option<Instant>,
     out: &mut dyn Output,
 ) -> Result<Result<Pid, ExitCode>> {
-    let context = || format!("restart {}, which keeps running", node.statement.name());
-    let invocation = node.invocation().context("read its command line");
-    let invocation = invocation.with_context(context)?;
-    // What is refused now, or is gone, would leave no node at all.
-    restart_checks::check(node, &invocation).with_context(context)?;
     stop::ask(node)?;
     if !stop::wait(node, deadline, out)? {
         bail!("restart {}: it has not stopped yet", node.statement.name());

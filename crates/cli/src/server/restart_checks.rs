@@ -14,6 +14,7 @@ use storage::directories::{ClaimError, LOCK_FILE};
 use storage::disk::{DiskError, DiskErrorKind};
 
 use super::arguments::{self, Parsed};
+use super::own_access::OwnAccess;
 use super::running::{Invocation, RunningNode};
 use super::{occupants, ports, start};
 use crate::shell::invocation;
@@ -23,16 +24,18 @@ use crate::system;
 const ROOM_BYTES: usize = 1 << 20;
 
 /// Checks that a node could start as it was started, but for its own ports and locks.
+/// Returns its credentials.
 ///
 /// # Errors
 /// When it could not, with the reason.
-pub(super) fn check(node: &RunningNode, invocation: &Invocation) -> Result<()> {
+pub(super) fn check(node: &RunningNode, invocation: &Invocation) -> Result<OwnAccess> {
     let config = check_start(invocation)?;
     check_locks(node, &config)?;
     // A starting node holds ports on which it does not listen yet, and /proc does not show those.
     let is_starting = node.statement.serving.is_none();
     ports::check_listeners(&config, |port| is_starting || occupants::listens(node.pid, port))?;
-    check_room(&config.node.metadata_log_dir)
+    check_room(&config.node.metadata_log_dir)?;
+    OwnAccess::load(config.security)
 }
 
 /// Checks that what the node was started with is still there, and that its configuration and its

@@ -10,10 +10,11 @@ use std::collections::BTreeMap;
 
 use anyhow::Result;
 use client::probe::Probe;
-use client::{Cluster, Properties, Purpose};
+use client::{Cluster, Purpose};
 use net::transport::Address;
 use tokio::time::timeout;
 
+use super::own_access::OwnAccess;
 use super::statement::{Phase, Statement};
 use crate::cluster::quorum::{Quorum, QuorumState};
 use crate::cluster::{self, SILENCE};
@@ -22,42 +23,39 @@ use crate::listed_offsets::some_names;
 use crate::measures::{count_of, id_list};
 
 /// The risks of restarting this node now, as its own listeners report the cluster.
-pub(super) fn find(statement: &Statement) -> Vec<String> {
+pub(super) fn find(statement: &Statement, access: &OwnAccess) -> Vec<String> {
     let (Phase::Ready, Some(node), Some(serving)) =
         (statement.phase, &statement.node, &statement.serving)
     else {
         return Vec::new();
     };
-    // Listeners of brokers come first.
-    let Some(listener) = serving.listeners.first() else {
+    let Some(listener) = access.listeners(serving).next() else {
         return Vec::new();
     };
     let found = cluster::run(async {
-        let (address, id) = (&listener.address, node.node_id);
+        let cluster = timeout(SILENCE, access.builder(listener).connect()).await??;
         if listener.is_for_controllers {
-            timeout(SILENCE, ask_controller(address, id)).await?
+            timeout(SILENCE, ask_controller(&cluster, node.node_id)).await?
         } else {
-            ask_broker(address, id).await
+            ask_broker(&cluster, &listener.address, node.node_id).await
         }
     });
     found.unwrap_or_default()
 }
 
-async fn ask_controller(address: &Address, id: i32) -> Result<Vec<String>> {
-    let cluster = Cluster::connect_to_controllers(&address.to_string(), &Properties::new()).await?;
+async fn ask_controller(cluster: &Cluster, id: i32) -> Result<Vec<String>> {
     let metadata = cluster.metadata();
     let state = match metadata.controller_id().and_then(|active| metadata.node(active)) {
         Some(active) if cluster.connection(active.id, Purpose::CONTROL).await.is_ok() => {
-            QuorumState::describe(&Probe::new(&cluster, SILENCE), &active.address).await
+            QuorumState::describe(&Probe::new(cluster, SILENCE), &active.address).await
         }
         _ => QuorumState::Missing,
     };
     Ok(quorum_risk(&state, id).into_iter().collect())
 }
 
-async fn ask_broker(address: &Address, id: i32) -> Result<Vec<String>> {
-    let cluster = timeout(SILENCE, Cluster::builder(&address.to_string()).connect()).await??;
-    let probe = Probe::new(&cluster, SILENCE);
+async fn ask_broker(cluster: &Cluster, address: &Address, id: i32) -> Result<Vec<String>> {
+    let probe = Probe::new(cluster, SILENCE);
     let quorum = QuorumState::describe(&probe, address).await;
     let topology = Topology::collect(&probe, address).await?;
     let min_isr = topology.min_isr_of_degraded_topics(&probe, address).await?;

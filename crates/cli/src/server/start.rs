@@ -121,6 +121,7 @@ pub(super) async fn check(
     let written = invocation.load_config()?;
     let mut config = written.clone();
     config.node.place_directories(directory);
+    config.security.place_stores(directory);
     if let Err(error) = NodeDirectories::check(disk, &config).await {
         return Err(refusal(error, &invocation, disk, &written).await);
     }

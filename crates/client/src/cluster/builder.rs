@@ -4,11 +4,13 @@ use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
 
+use net::connector::ClientSecurity;
 use net::transport::Transport;
 use security::jaas::{PLAIN_MODULE, SCRAM_MODULE};
 
 use super::Cluster;
 use super::environment::Environment;
+use super::security_settings;
 use super::settings::Settings;
 use crate::error::Result;
 use crate::properties::Properties;
@@ -20,6 +22,7 @@ pub struct ClusterBuilder {
     is_controllers: bool,
     properties: Properties,
     environment: Option<Environment>,
+    security: Option<ClientSecurity>,
 }
 
 /// A SASL mechanism.
@@ -36,7 +39,13 @@ pub enum SaslMechanism {
 
 impl ClusterBuilder {
     pub(super) fn new(bootstrap: &str, properties: Properties) -> Self {
-        Self { bootstrap: bootstrap.into(), is_controllers: false, properties, environment: None }
+        Self {
+            bootstrap: bootstrap.into(),
+            is_controllers: false,
+            properties,
+            environment: None,
+            security: None,
+        }
     }
 
     /// Sets a property by its name in Kafka's Java clients.
@@ -98,6 +107,12 @@ impl ClusterBuilder {
             .property("sasl.jaas.config", login)
     }
 
+    /// Uses stores and credentials that are already loaded, instead of those of the properties.
+    #[doc(hidden)]
+    pub fn loaded_security(self, security: ClientSecurity) -> Self {
+        Self { security: Some(security), ..self }
+    }
+
     /// Replaces the network, the wall clock (milliseconds since 1970) and the seed of random
     /// numbers, for tests and simulations. `KAFKA_OPTS` is not read then.
     pub fn environment(
@@ -121,7 +136,11 @@ impl ClusterBuilder {
         let settings = Settings::read(&self.bootstrap, self.is_controllers, &self.properties)?;
         let system = || Environment::system(settings.sockets.clone());
         let environment = self.environment.unwrap_or_else(system);
-        Cluster::new(settings, self.properties, environment)
+        let security = match self.security {
+            Some(security) => security,
+            None => security_settings::read(&self.properties, &environment.java_options)?,
+        };
+        Ok(Cluster::new(settings, self.properties, environment, security))
     }
 
     /// Connects, and fetches the list of nodes.

@@ -26,6 +26,7 @@ use std::fmt;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
+use net::connector::ClientSecurity;
 use net::transport::Address;
 use protocol::Uuid;
 
@@ -132,10 +133,14 @@ impl Cluster {
         Self::builder(list).controllers().properties(properties).connect().await
     }
 
-    fn new(settings: Settings, properties: Properties, environment: Environment) -> Result<Self> {
-        let security = security_settings::read(&properties, &environment.java_options)?;
+    fn new(
+        settings: Settings,
+        properties: Properties,
+        environment: Environment,
+        security: ClientSecurity,
+    ) -> Self {
         let dialer = Arc::new(Dialer::new(&settings, &environment, security));
-        Ok(Self(Arc::new(Shared {
+        Self(Arc::new(Shared {
             settings,
             properties,
             environment,
@@ -144,7 +149,7 @@ impl Cluster {
             metadata: Mutex::default(),
             refreshes: Mutex::default(),
             preferred: Mutex::default(),
-        })))
+        }))
     }
 
     /// The properties that the cluster was configured with.

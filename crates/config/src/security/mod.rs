@@ -13,11 +13,12 @@ mod warnings;
 
 use std::collections::BTreeMap;
 use std::num::NonZeroU64;
+use std::path::Path;
 use std::sync::Arc;
 
 use security::jaas::LoginContext;
 use security::sasl::{Credentials, EnabledMechanism, Mechanism, SaslServerConfig};
-use security::tls::{ClientAuth, PrincipalMapping, TlsConfig};
+use security::tls::{ClientAuth, PrincipalMapping, StoreSource, TlsConfig};
 use security::{Secret, SecurityProtocol, SettingError};
 
 use crate::error::ConfigError;
@@ -49,6 +50,8 @@ pub struct SecuredListener {
     pub is_served: bool,
     /// Whether the node connects to other nodes on it.
     pub is_outgoing: bool,
+    /// The host at which others reach it, if the configuration names one.
+    pub advertised_host: Option<String>,
     pub tls: Option<ListenerTls>,
     /// Set if it is served and uses SASL.
     pub sasl: Option<SaslServerConfig>,
@@ -94,13 +97,28 @@ impl SecurityConfig {
                 if is_controllers && node.roles.controller {
                     listener.check_controller_login(quorum)?;
                 }
-                Ok(listener)
+                let mut advertised =
+                    listeners.advertised.iter().chain(&listeners.controller_advertised);
+                let advertised = advertised.find(|advertised| advertised.name == *name);
+                let advertised_host = advertised.and_then(|advertised| advertised.host.clone());
+                Ok(SecuredListener { advertised_host, ..listener })
             });
             let error = |source| ConfigError::Listener { listener: name.clone(), source };
             secured.insert(name.clone(), listener.map_err(error)?);
         }
         let failure_delay_ms = settings.number("connection.failed.authentication.delay.ms")?;
         Ok(Self { listeners: secured, failure_delay_ms })
+    }
+
+    /// Makes the paths of stores absolute, for a node that works in `working_directory`.
+    pub fn place_stores(&mut self, working_directory: &Path) {
+        for tls in self.listeners.values_mut().filter_map(|listener| listener.tls.as_mut()) {
+            for source in tls.config.key_store.iter_mut().chain(&mut tls.config.trust_store) {
+                if let StoreSource::File { path, .. } = source {
+                    *path = working_directory.join(&*path);
+                }
+            }
+        }
     }
 }
 
@@ -116,7 +134,8 @@ impl SecuredListener {
         let sasl = (protocol.uses_sasl() && is_served).then(|| sasl(scope)).transpose()?;
         let key = mechanism_key.filter(|_| protocol.uses_sasl());
         let login = key.map(|key| login(scope, key, sasl.as_ref())).transpose()?;
-        Ok(Self { is_served, is_outgoing: mechanism_key.is_some(), tls, sasl, login })
+        let is_outgoing = mechanism_key.is_some();
+        Ok(Self { is_served, is_outgoing, advertised_host: None, tls, sasl, login })
     }
 
     /// SCRAM credentials are in the metadata, which a quorum cannot commit before its controllers

@@ -10,6 +10,7 @@
 
 use crate::address_attempts::AttemptError;
 use crate::connector::Connector;
+use crate::framing::FrameError;
 use crate::nonce::nonce;
 use crate::request_connection::{
     PendingResponse, RequestConnection, RequestConnectionOptions, RequestError, ResponseBytes,
@@ -92,6 +93,18 @@ pub enum PeerError {
     /// The SASL login failed.
     #[error("authenticate with {address}: {message}")]
     Authentication { address: Address, error: ErrorCode, message: String },
+}
+
+impl PeerError {
+    /// Whether the peer is reachable, and the TLS handshake or the SASL login has failed.
+    pub(super) fn is_of_security(&self) -> bool {
+        match self {
+            Self::Authentication { .. } => true,
+            Self::Request(RequestError::Tls { source, .. }) => !source.is_network_error(),
+            Self::Request(RequestError::Failed(cause)) => matches!(**cause, FrameError::Tls),
+            _ => false,
+        }
+    }
 }
 
 impl PeerConnection {

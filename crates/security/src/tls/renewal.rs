@@ -1,9 +1,11 @@
 //! Checks of a node's own certificates: what is wrong with them, and whether new stores may
 //! replace the current ones without a restart.
 
+use rustls_pki_types::ServerName;
 use thiserror::Error;
 
-use super::{Certificate, CertificateError, Purpose, Stores, Timestamp, TrustStore};
+use super::trust::verify_host;
+use super::{Certificate, CertificateError, KeyEntry, Purpose, Stores, Timestamp, TrustStore};
 
 /// The time before its expiry from which a certificate is reported.
 const EXPIRY_NOTICE_SECONDS: i64 = 14 * 24 * 60 * 60;
@@ -28,6 +30,8 @@ pub enum OwnCertificateError {
     Expired { subject: String, not_after: Timestamp },
     #[error("other nodes with the same trust store reject this node, because {0}")]
     Untrusted(CertificateError),
+    #[error("other nodes reject this node at its advertised address, because {0}")]
+    WrongHost(CertificateError),
     #[error(
         "Keystore DistinguishedName does not match: the new key store has no key for {0:?}; see \
          ssl.allow.dn.changes"
@@ -104,6 +108,22 @@ impl Stores {
             }
         }
         Ok(())
+    }
+
+    /// Checks that some key has a certificate for the host that the node advertises.
+    ///
+    /// # Errors
+    /// When none has.
+    pub fn verify_own_host(&self, host: &str) -> Result<(), OwnCertificateError> {
+        let Ok(host) = ServerName::try_from(host) else {
+            return Ok(());
+        };
+        let results = self.keys.iter().map(|KeyEntry { certificate, .. }| {
+            let subject = certificate.subject.clone();
+            verify_host(certificate, &host, false)
+                .map_err(|rejection| CertificateError { subject, rejection })
+        });
+        results.reduce(Result::or).unwrap_or(Ok(())).map_err(OwnCertificateError::WrongHost)
     }
 
     /// Checks that for each purpose some key has a certificate that `trust` accepts.

@@ -60,8 +60,8 @@ pub enum Rejection {
     #[error("has a critical extension that is not supported")]
     CriticalExtension,
     #[error(
-        "is not valid for {host}; its subject alternative names are [{names}]. Connect by one of \
-         these names, or add the host to the certificate"
+        "is not valid for {host}; its subject alternative names are [{names}]. Add the host to the \
+         certificate, or use a name that it has"
     )]
     WrongHost { host: String, names: String },
     /// Another of webpki's checks failed.
@@ -248,7 +248,7 @@ fn check_validity(certificate: &Certificate, now: Timestamp) -> Result<(), Rejec
 
 /// As in Java, an IP address must be an alternative name, and the common name counts only if no
 /// alternative name is a DNS name.
-fn verify_host(
+pub(super) fn verify_host(
     peer: &Certificate,
     host: &ServerName<'_>,
     is_constrained: bool,

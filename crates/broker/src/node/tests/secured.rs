@@ -21,6 +21,7 @@ use security::sasl::scram::ScramMechanism;
 use security::sasl::{Credentials, Mechanism};
 use security::tls::{StoreFiles, Stores, TlsConfig};
 use tokio::sync::watch;
+use tokio::time::timeout;
 
 const KEY_STORE: &str = "listener.name.secure.ssl.keystore.location";
 /// Every password in this file contains this word.
@@ -337,4 +338,26 @@ async fn problems_with_a_nodes_own_stores_are_named_when_it_starts() {
     install(&machines, CONTROLLER, "/node.p12", "server-only.pem").await;
     let node = start("", NOON_MS).await.unwrap();
     assert!(node.warnings().concat().contains("does not allow clientAuth"));
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_certificate_without_the_advertised_host_is_named_when_the_node_starts() {
+    let machines = machines_with_stores().await;
+    let keys = format!("{}\nssl.endpoint.identification.algorithm=https", keys(CONTROLLER));
+    let warnings = machines.start(CONTROLLER, &keys).await.unwrap().warnings().concat();
+    assert!(warnings.contains(&format!("is not valid for {}", address(CONTROLLER))), "{warnings}");
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_failure_that_repeats_is_logged_once_on_each_side() {
+    let cluster = Cluster::start().await;
+    install(&cluster.machines, 2, "/node.p12", "foreign.pem").await;
+    let log = CapturedLog::start();
+    assert!(timeout(30 * SECOND, cluster.machines.start(2, &keys(2))).await.is_err());
+    for (start, cause) in
+        [("connect to another node", "UnknownCA"), ("close connection", "issued by")]
+    {
+        let lines = log.lines().into_iter().filter(|it| it.contains(start) && it.contains(cause));
+        assert_eq!(lines.count(), 1, "{:#?}", log.lines());
+    }
 }

@@ -224,3 +224,35 @@ fn a_node_goes_on_that_would_wait_for_itself_as_a_controller() {
     assert!(failed.ends_with("so its process.roles need `controller`\n"), "{failed}");
     assert_eq!(stage.nodes()[0]["pid"], pid);
 }
+
+#[test]
+fn secured_nodes_are_queried_with_their_own_credentials_and_their_stores_are_checked() {
+    let stage = Stage::new("restart-secured");
+    let certificates = concat!(env!("CARGO_MANIFEST_DIR"), "/../../tests/certificates");
+    let install = |name: &str, source: &str| {
+        fs::copy(format!("{certificates}/{source}"), stage.folder().join(name)).unwrap();
+    };
+    install("node.pem", "node.pem");
+    install("ca.crt", "ca.crt");
+    let overrides = [
+        "listener.security.protocol.map=PLAINTEXT:SASL_SSL,CONTROLLER:SSL",
+        "inter.broker.listener.name=PLAINTEXT",
+        "ssl.keystore.location=node.pem",
+        "ssl.truststore.location=ca.crt",
+        "sasl.enabled.mechanisms=PLAIN",
+        "sasl.mechanism.inter.broker.protocol=PLAIN",
+        "listener.name.plaintext.plain.sasl.jaas.config=org.apache.kafka.common.security.plain.\
+         PlainLoginModule required username=node password=a user_node=a;",
+    ];
+    for node_id in [1, 2] {
+        ran(stage.launch(node_id, &overrides)).succeeded();
+    }
+    let before = stage.nodes();
+    ran(stage.command("klamm", &["server", "restart"]).current_dir("/")).succeeded();
+    let after = stage.nodes();
+    assert_ne!(after[1]["pid"], before[1]["pid"]);
+    install("node.pem", "ca.crt");
+    let failed = stage.server("restart").failed();
+    assert!(failed.starts_with("restart node 1, which keeps running: listener "), "{failed}");
+    assert_eq!(stage.nodes()[0]["pid"], after[0]["pid"]);
+}

@@ -1,0 +1,84 @@
+//! Limits the log to one line a minute for an event that repeats, such as a failed login.
+//!
+//! Invariant: memory is bounded. Beyond the bound, other events are logged every time.
+
+use std::collections::BTreeMap;
+use std::fmt;
+use std::sync::{Mutex, PoisonError};
+use std::time::Duration;
+use tokio::time::Instant;
+
+const INTERVAL: Duration = Duration::from_secs(60);
+const EVENT_COUNT_MAX: usize = 1024;
+
+/// By event: when it was last logged, and how often it has happened since.
+#[derive(Debug)]
+pub(crate) struct RepeatedEvents<K>(Mutex<BTreeMap<K, (Instant, u64)>>);
+
+/// The number of events that were not logged; it is displayed as the end of a log line.
+#[derive(Debug, PartialEq, Eq)]
+pub(crate) struct Repeats(u64);
+
+impl<K: Ord> RepeatedEvents<K> {
+    /// Counts the event, and returns its repeats if it is to be logged now.
+    pub(crate) fn note(&self, event: K) -> Option<Repeats> {
+        let (mut events, now) =
+            (self.0.lock().unwrap_or_else(PoisonError::into_inner), Instant::now());
+        if let Some((logged_at, count)) = events.get_mut(&event) {
+            if now < *logged_at + INTERVAL {
+                *count += 1;
+                return None;
+            }
+            *logged_at = now;
+            return Some(Repeats(std::mem::take(count)));
+        }
+        if events.len() == EVENT_COUNT_MAX {
+            events.retain(|_, (logged_at, _)| now < *logged_at + INTERVAL);
+        }
+        if events.len() < EVENT_COUNT_MAX {
+            events.insert(event, (now, 0));
+        }
+        Some(Repeats(0))
+    }
+}
+
+impl<K> Default for RepeatedEvents<K> {
+    fn default() -> Self {
+        Self(Mutex::default())
+    }
+}
+
+impl fmt::Display for Repeats {
+    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self.0 {
+            0 => Ok(()),
+            count => write!(formatter, " ({count} more since the last such line)"),
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use tokio::time::advance;
+
+    #[tokio::test(start_paused = true)]
+    async fn an_event_is_logged_once_a_minute_with_its_count() {
+        let events = RepeatedEvents::default();
+        assert_eq!(
+            [1, 1, 1, 2].map(|event| events.note(event).is_some()),
+            [true, false, false, true]
+        );
+        advance(INTERVAL).await;
+        assert_eq!((events.note(1), events.note(1)), (Some(Repeats(2)), None));
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn old_events_make_room_for_new_ones() {
+        let events = RepeatedEvents::default();
+        assert!((0..=EVENT_COUNT_MAX).all(|event| events.note(event).is_some()));
+        assert!(events.note(EVENT_COUNT_MAX).is_some());
+        advance(INTERVAL).await;
+        assert!(events.note(EVENT_COUNT_MAX).is_some() && events.note(EVENT_COUNT_MAX).is_none());
+    }
+}

@@ -1,0 +1,49 @@
+//! Connections to a running node on its own behalf: `klamm server restart` queries a secured
+//! listener with the certificate and the login with which the node reaches other nodes.
+
+use anyhow::Result;
+use broker::clock::Clock;
+use broker::node::NodeCredentials;
+use client::{Cluster, ClusterBuilder};
+use config::SecurityConfig;
+use security::tls::Timestamp;
+
+use super::statement::{ListenerStatement, ServingStatement};
+use crate::system;
+
+pub(super) struct OwnAccess {
+    config: SecurityConfig,
+    credentials: NodeCredentials,
+}
+
+impl OwnAccess {
+    /// # Errors
+    /// When a store cannot be used.
+    pub(super) fn load(config: SecurityConfig) -> Result<Self> {
+        let (disk, now) = (system::disk(), Timestamp(Clock::system().now().wall_ms / 1000));
+        let credentials = system::block_on(NodeCredentials::load(disk.as_ref(), &config, now))??;
+        Ok(Self { config, credentials })
+    }
+
+    /// The reasons for which the node's certificates would be rejected after a restart.
+    pub(super) fn problems(&self) -> &[String] {
+        &self.credentials.problems
+    }
+
+    /// The listeners that are open or that the node has credentials for, those of brokers first.
+    pub(super) fn listeners<'a>(
+        &self,
+        serving: &'a ServingStatement,
+    ) -> impl Iterator<Item = &'a ListenerStatement> {
+        serving.listeners.iter().filter(|listener| {
+            self.config.listeners.get(&listener.name).is_none_or(|secured| secured.is_outgoing)
+        })
+    }
+
+    pub(super) fn builder(&self, listener: &ListenerStatement) -> ClusterBuilder {
+        let security = self.credentials.listeners.get(&listener.name).cloned();
+        let builder = Cluster::builder(&listener.address.to_string());
+        let builder = builder.loaded_security(security.unwrap_or_default());
+        if listener.is_for_controllers { builder.controllers() } else { builder }
+    }
+}
