@@ -57,6 +57,10 @@ fn check(
         return Err(ErrorCode::GROUP_AUTHORIZATION_FAILED);
     }
     let image = &broker.metadata.current().image;
+    // The producer looks for the group's coordinator only after this request has succeeded.
+    if image.topics().by_name(CONSUMER_OFFSETS).is_none() {
+        broker.topic_creation.begin_internal(CONSUMER_OFFSETS);
+    }
     let is_there = check_partition(broker, call, image, false, (CONSUMER_OFFSETS, partition));
     // The group has no coordinator before.
     is_there.map_err(|_| ErrorCode::COORDINATOR_NOT_AVAILABLE)

@@ -33,7 +33,6 @@ pub(super) struct Committer {
 struct Shared {
     coordinator: Coordinator,
     standing: watch::Receiver<Standing>,
-    requires_stable_offsets: bool,
     api_timeout: Duration,
     commit_count: AtomicU64,
 }
@@ -73,7 +72,6 @@ impl Committer {
         let shared = Arc::new(Shared {
             coordinator: Coordinator::new(cluster, &settings.member.group_id),
             standing,
-            requires_stable_offsets: settings.is_read_committed,
             api_timeout: settings.api_timeout,
             commit_count: AtomicU64::new(0),
         });
@@ -130,10 +128,10 @@ impl Committer {
 
     /// Fetches committed offsets within `default.api.timeout.ms`.
     pub(super) async fn committed(&self, partitions: &Partitions) -> Result<Offsets> {
-        let Shared { coordinator, requires_stable_offsets, api_timeout, .. } = &*self.shared;
+        let Shared { coordinator, api_timeout, .. } = &*self.shared;
         let fetching = async {
             loop {
-                match coordinator.committed(partitions, *requires_stable_offsets).await {
+                match coordinator.committed(partitions).await {
                     Err(error) if error.is_retriable() => sleep(RETRY_BACKOFF).await,
                     outcome => return outcome,
                 }

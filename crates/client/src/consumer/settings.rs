@@ -41,8 +41,6 @@ pub(super) struct GroupSettings {
     pub(super) protocol: RebalanceProtocol,
     /// None without `enable.auto.commit`.
     pub(super) commit_interval: Option<Duration>,
-    /// Whether offsets in open transactions are waited for.
-    pub(super) is_read_committed: bool,
     pub(super) api_timeout: Duration,
 }
 
@@ -96,12 +94,10 @@ fn group(
     let protocol = group_protocol(properties)?;
     let commit_interval = properties.milliseconds_or("auto.commit.interval.ms", 5_000)?;
     let is_auto_commit = properties.boolean("enable.auto.commit")? != Some(false);
-    let is_read_committed = is_read_committed(properties)?;
     Ok(MemberSettings::read(properties)?.map(|member| GroupSettings {
         member,
         protocol,
         commit_interval: is_auto_commit.then_some(commit_interval),
-        is_read_committed,
         api_timeout,
     }))
 }

@@ -36,6 +36,7 @@ struct MockGroup {
     heartbeat_error: Option<ErrorCode>,
     /// The generation and the offset of each accepted commit.
     commits: Vec<(i32, i64)>,
+    stable_fetch_count: usize,
     has_left: bool,
 }
 
@@ -79,7 +80,8 @@ impl MockGroup {
                 let generation = request.generation_id_or_member_epoch;
                 ResponseBody::OffsetCommit(self.commit(generation, offset))
             }
-            RequestBody::OffsetFetch(_) => {
+            RequestBody::OffsetFetch(request) => {
+                self.stable_fetch_count += usize::from(request.require_stable);
                 ResponseBody::OffsetFetch(OffsetFetchResponse::default())
             }
             RequestBody::LeaveGroup(_) => {
@@ -288,6 +290,34 @@ async fn a_dropped_unsubscribe_is_finished_by_the_next_call() {
     assert!(group.borrow().has_left && consumer.assignment().is_empty());
     assert_eq!(consumer.group_metadata().unwrap().generation_id, -1);
     consumer.assign([partition()]).unwrap();
+}
+
+#[tokio::test(start_paused = true)]
+async fn committed_offsets_wait_for_open_transactions_at_the_default_isolation_level() {
+    let (mut consumer, group) = member(|builder| builder).await;
+    consumer.committed(&[partition()].into()).await.unwrap();
+    assert_ne!(group.borrow().stable_fetch_count, 0);
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_partition_counts_as_owned_while_the_consumer_has_yet_to_take_it() {
+    let (owned, mut received) = mpsc::unbounded_channel();
+    let cluster = mock_node::cluster(move |request| {
+        let RequestBody::ConsumerGroupHeartbeat(request) = request else {
+            return Reaction::Ignore;
+        };
+        let _ = owned.send(request.topic_partitions.iter().flatten().count());
+        let partitions = TopicPartitions { topic_id: TOPIC_ID, partitions: vec![0] };
+        Reaction::Answer(ResponseBody::ConsumerGroupHeartbeat(ConsumerGroupHeartbeatResponse {
+            member_epoch: 1,
+            assignment: Some(Assignment { topic_partitions: vec![partitions] }),
+            ..ConsumerGroupHeartbeatResponse::default()
+        }))
+    });
+    let builder = Consumer::builder(&cluster.await).group_id("group").consumer_protocol();
+    let mut consumer = builder.build().unwrap();
+    consumer.subscribe(["topic"]).unwrap();
+    assert_eq!([received.recv().await, received.recv().await], [Some(0), Some(1)]);
 }
 
 /// A member of the consumer protocol, and the epochs of its heartbeats.

@@ -55,7 +55,7 @@ pub(super) struct ConsumerProtocolMember {
     /// The topics for which creation was requested.
     created: BTreeSet<String>,
     heartbeat_interval: Duration,
-    /// The partitions that the consumer has acknowledged.
+    /// The partitions that the consumer has, or has been offered.
     owned: Assignment,
     /// The partitions that the coordinator has assigned.
     assigned: Assignment,
@@ -173,6 +173,11 @@ impl ConsumerProtocolMember {
         }
         let assigned = self.assigned.clone();
         let partitions = self.resolve(&assigned).await?;
+        // The consumer may take the new partitions at any moment. If heartbeats left them out, the
+        // coordinator could give them to another member without a revocation.
+        for (topic_id, indexes) in &assigned {
+            self.owned.entry(*topic_id).or_default().extend(indexes);
+        }
         let mut acknowledged = self.context.notify(Ok(MemberEvent::Assigned(partitions)));
         loop {
             tokio::select! {

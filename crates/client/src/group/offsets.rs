@@ -9,7 +9,7 @@ use protocol::generated::offset_commit_request::{
 };
 use protocol::generated::offset_fetch_request::OffsetFetchRequestTopic;
 use protocol::generated::{OffsetCommitRequest, OffsetFetchRequest};
-use protocol::{ErrorCode, Uuid};
+use protocol::{ApiKey, ErrorCode, Uuid};
 
 use super::assignor::Partitions;
 use super::coordinator::{Coordinator, by_topic};
@@ -19,7 +19,7 @@ use crate::record::{GroupMetadata, OffsetAndMetadata, TopicPartition};
 /// The first version with topic ids, and the last one with names.
 const OFFSET_COMMIT: i16 = 10;
 const OFFSET_COMMIT_BY_NAME: i16 = 9;
-/// Later versions fetch several groups at once.
+/// The first version with `require_stable`. Later versions fetch several groups at once.
 const OFFSET_FETCH: i16 = 7;
 
 /// Offsets by partition.
@@ -33,13 +33,11 @@ pub(crate) const DELETED_TOPIC: [ErrorCode; 2] =
     [ErrorCode::UNKNOWN_TOPIC_OR_PARTITION, ErrorCode::UNKNOWN_TOPIC_ID];
 
 impl Coordinator {
-    /// Fetches committed offsets. Partitions without one are left out. With `require_stable`, an
-    /// offset in an open transaction is a retriable error.
-    pub(crate) async fn committed(
-        &self,
-        partitions: &Partitions,
-        require_stable: bool,
-    ) -> Result<Offsets> {
+    /// Fetches committed offsets. Partitions without one are left out. An offset in an open
+    /// transaction is a retriable error at every isolation level, because the previous owner of the
+    /// partition may be about to commit it (KIP-447).
+    pub(crate) async fn committed(&self, partitions: &Partitions) -> Result<Offsets> {
+        let version = self.connection().await?.version(ApiKey::OffsetFetch, OFFSET_FETCH)?;
         let topics = by_topic(partitions.iter().map(|each| (each, each.partition)));
         let topics = topics.into_iter().map(|(name, partition_indexes)| OffsetFetchRequestTopic {
             name: name.into(),
@@ -48,10 +46,10 @@ impl Coordinator {
         let request = OffsetFetchRequest {
             group_id: self.group_id().into(),
             topics: Some(topics.collect()),
-            require_stable,
+            require_stable: version == OFFSET_FETCH,
             ..OffsetFetchRequest::default()
         };
-        let response = self.send(&request, OFFSET_FETCH).await?;
+        let response = self.send(&request, version).await?;
         let response = response.decode()?;
         self.check(response.error_code, None)?;
         let mut committed = Offsets::new();

@@ -359,7 +359,7 @@ impl Batches {
             };
             match response.remove(&partition).unwrap_or_else(|| Err(failure::missing(&partition))) {
                 Ok(acknowledgement) => {
-                    queue.note_success();
+                    queue.note_success(batch.producer);
                     handled.completed.push(batch.complete(Ok(acknowledgement)));
                 }
                 Err(error) => {

@@ -17,7 +17,7 @@ use tokio::time::Instant;
 use super::fetched::Fetched;
 use super::messages::{FetchedPart, Kind, Leader, Lookup, Position, RequestPart, Start};
 use crate::backoff::Backoff;
-use crate::error::Result;
+use crate::error::{Error, ErrorKind, Result};
 use crate::record::ConsumerRecord;
 
 /// The time for which a preferred read replica is used (`metadata.max.age.ms` in Kafka).
@@ -188,21 +188,35 @@ impl PartitionState {
     }
 
     /// Applies the response to ListOffsets or OffsetForLeaderEpoch.
-    pub(super) fn on_offset(&mut self, part: &RequestPart, found: Position, rules: &Rules) {
-        self.failure_count = 0;
-        self.leader_epoch = part.leader_epoch;
+    ///
+    /// # Errors
+    /// If the log was truncated below the position, and there is no reset policy.
+    pub(super) fn on_offset(
+        &mut self,
+        part: &RequestPart,
+        found: Position,
+        rules: &Rules,
+    ) -> Result<()> {
         self.stage = match part.start {
             // No record is as recent as the timestamp.
             Start::Lookup(_) if found.offset < 0 => Stage::Started(Start::Lookup(Lookup::End)),
             Start::Lookup(_) => Stage::Started(Start::At(found)),
             // The leader does not know the epoch of the position.
             Start::At(_) if found.offset < 0 => rules.reset_stage(),
+            start @ Start::At(position) if found.offset >= position.offset => Stage::Started(start),
             // The log was truncated: continue where it diverges.
-            Start::At(position) if found.offset < position.offset => {
-                Stage::Started(Start::At(found))
+            Start::At(_) if rules.reset.is_some() => Stage::Started(Start::At(found)),
+            Start::At(position) => {
+                let message = format!(
+                    "Truncation detected for partition {} at offset {} (the current offset is {})",
+                    part.partition, found.offset, position.offset
+                );
+                return Err(Error::new(ErrorKind::IllegalState, message));
             }
-            start @ Start::At(_) => Stage::Started(start),
         };
+        self.failure_count = 0;
+        self.leader_epoch = part.leader_epoch;
+        Ok(())
     }
 
     /// Appends records of the first buffered response until `records` has `count`. Returns whether

@@ -365,8 +365,12 @@ impl Positions {
                     }
                     continue;
                 }
+                Ok(ResponsePart::Offset(_)) if is_deposed(&part) => ErrorCode::FENCED_LEADER_EPOCH,
                 Ok(ResponsePart::Offset(found)) => {
-                    state.on_offset(&part, found, &self.rules);
+                    if let Err(error) = state.on_offset(&part, found, &self.rules) {
+                        self.failure = Some(error);
+                        state.back_off(&self.rules, now);
+                    }
                     continue;
                 }
                 Err(_) if state.defer_failure() => continue,
@@ -402,6 +406,11 @@ impl Positions {
             T::default()
         })
     }
+}
+
+/// Whether the position is of a later leader epoch than the node that was asked to validate it.
+const fn is_deposed(part: &RequestPart) -> bool {
+    matches!(part.start, Start::At(position) if position.leader_epoch > part.leader_epoch)
 }
 
 /// Whether the same request may succeed later, perhaps at another node.

@@ -92,7 +92,8 @@ impl<'a> Client<'a> {
 
 impl<'a> Producer<'a> {
     async fn start(client: Client<'a>, is_new: bool) -> Self {
-        for (key_type, key) in [(0, "g"), (1, ID)] {
+        // Before version 2, a producer sends AddOffsetsToTxn without looking for the group first.
+        for (key_type, key) in [(0, "g"), (1, ID)].into_iter().skip(usize::from(!is_new)) {
             until(async || {
                 let request = FindCoordinatorRequest {
                     key_type,

@@ -37,6 +37,8 @@ pub(super) struct Queue {
     /// The epoch that the next sequence belongs to.
     producer: Option<ProducerEpoch>,
     next_sequence: i32,
+    /// The producer id of the last batch that was acknowledged.
+    acknowledged_id: Option<i64>,
 }
 
 #[derive(Debug)]
@@ -86,6 +88,7 @@ impl Queue {
             record_count: 0,
             producer: None,
             next_sequence: 0,
+            acknowledged_id: None,
         }
     }
 
@@ -198,7 +201,8 @@ impl Queue {
         self.failure_count = self.failure_count.saturating_add(1);
     }
 
-    pub(super) const fn note_success(&mut self) {
+    pub(super) fn note_success(&mut self, producer: Option<ProducerFields>) {
+        self.acknowledged_id = producer.map(|producer| producer.id);
         self.failure_count = 0;
     }
 
@@ -208,13 +212,15 @@ impl Queue {
 
     /// Whether the first batch may be sent to this node. It may follow batches in flight on the
     /// same connection, because a broker that rejects one has to reject the rest. Nothing follows a
-    /// retry: a broker recognises duplicates only among the last five batches.
+    /// retry: a broker recognises duplicates only among the last five batches. Nothing follows the
+    /// first batch either: a broker accepts any sequence from a producer that it does not know.
     pub(super) fn may_send(&self, node: i32, producer: Option<ProducerEpoch>) -> bool {
         let is_new = self.waiting.front().is_some_and(|batch| batch.producer.is_none());
         self.sent.back().is_none_or(|last| {
             let has_sequence =
                 producer.is_some() && last.batch.producer.map(ProducerEpoch::of) == producer;
-            is_new && has_sequence && last.node == node && last.batch.attempt_count == 1
+            let is_known = producer.map(|producer| producer.id) == self.acknowledged_id;
+            is_new && has_sequence && is_known && last.node == node && last.batch.attempt_count == 1
         })
     }
 

@@ -332,12 +332,16 @@ fn an_idempotent_batch_keeps_its_sequence_until_it_has_ended() {
 #[test]
 fn idempotent_batches_follow_each_other_without_waiting_for_responses() {
     let mut scene = Scene::new(rules(EVER, Mode::Idempotent));
-    for _ in 0..6 {
+    for _ in 0..7 {
         scene.append(0, 100);
     }
+    // A broker that does not know the producer would accept the second batch without the first.
+    let first = scene.request();
+    assert!(scene.requests().is_empty());
+    scene.end(first, Ok(0));
     let mut sent: Vec<_> = std::iter::from_fn(|| scene.requests().pop()).collect();
     assert_eq!(sent.len(), 5);
-    for (request, sequence) in sent.iter().zip(0..) {
+    for (request, sequence) in sent.iter().zip(1..) {
         assert_eq!(request.parts[0].producer, producer(0, sequence));
     }
     // The first is rejected, and so are those behind it, which follow it again.
@@ -345,7 +349,7 @@ fn idempotent_batches_follow_each_other_without_waiting_for_responses() {
     for request in sent {
         assert_eq!(scene.end(request, Err(ErrorCode::OUT_OF_ORDER_SEQUENCE_NUMBER)), []);
     }
-    for sequence in 0..6 {
+    for sequence in 1..7 {
         let request = scene.request();
         assert_eq!(request.parts[0].producer, producer(0, sequence));
         assert_eq!(scene.end(request, Ok(0)).len(), 1);

@@ -61,7 +61,9 @@ impl Brokers {
             return Err(ErrorCode::INVALID_PRODUCER_EPOCH);
         }
         let expected = if header.producer_epoch > log.epoch { 0 } else { log.next_sequence };
-        if header.base_sequence != expected {
+        // As in Kafka, an unknown producer may begin anywhere, except in transaction version 2.
+        let is_unknown = log.records.is_empty() && self.version != Some(Version::Two);
+        if header.base_sequence != expected && !is_unknown {
             return Err(ErrorCode::OUT_OF_ORDER_SEQUENCE_NUMBER);
         }
         let offset = log.records.len() as i64;

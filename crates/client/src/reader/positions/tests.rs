@@ -319,6 +319,23 @@ fn a_truncated_log_is_read_from_where_it_differs() {
     let mut scene = truncated(None, offset(-1, -1));
     assert_eq!(scene.positions.requests(scene.now), []);
     assert_eq!(scene.take(1).unwrap_err().to_string(), UNDEFINED);
+    let error = truncated(None, offset(8, 2)).take(1).unwrap_err().to_string();
+    assert!(error.starts_with("Truncation detected for partition t-0 at offset 8"), "{error}");
+}
+
+#[test]
+fn a_position_of_a_later_epoch_than_the_leaders_is_kept_until_the_metadata_catches_up() {
+    let mut scene = Scene::new(Some(Lookup::End), 1);
+    let position = Start::At(Position { offset: 500, leader_epoch: 4 });
+    let state = scene.positions.partitions.get_mut(&partition(0)).unwrap();
+    state.restart(Stage::Started(position), scene.now);
+    let check = scene.request();
+    scene.respond(check, offset(-1, -1));
+    assert!(scene.topics_request().is_some());
+    scene.know(topic(OLD, &[(0, 2, 4)]));
+    scene.sleep();
+    let check = scene.request();
+    assert_eq!((check.node, check.parts[0].start), (2, position));
 }
 
 #[test]
