@@ -58,7 +58,7 @@ pub enum ErrorKind {
     Closed,
 }
 
-/// What the caller can do after an [`Error`].
+/// The way to recover from an [`Error`].
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Severity {
     /// The same call may succeed later.
@@ -102,7 +102,7 @@ impl Error {
         }
     }
 
-    /// What the caller can do.
+    /// The way to recover.
     pub const fn severity(&self) -> Severity {
         self.severity
     }

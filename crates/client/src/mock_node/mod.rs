@@ -32,7 +32,7 @@ const PORT: u16 = 9092;
 /// The wall clock of a client when it is created.
 const START_MS: i64 = 1_700_000_000_000;
 
-/// What a node does with a request.
+/// The reaction of a node to a request.
 #[allow(clippy::large_enum_variant, reason = "there is one at a time, and most are responses")]
 pub(crate) enum Reaction {
     Answer(ResponseBody<'static>),

@@ -24,7 +24,7 @@ use security::sasl::scram::{ScramCredential, ScramCredentials, ScramMechanism};
 use security::sasl::{EnabledMechanism, Mechanism, SaslServerConfig};
 use security::tls::{ClientAuth, StoreFiles, Stores, TlsConfig};
 use tokio::sync::watch;
-use tokio::time::sleep;
+use tokio::time::advance;
 
 use super::SECOND;
 use crate::mock_node::{MockCluster, Reaction};
@@ -163,7 +163,7 @@ async fn a_login_is_renewed_on_the_same_connection() {
     let (_server, client) = listener(tls("node.pem", ClientAuth::None), sasl(), "localhost").await;
     let client = client.sasl(SaslMechanism::Plain, "alice", PASSWORD);
     let cluster = client.tls_trust_store(file("ca.crt"), None).connect().await.unwrap();
-    sleep(2 * SECOND).await;
+    advance(2 * SECOND).await;
     cluster.refresh(&[]).await.unwrap();
     assert_eq!(cluster.connection_metrics().connections_created, 1);
 }
