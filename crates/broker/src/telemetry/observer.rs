@@ -47,7 +47,8 @@ impl Observer for ListenerObserver {
             // A misconfigured client or node retries several times a second.
             CloseKind::AuthenticationFailed => {
                 if let Some(repeats) = self.failed_logins.note((peer.ip(), reason.to_string())) {
-                    info!(connection = %id, %listener, %peer, "close connection: {reason}{repeats}");
+                    let cause = format!("{reason}{repeats}");
+                    info!(connection = %id, %listener, %peer, "close connection: {cause}");
                 }
             }
             CloseKind::Malformed

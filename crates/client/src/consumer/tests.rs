@@ -12,11 +12,10 @@ use protocol::generated::{
     OffsetCommitResponse, OffsetFetchResponse, RequestBody, ResponseBody, SyncGroupResponse,
 };
 use tokio::sync::{mpsc, oneshot, watch};
-use tokio::time::sleep;
 
 use super::*;
 use crate::group::{Assignor, encode_assignment};
-use crate::mock_node::{self, Reaction, TOPIC_ID};
+use crate::mock_node::{self, Reaction, TOPIC_ID, pass};
 
 const POLL: Duration = Duration::from_millis(10);
 const HOUR: Duration = Duration::from_secs(3_600);
@@ -257,7 +256,7 @@ async fn a_waiting_consumer_stays_in_its_group_and_an_idle_one_loses_its_partiti
     let interval = Duration::from_secs(10);
     let (mut consumer, group) = member(|builder| builder.max_poll_interval(interval)).await;
     let mut calls = record_calls(&mut consumer, None);
-    poll_until(&mut consumer, sleep(interval * 3)).await;
+    poll_until(&mut consumer, pass(interval * 3)).await;
     assert!(!group.borrow().has_left);
     group.subscribe().wait_for(|group| group.has_left).await.unwrap();
     consumer.close().await.unwrap();

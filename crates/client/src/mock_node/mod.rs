@@ -2,8 +2,10 @@
 //! scripts the responses to the requests that it is about.
 
 use std::collections::BTreeSet;
+use std::future::pending;
 use std::net::IpAddr;
 use std::sync::{Arc, Mutex};
+use std::time::Duration;
 
 use net::transport::memory::{MemoryFaults, MemoryNetwork, MemoryTransport};
 use net::transport::{Address, Connection, Transport};
@@ -20,7 +22,7 @@ use protocol::generated::{
 use protocol::wire::{Message, Reader, Writer};
 use protocol::{ErrorCode, Uuid};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
-use tokio::time::Instant;
+use tokio::time::{Instant, timeout};
 
 use crate::{Cluster, ClusterBuilder};
 
@@ -70,6 +72,11 @@ pub(crate) async fn cluster(
     let mock = MockCluster::new();
     mock.add_node(1, react).await;
     mock.connect().await
+}
+
+/// Lets virtual time pass, with everything that happens in it.
+pub(crate) async fn pass(duration: Duration) {
+    let _ = timeout(duration, pending::<()>()).await;
 }
 
 /// The IP address of a node.

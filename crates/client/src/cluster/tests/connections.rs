@@ -5,10 +5,10 @@ use std::sync::{Arc, Mutex};
 use protocol::ApiKey;
 use protocol::generated::{HeartbeatRequest, MetadataRequest, RequestBody};
 use tokio::sync::mpsc;
-use tokio::time::{sleep, timeout};
+use tokio::time::timeout;
 
 use super::{SECOND, nodes, servers};
-use crate::mock_node::{CLIENT, MockCluster, Reaction, address, ip};
+use crate::mock_node::{CLIENT, MockCluster, Reaction, address, ip, pass};
 use crate::{ErrorKind, Purpose};
 
 #[tokio::test(start_paused = true)]
@@ -23,7 +23,7 @@ async fn a_dedicated_purpose_has_its_own_connection_until_it_is_dropped() {
     drop((first.unwrap(), second.unwrap(), cluster.connection(1, Purpose::CONTROL).await.unwrap()));
     assert_eq!(cluster.connection_metrics().active_connections, 2);
     drop(purpose);
-    sleep(SECOND).await;
+    pass(SECOND).await;
     let metrics = cluster.connection_metrics();
     assert_eq!((metrics.active_connections, metrics.connections_closed), (1, 1));
 }
@@ -35,7 +35,7 @@ async fn dropping_the_cluster_ends_its_tasks() {
     let task_count = || tokio::runtime::Handle::current().metrics().num_alive_tasks();
     let before = task_count();
     drop(mock.builder(&servers(&[2, 1])).connect().await.unwrap());
-    sleep(SECOND).await;
+    pass(SECOND).await;
     assert_eq!(task_count(), before);
 }
 
@@ -46,7 +46,7 @@ async fn an_attempt_to_connect_outlives_its_caller() {
     mock.network.hold(CLIENT, ip(2));
     assert!(timeout(SECOND, cluster.connection(2, Purpose::CONTROL)).await.is_err());
     mock.network.release(CLIENT, ip(2));
-    sleep(SECOND).await;
+    pass(SECOND).await;
     assert_eq!(cluster.connection_metrics().active_connections, 2);
 }
 
@@ -61,9 +61,9 @@ async fn an_unreachable_node_is_reported_once_and_retried_after_the_backoff() {
     mock.network.crash(ip(2));
     assert!(cluster.connection(2, Purpose::CONTROL).await.unwrap_err().is_retriable());
     mock.add_node(2, |_| Reaction::Ignore).await;
-    sleep(4 * SECOND).await;
+    pass(4 * SECOND).await;
     assert!(cluster.connection(2, Purpose::CONTROL).await.is_err());
-    sleep(2 * SECOND).await;
+    pass(2 * SECOND).await;
     assert!(cluster.connection(2, Purpose::CONTROL).await.is_ok());
     assert_eq!(*reported.lock().unwrap(), [address(2)]);
 }
@@ -97,11 +97,11 @@ async fn only_a_connection_without_requests_in_flight_is_closed_as_idle() {
     let idle = cluster.any_connection().await.unwrap();
     let busy = cluster.connection(1, cluster.dedicated()).await.unwrap();
     let _pending = busy.enqueue(&HeartbeatRequest::default(), 4).await.unwrap();
-    sleep(4 * SECOND).await;
+    pass(4 * SECOND).await;
     cluster.refresh(&[]).await.unwrap();
-    sleep(4 * SECOND).await;
+    pass(4 * SECOND).await;
     assert!(idle.is_usable());
-    sleep(2 * SECOND).await;
+    pass(2 * SECOND).await;
     assert_eq!((idle.is_usable(), busy.is_usable()), (false, true));
     cluster.refresh(&[]).await.unwrap();
 }

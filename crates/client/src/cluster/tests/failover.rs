@@ -3,10 +3,10 @@
 use protocol::ErrorCode;
 use protocol::generated::{MetadataResponse, RequestBody, ResponseBody};
 use tokio::task::JoinSet;
-use tokio::time::{sleep, timeout};
+use tokio::time::timeout;
 
 use super::{SECOND, add_counting_node, nodes, servers};
-use crate::mock_node::{CLIENT, MockCluster, Reaction, address, ip};
+use crate::mock_node::{CLIENT, MockCluster, Reaction, address, ip, pass};
 use crate::{CoordinatorKind, ErrorKind, Node, Properties, PropertyError, Purpose, topics};
 
 fn metadata_with(error_code: ErrorCode) -> Reaction {
@@ -67,7 +67,7 @@ async fn a_node_with_stale_metadata_is_not_used_forever() {
     cluster.refresh(&[]).await.unwrap();
     assert_eq!(other.get(), 0);
     for _ in 0..60 {
-        sleep(SECOND).await;
+        pass(SECOND).await;
         cluster.refresh(&[]).await.unwrap();
     }
     assert!(other.get() > 0);
@@ -94,7 +94,7 @@ async fn a_node_can_demand_a_rebootstrap() {
     let old = add_counting_node(&mock, 2, |_| metadata_with(ErrorCode::REBOOTSTRAP_REQUIRED)).await;
     mock.set_listed(1, false);
     let cluster = mock.connect().await;
-    sleep(10 * SECOND).await;
+    pass(10 * SECOND).await;
     assert!(cluster.refresh(&["a"]).await.unwrap().topic("a").is_some());
     assert_eq!((bootstrap.get(), old.get()), (2, 1));
 }
@@ -110,7 +110,7 @@ async fn concurrent_refreshes_share_requests() {
         let (cluster, name) = (cluster.clone(), format!("topic-{number}"));
         refreshes
             .spawn(async move { cluster.refresh(&[&name]).await.unwrap().topic(&name).is_some() });
-        sleep(SECOND / 100).await;
+        pass(SECOND / 100).await;
     }
     mock.network.release(ip(1), CLIENT);
     assert_eq!(refreshes.join_all().await, [true; 100]);

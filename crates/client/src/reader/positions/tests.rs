@@ -333,7 +333,6 @@ fn a_position_of_a_later_epoch_than_the_leaders_is_kept_until_the_metadata_catch
     scene.respond(check, offset(-1, -1));
     assert!(scene.topics_request().is_some());
     scene.know(topic(OLD, &[(0, 2, 4)]));
-    scene.sleep();
     let check = scene.request();
     assert_eq!((check.node, check.parts[0].start), (2, position));
 }
