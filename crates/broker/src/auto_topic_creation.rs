@@ -27,7 +27,7 @@ use tracing::{info, warn};
 
 use crate::controller::ControllerChannel;
 use crate::metadata_cache::MetadataCache;
-use crate::topic_names::{CONSUMER_OFFSETS, SHARE_GROUP_STATE, TRANSACTION_STATE};
+use metadata::topic_names::{CONSUMER_OFFSETS, SHARE_GROUP_STATE, TRANSACTION_STATE};
 
 /// The version of CreateTopics that is sent.
 const VERSION: i16 = 7;

@@ -41,4 +41,3 @@ mod replication;
 mod telemetry;
 #[cfg(test)]
 mod testing;
-pub mod topic_names;

@@ -5,25 +5,9 @@
 
 #![deny(unsafe_code)]
 
-mod administration;
-mod call;
-mod cluster;
-mod coordinator_log;
-mod inspection;
-mod java_text;
-mod json_file;
-mod json_line;
-mod listed_offsets;
-mod measures;
-mod producing;
+mod node_tools;
 mod server;
 mod shell;
-mod signals;
-mod system;
-mod text_file;
-mod throttle;
-mod tools;
-mod topic_pattern;
 
 use std::process::ExitCode;
 

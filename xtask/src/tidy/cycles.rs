@@ -21,10 +21,8 @@ const EXCEPTIONS: &[(&str, &str, &str)] = &[
     ("coordinator", "record", "replicated"),
     // The shell has the table of commands, and calls, completes and explains them.
     ("klamm", "shell", "server"),
-    ("klamm", "shell", "tools"),
-    // Completions ask a cluster for names, and progress shows rates.
-    ("klamm", "shell", "cluster"),
-    ("klamm", "shell", "measures"),
+    // Progress shows rates.
+    ("tools", "shell", "measures"),
     // Both roles read the state that a partition keeps in either.
     ("replica", "follower", "partition"),
     ("replica", "leader", "partition"),

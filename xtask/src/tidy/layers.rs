@@ -63,6 +63,10 @@ const LAYERS: &[Layer] = &[
     ),
     shell("klamm-client", &["protocol", "security", "net"]),
     shell(
+        "tools",
+        &["protocol", "raft", "metadata", "storage", "net", "quorum", "config", "klamm-client"],
+    ),
+    shell(
         "klamm",
         &[
             "protocol",
@@ -75,6 +79,7 @@ const LAYERS: &[Layer] = &[
             "config",
             "broker",
             "klamm-client",
+            "tools",
         ],
     )
     .with_one_unsafe_module(),
@@ -122,7 +127,7 @@ const BANNED_IN_PURE: &[(&str, &str)] = &[
 ];
 
 const ANYHOW_ALLOWED: &[&str] =
-    &["compat-quorum", "compat-storage", "klamm", "load-klamm", "null-server", "xtask"];
+    &["compat-quorum", "compat-storage", "klamm", "load-klamm", "null-server", "tools", "xtask"];
 
 /// The row of a crate.
 pub(super) fn of(name: &str) -> Option<&'static Layer> {

@@ -21,9 +21,9 @@ use crate::api::{Call, Unanswerable};
 use crate::authorisation::{Operation, Resource};
 use crate::broker::Broker;
 use crate::node_context::NodeContext;
-use crate::topic_names::is_internal;
 use metadata::controller::check_topic_name;
 use metadata::image::{MetadataImage, PartitionRegistration, TopicImage};
+use metadata::topic_names::is_internal;
 use net::server::Handled;
 use protocol::generated::metadata_request::MetadataRequestTopic;
 use protocol::generated::metadata_response::{

@@ -31,7 +31,7 @@ use super::coordinated::{ask, later};
 use crate::api::{Call, Unanswerable};
 use crate::authorisation::{Operation, Resource};
 use crate::broker::Broker;
-use crate::topic_names::CONSUMER_OFFSETS;
+use metadata::topic_names::CONSUMER_OFFSETS;
 
 const FIRST_KEPT_BY_GROUPS: i16 = 1;
 const FIRST_WITH_TOPIC_IDS: i16 = 10;

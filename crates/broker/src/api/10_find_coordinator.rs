@@ -19,7 +19,7 @@ use protocol::{ErrorCode, Uuid};
 use crate::api::{Call, Unanswerable};
 use crate::authorisation::{Operation, Resource};
 use crate::broker::Broker;
-use crate::topic_names::{CONSUMER_OFFSETS, TRANSACTION_STATE};
+use metadata::topic_names::{CONSUMER_OFFSETS, TRANSACTION_STATE};
 
 const FIRST_WITH_BATCHES: i16 = 4;
 const FIRST_WITH_SHARE_GROUPS: i16 = 6;

@@ -17,8 +17,8 @@ use crate::api::{Call, Unanswerable, answer, later};
 use crate::authorisation::{Operation, Resource};
 use crate::broker::Broker;
 use crate::partitions::{Ack, LocalPartition};
-use crate::topic_names;
 use metadata::image::MetadataImage;
+use metadata::topic_names;
 use net::server::Handled;
 use protocol::ErrorCode;
 use protocol::generated::delete_records_response::{

@@ -11,8 +11,8 @@ use super::transactional::{
 use crate::api::{Call, Unanswerable, answer, later};
 use crate::authorisation::{Operation, Resource};
 use crate::broker::Broker;
-use crate::topic_names::CONSUMER_OFFSETS;
 use coordinator::transactions::{TransactionOperation, TransactionPartition};
+use metadata::topic_names::CONSUMER_OFFSETS;
 use net::server::Handled;
 use protocol::ErrorCode;
 use protocol::generated::{AddOffsetsToTxnRequest, AddOffsetsToTxnResponse};

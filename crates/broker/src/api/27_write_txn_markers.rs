@@ -52,7 +52,7 @@ use crate::authorisation::{Operation, Resource};
 use crate::broker::Broker;
 use crate::partitions::{LocalPartition, ProduceAppend};
 use crate::producers::transaction_markers::{self, MarkerWrite};
-use crate::topic_names::CONSUMER_OFFSETS;
+use metadata::topic_names::CONSUMER_OFFSETS;
 
 /// The longest time that a slow partition delays the response; it does not limit the write.
 const TIMEOUT: Duration = Duration::from_millis(100);

@@ -42,7 +42,7 @@ use crate::api::{Call, Unanswerable};
 use crate::authorisation::{Operation, Resource};
 use crate::broker::Broker;
 use crate::producers::verification::{NamedPartition, Question, TransactionSupport};
-use crate::topic_names::CONSUMER_OFFSETS;
+use metadata::topic_names::CONSUMER_OFFSETS;
 
 const FIRST_THAT_KNOWS_LOADING: i16 = 2;
 const FIRST_WITH_TOPIC_IDS: i16 = 6;

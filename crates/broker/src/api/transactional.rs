@@ -7,11 +7,11 @@ use crate::api::{Call, Unanswerable};
 use crate::authorisation::{Operation, Resource};
 use crate::broker::Broker;
 use crate::coordinators::transactions::ProducerConnections;
-use crate::topic_names::is_internal;
 use coordinator::transactions::{
     Answer, Producer, Refusal, TransactionOperation, TransactionRequest,
 };
 use metadata::image::MetadataImage;
+use metadata::topic_names::is_internal;
 use protocol::ErrorCode;
 use protocol::ids::{ProducerEpoch, ProducerId};
 

@@ -5,8 +5,8 @@ use crate::node_context::NodeContext;
 use crate::testing::listener::Listener;
 use crate::testing::node::{Node, batch_from};
 use crate::testing::records;
-use crate::topic_names::TRANSACTION_STATE;
 use metadata::features::TRANSACTION_VERSION;
+use metadata::topic_names::TRANSACTION_STATE;
 use protocol::generated::add_partitions_to_txn_response::{
     AddPartitionsToTxnPartitionResult, AddPartitionsToTxnResult, AddPartitionsToTxnTopicResult,
 };

@@ -3,8 +3,9 @@
 
 use std::path::PathBuf;
 
+use tools::shell::arguments::{Grammar, OptionSpec, UsageError, Values, help_of_options, jopt};
+
 use super::START;
-use crate::shell::arguments::{Grammar, OptionSpec, UsageError, Values, help_of_options, jopt};
 
 const OPTIONS: &[OptionSpec] = &[
     OptionSpec::optional(

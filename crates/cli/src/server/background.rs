@@ -21,12 +21,12 @@ use std::process::{Child, Command, ExitCode, ExitStatus, Stdio};
 use anyhow::{Context, Result};
 use rustix::event::{PollFd, PollFlags, Timespec, poll};
 use rustix::process::{Pid, getppid, setsid};
+use tools::call::Call;
+use tools::shell::output::Output;
 
 use super::START;
 use super::arguments::StartArguments;
 use super::status;
-use crate::call::Call;
-use crate::shell::output::Output;
 
 /// The environment variable that tells a process that it is started in the background, and by
 /// which process: inherited by anybody else, it says nothing.

@@ -17,12 +17,12 @@ use protocol::generated::{MetadataRequest, MetadataResponse};
 use protocol::wire::Message;
 use rustix::process::Pid;
 use tokio::time::{Instant, sleep};
+use tools::cluster;
+use tools::measures::duration;
+use tools::shell::terminal::{Style, complain};
 
 use super::own_access::OwnAccess;
 use super::running::RunningNode;
-use crate::cluster;
-use crate::measures::duration;
-use crate::shell::terminal::{Style, complain};
 
 /// The time without another partition in sync after which it is given up. A large one may take so
 /// long by itself.

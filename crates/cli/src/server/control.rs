@@ -5,10 +5,9 @@
 use std::io::Write;
 
 use anyhow::Result;
-
-use crate::call::Call;
-use crate::shell::arguments::jopt::{self, Parsed};
-use crate::shell::arguments::{Grammar, OptionSpec, UsageError, Values, help_of_options};
+use tools::call::Call;
+use tools::shell::arguments::jopt::{self, Parsed};
+use tools::shell::arguments::{Grammar, OptionSpec, UsageError, Values, help_of_options};
 
 pub(super) const PROCESS_ROLE: OptionSpec = OptionSpec::optional(
     "process-role",

@@ -10,6 +10,9 @@ use std::sync::Arc;
 use std::time::{SystemTime, UNIX_EPOCH};
 
 use anyhow::{Context as _, Result, anyhow};
+use tools::java_text::calendar::Moment;
+use tools::json_line::Object;
+use tools::shell::terminal::{self, Style};
 use tracing::{Event, Level, Subscriber};
 use tracing_subscriber::Layer;
 use tracing_subscriber::filter::Targets;
@@ -20,9 +23,6 @@ use tracing_subscriber::registry::LookupSpan;
 use tracing_subscriber::util::SubscriberInitExt;
 
 use super::log_levels::{ByLevel, LogLevels};
-use crate::java_text::calendar::Moment;
-use crate::json_line::Object;
-use crate::shell::terminal::{self, Style};
 
 /// The environment variable that says how much is written.
 const VARIABLE: &str = "KLAMM_LOG";

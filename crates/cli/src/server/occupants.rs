@@ -11,13 +11,13 @@ use anyhow::{Error, anyhow};
 use broker::node::StartError;
 use rustix::process::Pid;
 use storage::disk::{DiskError, DiskErrorKind};
+use tools::shell::words;
+use tools::system;
 
 use super::presence;
 use super::running::RunningNode;
 use super::statement::Statement;
 use crate::shell::invocation::message;
-use crate::shell::words;
-use crate::system;
 
 /// `st` of `/proc/net/tcp` for a socket that accepts connections.
 const LISTENING: &str = "0A";

@@ -7,9 +7,9 @@ use broker::node::NodeCredentials;
 use client::{Cluster, ClusterBuilder};
 use config::SecurityConfig;
 use security::tls::Timestamp;
+use tools::system;
 
 use super::statement::{ListenerStatement, ServingStatement};
-use crate::system;
 
 pub(super) struct OwnAccess {
     config: SecurityConfig,

@@ -21,10 +21,10 @@ use config::BrokerConfig;
 use net::transport::Address;
 use rustix::fs::{MemfdFlags, memfd_create};
 use rustix::io::Errno;
+use tools::system;
 
 use super::running::begin_ticks;
 use super::statement::{ListenerStatement, NodeStatement, Phase, ServingStatement, Statement};
-use crate::system;
 
 /// The environment variable that keeps the nodes of one purpose apart from those of another: a
 /// command sees the nodes that have the same value, or like itself none.

@@ -12,17 +12,17 @@ use std::time::Instant;
 
 use anyhow::{Context, Result, bail};
 use rustix::process::Pid;
+use tools::call::Call;
+use tools::shell::arguments::OptionSpec;
+use tools::shell::output::Output;
+use tools::shell::terminal::{YES, confirm};
 
 use super::background::{LOG_DIRECTORY, Launch, log_file};
 use super::control::{CONFIG, Control, DATA, NODE_ID, PROCESS_ROLE, TIMEOUT_SECONDS};
 use super::running::{Invocation, RunningNode};
 use super::selection::Selection;
 use super::{catching_up, restart_checks, restart_risks, stop};
-use crate::call::Call;
-use crate::shell::arguments::OptionSpec;
 use crate::shell::invocation::message;
-use crate::shell::output::Output;
-use crate::shell::terminal::{YES, confirm};
 
 pub(crate) const CONTROL: Control = Control {
     about: "Restarts the nodes that this user runs on this machine, one at a time. Each is stopped \

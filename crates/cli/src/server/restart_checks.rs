@@ -12,13 +12,13 @@ use config::BrokerConfig;
 use rustix::fs::{Mode, OFlags, open};
 use storage::directories::{ClaimError, LOCK_FILE};
 use storage::disk::{DiskError, DiskErrorKind};
+use tools::system;
 
 use super::arguments::{self, Parsed};
 use super::own_access::OwnAccess;
 use super::running::{Invocation, RunningNode};
 use super::{occupants, ports, start};
 use crate::shell::invocation;
-use crate::system;
 
 /// A node that stops and starts writes less than this to the directory of its metadata log.
 const ROOM_BYTES: usize = 1 << 20;

@@ -13,14 +13,14 @@ use client::probe::Probe;
 use client::{Cluster, Purpose};
 use net::transport::Address;
 use tokio::time::timeout;
+use tools::cluster::quorum::{Quorum, QuorumState};
+use tools::cluster::{self, SILENCE};
+use tools::inspection::Topology;
+use tools::listed_offsets::some_names;
+use tools::measures::{count_of, id_list};
 
 use super::own_access::OwnAccess;
 use super::statement::{Phase, Statement};
-use crate::cluster::quorum::{Quorum, QuorumState};
-use crate::cluster::{self, SILENCE};
-use crate::inspection::Topology;
-use crate::listed_offsets::some_names;
-use crate::measures::{count_of, id_list};
 
 /// The risks of restarting this node now, as its own listeners report the cluster.
 pub(super) fn find(statement: &Statement, access: &OwnAccess) -> Vec<String> {
@@ -118,8 +118,8 @@ mod tests {
     use protocol::Uuid;
 
     use super::*;
-    use crate::cluster::quorum::QuorumReplica;
-    use crate::inspection::PartitionState;
+    use tools::cluster::quorum::QuorumReplica;
+    use tools::inspection::PartitionState;
 
     #[test]
     fn the_majority_is_at_risk_only_if_other_voters_are_down() {

@@ -12,6 +12,11 @@ use anyhow::{Context, Result, bail};
 use broker::node::Node;
 use config::BrokerConfig;
 use rustix::process::getpid;
+use tools::call::Call;
+use tools::shell::arguments::KAFKA_VERSION;
+use tools::shell::output::Output;
+use tools::signals::{OnHangup, Signals, StopSignal};
+use tools::system;
 
 use super::arguments::{self, Parsed, StartArguments};
 use super::background::{self, Launch, Starter};
@@ -19,11 +24,6 @@ use super::occupants::name_occupant;
 use super::presence::Presence;
 use super::start::{Prepared, Process};
 use super::status;
-use crate::call::Call;
-use crate::shell::arguments::KAFKA_VERSION;
-use crate::shell::output::Output;
-use crate::signals::{OnHangup, Signals, StopSignal};
-use crate::system;
 
 /// Runs the command.
 ///

@@ -4,13 +4,13 @@ use std::fs;
 use std::path::{Path, PathBuf};
 
 use anyhow::{Context, Result, bail};
+use tools::shell::arguments::Values;
+use tools::system;
 
 use super::control::{CONFIG, DATA, NODE_ID, PROCESS_ROLE};
 use super::presence;
 use super::running::{self, RunningNode};
 use super::statement::{NodeStatement, Statement};
-use crate::shell::arguments::Values;
-use crate::system;
 
 /// Conditions on a node.
 #[derive(Debug, Default, PartialEq, Eq)]
@@ -94,9 +94,9 @@ pub(super) fn real(path: &Path) -> PathBuf {
 mod tests {
     use super::*;
     use crate::server::statement::Phase;
-    use crate::shell::arguments::jopt;
+    use tools::shell::arguments::jopt;
 
-    const OPTIONS: &[crate::shell::arguments::OptionSpec] = &[PROCESS_ROLE, NODE_ID, CONFIG, DATA];
+    const OPTIONS: &[tools::shell::arguments::OptionSpec] = &[PROCESS_ROLE, NODE_ID, CONFIG, DATA];
 
     fn selection(line: &str) -> Result<Selection> {
         let arguments: Vec<String> = line.split_whitespace().map(str::to_owned).collect();

@@ -16,10 +16,11 @@ use net::transport::Transport;
 use quorum::InitialVoters;
 use storage::directories::{LOCK_FILE, create_directory, read_meta_properties};
 use storage::disk::{Disk, DiskError, DiskErrorKind, DiskLock};
+use tools::feature_levels::InitialLevels;
 
 use super::bootstrap_servers::has_other_controllers;
 use super::container::variable;
-use crate::tools::storage::{FormatPlan, InitialLevels, listed_voters, standalone};
+use crate::node_tools::storage::{FormatPlan, listed_voters, standalone};
 
 /// Environment variables for the id of a new cluster, of Apache Kafka's image and of others.
 const CLUSTER_IDS: [&str; 3] = ["CLUSTER_ID", "KAFKA_CLUSTER_ID", "KAFKA_KRAFT_CLUSTER_ID"];

@@ -22,6 +22,7 @@ use storage::checkpoint::MetaProperties;
 use storage::directories::ClaimError;
 use storage::disk::{Disk, RealDisk};
 use tokio::runtime::Handle;
+use tools::shell::words::quote;
 
 use super::arguments::StartArguments;
 use super::bootstrap_servers::has_other_controllers;
@@ -30,8 +31,7 @@ use super::runtimes::Runtimes;
 use super::{
     c_library, container, descriptors, host_name, logging, panics, request_memory, standalone,
 };
-use crate::shell::words::quote;
-use crate::tools::storage::check_directory_names;
+use crate::node_tools::storage::check_directory_names;
 
 /// A process that is fit for a node.
 #[derive(Debug)]

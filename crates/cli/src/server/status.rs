@@ -11,17 +11,17 @@ use anyhow::Result;
 use broker::node::Condition;
 use rustix::process::Pid;
 use serde_json::{Value, json};
+use tools::call::Call;
+use tools::java_text::calendar::Moment;
+use tools::measures::duration;
+use tools::shell::arguments::OptionSpec;
+use tools::shell::output::Output;
+use tools::system;
 
 use super::control::{CONFIG, Control, DATA, NODE_ID, PROCESS_ROLE};
 use super::running::RunningNode;
 use super::selection::Selection;
 use super::statement::Phase;
-use crate::call::Call;
-use crate::java_text::calendar::Moment;
-use crate::measures::duration;
-use crate::shell::arguments::OptionSpec;
-use crate::shell::output::Output;
-use crate::system;
 
 const JSON: OptionSpec = OptionSpec::flag("json", "Print one JSON document.");
 

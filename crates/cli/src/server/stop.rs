@@ -8,16 +8,16 @@ use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result, bail};
 use rustix::process::Signal;
+use tools::call::Call;
+use tools::json_line::Object;
+use tools::shell::arguments::{OptionSpec, Values};
+use tools::shell::output::Output;
+use tools::system;
 
 use super::control::{CONFIG, Control, DATA, NODE_ID, PROCESS_ROLE, TIMEOUT_SECONDS};
 use super::presence;
 use super::running::{self, RunningNode};
 use super::selection::Selection;
-use crate::call::Call;
-use crate::json_line::Object;
-use crate::shell::arguments::{OptionSpec, Values};
-use crate::shell::output::Output;
-use crate::system;
 
 pub(crate) const CONTROL: Control = Control {
     about: "Shuts down the nodes that this user runs on this machine, controllers last, and waits \

@@ -6,19 +6,20 @@
 use std::process::ExitCode;
 
 use anyhow::Result;
-
-use super::arguments::Grammar;
-use super::output::Output;
-use super::{completions, manual};
-use crate::call::Call;
-use crate::server;
-use crate::tools::{
+use tools::call::Call;
+use tools::commands::{
     broker_api_versions, client_metrics, cluster, configs, console_consumer, console_producer,
     consumer_groups, consumer_perf_test, delete_records, dump_log, e2e_latency, features,
-    get_offsets, groups, leader_election, log_dirs, log_verify, metadata_quorum, metadata_shell,
-    metrics, producer_perf_test, reassign_partitions, storage, topics, transactions,
-    verifiable_consumer, verifiable_producer,
+    get_offsets, groups, leader_election, log_dirs, log_verify, metadata_quorum, metrics,
+    producer_perf_test, reassign_partitions, topics, transactions, verifiable_consumer,
+    verifiable_producer,
 };
+use tools::shell::arguments::Grammar;
+use tools::shell::output::Output;
+
+use super::{completions, manual};
+use crate::node_tools::{metadata_shell, storage};
+use crate::server;
 
 /// A row of the table of commands.
 pub(crate) struct Command {

@@ -8,15 +8,15 @@ use std::process::ExitCode;
 
 use anyhow::{Context, Result, bail};
 use config::nearest;
+use tools::call::Call;
+use tools::shell::arguments::UsageError;
+use tools::shell::output::{Format, Output};
+use tools::shell::terminal::{self, Screen, Style};
+use tools::shell::words::wrap;
 
-use crate::call::Call;
 use crate::server;
-use crate::shell::arguments::UsageError;
 use crate::shell::commands::{COMMANDS, Command, PROGRAM, file_name, find, find_linked};
 use crate::shell::other_tools::{WITHOUT_ZOOKEEPER, pointer};
-use crate::shell::output::{Format, Output};
-use crate::shell::terminal::{self, Screen, Style};
-use crate::shell::words::wrap;
 
 /// Prefixes of the names of Apache Kafka's tools. A link with such a name is meant to be one of
 /// them.

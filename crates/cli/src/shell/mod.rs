@@ -1,14 +1,9 @@
-//! The program as its users type it: the table of commands, their arguments, help and completions,
-//! and the streams they print to.
+//! The program as its users type it: the table of commands, their help and their completions.
 //!
-//! Not the job of this module: what a command does (`tools`, `server`).
+//! Not the job of this module: what a command does (`tools`, `node_tools`, `server`).
 
-pub(crate) mod arguments;
 mod commands;
 mod completions;
 pub(crate) mod invocation;
 mod manual;
 mod other_tools;
-pub(crate) mod output;
-pub(crate) mod terminal;
-pub(crate) mod words;

@@ -16,7 +16,7 @@ use protocol::{ErrorCode, Uuid};
 
 use crate::testing::node::{Node, T};
 use crate::testing::transactions::ScriptedCoordinator;
-use crate::topic_names::CONSUMER_OFFSETS;
+use metadata::topic_names::CONSUMER_OFFSETS;
 
 /// Commits an offset for partition 0 of a topic in a transaction of producer 7.
 async fn commit(

@@ -9,8 +9,8 @@ use crate::testing::control_plane::{
     ControlPlane, NODE, Options, configured_topic, configured_voters, formatted_disk,
     formatted_disk_at, pass, topic,
 };
-use crate::topic_names::CONSUMER_OFFSETS;
 use metadata::features::MetadataVersion;
+use metadata::topic_names::CONSUMER_OFFSETS;
 use net::request_context::{
     ConnectionContext, ConnectionId, ListenerName, Principal, RequestContext,
 };

@@ -19,7 +19,7 @@ use super::gauges::EventCounters;
 use super::live_groups::Loading;
 use super::removed_members;
 use crate::coordinators::runtime::{CoordinatorShard, Replays, ShardAppend, Waiters};
-use crate::topic_names::CONSUMER_OFFSETS;
+use metadata::topic_names::CONSUMER_OFFSETS;
 
 pub(super) struct GroupShard {
     coordinator: Coordinator,

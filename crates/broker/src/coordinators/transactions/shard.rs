@@ -19,7 +19,7 @@ use tracing::info;
 use super::command::Command;
 use super::markers::{MarkerWriter, Unmarked};
 use crate::coordinators::runtime::{CoordinatorShard, Replays, ShardAppend, Waiters};
-use crate::topic_names::TRANSACTION_STATE;
+use metadata::topic_names::TRANSACTION_STATE;
 
 pub(super) struct TransactionShard {
     coordinator: TransactionCoordinator,

@@ -8,7 +8,7 @@ use crate::partitions::{AppliedReplicas, ElectedReplica};
 use crate::testing::control_plane::NODE;
 use crate::testing::node::{ELSEWHERE, Node, partition};
 use crate::testing::records::{election, topic};
-use crate::topic_names::TRANSACTION_STATE;
+use metadata::topic_names::TRANSACTION_STATE;
 
 const STATE_ID: Uuid = Uuid::from_u128(900);
 

@@ -5,9 +5,9 @@ use super::replicated::{append, replica};
 use super::*;
 use crate::testing::control_plane::{CLUSTER, formatted_node, pass};
 use crate::testing::environment::directory_id;
-use crate::topic_names::CONSUMER_OFFSETS;
 use metadata::features::{KRAFT_VERSION, MetadataVersion};
 use metadata::image::{ConfigResource, PartitionRegistration};
+use metadata::topic_names::CONSUMER_OFFSETS;
 use protocol::Uuid;
 use protocol::generated::add_raft_voter_request::Listener;
 use protocol::generated::alter_partition_reassignments_request::{

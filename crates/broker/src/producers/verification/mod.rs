@@ -34,7 +34,7 @@ use crate::broker_peers::BrokerPeers;
 use crate::environment::Environment;
 use crate::metadata_cache::{MetadataCache, Published};
 use crate::telemetry::VerificationMetrics;
-use crate::topic_names::TRANSACTION_STATE;
+use metadata::topic_names::TRANSACTION_STATE;
 use questions::{Asked, Questions};
 
 pub(crate) use support::TransactionSupport;

@@ -3,6 +3,9 @@
 use std::process::ExitCode;
 
 use anyhow::{Context, Result, ensure};
+use tools::call::Call;
+use tools::shell::arguments::OptionSpec;
+use tools::shell::output::Output;
 
 use super::create::create_nodes;
 use super::directory::{ClusterDirectory, lock};
@@ -10,11 +13,8 @@ use super::plan::BROKERS_MAX;
 use super::properties::{HOST, Properties, Replicas};
 use super::start::{check_quorum, start_nodes};
 use super::{DATA, directory_of, status};
-use crate::call::Call;
 use crate::server::control::Control;
 use crate::server::ports;
-use crate::shell::arguments::OptionSpec;
-use crate::shell::output::Output;
 
 pub(crate) const CONTROL: Control = Control {
     about: "Adds a broker to a cluster on this machine, with the next id and the next free port, \

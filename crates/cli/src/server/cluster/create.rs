@@ -8,11 +8,13 @@ use anyhow::{Context, Result};
 use broker::random::Random;
 use quorum::InitialVoters;
 use raft::{Endpoint, KraftVersionRange, ReplicaKey, Voter, VoterSet};
+use tools::feature_levels::InitialLevels;
+use tools::node_files;
+use tools::system;
 
 use super::directory::CONFIG_FILE;
 use super::properties::{CONTROLLER_LISTENER, HOST, Properties};
-use crate::system;
-use crate::tools::storage::{self, FormatPlan, InitialLevels};
+use crate::node_tools::storage::FormatPlan;
 
 /// The folder in which nodes are prepared, in the directory of the cluster. No node ever runs
 /// there.
@@ -72,7 +74,7 @@ fn prepare(
     let file = folder.join(CONFIG_FILE);
     let written = fs::create_dir_all(folder).and_then(|()| fs::write(&file, node.text()));
     written.with_context(|| format!("write {}", file.display()))?;
-    let mut config = storage::configuration(&file)?;
+    let mut config = node_files::configuration(&file)?;
     // The file has them relative to the folder, which is not where this command works.
     config.node.place_directories(folder);
     let plan = FormatPlan {

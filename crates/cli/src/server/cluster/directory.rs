@@ -11,7 +11,7 @@ use config::BrokerConfig;
 
 use crate::server::running::RunningNode;
 use crate::server::selection::{Selection, real};
-use crate::tools::storage;
+use tools::node_files;
 
 /// The name of the configuration file in the folder of a node.
 pub(super) const CONFIG_FILE: &str = "server.properties";
@@ -133,7 +133,7 @@ impl ClusterNode {
     /// # Errors
     /// When its file is refused.
     pub(super) fn config(&self) -> Result<BrokerConfig> {
-        storage::configuration(&self.config_file())
+        node_files::configuration(&self.config_file())
     }
 
     /// The port that it will listen on, the first if there are several.

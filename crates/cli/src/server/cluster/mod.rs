@@ -28,9 +28,8 @@ mod stop;
 use std::path::Path;
 
 use anyhow::{Context, Result};
-
-use crate::cluster::LOCAL_CLUSTER;
-use crate::shell::arguments::{OptionSpec, Values};
+use tools::cluster::LOCAL_CLUSTER;
+use tools::shell::arguments::{OptionSpec, Values};
 
 pub(crate) use add::{CONTROL as ADD, run as add};
 pub(crate) use start::{CONTROL as START, run as start};

@@ -6,12 +6,12 @@ use std::path::Path;
 
 use anyhow::{Context, Result, anyhow, bail};
 use broker::random::Random;
+use tools::shell::arguments::{OptionSpec, Values};
 
 use super::create::{DRAFT, create_nodes};
 use super::directory::{ClusterDirectory, lock};
 use super::properties::{HOST, Properties, Replicas};
 use crate::server::ports;
-use crate::shell::arguments::{OptionSpec, Values};
 use crate::shell::invocation::message;
 
 pub(super) const NODES: OptionSpec =
@@ -146,7 +146,7 @@ fn fill(path: &Path, nodes: &[Properties]) -> Result<(ClusterDirectory, File)> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::shell::arguments::jopt;
+    use tools::shell::arguments::jopt;
 
     fn plan(line: &str) -> Result<Plan> {
         let arguments: Vec<String> = line.split_whitespace().map(str::to_owned).collect();

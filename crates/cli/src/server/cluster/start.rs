@@ -6,19 +6,19 @@ use std::io::{self, Write};
 use std::process::ExitCode;
 
 use anyhow::{Context, Result, anyhow, bail, ensure};
+use tools::call::Call;
+use tools::shell::arguments::{OptionSpec, Values};
+use tools::shell::output::Output;
+use tools::shell::words::quote;
 
 use super::directory::{ClusterDirectory, ClusterNode, Running, lock};
 use super::plan::{NODES, PORT, Plan};
 use super::{DATA, directory_of, node_id, status};
-use crate::call::Call;
 use crate::server::background::{Launch, Started, Starting, log_file};
 use crate::server::control::Control;
 use crate::server::ports;
 use crate::server::statement::Phase;
-use crate::shell::arguments::{OptionSpec, Values};
 use crate::shell::invocation::message;
-use crate::shell::output::Output;
-use crate::shell::words::quote;
 
 pub(crate) const CONTROL: Control = Control {
     about: "Starts a test cluster on this machine, and creates it first if necessary. Each broker \

@@ -3,17 +3,17 @@
 use std::process::ExitCode;
 
 use anyhow::Result;
+use tools::call::Call;
+use tools::shell::arguments::OptionSpec;
+use tools::shell::output::{Cell, Column, Layout, Output, Table, Width};
+use tools::shell::terminal::Style;
 
 use super::directory::{ClusterDirectory, Running};
 use super::{DATA, directory_of};
-use crate::call::Call;
 use crate::server::control::Control;
 use crate::server::running::RunningNode;
 use crate::server::statement::Phase;
 use crate::server::status::{NONE_RUNS, NOT_READY};
-use crate::shell::arguments::OptionSpec;
-use crate::shell::output::{Cell, Column, Layout, Output, Table, Width};
-use crate::shell::terminal::Style;
 
 pub(crate) const CONTROL: Control = Control {
     about: "Shows the nodes of a test cluster on this machine. Exits with 0 if all are ready, 3 if \

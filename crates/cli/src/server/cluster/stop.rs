@@ -4,14 +4,14 @@ use std::process::ExitCode;
 
 use anyhow::{Context, Result, bail};
 use rustix::process::Signal;
+use tools::call::Call;
+use tools::shell::arguments::OptionSpec;
+use tools::shell::output::Output;
 
 use super::directory::ClusterDirectory;
 use super::{DATA, directory_of, node_id};
-use crate::call::Call;
 use crate::server::control::{Control, TIMEOUT_SECONDS};
 use crate::server::stop::{deadline, stop_nodes, wait};
-use crate::shell::arguments::OptionSpec;
-use crate::shell::output::Output;
 
 pub(crate) const STOP: Control = Control {
     about: "Shuts down a test cluster on this machine, and waits until its nodes have exited. The \

@@ -6,9 +6,9 @@ use broker::loggers::NoLoggers;
 use quorum::read_bootstrap;
 use storage::checkpoint::{self, MetaProperties};
 use storage::disk::simulated::SimulatedDisk;
+use tools::feature_levels::InitialLevels;
 
 use super::*;
-use crate::tools::storage::InitialLevels;
 
 const SYSTEM: OperatingSystem = OperatingSystem {
     connections_max: usize::MAX,

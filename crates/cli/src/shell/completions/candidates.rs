@@ -1,11 +1,11 @@
 //! Candidates for the word at the cursor.
 
 use config::{ConfigKey, client_metrics_keys, group_keys, topic_keys};
+use tools::shell::arguments::Grammar;
 
 use super::cluster_names::{self, Noun};
 use super::position::Position;
 use crate::server;
-use crate::shell::arguments::Grammar;
 use crate::shell::commands::{self, COMMANDS};
 
 /// The candidates that a shell offers.
@@ -205,7 +205,7 @@ fn sentence(text: &str) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::shell::words;
+    use tools::shell::words;
 
     fn at(line: &str) -> Candidates {
         let (words, typed) = words::split(line);

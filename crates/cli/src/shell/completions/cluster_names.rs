@@ -7,9 +7,9 @@ use std::time::Duration;
 
 use anyhow::Result;
 use client::{Admin, Cluster};
+use tools::cluster;
 
 use super::position::Position;
-use crate::cluster;
 
 /// The longest time to wait for names.
 const TIMEOUT: Duration = Duration::from_secs(1);

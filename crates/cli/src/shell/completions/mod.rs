@@ -13,14 +13,13 @@ use std::io::{self, Read};
 use std::process::ExitCode;
 
 use anyhow::{Context, Result, bail};
-
-use crate::call::Call;
-use crate::shell::arguments::argparse::{Parsed, Subcommand, Tool};
-use crate::shell::commands::{COMMANDS, PROGRAM};
-use crate::shell::output::Output;
-use crate::shell::words;
-
 use candidates::Candidates;
+use tools::call::Call;
+use tools::shell::arguments::argparse::{Parsed, Subcommand, Tool};
+use tools::shell::output::Output;
+use tools::shell::words;
+
+use crate::shell::commands::{COMMANDS, PROGRAM};
 
 pub(crate) static TOOL: Tool = Tool {
     about: "Prints a shell completion script for commands, options and many values.",

@@ -8,12 +8,12 @@ use std::path::Path;
 use std::process::ExitCode;
 
 use anyhow::{Context, Result, anyhow};
+use tools::call::Call;
+use tools::shell::arguments::OptionSpec;
+use tools::shell::arguments::argparse::{Parsed, Subcommand};
+use tools::shell::output::Output;
 
-use crate::call::Call;
-use crate::shell::arguments::OptionSpec;
-use crate::shell::arguments::argparse::{Parsed, Subcommand};
 use crate::shell::commands::{self, COMMANDS};
-use crate::shell::output::Output;
 
 pub(crate) static TOOL: Subcommand = Subcommand {
     name: "",

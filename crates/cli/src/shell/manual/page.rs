@@ -1,7 +1,8 @@
 //! The content of the pages: the program with its commands, and each command with its options.
 
+use tools::shell::arguments::{OptionSpec, with_common};
+
 use super::roff::Page;
-use crate::shell::arguments::{OptionSpec, with_common};
 use crate::shell::commands::{COMMANDS, Command, PROGRAM};
 
 /// The name of the page of a command, such as `klamm-topics`.

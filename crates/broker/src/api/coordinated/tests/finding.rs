@@ -4,7 +4,7 @@ use protocol::ErrorCode;
 use protocol::generated::FindCoordinatorRequest;
 
 use super::node::Node;
-use crate::topic_names::CONSUMER_OFFSETS;
+use metadata::topic_names::CONSUMER_OFFSETS;
 
 const GROUP: i8 = 0;
 pub(super) const TRANSACTION: i8 = 1;

@@ -25,7 +25,7 @@ use crate::testing::broker::{BrokerParts, Rights, broker};
 use crate::testing::control_plane::{ControlPlane, NODE, Options, formatted_disk, pass, topic};
 use crate::testing::listener::Listener;
 use crate::testing::partitions::{load_logs, partition_parts};
-use crate::topic_names::CONSUMER_OFFSETS;
+use metadata::topic_names::CONSUMER_OFFSETS;
 
 /// A topic of two partitions that groups consume.
 pub(super) const TOPIC: &str = "t";

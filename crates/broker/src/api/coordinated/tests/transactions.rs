@@ -14,7 +14,7 @@ use tokio::time::Instant;
 
 use super::finding::{TRANSACTION, find};
 use super::node::{Node, TOPIC};
-use crate::topic_names::TRANSACTION_STATE;
+use metadata::topic_names::TRANSACTION_STATE;
 
 const ID: &str = "payments";
 const TIMEOUT_MS: i32 = 60_000;

@@ -35,7 +35,7 @@ use crate::partitions::{
 use crate::testing::environment::{NOON_MS, StoppedClock, environment};
 use crate::testing::partitions::{apply, load_logs, partition_parts};
 use crate::testing::records::{broker, election, partition, topic, topic_config};
-use crate::topic_names::CONSUMER_OFFSETS;
+use metadata::topic_names::CONSUMER_OFFSETS;
 
 pub(super) use crate::testing::control_plane::NODE as LOCAL;
 

@@ -1,0 +1,4 @@
+//! The tools that use a node's own code to read and write its directories.
+
+pub(crate) mod metadata_shell;
+pub(crate) mod storage;

@@ -1,0 +1,342 @@
+//! Clients of a cluster as all tools use them: properties from files and arguments, the connection,
+//! and messages of failures.
+//!
+//! Not the job of this module: the arguments of a single tool.
+
+mod absent;
+mod bootstrap;
+mod failure;
+mod new_topic;
+pub mod quorum;
+mod quorum_warning;
+
+use std::collections::BTreeMap;
+use std::fmt;
+use std::fs;
+use std::io;
+use std::process::ExitCode;
+use std::time::Duration;
+
+use anyhow::{Context, Result, bail};
+use client::admin::{Outcomes, api_timeout};
+use client::exception::Exception;
+use client::{Admin, Cluster, ErrorKind, Properties, PropertyError};
+use config::{parse_properties, resolve};
+use tokio::time::Instant;
+
+use crate::shell::output::Output;
+use crate::shell::terminal::{self, Style};
+use crate::{json_file, system};
+
+use absent::AbsentNode;
+pub use absent::{LOCAL_CLUSTER, SILENCE};
+pub use bootstrap::Bootstrap;
+pub use failure::failure;
+pub(crate) use failure::{OUTCOME_COLUMNS, outcome_cells};
+pub(crate) use new_topic::warn_if_topic_is_missing;
+pub(crate) use quorum_warning::is_quorum_missing;
+
+/// The client id of tools for which Kafka's admin client makes one up.
+pub(crate) const ADMIN_CLIENT_ID: &str = "adminclient-1";
+/// The timeout of a call in those of Kafka's tools that have one of their own.
+pub(crate) const TOOL_TIMEOUT: Duration = Duration::from_secs(30);
+
+/// Runs the work of a tool, network included, to its end on this thread.
+pub fn run<T>(work: impl Future<Output = Result<T>>) -> Result<T> {
+    let mut runtime = tokio::runtime::Builder::new_current_thread();
+    let runtime = runtime.enable_all().build().context("start runtime")?;
+    runtime.block_on(work)
+}
+
+/// Runs the work of a tool that waits for its input or its output. The clients, heartbeats for
+/// example, run on a thread of their own.
+pub(crate) fn run_beside<T>(work: impl Future<Output = Result<T>>) -> Result<T> {
+    let mut runtime = tokio::runtime::Builder::new_multi_thread();
+    let runtime = runtime.worker_threads(1).enable_all().build();
+    runtime.context("start runtime")?.block_on(work)
+}
+
+/// Reads the properties of a file, if one is named, and adds those given as `name=value`.
+/// References to providers (`config.providers`) are resolved.
+///
+/// # Errors
+/// When the file cannot be read, a pair is none, or a value cannot be found where it stands.
+pub fn properties<'a>(
+    path: Option<&str>,
+    pairs: impl Iterator<Item = &'a str>,
+) -> Result<Properties> {
+    let mut values = match path {
+        Some(path) => file(path)?,
+        None => BTreeMap::new(),
+    };
+    for pair in pairs {
+        let Some((name, value)) = pair.split_once('=') else {
+            bail!("Invalid command line properties: {pair}");
+        };
+        values.insert(name.to_owned(), value.to_owned());
+    }
+    with_values_of_providers(values)
+}
+
+/// Replaces references to providers by their values.
+fn with_values_of_providers(mut values: BTreeMap<String, String>) -> Result<Properties> {
+    resolve(&mut values, &system::variables())?;
+    // Clients have no such properties.
+    values.retain(|name, _| !name.starts_with("config.providers"));
+    let mut properties = Properties::new();
+    properties.extend(values);
+    Ok(properties)
+}
+
+/// Reads a properties file.
+///
+/// # Errors
+/// When it cannot be read, or is none.
+pub fn file(path: &str) -> Result<BTreeMap<String, String>> {
+    let bytes = fs::read(path).with_context(|| format!("read {path}"))?;
+    parse_properties(&bytes).with_context(|| format!("read {path}"))
+}
+
+/// Makes one attempt to connect to brokers. While the tool runs, it warns if the cluster has no
+/// active controller.
+///
+/// # Errors
+/// When a property is invalid, no bootstrap server responds, or they are controllers.
+pub async fn connect(bootstrap_servers: &str, properties: &Properties) -> Result<Cluster> {
+    let cluster = Cluster::connect_to(bootstrap_servers, properties).await?;
+    quorum_warning::watch(bootstrap_servers, properties);
+    Ok(cluster)
+}
+
+/// Connects as Kafka's producer and consumer do: it warns and retries while no node responds, until
+/// `deadline`.
+///
+/// # Errors
+/// As [`connect`]; a retriable error only at the deadline.
+pub(crate) async fn connect_until(
+    bootstrap_servers: &str,
+    properties: &Properties,
+    deadline: Option<Instant>,
+) -> Result<Cluster> {
+    retry_until(bootstrap_servers, deadline, || connect(bootstrap_servers, properties)).await
+}
+
+/// The first request of an admin tool.
+#[derive(Debug, Clone, Copy)]
+pub(crate) struct FirstCall {
+    /// The name of the request in Kafka's admin client.
+    pub name: &'static str,
+    /// The time to wait for a broker, if the tool has an option for it.
+    pub timeout: Option<Duration>,
+}
+
+impl FirstCall {
+    /// A request with the timeout of the properties.
+    pub(crate) const fn new(name: &'static str) -> Self {
+        Self { name, timeout: None }
+    }
+}
+
+/// Connects as Kafka's admin client does: it warns and retries while no node responds, until the
+/// timeout of the call. Warns of unknown properties, and of brokers without an active controller.
+///
+/// # Errors
+/// When a property is invalid, the nodes have the other role, or none responds in time.
+pub(crate) async fn admin(
+    bootstrap: Bootstrap<'_>,
+    properties: &Properties,
+    first: FirstCall,
+) -> Result<Admin> {
+    let timeout = api_timeout(properties)?;
+    let deadline = Some(Instant::now() + first.timeout.unwrap_or(timeout));
+    let connected = match bootstrap {
+        Bootstrap::Brokers(servers) => connect_until(servers, properties, deadline).await,
+        Bootstrap::Controllers(list) => {
+            let connect = || async { Ok(Cluster::connect_to_controllers(list, properties).await?) };
+            retry_until(list, deadline, connect).await
+        }
+    };
+    let cluster = connected.map_err(|error| {
+        let message = format!("Timed out waiting for a node assignment. Call: {}", first.name);
+        let timed_out = client::Error::new(ErrorKind::Timeout, message);
+        if is_retriable(&error) { timed_out.into() } else { error }
+    })?;
+    let admin = Admin::new(&cluster)?;
+    warn_of_unknown(properties);
+    if !cluster.is_controllers() {
+        quorum_warning::check_once(&cluster).await;
+    }
+    Ok(admin)
+}
+
+/// Like [`admin`], for calls that need the active controller.
+///
+/// # Errors
+/// Also when the tool is connected to controllers and none of them is active.
+pub(crate) async fn admin_with_controller(
+    bootstrap: Bootstrap<'_>,
+    properties: &Properties,
+    first: FirstCall,
+) -> Result<Admin> {
+    let admin = admin(bootstrap, properties, first).await?;
+    if admin.cluster().is_controllers() && admin.cluster().metadata().controller_id().is_none() {
+        bail!(
+            "find the active controller: there is none; a majority of the controllers may be down"
+        );
+    }
+    Ok(admin)
+}
+
+/// Returns the first error of a call, in the order of its items.
+///
+/// # Errors
+/// When an item has failed.
+pub(crate) fn first_failure<K>(outcomes: Outcomes<K>) -> Result<()> {
+    Ok(outcomes.into_values().collect::<client::Result<()>>()?)
+}
+
+async fn retry_until<T, F: Future<Output = Result<T>>>(
+    servers: &str,
+    deadline: Option<Instant>,
+    connect: impl Fn() -> F,
+) -> Result<T> {
+    let absent = AbsentNode::new(servers, deadline);
+    let retrying = async {
+        let mut backoff = RECONNECT_BACKOFF;
+        loop {
+            match absent.wait_for(connect()).await {
+                Err(error) if is_retriable(&error) => absent.report(),
+                result => return result,
+            }
+            tokio::time::sleep(backoff).await;
+            backoff = (backoff * 2).min(RECONNECT_BACKOFF_MAX);
+        }
+    };
+    let Some(deadline) = deadline else {
+        return retrying.await;
+    };
+    tokio::time::timeout_at(deadline, retrying).await.unwrap_or_else(|_| {
+        let message = format!("Timeout expired while connecting to {servers}");
+        Err(client::Error::new(ErrorKind::Timeout, message).into())
+    })
+}
+
+/// The backoff of Kafka's clients between attempts to connect.
+const RECONNECT_BACKOFF: Duration = Duration::from_millis(50);
+const RECONNECT_BACKOFF_MAX: Duration = Duration::from_secs(1);
+
+/// Whether a failure may be temporary: no node answers, or not yet.
+pub(crate) fn is_retriable(error: &anyhow::Error) -> bool {
+    error.downcast_ref().is_some_and(client::Error::is_retriable)
+}
+
+/// Reports the outcome of a tool that prints failures to standard error, in the words of `tell`.
+/// Errors of input and output are returned: they are reported where all commands end.
+///
+/// # Errors
+/// When something could not be read or written.
+pub(crate) fn report_outcome(
+    outcome: Result<()>,
+    tell: impl FnOnce(&anyhow::Error) -> String,
+) -> Result<ExitCode> {
+    match outcome {
+        Ok(()) => Ok(ExitCode::SUCCESS),
+        Err(error) if error.is::<io::Error>() => Err(error),
+        Err(error) => {
+            let text = tell(&error);
+            terminal::complain(&text, &text, Style::Failure);
+            json_file::report_place(&error);
+            Ok(ExitCode::FAILURE)
+        }
+    }
+}
+
+/// Reports the outcome of a tool that prints failures to standard output and logs them: `command`
+/// is the tool's name there. Errors of input and output are returned.
+///
+/// # Errors
+/// When something could not be read or written.
+pub(crate) fn print_outcome(
+    outcome: Result<()>,
+    command: &str,
+    out: &mut dyn Output,
+) -> Result<ExitCode> {
+    match outcome {
+        Ok(()) => Ok(ExitCode::SUCCESS),
+        Err(error) if error.is::<io::Error>() => Err(error),
+        Err(error) => {
+            out.rows([failure(&error)], || {
+                let words = words_of(&error);
+                format!("Error while executing {command} command : {words}\n")
+            })?;
+            log(ERROR, &exception_of(&error), Style::Failure);
+            Ok(ExitCode::FAILURE)
+        }
+    }
+}
+
+/// Logs a warning to standard error.
+pub fn warn(message: fmt::Arguments<'_>) {
+    log("WARN", &message.to_string(), Style::Warning);
+}
+
+/// Logs an error to standard error, as Kafka's tools do: the message, then the exception.
+pub(crate) fn log_error(message: &str, exception: &str) {
+    log(ERROR, &format!("{message}\n{exception}"), Style::Failure);
+}
+
+const ERROR: &str = "ERROR";
+
+fn log(level: &str, message: &str, style: Style) {
+    terminal::complain(&format!("{level} {message}"), level, style);
+}
+
+/// Warns of properties that nothing has read, so that they are unknown. Their values may be
+/// passwords and are not printed.
+pub(crate) fn warn_of_unknown(properties: &Properties) {
+    for name in properties.unread() {
+        warn(format_args!("unknown property {name}"));
+    }
+}
+
+/// The message of a failure: the broker's, if it has refused, else that of the error.
+pub(crate) fn words_of(error: &anyhow::Error) -> String {
+    match find_exception(error) {
+        Some(exception) => exception.message,
+        None => format!("{error:#}"),
+    }
+}
+
+/// The exception as Kafka's tools log it: `class: message`.
+pub(crate) fn exception_of(error: &anyhow::Error) -> String {
+    match find_exception(error) {
+        Some(exception) => exception.with_class(),
+        None => format!("{error:#}"),
+    }
+}
+
+/// The exception, without its class if that is one for wrong arguments.
+pub(crate) fn message_of(error: &anyhow::Error) -> String {
+    match find_exception(error) {
+        Some(exception) if exception.class.contains('.') => exception.message,
+        _ => exception_of(error),
+    }
+}
+
+/// The exception of a failure that Kafka's tools know.
+pub(crate) fn find_exception(error: &anyhow::Error) -> Option<Exception> {
+    let of_client = error.downcast_ref::<client::Error>();
+    let property = error.downcast_ref().or_else(|| of_client?.property_error());
+    match property {
+        Some(invalid @ (PropertyError::Invalid { .. } | PropertyError::Unresolvable)) => {
+            let class = "org.apache.kafka.common.config.ConfigException";
+            Some(Exception { class, message: invalid.to_string() })
+        }
+        // Kafka's clients have no exception for what only Klamm rejects.
+        Some(_) => None,
+        None => {
+            let exception = error.downcast_ref::<Exception>().cloned();
+            exception.or_else(|| of_client.map(Exception::from))
+        }
+    }
+}

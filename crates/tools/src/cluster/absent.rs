@@ -1,0 +1,115 @@
+//! The warning that no node answers: one line, however long a tool waits.
+//!
+//! Not the job of this module: trying again.
+
+use std::cell::Cell;
+use std::net::{IpAddr, ToSocketAddrs, UdpSocket};
+use std::path::Path;
+use std::pin::pin;
+use std::time::Duration;
+
+use client::cluster::parse_addresses;
+use tokio::time::{Instant, sleep};
+
+use super::warn;
+
+/// The time after which a node counts as not answering.
+pub const SILENCE: Duration = Duration::from_secs(3);
+
+/// The default directory of `klamm cluster start`.
+pub const LOCAL_CLUSTER: &str = "klamm-cluster";
+
+const START_NODE: &str = "; to start a node on this machine: klamm server start";
+const START_CLUSTER: &str = "; to start the stopped nodes of ./klamm-cluster: klamm cluster start";
+
+/// A connection that a tool waits for.
+pub(super) struct AbsentNode<'a> {
+    /// The list of servers, as it was typed.
+    servers: &'a str,
+    /// None if the tool waits without end.
+    deadline: Option<Instant>,
+    is_reported: Cell<bool>,
+}
+
+impl<'a> AbsentNode<'a> {
+    pub(super) const fn new(servers: &'a str, deadline: Option<Instant>) -> Self {
+        Self { servers, deadline, is_reported: Cell::new(false) }
+    }
+
+    /// Waits for a connection, and warns if that takes long.
+    pub(super) async fn wait_for<T>(&self, connecting: impl Future<Output = T>) -> T {
+        let mut connecting = pin!(connecting);
+        tokio::select! {
+            biased;
+            connected = &mut connecting => return connected,
+            () = sleep(SILENCE) => self.report(),
+        }
+        connecting.await
+    }
+
+    /// Warns, unless that was done before.
+    pub(super) fn report(&self) {
+        if self.is_reported.replace(true) {
+            return;
+        }
+        let left = self.deadline.map(|it| it.duration_since(Instant::now()));
+        // `server start` beside a stopped cluster would create another, empty one.
+        let advice = match is_here(self.servers) {
+            true if Path::new(LOCAL_CLUSTER).is_dir() => START_CLUSTER,
+            true => START_NODE,
+            false => "",
+        };
+        let message = message(self.servers, left, advice);
+        warn(format_args!("{message}"));
+    }
+}
+
+fn message(servers: &str, left: Option<Duration>, advice: &str) -> String {
+    let wait = match left {
+        None => "retrying without a timeout".to_owned(),
+        // Rounded: a few milliseconds have passed since the deadline was set.
+        Some(left) => match left.as_secs_f64().round() {
+            0.0 => format!("waiting for up to {} ms", left.as_millis()),
+            seconds => format!("waiting for up to {seconds} s"),
+        },
+    };
+    format!("cannot connect to {servers}; {wait}{advice}")
+}
+
+/// Whether one of the servers is this machine.
+fn is_here(servers: &str) -> bool {
+    let addresses = parse_addresses(servers).unwrap_or_default();
+    let addresses =
+        addresses.into_iter().filter_map(|it| (it.host, it.port).to_socket_addrs().ok());
+    let mut addresses = addresses.flatten().map(|address| address.ip());
+    addresses.any(is_own)
+}
+
+/// Whether the address belongs to this machine: others cannot be bound.
+fn is_own(address: IpAddr) -> bool {
+    address.is_loopback() || UdpSocket::bind((address, 0)).is_ok()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_warning_names_the_server_the_time_and_how_to_start_a_node_here() {
+        let left = Some(Duration::from_millis(59_900));
+        let expected = "cannot connect to localhost:9092; waiting for up to 60 s; to start a node \
+                        on this machine: klamm server start";
+        assert_eq!(message("localhost:9092", left, START_NODE), expected);
+        let expected = "cannot connect to far:9092; retrying without a timeout";
+        assert_eq!(message("far:9092", None, ""), expected);
+    }
+
+    #[test]
+    fn addresses_of_this_machine_are_known() {
+        assert!(is_here("127.0.0.1:1"));
+        assert!(is_here("PLAINTEXT://[::1]:1"));
+        // For documentation only (RFC 5737).
+        assert!(!is_here("192.0.2.1:1"));
+        assert!(!is_here("nonsense"));
+    }
+}

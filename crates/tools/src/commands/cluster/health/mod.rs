@@ -1,0 +1,188 @@
+//! `klamm cluster health`: the problems of a cluster, each with the next step, and then its brokers
+//! and controllers. Apache Kafka has no such tool, but its brokers serve all the requests.
+//!
+//! `inspection` collects a snapshot, `findings` judges it without I/O, and `report` prints both.
+
+mod findings;
+mod report;
+
+use std::process::ExitCode;
+use std::time::Duration;
+
+use anyhow::{Context, Result};
+use client::probe::Probe;
+use client::{Cluster, ErrorKind, Properties};
+use tokio::time::{sleep, timeout};
+
+use crate::call::Call;
+use crate::cluster::{self, ADMIN_CLIENT_ID, SILENCE};
+use crate::inspection::Snapshot;
+use crate::java_text::calendar::Moment;
+use crate::json_line::Object;
+use crate::shell::arguments::argparse::{Parsed, Subcommand};
+use crate::shell::arguments::{OptionSpec, Values};
+use crate::shell::output::Output;
+use crate::shell::words::quote;
+use crate::system;
+
+use findings::{Severity, findings};
+
+pub static TOOL: Subcommand = Subcommand {
+    name: "",
+    about: "Checks the brokers, controllers, partitions, log directories, reassignments and \
+            transactions of a cluster. Lists problems first, each with the next step. Exits with \
+            0 if the cluster is healthy, 2 if there are warnings, 3 if there is a critical \
+            problem, and 1 if it could not be checked.",
+    options: &[
+        OptionSpec { short: Some('b'), ..OptionSpec::BOOTSTRAP_SERVER },
+        OptionSpec { short: Some('c'), ..OptionSpec::COMMAND_CONFIG },
+        OptionSpec::flag("watch", "Repeat the check until interrupted."),
+        OptionSpec::optional(
+            "interval",
+            "SECONDS",
+            "Time between checks with --watch. Default: 2.",
+        ),
+        OptionSpec::optional("timeout", "MS", "Time to wait for each response. Default: 3000."),
+        OptionSpec::optional(
+            "max-transaction-timeout",
+            "MINUTES",
+            "The brokers' transaction.max.timeout.ms, in minutes. Only transactions that have \
+             been idle for longer can be reported as hanging. Default: 15.",
+        ),
+    ],
+    exclusive: &[],
+};
+
+const WATCH_INTERVAL_SECONDS: u32 = 2;
+const TRANSACTION_TIMEOUT_MINUTES: u32 = 15;
+
+/// Moves the cursor to the top left corner and clears the screen.
+const CLEAR_SCREEN: &str = "\x1b[H\x1b[2J";
+
+/// A health check that can be repeated.
+struct Check<'a> {
+    servers: &'a str,
+    properties: Properties,
+    /// The options that connect a suggested command to the same cluster.
+    connection_options: String,
+    timeout: Duration,
+    transaction_timeout_ms: i64,
+    /// Kept between checks: it knows the other brokers when the bootstrap servers go down.
+    probe: Option<Probe>,
+}
+
+/// Runs the tool.
+///
+/// # Errors
+/// When the arguments are wrong, or the output cannot be written.
+pub fn run(call: &Call, out: &mut dyn Output) -> Result<ExitCode> {
+    let values = match TOOL.parse(&call.program, &call.arguments)? {
+        Parsed::Run { values, .. } => values,
+        Parsed::Help(text) => {
+            write!(out, "{text}")?;
+            return Ok(ExitCode::SUCCESS);
+        }
+    };
+    let number = |option: &str, least: u32| {
+        let number = values.last(option).map(|text| {
+            text.parse().ok().filter(|number| *number >= least).ok_or_else(|| {
+                let message = format!("--{option} takes a number from {least} up, not '{text}'");
+                TOOL.refusal(&call.program, &message)
+            })
+        });
+        number.transpose()
+    };
+    let interval = number("interval", 1)?.unwrap_or(WATCH_INTERVAL_SECONDS);
+    let timeout = number("timeout", 1)?.map_or(SILENCE, |ms| Duration::from_millis(ms.into()));
+    let minutes = number("max-transaction-timeout", 0)?.unwrap_or(TRANSACTION_TIMEOUT_MINUTES);
+    let mut check = Check::of(&values, timeout, minutes)?;
+    cluster::run(async {
+        if !values.has("watch") {
+            let snapshot = check.collect().await;
+            return check.print(snapshot, out);
+        }
+        loop {
+            let snapshot = check.collect().await;
+            let start = if out.is_terminal() { CLEAR_SCREEN } else { "\n" };
+            out.heading(&format!("{start}{} UTC", Moment::at(system::wall_ms())))?;
+            check.print(snapshot, out)?;
+            out.flush()?;
+            sleep(Duration::from_secs(interval.into())).await;
+        }
+    })
+}
+
+impl<'a> Check<'a> {
+    fn of(values: &'a Values, timeout: Duration, transaction_minutes: u32) -> Result<Self> {
+        let servers = values.last("bootstrap-server").unwrap_or_default();
+        let file = values.last("command-config");
+        let mut properties = cluster::properties(file, std::iter::empty())?;
+        properties.set_default("client.id", ADMIN_CLIENT_ID);
+        let file = file.map(|file| format!(" --command-config {}", quote(file)));
+        Ok(Self {
+            servers,
+            properties,
+            connection_options: format!(
+                "--bootstrap-server {}{}",
+                quote(servers),
+                file.unwrap_or_default()
+            ),
+            timeout,
+            transaction_timeout_ms: i64::from(transaction_minutes) * 60_000,
+            probe: None,
+        })
+    }
+
+    async fn collect(&mut self) -> Result<Snapshot> {
+        let probe = match self.probe.take() {
+            Some(probe) => probe,
+            None => self.connect().await?,
+        };
+        let probe = self.probe.insert(probe);
+        Snapshot::collect(probe, system::wall_ms() - self.transaction_timeout_ms).await
+    }
+
+    async fn connect(&self) -> Result<Probe> {
+        let connecting = Cluster::connect_to(self.servers, &self.properties);
+        // Connecting takes two round trips: the API versions, and the metadata.
+        let limit = 2 * self.timeout;
+        let connected = timeout(limit, connecting).await.ok();
+        let cluster = connected
+            .with_context(|| format!("no broker responded within {} ms", limit.as_millis()))??;
+        Ok(Probe::new(&cluster, self.timeout))
+    }
+
+    fn print(&self, snapshot: Result<Snapshot>, out: &mut dyn Output) -> Result<ExitCode> {
+        let snapshot = match snapshot {
+            Ok(snapshot) => snapshot,
+            // Invalid properties and addresses end a watch too.
+            Err(error) if error.downcast_ref().is_some_and(is_invalid_property) => {
+                return Err(error);
+            }
+            Err(error) => {
+                let (servers, reason) = (self.servers, cluster::words_of(&error));
+                let object = Object::new().with("timestamp", system::wall_ms());
+                let object = object.with("status", "unreachable").with("error", reason.as_str());
+                out.rows([object], || {
+                    format!(
+                        "The cluster at {servers} is unreachable: {reason}\n\
+                         Check the addresses, and run `klamm server status` on the brokers' \
+                         machines.\n"
+                    )
+                })?;
+                return Ok(ExitCode::FAILURE);
+            }
+        };
+        let findings = findings(&snapshot, &self.connection_options);
+        report::print(&snapshot, &findings, system::wall_ms(), out)?;
+        Ok(ExitCode::from(match findings.first().map(|finding| finding.severity) {
+            Some(Severity::Critical) => 3,
+            Some(Severity::Warning) => 2,
+            Some(Severity::Info) | None => 0,
+        }))
+    }
+}
+
+fn is_invalid_property(error: &client::Error) -> bool {
+    error.kind() == ErrorKind::Config
+}

@@ -1,0 +1,108 @@
+//! The options of `klamm console-consumer`.
+//!
+//! Not the job of this module: what follows from them.
+
+use crate::shell::arguments::OptionSpec;
+use crate::shell::arguments::jopt::Tool;
+
+pub const TOOL: Tool = Tool {
+    about: "Reads records from topics and prints them to standard output.",
+    options: OPTIONS,
+};
+
+const OPTIONS: &[OptionSpec] = &[
+    OptionSpec::BOOTSTRAP_SERVER,
+    OptionSpec::optional("topic", "TOPIC", "The topic to read."),
+    OptionSpec::optional(
+        "include",
+        "PATTERN",
+        "Read all topics whose whole name matches this regular expression, including topics \
+         created later.",
+    ),
+    OptionSpec::optional(
+        "partition",
+        "PARTITION",
+        "Read this partition only, from its end unless --offset or --from-beginning is given.",
+    ),
+    OptionSpec::optional(
+        "offset",
+        "OFFSET",
+        "The offset to start at in the partition: a number, earliest or latest. Default: latest.",
+    ),
+    OptionSpec::flag(
+        "from-beginning",
+        "Start at the earliest record if the group has no committed offset.",
+    ),
+    OptionSpec::optional(
+        "max-messages",
+        "COUNT",
+        "Exit after this many records. Default: no limit.",
+    ),
+    OptionSpec::optional(
+        "timeout-ms",
+        "MS",
+        "Exit if no record arrives for this long. Default: no limit.",
+    ),
+    OptionSpec::optional(
+        "group",
+        "GROUP",
+        "The consumer group id. Default: console-consumer- and a random number.",
+    ),
+    OptionSpec::optional(
+        "isolation-level",
+        "read_committed|read_uncommitted",
+        "read_committed skips the records of open and aborted transactions. Default: \
+         read_uncommitted.",
+    ),
+    OptionSpec::optional(
+        "formatter",
+        "CLASS",
+        "A class in org.apache.kafka.tools.consumer: DefaultMessageFormatter (the default), \
+         LoggingMessageFormatter, NoOpMessageFormatter, OffsetsMessageFormatter, \
+         GroupMetadataMessageFormatter, TransactionLogMessageFormatter or \
+         group.share.ShareGroupStateMessageFormatter.",
+    ),
+    OptionSpec::optional(
+        "formatter-property",
+        "NAME=VALUE",
+        "A formatter property: print.timestamp, print.partition, print.offset, print.delivery, \
+         print.epoch, print.headers, print.key, print.value (by default only the value is \
+         printed); key.separator (tab), line.separator, headers.separator (,), null.literal \
+         (null); key.deserializer, value.deserializer, headers.deserializer (classes in \
+         org.apache.kafka.common.serialization).",
+    ),
+    OptionSpec::optional(
+        "formatter-config",
+        "FILE",
+        "A file of formatter properties. --formatter-property takes precedence.",
+    ),
+    OptionSpec::optional("property", "NAME=VALUE", "Deprecated: use --formatter-property."),
+    OptionSpec::optional(
+        "key-deserializer",
+        "CLASS",
+        "Sets the formatter property key.deserializer.",
+    ),
+    OptionSpec::optional(
+        "value-deserializer",
+        "CLASS",
+        "Sets the formatter property value.deserializer.",
+    ),
+    OptionSpec::flag(
+        "skip-message-on-error",
+        "Skip a record that cannot be printed, instead of exiting.",
+    ),
+    OptionSpec::optional("command-property", "NAME=VALUE", "A consumer property."),
+    OptionSpec::optional(
+        "command-config",
+        "FILE",
+        "A properties file for the consumer. --command-property takes precedence.",
+    ),
+    OptionSpec::optional("consumer-property", "NAME=VALUE", "Deprecated: use --command-property."),
+    OptionSpec::optional("consumer.config", "FILE", "Deprecated: use --command-config."),
+    OptionSpec::flag(
+        "enable-systest-events",
+        "Print shutdown_complete at the end, for Kafka's system tests.",
+    ),
+    OptionSpec::VERSION,
+    OptionSpec::HELP,
+];

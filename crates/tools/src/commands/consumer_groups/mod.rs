@@ -1,0 +1,132 @@
+//! `klamm consumer-groups` (`kafka-consumer-groups`): lists, describes and deletes consumer groups,
+//! and moves or deletes their committed offsets.
+//!
+//! As Kafka's tool does, it ends with 0 also when the cluster has refused; only arguments that are
+//! none end with 1. Departures: groups and partitions come in the order of their names, where
+//! Kafka's tool has no fixed order in part; regular expressions are checked by Rust's rules, which
+//! are RE2's but for details.
+
+mod cluster_groups;
+mod csv;
+mod delete;
+mod describe;
+mod failure;
+mod list;
+mod members;
+mod offsets;
+mod options;
+mod plan;
+mod reset;
+mod scope;
+mod states;
+mod summary;
+
+use std::io::{self, Write};
+use std::process::ExitCode;
+
+use anyhow::{Result, anyhow};
+use client::exception::Exception;
+
+use crate::call::Call;
+use crate::cluster::{self, ADMIN_CLIENT_ID, Bootstrap, FirstCall};
+use crate::shell::arguments::jopt::Parsed;
+use crate::shell::arguments::{KAFKA_VERSION, Values};
+use crate::shell::output::Output;
+
+use cluster_groups::ClusterGroups;
+pub use options::TOOL;
+
+/// Runs the tool.
+///
+/// # Errors
+/// When the arguments are wrong; what fails later is printed as Kafka's tool does.
+pub fn run(call: &Call, out: &mut dyn Output) -> Result<ExitCode> {
+    let parsed = TOOL.read(&call.program, &call.arguments)?;
+    if parsed.values.has("version") {
+        writeln!(out, "{KAFKA_VERSION}")?;
+        return Ok(ExitCode::SUCCESS);
+    }
+    let refuse = |message: &str| anyhow!(TOOL.refusal(&call.program, message));
+    options::check(&parsed.values).map_err(|message| refuse(&message))?;
+    if let Some(regex) = parsed.values.last("validate-regex") {
+        validate_regex(regex, out)?;
+        return Ok(ExitCode::SUCCESS);
+    }
+    match act(&parsed, out) {
+        Ok(()) => Ok(ExitCode::SUCCESS),
+        Err(error) if error.is::<io::Error>() => Err(error),
+        Err(error) => match error.downcast_ref::<Exception>() {
+            Some(refused) => Err(refuse(&refused.message)),
+            None => {
+                failure::tell(&error, out)?;
+                Ok(ExitCode::SUCCESS)
+            }
+        },
+    }
+}
+
+fn validate_regex(regex: &str, out: &mut dyn Write) -> Result<()> {
+    let verdict = match regex::Regex::new(regex) {
+        Ok(_) => "is valid.".to_owned(),
+        Err(regex::Error::CompiledTooBig(_)) => "is invalid: it is too big.".to_owned(),
+        Err(error) => {
+            let text = error.to_string();
+            let reason = text.lines().last().unwrap_or_default();
+            format!("is invalid: {}.", reason.trim_start_matches("error: "))
+        }
+    };
+    writeln!(out, "The regular expression `{regex}` {verdict}")?;
+    Ok(())
+}
+
+fn act(parsed: &Parsed, out: &mut dyn Output) -> Result<()> {
+    let servers = parsed.single("bootstrap-server")?.unwrap_or_default();
+    let file = parsed.single("command-config")?;
+    let mut properties = cluster::properties(file, std::iter::empty())?;
+    properties.set_default("client.id", ADMIN_CLIENT_ID);
+    cluster::run(async {
+        let values = &parsed.values;
+        let timeout = options::timeout(parsed)?;
+        let first = FirstCall { name: first_call(values), timeout: Some(timeout) };
+        let admin = cluster::admin(Bootstrap::Brokers(servers), &properties, first).await?;
+        let groups = ClusterGroups::new(admin.with_timeout(timeout));
+        if values.has("list") {
+            list::run(&groups, values, out).await
+        } else if values.has("describe") {
+            describe::run(&groups, values, out).await
+        } else if values.has("delete") {
+            delete::groups(&groups, values, out).await
+        } else if values.has("reset-offsets") {
+            reset::run(&groups, values, out).await
+        } else {
+            delete::offsets(&groups, values, out).await
+        }
+    })
+}
+
+/// The first request of Kafka's tool.
+fn first_call(values: &Values) -> &'static str {
+    match () {
+        () if values.has("list") => "listGroups",
+        () if values.has("delete") => "deleteConsumerGroups(api=FIND_COORDINATOR)",
+        () => "describeConsumerGroups(api=FIND_COORDINATOR)",
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_regular_expression_is_valid_or_told_why_not() {
+        let verdict = |regex| {
+            let mut out = Vec::new();
+            validate_regex(regex, &mut out).unwrap();
+            String::from_utf8(out).unwrap()
+        };
+        let valid = "The regular expression `a.*b` is valid.\n";
+        assert_eq!(verdict("a.*b"), valid);
+        let invalid = "The regular expression `(a` is invalid: unclosed group.\n";
+        assert_eq!(verdict("(a"), invalid);
+    }
+}

@@ -1,0 +1,51 @@
+//! The dependencies of feature levels, which no cluster is asked for.
+
+use anyhow::{Result, anyhow};
+
+use super::update::name_and_level;
+use crate::feature_levels::{Dependencies, Unknown};
+use crate::shell::output::Output;
+
+/// Prints the dependencies of levels, given as `feature=level`.
+pub(super) fn print_dependencies<'a>(
+    given: impl Iterator<Item = &'a str>,
+    out: &mut dyn Output,
+) -> Result<()> {
+    for given in given {
+        let (name, level) = name_and_level(given)?;
+        let found = Dependencies::of(name, level).map_err(|unknown| match unknown {
+            Unknown::MetadataVersion => anyhow!("Unknown metadata.version {level}"),
+            Unknown::Feature => anyhow!("Unknown feature: {name}"),
+            Unknown::Level => anyhow!("No feature:{name} with feature level {level}"),
+        })?;
+        found.print(out)?;
+    }
+    Ok(())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn printed(given: &str) -> String {
+        let mut out = Vec::new();
+        match print_dependencies(given.split(' '), &mut out) {
+            Ok(()) => String::from_utf8(out).unwrap(),
+            Err(error) => error.to_string(),
+        }
+    }
+
+    #[test]
+    fn a_level_needs_a_metadata_version_or_nothing_or_is_not_known() {
+        let check = |given, expected: &str| assert_eq!(printed(given), expected);
+        check(
+            "eligible.leader.replicas.version=1 transaction.version=2",
+            "eligible.leader.replicas.version=1 requires:\n    metadata.version=23 (4.0-IV1)\n\
+             transaction.version=2 has no dependencies.\n",
+        );
+        check("metadata.version=99", "Unknown metadata.version 99");
+        check("x=1", "Unknown feature: x");
+        check("group.version=7", "No feature:group.version with feature level 7");
+        check("x", "Can't parse feature=level string x: equals sign not found.");
+    }
+}

@@ -1,0 +1,206 @@
+//! `klamm storage version-mapping` and `feature-dependencies`: the table of features, printed.
+//!
+//! Apache Kafka also lists 4.5-IV0 here, which it calls unstable; the table of `metadata` has only
+//! what is stable.
+
+use std::io;
+
+use anyhow::{Result, anyhow, bail};
+use metadata::features::{
+    ELIGIBLE_LEADER_REPLICAS_VERSION, Feature, GROUP_VERSION, KRAFT_VERSION, METADATA_VERSION,
+    MetadataVersion, SHARE_VERSION, STREAMS_VERSION, TRANSACTION_VERSION,
+};
+
+use super::initial;
+use crate::json_line::{Object, array};
+use crate::shell::output::Output;
+
+/// The features in the order in which Kafka's tool prints them.
+const IN_ORDER: &[&str] = &[
+    KRAFT_VERSION,
+    TRANSACTION_VERSION,
+    GROUP_VERSION,
+    ELIGIBLE_LEADER_REPLICAS_VERSION,
+    SHARE_VERSION,
+    STREAMS_VERSION,
+];
+
+/// Prints the levels of a release.
+pub fn print_defaults(release: Option<&str>, out: &mut dyn Output) -> Result<()> {
+    let release = release.unwrap_or(MetadataVersion::OF_NEW_CLUSTERS.name());
+    let version = initial::release(release)?;
+    let level = version.level();
+    out.rows([object(METADATA_VERSION, level)], || {
+        format!("{METADATA_VERSION}={level} ({release})\n")
+    })?;
+    for feature in IN_ORDER.iter().filter_map(|name| Feature::named(name)) {
+        let level = feature.default_level(version);
+        out.rows([object(feature.name, level)], || format!("{}={level}\n", feature.name))?;
+    }
+    Ok(())
+}
+
+fn object(feature: &str, level: i16) -> Object {
+    Object::new().with("feature", feature).with("level", level)
+}
+
+/// Prints the dependencies of levels, given as `feature=level`.
+pub fn print_dependencies<'a>(
+    given: impl Iterator<Item = &'a str>,
+    out: &mut dyn Output,
+) -> Result<()> {
+    for given in given {
+        let Some((name, level)) = given.split_once('=') else {
+            bail!(
+                "Invalid feature format: {given}. Expected format: 'feature=version' \
+                 (e.g. 'group.version=1')"
+            );
+        };
+        let (name, level) = (name.trim(), level.trim());
+        let Ok(level) = level.parse::<i16>() else {
+            bail!("Invalid version format: {level} for feature {name}");
+        };
+        let found = Dependencies::of(name, level).map_err(|unknown| match unknown {
+            Unknown::MetadataVersion => anyhow!("Unknown metadata.version {level}"),
+            Unknown::Feature => anyhow!("Unknown feature: {name}"),
+            Unknown::Level => {
+                anyhow!("Feature level {level} is not supported for feature {name}")
+            }
+        })?;
+        found.print(out)?;
+    }
+    Ok(())
+}
+
+/// The reason why a level of a feature cannot be looked up.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Unknown {
+    MetadataVersion,
+    Feature,
+    Level,
+}
+
+/// The dependencies of a level of a feature.
+#[derive(Debug)]
+pub(crate) struct Dependencies<'a> {
+    feature: &'a str,
+    level: i16,
+    needed: Option<MetadataVersion>,
+}
+
+impl<'a> Dependencies<'a> {
+    /// Looks them up.
+    ///
+    /// # Errors
+    /// When there is no such feature, or no such level of it.
+    pub(crate) fn of(feature: &'a str, level: i16) -> Result<Self, Unknown> {
+        let needed = if feature == METADATA_VERSION {
+            MetadataVersion::from_level(level).ok_or(Unknown::MetadataVersion)?;
+            None
+        } else {
+            let known = Feature::named(feature).ok_or(Unknown::Feature)?;
+            if !(0..=known.level_max()).contains(&level) {
+                return Err(Unknown::Level);
+            }
+            known.needed_metadata_version(level)
+        };
+        Ok(Self { feature, level, needed })
+    }
+
+    /// Prints them.
+    ///
+    /// # Errors
+    /// When they cannot be written.
+    pub(crate) fn print(&self, out: &mut dyn Output) -> io::Result<()> {
+        out.rows([self.object()], || self.text())
+    }
+
+    fn object(&self) -> Object {
+        let needed = self.needed.iter();
+        let needed = needed.map(|needed| object(METADATA_VERSION, needed.level()).finish());
+        object(self.feature, self.level).with_json("requires", &array(needed))
+    }
+
+    fn text(&self) -> String {
+        let Self { feature, level, .. } = self;
+        match self.needed {
+            None => {
+                let version = MetadataVersion::from_level(*level);
+                let version = version.filter(|_| *feature == METADATA_VERSION);
+                let name = version.map_or(String::new(), |version| format!(" ({version})"));
+                format!("{feature}={level}{name} has no dependencies.\n")
+            }
+            Some(needed) => {
+                let needed_level = needed.level();
+                let needed = format!("{METADATA_VERSION}={needed_level} ({needed})");
+                format!("{feature}={level} requires:\n    {needed}\n")
+            }
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::shell::output::json_of;
+
+    fn printed(print: impl FnOnce(&mut dyn Output) -> Result<()>) -> String {
+        let mut out = Vec::new();
+        match print(&mut out) {
+            Ok(()) => String::from_utf8(out).unwrap(),
+            Err(error) => error.to_string(),
+        }
+    }
+
+    #[test]
+    fn a_release_is_printed_as_it_was_given_with_all_features() {
+        let expected = "metadata.version=21 (3.9)\nkraft.version=1\ntransaction.version=0\n\
+                        group.version=0\neligible.leader.replicas.version=0\nshare.version=0\n\
+                        streams.version=0\n";
+        assert_eq!(printed(|out| print_defaults(Some("3.9"), out)), expected);
+        let latest = printed(|out| print_defaults(None, out));
+        assert!(latest.starts_with("metadata.version=30 (4.3-IV0)\n"));
+        assert_eq!(latest.lines().count(), 1 + metadata::features::FEATURES.len());
+    }
+
+    #[test]
+    fn in_json_levels_are_numbers() {
+        let (defaults, printed) = json_of(|out| print_defaults(Some("3.9"), out));
+        printed.unwrap();
+        let first = "{\"feature\":\"metadata.version\",\"level\":21}\n";
+        assert!(defaults.starts_with(first), "{defaults}");
+        let given = "group.version=0,eligible.leader.replicas.version=1".split(',');
+        let (needs, printed) = json_of(|out| print_dependencies(given, out));
+        printed.unwrap();
+        let expected = [
+            r#"{"feature":"group.version","level":0,"requires":[]}"#,
+            r#"{"feature":"eligible.leader.replicas.version","level":1,"#,
+            r#""requires":[{"feature":"metadata.version","level":23}]}"#,
+        ];
+        let [first, start, end] = expected;
+        assert_eq!(needs, format!("{first}\n{start}{end}\n"));
+    }
+
+    #[test]
+    fn a_level_needs_a_metadata_version_or_nothing() {
+        let check = |given: &str, expected: &str| {
+            let given = given.split(',');
+            assert_eq!(printed(|out| print_dependencies(given, out)), expected);
+        };
+        check(
+            "eligible.leader.replicas.version=1,kraft.version= 1,metadata.version=30",
+            "eligible.leader.replicas.version=1 requires:\n    metadata.version=23 (4.0-IV1)\n\
+             kraft.version=1 has no dependencies.\n\
+             metadata.version=30 (4.3-IV0) has no dependencies.\n",
+        );
+        check("metadata.version=99", "Unknown metadata.version 99");
+        check("x=1", "Unknown feature: x");
+        check("group.version=x", "Invalid version format: x for feature group.version");
+        check("group.version=7", "Feature level 7 is not supported for feature group.version");
+        check(
+            "x",
+            "Invalid feature format: x. Expected format: 'feature=version' (e.g. \
+             'group.version=1')",
+        );
+    }
+}

@@ -1,0 +1,46 @@
+//! The state of a cluster as plain data, collected with standard Kafka requests.
+//!
+//! Not the job of this module: judging the state, and printing it.
+//!
+//! Invariants:
+//! - Brokers are queried concurrently, so any number of silent brokers costs one timeout per step.
+//! - The number of requests grows with the brokers, not with the topics or partitions.
+
+mod log_dirs;
+mod snapshot;
+mod topology;
+mod transactions;
+mod transfers;
+
+use anyhow::Result;
+use client::probe::join_all;
+
+pub(crate) use log_dirs::LogDir;
+pub(crate) use snapshot::BrokerReport;
+pub use snapshot::Snapshot;
+#[cfg(test)]
+pub use topology::Broker;
+pub use topology::{PartitionState, Topology};
+pub(crate) use transactions::{OpenTransaction, Transactions};
+pub(crate) use transfers::{Destination, Transfer, measure_transfers};
+
+/// The result of a request, with the reason of a failure as text.
+pub(crate) type Collected<T> = Result<T, String>;
+
+fn collected<T>(result: Result<T>) -> Collected<T> {
+    result.map_err(|error| crate::cluster::words_of(&error))
+}
+
+/// The indexes of sorted partitions, grouped by topic as requests list them.
+fn by_topic<'a>(
+    partitions: impl IntoIterator<Item = &'a (String, i32)>,
+) -> Vec<(&'a str, Vec<i32>)> {
+    let mut topics: Vec<(&str, Vec<i32>)> = Vec::new();
+    for (topic, index) in partitions {
+        match topics.last_mut() {
+            Some((last, indexes)) if last == topic => indexes.push(*index),
+            _ => topics.push((topic, vec![*index])),
+        }
+    }
+    topics
+}

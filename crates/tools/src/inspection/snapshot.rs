@@ -1,0 +1,148 @@
+//! Everything that a health check collects.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use anyhow::{Context, Result};
+use client::admin::Reassignment;
+use client::exception::Exception;
+use client::probe::Probe;
+use net::transport::Address;
+use protocol::generated::ListPartitionReassignmentsRequest;
+
+use super::{
+    Collected, Destination, LogDir, OpenTransaction, Topology, Transactions, Transfer, collected,
+    join_all, log_dirs, measure_transfers, transactions,
+};
+use crate::cluster::quorum::QuorumState;
+use crate::listed_offsets::{Partition, from_client};
+
+/// The state of a cluster at about one moment.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Snapshot {
+    /// The address of the broker whose metadata this is.
+    pub source: Address,
+    pub topology: Topology,
+    /// As the source sees it.
+    pub quorum: QuorumState,
+    /// For each unfenced broker, its report or the reason why it did not respond.
+    pub(crate) reports: BTreeMap<i32, Collected<BrokerReport>>,
+    /// `min.insync.replicas` of the topics that have a replica out of sync.
+    pub min_isr: BTreeMap<String, usize>,
+    pub(crate) reassignments: Collected<BTreeMap<Partition, Reassignment>>,
+    /// The progress of all reassignments together.
+    pub(crate) transfer: Transfer,
+    pub(crate) transactions: Transactions,
+}
+
+/// The responses of one broker.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) struct BrokerReport {
+    pub log_dirs: Collected<Vec<LogDir>>,
+    /// The reason why its open transactions are not known.
+    pub(crate) producers_error: Option<String>,
+    pub quorum: QuorumState,
+}
+
+impl Snapshot {
+    /// Collects the state. Transactions without a write since `idle_since_ms` may hang.
+    ///
+    /// # Errors
+    /// When no broker responds.
+    pub async fn collect(probe: &Probe, idle_since_ms: i64) -> Result<Self> {
+        let source = probe.responding_broker().await.context("no broker responds")?;
+        let snapshot = Self::collect_from(probe, source, idle_since_ms).await?;
+        // A broker that is cut off from the controller has stale metadata, so try other brokers.
+        let current = snapshot.topology.unfenced().find(|(id, _)| {
+            matches!(snapshot.reports.get(id), Some(Ok(report)) if report.quorum.active().is_some())
+        });
+        match current {
+            Some((_, address)) if snapshot.quorum.active().is_none() => {
+                Self::collect_from(probe, address.clone(), idle_since_ms).await
+            }
+            _ => Ok(snapshot),
+        }
+    }
+
+    async fn collect_from(probe: &Probe, source: Address, idle_since_ms: i64) -> Result<Self> {
+        let topology = Topology::collect(probe, &source).await;
+        let topology = topology.with_context(|| format!("read the metadata of {source}"))?;
+        let min_isr = topology.min_isr_of_degraded_topics(probe, &source).await.unwrap_or_default();
+        let brokers = topology.unfenced();
+        let brokers = brokers.map(|broker| report(probe, &topology, broker, idle_since_ms));
+        // A second request to the same address would share a connection, and its timeout.
+        let source_id = topology.unfenced().find(|(_, it)| **it == source).map(|(id, _)| id);
+        let of_source = async {
+            match source_id {
+                Some(_) => None,
+                None => Some(QuorumState::describe(probe, &source).await),
+            }
+        };
+        let (quorum, responses) = tokio::join!(of_source, join_all(brokers));
+        let mut reports = BTreeMap::new();
+        let mut idle = Vec::new();
+        for ((id, _), response) in topology.unfenced().zip(responses) {
+            let report = collected(response).map(|(report, open)| {
+                idle.extend(open);
+                report
+            });
+            reports.insert(id, report);
+        }
+        let reported = || Some(reports.get(&source_id?)?.as_ref().ok()?.quorum.clone());
+        let unknown = || QuorumState::Unknown(format!("{source} has stopped responding"));
+        let quorum = quorum.or_else(reported).unwrap_or_else(unknown);
+        let reassignments = if quorum == QuorumState::Missing {
+            Err("there is no active controller".to_owned())
+        } else {
+            collected(reassignments(probe, &source).await)
+        };
+        let is_responding = |id: i32| reports.get(&id).is_some_and(Result::is_ok);
+        let mut destinations = reassignments.as_ref().map(Destination::all_of).unwrap_or_default();
+        destinations.retain(|Destination { partition, broker, .. }| {
+            let leader = topology.partitions.get(partition).and_then(|state| state.leader);
+            is_responding(*broker) && leader.is_some_and(is_responding)
+        });
+        let transfer =
+            Transfer::sum(measure_transfers(probe, &topology, destinations).await.values());
+        let transactions = Transactions::of(probe, &topology, idle).await;
+        Ok(Self {
+            source,
+            topology,
+            quorum,
+            reports,
+            min_isr,
+            reassignments,
+            transfer,
+            transactions,
+        })
+    }
+}
+
+async fn report(
+    probe: &Probe,
+    topology: &Topology,
+    broker: (i32, &Address),
+    idle_since_ms: i64,
+) -> Result<(BrokerReport, Vec<OpenTransaction>)> {
+    let (_, address) = broker;
+    let local = async {
+        let log_dirs = log_dirs::describe(probe, address, &BTreeSet::new()).await?;
+        let idle = transactions::idle_at(probe, topology, broker, idle_since_ms).await;
+        anyhow::Ok((log_dirs, collected(idle)))
+    };
+    let (local, quorum) = tokio::join!(local, QuorumState::describe(probe, address));
+    let (log_dirs, idle) = local?;
+    let report = BrokerReport {
+        log_dirs: log_dirs.map_err(|code| Exception::of_code(code.0, None).message),
+        producers_error: idle.as_ref().err().cloned(),
+        quorum,
+    };
+    Ok((report, idle.unwrap_or_default()))
+}
+
+async fn reassignments(
+    probe: &Probe,
+    address: &Address,
+) -> Result<BTreeMap<Partition, Reassignment>> {
+    let response = probe.send(address, &ListPartitionReassignmentsRequest::default()).await?;
+    Ok(from_client(Reassignment::all_of(response.decode()?)?))
+}

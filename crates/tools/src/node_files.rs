@@ -1,0 +1,29 @@
+//! The configuration file of a node, and the directories that it names.
+
+use std::collections::BTreeSet;
+use std::fs;
+use std::path::{Path, PathBuf};
+
+use anyhow::{Context, Result};
+use config::{Base, BrokerConfig, Sources};
+
+use crate::system;
+
+/// The configuration in this file, overridden by the environment.
+pub fn configuration(file: &Path) -> Result<BrokerConfig> {
+    let shown = || format!("read configuration {}", file.display());
+    let content = fs::read(file).with_context(shown)?;
+    let sources =
+        Sources { base: Base::File(&content), environment: &system::variables(), overrides: &[] };
+    // Warnings are printed when a node starts with the configuration.
+    let (config, _) = BrokerConfig::load(&sources).with_context(shown)?;
+    Ok(config)
+}
+
+/// The log directories and the directory of the metadata log, ordered by name.
+pub fn directories(config: &BrokerConfig) -> Vec<PathBuf> {
+    let node = &config.node;
+    let all = node.log_dirs.iter().chain([&node.metadata_log_dir]);
+    let sorted: BTreeSet<_> = all.map(|path| path.as_os_str()).collect();
+    sorted.into_iter().map(PathBuf::from).collect()
+}

@@ -1,0 +1,52 @@
+//! The grammar of a tool, in one form for both dialects; help, manual and completions are made from
+//! it.
+//!
+//! Not the job of this module: reading arguments, which the dialects do from the same tables.
+
+use super::OptionSpec;
+use super::argparse::Subcommand;
+use crate::shell::output;
+
+/// The arguments that a tool takes.
+#[derive(Debug, Clone, Copy)]
+pub struct Grammar {
+    pub about: &'static str,
+    /// Options of the tool itself, which stand before a subcommand.
+    pub options: &'static [OptionSpec],
+    /// Empty if the tool does only one thing.
+    pub subcommands: &'static [Subcommand],
+    /// Arguments beside the options, such as `[FILE]`; empty if there are none.
+    pub operands: &'static str,
+}
+
+/// Options of every tool, which no table has to repeat.
+static COMMON: [OptionSpec; 2] = [output::OPTION, OptionSpec::HELP];
+
+impl Grammar {
+    pub const fn of_options(about: &'static str, options: &'static [OptionSpec]) -> Self {
+        Self { about, options, subcommands: &[], operands: "" }
+    }
+
+    pub const fn with_operands(self, operands: &'static str) -> Self {
+        Self { operands, ..self }
+    }
+}
+
+/// The options of a table, and those that every tool has.
+pub fn with_common(options: &'static [OptionSpec]) -> impl Iterator<Item = &'static OptionSpec> {
+    let is_new =
+        move |common: &&OptionSpec| options.iter().all(|option| option.long != common.long);
+    options.iter().chain(COMMON.iter().filter(is_new))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn every_tool_has_help_once() {
+        let names = |options| with_common(options).map(|option| option.long);
+        assert!(names(&[]).eq(["output", "help"]));
+        assert!(names(&[OptionSpec::HELP, OptionSpec::VERSION]).eq(["help", "version", "output"]));
+    }
+}
