@@ -1,5 +1,7 @@
 //! Copies each record of the topic `input` to the topic `output` exactly once.
 
+#![allow(clippy::print_stderr, reason = "an example has no logger")]
+
 use std::time::Duration;
 
 use klamm_client::consumer::{IsolationLevel, OffsetReset, SeekTo};
@@ -24,17 +26,22 @@ async fn main() -> Result<()> {
         .build()?;
     consumer.subscribe(["input"])?;
 
+    let mut abort_count = 0;
     loop {
         let records = consumer.poll(Duration::from_secs(1)).await?;
         if records.is_empty() {
             continue;
         }
         match copy(records, &consumer, &producer).await {
-            Err(error) if error.is_abortable() => {
+            Ok(()) => abort_count = 0,
+            // Some errors return with every attempt, such as a record that is too large.
+            Err(error) if error.is_abortable() && abort_count < 10 => {
+                eprintln!("abort the transaction: {error}");
+                abort_count += 1;
                 producer.abort_transaction().await?;
                 rewind(&mut consumer).await?;
             }
-            result => result?,
+            Err(error) => return Err(error),
         }
     }
 }

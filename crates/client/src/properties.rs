@@ -88,6 +88,26 @@ impl Properties {
         names.filter(|name| !read.contains(*name)).collect()
     }
 
+    /// Fails if nothing has read a property that `is_checked` selects, such as a misspelt one.
+    pub(crate) fn check_read(
+        &self,
+        owner: &str,
+        is_checked: impl Fn(&str) -> bool,
+    ) -> crate::Result<()> {
+        let Some(name) = self.unread().into_iter().find(|name| is_checked(name)) else {
+            return Ok(());
+        };
+        let hint = match name.split('.').next() {
+            Some("security" | "ssl" | "sasl") if owner == "cluster" => {
+                ", or security.protocol does not use it"
+            }
+            Some("security" | "ssl" | "sasl") => "; set it on the cluster",
+            _ => "",
+        };
+        let message = format!("{name} is not a {owner} property{hint}");
+        Err(crate::Error::new(crate::ErrorKind::Config, message))
+    }
+
     /// Sets all properties of `other`, and from now on records reads in both.
     pub(crate) fn adopt(&mut self, other: &Self) {
         self.values.extend(other.values.clone());

@@ -223,6 +223,7 @@ impl Admin {
     /// # Ok(())
     /// # }
     /// ```
+    #[must_use = "each item may have failed"]
     pub async fn describe_configs(
         &self,
         resources: &[ConfigResource],
@@ -265,6 +266,7 @@ impl Admin {
     /// admin.incremental_alter_configs(&[change]).await.into_values().collect()
     /// # }
     /// ```
+    #[must_use = "each item may have failed"]
     pub async fn incremental_alter_configs(
         &self,
         changes: &[(ConfigResource, Vec<ConfigOp>)],

@@ -73,6 +73,7 @@ impl Admin {
     }
 
     /// Changes the levels of features; level 0 disables one. With `validate_only` nothing changes.
+    #[must_use = "each item may have failed"]
     pub async fn update_features(
         &self,
         levels: &BTreeMap<String, i16>,

@@ -148,6 +148,7 @@ impl Admin {
     /// # Ok(())
     /// # }
     /// ```
+    #[must_use = "each item may have failed"]
     pub async fn describe_consumer_groups(
         &self,
         ids: &[impl AsRef<str>],
@@ -157,6 +158,7 @@ impl Admin {
     }
 
     /// Deletes groups that have no members, with their offsets.
+    #[must_use = "each item may have failed"]
     pub async fn delete_consumer_groups(&self, ids: &[impl AsRef<str>]) -> Outcomes<String> {
         let send = |attempt: Attempt, groups_names: Vec<String>| async move {
             let response = attempt.send(&DeleteGroupsRequest { groups_names }, 3).await?;

@@ -82,6 +82,7 @@ impl Admin {
     /// # Ok(())
     /// # }
     /// ```
+    #[must_use = "each item may have failed"]
     pub async fn list_offsets(
         &self,
         partitions: &[TopicPartition],
@@ -94,6 +95,7 @@ impl Admin {
 
     /// Deletes the records below an offset of each partition, and returns its new log start offset.
     /// The offset -1 stands for the high watermark.
+    #[must_use = "each item may have failed"]
     pub async fn delete_records(
         &self,
         offsets: &BTreeMap<TopicPartition, i64>,
@@ -166,6 +168,7 @@ impl Admin {
     }
 
     /// Commits offsets for a group that has no members.
+    #[must_use = "each item may have failed"]
     pub async fn alter_consumer_group_offsets(
         &self,
         group_id: &str,
@@ -203,6 +206,7 @@ impl Admin {
     }
 
     /// Deletes committed offsets of topics that the group does not subscribe to.
+    #[must_use = "each item may have failed"]
     pub async fn delete_consumer_group_offsets(
         &self,
         group_id: &str,

@@ -81,6 +81,7 @@ impl Admin {
     }
 
     /// Sets and removes quotas.
+    #[must_use = "each item may have failed"]
     pub async fn alter_client_quotas(
         &self,
         changes: &BTreeMap<ClientQuotaEntity, Vec<QuotaOp>>,

@@ -164,6 +164,7 @@ impl Admin {
     /// admin.alter_partition_reassignments(&targets, true).await.into_values().collect()
     /// # }
     /// ```
+    #[must_use = "each item may have failed"]
     pub async fn alter_partition_reassignments(
         &self,
         targets: &BTreeMap<TopicPartition, Option<Vec<i32>>>,
@@ -202,6 +203,7 @@ impl Admin {
 
     /// The log directories of brokers by path, with these replicas or with all. An offline
     /// directory is an error.
+    #[must_use = "each item may have failed"]
     pub async fn describe_log_dirs(
         &self,
         broker_ids: &[i32],
@@ -228,6 +230,7 @@ impl Admin {
     }
 
     /// Starts to move replicas, each given by its broker and partition, to other log directories.
+    #[must_use = "each item may have failed"]
     pub async fn alter_replica_log_dirs(
         &self,
         paths: &BTreeMap<(i32, TopicPartition), String>,

@@ -128,6 +128,7 @@ impl Admin {
     /// admin.alter_user_scram_credentials(&[change]).await.into_values().collect()
     /// # }
     /// ```
+    #[must_use = "each item may have failed"]
     pub async fn alter_user_scram_credentials(
         &self,
         changes: &[ScramCredentialChange],

@@ -148,6 +148,7 @@ impl Admin {
     /// }
     /// # }
     /// ```
+    #[must_use = "each item may have failed"]
     pub async fn create_topics(&self, topics: &[NewTopic]) -> Outcomes<String> {
         let topics: &BTreeMap<_, _> = &topics.iter().map(|it| (it.name.clone(), it)).collect();
         let send = |attempt: Attempt, names: Vec<String>| async move {
@@ -169,6 +170,7 @@ impl Admin {
     }
 
     /// Deletes topics.
+    #[must_use = "each item may have failed"]
     pub async fn delete_topics(&self, names: &[impl AsRef<str>]) -> Outcomes<String> {
         let send = |attempt: Attempt, names: Vec<String>| async move {
             let mut request =
@@ -192,6 +194,7 @@ impl Admin {
     }
 
     /// Adds partitions to topics.
+    #[must_use = "each item may have failed"]
     pub async fn create_partitions(&self, partitions: &[NewPartitions]) -> Outcomes<String> {
         let topics: &BTreeMap<_, _> = &partitions.iter().map(|it| (it.topic.clone(), it)).collect();
         let send = |attempt: Attempt, names: Vec<String>| async move {
@@ -234,6 +237,7 @@ impl Admin {
     /// # Ok(())
     /// # }
     /// ```
+    #[must_use = "each item may have failed"]
     pub async fn describe_topics(
         &self,
         names: &[impl AsRef<str>],

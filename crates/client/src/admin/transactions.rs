@@ -154,6 +154,7 @@ impl Admin {
     }
 
     /// Describes the transactions of these transactional ids.
+    #[must_use = "each item may have failed"]
     pub async fn describe_transactions(
         &self,
         ids: &[impl AsRef<str>],
@@ -180,6 +181,7 @@ impl Admin {
     }
 
     /// The producers of partitions, as their leaders know them or as one broker does.
+    #[must_use = "each item may have failed"]
     pub async fn describe_producers(
         &self,
         partitions: &[TopicPartition],

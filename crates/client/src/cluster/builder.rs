@@ -1,5 +1,6 @@
 //! The typed way to configure a [`Cluster`]. Each method only sets properties.
 
+use std::collections::BTreeSet;
 use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
@@ -15,12 +16,23 @@ use super::settings::Settings;
 use crate::error::Result;
 use crate::properties::Properties;
 
+/// The properties that an admin client reads from its cluster.
+const ADMIN_PROPERTIES: [&str; 5] = [
+    "default.api.timeout.ms",
+    "enable.metrics.push",
+    "retries",
+    "retry.backoff.max.ms",
+    "retry.backoff.ms",
+];
+
 /// Configures a [`Cluster`]; see [`Cluster::builder`].
 #[must_use]
 pub struct ClusterBuilder {
     bootstrap: String,
     is_controllers: bool,
     properties: Properties,
+    /// The names that were set one by one. A whole set may also have those of other clients.
+    own_names: BTreeSet<String>,
     environment: Option<Environment>,
     security: Option<ClientSecurity>,
 }
@@ -43,6 +55,7 @@ impl ClusterBuilder {
             bootstrap: bootstrap.into(),
             is_controllers: false,
             properties,
+            own_names: BTreeSet::new(),
             environment: None,
             security: None,
         }
@@ -50,6 +63,8 @@ impl ClusterBuilder {
 
     /// Sets a property by its name in Kafka's Java clients.
     pub fn property(mut self, name: impl Into<String>, value: impl Into<String>) -> Self {
+        let name = name.into();
+        self.own_names.insert(name.clone());
         self.properties.set(name, value);
         self
     }
@@ -128,7 +143,7 @@ impl ClusterBuilder {
     /// until the first refresh.
     ///
     /// # Errors
-    /// When a property is invalid, or a file that it names cannot be used.
+    /// When a property is invalid or unknown, or a file that it names cannot be used.
     ///
     /// # Panics
     /// Outside a tokio runtime.
@@ -140,6 +155,9 @@ impl ClusterBuilder {
             Some(security) => security,
             None => security_settings::read(&self.properties, &environment.java_options)?,
         };
+        let is_checked =
+            |name: &str| self.own_names.contains(name) && !ADMIN_PROPERTIES.contains(&name);
+        self.properties.check_read("cluster", is_checked)?;
         Ok(Cluster::new(settings, self.properties, environment, security))
     }
 

@@ -177,12 +177,14 @@ impl ConsumerBuilder {
     /// Creates the consumer.
     ///
     /// # Errors
-    /// If a property is invalid.
+    /// If a property is invalid, or is not a consumer property.
     ///
     /// # Panics
     /// Outside a Tokio runtime.
     pub fn build(self) -> Result<Consumer> {
-        Consumer::new(&self.cluster, &self.properties)
+        let consumer = Consumer::new(&self.cluster, &self.properties)?;
+        self.properties.check_read("consumer", |_| true)?;
+        Ok(consumer)
     }
 
     fn milliseconds(self, name: &str, duration: Duration) -> Self {

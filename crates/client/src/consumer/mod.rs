@@ -69,8 +69,11 @@ const CLOSE_TIMEOUT: Duration = Duration::from_secs(5);
 /// Properties have the names and defaults of Kafka's Java consumer, except that
 /// `allow.auto.create.topics` is false. Checksums are always verified.
 ///
-/// Call [`close`](Self::close) at the end. A dropped consumer leaves its group in the background,
-/// but does not commit.
+/// Call [`close`](Self::close) at the end. A dropped consumer does not commit, and leaves its
+/// group only if the runtime keeps running. Otherwise its partitions wait for the session timeout.
+///
+/// As in Java, a poll returns no records and no error while brokers are unreachable or a topic is
+/// missing. [`Cluster::on_unreachable`] reports the former.
 ///
 /// # Examples
 /// ```no_run

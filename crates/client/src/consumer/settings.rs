@@ -158,7 +158,8 @@ fn assignors(properties: &Properties) -> Result<Vec<Assignor>, PropertyError> {
     let known = [Assignor::Range, Assignor::RoundRobin, Assignor::CooperativeSticky];
     let assignors = classes.split(',').map(str::trim).map(|class| {
         let found = known.into_iter().find(|it| class.rsplit('.').next() == Some(it.class()));
-        let reason = format!("there is no assignor {class}");
+        let reason =
+            format!("there is no assignor {class}; use {}", known.map(Assignor::class).join(", "));
         found.ok_or(PropertyError::Unsupported { name, reason })
     });
     assignors.collect()

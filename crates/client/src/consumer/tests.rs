@@ -378,6 +378,14 @@ async fn a_member_whose_group_was_deleted_joins_again() {
 #[tokio::test(start_paused = true)]
 async fn misuse_is_an_error() {
     let cluster = mock_node::cluster(|_| Reaction::Ignore).await;
+    for name in ["enable.auto.offset.store", "security.protocol"] {
+        let error = Consumer::builder(&cluster).property(name, "SSL").build().unwrap_err();
+        assert!(error.to_string().starts_with(&format!("{name} is not a consumer")), "{error}");
+    }
+    for name in ["security.protocl", "ssl.truststore.location"] {
+        let error = Cluster::builder("a:1").property(name, "SSL").build().unwrap_err();
+        assert!(error.to_string().starts_with(&format!("{name} is not a cluster")), "{error}");
+    }
     let kind = |outcome: Result<()>| outcome.unwrap_err().kind();
     let mut alone = Consumer::builder(&cluster).build().unwrap();
     assert_eq!(kind(alone.subscribe(["topic"])), ErrorKind::Config);

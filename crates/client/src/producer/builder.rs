@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use super::Producer;
-use crate::{Cluster, Error, ErrorKind, Properties, Result};
+use crate::{Cluster, Properties, Result};
 
 /// Configures a [`Producer`]; see [`Producer::builder`]. The defaults are those of Kafka's Java
 /// producer.
@@ -125,12 +125,8 @@ impl ProducerBuilder {
     /// Outside a tokio runtime.
     pub fn build(self) -> Result<Producer> {
         let producer = Producer::new(&self.cluster, &self.properties)?;
-        match self.properties.unread().first() {
-            None => Ok(producer),
-            Some(name) => {
-                Err(Error::new(ErrorKind::Config, format!("{name} is not a producer property")))
-            }
-        }
+        self.properties.check_read("producer", |_| true)?;
+        Ok(producer)
     }
 
     fn time(self, name: &str, time: Duration) -> Self {
