@@ -15,28 +15,29 @@ const FOLDER: &str = "tests/compat/examples";
 
 /// Plays visitors of the shop in the languages that build quickly.
 pub(super) fn visit_shop(root: &Path) -> Result<()> {
-    check(root, "shop", &["spring", "python"])
+    check(root, Server::Klamm, "shop", &["spring", "python"])
 }
 
 /// Plays visitors of the shop in every language.
 pub(super) fn visit_shops(root: &Path) -> Result<()> {
-    check(root, "shop", &[])
+    check(root, Server::Klamm, "shop", &[])
 }
 
 /// Writes and rotates logs.
 pub(super) fn rotate_logs(root: &Path) -> Result<()> {
-    check(root, "logs", &[])
+    check(root, Server::Klamm, "logs", &[])
 }
 
-/// Watches the bank while its tellers are killed.
+/// Watches the bank while its tellers are killed, on Klamm and on Apache Kafka.
 pub(super) fn audit_bank(root: &Path) -> Result<()> {
-    check(root, "bank", &[])
+    check(root, Server::Klamm, "bank", &[])?;
+    check(root, Server::Kafka, "bank", &[])
 }
 
 /// Checks an example in these variants, or in all if there is none.
-fn check(root: &Path, example: &str, variants: &[&str]) -> Result<()> {
+fn check(root: &Path, server: Server, example: &str, variants: &[&str]) -> Result<()> {
     let scratch = scratch(root, &format!("example-{example}"))?;
-    let node = Node::start(root, Server::Klamm, &scratch)?;
+    let node = Node::start(root, server, &scratch)?;
     let klamm = program::built(root, "klamm")?;
     let beside = klamm.parent().context("find klamm: it lies in no folder")?;
     let others = env::var_os("PATH").unwrap_or_default();
