@@ -52,6 +52,9 @@ pub enum PropertyError {
         /// The alternative.
         reason: String,
     },
+    /// A builder was given a property that it does not use.
+    #[error("{0}")]
+    Unknown(String),
     /// A TLS or SASL property cannot be applied.
     #[error(transparent)]
     Security(#[from] SettingError),
@@ -93,7 +96,7 @@ impl Properties {
         &self,
         owner: &str,
         is_checked: impl Fn(&str) -> bool,
-    ) -> crate::Result<()> {
+    ) -> Result<(), PropertyError> {
         let Some(name) = self.unread().into_iter().find(|name| is_checked(name)) else {
             return Ok(());
         };
@@ -104,8 +107,7 @@ impl Properties {
             Some("security" | "ssl" | "sasl") => "; set it on the cluster",
             _ => "",
         };
-        let message = format!("{name} is not a {owner} property{hint}");
-        Err(crate::Error::new(crate::ErrorKind::Config, message))
+        Err(PropertyError::Unknown(format!("{name} is not a {owner} property{hint}")))
     }
 
     /// Sets all properties of `other`, and from now on records reads in both.
