@@ -1,6 +1,6 @@
 //! `klamm console-consumer` (`kafka-console-consumer`): records are printed as they come.
 //!
-//! Not the job of this module: the protocol; the text of a record is [`formatter`]'s.
+//! Not the job of this module: the protocol; the text of a record is `formatter`'s.
 //!
 //! Invariants:
 //! - What a group commits has been printed: records that were fetched and not printed are taken

@@ -1,6 +1,6 @@
 //! `klamm console-producer` (`kafka-console-producer`): lines of standard input become records.
 //!
-//! Not the job of this module: the protocol; reading arguments is [`arguments`]'.
+//! Not the job of this module: the protocol; reading arguments is `arguments`'.
 //!
 //! Invariants:
 //! - Records leave in the order of their lines, in batches; with nothing more to read they leave at
