@@ -10,7 +10,7 @@ use super::warm_up::steady;
 use super::{Bench, Figure, Keep, Visit, process, traffic};
 use crate::certificates;
 
-/// The cipher suite that Java's clients prefer. Otherwise each server would choose another one.
+/// The cipher suite that Java's clients prefer. Otherwise the servers would use different suites.
 const CIPHER_SUITE: &str = "ssl.cipher.suites=TLS_AES_256_GCM_SHA384\n";
 const MILLISECONDS: f64 = 1000.0;
 

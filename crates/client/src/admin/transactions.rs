@@ -88,7 +88,7 @@ pub struct ActiveProducer {
 /// A transaction of a partition, as it is aborted there.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct OpenTransaction {
-    /// Where it is open.
+    /// The partition with the open transaction.
     pub partition: TopicPartition,
     /// The id of its producer.
     pub producer_id: i64,

@@ -11,7 +11,7 @@ const WHOLE: usize = 1000;
 /// However well records compress, a batch holds at most a hundred times `batch.size`.
 const RATIO_MIN: usize = 10;
 
-/// The most that one batch lowers the ratio. A batch that compresses worse raises it at once,
+/// The largest decrease of the ratio per batch. A batch that compresses worse raises it at once,
 /// because brokers reject batches that are too large.
 const STEP: usize = 5;
 

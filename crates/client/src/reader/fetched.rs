@@ -1,4 +1,4 @@
-//! The batches that one fetch returned for a partition. Records are decoded as they are taken.
+//! The batches of a partition in a fetch response. Records are decoded as they are taken.
 //!
 //! Record batches and messages of formats 0 and 1 may follow one another, as they do in the log of
 //! a topic that is older than Kafka 0.11.

@@ -55,7 +55,7 @@ impl Administration {
     }
 }
 
-/// Splits changes into the parts that one request may carry.
+/// Splits changes into batches that each fit in a request.
 fn batches<T, C: FromIterator<T>>(changes: impl IntoIterator<Item = T>) -> impl Iterator<Item = C> {
     let mut changes = changes.into_iter().peekable();
     std::iter::from_fn(move || {

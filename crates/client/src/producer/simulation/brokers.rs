@@ -1,4 +1,4 @@
-//! A model of the partitions and coordinators that one producer id writes to.
+//! A model of the partitions and coordinators of a single producer id.
 
 use std::collections::{BTreeSet, VecDeque};
 
