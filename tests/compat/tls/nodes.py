@@ -49,9 +49,16 @@ class Nodes:
         return f"{HOSTS[node]}:{self.port(node, listener)}"
 
     def create_topic(self, name, assignment):
-        """Retries until a controller is active and the brokers of the assignment are registered."""
+        """Retries until a controller is active and the brokers of the assignment are unfenced.
+
+        The first replica of each partition is then its leader.
+        """
 
         def is_created(admin):
+            unfenced = admin.list_topics(timeout=REQUEST_SECONDS).brokers
+            fenced = set().union(*assignment) - set(unfenced)
+            if fenced:
+                raise NotYet(f"brokers {fenced} are fenced")
             topic = NewTopic(name, len(assignment), replica_assignment=assignment)
             created = admin.create_topics([topic], request_timeout=REQUEST_SECONDS)[name]
             failure = created.exception()
