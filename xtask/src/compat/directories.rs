@@ -20,8 +20,9 @@ const BROKER_SECONDS_MAX: &str = "60";
 /// the other one holds.
 pub(super) fn read_kafkas(root: &Path) -> Result<()> {
     let scratch = scratch(root, "kafka-directories")?;
-    workspace::run(Command::new(root.join(JAVA).join("write")).arg(&scratch))?;
+    // Built first: the logs have an open transaction, which Kafka aborts if it reopens them late.
     let program = program::built(root, "klamm")?;
+    workspace::run(Command::new(root.join(JAVA).join("write")).arg(&scratch))?;
     for ending in ["clean", "killed"] {
         let directory = scratch.join(ending);
         workspace::run(&mut storage_program(root, "read", &directory)?)?;
