@@ -80,6 +80,17 @@ impl BrokerConfig {
         Ok((config, warnings))
     }
 
+    /// The configuration for a tool that works on the node's directories. As in Kafka, it does not
+    /// need the JAAS file, which often only the node's own `KAFKA_OPTS` names.
+    ///
+    /// # Errors
+    /// As [`BrokerConfig::load`].
+    pub fn load_offline(sources: &Sources<'_>) -> Result<Self, ConfigError> {
+        let (mut settings, warnings) = Settings::collect(sources)?;
+        settings.make_security_files_optional();
+        Self::from_settings(settings).map_err(|error| explained(error, &warnings))
+    }
+
     /// One node on this machine with its data in a directory, as without any file.
     ///
     /// # Errors

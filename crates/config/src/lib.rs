@@ -52,13 +52,13 @@ mod settings;
 mod standalone;
 #[cfg(test)]
 mod tests;
-mod text_file;
 mod throttled_replicas;
 mod topic;
 mod value;
 mod voters;
 
 pub use self::security::{ListenerTls, SecuredListener, SecurityConfig};
+pub use ::security::text_file::{MalformedUtf16, to_utf8};
 pub use broker::{BrokerConfig, TopicsConfig};
 pub use change::ConfigChange;
 pub use client_keys::unknown_topic_key_message;
@@ -86,7 +86,6 @@ pub use quotas::{QuotaSettings, Windows};
 pub use replication::{FetchingConfig, ReplicaSelector, ReplicationConfig};
 pub use served_versions::ServedVersions;
 pub use settings::{Base, Settings, Sources};
-pub use text_file::{MalformedUtf16, to_utf8};
 pub use throttled_replicas::ThrottledReplicas;
 pub use topic::{TopicConfig, topic_warnings};
 pub use value::{Password, Value};

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use storage::checkpoint::properties;
 
 use crate::error::ConfigError;
-use crate::text_file::to_utf8;
+use security::text_file::to_utf8;
 
 /// Reads Java's properties format; of a key that occurs twice, the later value counts.
 ///

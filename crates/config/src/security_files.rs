@@ -8,10 +8,10 @@ use std::fs;
 use std::path::Path;
 
 use security::SettingError;
-use security::jaas::{JaasFile, LoginContext};
+use security::jaas::{JaasFile, LoginContext, PLAIN_MODULE};
 use security::java_options::{JAAS_FILE, JavaOptions};
 
-use crate::text_file::to_utf8;
+use security::text_file::to_utf8;
 
 /// The directory in which the images look for relative names.
 const SECRETS_DIRECTORY: &str = "/etc/kafka/secrets";
@@ -77,6 +77,15 @@ impl SecurityFiles {
                     self.tls_error = Some(SettingError::new(name, reason));
                 }
             }
+        }
+    }
+
+    /// Replaces files that are missing or unreadable by a JAAS configuration that admits nobody.
+    pub(super) fn make_optional(&mut self) {
+        self.tls_error = None;
+        if !matches!(self.jaas, Some(Ok(_))) {
+            let text = format!("KafkaServer {{ {PLAIN_MODULE} required; }};");
+            self.jaas = JaasFile::parse(&text, &self.options).ok().map(Ok);
         }
     }
 

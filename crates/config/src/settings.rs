@@ -139,6 +139,10 @@ impl Settings {
         &self.security_files
     }
 
+    pub(super) fn make_security_files_optional(&mut self) {
+        self.security_files.make_optional();
+    }
+
     /// All that was set. Values may be secrets.
     pub(super) fn all(&self) -> impl Iterator<Item = (&str, &str)> {
         self.values.iter().map(|(key, value)| (&**key, &**value))

@@ -18,6 +18,7 @@ pub mod sasl;
 mod secret;
 mod security_protocol;
 mod setting;
+pub mod text_file;
 pub mod tls;
 
 pub use principal::Principal;

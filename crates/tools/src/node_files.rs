@@ -15,9 +15,7 @@ pub fn configuration(file: &Path) -> Result<BrokerConfig> {
     let content = fs::read(file).with_context(shown)?;
     let sources =
         Sources { base: Base::File(&content), environment: &system::variables(), overrides: &[] };
-    // Warnings are printed when a node starts with the configuration.
-    let (config, _) = BrokerConfig::load(&sources).with_context(shown)?;
-    Ok(config)
+    BrokerConfig::load_offline(&sources).with_context(shown)
 }
 
 /// The log directories and the directory of the metadata log, ordered by name.

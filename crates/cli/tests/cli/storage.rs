@@ -39,6 +39,22 @@ fn formatting_prints_what_the_cluster_begins_with_and_each_directory() {
 }
 
 #[test]
+fn formatting_needs_no_jaas_file_and_warns_if_the_nodes_have_no_scram_user() {
+    let scram = "listener.security.protocol.map=PLAINTEXT:SASL_PLAINTEXT,CONTROLLER:PLAINTEXT\n\
+                 inter.broker.listener.name=PLAINTEXT\n\
+                 sasl.enabled.mechanisms=PLAIN,SCRAM-SHA-512\n\
+                 sasl.mechanism.inter.broker.protocol=SCRAM-SHA-512\n";
+    for (name, option) in [("none", ""), ("user", "--add-scram SCRAM-SHA-512=[name=a,password=b]")]
+    {
+        let directory = TestDirectory::new(&format!("format-scram-{name}"), "d1");
+        directory.write("server.properties", &(directory.read("server.properties") + scram));
+        let ran = directory.klamm(&format!("{STANDALONE} {option}"));
+        assert_eq!(ran.code, Some(0), "{ran:?}");
+        assert_eq!(ran.errors.contains("--add-scram"), option.is_empty(), "{ran:?}");
+    }
+}
+
+#[test]
 fn info_shows_whose_the_directories_are() {
     let directory = TestDirectory::new("info", "d1,d2");
     directory.klamm(STANDALONE).succeeded();

@@ -11,6 +11,8 @@ use anyhow::{Result, anyhow, bail};
 use broker::random::Random;
 use config::BrokerConfig;
 use quorum::{FormatError, Formatted, InitialVoters, Restored};
+use security::sasl::Mechanism;
+use tools::cluster::warn;
 use tools::feature_levels::{self, InitialLevels};
 use tools::json_line::Object;
 use tools::node_files::configuration;
@@ -45,8 +47,26 @@ pub(super) fn run(config: &Path, values: &Values, out: &mut dyn Output) -> Resul
     }
     let disk = system::disk();
     let formatted = system::block_on(quorum::format(disk.as_ref(), &options))?;
-    print(&formatted.map_err(as_kafka_says)?, &plan, out)?;
+    let formatted = formatted.map_err(as_kafka_says)?;
+    print(&formatted, &plan, out)?;
+    let is_new_cluster = config.node.roles.controller && !values.has("no-initial-controllers");
+    if is_new_cluster && !formatted.formatted.is_empty() && !values.has("add-scram") {
+        warn_of_missing_scram_user(&config);
+    }
     Ok(ExitCode::SUCCESS)
+}
+
+/// A cluster whose nodes log in to each other with SCRAM needs their user from the start.
+fn warn_of_missing_scram_user(config: &BrokerConfig) {
+    let mut logins = config.security.listeners.values().filter_map(|it| it.login.as_ref());
+    if let Some(login) = logins.find(|login| matches!(login.mechanism, Mechanism::Scram(_))) {
+        let mechanism = login.mechanism.name();
+        warn(format_args!(
+            "the nodes log in to each other with {mechanism}, but the cluster has no such user; \
+             empty the directories and format them with --add-scram \
+             '{mechanism}=[name=NAME,password=PASSWORD]'"
+        ));
+    }
 }
 
 fn initial_voters(config: &BrokerConfig, values: &Values) -> Result<InitialVoters> {
