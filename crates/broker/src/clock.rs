@@ -7,7 +7,7 @@ use protocol::time::Now;
 use std::fmt;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicI64, Ordering};
-use std::time::{Duration, SystemTime, UNIX_EPOCH};
+use std::time::Duration;
 use tokio::time::Instant;
 
 /// The difference from which on the wall clocks of two nodes are taken to disagree.
@@ -77,10 +77,7 @@ impl Clock {
 
 impl WallClock for SystemWallClock {
     fn wall_ms(&self) -> i64 {
-        match SystemTime::now().duration_since(UNIX_EPOCH) {
-            Ok(since) => i64::try_from(since.as_millis()).unwrap_or(i64::MAX),
-            Err(before) => i64::try_from(before.duration().as_millis()).map_or(i64::MIN, |ms| -ms),
-        }
+        net::clock::wall_ms()
     }
 }
 

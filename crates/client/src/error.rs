@@ -28,6 +28,7 @@ pub struct Error {
     severity: Severity,
     message: Arc<str>,
     property: Option<Arc<PropertyError>>,
+    may_need_login: bool,
 }
 
 /// The cause of an [`Error`].
@@ -54,6 +55,8 @@ pub enum ErrorKind {
     InvalidArgument,
     /// The call is not allowed in the client's current state.
     IllegalState,
+    /// A partition has no committed offset, and `auto.offset.reset` is `none`.
+    NoOffset,
     /// The client is closed.
     Closed,
 }
@@ -72,7 +75,8 @@ pub enum Severity {
 impl Error {
     /// An error with the default severity of its kind.
     pub fn new(kind: ErrorKind, message: impl Into<String>) -> Self {
-        Self { kind, severity: kind.severity(), message: message.into().into(), property: None }
+        let (severity, message) = (kind.severity(), message.into().into());
+        Self { kind, severity, message, property: None, may_need_login: false }
     }
 
     /// The error for an error code. Without a message, it has the default message of the code.
@@ -115,6 +119,16 @@ impl Error {
     /// The rejected property, if that is the cause.
     pub fn property_error(&self) -> Option<&PropertyError> {
         self.property.as_deref()
+    }
+
+    /// Whether a node closed the connection at the first request, as a SASL listener does if the
+    /// client has not logged in.
+    pub const fn may_need_login(&self) -> bool {
+        self.may_need_login
+    }
+
+    pub(crate) fn with_login_hint(self) -> Self {
+        Self { may_need_login: true, ..self }
     }
 
     /// Replaces the severity.

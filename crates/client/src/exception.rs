@@ -78,6 +78,9 @@ impl From<&Error> for Exception {
             ErrorKind::Malformed => "org.apache.kafka.common.KafkaException",
             ErrorKind::Config => "org.apache.kafka.common.config.ConfigException",
             ErrorKind::InvalidArgument => "java.lang.IllegalArgumentException",
+            ErrorKind::NoOffset => {
+                "org.apache.kafka.clients.consumer.NoOffsetForPartitionException"
+            }
             ErrorKind::IllegalState | ErrorKind::Closed => "java.lang.IllegalStateException",
         };
         Self { class, message: error.to_string() }

@@ -47,6 +47,7 @@ pub mod producer;
 pub mod properties;
 mod reader;
 mod record;
+mod sync;
 mod telemetry;
 pub mod topics;
 

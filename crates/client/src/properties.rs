@@ -7,11 +7,31 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::{Arc, Mutex, MutexGuard};
 use std::time::Duration;
 
 use security::SettingError;
 use thiserror::Error;
+
+use crate::sync::lock;
+
+/// Common properties of librdkafka, each with its counterpart in the Java clients.
+const LIBRDKAFKA_NAMES: [(&str, &str); 14] = [
+    ("compression.codec", "compression.type"),
+    ("fetch.message.max.bytes", "max.partition.fetch.bytes"),
+    ("fetch.wait.max.ms", "fetch.max.wait.ms"),
+    ("message.max.bytes", "max.request.size"),
+    ("message.timeout.ms", "delivery.timeout.ms"),
+    ("metadata.broker.list", "bootstrap.servers"),
+    ("queue.buffering.max.kbytes", "buffer.memory"),
+    ("queue.buffering.max.ms", "linger.ms"),
+    ("sasl.mechanisms", "sasl.mechanism"),
+    ("sasl.password", "sasl.jaas.config"),
+    ("sasl.username", "sasl.jaas.config"),
+    ("ssl.ca.location", "ssl.truststore.location"),
+    ("ssl.certificate.location", "ssl.keystore.location"),
+    ("ssl.key.location", "ssl.keystore.location"),
+];
 
 /// Properties by name. Reading one records its name, so that unknown properties can be reported.
 ///
@@ -100,6 +120,9 @@ impl Properties {
         let Some(name) = self.unread().into_iter().find(|name| is_checked(name)) else {
             return Ok(());
         };
+        if let Some(hint) = librdkafka_hint(name) {
+            return Err(PropertyError::Unknown(format!("{name} is not a {owner} property{hint}")));
+        }
         let hint = match name.split('.').next() {
             Some("security" | "ssl" | "sasl") if owner == "cluster" => {
                 ", or security.protocol does not use it"
@@ -117,7 +140,7 @@ impl Properties {
     }
 
     fn read_names(&self) -> MutexGuard<'_, BTreeSet<String>> {
-        self.read.lock().unwrap_or_else(PoisonError::into_inner)
+        lock(&self.read)
     }
 
     /// A number.
@@ -169,6 +192,12 @@ impl Properties {
     }
 }
 
+/// The end of a message about an unknown property, if it is one of librdkafka's.
+pub fn librdkafka_hint(name: &str) -> Option<String> {
+    let (_, counterpart) = LIBRDKAFKA_NAMES.iter().find(|(known, _)| *known == name)?;
+    Some(format!("; it is librdkafka's, so use {counterpart}"))
+}
+
 /// The refusal of a value.
 pub(crate) fn invalid(name: &'static str, value: &str, reason: impl Into<String>) -> PropertyError {
     PropertyError::Invalid { name, value: value.to_owned(), reason: reason.into() }
@@ -214,6 +243,13 @@ mod tests {
         properties.set_default("acks", "all");
         assert_eq!(properties.get("acks"), Some("1"));
         assert_eq!(properties.unread(), ["colour"]);
+    }
+
+    #[test]
+    fn a_property_of_librdkafka_is_reported_with_its_counterpart() {
+        let properties = Properties::from_iter([("ssl.ca.location", "ca.crt")]);
+        let error = properties.check_read("cluster", |_| true).unwrap_err().to_string();
+        assert!(error.ends_with("librdkafka's, so use ssl.truststore.location"), "{error}");
     }
 
     #[test]

@@ -1,5 +1,6 @@
 //! Records, partitions and offsets, as producers, consumers and the admin client exchange them.
 
+use std::collections::BTreeMap;
 use std::fmt;
 use std::sync::Arc;
 
@@ -31,6 +32,9 @@ pub struct Header {
 /// let record = Record::new("orders", "two apples").with_key("alice").with_header("shop", "7");
 /// assert_eq!(record.partition, None);
 /// ```
+///
+/// Keys and values are owned, so that they need no copy: pass a `String`, a `Vec<u8>`, `Bytes` or
+/// a literal, and clone a borrowed one.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Record {
     /// The name of the topic.
@@ -120,6 +124,24 @@ impl fmt::Display for TopicPartition {
     }
 }
 
+/// One element for each topic, made by `topic` from its name and the elements of its partitions.
+pub(crate) fn by_topic<'a, P, T>(
+    partitions: impl IntoIterator<Item = &'a TopicPartition>,
+    partition: impl Fn(&'a TopicPartition) -> P,
+    topic: impl Fn(&'a str, Vec<P>) -> T,
+) -> Vec<T> {
+    let mut topics = BTreeMap::<&str, Vec<P>>::new();
+    for each in partitions {
+        topics.entry(&each.topic).or_default().push(partition(each));
+    }
+    topics.into_iter().map(|(name, partitions)| topic(name, partitions)).collect()
+}
+
+/// The partition's element in requests that list indexes only.
+pub(crate) const fn index(partition: &TopicPartition) -> i32 {
+    partition.partition
+}
+
 impl Record {
     /// A record with a value and no key.
     pub fn new(topic: impl Into<Arc<str>>, value: impl Into<Bytes>) -> Self {
@@ -161,6 +183,19 @@ impl Record {
     }
 }
 
+impl ConsumerRecord {
+    /// The partition that the record is from.
+    pub fn topic_partition(&self) -> TopicPartition {
+        TopicPartition::new(&*self.topic, self.partition)
+    }
+
+    /// The offset to commit once the record is processed.
+    pub const fn next_offset(&self) -> OffsetAndMetadata {
+        let offset = self.offset.saturating_add(1);
+        OffsetAndMetadata { offset, leader_epoch: self.leader_epoch, metadata: String::new() }
+    }
+}
+
 impl OffsetAndMetadata {
     /// An offset without a leader epoch or metadata.
     pub const fn new(offset: i64) -> Self {
@@ -171,5 +206,27 @@ impl OffsetAndMetadata {
 impl From<i64> for OffsetAndMetadata {
     fn from(offset: i64) -> Self {
         Self::new(offset)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_offset_to_commit_follows_the_record_and_has_its_leader_epoch() {
+        let record = ConsumerRecord {
+            topic: "orders".into(),
+            partition: 2,
+            offset: 7,
+            leader_epoch: Some(3),
+            timestamp: -1,
+            timestamp_type: TimestampType::None,
+            key: None,
+            value: None,
+            headers: Vec::new(),
+        };
+        assert_eq!(record.topic_partition(), TopicPartition::new("orders", 2));
+        assert_eq!(record.next_offset(), OffsetAndMetadata { leader_epoch: Some(3), ..8.into() });
     }
 }

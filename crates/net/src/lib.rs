@@ -13,12 +13,14 @@
 
 mod address_attempts;
 pub mod byte_budget;
+pub mod clock;
 pub mod connector;
 pub mod file_slice;
 pub mod frame_budget;
 pub mod framing;
 mod nonce;
 pub mod peer;
+pub mod random;
 pub mod request_connection;
 pub mod request_context;
 pub mod server;

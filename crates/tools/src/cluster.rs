@@ -20,6 +20,7 @@ use std::time::Duration;
 use anyhow::{Context, Result, bail};
 use client::admin::{Outcomes, api_timeout};
 use client::exception::Exception;
+use client::properties::librdkafka_hint;
 use client::{Admin, Cluster, ErrorKind, Properties, PropertyError};
 use config::{parse_properties, resolve};
 use tokio::time::Instant;
@@ -205,7 +206,7 @@ async fn retry_until<T, F: Future<Output = Result<T>>>(
         let mut backoff = RECONNECT_BACKOFF;
         loop {
             match absent.wait_for(connect()).await {
-                Err(error) if is_retriable(&error) => absent.report(),
+                Err(error) if is_retriable(&error) => absent.report(error.downcast_ref()),
                 result => return result,
             }
             tokio::time::sleep(backoff).await;
@@ -295,7 +296,7 @@ fn log(level: &str, message: &str, style: Style) {
 /// passwords and are not printed.
 pub(crate) fn warn_of_unknown(properties: &Properties) {
     for name in properties.unread() {
-        warn(format_args!("unknown property {name}"));
+        warn(format_args!("unknown property {name}{}", librdkafka_hint(name).unwrap_or_default()));
     }
 }
 

@@ -7,11 +7,12 @@
 use std::hash::{BuildHasher, RandomState};
 use std::num::NonZeroUsize;
 use std::sync::Arc;
-use std::time::SystemTime;
 
 use anyhow::{Context, Result};
 use protocol::Uuid;
 use storage::disk::{Disk, RealDisk};
+
+pub use net::clock::wall_ms;
 
 /// Descriptors that a command keeps open for later use; it has few files.
 const DESCRIPTORS_MAX: NonZeroUsize = NonZeroUsize::new(16).expect("16 is not 0");
@@ -25,12 +26,6 @@ pub fn disk() -> Arc<dyn Disk> {
 pub fn block_on<T>(work: impl Future<Output = T>) -> Result<T> {
     let runtime = tokio::runtime::Builder::new_current_thread().build();
     Ok(runtime.context("start runtime")?.block_on(work))
-}
-
-/// The wall clock, in milliseconds since 1970.
-pub fn wall_ms() -> i64 {
-    let elapsed = SystemTime::UNIX_EPOCH.elapsed().unwrap_or_default();
-    i64::try_from(elapsed.as_millis()).unwrap_or(i64::MAX)
 }
 
 /// Random numbers for names and replica placement; not for secrets.

@@ -2,7 +2,6 @@
 //! listener with the certificate and the login with which the node reaches other nodes.
 
 use anyhow::Result;
-use broker::clock::Clock;
 use broker::node::NodeCredentials;
 use client::{Cluster, ClusterBuilder};
 use config::SecurityConfig;
@@ -20,7 +19,7 @@ impl OwnAccess {
     /// # Errors
     /// When a store cannot be used.
     pub(super) fn load(config: SecurityConfig) -> Result<Self> {
-        let (disk, now) = (system::disk(), Timestamp(Clock::system().now().wall_ms / 1000));
+        let (disk, now) = (system::disk(), Timestamp(system::wall_ms() / 1000));
         let credentials = system::block_on(NodeCredentials::load(disk.as_ref(), &config, now))??;
         Ok(Self { config, credentials })
     }

@@ -1,5 +1,8 @@
 //! Admin tools against brokers and controllers that demand TLS and SASL.
 
+use std::io::{BufRead, BufReader};
+use std::process::{Command, Stdio};
+
 use crate::node::process::Node;
 use crate::program::TestDirectory;
 
@@ -60,4 +63,22 @@ fn brokers_and_controllers_are_administered_with_the_right_password_only() {
         let printed = rejected.out + &rejected.errors;
         assert!(printed.contains("Invalid username or password"), "{tool} {action}: {printed}");
     }
+}
+
+#[test]
+fn a_tool_without_a_login_points_to_sasl() {
+    let directory = TestDirectory::new("secured-tools-no-login", "unused");
+    let node = start(&directory);
+    let properties =
+        format!("security.protocol=SSL\nssl.truststore.location={CERTIFICATES}/ca.crt");
+    directory.write("tls-only", &properties);
+    let server = node.address.to_string();
+    let mut command = Command::new(env!("CARGO_BIN_EXE_klamm"));
+    command.args(["topics", "--list", "--bootstrap-server", &server, "--command-config"]);
+    let mut tool = command.arg(directory.path("tls-only")).stderr(Stdio::piped()).spawn().unwrap();
+    let mut warning = String::new();
+    BufReader::new(tool.stderr.take().unwrap()).read_line(&mut warning).unwrap();
+    tool.kill().unwrap();
+    tool.wait().unwrap();
+    assert!(warning.contains("may require SASL") && !warning.contains("start"), "{warning}");
 }

@@ -87,6 +87,8 @@ pub struct Admin {
     slow_connections: Purpose,
     timeout: Duration,
     backoff: Backoff,
+    /// `retries`.
+    retry_count_max: u32,
 }
 
 impl Admin {
@@ -96,15 +98,14 @@ impl Admin {
     /// When a property is invalid.
     pub fn new(cluster: &Cluster) -> Result<Self> {
         let properties = cluster.properties();
-        // Without effect: calls are retried until their timeout, and no metrics are pushed.
-        for name in ["retries", "enable.metrics.push"] {
-            properties.get(name);
-        }
+        // Without effect: no metrics are pushed.
+        properties.get("enable.metrics.push");
         Ok(Self {
             cluster: cluster.clone(),
             slow_connections: cluster.dedicated(),
             timeout: api_timeout(properties)?,
             backoff: Backoff::read(properties)?,
+            retry_count_max: properties.number("retries")?.unwrap_or(u32::MAX),
         })
     }
 

@@ -17,9 +17,10 @@ use protocol::generated::{
 use protocol::{ApiKey, ErrorCode};
 
 use super::call::{Call, Route};
-use super::partitions::{self, by_topic, to_leaders};
+use super::partitions::{self, to_leaders};
 use super::retry::Attempt;
 use super::{Admin, Outcomes};
+use crate::record::by_topic;
 use crate::{Error, OffsetAndMetadata, Result, TopicPartition};
 
 const LIST_OFFSETS_VERSION: i16 = 11;

@@ -19,9 +19,10 @@ use protocol::generated::{
 };
 
 use super::call::{Call, Route};
-use super::partitions::{self, by_topic, index};
+use super::partitions;
 use super::retry::{Attempt, missing_item};
 use super::{Admin, Outcomes};
+use crate::record::{by_topic, index};
 use crate::{Error, Result, TopicPartition};
 
 /// The kind of a leader election. The discriminant is its id in requests.

@@ -17,6 +17,7 @@ use tokio::time::{Instant, sleep_until, timeout_at};
 use super::call::{Call, Failure, Route};
 use super::{Admin, Outcomes};
 use crate::probe::join_all;
+use crate::sync::lock;
 use crate::{Connection, Error, ErrorKind, Node, Purpose, Response, Result};
 
 /// A longer timeout could overflow the clock.
@@ -84,7 +85,7 @@ impl Admin {
                     send(attempt, indexes.iter().map(|index| keys[*index].clone()).collect());
                 Box::pin(async move {
                     let mut outcomes = sent.await?;
-                    let mut values = values.lock().unwrap_or_else(PoisonError::into_inner);
+                    let mut values = lock(values);
                     let results = indexes.into_iter().map(|index| {
                         let value = outcomes.remove(&keys[index]).ok_or_else(missing_item)??;
                         values.insert(index, value);
@@ -159,6 +160,9 @@ impl Run<'_> {
                     pending.push(index);
                     self.call.expired(failure.error)
                 });
+            }
+            if retry_count >= self.admin.retry_count_max {
+                break;
             }
             if !pending.is_empty() {
                 pending.sort_unstable();

@@ -100,6 +100,23 @@ async fn only_the_throttled_topic_is_retried_and_not_before_the_throttle_time() 
 }
 
 #[tokio::test(start_paused = true)]
+async fn retries_limits_the_attempts_of_a_call() {
+    let attempts = Arc::new(Mutex::new(0));
+    let count = Arc::clone(&attempts);
+    let mock = MockCluster::new();
+    let node = mock.add_node(1, move |request| {
+        *count.lock().unwrap() += 1;
+        creation(request, 0, |_| Some(ErrorCode::NOT_CONTROLLER))
+    });
+    node.await;
+    let servers = mock.connect().await.bootstrap_addresses()[0].to_string();
+    let cluster = mock.builder(&servers).property("retries", "2").connect().await.unwrap();
+    let outcomes = Admin::new(&cluster).unwrap().create_topics(&new_topics(["a"])).await;
+    assert_eq!(kinds(outcomes), [Some(ErrorKind::Broker(ErrorCode::NOT_CONTROLLER))]);
+    assert_eq!(*attempts.lock().unwrap(), 3);
+}
+
+#[tokio::test(start_paused = true)]
 async fn a_change_whose_response_is_lost_is_not_sent_again() {
     let mut is_first = true;
     let admin = admin(move |request| {

@@ -17,9 +17,10 @@ use protocol::generated::{
 };
 
 use super::call::{Call, Route};
-use super::partitions::{self, by_topic, index, to_leaders};
+use super::partitions::{self, to_leaders};
 use super::retry::{Attempt, missing_item};
 use super::{Admin, Outcomes};
+use crate::record::{by_topic, index};
 use crate::{Error, Result, TopicPartition};
 
 /// The transaction timeout in the request that fences a producer, as Kafka's admin client sets it.

@@ -19,9 +19,10 @@ use protocol::api_key::Request;
 use protocol::wire::{Message, Reader};
 use tokio::time::{Instant, sleep_until};
 
+use super::failure;
 use super::settings::TIMEOUT_MAX;
-use super::{failure, lock};
 use crate::error::{Error, ErrorKind, Result};
+use crate::sync::lock;
 
 /// An authenticated connection. Clones share it, and it closes when the last one is dropped.
 ///

@@ -14,9 +14,10 @@ use tokio::sync::SetOnce;
 use tokio::time::{Instant, sleep};
 
 use super::failover::Exchange;
-use super::{Cluster, Connection, Metadata, Node, lock};
+use super::{Cluster, Connection, Metadata, Node};
 use crate::error::{Error, ErrorKind, Result, Severity};
 use crate::properties::PropertyError;
+use crate::sync::lock;
 
 const METADATA_VERSION: i16 = 13;
 const DESCRIBE_CLUSTER_VERSION: i16 = 2;
@@ -197,7 +198,7 @@ impl Cluster {
         if error.kind() != ErrorKind::Network || !is_first_request || self.0.dialer.uses_sasl() {
             return error;
         }
-        error.with_message(format!(
+        error.with_login_hint().with_message(format!(
             "{} closed the connection at the first Metadata request; the listener may require \
              SASL (check security.protocol), or belong to a controller",
             connection.address()

@@ -17,8 +17,9 @@ use net::BoxFuture;
 use net::transport::Address;
 use tokio::time::{Instant, sleep};
 
-use super::{Cluster, Connection, Purpose, lock};
+use super::{Cluster, Connection, Purpose};
 use crate::error::{Error, ErrorKind, Result};
+use crate::sync::lock;
 
 /// The delay before connecting to another node (RFC 8305).
 const CONNECT_DELAY: Duration = Duration::from_millis(250);

@@ -23,7 +23,7 @@ mod settings;
 mod tests;
 
 use std::fmt;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use net::connector::ClientSecurity;
@@ -33,6 +33,7 @@ use protocol::Uuid;
 use crate::error::{Error, ErrorKind, Result};
 use crate::metrics::ConnectionMetrics;
 use crate::properties::{Properties, invalid};
+use crate::sync::lock;
 use discovery::{RefreshQueue, Scope};
 use environment::Environment;
 use failover::Preferred;
@@ -189,7 +190,7 @@ impl Cluster {
 
     /// A random number, for jitter and the choice of partitions. Not for secrets.
     pub fn random(&self) -> u64 {
-        self.0.environment.random()
+        self.0.environment.random.number()
     }
 
     /// A random id, such as a member id. Not for secrets.
@@ -290,9 +291,4 @@ impl fmt::Debug for Cluster {
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
         formatter.debug_tuple("Cluster").field(&self.0.settings.bootstrap).finish()
     }
-}
-
-/// No state of this module is left inconsistent by a panic, so poisoning is ignored.
-fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
-    mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }

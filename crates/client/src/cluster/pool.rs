@@ -20,9 +20,10 @@ use tokio::time::Instant;
 
 use super::environment::Environment;
 use super::settings::Settings;
-use super::{Connection, SOFTWARE_NAME, failure, lock};
+use super::{Connection, SOFTWARE_NAME, failure};
 use crate::error::{Error, Result};
 use crate::metrics::ConnectionMetrics;
+use crate::sync::lock;
 
 /// Well above the largest request that a broker accepts by default, and so above any batch.
 const RESPONSE_BYTES_MAX: usize = 256 << 20;

@@ -12,6 +12,7 @@ use net::tls::TlsConnector;
 use security::jaas::{JaasFile, LoginContext};
 use security::java_options::{JAAS_FILE, JavaOptions};
 use security::sasl::{Credentials, Mechanism, reject_java_classes};
+use security::text_file::to_utf8;
 use security::tls::{StoreError, StoreFault, StoreFiles, StoreSource, Stores, TlsConfig};
 use security::{Secret, SecurityProtocol, SettingError};
 
@@ -108,6 +109,7 @@ fn credentials(
 
 fn client_section(path: &Path, java_options: &JavaOptions) -> io::Result<LoginContext> {
     let bytes = read_file(path)?;
+    let bytes = to_utf8(&bytes).map_err(io::Error::other)?;
     let file = JaasFile::parse(&String::from_utf8_lossy(&bytes), java_options);
     let section = file.map_err(io::Error::other)?.section(JAAS_SECTION).cloned();
     section.ok_or_else(|| io::Error::other(format!("it has no section {JAAS_SECTION}")))
@@ -167,7 +169,10 @@ mod tests {
 
         std::fs::write(&path, format!("KafkaServer {{ {} }};", login("node"))).unwrap();
         let without_section = user(&[SASL, PLAIN]);
-        std::fs::write(&path, format!("KafkaClient {{ {} }};", login("alice"))).unwrap();
+        // In UTF-16, as PowerShell writes it.
+        let text = format!("\u{feff}KafkaClient {{ {} }};", login("alice"));
+        let bytes: Vec<_> = text.encode_utf16().flat_map(u16::to_le_bytes).collect();
+        std::fs::write(&path, bytes).unwrap();
         let of_file = user(&[SASL, PLAIN]);
         let bob = login("bob");
         let inline = user(&[SASL, PLAIN, (JAAS_CONFIG, &bob)]);

@@ -29,13 +29,8 @@ impl Consumer {
     /// # Examples
     /// ```no_run
     /// # async fn example(consumer: &mut klamm_client::Consumer) -> klamm_client::Result<()> {
-    /// use klamm_client::{OffsetAndMetadata, TopicPartition};
-    ///
     /// let record = consumer.recv().await?;
-    /// let partition = TopicPartition::new(&*record.topic, record.partition);
-    /// let mut offset = OffsetAndMetadata::new(record.offset + 1);
-    /// offset.metadata = "worker 7".to_owned();
-    /// consumer.commit(&[(partition, offset)].into()).await?;
+    /// consumer.commit(&[(record.topic_partition(), record.next_offset())].into()).await?;
     /// # Ok(()) }
     /// ```
     pub async fn commit(

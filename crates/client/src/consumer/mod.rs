@@ -27,7 +27,7 @@ mod tests;
 
 use std::collections::BTreeSet;
 use std::fmt;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use tokio::task::JoinSet;
@@ -40,6 +40,7 @@ use crate::metrics::Metric;
 use crate::properties::Properties;
 use crate::reader::Reader;
 use crate::record::{ConsumerRecord, TopicPartition};
+use crate::sync::lock;
 use crate::telemetry::Telemetry;
 use crate::topics::validate_name;
 use pattern::TopicPattern;
@@ -73,7 +74,8 @@ const CLOSE_TIMEOUT: Duration = Duration::from_secs(5);
 /// group only if the runtime keeps running. Otherwise its partitions wait for the session timeout.
 ///
 /// As in Java, a poll returns no records and no error while brokers are unreachable or a topic is
-/// missing. [`Cluster::on_unreachable`] reports the former.
+/// missing. [`Cluster::on_unreachable`] reports the former, and
+/// [`Metadata::topic_error`](crate::Metadata::topic_error) the latter.
 ///
 /// # Examples
 /// ```no_run
@@ -375,9 +377,4 @@ fn mutually_exclusive() -> Error {
 fn timed_out(timeout: Duration, what: &str) -> Error {
     let millis = timeout.as_millis();
     Error::new(ErrorKind::Timeout, format!("Timeout of {millis}ms expired before {what}"))
-}
-
-/// A panic cannot leave the metrics inconsistent, so poisoning is ignored.
-fn lock(measured: &Mutex<Vec<Metric>>) -> MutexGuard<'_, Vec<Metric>> {
-    measured.lock().unwrap_or_else(PoisonError::into_inner)
 }

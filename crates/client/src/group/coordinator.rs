@@ -5,8 +5,7 @@
 //! Invariant: each [`Coordinator`] has a connection of its own. Responses arrive in order, so a
 //! request on a shared connection would wait behind a JoinGroup request.
 
-use std::collections::BTreeMap;
-use std::sync::{Mutex, MutexGuard, PoisonError};
+use std::sync::{Mutex, MutexGuard};
 use std::time::Duration;
 
 use net::transport::Address;
@@ -15,7 +14,7 @@ use protocol::api_key::Request;
 
 use crate::cluster::{Cluster, Connection, CoordinatorKind, Purpose, Response};
 use crate::error::{Error, Result};
-use crate::record::TopicPartition;
+use crate::sync::lock;
 
 /// The backoff after a retriable failure of a request to the coordinator.
 pub(crate) const RETRY_BACKOFF: Duration = Duration::from_millis(100);
@@ -93,17 +92,6 @@ impl Coordinator {
     }
 
     fn address(&self) -> MutexGuard<'_, Option<Address>> {
-        self.address.lock().unwrap_or_else(PoisonError::into_inner)
+        lock(&self.address)
     }
-}
-
-/// Groups values by the topics of their partitions.
-pub(super) fn by_topic<'a, T>(
-    values: impl Iterator<Item = (&'a TopicPartition, T)>,
-) -> BTreeMap<&'a str, Vec<T>> {
-    let mut topics = BTreeMap::<_, Vec<T>>::new();
-    for (partition, value) in values {
-        topics.entry(partition.topic.as_str()).or_default().push(value);
-    }
-    topics
 }

@@ -12,9 +12,10 @@ use protocol::generated::{OffsetCommitRequest, OffsetFetchRequest};
 use protocol::{ApiKey, ErrorCode, Uuid};
 
 use super::assignor::Partitions;
-use super::coordinator::{Coordinator, by_topic};
+use super::coordinator::Coordinator;
 use crate::error::Result;
 use crate::record::{GroupMetadata, OffsetAndMetadata, TopicPartition};
+use crate::record::{by_topic, index};
 
 /// The first version with topic ids, and the last one with names.
 const OFFSET_COMMIT: i16 = 10;
@@ -38,14 +39,12 @@ impl Coordinator {
     /// partition may be about to commit it (KIP-447).
     pub(crate) async fn committed(&self, partitions: &Partitions) -> Result<Offsets> {
         let version = self.connection().await?.version(ApiKey::OffsetFetch, OFFSET_FETCH)?;
-        let topics = by_topic(partitions.iter().map(|each| (each, each.partition)));
-        let topics = topics.into_iter().map(|(name, partition_indexes)| OffsetFetchRequestTopic {
-            name: name.into(),
-            partition_indexes,
+        let topics = by_topic(partitions, index, |name, partition_indexes| {
+            OffsetFetchRequestTopic { name: name.into(), partition_indexes }
         });
         let request = OffsetFetchRequest {
             group_id: self.group_id().into(),
-            topics: Some(topics.collect()),
+            topics: Some(topics),
             require_stable: version == OFFSET_FETCH,
             ..OffsetFetchRequest::default()
         };
@@ -79,17 +78,17 @@ impl Coordinator {
         offsets: &Offsets,
         topic_ids: &TopicIds,
     ) -> Result<()> {
-        let partitions = offsets.iter().map(|(partition, offset)| {
-            let committed = OffsetCommitRequestPartition {
+        let committed = |partition: &TopicPartition| {
+            let offset = &offsets[partition];
+            OffsetCommitRequestPartition {
                 partition_index: partition.partition,
                 committed_offset: offset.offset,
                 committed_leader_epoch: offset.leader_epoch.unwrap_or(-1),
                 committed_metadata: Some(offset.metadata.clone()),
                 ..OffsetCommitRequestPartition::default()
-            };
-            (partition, committed)
-        });
-        let topics = by_topic(partitions).into_iter().map(|(name, partitions)| {
+            }
+        };
+        let topics = by_topic(offsets.keys(), committed, |name, partitions| {
             let topic_id = topic_ids.get(name).copied().unwrap_or_default();
             OffsetCommitRequestTopic { name: name.into(), topic_id, partitions }
         });
@@ -98,7 +97,7 @@ impl Coordinator {
             generation_id_or_member_epoch: member.generation_id,
             member_id: member.member_id.clone(),
             group_instance_id: member.group_instance_id.clone(),
-            topics: topics.collect(),
+            topics,
             ..OffsetCommitRequest::default()
         };
         let has_ids = request.topics.iter().all(|topic| !topic.topic_id.is_zero());

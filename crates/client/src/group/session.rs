@@ -9,7 +9,7 @@
 
 use std::convert::Infallible;
 use std::pin::pin;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::{Arc, Mutex};
 use std::task::{Context, Poll, ready};
 use std::time::Duration;
 
@@ -22,6 +22,7 @@ use crate::cluster::Cluster;
 use crate::error::{Error, ErrorKind, Result};
 use crate::properties::{Properties, PropertyError};
 use crate::record::GroupMetadata;
+use crate::sync::lock;
 
 /// The timeout of the request that leaves the group.
 pub(super) const LEAVE_TIMEOUT: Duration = Duration::from_secs(5);
@@ -240,8 +241,4 @@ pub(super) async fn finish_before_stop<T>(
 /// A duration in the unit of requests.
 pub(super) fn milliseconds(duration: Duration) -> i32 {
     i32::try_from(duration.as_millis()).unwrap_or(i32::MAX)
-}
-
-fn lock(polled_at: &Mutex<Option<Instant>>) -> MutexGuard<'_, Option<Instant>> {
-    polled_at.lock().unwrap_or_else(PoisonError::into_inner)
 }

@@ -10,10 +10,10 @@ use protocol::topic::TopicName;
 use protocol::wire::{Message, Reader, Writer};
 
 use super::assignor::{Partitions, Subscriber};
-use super::coordinator::by_topic;
 use super::group_protocol::MemberSubscription;
 use crate::error::{Error, ErrorKind, Result};
 use crate::record::TopicPartition;
+use crate::record::{by_topic, index};
 
 /// The versions that are written. Older consumers read the fields that they know.
 const SUBSCRIPTION: i16 = 3;
@@ -77,8 +77,7 @@ pub(crate) fn decode_assignment(bytes: &[u8]) -> Result<Partitions> {
 }
 
 fn indexes_by_topic(partitions: &Partitions) -> impl Iterator<Item = (String, Vec<i32>)> {
-    let topics = by_topic(partitions.iter().map(|each| (each, each.partition)));
-    topics.into_iter().map(|(topic, indexes)| (topic.to_owned(), indexes))
+    by_topic(partitions, index, |topic, indexes| (topic.to_owned(), indexes)).into_iter()
 }
 
 /// Names are checked because each partition gets a copy: a long name would multiply the size.

@@ -8,14 +8,10 @@ use std::mem;
 
 use protocol::compression::{Compression, Compressor, Decompressor};
 use protocol::records::{
-    BatchBuilder, BatchHeader, BatchTemplate, BatchView, INFLATED_BYTES_MAX, NewRecord,
-    ProducerFields,
+    BatchBuilder, BatchMut, BatchTemplate, BatchView, INFLATED_BYTES_MAX, NewRecord, ProducerFields,
 };
 
 use crate::{Error, ErrorKind, Result};
-
-/// The checksum covers the bytes from this position on.
-const CHECKSUM_START: usize = 21;
 
 /// The records of a batch.
 #[derive(Debug)]
@@ -52,16 +48,19 @@ impl Content {
         producer: Option<ProducerFields>,
         compressor: &mut Compressor,
     ) -> Result<Option<Sizes>> {
-        let (mut batch, uncompressed_bytes) = match mem::take(self) {
-            Self::Sealed(batch) => (batch, None),
-            Self::Open(builder) => {
+        let (batch, uncompressed_bytes) = match mem::take(self) {
+            Self::Sealed(mut batch) => {
+                if let Some(producer) = producer {
+                    BatchMut::parse(&mut batch).map_err(invalid)?.set_producer(producer);
+                }
+                (batch, None)
+            }
+            Self::Open(mut builder) => {
                 let uncompressed_bytes = builder.size();
+                builder.set_producer(producer);
                 (builder.finish(compressor).map_err(invalid)?, Some(uncompressed_bytes))
             }
         };
-        if let Some(producer) = producer {
-            set_producer(&mut batch, producer)?;
-        }
         let bytes = batch.len();
         *self = Self::Sealed(batch);
         Ok(uncompressed_bytes.map(|uncompressed_bytes| Sizes { uncompressed_bytes, bytes }))
@@ -112,19 +111,6 @@ impl Default for Content {
     }
 }
 
-fn set_producer(batch: &mut [u8], producer: ProducerFields) -> Result<()> {
-    let mut header = BatchHeader {
-        producer_id: producer.id,
-        producer_epoch: producer.epoch,
-        base_sequence: producer.base_sequence,
-        ..BatchHeader::decode(batch).map_err(invalid)?
-    };
-    batch[..BatchHeader::SIZE].copy_from_slice(&header.encode());
-    header.crc = crc_fast::crc32_iscsi(&batch[CHECKSUM_START..]);
-    batch[..BatchHeader::SIZE].copy_from_slice(&header.encode());
-    Ok(())
-}
-
 fn invalid(error: impl ToString) -> Error {
     Error::new(ErrorKind::InvalidArgument, error.to_string())
 }
@@ -132,7 +118,7 @@ fn invalid(error: impl ToString) -> Error {
 #[cfg(test)]
 mod tests {
     use protocol::compression::Codec;
-    use protocol::records::Header;
+    use protocol::records::{BatchHeader, Header};
 
     use super::*;
 

@@ -29,11 +29,12 @@ mod transaction;
 mod transactional;
 
 use std::fmt;
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::{Arc, Mutex};
 use std::task::Poll;
 
 use tokio::task::AbortHandle;
 
+use crate::sync::lock;
 use crate::telemetry::Telemetry;
 use crate::{Cluster, Properties, Record, Result};
 use sender::Sender;
@@ -257,7 +258,7 @@ impl Producer {
         self.flush().await;
         self.shared.close();
         self.tasks.sender.abort();
-        let telemetry = self.tasks.telemetry.lock().unwrap_or_else(PoisonError::into_inner).take();
+        let telemetry = lock(&self.tasks.telemetry).take();
         if let Some(telemetry) = telemetry {
             telemetry.close().await;
         }

@@ -7,7 +7,7 @@
 //! Invariant: callbacks and listeners are called without the lock.
 
 use std::collections::BTreeMap;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::{Arc, Mutex, MutexGuard};
 use std::task::Poll;
 use std::time::Duration;
 
@@ -25,6 +25,7 @@ use super::partitioner::Partitioner;
 use super::pipeline::Pipeline;
 use super::settings::{self, Settings};
 use crate::cluster::{Metadata, Topic};
+use crate::sync::lock;
 use crate::{Cluster, Error, ErrorKind, Record, Result, topics};
 
 pub(super) struct Shared {
@@ -215,7 +216,7 @@ impl Shared {
 
     /// No user code runs under the lock, so poisoning is ignored.
     pub(super) fn lock(&self) -> MutexGuard<'_, State> {
-        self.state.lock().unwrap_or_else(PoisonError::into_inner)
+        lock(&self.state)
     }
 
     fn check(&self, record: &Record, bytes: usize) -> Result<()> {

@@ -290,7 +290,7 @@ impl Positions {
             let names = undefined.join(", ");
             let message =
                 format!("Undefined offset with no reset policy for partitions: [{names}]");
-            self.failure = Some(Error::new(ErrorKind::IllegalState, message));
+            self.failure = Some(Error::new(ErrorKind::NoOffset, message));
         }
         let requests = parts.into_iter().map(|((node, kind), mut parts)| {
             if kind == Kind::Fetch {

@@ -132,6 +132,11 @@ impl BatchBuilder {
         }
     }
 
+    /// Sets the idempotent producer, which a client knows only when it sends the batch.
+    pub const fn set_producer(&mut self, producer: Option<ProducerFields>) {
+        self.template.producer = producer;
+    }
+
     /// Adds a record at the next offset.
     ///
     /// # Errors

@@ -1,6 +1,8 @@
-//! Changes a batch in place: the fields that a leader assigns when it appends without rebuilding.
+//! Changes a batch in place: the fields that a leader assigns when it appends without rebuilding,
+//! and those that a producer assigns when it retries.
 
 use super::batch::compute_crc;
+use super::build::ProducerFields;
 use super::error::BatchError;
 use super::header::{BatchHeader, TimestampType};
 
@@ -52,6 +54,19 @@ impl<'a> BatchMut<'a> {
         self.bytes[position..position + 2].copy_from_slice(&attributes.0.to_be_bytes());
         let position = BatchHeader::MAX_TIMESTAMP_POSITION;
         self.bytes[position..position + 8].copy_from_slice(&max_timestamp_ms.to_be_bytes());
+        self.update_crc();
+    }
+
+    /// Sets the idempotent producer and the checksum.
+    pub fn set_producer(&mut self, producer: ProducerFields) {
+        self.header.producer_id = producer.id;
+        self.header.producer_epoch = producer.epoch;
+        self.header.base_sequence = producer.base_sequence;
+        self.bytes[..BatchHeader::SIZE].copy_from_slice(&self.header.encode());
+        self.update_crc();
+    }
+
+    fn update_crc(&mut self) {
         self.header.crc = compute_crc(self.bytes);
         let position = BatchHeader::CRC_POSITION;
         self.bytes[position..position + 4].copy_from_slice(&self.header.crc.to_be_bytes());

@@ -21,6 +21,8 @@ pub const LOCAL_CLUSTER: &str = "klamm-cluster";
 
 const START_NODE: &str = "; to start a node on this machine: klamm server start";
 const START_CLUSTER: &str = "; to start the stopped nodes of ./klamm-cluster: klamm cluster start";
+const CHECK_LOGIN: &str = "; the node closed the connection, so its listener may require SASL: \
+                           check security.protocol in --command-config";
 
 /// A connection that a tool waits for.
 pub(super) struct AbsentNode<'a> {
@@ -42,19 +44,20 @@ impl<'a> AbsentNode<'a> {
         tokio::select! {
             biased;
             connected = &mut connecting => return connected,
-            () = sleep(SILENCE) => self.report(),
+            () = sleep(SILENCE) => self.report(None),
         }
         connecting.await
     }
 
-    /// Warns, unless that was done before.
-    pub(super) fn report(&self) {
+    /// Warns, unless that was done before. `error` is that of the last attempt, if it has ended.
+    pub(super) fn report(&self, error: Option<&client::Error>) {
         if self.is_reported.replace(true) {
             return;
         }
         let left = self.deadline.map(|it| it.duration_since(Instant::now()));
-        // `server start` beside a stopped cluster would create another, empty one.
         let advice = match is_here(self.servers) {
+            _ if error.is_some_and(client::Error::may_need_login) => CHECK_LOGIN,
+            // `server start` beside a stopped cluster would create another, empty one.
             true if Path::new(LOCAL_CLUSTER).is_dir() => START_CLUSTER,
             true => START_NODE,
             false => "",

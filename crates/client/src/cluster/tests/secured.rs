@@ -39,6 +39,9 @@ struct Node(MockCluster);
 #[derive(Debug)]
 struct Nothing;
 
+#[derive(Debug)]
+struct Alice;
+
 fn file(name: &str) -> String {
     format!("{}/../../tests/certificates/{name}", env!("CARGO_MANIFEST_DIR"))
 }
@@ -52,15 +55,18 @@ fn tls(key_store: &str, client_auth: ClientAuth) -> Option<TlsAcceptor> {
     Some(TlsAcceptor::new(&config, &Stores::parse(&config, &files).unwrap(), client_auth).unwrap())
 }
 
-/// PLAIN for alice, with sessions of one second.
+/// PLAIN and SCRAM-SHA-512 for alice, with sessions of one second.
 fn sasl() -> Option<SaslAcceptor> {
     let session_lifetime_ms = NonZeroU64::new(1_000);
+    let mechanisms = [Mechanism::Plain, Mechanism::Scram(ScramMechanism::Sha512)];
     let config = SaslServerConfig {
-        mechanisms: vec![EnabledMechanism { mechanism: Mechanism::Plain, session_lifetime_ms }],
+        mechanisms: mechanisms
+            .map(|mechanism| EnabledMechanism { mechanism, session_lifetime_ms })
+            .into(),
         plain_users: BTreeMap::from([("alice".to_owned(), Secret::new(PASSWORD))]),
         frame_bytes_max: 1 << 19,
     };
-    Some(SaslAcceptor { config: Arc::new(config), scram: Arc::new(Nothing), failure_delay: SECOND })
+    Some(SaslAcceptor { config: Arc::new(config), scram: Arc::new(Alice), failure_delay: SECOND })
 }
 
 /// Starts a listener at `localhost` and `alias`, and returns a builder for a client of `host`.
@@ -160,19 +166,22 @@ async fn the_wrong_security_protocol_is_pointed_out() {
 
 #[tokio::test(start_paused = true)]
 async fn a_login_is_renewed_on_the_same_connection() {
-    let (_server, client) = listener(tls("node.pem", ClientAuth::None), sasl(), "localhost").await;
-    let client = client.sasl(SaslMechanism::Plain, "alice", PASSWORD);
-    let cluster = client.tls_trust_store(file("ca.crt"), None).connect().await.unwrap();
-    advance(2 * SECOND).await;
-    cluster.refresh(&[]).await.unwrap();
-    assert_eq!(cluster.connection_metrics().connections_created, 1);
+    for mechanism in [SaslMechanism::Plain, SaslMechanism::ScramSha512] {
+        let (_server, client) =
+            listener(tls("node.pem", ClientAuth::None), sasl(), "localhost").await;
+        let client = client.sasl(mechanism, "alice", PASSWORD);
+        let cluster = client.tls_trust_store(file("ca.crt"), None).connect().await.unwrap();
+        advance(2 * SECOND).await;
+        cluster.refresh(&[]).await.unwrap();
+        assert_eq!(cluster.connection_metrics().connections_created, 1);
+    }
 }
 
 #[tokio::test(start_paused = true)]
 async fn a_failed_login_is_fatal_and_names_its_cause() {
     for (mechanism, cause) in [
         (SaslMechanism::Plain, "Invalid username or password"),
-        (SaslMechanism::ScramSha256, "enabled mechanisms are [PLAIN]"),
+        (SaslMechanism::ScramSha256, "enabled mechanisms are [PLAIN, SCRAM-SHA-512]"),
     ] {
         let (_server, client) = listener(None, sasl(), "localhost").await;
         assert_fails(client.sasl(mechanism, "alice", "wrong"), ErrorKind::Authentication, cause)
@@ -191,9 +200,11 @@ impl Service for Node {
     }
 }
 
-impl ScramCredentials for Nothing {
-    fn get(&self, _: ScramMechanism, _: &str) -> Option<ScramCredential> {
-        None
+impl ScramCredentials for Alice {
+    fn get(&self, mechanism: ScramMechanism, user: &str) -> Option<ScramCredential> {
+        let salted =
+            mechanism.salt_password(&Secret::new(PASSWORD), b"salt", 4096.try_into().ok()?);
+        (user == "alice").then(|| mechanism.credential(salted.reveal(), b"salt", 4096))
     }
 }
 

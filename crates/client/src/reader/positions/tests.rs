@@ -358,7 +358,9 @@ fn without_a_reset_rule_a_partition_needs_a_position() {
     let mut scene = Scene::new(None, 1);
     for _ in 0..2 {
         assert_eq!(scene.positions.requests(scene.now), []);
-        assert_eq!(scene.take(1).unwrap_err().to_string(), UNDEFINED);
+        let exception = Exception::from(scene.take(1).unwrap_err());
+        assert!(exception.class.ends_with(".NoOffsetForPartitionException"), "{exception:?}");
+        assert_eq!(exception.message, UNDEFINED);
     }
     let start = Start::At(Position::at(4));
     scene.positions.seek(&partition(0), start, scene.now);

@@ -9,7 +9,6 @@
 
 mod network;
 mod pipe;
-mod random;
 
 use super::{Acceptor, Address, Binding, Connection, Transport};
 use crate::BoxFuture;

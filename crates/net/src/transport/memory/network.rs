@@ -4,7 +4,7 @@
 
 use super::MemoryFaults;
 use super::pipe::{self, Pipe};
-use super::random::Random;
+use crate::random::Random;
 use crate::transport::{Address, Connection};
 use std::collections::{BTreeMap, BTreeSet};
 use std::io;
@@ -188,7 +188,7 @@ impl Shared {
 
     /// Draws the fault of one write: a delay, or none to reset its connection.
     pub(super) fn draw(&self) -> Option<Duration> {
-        let mut state = self.lock();
+        let state = self.lock();
         let resets = u64::from(state.faults.resets_per_million_writes);
         if resets > 0 && state.random.below(1_000_000) < resets {
             return None;
