@@ -91,8 +91,11 @@ def served_names(nodes):
             return [name for _, name in connection.getpeercert()["subjectAltName"]]
 
 
-def check_failover(nodes, scratch, client_properties, victims):
-    """Kills and restarts each victim while a Java client produces and consumes."""
+def check_failover(nodes, scratch, client_properties):
+    """Kills and restarts each node while a Java client produces and consumes.
+
+    One of them is the active controller, and every pair of nodes forms the quorum once.
+    """
     log = scratch / "traffic.err"
     command = [*java(HERE / "Traffic.java", JAVA_VERSION, scratch), client_properties]
     pipes = {"stdin": subprocess.PIPE, "stdout": subprocess.PIPE, "text": True}
@@ -106,7 +109,7 @@ def check_failover(nodes, scratch, client_properties, victims):
             return response
 
         call("progress")
-        for victim in victims:
+        for victim in IDS:
             if victim not in nodes.wait_for_isr(TOPIC, IDS):
                 raise Failure(f"node {victim} leads no partition")
             call("progress")
@@ -141,8 +144,7 @@ def main():
         nodes.wait_for_isr(TOPIC, IDS)
         check_handshakes(nodes, scratch, [node for node in IDS if servers[node - 1] == "klamm"])
         check_renewal(nodes, client_properties)
-        # In a mixed cluster, every pair of nodes has to form the quorum once.
-        check_failover(nodes, scratch, client_properties, IDS if "kafka" in servers else [1])
+        check_failover(nodes, scratch, client_properties)
         # The renewal outlives the restart of node 1.
         wait_for_renewed_certificate(nodes)
         until("all replicas are byte-identical", lambda: has_identical_replicas(nodes))
