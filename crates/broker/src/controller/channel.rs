@@ -179,6 +179,14 @@ impl ControllerChannel {
         }
     }
 
+    /// Opens the connection for an API in advance, so that TLS and SASL do not count against the
+    /// caller's timeout. A request reports the failure, if there is one.
+    pub(crate) async fn connect(&self, key: ApiKey) {
+        if let Some(controller) = self.elsewhere() {
+            controller.connect(key).await;
+        }
+    }
+
     /// Asks something in the name of the broker itself, in the highest version that the controller
     /// knows. `request` is called with it.
     ///

@@ -109,6 +109,25 @@ impl RemoteController {
         self.quorum.leader_address().is_some()
     }
 
+    /// Waits until the connection for an API is open, or the attempt has failed. If the leader
+    /// changes meanwhile, it connects to the new leader.
+    pub(super) async fn connect(&self, key: ApiKey) {
+        let mut status = self.quorum.status();
+        loop {
+            let leader = status.borrow().leader;
+            let Ok(peer) = self.leader(key) else {
+                return;
+            };
+            select! {
+                biased;
+                _ = peer.connection() => return,
+                changed = status.wait_for(|it| it.leader != leader) => if changed.is_err() {
+                    return;
+                },
+            }
+        }
+    }
+
     /// Asks something in the name of the broker; `request` is called with the version.
     ///
     /// # Errors

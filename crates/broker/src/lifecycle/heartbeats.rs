@@ -48,6 +48,8 @@ impl Heartbeats {
         let mut failure_count = 0;
         let mut leave_count = 0;
         while self.wait(&pause).await {
+            // On a slow link, connecting can take longer than `max_wait`.
+            self.parts.controller.connect(ApiKey::BrokerHeartbeat).await;
             self.register_again_if_needed().await;
             let wants = self.wanted.borrow_and_update().clone();
             self.parts.cordoned.mark_unchanged();

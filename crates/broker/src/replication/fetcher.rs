@@ -6,8 +6,8 @@
 //! Invariants:
 //! - It keeps a partition for as long as that has something to fetch from this broker.
 //! - What an answer has brought is taken by all of its partitions before anything else is asked.
-//! - New partitions do not wait for a request under way: it is given up for them, but never two in
-//!   a row.
+//! - New partitions wait for the fetch in flight only until a new connection is open. The fetch is
+//!   then abandoned, but never two in a row.
 //! - A request costs time for the partitions that changed or lag, none for idle ones.
 //! - A partition that is in sync is fetched whatever the quota (`throttling`).
 
@@ -160,6 +160,19 @@ impl FetcherParts {
         Follower { id: self.local, epoch }
     }
 
+    fn new_peer(&self, id: FetcherId) -> CurrentPeer {
+        let connection = RequestConnectionOptions {
+            client_id: format!("broker-{}-fetcher-{}", self.local, id.index),
+            // The first batch comes whole, however large it is.
+            response_bytes_max: i32::MAX as usize,
+            in_flight_count_max: 1,
+            connect_timeout: CONNECT_TIMEOUT,
+        };
+        let pause = Duration::ZERO;
+        let options = PeerOptions { connection, pause_min: pause, pause_max: pause };
+        CurrentPeer::new(self.connector.clone(), options)
+    }
+
     fn pause(&self, failure_count: u32) -> Duration {
         let doubled = PAUSE_MIN.saturating_mul(1 << failure_count.saturating_sub(1).min(16));
         doubled.min(Duration::from_millis(self.settings.backoff_ms))
@@ -168,18 +181,9 @@ impl FetcherParts {
 
 impl Fetcher {
     pub(super) fn new(id: FetcherId, parts: Arc<FetcherParts>, given: Arc<Mailbox<Given>>) -> Self {
-        let connection = RequestConnectionOptions {
-            client_id: format!("broker-{}-fetcher-{}", parts.local, id.index),
-            // The first batch comes whole, however large it is.
-            response_bytes_max: i32::MAX as usize,
-            in_flight_count_max: 1,
-            connect_timeout: CONNECT_TIMEOUT,
-        };
-        let pause = Duration::ZERO;
-        let options = PeerOptions { connection, pause_min: pause, pause_max: pause };
         Self {
             progress: parts.progress_of(id),
-            peer: CurrentPeer::new(parts.connector.clone(), options),
+            peer: parts.new_peer(id),
             id,
             parts,
             given,
@@ -217,7 +221,8 @@ impl Fetcher {
                 biased;
                 _ = end.wait_for(|end| *end) => return,
                 answered = self.fetch(&asked, next) => answered,
-                () = self.wanted_otherwise() => {
+                peer = self.connect_for_new_partitions() => {
+                    self.peer = peer;
                     self.session.restart();
                     self.has_given_up = true;
                     continue;
@@ -308,7 +313,7 @@ impl Fetcher {
         let wait = longest.map_or(self.wait_max(), |longest| longest.min(self.wait_max()));
         // Rounded up: a wait of nothing would be asked for again and again.
         let wait_ms = i32::try_from(wait.as_micros().div_ceil(1000)).unwrap_or(settings.wait_ms);
-        let peer = self.source().await?;
+        let peer = self.source(&self.peer).await?;
         let timeout = Duration::from_millis(settings.timeout_ms);
         let follower = self.parts.follower();
         let bounds =
@@ -320,7 +325,7 @@ impl Fetcher {
 
     /// The broker that is fetched from, where it is registered now. Partitions follow before the
     /// metadata that say so are in effect.
-    async fn source(&self) -> Result<Arc<Peer>, FetchError> {
+    async fn source(&self, peer: &CurrentPeer) -> Result<Arc<Peer>, FetchError> {
         let FetcherParts { listener, metadata, environment, .. } = &*self.parts;
         let address = |published: &Published| published.address_of(self.id.source, listener);
         let published = select! {
@@ -330,7 +335,7 @@ impl Fetcher {
         };
         let address = address(&published);
         let unknown = || FetchError::Unknown { listener: listener.clone() };
-        Ok(self.peer.node_at(&address.ok_or_else(unknown)?, metadata.expected_node(self.id.source)))
+        Ok(peer.node_at(&address.ok_or_else(unknown)?, metadata.expected_node(self.id.source)))
     }
 
     async fn take(
@@ -478,16 +483,23 @@ impl Fetcher {
         Duration::from_millis(u64::try_from(self.parts.settings.wait_ms).unwrap_or(0))
     }
 
-    /// Completes when the request under way is to be given up for new partitions.
-    async fn wanted_otherwise(&self) {
-        match self.has_given_up {
-            true => pending().await,
-            false => select! {
-                biased;
-                () = self.given.filled() => {}
-                () = self.in_sync_after_all() => {}
-            },
+    /// Waits for partitions that the fetch in flight lacks, and opens another connection for them.
+    /// On a slow link the fetch completes first, so no partition waits for TLS and SASL.
+    async fn connect_for_new_partitions(&self) -> CurrentPeer {
+        if self.has_given_up {
+            return pending().await;
         }
+        select! {
+            biased;
+            () = self.given.filled() => {}
+            () = self.in_sync_after_all() => {}
+        }
+        let peer = self.parts.new_peer(self.id);
+        if let Ok(source) = self.source(&peer).await {
+            // The next fetch reports a failure.
+            let _ = source.connection().await;
+        }
+        peer
     }
 
     async fn sleep_until(&self, time: Option<Instant>) {

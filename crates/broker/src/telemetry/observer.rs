@@ -18,11 +18,14 @@ pub(super) struct ListenerObserver {
     listener: Arc<ListenerMetrics>,
     requests: Arc<RequestMetrics>,
     failed_logins: RepeatedEvents<(IpAddr, String)>,
+    /// By reason, whatever the address: thousands of clients may reconnect at once.
+    unfinished_handshakes: RepeatedEvents<String>,
 }
 
 impl ListenerObserver {
     pub(super) fn new(listener: Arc<ListenerMetrics>, requests: Arc<RequestMetrics>) -> Self {
-        Self { listener, requests, failed_logins: RepeatedEvents::default() }
+        let (failed_logins, unfinished_handshakes) = Default::default();
+        Self { listener, requests, failed_logins, unfinished_handshakes }
     }
 }
 
@@ -51,13 +54,17 @@ impl Observer for ListenerObserver {
                     info!(connection = %id, %listener, %peer, "close connection: {cause}");
                 }
             }
+            CloseKind::UnfinishedHandshake => {
+                if let Some(repeats) = self.unfinished_handshakes.note(reason.to_string()) {
+                    info!(connection = %id, %listener, %peer, "close connection: {reason}{repeats}");
+                }
+            }
             CloseKind::Malformed
             | CloseKind::Silent
             | CloseKind::SlowFrame
             | CloseKind::StalledWrite
             | CloseKind::ReauthenticationFailed
             | CloseKind::SessionExpired
-            | CloseKind::UnfinishedHandshake
             | CloseKind::Handler => {
                 info!(connection = %id, %listener, %peer, "close connection: {reason}");
             }

@@ -8,7 +8,9 @@ use net::connector::{ClientSecurity, Connector};
 use net::peer::{Peer, PeerOptions};
 use net::timers::Timers;
 use net::tls::TlsConnector;
+use net::transport::memory::MemoryFaults;
 use protocol::generated::alter_user_scram_credentials_request::ScramCredentialUpsertion;
+use protocol::generated::create_topics_request::{CreatableReplicaAssignment, CreatableTopic};
 use protocol::generated::describe_configs_request::DescribeConfigsResource;
 use protocol::generated::produce_request::{PartitionProduceData, TopicProduceData};
 use protocol::generated::{
@@ -144,6 +146,26 @@ fn peer(connector: Connector, id: i32) -> Peer {
     Peer::new(connector, Address::new(address(id).to_string(), 1), options)
 }
 
+/// Creates a partition that broker 1 leads and broker 2 follows.
+async fn create_on_both(client: &Peer, name: &str) {
+    let assignments =
+        vec![CreatableReplicaAssignment { partition_index: 0, broker_ids: vec![1, 2] }];
+    let topic = CreatableTopic {
+        num_partitions: -1,
+        replication_factor: -1,
+        assignments,
+        ..topic(name, 1)
+    };
+    let request =
+        CreateTopicsRequest { topics: vec![topic], timeout_ms: 1000, ..Default::default() };
+    client.ask(60 * SECOND, |_| request).await.unwrap();
+}
+
+fn set_round_trip(machines: &Machines, time: Duration) {
+    let (delay_min, delay_max) = (time / 2, time / 2);
+    machines.network.set_faults(MemoryFaults { delay_min, delay_max, ..MemoryFaults::default() });
+}
+
 async fn produce(client: &Peer) -> ErrorCode {
     let batch = batch(b"value");
     let partition_data =
@@ -157,17 +179,10 @@ async fn produce(client: &Peer) -> ErrorCode {
 
 #[tokio::test(start_paused = true)]
 async fn a_secured_cluster_replicates_across_session_renewals_and_fails_over_fast() {
-    use protocol::generated::create_topics_request::{CreatableReplicaAssignment, CreatableTopic};
     let cluster = Cluster::start().await;
     let _follower = cluster.machines.start(2, &keys(2)).await.unwrap();
     let client = cluster.admin("ca.crt");
-    let assignments =
-        vec![CreatableReplicaAssignment { partition_index: 0, broker_ids: vec![1, 2] }];
-    let topic =
-        CreatableTopic { num_partitions: -1, replication_factor: -1, assignments, ..topic("t", 1) };
-    let request =
-        CreateTopicsRequest { topics: vec![topic], timeout_ms: 1000, ..Default::default() };
-    client.ask(60 * SECOND, |_| request).await.unwrap();
+    create_on_both(&client, "t").await;
     let isr = || {
         let published = cluster.broker.context.metadata.current();
         published.image.topics().by_name("t").unwrap().partitions[&0].isr.clone()
@@ -184,6 +199,59 @@ async fn a_secured_cluster_replicates_across_session_renewals_and_fails_over_fas
     cluster.machines.network.crash(address(2));
     pass(SECOND / 2).await;
     assert_eq!(isr(), [1]);
+}
+
+#[tokio::test(start_paused = true)]
+async fn heartbeats_resume_if_connecting_takes_longer_than_their_timeout() {
+    let log = CapturedLog::start();
+    let Cluster { machines, controller: _controller, broker } = Cluster::start().await;
+    set_round_trip(&machines, SECOND * 6 / 10);
+    machines.network.reset(address(1), address(CONTROLLER));
+    pass(30 * SECOND).await;
+    let published = broker.context.metadata.current();
+    assert!(!published.image.cluster().broker(1).unwrap().fenced);
+    broker.stop().await;
+    let log = log.lines().concat();
+    assert!(!log.contains("without a controlled shutdown"), "{log}");
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_new_topic_does_not_make_other_topics_wait_for_a_new_connection() {
+    const ROUND_TRIP: Duration = Duration::from_millis(200);
+    let machines = machines_with_stores().await;
+    let keys = |id| keys(id).replace("reauth.ms=5000", "reauth.ms=0");
+    let controller = machines.start(CONTROLLER, &keys(CONTROLLER)).await.unwrap();
+    let broker = machines.start(1, &keys(1)).await.unwrap();
+    let _follower = machines.start(2, &keys(2)).await.unwrap();
+    let cluster = Cluster { machines, controller, broker };
+    let (producer, admin) = (cluster.admin("ca.crt"), cluster.admin("ca.crt"));
+    create_on_both(&producer, "t").await;
+    pass(SECOND).await;
+    set_round_trip(&cluster.machines, ROUND_TRIP);
+    let producing = async {
+        for _ in 0..20 {
+            let start = Instant::now();
+            assert_eq!(produce(&producer).await, ErrorCode::NONE);
+            assert!(start.elapsed() < 4 * ROUND_TRIP, "{:?}", start.elapsed());
+        }
+    };
+    tokio::join!(producing, create_on_both(&admin, "new"));
+}
+
+#[tokio::test(start_paused = true)]
+async fn unfinished_handshakes_are_logged_once_a_minute() {
+    let log = CapturedLog::start();
+    let cluster = Cluster::start().await;
+    let mut connections = Vec::new();
+    for host in 50..55 {
+        let transport = cluster.machines.network.node(&format!("c{host}"), address(host));
+        let broker = Address::new(address(1).to_string(), 1);
+        connections.push(net::transport::Transport::connect(&transport, &broker).await.unwrap());
+    }
+    pass(net::server::HANDSHAKE_TIMEOUT + SECOND).await;
+    let reason = net::server::CloseReason::HandshakeTimeout.to_string();
+    let of_clients = |line: &&String| line.contains(&reason);
+    assert_eq!(log.lines().iter().filter(of_clients).count(), 1, "{:?}", log.lines());
 }
 
 #[tokio::test(start_paused = true)]

@@ -39,7 +39,7 @@ impl Fetcher {
         partitions: &[(&TopicPartition, LeaderEpoch)],
         bound: LogBound,
     ) -> Result<ListedOffsets, ErrorCode> {
-        let peer = self.source().await.map_err(|_| ErrorCode::NETWORK_EXCEPTION)?;
+        let peer = self.source(&self.peer).await.map_err(|_| ErrorCode::NETWORK_EXCEPTION)?;
         let timeout_ms = self.parts.settings.timeout_ms;
         let response = peer.ask(Duration::from_millis(timeout_ms), |_| {
             let timeout_ms = i32::try_from(timeout_ms).unwrap_or(i32::MAX);
