@@ -13,6 +13,8 @@ use tracing::info;
 
 /// The logger above all others. It always has a level.
 pub const ROOT_LOGGER: &str = "root";
+/// The logger of denials and ACL changes, named as in Kafka.
+pub const AUDIT_LOGGER: &str = "kafka.authorizer.logger";
 
 /// Down to which events a logger writes; the names are those of Kafka's log.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]

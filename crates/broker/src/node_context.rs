@@ -1,7 +1,7 @@
 //! The parts of a node that requests use whatever roles it has. A broker adds partitions and groups
 //! ([`crate::broker`]), a controller the quorum.
 
-use crate::authorisation::{Authorizer, Operation, Resource, authorized_operations};
+use crate::authorisation::{Authorizer, Operation, Resource};
 use crate::client_telemetry::ClientTelemetry;
 use crate::controller::ControllerChannel;
 use crate::effective_config::EffectiveConfig;
@@ -27,7 +27,7 @@ pub(crate) struct NodeContext {
     pub served_versions: ServedVersions,
     pub client_telemetry: Arc<ClientTelemetry>,
     pub security: Arc<NodeSecurity>,
-    pub authorizer: Arc<dyn Authorizer>,
+    pub authorizer: Arc<Authorizer>,
     pub quotas: Arc<dyn Quotas>,
 }
 
@@ -47,20 +47,29 @@ pub struct Identity {
 }
 
 impl NodeContext {
-    /// Whether the client may do an operation.
+    /// Whether the client may do an operation that it has requested. The result is audited.
     pub(crate) fn authorise(
         &self,
         context: &RequestContext,
         operation: Operation,
         resource: Resource<'_>,
     ) -> bool {
-        let (principal, host) = (&context.connection.principal, context.connection.peer.ip());
-        self.authorizer.authorise(principal, host, operation, resource)
+        self.authorizer.authorise(context.into(), operation, resource)
+    }
+
+    /// As [`Self::authorise`], but not audited: for filtering, and for a check with an alternative.
+    pub(crate) fn authorise_silently(
+        &self,
+        context: &RequestContext,
+        operation: Operation,
+        resource: Resource<'_>,
+    ) -> bool {
+        self.authorizer.authorise_silently(context.into(), operation, resource)
     }
 
     /// The operations that the client may do on the cluster, none if it may not describe it.
     pub(crate) fn cluster_operations(&self, context: &RequestContext) -> i32 {
-        match self.authorise(context, Operation::Describe, Resource::Cluster) {
+        match self.authorise_silently(context, Operation::Describe, Resource::Cluster) {
             true => self.authorized_operations(context, Resource::Cluster),
             false => 0,
         }
@@ -72,8 +81,7 @@ impl NodeContext {
         context: &RequestContext,
         resource: Resource<'_>,
     ) -> i32 {
-        let (principal, host) = (&context.connection.principal, context.connection.peer.ip());
-        authorized_operations(self.authorizer.as_ref(), principal, host, resource)
+        self.authorizer.authorized_operations(context.into(), resource)
     }
 }
 

@@ -10,6 +10,9 @@
 use std::collections::BTreeMap;
 use std::path::Path;
 
+use security::acl::Policy;
+
+use crate::authorizer;
 use crate::client_metrics::ClientTelemetrySettings;
 use crate::coordinators::{GroupsConfig, InternalTopicsConfig, TransactionsConfig};
 use crate::error::{ConfigError, ConfigWarning};
@@ -30,6 +33,8 @@ pub struct BrokerConfig {
     pub node: NodeConfig,
     pub listeners: ListenersConfig,
     pub security: SecurityConfig,
+    /// `None` without `authorizer.class.name`: all requests are allowed.
+    pub authorizer: Option<Policy>,
     pub quorum: QuorumConfig,
     pub metadata_log: MetadataLogConfig,
     /// Sockets, requests and fetches.
@@ -76,6 +81,7 @@ impl BrokerConfig {
         let config = Self::from_settings(settings).map_err(|error| explained(error, &warnings))?;
         config.replication.warn(&mut warnings);
         warnings.extend(config.security.warnings(&config.settings, &config.listeners));
+        warnings.extend(authorizer::warnings(&config.settings));
         warnings.extend(config.node.literal_paths().map(ConfigWarning::LiteralPath));
         Ok((config, warnings))
     }
@@ -113,6 +119,7 @@ impl BrokerConfig {
         quorum.check(&node)?;
         Ok(Self {
             security: SecurityConfig::new(&settings, &node, &quorum, &listeners)?,
+            authorizer: authorizer::policy(&settings)?,
             metadata_log: MetadataLogConfig::new(&settings)?,
             network: NetworkConfig::new(&settings)?,
             topics: TopicsConfig::new(&settings)?,

@@ -8,6 +8,7 @@
 use std::borrow::Cow;
 use std::collections::BTreeMap;
 
+use crate::authorizer::POLICY_KEYS;
 use crate::dynamic::DynamicConfig;
 use crate::group::default_group_value;
 use crate::key::{ConfigKey, Kind, UpdateMode};
@@ -102,6 +103,14 @@ impl DynamicConfig {
         for (name, text) in effective.all() {
             let entry = || self.broker_entry(name, Some(text.to_owned()));
             entries.entry(name).or_insert_with(entry);
+        }
+        // Kafka hides these like all keys of plugins; `klamm acls --explain` needs their values.
+        for name in POLICY_KEYS.iter().filter(|_| self.config().authorizer.is_some()) {
+            let entry = entries.get_mut(name);
+            if let Some(entry) = entry.filter(|entry| entry.source == ConfigSource::StaticBroker) {
+                entry.value = effective.given(name).map(str::to_owned);
+                entry.is_sensitive = false;
+            }
         }
         // Its default adapts to the heartbeat interval.
         if let Some(entry) = entries.get_mut(SESSION_TIMEOUT) {

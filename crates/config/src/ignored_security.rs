@@ -2,12 +2,13 @@
 //! the node ignore. The apache/kafka image would apply them, so ignoring one would open a node
 //! that its operator believes to be secured.
 //!
-//! A variable counts if it secures a listener, demands client certificates, or names a feature that
-//! is not implemented. Key stores and JAAS configurations do not: they secure nothing by
-//! themselves, and client applications set them too.
+//! A variable counts if it secures a listener, demands client certificates or an authorizer, or
+//! names a feature that is not implemented. Key stores and JAAS configurations do not: they secure
+//! nothing by themselves, and client applications set them too.
 
 use std::collections::BTreeMap;
 
+use crate::authorizer::{ALLOW_EVERYONE_KEY, CLASS_KEY, is_true};
 use crate::endpoint::is_secured_protocol;
 use crate::key::Support;
 use crate::keys::{base_name, broker_key};
@@ -44,6 +45,10 @@ pub(super) fn find<'a>(
         key if LISTENER_KEYS.contains(&key) => has_secured(variable.value),
         key if base_name(key) == "ssl.client.auth" => {
             variable.value.trim() != "none" && in_force("listeners").is_some_and(has_secured)
+        }
+        CLASS_KEY => !variable.value.trim().is_empty(),
+        ALLOW_EVERYONE_KEY => {
+            !is_true(variable.value) && in_force(ALLOW_EVERYONE_KEY).is_some_and(is_true)
         }
         // Not implemented either, but no matter of security.
         "remote.log.storage.system.enable" => false,

@@ -18,6 +18,7 @@
 #![forbid(unsafe_code)]
 #![allow(missing_docs, reason = "a comment that repeats a name and its type says nothing")]
 
+mod authorizer;
 mod broker;
 mod change;
 mod client_keys;

@@ -130,6 +130,11 @@ impl Settings {
         self.values.get(name).map(String::as_str)
     }
 
+    /// The text of a key for a message: with its variables, not with the values of providers.
+    pub(super) fn unresolved(&self, name: &str) -> &str {
+        self.variables.get(name).or_else(|| self.values.get(name)).map_or("", |text| text.trim())
+    }
+
     /// Whether the value of a key is a preset for a node without a file, not the operator's choice.
     pub fn is_preset(&self, name: &str) -> bool {
         self.presets.contains(name)

@@ -530,6 +530,9 @@ impl fmt::Debug for Fetcher {
 impl fmt::Display for FetchFailure {
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(formatter, "fetch metadata from {}: {}", self.address, self.reason)?;
+        if matches!(self.reason, CopyError::Refused(ErrorCode::CLUSTER_AUTHORIZATION_FAILED)) {
+            formatter.write_str("; add the principal of this node to super.users on all nodes")?;
+        }
         if matches!(self.reason, CopyError::Refused(ErrorCode::INCONSISTENT_CLUSTER_ID)) {
             formatter.write_str(
                 " (compare cluster.id in the meta.properties of both nodes; a new node with a \

@@ -11,6 +11,7 @@
 
 #![forbid(unsafe_code)]
 
+pub mod acl;
 pub mod jaas;
 pub mod java_options;
 mod principal;

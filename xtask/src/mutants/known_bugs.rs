@@ -38,6 +38,11 @@ const STORAGE: Tests = Tests { program: "directories", filter: "partitions::" };
 const PRODUCERS: Tests = Tests { program: "storage", filter: "producer_state::" };
 const CLEANER: Tests = Tests { program: "storage", filter: "compaction::" };
 const BROKER: Tests = Tests { program: "broker", filter: "partitions::" };
+const ACLS: Tests = Tests { program: "security", filter: "acl::" };
+const AUTHORIZER: Tests = Tests { program: "broker", filter: "authorisation::" };
+const ACL_NODES: Tests = Tests { program: "broker", filter: "node::tests::acls::" };
+const PRODUCE: Tests = Tests { program: "broker", filter: "api::produce::" };
+const FETCH: Tests = Tests { program: "broker", filter: "api::fetch::" };
 pub(super) const TRANSACTION_PATH: Tests = Tests { program: "transaction_path", filter: "" };
 
 pub(super) const KNOWN_BUGS: &[KnownBug] = &[
@@ -84,6 +89,13 @@ pub(super) const KNOWN_BUGS: &[KnownBug] = &[
     bug("markers_replace_each_other", "crabka#528", CLEANER).not_simulated(),
     bug("tombstones_go_by_the_age_of_their_records", "KIP-534, KAFKA-8522", CLEANER)
         .not_simulated(),
+    // The cores have no authorizer.
+    bug("allow_wins_over_deny", "KIP-11", ACLS).not_simulated(),
+    bug("removed_acls_stay_in_the_index", "KIP-801", METADATA).not_simulated(),
+    bug("all_are_allowed_until_acls_are_loaded", "KIP-801", AUTHORIZER).not_simulated(),
+    bug("controller_listeners_count_as_the_node_itself", "KIP-919", ACL_NODES).not_simulated(),
+    bug("produce_skips_the_transactional_id", "CVE-2018-17196", PRODUCE).not_simulated(),
+    bug("fetch_sessions_keep_removed_acls", "KIP-227", FETCH).not_simulated(),
 ];
 
 const fn bug(name: &'static str, known_as: &'static str, tests: Tests) -> KnownBug {

@@ -38,7 +38,7 @@ pub(super) enum UnsafeCode {
 const LAYERS: &[Layer] = &[
     pure("protocol", &[]),
     pure("raft", &["protocol"]),
-    pure("metadata", &["protocol"]),
+    pure("metadata", &["protocol", "security"]),
     pure("replica", &["protocol"]),
     pure("coordinator", &["protocol", "metadata"]),
     pure("security", &["protocol"]),

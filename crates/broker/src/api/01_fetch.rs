@@ -16,7 +16,8 @@
 //!   and INCONSISTENT_TOPIC_ID when a session's topic was deleted and created again. 15: replicas
 //!   say their epoch (KIP-903). 16: who leads instead (KIP-951).
 //! - An incremental fetch reads only the partitions that changed. Kafka reads the whole session.
-//!   So an idle partition reports a revoked permission or a nearer replica with its next change.
+//!   So an idle partition reports a nearer replica with its next change. After a change of the
+//!   ACLs, the next fetch of each consumer reads, and thus authorises, its whole session once.
 //! - Versions up to 5 know no KAFKA_STORAGE_ERROR and get NOT_LEADER_OR_FOLLOWER.
 //! - Version 11: consumers may read from followers, and the leader names one that is nearer
 //!   (KIP-392). An offset that a follower does not have is OFFSET_OUT_OF_RANGE there for clients
@@ -89,8 +90,11 @@ pub(super) async fn handle(broker: Arc<Broker>, call: Call) -> Result<Handled, U
     }
     let is_replica = asked.reader.replica().is_some();
     let access = Access::of(&broker, &call.context, is_replica);
-    if access == Access::Denied {
-        asked.session.replica = None;
+    match access {
+        Access::All => {}
+        Access::Denied => asked.session.replica = None,
+        // Read before any topic is authorised, so that a concurrent change is not missed.
+        Access::ByTopic => asked.session.acl_version = broker.authorizer.version(),
     }
     let now_ms = broker.environment.clock.now().monotonic_ms;
     let mut session = match broker.fetch_sessions.begin(asked.session, now_ms) {

@@ -124,7 +124,10 @@ fn topics<'a>(
             .image
             .topics()
             .by_names()
-            .filter(|topic| may_describe(&topic.name))
+            .filter(|topic| {
+                let topic = Resource::Topic(&topic.name);
+                broker.authorise_silently(&call.context, Operation::Describe, topic)
+            })
             .map(|topic| viewer.topic(topic))
             .collect(),
     };
@@ -163,13 +166,15 @@ fn each_once<'r, 'a>(
 /// Has the topics created that do not exist. Clients get an error for now, and ask again.
 fn create_unknown(broker: &Broker, call: &Call, topics: &mut [MetadataResponseTopic<'_>]) {
     let is_unknown = |topic: &&mut MetadataResponseTopic<'_>| {
-        topic.error_code == ErrorCode::UNKNOWN_TOPIC_OR_PARTITION
+        [ErrorCode::UNKNOWN_TOPIC_OR_PARTITION, ErrorCode::INVALID_TOPIC_EXCEPTION]
+            .contains(&topic.error_code)
     };
     let mut names = Vec::new();
     for topic in topics.iter_mut().filter(is_unknown) {
         let name = topic.name.as_deref().unwrap_or_default();
-        let may_create = broker.authorise(&call.context, Operation::Create, Resource::Cluster)
-            || broker.authorise(&call.context, Operation::Create, Resource::Topic(name));
+        let may_create =
+            broker.authorise_silently(&call.context, Operation::Create, Resource::Cluster)
+                || broker.authorise(&call.context, Operation::Create, Resource::Topic(name));
         match may_create {
             true => names.push(name.to_owned()),
             false => topic.error_code = ErrorCode::TOPIC_AUTHORIZATION_FAILED,
@@ -223,7 +228,8 @@ impl<'a> Viewer<'a> {
             };
         };
         if !may_describe(name) {
-            return refusal(ErrorCode::TOPIC_AUTHORIZATION_FAILED);
+            let refusal = refusal(ErrorCode::TOPIC_AUTHORIZATION_FAILED);
+            return MetadataResponseTopic { is_internal: false, ..refusal };
         }
         match self.image.topics().by_name(name) {
             Some(topic) => self.topic(topic),

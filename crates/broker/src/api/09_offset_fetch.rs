@@ -67,7 +67,7 @@ pub(super) async fn handle(broker: Arc<Broker>, call: Call) -> Result<Handled, U
                 group = error_of_group(&asked.request, group.error_code, version);
             } else if asked.request.topics.is_none() {
                 let may_describe = |name: &str| {
-                    broker.authorise(&context, Operation::Describe, Resource::Topic(name))
+                    broker.authorise_silently(&context, Operation::Describe, Resource::Topic(name))
                 };
                 group.topics.retain(|topic| may_describe(&topic.name));
                 keep_current(&mut group.topics, &broker.metadata.current().image, version);

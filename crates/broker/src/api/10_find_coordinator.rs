@@ -90,18 +90,18 @@ fn find<'a>(
 
 /// Whether the client may ask, and what it asks makes sense.
 fn check(broker: &Broker, call: &Call, key_type: i8, key: &str) -> Result<(), ErrorCode> {
-    let may = |operation, resource| broker.authorise(&call.context, operation, resource);
+    let authorise = |operation, resource| broker.authorise(&call.context, operation, resource);
     match key_type {
-        GROUP if !may(Operation::Describe, Resource::Group(key)) => {
+        GROUP if !authorise(Operation::Describe, Resource::Group(key)) => {
             Err(ErrorCode::GROUP_AUTHORIZATION_FAILED)
         }
-        TRANSACTION if !may(Operation::Describe, Resource::TransactionalId(key)) => {
+        TRANSACTION if !authorise(Operation::Describe, Resource::TransactionalId(key)) => {
             Err(ErrorCode::TRANSACTIONAL_ID_AUTHORIZATION_FAILED)
         }
         SHARE if call.context.api_version < FIRST_WITH_SHARE_GROUPS => {
             Err(ErrorCode::INVALID_REQUEST)
         }
-        SHARE if !may(Operation::ClusterAction, Resource::Cluster) => {
+        SHARE if !authorise(Operation::ClusterAction, Resource::Cluster) => {
             Err(ErrorCode::CLUSTER_AUTHORIZATION_FAILED)
         }
         SHARE if !is_share_partition(key) => Err(ErrorCode::INVALID_REQUEST),

@@ -46,9 +46,13 @@ pub(super) async fn handle(broker: Arc<Broker>, call: Call) -> Result<Handled, U
                 }
             }
         }
-        if !broker.authorise(&context, Operation::Describe, Resource::Cluster) {
+        if !broker.authorise_silently(&context, Operation::Describe, Resource::Cluster) {
             groups.retain(|group| {
-                broker.authorise(&context, Operation::Describe, Resource::Group(&group.group_id))
+                broker.authorise_silently(
+                    &context,
+                    Operation::Describe,
+                    Resource::Group(&group.group_id),
+                )
             });
         }
         Ok(ListGroupsResponse { throttle_time_ms, error_code: ErrorCode::NONE, groups })

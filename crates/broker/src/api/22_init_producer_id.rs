@@ -2,6 +2,8 @@
 //! from their repetitions, and for a transactional one its epoch, which fences others of its
 //! transactional id (KIP-98, KIP-360).
 //!
+//! - WRITE on the transactional id. Without one, WRITE on any topic or IDEMPOTENT_WRITE on the
+//!   cluster.
 //! - A producer without a transactional id gets a new id each time it asks, whichever it has had.
 //! - A transaction that another producer has left open is aborted first. Kafka has the client ask
 //!   again meanwhile; here it waits a moment.
@@ -11,10 +13,11 @@
 
 use super::transactional::{self, check_id, error_of, known_to_clients, producer};
 use crate::api::{Call, Unanswerable, answer, later};
-use crate::authorisation::{Operation, Resource};
+use crate::authorisation::{Operation, Resource, ResourceType};
 use crate::broker::Broker;
 use coordinator::transactions::{Answer, Producer, Refusal, TransactionOperation};
 use metadata::controller::ProducerIdBlock;
+use net::request_context::RequestContext;
 use net::server::Handled;
 use protocol::ErrorCode;
 use protocol::generated::{
@@ -92,7 +95,7 @@ fn check(
 ) -> Result<(), ErrorCode> {
     if let Some(transactional_id) = request.transactional_id.as_deref() {
         check_id(broker, call, transactional_id)?;
-    } else if !broker.authorise(&call.context, Operation::IdempotentWrite, Resource::Cluster) {
+    } else if !authorise_idempotence(broker, &call.context) {
         return Err(ErrorCode::CLUSTER_AUTHORIZATION_FAILED);
     }
     if (request.producer_id == NO_ID) != (request.producer_epoch == NO_EPOCH) {
@@ -105,6 +108,13 @@ fn check(
         true => Err(ErrorCode::INVALID_TRANSACTION_TIMEOUT),
         false => Ok(()),
     }
+}
+
+/// Write on any topic suffices (KIP-679). It is checked first, so that only a denial is audited.
+fn authorise_idempotence(broker: &Broker, context: &RequestContext) -> bool {
+    let (authorizer, sender) = (&broker.authorizer, context.into());
+    authorizer.authorise_by_resource_type(sender, Operation::Write, ResourceType::Topic)
+        || authorizer.authorise(sender, Operation::IdempotentWrite, Resource::Cluster)
 }
 
 fn to_response(producer: Producer) -> InitProducerIdResponse {

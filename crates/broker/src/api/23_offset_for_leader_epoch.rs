@@ -33,7 +33,7 @@ pub(super) async fn handle(broker: Arc<Broker>, call: Call) -> Result<Handled, U
     let request: OffsetForLeaderEpochRequest<'_> = call.decode()?;
     let published = broker.metadata.current();
     let is_of_cluster =
-        broker.authorise(&call.context, Operation::ClusterAction, Resource::Cluster);
+        broker.authorise_silently(&call.context, Operation::ClusterAction, Resource::Cluster);
     let may_ask = |topic: &str| {
         let resource = Resource::Topic(topic);
         is_of_cluster || broker.authorise(&call.context, Operation::Describe, resource)

@@ -66,8 +66,8 @@ type Markers = BTreeMap<i64, BTreeMap<String, Vec<(i32, Result<MarkerWrite, Erro
 
 pub(super) async fn handle(broker: Arc<Broker>, call: Call) -> Result<Handled, Unanswerable> {
     let request: WriteTxnMarkersRequest<'_> = call.decode()?;
-    let may = |operation| broker.authorise(&call.context, operation, Resource::Cluster);
-    let is_allowed = may(Operation::Alter) || may(Operation::ClusterAction);
+    let is_allowed = broker.authorise_silently(&call.context, Operation::Alter, Resource::Cluster)
+        || broker.authorise(&call.context, Operation::ClusterAction, Resource::Cluster);
     if is_allowed && let Some(sender) = &call.context.client_id {
         let connections = &broker.transactions.marker_connections;
         check_connection(&broker, connections, &call, sender, NO_PRODUCER)?;

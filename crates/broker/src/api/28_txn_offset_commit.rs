@@ -52,14 +52,15 @@ pub(super) async fn handle(broker: Arc<Broker>, call: Call) -> Result<Handled, U
     let version = call.context.api_version;
     let throttle_time_ms = call.throttle_time_ms();
     let asked: Vec<OffsetCommitRequestTopic> = request.topics.iter().map(topic).collect();
-    let may = |operation, resource| broker.authorise(&call.context, operation, resource);
-    let refusal = if !may(Operation::Write, Resource::TransactionalId(&request.transactional_id)) {
-        Some(ErrorCode::TRANSACTIONAL_ID_AUTHORIZATION_FAILED)
-    } else if !may(Operation::Read, Resource::Group(&request.group_id)) {
-        Some(ErrorCode::GROUP_AUTHORIZATION_FAILED)
-    } else {
-        None
-    };
+    let authorise = |operation, resource| broker.authorise(&call.context, operation, resource);
+    let refusal =
+        if !authorise(Operation::Write, Resource::TransactionalId(&request.transactional_id)) {
+            Some(ErrorCode::TRANSACTIONAL_ID_AUTHORIZATION_FAILED)
+        } else if !authorise(Operation::Read, Resource::Group(&request.group_id)) {
+            Some(ErrorCode::GROUP_AUTHORIZATION_FAILED)
+        } else {
+            None
+        };
     let (accepted, mut outcomes) = match refusal {
         Some(error) => (Vec::new(), Outcomes::refusing(&asked, error)),
         None => check(&broker, &call.context, &asked, version >= FIRST_WITH_TOPIC_IDS),

@@ -1,14 +1,18 @@
-//! DescribeAcls (key 29), versions 0 to 3: access control entries.
+//! DescribeAcls (key 29), versions 0 to 3: the ACLs that a filter selects, as this node enforces
+//! them (KIP-140, KIP-290).
 //!
-//! DESCRIBE on the cluster. There is no authorizer, and the answer is that of a Kafka without one:
-//! SECURITY_DISABLED.
+//! - DESCRIBE on the cluster. SECURITY_DISABLED if the node has no authorizer.
+//! - A filter with a code that does not exist selects nothing.
 
 use crate::api::{Call, Unanswerable};
-use crate::authorisation::{Operation, Resource};
+use crate::authorisation::{Operation, Resource, decode_filter};
 use crate::node_context::NodeContext;
 use net::server::Handled;
 use protocol::ErrorCode;
+use protocol::generated::delete_acls_request::DeleteAclsFilter;
+use protocol::generated::describe_acls_response::{AclDescription, DescribeAclsResource};
 use protocol::generated::{DescribeAclsRequest, DescribeAclsResponse};
+use security::acl::AclBinding;
 use std::sync::Arc;
 
 /// The value for "unknown" of resource types, pattern types, operations and permissions. Kafka
@@ -37,11 +41,48 @@ pub(super) async fn handle(node: Arc<NodeContext>, call: Call) -> Result<Handled
             ..response
         });
     }
-    call.answer(&DescribeAclsResponse {
-        error_code: ErrorCode::SECURITY_DISABLED,
-        error_message: Some("No Authorizer is configured on the broker".into()),
-        ..response
-    })
+    if !node.authorizer.is_enabled() {
+        return call.answer(&DescribeAclsResponse {
+            error_code: ErrorCode::SECURITY_DISABLED,
+            error_message: Some("No Authorizer is configured on the broker".into()),
+            ..response
+        });
+    }
+    let filter = decode_filter(&DeleteAclsFilter {
+        resource_type_filter: request.resource_type_filter,
+        resource_name_filter: request.resource_name_filter,
+        pattern_type_filter: request.pattern_type_filter,
+        principal_filter: request.principal_filter,
+        host_filter: request.host_filter,
+        operation: request.operation,
+        permission_type: request.permission_type,
+    });
+    let acls = node.authorizer.acls();
+    let found = filter.iter().flat_map(|filter| acls.find(filter));
+    let found: Vec<&AclBinding> = found.map(|(acl, _)| &**acl).collect();
+    let resources = found.chunk_by(|a, b| has_same_pattern(a, b)).map(resource).collect();
+    call.answer(&DescribeAclsResponse { resources, ..response })
+}
+
+fn has_same_pattern(a: &AclBinding, b: &AclBinding) -> bool {
+    (a.resource_type, &a.resource_name, a.pattern_type)
+        == (b.resource_type, &b.resource_name, b.pattern_type)
+}
+
+/// Describes one or more ACLs with the same pattern.
+fn resource<'a>(acls: &[&'a AclBinding]) -> DescribeAclsResource<'a> {
+    let descriptions = acls.iter().map(|acl| AclDescription {
+        principal: acl.principal.as_str().into(),
+        host: acl.host.as_str().into(),
+        operation: acl.operation.code(),
+        permission_type: acl.permission.code(),
+    });
+    DescribeAclsResource {
+        resource_type: acls[0].resource_type.code(),
+        resource_name: acls[0].resource_name.as_str().into(),
+        pattern_type: acls[0].pattern_type.code(),
+        acls: descriptions.collect(),
+    }
 }
 
 #[cfg(test)]
@@ -49,10 +90,6 @@ mod tests {
     use super::*;
     use crate::testing::node::Node;
     use net::request_connection::RequestError;
-    use protocol::generated::create_acls_request::AclCreation;
-    use protocol::generated::delete_acls_request::DeleteAclsFilter;
-    use protocol::generated::{CreateAclsRequest, DeleteAclsRequest};
-    use std::sync::atomic::Ordering;
     use std::time::Duration;
 
     /// Everything: the request of MirrorMaker 2.
@@ -64,44 +101,6 @@ mod tests {
             permission_type: 1,
             ..DescribeAclsRequest::default()
         }
-    }
-
-    #[tokio::test(start_paused = true)]
-    async fn security_is_disabled_for_each_entry_without_an_authorizer() {
-        let node = Node::start().await;
-        let refused = node.send(3, &any()).await;
-        let error_code = refused.decode().unwrap().error_code;
-        assert_eq!(error_code, ErrorCode::CLUSTER_AUTHORIZATION_FAILED);
-        node.rights.cluster.store(true, Ordering::Relaxed);
-        let answer = node.send(3, &any()).await;
-        let answer = answer.decode().unwrap();
-        assert_eq!(
-            (answer.error_code, answer.error_message.as_deref()),
-            (ErrorCode::SECURITY_DISABLED, Some("No Authorizer is configured on the broker"))
-        );
-        let disabled = (ErrorCode::SECURITY_DISABLED, Some("No Authorizer is configured."));
-        let creation = AclCreation {
-            resource_type: 2,
-            operation: 3,
-            permission_type: 3,
-            ..AclCreation::default()
-        };
-        let creations = CreateAclsRequest { creations: vec![creation.clone(), creation] };
-        let answer = node.send(3, &creations).await;
-        let results = answer.decode().unwrap().results;
-        let results = results.iter().map(|it| (it.error_code, it.error_message.as_deref()));
-        assert_eq!(results.collect::<Vec<_>>(), [disabled, disabled]);
-        let filter = DeleteAclsFilter {
-            resource_type_filter: 1,
-            operation: 1,
-            permission_type: 1,
-            ..DeleteAclsFilter::default()
-        };
-        let filters = DeleteAclsRequest { filters: vec![filter] };
-        let answer = node.send(3, &filters).await;
-        let results = answer.decode().unwrap().filter_results;
-        let results = results.iter().map(|it| (it.error_code, it.error_message.as_deref()));
-        assert_eq!(results.collect::<Vec<_>>(), [disabled]);
     }
 
     #[tokio::test(start_paused = true)]

@@ -55,8 +55,10 @@ pub(super) async fn handle(node: Arc<NodeContext>, call: Call) -> Result<Handled
     });
     let mut limits = Limits::default();
     let results = once.map(|resource| {
-        let admitted = limits.admit(resource, &published.image);
-        let described = admitted.and_then(|()| describe(&node, &call, resource, &published.image));
+        // Authorisation comes first, because the limits depend on what is configured.
+        let described = authorise(&node, &call, resource)
+            .and_then(|()| limits.admit(resource, &published.image))
+            .and_then(|()| describe(&node, resource, &published.image));
         result(resource, &request, described)
     });
     call.answer(&DescribeConfigsResponse {
@@ -90,22 +92,29 @@ impl<'a> Limits<'a> {
     }
 }
 
-fn describe(
+fn authorise(
     node: &NodeContext,
     call: &Call,
     asked: &DescribeConfigsResource<'_>,
-    image: &MetadataImage,
-) -> Result<Vec<ConfigEntry>, ApiError> {
+) -> Result<(), ApiError> {
     let name = &*asked.resource_name;
-    let kind = ResourceKind(asked.resource_type);
-    let (authorised, refusal) = match kind {
+    let (resource, refusal) = match ResourceKind(asked.resource_type) {
         ResourceKind::TOPIC => (Resource::Topic(name), ErrorCode::TOPIC_AUTHORIZATION_FAILED),
         ResourceKind::GROUP => (Resource::Group(name), ErrorCode::GROUP_AUTHORIZATION_FAILED),
         _ => (Resource::Cluster, ErrorCode::CLUSTER_AUTHORIZATION_FAILED),
     };
-    if !node.authorise(&call.context, Operation::DescribeConfigs, authorised) {
-        return Err(ApiError::bare(refusal));
+    if !node.authorise(&call.context, Operation::DescribeConfigs, resource) {
+        return Err(ApiError::of(refusal));
     }
+    Ok(())
+}
+
+fn describe(
+    node: &NodeContext,
+    asked: &DescribeConfigsResource<'_>,
+    image: &MetadataImage,
+) -> Result<Vec<ConfigEntry>, ApiError> {
+    let (kind, name) = (ResourceKind(asked.resource_type), &*asked.resource_name);
     let config = node.config.current();
     let own = image.configs().of(&ConfigResource { kind, name: name.to_owned() });
     let own = own.into_iter().flatten();

@@ -76,7 +76,6 @@ mod tests {
     use protocol::generated::alter_replica_log_dirs_request::{
         AlterReplicaLogDir, AlterReplicaLogDirTopic,
     };
-    use std::sync::atomic::Ordering;
 
     async fn ask(node: &Node, path: &'static str, topic: &'static str, index: i32) -> ErrorCode {
         let request = AlterReplicaLogDirsRequest {
@@ -98,7 +97,7 @@ mod tests {
     #[tokio::test(start_paused = true)]
     async fn who_cannot_move_is_told_why() {
         let node = Node::start().await;
-        node.rights.cluster.store(true, Ordering::Relaxed);
+        node.rights.allow_cluster(true);
         let cases = [
             ("/d", "t", 0, ErrorCode::NONE),
             ("/elsewhere", "t", 0, ErrorCode::LOG_DIR_NOT_FOUND),
@@ -109,7 +108,7 @@ mod tests {
         for (path, topic, index, expected) in cases {
             assert_eq!(ask(&node, path, topic, index).await, expected, "{topic}");
         }
-        node.rights.cluster.store(false, Ordering::Relaxed);
+        node.rights.allow_cluster(false);
         let refused = ask(&node, "/d", "t", 0).await;
         assert_eq!(refused, ErrorCode::CLUSTER_AUTHORIZATION_FAILED);
     }

@@ -135,7 +135,6 @@ mod tests {
     use super::*;
     use crate::testing::node::{Node, T};
     use protocol::generated::describe_log_dirs_request::DescribableLogDirTopic;
-    use std::sync::atomic::Ordering;
     use storage::disk::{DiskError, DiskErrorKind};
 
     async fn ask(
@@ -169,7 +168,7 @@ mod tests {
     #[tokio::test(start_paused = true)]
     async fn sizes_are_told_of_all_partitions_or_of_those_that_are_named() {
         let node = Node::start().await;
-        node.rights.cluster.store(true, Ordering::Relaxed);
+        node.rights.allow_cluster(true);
         node.fill(T, 0, &["a", "b"]).await;
         for version in 1..=5 {
             let (code, results) = ask(&node, version, Some(&[("t", 0), ("t", 2), ("x", 0)])).await;
@@ -200,7 +199,7 @@ mod tests {
     #[tokio::test(start_paused = true)]
     async fn a_directory_that_is_offline_has_an_error_and_nothing_else() {
         let node = Node::start().await;
-        node.rights.cluster.store(true, Ordering::Relaxed);
+        node.rights.allow_cluster(true);
         let directory = &node.broker.partitions.logs().directories()[0];
         let failure = std::io::Error::other("broken");
         let failure = DiskError::from_system("use", directory.path(), failure);
@@ -222,7 +221,7 @@ mod tests {
     #[tokio::test(start_paused = true)]
     async fn who_may_not_describe_the_cluster_is_told_nothing() {
         let node = Node::start().await;
-        node.rights.cluster.store(false, Ordering::Relaxed);
+        node.rights.allow_cluster(false);
         for version in 1..=5 {
             let (code, results) = ask(&node, version, None).await;
             let refusal = match version >= 3 {

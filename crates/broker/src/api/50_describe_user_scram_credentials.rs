@@ -101,7 +101,6 @@ mod tests {
     use crate::testing::node::Node;
     use protocol::generated::describe_user_scram_credentials_request::UserName;
     use protocol::generated::metadata::{MetadataRecord, UserScramCredentialRecord};
-    use std::sync::atomic::Ordering;
 
     async fn describe(node: &Node, users: &[&'static str]) -> Vec<(String, ErrorCode, Vec<i8>)> {
         let users = users.iter().map(|name| UserName { name: (*name).into() });
@@ -130,7 +129,7 @@ mod tests {
         let refused = describe(&node, &["ann"]).await;
         let forbidden = ErrorCode::CLUSTER_AUTHORIZATION_FAILED;
         assert_eq!(refused, [(String::new(), forbidden, vec![])]);
-        node.rights.cluster.store(true, Ordering::Relaxed);
+        node.rights.allow_cluster(true);
         let ann = ("ann".to_owned(), ErrorCode::NONE, vec![1, 2]);
         let bob = ("bob".to_owned(), ErrorCode::NONE, vec![1]);
         assert_eq!(describe(&node, &[]).await, [ann.clone(), bob]);

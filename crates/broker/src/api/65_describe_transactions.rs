@@ -25,14 +25,13 @@ pub(super) async fn handle(broker: Arc<Broker>, call: Call) -> Result<Handled, U
     let ids = request.transactional_ids.iter().filter(|id| seen.insert(&***id));
     let ids = ids.map(|id| id.clone().into_owned());
     let coming = ids.map(|id| {
-        let described = match id.is_empty() {
-            true => Err(ErrorCode::INVALID_REQUEST),
-            false if !may_describe(&id) => Err(ErrorCode::TRANSACTIONAL_ID_AUTHORIZATION_FAILED),
-            false => {
-                let (partition, asked) = (broker.transactions.partition_for(&id), id.clone());
-                let look = broker.transactions.look(partition, move |it| it.describe(&asked));
-                Ok(look)
-            }
+        let described = if !may_describe(&id) {
+            Err(ErrorCode::TRANSACTIONAL_ID_AUTHORIZATION_FAILED)
+        } else if id.is_empty() {
+            Err(ErrorCode::INVALID_REQUEST)
+        } else {
+            let (partition, asked) = (broker.transactions.partition_for(&id), id.clone());
+            Ok(broker.transactions.look(partition, move |it| it.describe(&asked)))
         };
         (id, described)
     });
@@ -61,7 +60,11 @@ fn to_state(broker: &Broker, call: &Call, transaction: &Transaction) -> Transact
         let name = partition.topic.as_str();
         if let Some(topic) = topics.last_mut().filter(|topic| topic.topic == name) {
             topic.partitions.push(partition.partition);
-        } else if broker.authorise(&call.context, Operation::Describe, Resource::Topic(name)) {
+        } else if broker.authorise_silently(
+            &call.context,
+            Operation::Describe,
+            Resource::Topic(name),
+        ) {
             let topic = name.to_owned().into();
             topics.push(TopicData { topic, partitions: vec![partition.partition] });
         }

@@ -70,7 +70,11 @@ pub(super) async fn handle(broker: Arc<Broker>, call: Call) -> Result<Handled, U
             return answer(&call.context, &refusal, call.throttle);
         }
         let is_shown = |id: &str| {
-            broker.authorise(&call.context, Operation::Describe, Resource::TransactionalId(id))
+            broker.authorise_silently(
+                &call.context,
+                Operation::Describe,
+                Resource::TransactionalId(id),
+            )
         };
         let shown = listed.into_iter().filter(|it| is_shown(it.transactional_id.as_str()));
         let transaction_states = shown.map(|it| Listed {

@@ -25,7 +25,10 @@ pub(super) async fn handle(broker: Arc<Broker>, call: Call) -> Result<Handled, U
         return call.answer(&ConsumerGroupHeartbeatResponse {
             throttle_time_ms,
             error_code,
-            error_message: error_code.message().map(Into::into),
+            error_message: match error_code {
+                ErrorCode::TOPIC_AUTHORIZATION_FAILED => None,
+                _ => error_code.message().map(Into::into),
+            },
             ..ConsumerGroupHeartbeatResponse::default()
         });
     }
@@ -38,7 +41,7 @@ pub(super) async fn handle(broker: Arc<Broker>, call: Call) -> Result<Handled, U
         let request = ConsumerGroupHeartbeatRequest::decode(&mut body, version);
         let request = request.expect("it was decoded before");
         let may_describe = |topic: &TopicName| {
-            rights.authorise(&asker, Operation::Describe, Resource::Topic(topic.as_str()))
+            rights.authorise_silently(&asker, Operation::Describe, Resource::Topic(topic.as_str()))
         };
         coordinator.handle_consumer_heartbeat(now, caller, &request, member_id, &may_describe)
     });
@@ -58,12 +61,12 @@ fn check(
     if !is_on || !broker.groups.serves_consumer_groups() {
         return Err(ErrorCode::UNSUPPORTED_VERSION);
     }
-    let may = |operation, resource| broker.authorise(&call.context, operation, resource);
-    if !may(Operation::Read, Resource::Group(&request.group_id)) {
+    let authorise = |operation, resource| broker.authorise(&call.context, operation, resource);
+    if !authorise(Operation::Read, Resource::Group(&request.group_id)) {
         return Err(ErrorCode::GROUP_AUTHORIZATION_FAILED);
     }
     let mut topics = request.subscribed_topic_names.iter().flatten();
-    match topics.all(|topic| may(Operation::Describe, Resource::Topic(topic))) {
+    match topics.all(|topic| authorise(Operation::Describe, Resource::Topic(topic))) {
         true => Ok(()),
         false => Err(ErrorCode::TOPIC_AUTHORIZATION_FAILED),
     }

@@ -1,7 +1,7 @@
 //! ConsumerGroupDescribe (key 69), versions 0 and 1: consumer groups with their members (KIP-848).
 //!
 //! - DESCRIBE on the group, and on each topic that its members have: otherwise the group is
-//!   TOPIC_AUTHORIZATION_FAILED and without members.
+//!   TOPIC_AUTHORIZATION_FAILED, and only its id is returned.
 //! - A group that is named several times is described once; Kafka describes it each time.
 
 use super::coordinated::later;
@@ -27,10 +27,10 @@ pub(super) async fn handle(broker: Arc<Broker>, call: Call) -> Result<Handled, U
     let mut seen = BTreeSet::new();
     for group_id in request.group_ids.iter().filter(|id| seen.insert(&***id)) {
         let error_code = match &**group_id {
-            "" => ErrorCode::INVALID_GROUP_ID,
             id if !broker.authorise(&context, Operation::Describe, Resource::Group(id)) => {
                 ErrorCode::GROUP_AUTHORIZATION_FAILED
             }
+            "" => ErrorCode::INVALID_GROUP_ID,
             id => {
                 let (partition, id) = (broker.groups.partition_for(id), id.to_owned());
                 let look = move |it: &coordinator::Coordinator| it.describe_consumer_group(&id);
@@ -49,9 +49,12 @@ pub(super) async fn handle(broker: Arc<Broker>, call: Call) -> Result<Handled, U
                 broker.authorise(&context, Operation::Describe, Resource::Topic(topic))
             };
             if !topics_of(&group).all(may_describe) {
-                group.error_code = ErrorCode::TOPIC_AUTHORIZATION_FAILED;
-                group.error_message = Some(TOPICS_HIDDEN.into());
-                group.members.clear();
+                group = DescribedGroup {
+                    error_code: ErrorCode::TOPIC_AUTHORIZATION_FAILED,
+                    error_message: Some(TOPICS_HIDDEN.into()),
+                    group_id: group.group_id,
+                    ..DescribedGroup::default()
+                };
             }
             if tells_operations && group.error_code == ErrorCode::NONE {
                 let resource = Resource::Group(&group.group_id);

@@ -67,7 +67,10 @@ pub(super) async fn handle(broker: Arc<Broker>, call: Call) -> Result<Handled, U
     if request.topics.is_empty() {
         let names = published.image.topics().by_names();
         let names = names.map(|topic| &*topic.name);
-        page.fill(names.filter(|name| may_describe(name)), false);
+        let is_visible = |name: &&str| {
+            broker.authorise_silently(&call.context, Operation::Describe, Resource::Topic(name))
+        };
+        page.fill(names.filter(is_visible), false);
     } else {
         let names: BTreeSet<&str> = request.topics.iter().map(|topic| &*topic.name).collect();
         let names = names.into_iter().filter(|name| page.is_reached(name));

@@ -111,7 +111,10 @@ pub(super) async fn alter<'q, Q: Message<'q>, A: AlteredConfigs>(
             Err(error) => Err(error),
         };
     }
-    if !manner.validates_only && asked.iter().any(|each| each.kind == ResourceKind::BROKER) {
+    if !manner.validates_only
+        && asked.iter().any(|each| each.kind == ResourceKind::BROKER)
+        && node.authorise_silently(&call.context, Operation::AlterConfigs, Resource::Cluster)
+    {
         // Setting the same path again changes no metadata, and still reloads the file.
         node.security.reload().await;
     }
@@ -234,7 +237,7 @@ async fn check_broker(
     let proposed = config.checked(scope, &values).map_err(|error| invalid(error.to_string()))?;
     // The controller rejects a client without this right. Until then it must not open files.
     if scope == Scope::Cluster
-        || !node.authorise(&call.context, Operation::AlterConfigs, Resource::Cluster)
+        || !node.authorise_silently(&call.context, Operation::AlterConfigs, Resource::Cluster)
     {
         return Ok(());
     }

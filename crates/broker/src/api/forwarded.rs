@@ -6,8 +6,10 @@
 
 use super::forwarding::forward;
 use crate::api::{Call, Unanswerable};
+use crate::authorisation::{Operation, Resource};
 use crate::node_context::NodeContext;
 use net::server::Handled;
+use protocol::ErrorCode;
 use protocol::generated::{
     AddRaftVoterRequest, AddRaftVoterResponse, AllocateProducerIdsRequest,
     AllocateProducerIdsResponse, AlterPartitionRequest, AlterPartitionResponse,
@@ -35,6 +37,13 @@ macro_rules! forwarded {
                 $($field: $value,)?
                 ..$response::default()
             };
+            // Only nodes send requests that are not forwardable. They are checked here too, so that
+            // no client reaches the controller's priority queue.
+            if !call.context.api_key.is_forwardable()
+                && !node.authorise(&call.context, Operation::ClusterAction, Resource::Cluster)
+            {
+                return call.answer(&refusal(ErrorCode::CLUSTER_AUTHORIZATION_FAILED));
+            }
             forward(&node, &call, refusal).await
         }
     )*};

@@ -108,6 +108,8 @@ const fn first_with_throttle_time(key: ApiKey) -> Option<i16> {
         ApiKey::CreateTopics => Some(2),
         ApiKey::DeleteTopics => Some(1),
         ApiKey::CreatePartitions
+        | ApiKey::CreateAcls
+        | ApiKey::DeleteAcls
         | ApiKey::AlterConfigs
         | ApiKey::IncrementalAlterConfigs
         | ApiKey::AlterClientQuotas
@@ -129,9 +131,9 @@ mod tests {
     use super::*;
     use protocol::generated::{
         AddRaftVoterResponse, AlterClientQuotasResponse, AlterConfigsResponse,
-        AlterPartitionReassignmentsResponse, AlterUserScramCredentialsResponse,
-        CreatePartitionsResponse, CreateTopicsResponse, DeleteTopicsResponse, ElectLeadersResponse,
-        IncrementalAlterConfigsResponse, ListPartitionReassignmentsResponse,
+        AlterPartitionReassignmentsResponse, AlterUserScramCredentialsResponse, CreateAclsResponse,
+        CreatePartitionsResponse, CreateTopicsResponse, DeleteAclsResponse, DeleteTopicsResponse,
+        ElectLeadersResponse, IncrementalAlterConfigsResponse, ListPartitionReassignmentsResponse,
         RemoveRaftVoterResponse, UnregisterBrokerResponse, UnregisterControllerResponse,
         UpdateFeaturesResponse,
     };
@@ -159,6 +161,8 @@ mod tests {
             CreateTopics, CreateTopicsResponse;
             DeleteTopics, DeleteTopicsResponse;
             CreatePartitions, CreatePartitionsResponse;
+            CreateAcls, CreateAclsResponse;
+            DeleteAcls, DeleteAclsResponse;
             AlterConfigs, AlterConfigsResponse;
             IncrementalAlterConfigs, IncrementalAlterConfigsResponse;
             AlterClientQuotas, AlterClientQuotasResponse;

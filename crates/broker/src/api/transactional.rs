@@ -58,14 +58,14 @@ pub(super) fn check_id(
     call: &Call,
     transactional_id: &str,
 ) -> Result<(), ErrorCode> {
+    let resource = Resource::TransactionalId(transactional_id);
+    if !broker.authorise(&call.context, Operation::Write, resource) {
+        return Err(ErrorCode::TRANSACTIONAL_ID_AUTHORIZATION_FAILED);
+    }
     if transactional_id.is_empty() {
         return Err(ErrorCode::INVALID_REQUEST);
     }
-    let resource = Resource::TransactionalId(transactional_id);
-    match broker.authorise(&call.context, Operation::Write, resource) {
-        true => Ok(()),
-        false => Err(ErrorCode::TRANSACTIONAL_ID_AUTHORIZATION_FAILED),
-    }
+    Ok(())
 }
 
 /// Checks that the producer has not gone on over a later connection. `sender` is its transactional

@@ -2,6 +2,7 @@
 
 use super::ControllerParts;
 use super::broker_changes::FencingReason;
+use crate::authorisation::AclChange;
 use config::{DynamicConfig, layers};
 use metadata::VersionedRecord;
 use metadata::controller::{
@@ -89,6 +90,8 @@ pub(super) struct Decision {
     pub(super) probe: Option<Voter>,
     /// Whether the answer leaves before the records are committed.
     pub(super) is_answered_at_once: bool,
+    /// For the audit log, once the records are appended.
+    pub(super) acl_changes: Vec<AclChange>,
 }
 
 /// A change that the quorum makes by records of its own.
@@ -121,6 +124,7 @@ impl Decision {
             of_quorum: None,
             probe: None,
             is_answered_at_once: false,
+            acl_changes: Vec::new(),
         }
     }
 

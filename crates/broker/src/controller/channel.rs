@@ -20,7 +20,7 @@ use protocol::generated::principal::DefaultPrincipalData;
 use protocol::generated::{EnvelopeRequest, EnvelopeResponse, RequestHeader, ResponseHeader};
 use protocol::ids::Offset;
 use protocol::wire::{EncodeError, Message, Reader, Writer};
-use protocol::{ApiKey, ErrorCode};
+use protocol::{ApiKey, ErrorCode, mutant};
 use std::net::{IpAddr, Ipv4Addr};
 use std::sync::Arc;
 use std::time::Duration;
@@ -78,8 +78,10 @@ pub(super) struct Call {
 pub(super) enum Origin {
     /// A client of the broker.
     Client,
-    /// The broker itself, or a node or client on a listener of controllers.
-    Node,
+    /// A node or a client on a controller listener.
+    Listener,
+    /// This node itself, which needs no permission. No request from the network has this origin.
+    Process,
 }
 
 /// In whose name something is asked.
@@ -130,7 +132,9 @@ impl ControllerChannel {
         context: &RequestContext,
         body: &[u8],
     ) -> Result<Forwarded, ErrorCode> {
-        let requester = Requester { origin: Origin::Node, ..Requester::client(context) };
+        let origin = Origin::Listener;
+        mutant!(controller_listeners_count_as_the_node_itself: origin = Origin::Process);
+        let requester = Requester { origin, ..Requester::client(context) };
         self.pass_on(requester, context, body).await
     }
 
@@ -215,7 +219,7 @@ impl ControllerChannel {
             principal: &principal,
             host: IpAddr::V4(Ipv4Addr::LOCALHOST),
             client_id: None,
-            origin: Origin::Node,
+            origin: Origin::Process,
         };
         self.send(requester, request, version).await
     }
@@ -271,7 +275,7 @@ impl ControllerChannel {
             loop {
                 let answered = self.try_once(&envelope, origin, sent_ms).await;
                 let is_vacant = answered.envelope.error_code == ErrorCode::NOT_CONTROLLER;
-                if !is_vacant || origin == Origin::Node || self.has_ended() {
+                if !is_vacant || origin != Origin::Client || self.has_ended() {
                     return answered;
                 }
                 sleep(pause).await;

@@ -105,7 +105,7 @@ pub(crate) struct ControllerParts {
     pub bootstrap: Vec<VersionedRecord>,
     /// The configuration of the start, with the rules of configuration keys.
     pub config: Arc<BrokerConfig>,
-    pub authorizer: Arc<dyn Authorizer>,
+    pub authorizer: Arc<Authorizer>,
     pub quotas: Arc<dyn Quotas>,
     /// Counts its commits.
     pub metrics: Arc<ControllerMetrics>,

@@ -41,7 +41,7 @@ impl CallSender {
                 _
             ))
         );
-        let is_of_node = call.origin == Origin::Node;
+        let is_of_node = call.origin != Origin::Client;
         let queue = if is_urgent && is_of_node { &self.urgent } else { &self.other };
         let _ = queue.send(call).await;
     }
@@ -78,7 +78,7 @@ mod tests {
     fn call(key: ApiKey) -> Call {
         let request_data = [key.id().to_be_bytes(), [0, 0]].concat().into();
         let envelope = Arc::new(EnvelopeRequest { request_data, ..EnvelopeRequest::default() });
-        Call { envelope, origin: Origin::Node, sent_ms: 0, answer: oneshot::channel().0 }
+        Call { envelope, origin: Origin::Listener, sent_ms: 0, answer: oneshot::channel().0 }
     }
 
     #[tokio::test]

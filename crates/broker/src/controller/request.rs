@@ -2,7 +2,7 @@
 
 use super::channel::{Call, Origin};
 use super::voter_probes::Probed;
-use crate::authorisation::{Authorizer, Operation, Resource};
+use crate::authorisation::{Authorizer, Operation, Resource, Sender};
 use crate::quotas::{Quotas, throttle_time_ms};
 use config::ServedVersions;
 use metadata::controller::MutationQuota;
@@ -32,7 +32,8 @@ pub(super) struct ControllerRequest<'a> {
     host: IpAddr,
     /// The time in the queue.
     waited_ms: u64,
-    authorizer: Arc<dyn Authorizer>,
+    origin: Origin,
+    authorizer: Arc<Authorizer>,
 }
 
 /// The mutations of one request, charged on the quotas of who asks (KIP-599).
@@ -52,7 +53,7 @@ impl<'a> ControllerRequest<'a> {
     pub(super) fn open(
         call: &'a Call,
         served: ServedVersions,
-        authorizer: &Arc<dyn Authorizer>,
+        authorizer: &Arc<Authorizer>,
         now: Now,
     ) -> Result<Self, ErrorCode> {
         let envelope = &call.envelope;
@@ -82,6 +83,7 @@ impl<'a> ControllerRequest<'a> {
             principal,
             host: host(&envelope.client_host_address)?,
             waited_ms: now.monotonic_ms.saturating_sub(call.sent_ms),
+            origin: call.origin,
             authorizer: Arc::clone(authorizer),
         })
     }
@@ -109,9 +111,20 @@ impl<'a> ControllerRequest<'a> {
         Ok(writer.into_parts().0)
     }
 
-    /// Whether who asks may.
-    pub(super) fn may(&self, operation: Operation, resource: Resource<'_>) -> bool {
-        self.authorizer.authorise(&self.principal, self.host, operation, resource)
+    pub(super) const fn sender(&self) -> Sender<'_> {
+        Sender { principal: &self.principal, host: self.host, api_key: self.key }
+    }
+
+    /// Whether the sender may do an operation that it has requested. The result is audited.
+    pub(super) fn authorise(&self, operation: Operation, resource: Resource<'_>) -> bool {
+        self.origin == Origin::Process
+            || self.authorizer.authorise(self.sender(), operation, resource)
+    }
+
+    /// As [`Self::authorise`], but not audited: for filtering, and for a check with an alternative.
+    pub(super) fn authorise_silently(&self, operation: Operation, resource: Resource<'_>) -> bool {
+        self.origin == Origin::Process
+            || self.authorizer.authorise_silently(self.sender(), operation, resource)
     }
 
     /// Charges partitions that are created or deleted. From version `first_strict` on the client

@@ -13,6 +13,7 @@ use super::elections::ElectionTimes;
 use super::queue::CallQueue;
 use super::request::ControllerRequest;
 use super::voter_probes::{Probed, VoterProbes};
+use crate::authorisation::AclChange;
 use crate::clock::Clock;
 use metadata::VersionedRecord;
 use metadata::controller::{BrokerSession, ElectionKind};
@@ -280,6 +281,7 @@ impl Serving {
         }
         let end_offset = self.write(&decision.records, decision.batching, now).await?;
         broker_changes::log(&decision.records, decision.fencing_reason);
+        decision.acl_changes.iter().for_each(AclChange::log);
         // The cluster may have agreed on a version in which controllers register.
         let registration = register(&self.active);
         match self.write(&registration, Batching::Whole, now).await {

@@ -34,7 +34,7 @@ use crate::partitions::{RecordsListener, RecordsWait};
 use crate::random::Random;
 use cache::SessionCache;
 use protocol::ErrorCode;
-use protocol::ids::{BrokerEpoch, BrokerId};
+use protocol::ids::{BrokerEpoch, BrokerId, Offset};
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
@@ -79,6 +79,8 @@ pub(crate) struct SessionRequest {
     pub session_epoch: i32,
     /// The follower that fetches, if it is authorised to. Its session outranks a consumer's.
     pub replica: Option<Replica>,
+    /// The version of the ACLs, if they decide on each topic of this fetch.
+    pub acl_version: Option<Offset>,
     /// Whether topics are named by id: version 13 and up. All keys are of this kind.
     pub uses_topic_ids: bool,
     /// The partitions named.
@@ -135,7 +137,7 @@ impl FetchSessions {
         if session.uses_topic_ids != request.uses_topic_ids {
             return Err(ErrorCode::FETCH_SESSION_TOPIC_ID_ERROR);
         }
-        state.set_replica(request.replica);
+        state.set_sender(request.replica, request.acl_version);
         session.listener.note_fetch(now_ms);
         state.update(&request.partitions, &request.forgotten);
         state.unpark(session.listener.take_moved());

@@ -12,7 +12,8 @@
 use super::partition::{AnsweredPartition, CachedPartition, PartitionKey, RequestedPartition};
 use super::{Park, Replica};
 use crate::partitions::RecordsListener;
-use protocol::ErrorCode;
+use protocol::ids::Offset;
+use protocol::{ErrorCode, mutant};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
@@ -34,6 +35,8 @@ pub(super) struct SessionState {
     pub(super) epoch: i32,
     /// The sender of the last request; none for a consumer.
     replica: Option<Replica>,
+    /// The version of the ACLs under which the parked partitions were authorised.
+    acl_version: Option<Offset>,
     turns: BTreeMap<PartitionKey, usize>,
     partitions: BTreeMap<usize, CachedPartition>,
     /// The turns of the partitions that are not parked.
@@ -68,6 +71,7 @@ impl SessionState {
         let mut state = Self {
             epoch,
             replica,
+            acl_version: None,
             turns: BTreeMap::new(),
             partitions: BTreeMap::new(),
             active: BTreeSet::new(),
@@ -81,10 +85,12 @@ impl SessionState {
         state
     }
 
-    /// Notes the sender of a request. Partitions are parked for one sender, so a new sender,
-    /// such as the same broker in a new broker epoch, reads them all.
-    pub(super) fn set_replica(&mut self, replica: Option<Replica>) {
-        if std::mem::replace(&mut self.replica, replica) != replica {
+    /// Notes the sender of a request. Partitions are parked for one sender and one version of the
+    /// ACLs, so all are read again after either changes, as with a new broker epoch.
+    pub(super) fn set_sender(&mut self, replica: Option<Replica>, acl_version: Option<Offset>) {
+        mutant!(fetch_sessions_keep_removed_acls: acl_version = self.acl_version);
+        if (self.replica, self.acl_version) != (replica, acl_version) {
+            (self.replica, self.acl_version) = (replica, acl_version);
             let turns: Vec<usize> = self.partitions.keys().copied().collect();
             self.unpark(turns);
         }

@@ -53,6 +53,7 @@ fn named(session_id: i32, session_epoch: i32, partitions: &[i32]) -> SessionRequ
         session_id,
         session_epoch,
         replica: None,
+        acl_version: None,
         uses_topic_ids: false,
         partitions: partitions.iter().map(|&index| at(key("t", index), 5)).collect(),
         forgotten: Vec::new(),

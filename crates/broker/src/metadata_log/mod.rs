@@ -18,7 +18,7 @@ use crate::clock::Clock;
 use crate::fatal::Fatal;
 use crate::metadata_records::{MetadataLogError, read_snapshot, replay_batch};
 use metadata::controller::ControllerState;
-use metadata::image::MetadataImage;
+use metadata::image::{AclsImage, MetadataImage};
 use protocol::ids::Offset;
 use quorum::{Committed, Quorum, QuorumError, QuorumTask};
 use snapshots::SnapshotTask;
@@ -35,6 +35,7 @@ use tracing::warn;
 pub(crate) struct MetadataLog {
     quorum: Arc<Quorum>,
     committed: CommittedMetadata,
+    acls: watch::Receiver<Option<CommittedAcls>>,
     stop: oneshot::Sender<()>,
     reading: JoinHandle<()>,
     taking_snapshots: JoinHandle<()>,
@@ -50,6 +51,15 @@ pub(crate) struct CommittedState {
     pub kraft_version: i16,
 }
 
+/// The committed ACLs. They have a channel of their own, which is read for every request and is
+/// written only when they change.
+#[derive(Debug, Clone)]
+pub(crate) struct CommittedAcls {
+    pub image: AclsImage,
+    /// The end offset of the first state that had these ACLs.
+    pub version: Offset,
+}
+
 /// Gives out the committed metadata; clones do so independently of each other.
 #[derive(Debug, Clone)]
 pub(crate) struct CommittedMetadata {
@@ -59,6 +69,7 @@ pub(crate) struct CommittedMetadata {
 struct Reader {
     quorum: Arc<Quorum>,
     latest: watch::Sender<Option<CommittedState>>,
+    acls: watch::Sender<Option<CommittedAcls>>,
     /// Whether the log says that there are records of unknown types.
     has_warned: bool,
 }
@@ -87,7 +98,8 @@ impl MetadataLog {
             }
         });
         control.spawn(fetch_failures::log(quorum.fetch_failure()));
-        let reader = Reader { quorum: Arc::clone(&quorum), latest, has_warned: false };
+        let (acls, committed_acls) = watch::channel(None);
+        let reader = Reader { quorum: Arc::clone(&quorum), latest, acls, has_warned: false };
         let reading = control.spawn({
             let fatal = fatal.clone();
             async move {
@@ -99,7 +111,7 @@ impl MetadataLog {
         let snapshots = SnapshotTask::new(Arc::clone(&quorum), clock.clone(), committed.clone());
         let taking_snapshots = tokio::spawn(snapshots.run(fatal.clone()));
         let committed = CommittedMetadata { latest: committed };
-        Self { quorum, committed, stop, reading, taking_snapshots }
+        Self { quorum, committed, acls: committed_acls, stop, reading, taking_snapshots }
     }
 
     /// Ends reading, behind the snapshot that is being written, and closes the quorum.
@@ -121,6 +133,11 @@ impl MetadataLog {
 
     pub(crate) fn committed(&self) -> CommittedMetadata {
         self.committed.clone()
+    }
+
+    /// The committed ACLs; `None` until the first state. They are never older than the state.
+    pub(crate) fn acls(&self) -> watch::Receiver<Option<CommittedAcls>> {
+        self.acls.clone()
     }
 }
 
@@ -145,6 +162,11 @@ impl Reader {
                      are kept, and have no effect"
                 );
                 self.has_warned = true;
+            }
+            let acls = state.reader().image().acls();
+            if self.acls.borrow().as_ref().is_none_or(|published| published.image != *acls) {
+                let version = listener.position();
+                self.acls.send_replace(Some(CommittedAcls { image: acls.clone(), version }));
             }
             self.latest.send_replace(Some(CommittedState {
                 state: state.clone(),

@@ -11,7 +11,7 @@ use super::publisher::NodePublisher;
 use super::start_broker::other_cluster;
 use super::{Node, NodeDirectories, StartError, missing_vote, settings};
 use crate::api::{DirectoryShares, NodeService};
-use crate::authorisation::AllowAll;
+use crate::authorisation::Authorizer;
 use crate::client_telemetry::ClientTelemetry;
 use crate::controller::{
     ControllerChannel, ControllerParts, LocalController, RemoteController, read_bootstrap_records,
@@ -105,11 +105,18 @@ pub(super) async fn start(
     starting.telemetry.set_broker_state(BrokerState::Starting);
     let (advertised, of_controller) = starting.advertised(&open).await;
     let metadata_log = starting.start_metadata_log(&directories, &of_controller).await?;
+    let authorizer = Authorizer::new(starting.config.authorizer.clone(), metadata_log.acls());
+    let authorizer = Arc::new(authorizer);
+    starting.telemetry.add_source(authorizer.clone());
     let controller = match starting.config.node.roles.controller {
-        true => Some(starting.controller(&metadata_log, &directories, of_controller).await?),
+        true => {
+            let authorizer = Arc::clone(&authorizer);
+            Some(starting.controller(&metadata_log, &directories, of_controller, authorizer).await?)
+        }
         false => None,
     };
-    let context = Arc::new(starting.context(controller.as_ref(), metadata_log.quorum()));
+    let context = starting.context(controller.as_ref(), metadata_log.quorum(), authorizer);
+    let context = Arc::new(context);
     let parts = ListenerParts::new(&starting.environment, &starting.config, &starting.limits);
     let (of_controllers, of_brokers) = open.into_iter().partition(OpenListener::is_controllers);
     let controller_servers =
@@ -402,6 +409,7 @@ impl Starting {
         metadata_log: &MetadataLog,
         directories: &NodeDirectories,
         listeners: Vec<AdvertisedListener>,
+        authorizer: Arc<Authorizer>,
     ) -> Result<LocalController, StartError> {
         let disk = self.environment.disk.as_ref();
         let log_dir = &self.config.node.metadata_log_dir;
@@ -419,7 +427,7 @@ impl Starting {
             ),
             bootstrap: read_bootstrap_records(disk, log_dir).await?,
             config: Arc::clone(&self.config),
-            authorizer: Arc::new(AllowAll),
+            authorizer,
             quotas: self.quotas.clone(),
             metrics: Arc::clone(self.telemetry.controller()),
             fatal: self.fatal.clone(),
@@ -437,7 +445,12 @@ impl Starting {
         self.security.connector(listener.map_or("", String::as_str))
     }
 
-    fn context(&self, controller: Option<&LocalController>, quorum: &Arc<Quorum>) -> NodeContext {
+    fn context(
+        &self,
+        controller: Option<&LocalController>,
+        quorum: &Arc<Quorum>,
+        authorizer: Arc<Authorizer>,
+    ) -> NodeContext {
         let node_id = self.config.node.id.0;
         let controller = match controller {
             Some(controller) => controller.channel(),
@@ -455,7 +468,7 @@ impl Starting {
             served_versions: self.config.network.served_versions,
             client_telemetry: Arc::clone(&self.client_telemetry),
             security: Arc::clone(&self.security),
-            authorizer: Arc::new(AllowAll),
+            authorizer,
             quotas: self.quotas.clone(),
         }
     }

@@ -1,5 +1,6 @@
 //! A whole node on a simulated disk.
 
+mod acls;
 mod admission;
 mod advertising;
 mod clocks;

@@ -108,6 +108,10 @@ families! {
         "Connections closed because their SASL session had expired.";
     CERTIFICATE_EXPIRY, Gauge, "klamm_tls_certificate_expiry_time_seconds",
         "Expiry of the listener's certificate and of each issuer, in seconds since the Unix epoch.";
+    ACL_COUNT, Gauge, "klamm_authorizer_acls",
+        "ACLs in effect on this node.";
+    AUTHORIZATION_DENIALS, Counter, "klamm_authorizer_denials_total",
+        "Requested operations that the authorizer denied; filtered resources do not count.";
     CONNECTIONS_REFUSED, Counter, "klamm_network_connections_refused_total",
         "Connections rejected by max.connections.per.ip or by the quota of their IP address.";
     ACCEPT_FAILURES, Counter, "klamm_network_accept_failures_total",

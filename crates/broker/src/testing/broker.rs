@@ -1,6 +1,6 @@
 //! A broker as handlers see it, over partitions that a test has started.
 
-use crate::authorisation::{Authorizer, Operation, Resource};
+use crate::authorisation::Authorizer;
 use crate::auto_topic_creation::AutoTopicCreation;
 use crate::broker::Broker;
 use crate::client_telemetry::ClientTelemetry;
@@ -23,11 +23,9 @@ use crate::quotas::{Quotas, ReplicationQuotas};
 use crate::testing::control_plane::{CLUSTER, NODE};
 use config::{BrokerConfig, ServedVersions};
 use net::byte_budget::ByteBudget;
-use net::request_context::Principal;
 use protocol::ids::BrokerId;
-use std::net::IpAddr;
 use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, AtomicI64, Ordering};
+use std::sync::atomic::AtomicI64;
 
 pub(crate) struct BrokerParts {
     pub(crate) config: BrokerConfig,
@@ -36,15 +34,8 @@ pub(crate) struct BrokerParts {
     pub(crate) partitions: Arc<Partitions>,
     pub(crate) groups: Arc<Groups>,
     pub(crate) controller: ControllerChannel,
-    pub(crate) authorizer: Arc<dyn Authorizer>,
+    pub(crate) authorizer: Arc<Authorizer>,
     pub(crate) quotas: Arc<dyn Quotas>,
-}
-
-/// Allows everything but to use topics, groups and transactional ids called `secret`, and to act on
-/// the cluster unless that is switched on.
-#[derive(Debug, Default)]
-pub(crate) struct Rights {
-    pub(crate) cluster: AtomicBool,
 }
 
 /// A broker that serves legacy versions too.
@@ -92,16 +83,5 @@ pub(crate) fn broker(parts: BrokerParts) -> Broker {
             metadata: parts.metadata,
             controller: parts.controller,
         }),
-    }
-}
-
-impl Authorizer for Rights {
-    fn authorise(&self, _: &Principal, _: IpAddr, _: Operation, resource: Resource<'_>) -> bool {
-        match resource {
-            Resource::Topic(name) | Resource::Group(name) | Resource::TransactionalId(name) => {
-                name != "secret"
-            }
-            Resource::Cluster => self.cluster.load(Ordering::Relaxed),
-        }
     }
 }

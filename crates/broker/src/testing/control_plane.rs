@@ -1,6 +1,6 @@
 //! Metadata log, controller and metadata follower of one node on a simulated disk, for tests.
 
-use crate::authorisation::{AllowAll, Authorizer};
+use crate::authorisation::Authorizer;
 use crate::controller::{
     ControllerChannel, ControllerParts, ControllerSettings, LocalController, read_bootstrap_records,
 };
@@ -12,6 +12,7 @@ use crate::metadata_follower::{FollowerParts, MetadataFollower, MetadataPublishe
 use crate::metadata_log::MetadataLog;
 use crate::quotas::{Quotas, Unlimited};
 use crate::random::Random;
+use crate::testing::acls::Rights;
 use crate::testing::environment::{NOON_MS, StoppedClock, directory_id, environment};
 use config::{AdvertisedListener, BrokerConfig};
 use metadata::controller::{SessionRules, bootstrap_records};
@@ -39,7 +40,7 @@ const LOG_DIR: &str = "/data";
 #[derive(Clone)]
 pub(crate) struct Options {
     pub(crate) log: MetadataLogConfig,
-    pub(crate) authorizer: Arc<dyn Authorizer>,
+    pub(crate) authorizer: Arc<Authorizer>,
     pub(crate) quotas: Arc<dyn Quotas>,
     pub(crate) publishers: Vec<Arc<dyn MetadataPublisher>>,
     pub(crate) idle_interval_ms: Option<u64>,
@@ -51,7 +52,7 @@ impl Default for Options {
     fn default() -> Self {
         Self {
             log: MetadataLogConfig::default(),
-            authorizer: Arc::new(AllowAll),
+            authorizer: Rights::unloaded(None).authorizer,
             quotas: Arc::new(Unlimited),
             publishers: Vec::new(),
             idle_interval_ms: Some(500),

@@ -10,6 +10,7 @@
 //! - [`proxy`] holds requests back on their way to a node.
 //! - [`log`] captures log messages.
 
+pub(crate) mod acls;
 pub(crate) mod broker;
 pub(crate) mod control_plane;
 pub(crate) mod environment;

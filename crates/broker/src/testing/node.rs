@@ -16,7 +16,8 @@ use crate::partitions::{
 };
 use crate::quotas::{Quotas, Usage};
 use crate::telemetry::Telemetry;
-use crate::testing::broker::{BrokerParts, Rights, broker};
+use crate::testing::acls::Rights;
+use crate::testing::broker::{BrokerParts, broker};
 use crate::testing::control_plane::{NODE, idle_quorum};
 use crate::testing::environment::{StoppedClock, environment};
 use crate::testing::listener::{Events, Listener};
@@ -76,7 +77,7 @@ pub(crate) struct Node {
     pub(crate) client: RequestConnection,
     pub(crate) events: Arc<Events>,
     pub(crate) throttle: Arc<Throttle>,
-    pub(crate) rights: Arc<Rights>,
+    pub(crate) rights: Rights,
     pub(crate) telemetry: Arc<Telemetry>,
     pub(crate) certainty: Certainty,
     listener: Listener,
@@ -124,14 +125,21 @@ impl Node {
             ..environment(&Arc::new(SimulatedDisk::new(1)), StoppedClock(WALL_MS))
         };
         let throttle = Arc::new(Throttle::default());
-        let rights = Arc::new(Rights::default());
+        let rights = Rights::default();
         let telemetry = Arc::default();
         let (certainty, membership) = Certainty::begin();
         let broker = Arc::new(Broker {
             membership: Some(membership),
             converted_bytes: ByteBudget::new(CONVERTED_BYTES_MAX),
             fetch_bytes_max: FETCH_BYTES_MAX,
-            ..start_broker(config, environment, &telemetry, rights.clone(), throttle.clone()).await
+            ..start_broker(
+                config,
+                environment,
+                &telemetry,
+                rights.authorizer.clone(),
+                throttle.clone(),
+            )
+            .await
         });
         let listener = match kind {
             ListenerKind::Broker => Listener::start(&broker).await,
@@ -261,7 +269,7 @@ async fn start_broker(
     config: BrokerConfig,
     environment: Environment,
     telemetry: &Arc<Telemetry>,
-    authorizer: Arc<dyn Authorizer>,
+    authorizer: Arc<Authorizer>,
     quotas: Arc<dyn Quotas>,
 ) -> Broker {
     let logs = load_logs(&environment, &["/d"]).await;

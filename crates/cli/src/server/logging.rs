@@ -10,9 +10,11 @@ use std::sync::Arc;
 use std::time::{SystemTime, UNIX_EPOCH};
 
 use anyhow::{Context as _, Result, anyhow};
+use broker::loggers::AUDIT_LOGGER;
 use tools::java_text::calendar::Moment;
 use tools::json_line::Object;
 use tools::shell::terminal::{self, Style};
+use tracing::field::{Field, Visit};
 use tracing::{Event, Level, Subscriber};
 use tracing_subscriber::Layer;
 use tracing_subscriber::filter::Targets;
@@ -32,6 +34,17 @@ struct Lines {
     is_json: bool,
     /// Whether levels that need attention stand out.
     shows_colours: bool,
+}
+
+/// Adds the text fields of an event to its JSON object.
+struct Members<'a>(&'a mut Object);
+
+impl Visit for Members<'_> {
+    fn record_str(&mut self, field: &Field, value: &str) {
+        *self.0 = std::mem::take(self.0).with(field.name(), value);
+    }
+
+    fn record_debug(&mut self, _: &Field, _: &dyn fmt::Debug) {}
 }
 
 /// Makes this the log of the process, and gives the levels that it goes by.
@@ -83,11 +96,14 @@ where
         if self.is_json {
             let mut message = String::new();
             context.format_fields(Writer::new(&mut message), event)?;
-            let object = Object::new()
+            let mut object = Object::new()
                 .with("timestamp", wall_ms)
                 .with("level", metadata.level().as_str())
                 .with("message", message)
                 .with("logger", metadata.target());
+            if metadata.target() == AUDIT_LOGGER {
+                event.record(&mut Members(&mut object));
+            }
             return writeln!(writer, "{}", object.finish());
         }
         write_time(&mut writer, wall_ms)?;
@@ -198,6 +214,24 @@ mod tests {
                         \"logger\":\"broker::part\"}\n\
                         \"level\":\"INFO\",\"message\":\"is usual\",\"logger\":\"net\"}";
         assert_eq!(log_text_as(true, None, None), expected);
+    }
+
+    #[test]
+    fn a_name_in_the_audit_log_stays_on_its_line_and_is_a_member_in_json() {
+        let log = |is_json| {
+            let memory = Memory::default();
+            let writer = memory.clone();
+            let levels = Arc::new(LogLevels::new(&targets(&[]).unwrap()));
+            let lines = Lines { is_json, shows_colours: false };
+            tracing::subscriber::with_default(
+                subscriber(levels, lines, move || writer.clone()),
+                || tracing::info!(target: AUDIT_LOGGER, resource = "a\n\"b", "denied"),
+            );
+            String::from_utf8(memory.0.lock().unwrap().clone()).unwrap()
+        };
+        let (text, json) = (log(false), log(true));
+        assert!(text.trim_end().ends_with(r#"denied resource="a\n\"b" (kafka.authorizer.logger)"#));
+        assert!(json.trim_end().ends_with(r#"authorizer.logger","resource":"a\n\"b"}"#), "{json}");
     }
 
     #[test]

@@ -50,6 +50,6 @@ pub(super) const ELSEWHERE_KEYS: &[(&str, Support)] = &[
     ("zookeeper.ssl.truststore.password", WithoutMeaning(ZooKeeper)),
     ("zookeeper.ssl.truststore.type", WithoutMeaning(ZooKeeper)),
     // Read by the authorizer alone.
-    ("allow.everyone.if.no.acl.found", WithoutMeaning(Authorizer)),
-    ("super.users", WithoutMeaning(Authorizer)),
+    ("allow.everyone.if.no.acl.found", Used),
+    ("super.users", Used),
 ];

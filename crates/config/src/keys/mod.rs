@@ -33,7 +33,7 @@ mod transaction;
 pub(super) use synonyms::same_meaning;
 
 use super::key::DefaultValue::{Is, Null, Required};
-use super::key::Reason::{Authorizer, Internals, Java, Removed, ZooKeeper};
+use super::key::Reason::{Internals, Java, Removed, ZooKeeper};
 use super::key::Support::{NotYet, Refused, Used, WithoutMeaning};
 use super::key::Valid::{
     Any, AtLeast, Between, Endpoint, Endpoints, GzipLevel, ListNotEmpty, ListOf, NotEmpty,

@@ -3,8 +3,10 @@
 use super::*;
 
 pub(super) const SECURITY_KEYS: &[ConfigKey] = keys! {
-    "authorizer.class.name", Text, Is(""), Any, ReadOnly, Refused,
-        "Java class that authorizes requests. If empty, all requests are allowed.";
+    "authorizer.class.name", Text, Is(""), Any, ReadOnly, Used,
+        "org.apache.kafka.metadata.authorizer.StandardAuthorizer enables ACLs, with super.users \
+         and allow.everyone.if.no.acl.found. If empty, all requests are allowed. Other classes are \
+         rejected.";
     "connections.max.reauth.ms", Long, Is("0"), Any, ReadOnly, Used,
         "Session lifetime after which a client must re-authenticate; 0 means no limit.";
     "delegation.token.expiry.check.interval.ms", Long, Is("3600000"), AtLeast(1), ReadOnly, NotYet,
@@ -15,8 +17,9 @@ pub(super) const SECURITY_KEYS: &[ConfigKey] = keys! {
         "Maximum lifetime of a delegation token, including renewals.";
     "delegation.token.secret.key", Password, Null, Any, ReadOnly, NotYet,
         "Secret that signs delegation tokens. If unset, delegation tokens are disabled.";
-    "early.start.listeners", List, Null, PartsNotEmpty, ReadOnly, WithoutMeaning(Authorizer),
-        "Listeners that start before the authorizer has loaded its ACLs.";
+    "early.start.listeners", List, Null, PartsNotEmpty, ReadOnly, WithoutMeaning(Internals),
+        "Listeners that start before the authorizer has loaded its ACLs. In Klamm, these are \
+         always the controller listeners.";
     "principal.builder.class", Class,
         Is("org.apache.kafka.common.security.authenticator.DefaultKafkaPrincipalBuilder"), Any,
         PerBroker, Refused,

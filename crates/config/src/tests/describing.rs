@@ -154,3 +154,12 @@ fn the_timeouts_shown_are_those_in_force() {
     assert_eq!(value("broker.heartbeat.interval.ms=3000", session), 9000);
     assert_eq!(value("broker.session.timeout.ms=18000", session), 18_000);
 }
+
+#[test]
+fn the_super_users_of_an_authorizer_are_shown() {
+    let lines = "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer\n\
+                 super.users=User:admin";
+    let entries = dynamic(lines, &[], &[]).describe_broker();
+    let entry = entries.iter().find(|entry| entry.name == "super.users").unwrap();
+    assert_eq!((entry.value.as_deref(), entry.is_sensitive), (Some("User:admin"), false));
+}

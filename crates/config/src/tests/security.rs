@@ -20,13 +20,30 @@ fn a_map_that_names_protocols_nobody_uses_is_fine() {
 #[test]
 fn keys_that_ask_for_more_than_a_node_does_refuse_the_start_and_their_defaults_do_not() {
     for (key, value) in [
-        ("authorizer.class.name", "org.apache.kafka.metadata.authorizer.StandardAuthorizer"),
         ("principal.builder.class", "com.example.Builder"),
         ("create.topic.policy.class.name", "com.example.Policy"),
     ] {
         check_not_implemented(&format!("{key}={value}"), key);
     }
-    assert!(load("authorizer.class.name=").is_ok());
+    let other = "authorizer.class.name=com.example.Authorizer";
+    check_not_implemented(other, other);
+    assert_eq!(config("authorizer.class.name=").authorizer, None);
+}
+
+#[test]
+fn the_standard_authorizer_takes_super_users_and_the_default_for_resources_without_acls() {
+    let class = "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer";
+    assert_eq!(config(class).authorizer, Some(::security::acl::Policy::default()));
+    let lines = format!(
+        "{class}\nsuper.users=User:CN=a,O=b; User:admin;\nallow.everyone.if.no.acl.found=TRUE"
+    );
+    let policy = config(&lines).authorizer.unwrap();
+    let names: Vec<_> = policy.super_users.iter().map(ToString::to_string).collect();
+    assert_eq!(names, ["User:CN=a,O=b", "User:admin"]);
+    assert!(policy.allow_everyone_if_no_acl_found);
+    assert_eq!(warnings(&lines), Vec::<String>::new());
+    let error = load(&format!("{class}\nsuper.users=admin")).unwrap_err().to_string();
+    assert!(error.starts_with("Invalid value admin for configuration super.users"), "{error}");
 }
 
 /// Images write them whether a listener needs them or not.
@@ -128,7 +145,7 @@ fn what_a_provider_gives_is_taken_and_never_shown() {
     let (config, _) = load("broker.rack=${env:SECRET}").unwrap();
     assert!(!format!("{config:?}").contains("rack\": \"hunter2"), "{config:?}");
     // What is secured stays refused, wherever its value stands.
-    let (authorizer, key) = ("authorizer.class.name=${env:SECRET}", "authorizer.class.name");
+    let authorizer = "authorizer.class.name=${env:SECRET}";
     let refused = load(authorizer).unwrap_err();
-    assert_eq!(refused, ConfigError::NotImplemented { key: key.to_owned() });
+    assert_eq!(refused, ConfigError::NotImplemented { key: authorizer.to_owned() });
 }

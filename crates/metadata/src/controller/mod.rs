@@ -20,6 +20,7 @@
 //!
 //! Departures from Kafka: no indexes from broker to partition, so fencing reads all partitions.
 
+mod acls;
 mod activation;
 mod alter_partition;
 mod assign_directories;
@@ -43,6 +44,7 @@ mod scram_credentials;
 mod topic_name;
 mod update_features;
 
+pub use acls::{AclCreation, AclDeletion};
 pub use activation::{ActivationError, bootstrap_records};
 pub use alter_partition::AlteredPartition;
 pub use brokers::HeartbeatReply;

@@ -31,6 +31,7 @@ use super::*;
 use crate::features::{METADATA_VERSION, default_levels, supported_ranges};
 use crate::image::{ConfigResource, MetadataDelta, NO_LEADER, ResourceKind};
 
+mod acls;
 mod elections;
 mod features;
 mod partitions;

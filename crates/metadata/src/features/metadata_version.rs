@@ -121,6 +121,11 @@ impl MetadataVersion {
         self.0 >= 30
     }
 
+    /// Whether the host of an ACL can be an address range (KIP-1276).
+    pub const fn has_cidr_acls(self) -> bool {
+        self.0 >= 32
+    }
+
     /// Whether registrations of controllers can be removed.
     pub const fn has_controller_unregistration(self) -> bool {
         self.0 >= 33

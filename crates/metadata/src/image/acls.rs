@@ -1,24 +1,37 @@
-//! Access control entries, as plain data: kept and written to snapshots.
+//! The ACLs: their records by id, and the indexes for filters and for the authorizer.
+//!
+//! A record with a code that this version does not know is kept for snapshots and has no effect.
 
 use std::sync::Arc;
 
-use imbl::OrdMap;
+use imbl::{OrdMap, OrdSet};
 use protocol::Uuid;
 use protocol::generated::metadata::{
     AccessControlEntryRecord, MetadataRecord, RemoveAccessControlEntryRecord,
 };
+use security::acl::{
+    AclBinding, AclFilter, AclSet, Operation, PatternFilter, PatternType, Permission, ResourceType,
+};
 
 use super::{ReplayError, SnapshotWriter};
 
-/// Entries by id.
-#[derive(Debug, Clone, Default, PartialEq)]
+/// All ACLs. A clone shares its data with the original.
+#[derive(Debug, Clone, Default)]
 pub struct AclsImage {
     entries: OrdMap<Uuid, Arc<AccessControlEntryRecord>>,
+    sorted: OrdSet<(Arc<AclBinding>, Uuid)>,
+    set: AclSet,
 }
 
 impl AclsImage {
     pub(super) fn put(&mut self, record: &AccessControlEntryRecord) {
-        self.entries.insert(record.id, Arc::new(record.clone()));
+        if let Some(replaced) = self.entries.insert(record.id, Arc::new(record.clone())) {
+            self.remove_from_indexes(&replaced);
+        }
+        if let Some(acl) = binding(record) {
+            self.sorted.insert((Arc::clone(&acl), record.id));
+            self.set.insert(acl);
+        }
     }
 
     pub(super) fn remove(
@@ -26,8 +39,17 @@ impl AclsImage {
         record: &RemoveAccessControlEntryRecord,
     ) -> Result<(), ReplayError> {
         let removed = self.entries.remove(&record.id);
-        let none = ReplayError::NoAccessControlEntry { id: record.id };
-        removed.map(drop).ok_or(none)
+        let removed = removed.ok_or(ReplayError::NoAccessControlEntry { id: record.id })?;
+        self.remove_from_indexes(&removed);
+        Ok(())
+    }
+
+    fn remove_from_indexes(&mut self, record: &AccessControlEntryRecord) {
+        if let Some(acl) = binding(record) {
+            protocol::mutant!(removed_acls_stay_in_the_index { return });
+            self.set.remove(&acl);
+            self.sorted.remove(&(acl, record.id));
+        }
     }
 
     pub(super) fn write(&self, writer: &mut SnapshotWriter) {
@@ -36,7 +58,76 @@ impl AclsImage {
         }
     }
 
+    /// The records, in the order of their ids.
     pub fn iter(&self) -> impl Iterator<Item = &Arc<AccessControlEntryRecord>> {
         self.entries.values()
     }
+
+    pub fn count(&self) -> usize {
+        self.entries.len()
+    }
+
+    /// The index for the authorizer.
+    pub const fn set(&self) -> &AclSet {
+        &self.set
+    }
+
+    /// The ACLs that `filter` selects with their ids, sorted by pattern. A filter with a resource
+    /// type and a name reads only the ACLs with that name, unless it asks for matching patterns.
+    pub fn find<'a>(
+        &'a self,
+        filter: &AclFilter,
+    ) -> impl Iterator<Item = &'a (Arc<AclBinding>, Uuid)> {
+        let resource = filter.resource_type.zip(filter.resource_name.as_deref());
+        let resource = resource.filter(|_| filter.pattern != PatternFilter::Match);
+        let (resource_type, name) = resource.unwrap_or((ResourceType::Topic, ""));
+        let lowest = AclBinding {
+            resource_type,
+            resource_name: name.to_owned(),
+            pattern_type: PatternType::Literal,
+            principal: String::new(),
+            host: String::new(),
+            operation: Operation::All,
+            permission: Permission::Deny,
+        };
+        self.sorted
+            .range((Arc::new(lowest), Uuid::ZERO)..)
+            .take_while(move |(acl, _)| {
+                resource.is_none_or(|it| it == (acl.resource_type, acl.resource_name.as_str()))
+            })
+            .filter(move |(acl, _)| filter.matches(acl))
+    }
+}
+
+/// The indexes follow from the records.
+impl PartialEq for AclsImage {
+    fn eq(&self, other: &Self) -> bool {
+        self.entries == other.entries
+    }
+}
+
+/// The record that creates `acl`.
+pub fn acl_record(id: Uuid, acl: &AclBinding) -> MetadataRecord {
+    MetadataRecord::AccessControlEntry(AccessControlEntryRecord {
+        id,
+        resource_type: acl.resource_type.code(),
+        resource_name: acl.resource_name.clone(),
+        pattern_type: acl.pattern_type.code(),
+        principal: acl.principal.clone(),
+        host: acl.host.clone(),
+        operation: acl.operation.code(),
+        permission_type: acl.permission.code(),
+    })
+}
+
+fn binding(record: &AccessControlEntryRecord) -> Option<Arc<AclBinding>> {
+    Some(Arc::new(AclBinding {
+        resource_type: ResourceType::from_code(record.resource_type)?,
+        resource_name: record.resource_name.clone(),
+        pattern_type: PatternType::from_code(record.pattern_type)?,
+        principal: record.principal.clone(),
+        host: record.host.clone(),
+        operation: Operation::from_code(record.operation)?,
+        permission: Permission::from_code(record.permission_type)?,
+    }))
 }

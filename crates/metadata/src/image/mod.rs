@@ -24,7 +24,7 @@ mod scram;
 mod topics;
 mod unknown;
 
-pub use acls::AclsImage;
+pub use acls::{AclsImage, acl_record};
 pub use client_quotas::{ClientQuotasImage, QuotaEntity};
 pub use cluster::{BrokerRegistration, ClusterImage};
 pub use configs::{ConfigResource, ConfigsImage, ResourceKind};

@@ -129,7 +129,9 @@ impl Planner<'_> {
             return Ok(None);
         };
         let id = request.transactional_id.as_deref();
-        let id = id.filter(|id| self.may(Operation::Write, Resource::TransactionalId(id)));
+        let id = id.filter(|id| self.authorise(Operation::Write, Resource::TransactionalId(id)));
+        protocol::mutant!(produce_skips_the_transactional_id:
+            id = request.transactional_id.as_deref());
         let id = id.ok_or(ErrorCode::TRANSACTIONAL_ID_AUTHORIZATION_FAILED)?;
         let producer = producer_of(&first);
         if headers.any(|header| producer_of(&header) != producer) {
@@ -146,7 +148,7 @@ impl Planner<'_> {
         let topic =
             if is_by_id { topics.by_id(asked.topic_id) } else { topics.by_name(&asked.name) };
         let Some(topic) = topic else {
-            let may_write = || self.may(Operation::Write, Resource::Topic(&asked.name));
+            let may_write = || self.authorise(Operation::Write, Resource::Topic(&asked.name));
             let error = match is_by_id {
                 true => ErrorCode::UNKNOWN_TOPIC_ID,
                 false if !may_write() => ErrorCode::TOPIC_AUTHORIZATION_FAILED,
@@ -154,7 +156,7 @@ impl Planner<'_> {
             };
             return self.refusal(asked, error);
         };
-        if !self.may(Operation::Write, Resource::Topic(&topic.name)) {
+        if !self.authorise(Operation::Write, Resource::Topic(&topic.name)) {
             return self.refusal(asked, ErrorCode::TOPIC_AUTHORIZATION_FAILED);
         }
         let partitions = asked.partition_data.iter();
@@ -241,7 +243,7 @@ impl Planner<'_> {
         start..start + records.len()
     }
 
-    fn may(&self, operation: Operation, resource: Resource<'_>) -> bool {
+    fn authorise(&self, operation: Operation, resource: Resource<'_>) -> bool {
         self.broker.authorise(&self.call.context, operation, resource)
     }
 }

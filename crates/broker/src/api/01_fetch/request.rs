@@ -56,6 +56,7 @@ impl Asked {
                 session_id: request.session_id,
                 session_epoch: request.session_epoch,
                 replica: reader.replica(),
+                acl_version: None,
                 uses_topic_ids: version >= FIRST_BY_TOPIC_ID,
                 partitions: partitions_of(&request, version),
                 forgotten: forgotten_of(&request, version),

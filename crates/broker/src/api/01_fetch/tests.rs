@@ -569,7 +569,7 @@ async fn replicas_read_to_the_end_of_the_log_and_commit_it_if_they_may_act_for_t
     };
     let refused = errors_of(&node, 13, &by_replica(13, 0)).await;
     assert_eq!(refused, [ErrorCode::TOPIC_AUTHORIZATION_FAILED]);
-    node.rights.cluster.store(true, Ordering::Relaxed);
+    node.rights.allow_cluster(true);
     for version in [12, 18] {
         let answer = node.send(version, &by_replica(version, 0)).await;
         let response = answer.decode().unwrap();
@@ -600,7 +600,7 @@ async fn followers_that_are_read_from_learn_at_once_what_is_committed() {
     {
         let select = |config: &mut BrokerConfig| config.replication.replica_selector = selector;
         let node = Node::configured(ListenerKind::Broker, select).await;
-        node.rights.cluster.store(true, Ordering::Relaxed);
+        node.rights.allow_cluster(true);
         node.apply(&[broker(3), followed.clone()]).await;
         node.fill(T, 4, &["a"]).await;
         let from = |fetch_offset| vec![of("t", T, vec![replicated(4, fetch_offset)])];

@@ -7,7 +7,6 @@ use protocol::generated::offset_for_leader_epoch_request::{
     OffsetForLeaderPartition, OffsetForLeaderTopic,
 };
 use protocol::generated::{OffsetForLeaderEpochRequest, OffsetForLeaderEpochResponse};
-use std::sync::atomic::Ordering;
 
 /// Error, epoch and end offset that are answered for an epoch.
 async fn end_of(
@@ -66,7 +65,7 @@ async fn partitions_that_cannot_be_asked_are_errors() {
         let end = end_of(&node, 4, topic, at(index, -1, 0)).await;
         assert_eq!(end, (expected, -1, -1));
     }
-    node.rights.cluster.store(true, Ordering::Relaxed);
+    node.rights.allow_cluster(true);
     let end = end_of(&node, 4, "secret", at(0, -1, 0)).await;
     assert_eq!(end, (ErrorCode::NONE, 0, 0));
 }

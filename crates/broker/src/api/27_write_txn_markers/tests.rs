@@ -1,6 +1,5 @@
 //! Markers for partitions of topics. Those for groups are tested with their coordinators.
 
-use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use metadata::image::NO_LEADER_CHANGE;
@@ -68,7 +67,7 @@ async fn begin(node: &Node, partition: i32, epoch: i16) {
 #[tokio::test(start_paused = true)]
 async fn a_marker_ends_the_transaction_in_each_partition_that_is_led_here() {
     let node = Node::start().await;
-    node.rights.cluster.store(true, Ordering::Relaxed);
+    node.rights.allow_cluster(true);
     begin(&node, 0, 3).await;
     begin(&node, 1, 3).await;
     let written = write(&node, 1, vec![marker(3, 5, &[0, 1, 2, 9])]).await;
@@ -95,7 +94,7 @@ async fn a_marker_ends_the_transaction_in_each_partition_that_is_led_here() {
 #[tokio::test(start_paused = true)]
 async fn an_administrator_ends_a_transaction_whose_coordinator_nobody_knows() {
     let node = Node::start().await;
-    node.rights.cluster.store(true, Ordering::Relaxed);
+    node.rights.allow_cluster(true);
     // Kafka's tool sends 0 for a producer without a coordinator epoch, other clients send -1.
     for (partition, coordinator_epoch) in [(0, 0), (1, -1)] {
         begin(&node, partition, 3).await;
@@ -111,7 +110,7 @@ async fn an_administrator_ends_a_transaction_whose_coordinator_nobody_knows() {
 #[tokio::test(start_paused = true)]
 async fn a_request_that_its_coordinator_has_given_up_does_not_end_the_next_transaction() {
     let node = Node::start().await;
-    node.rights.cluster.store(true, Ordering::Relaxed);
+    node.rights.allow_cluster(true);
     let request = WriteTxnMarkersRequest { markers: vec![marker(3, 5, &[0])] };
     let timeout = Duration::from_secs(1);
     let (given_up, other) = (node.connect("broker-2").await, node.connect("broker-3").await);
@@ -128,7 +127,7 @@ async fn a_request_that_its_coordinator_has_given_up_does_not_end_the_next_trans
 #[tokio::test(start_paused = true)]
 async fn markers_of_the_past_are_refused() {
     let node = Node::start().await;
-    node.rights.cluster.store(true, Ordering::Relaxed);
+    node.rights.allow_cluster(true);
     begin(&node, 0, 3).await;
     let late = WritableTxnMarker { transaction_version: 2, ..marker(3, 5, &[0]) };
     let cases = [
@@ -149,14 +148,14 @@ async fn a_producer_is_answered_once_and_only_those_who_may_act_on_the_cluster_w
     let refused = ErrorCode::CLUSTER_AUTHORIZATION_FAILED;
     assert_eq!(write(&node, 1, markers()).await, [(0, refused), (1, refused)]);
     assert_eq!(node.partition(T, 0).log().log_end_offset(), Offset(0));
-    node.rights.cluster.store(true, Ordering::Relaxed);
+    node.rights.allow_cluster(true);
     assert_eq!(write(&node, 1, markers()).await, [(0, ErrorCode::NONE), (1, ErrorCode::NONE)]);
 }
 
 /// A node that leads `u-0`, whose other in-sync replica does not fetch.
 async fn node_with_slow_partition() -> Node {
     let node = Node::start().await;
-    node.rights.cluster.store(true, Ordering::Relaxed);
+    node.rights.allow_cluster(true);
     node.apply(&[records::broker(9), records::topic("u", SLOW), partition(SLOW, 0, &[NODE, 9])])
         .await;
     node

@@ -1,7 +1,6 @@
 //! Offsets in transactions, with the group's coordinator and a transaction coordinator that answers
 //! as the test says.
 
-use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use protocol::generated::offset_fetch_request::{
@@ -94,7 +93,7 @@ async fn stable_offset(node: &Node) -> Result<i64, ErrorCode> {
 #[tokio::test(start_paused = true)]
 async fn offsets_wait_for_the_end_of_their_transaction_in_every_version() {
     let node = Node::start().await;
-    node.rights.cluster.store(true, Ordering::Relaxed);
+    node.rights.allow_cluster(true);
     node.start_groups().await;
     let (coordinator, _listener) = ScriptedCoordinator::start(&node, 2).await;
     let mut committed = -1;
@@ -121,7 +120,7 @@ async fn offsets_wait_for_the_end_of_their_transaction_in_every_version() {
 #[tokio::test(start_paused = true)]
 async fn an_offset_that_waits_past_the_end_of_its_transaction_is_refused() {
     let node = Node::start().await;
-    node.rights.cluster.store(true, Ordering::Relaxed);
+    node.rights.allow_cluster(true);
     node.start_groups().await;
     let (coordinator, _listener) = ScriptedCoordinator::start(&node, 2).await;
     coordinator.is_holding.send_replace(true);

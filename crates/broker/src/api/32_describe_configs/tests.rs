@@ -5,7 +5,6 @@ use crate::testing::node::Node;
 use protocol::ErrorCode;
 use protocol::generated::DescribeConfigsRequest;
 use protocol::generated::describe_configs_request::DescribeConfigsResource;
-use std::sync::atomic::Ordering;
 
 const TOPIC: i8 = 2;
 const BROKER: i8 = 4;
@@ -14,7 +13,7 @@ const CLIENT_METRICS: i8 = 16;
 #[tokio::test(start_paused = true)]
 async fn a_resource_that_is_asked_for_often_is_described_once() {
     let node = Node::start().await;
-    node.rights.cluster.store(true, Ordering::Relaxed);
+    node.rights.allow_cluster(true);
     let resource =
         |resource_type, name: &'static str, key: Option<&'static str>| DescribeConfigsResource {
             resource_type,
@@ -45,7 +44,7 @@ async fn a_resource_that_is_asked_for_often_is_described_once() {
 #[tokio::test(start_paused = true)]
 async fn a_request_cannot_multiply_descriptions_by_key_lists_or_invented_names() {
     let node = Node::start().await;
-    node.rights.cluster.store(true, Ordering::Relaxed);
+    node.rights.allow_cluster(true);
     let resource = |resource_type, name: String, key: String| DescribeConfigsResource {
         resource_type,
         resource_name: name.into(),

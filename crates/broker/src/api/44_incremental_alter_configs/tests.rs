@@ -9,7 +9,6 @@ use protocol::generated::incremental_alter_configs_request::{
     AlterConfigsResource, AlterableConfig,
 };
 use protocol::generated::{DescribeConfigsRequest, IncrementalAlterConfigsRequest};
-use std::sync::atomic::Ordering;
 
 const SET: i8 = 0;
 const LEFT: ErrorCode = ErrorCode::NOT_CONTROLLER;
@@ -70,7 +69,7 @@ async fn levels_of_loggers_are_the_brokers_own() {
     let logger = |name| change(ResourceKind::BROKER_LOGGER, name, "broker", Some("DEBUG"));
     let refused = altered(&node, vec![logger("1")]).await;
     assert_eq!(refused, [(ErrorCode::CLUSTER_AUTHORIZATION_FAILED, None)]);
-    node.rights.cluster.store(true, Ordering::Relaxed);
+    node.rights.allow_cluster(true);
     assert_eq!(altered(&node, vec![logger("1")]).await, [(ErrorCode::NONE, None)]);
     let shown = [("broker", "DEBUG"), ("root", "INFO")];
     let shown = shown.map(|(name, level)| (name.to_owned(), level.to_owned()));

@@ -4,7 +4,6 @@ use super::*;
 use crate::testing::node::Node;
 use protocol::generated::metadata::client_quota_record::EntityData as RecordEntity;
 use protocol::generated::metadata::{ClientQuotaRecord, MetadataRecord};
-use std::sync::atomic::Ordering;
 
 /// Entities with how many quotas each has, or the error.
 type Described = Result<Vec<(String, usize)>, (ErrorCode, Option<String>)>;
@@ -27,7 +26,7 @@ fn quota(entity: &[(&str, Option<&str>)], key: &str) -> MetadataRecord {
 
 async fn node() -> Node {
     let node = Node::start().await;
-    node.rights.cluster.store(true, Ordering::Relaxed);
+    node.rights.allow_cluster(true);
     node.apply(&[
         quota(&[("user", Some("u"))], "producer_byte_rate"),
         quota(&[("user", Some("u"))], "consumer_byte_rate"),
@@ -116,7 +115,7 @@ async fn filters_that_make_no_sense_are_refused() {
         let expected = Err((code, Some(message.to_owned())));
         assert_eq!(describe(&node, false, components).await, expected);
     }
-    node.rights.cluster.store(false, Ordering::Relaxed);
+    node.rights.allow_cluster(false);
     let refused = Err((ErrorCode::CLUSTER_AUTHORIZATION_FAILED, None));
     assert_eq!(describe(&node, false, &[]).await, refused);
 }

@@ -6,7 +6,6 @@ use crate::testing::node::Node;
 use metadata::features::METADATA_VERSION;
 use protocol::generated::metadata::register_controller_record::ControllerEndpoint;
 use protocol::generated::metadata::{FeatureLevelRecord, MetadataRecord, RegisterControllerRecord};
-use std::sync::atomic::Ordering;
 
 /// The nodes, the controller's id and the type of endpoints; or the error.
 type Described = Result<(Vec<(i32, String, i32)>, i32, i8), ErrorCode>;
@@ -66,7 +65,7 @@ async fn a_controllers_listener_names_the_controllers_that_have_it() {
     node.apply(&controllers).await;
     let unauthorized = Err(ErrorCode::CLUSTER_AUTHORIZATION_FAILED);
     assert_eq!(describe(&node, 1, CONTROLLERS).await, unauthorized);
-    node.rights.cluster.store(true, Ordering::Relaxed);
+    node.rights.allow_cluster(true);
     let controllers = vec![(1, "c1".to_owned(), 9093)];
     let expected = (controllers, NO_CONTROLLER, CONTROLLERS);
     for version in 1..=2 {

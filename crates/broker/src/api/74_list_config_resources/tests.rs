@@ -5,7 +5,6 @@ use metadata::image::ResourceKind;
 use protocol::ErrorCode;
 use protocol::generated::ListConfigResourcesRequest;
 use protocol::generated::metadata::{ConfigRecord, MetadataRecord};
-use std::sync::atomic::Ordering;
 
 fn set(kind: ResourceKind, resource: &str, name: &str) -> MetadataRecord {
     MetadataRecord::Config(ConfigRecord {
@@ -30,7 +29,7 @@ async fn listed(node: &Node, version: i16, kinds: &[i8]) -> Result<Vec<(i8, Stri
 #[tokio::test(start_paused = true)]
 async fn resources_are_listed_by_kind() {
     let node = Node::start().await;
-    node.rights.cluster.store(true, Ordering::Relaxed);
+    node.rights.allow_cluster(true);
     node.apply(&[
         set(ResourceKind::GROUP, "g", "consumer.session.timeout.ms"),
         set(ResourceKind::CLIENT_METRICS, "m", "interval.ms"),
@@ -52,7 +51,7 @@ async fn an_unknown_kind_and_a_stranger_are_refused() {
     let node = Node::start().await;
     let refused = Err(ErrorCode::CLUSTER_AUTHORIZATION_FAILED);
     assert_eq!(listed(&node, 1, &[]).await, refused);
-    node.rights.cluster.store(true, Ordering::Relaxed);
+    node.rights.allow_cluster(true);
     let unknown = Err(ErrorCode::UNSUPPORTED_VERSION);
     assert_eq!(listed(&node, 1, &[2, 3]).await, unknown);
 }

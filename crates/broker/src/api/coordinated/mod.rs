@@ -174,11 +174,5 @@ pub(super) fn later<M: Message<'static>>(
 
 /// An address as Java prints that of a connection: a slash and the number, nothing abbreviated.
 fn java_host(address: IpAddr) -> String {
-    match address.to_canonical() {
-        IpAddr::V4(address) => format!("/{address}"),
-        IpAddr::V6(address) => {
-            let parts = address.segments().map(|part| format!("{part:x}"));
-            format!("/{}", parts.join(":"))
-        }
-    }
+    format!("/{}", security::acl::host_text(address))
 }

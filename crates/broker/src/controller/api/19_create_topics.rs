@@ -69,8 +69,9 @@ fn refusals<'a>(
     asked: &'a CreateTopicsRequest<'_>,
     request: &ControllerRequest<'_>,
 ) -> BTreeMap<&'a str, ApiError> {
-    let may_create_all = request.may(Operation::Create, Resource::Cluster);
-    let may_create = |name| may_create_all || request.may(Operation::Create, Resource::Topic(name));
+    let may_create_all = request.authorise_silently(Operation::Create, Resource::Cluster);
+    let may_create =
+        |name| may_create_all || request.authorise(Operation::Create, Resource::Topic(name));
     let refusal = |(name, count)| {
         let error = if count > 1 {
             duplicate_name()
@@ -104,7 +105,7 @@ fn visible_configs<'a>(
         error_message: None,
         ..CreatableTopicResult::default()
     };
-    if !request.may(Operation::DescribeConfigs, Resource::Topic(&topic.name)) {
+    if !request.authorise_silently(Operation::DescribeConfigs, Resource::Topic(&topic.name)) {
         return CreatableTopicResult {
             topic_config_error_code: ErrorCode::TOPIC_AUTHORIZATION_FAILED,
             ..result

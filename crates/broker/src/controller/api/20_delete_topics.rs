@@ -72,7 +72,7 @@ impl<'a> Deletion<'a> {
             active,
             request,
             mutations,
-            may_delete_all: request.may(Operation::Delete, Resource::Cluster),
+            may_delete_all: request.authorise_silently(Operation::Delete, Resource::Cluster),
             responses: Vec::new(),
             found: BTreeMap::new(),
         }
@@ -146,10 +146,10 @@ impl<'a> Deletion<'a> {
             let error = ApiError::new(ErrorCode::UNKNOWN_TOPIC_ID, message);
             return self.respond(None, id, Some(error));
         };
-        if self.may(Operation::Delete, &topic.name) {
+        if self.authorise(Operation::Delete, &topic.name) {
             self.found.insert(id, topic.name.to_string());
         } else {
-            let shown = self.may(Operation::Describe, &topic.name);
+            let shown = self.authorise(Operation::Describe, &topic.name);
             self.respond(shown.then_some(&*topic.name), id, Some(unauthorized()));
         }
     }
@@ -158,9 +158,9 @@ impl<'a> Deletion<'a> {
         let topic = self.active.image().topics().by_name(name);
         let error = match topic {
             _ if count > 1 => duplicate_name(),
-            _ if !self.may(Operation::Describe, name) => unauthorized(),
+            _ if !self.authorise(Operation::Describe, name) => unauthorized(),
             None => ApiError::of(ErrorCode::UNKNOWN_TOPIC_OR_PARTITION),
-            Some(_) if !self.may(Operation::Delete, name) => unauthorized(),
+            Some(_) if !self.authorise(Operation::Delete, name) => unauthorized(),
             Some(topic) if ids.contains_key(&topic.id) => {
                 self.found.remove(&topic.id);
                 let message = "The provided topic name maps to an ID that was already supplied.";
@@ -185,8 +185,8 @@ impl<'a> Deletion<'a> {
         });
     }
 
-    fn may(&self, operation: Operation, name: &str) -> bool {
-        self.may_delete_all || self.request.may(operation, Resource::Topic(name))
+    fn authorise(&self, operation: Operation, name: &str) -> bool {
+        self.may_delete_all || self.request.authorise(operation, Resource::Topic(name))
     }
 }
 

@@ -71,7 +71,7 @@ fn refusal(request: &ControllerRequest<'_>, name: &str, count: usize) -> Option<
     if count > 1 {
         return Some(duplicate_name());
     }
-    if !request.may(Operation::Alter, Resource::Topic(name)) {
+    if !request.authorise(Operation::Alter, Resource::Topic(name)) {
         return Some(ApiError::bare(ErrorCode::TOPIC_AUTHORIZATION_FAILED));
     }
     is_internal(name).then(|| {

@@ -54,7 +54,7 @@ fn alter(
     alterations: &[QuotaAlteration],
     validate_only: bool,
 ) -> Result<(Vec<VersionedRecord>, Vec<QuotaResult>), ApiError> {
-    if !request.may(Operation::AlterConfigs, Resource::Cluster) {
+    if !request.authorise(Operation::AlterConfigs, Resource::Cluster) {
         let code = ErrorCode::CLUSTER_AUTHORIZATION_FAILED;
         return Err(ApiError::of(code));
     }

@@ -44,7 +44,7 @@ fn alter(
     request: &ControllerRequest<'_>,
     asked: &AlterUserScramCredentialsRequest<'_>,
 ) -> Result<(Vec<VersionedRecord>, Vec<ScramResult>), ApiError> {
-    if !request.may(Operation::Alter, Resource::Cluster) {
+    if !request.authorise(Operation::Alter, Resource::Cluster) {
         return Err(ApiError::bare(ErrorCode::CLUSTER_AUTHORIZATION_FAILED));
     }
     let deletions = asked.deletions.iter().map(|deletion| UserScramAlteration {

@@ -14,7 +14,7 @@ pub(super) fn decide(
     request: &ControllerRequest<'_>,
 ) -> Result<Decision, ErrorCode> {
     let asked: BrokerRegistrationRequest<'_> = request.decode()?;
-    let registered = match request.may(Operation::ClusterAction, Resource::Cluster) {
+    let registered = match request.authorise(Operation::ClusterAction, Resource::Cluster) {
         true => active.controller().register_broker(
             &active.liveness,
             request.now,

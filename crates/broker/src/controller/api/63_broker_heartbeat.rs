@@ -18,7 +18,7 @@ pub(super) fn decide(
     let asked: BrokerHeartbeatRequest = request.decode()?;
     let settings = &active.parts.settings.decisions;
     let controller = Controller::new(&active.state, settings, &active.config);
-    let outcome = match request.may(Operation::ClusterAction, Resource::Cluster) {
+    let outcome = match request.authorise(Operation::ClusterAction, Resource::Cluster) {
         true => controller.broker_heartbeat(&mut active.liveness, request.now, &asked),
         false => Err(ApiError::bare(ErrorCode::CLUSTER_AUTHORIZATION_FAILED)),
     };

@@ -15,7 +15,7 @@ pub(super) fn decide(
 ) -> Result<Decision, ErrorCode> {
     let asked: AllocateProducerIdsRequest = request.decode()?;
     let controller = active.controller();
-    let allocated = match request.may(Operation::ClusterAction, Resource::Cluster) {
+    let allocated = match request.authorise(Operation::ClusterAction, Resource::Cluster) {
         true => controller.allocate_producer_ids(asked.broker_id, asked.broker_epoch),
         false => Err(ApiError::bare(ErrorCode::CLUSTER_AUTHORIZATION_FAILED)),
     };

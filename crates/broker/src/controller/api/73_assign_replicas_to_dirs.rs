@@ -15,7 +15,7 @@ pub(super) fn decide(
     request: &ControllerRequest<'_>,
 ) -> Result<Decision, ErrorCode> {
     let asked: AssignReplicasToDirsRequest = request.decode()?;
-    let assigned = match request.may(Operation::ClusterAction, Resource::Cluster) {
+    let assigned = match request.authorise(Operation::ClusterAction, Resource::Cluster) {
         true => active.controller().assign_directories(&asked),
         false => Err(ApiError::bare(ErrorCode::CLUSTER_AUTHORIZATION_FAILED)),
     };

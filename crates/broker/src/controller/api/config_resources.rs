@@ -86,6 +86,6 @@ fn refusal(request: &ControllerRequest<'_>, resource: &ConfigResource) -> Option
             return Some(ApiError::new(ErrorCode::INVALID_REQUEST, message));
         }
     };
-    let may_alter = request.may(Operation::AlterConfigs, target);
+    let may_alter = request.authorise(Operation::AlterConfigs, target);
     (!may_alter).then(|| ApiError::bare(code))
 }

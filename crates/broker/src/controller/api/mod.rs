@@ -24,10 +24,14 @@ mod broker_registration;
 mod config_resources;
 #[path = "70_controller_registration.rs"]
 mod controller_registration;
+#[path = "30_create_acls.rs"]
+mod create_acls;
 #[path = "37_create_partitions.rs"]
 mod create_partitions;
 #[path = "19_create_topics.rs"]
 mod create_topics;
+#[path = "31_delete_acls.rs"]
+mod delete_acls;
 #[path = "20_delete_topics.rs"]
 mod delete_topics;
 #[path = "55_describe_quorum.rs"]
@@ -69,6 +73,8 @@ pub(super) fn decide(
     match request.key {
         ApiKey::CreateTopics => create_topics::decide(active, request),
         ApiKey::DeleteTopics => delete_topics::decide(active, request),
+        ApiKey::CreateAcls => create_acls::decide(active, request),
+        ApiKey::DeleteAcls => delete_acls::decide(active, request),
         ApiKey::AlterConfigs => alter_configs::decide(active, request),
         ApiKey::CreatePartitions => create_partitions::decide(active, request),
         ApiKey::ElectLeaders => elect_leaders::decide(active, request),
@@ -114,10 +120,19 @@ fn code_and_message<'a>(error: Option<ApiError>) -> (ErrorCode, Option<Cow<'a, s
 
 /// Whether who asks may do something to the cluster as a whole.
 fn check_cluster(request: &ControllerRequest<'_>, operation: Operation) -> Result<(), ApiError> {
-    match request.may(operation, Resource::Cluster) {
+    match request.authorise(operation, Resource::Cluster) {
         true => Ok(()),
         false => Err(ApiError::bare(ErrorCode::CLUSTER_AUTHORIZATION_FAILED)),
     }
+}
+
+/// Checks that the sender may change ACLs, and that this controller has an authorizer.
+fn check_acl_change(active: &Active, request: &ControllerRequest<'_>) -> Result<(), ApiError> {
+    check_cluster(request, Operation::Alter)?;
+    if !active.parts.authorizer.is_enabled() {
+        return Err(ApiError::new(ErrorCode::SECURITY_DISABLED, "No Authorizer is configured."));
+    }
+    Ok(())
 }
 
 fn duplicate_name() -> ApiError {

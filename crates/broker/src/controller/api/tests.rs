@@ -2,9 +2,10 @@
 
 mod cluster;
 
-use crate::authorisation::{Authorizer, Operation, Resource};
+use crate::authorisation::{Operation, Resource};
 use crate::controller::ControllerChannel;
 use crate::quotas::{Quotas, Usage};
+use crate::testing::acls::{Rights, allow};
 use crate::testing::control_plane::{
     ControlPlane, NODE, Options, configured_topic, configured_voters, formatted_disk,
     formatted_disk_at, pass, topic,
@@ -36,7 +37,7 @@ use protocol::generated::{
 };
 use protocol::wire::{Message, Reader, Writer};
 use protocol::{ApiKey, ErrorCode, Uuid};
-use std::net::IpAddr;
+use security::acl::AclBinding;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::{Arc, Mutex, OnceLock};
 use std::time::Duration;
@@ -44,29 +45,6 @@ use tokio::time::Instant;
 
 const TOPIC: i8 = 2;
 const BROKER: i8 = 4;
-
-/// Allows User:alice the listed operations, and all others everything.
-struct AliceMay(&'static [(Operation, &'static str)]);
-
-impl Authorizer for AliceMay {
-    fn authorise(
-        &self,
-        principal: &Principal,
-        host: IpAddr,
-        operation: Operation,
-        resource: Resource<'_>,
-    ) -> bool {
-        if principal.name() != "alice" {
-            return true;
-        }
-        assert_eq!(host, IpAddr::from([10, 0, 0, 7]));
-        let name = match resource {
-            Resource::Topic(name) | Resource::Group(name) => name,
-            Resource::Cluster | Resource::TransactionalId(_) => "",
-        };
-        self.0.contains(&(operation, name))
-    }
-}
 
 fn alice(key: ApiKey, version: i16) -> RequestContext {
     RequestContext {
@@ -106,8 +84,15 @@ fn decode<'a, R: Message<'a>>(body: &'a [u8], version: i16) -> R {
     message
 }
 
-async fn plane_for_alice(may: &'static [(Operation, &'static str)]) -> ControlPlane {
-    let options = Options { authorizer: Arc::new(AliceMay(may)), ..Options::default() };
+/// Allows User:alice these operations from her address, on topics or, without a name, the cluster.
+async fn plane_for_alice(may: &[(Operation, &str)]) -> ControlPlane {
+    let rights = Rights::default();
+    rights.set(may.iter().map(|&(operation, name)| {
+        let resource = if name.is_empty() { Resource::Cluster } else { Resource::Topic(name) };
+        let (principal, host) = ("User:alice".to_owned(), "10.0.0.7".to_owned());
+        AclBinding { principal, host, ..allow(operation, resource) }
+    }));
+    let options = Options { authorizer: rights.authorizer, ..Options::default() };
     ControlPlane::start_with(&formatted_disk().await, options).await
 }
 

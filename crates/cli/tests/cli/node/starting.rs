@@ -123,10 +123,9 @@ fn an_unknown_key_is_warned_of_and_an_unsupported_security_key_refuses_the_start
     let warning = warning.unwrap();
     assert!(warning.contains("num.partitions"), "{warning}");
     drop(node);
-    let authorizer =
-        "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer";
-    let complaint = "read configuration: start with authorizer.class.name: not implemented, and \
-                     serving without it would be less strict than configured";
+    let authorizer = "authorizer.class.name=com.example.Authorizer";
+    let complaint = "read configuration: start with authorizer.class.name=com.example.Authorizer: \
+                     not implemented, and serving without it would be less strict than configured";
     expect_refusal(&directory, &[authorizer], complaint);
 }
 

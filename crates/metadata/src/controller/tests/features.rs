@@ -14,7 +14,7 @@ fn to(name: &str, level: i16, kind: UpgradeKind) -> FeatureUpdate {
 
 impl Node {
     /// A controller whose cluster begins at a metadata version with its default levels.
-    fn at(level: i16) -> Self {
+    pub(super) fn at(level: i16) -> Self {
         let mut node = Self::empty();
         let version = MetadataVersion::from_level(level).unwrap();
         let bootstrap = bootstrap_records(&chosen_levels(version, &[]).unwrap());

@@ -27,7 +27,7 @@ fn in_transaction<'a>(records: &[(i32, &'a [u8])]) -> ProduceRequest<'a> {
 
 /// Aborts the transaction of producer 7 in a partition of `t`.
 async fn abort(node: &Node, epoch: i16, partition: i32) {
-    node.rights.cluster.store(true, Ordering::Relaxed);
+    node.rights.allow_cluster(true);
     let marker = WritableTxnMarker {
         producer_id: 7,
         producer_epoch: epoch,

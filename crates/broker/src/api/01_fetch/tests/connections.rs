@@ -31,7 +31,7 @@ async fn a_request_behind_a_waiting_fetch_sees_what_the_fetch_returned() {
 #[tokio::test(start_paused = true)]
 async fn a_request_behind_a_waiting_produce_sees_the_acknowledged_record() {
     let node = Node::start().await;
-    node.rights.cluster.store(true, Ordering::Relaxed);
+    node.rights.allow_cluster(true);
     let records = batch(&["a"]);
     let partition_data =
         vec![PartitionProduceData { index: 3, records: Some(Records::Inline(&records)) }];

@@ -1,6 +1,8 @@
 //! Idle partitions of a session are not read, and every change of one still reaches the client.
 
 use super::*;
+use crate::authorisation::{Operation, Resource};
+use crate::testing::acls::allow;
 use crate::testing::node::LAG_MS_MAX;
 use protocol::generated::fetch_request::ForgottenTopic;
 use protocol::ids::Offset;
@@ -57,7 +59,7 @@ impl<'a> Session<'a> {
 /// A node whose topic `t` has many further partitions on these brokers, from index 4 on.
 async fn node_with_idle_partitions(replicas: &[i32]) -> Node {
     let node = Node::start().await;
-    node.rights.cluster.store(true, Ordering::Relaxed);
+    node.rights.allow_cluster(true);
     let idle: Vec<_> = (4..4 + IDLE_COUNT).map(|index| partition(T, index, replicas)).collect();
     node.apply(&idle).await;
     node
@@ -189,7 +191,21 @@ async fn another_sender_in_a_session_reads_all_partitions() {
     assert_eq!(session.fetch(Vec::new()).await, [stale]);
     session.replica_state = REPLICA;
     assert_eq!(session.fetch(Vec::new()).await, [(3, ErrorCode::NONE, 0, 0, false)]);
-    node.rights.cluster.store(false, Ordering::Relaxed);
+    node.rights.allow_cluster(false);
     let denied = (3, ErrorCode::TOPIC_AUTHORIZATION_FAILED, -1, -1, false);
     assert_eq!(session.fetch(Vec::new()).await, [denied]);
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_change_of_the_acls_reaches_idle_partitions_and_costs_one_full_fetch() {
+    let node = node_with_idle_partitions(&[1]).await;
+    let mut session = consumer(&node, vec![part(4, 0)]).await;
+    node.rights.set([]);
+    let denied = (4, ErrorCode::TOPIC_AUTHORIZATION_FAILED, -1, -1, false);
+    assert_eq!(session.fetch(Vec::new()).await, [denied]);
+    node.rights.set([allow(Operation::Read, Resource::Topic("t"))]);
+    assert_eq!(session.fetch(Vec::new()).await, [(4, ErrorCode::NONE, 0, 0, false)]);
+    let before = read_count(&node).await;
+    assert_eq!(session.fetch(Vec::new()).await, []);
+    assert_eq!(read_count(&node).await, before, "the partition is parked again");
 }

@@ -21,7 +21,8 @@ use crate::lifecycle::BrokerLifecycle;
 use crate::metadata_follower::MetadataPublisher;
 use crate::partitions::{PartitionParts, Partitions};
 use crate::quotas::Unlimited;
-use crate::testing::broker::{BrokerParts, Rights, broker};
+use crate::testing::acls::Rights;
+use crate::testing::broker::{BrokerParts, broker};
 use crate::testing::control_plane::{ControlPlane, NODE, Options, formatted_disk, pass, topic};
 use crate::testing::listener::Listener;
 use crate::testing::partitions::{load_logs, partition_parts};
@@ -34,7 +35,7 @@ const PARTITION_COUNT: i32 = 5;
 pub(super) struct Node {
     pub(super) client: RequestConnection,
     pub(super) broker: Arc<Broker>,
-    pub(super) rights: Arc<Rights>,
+    pub(super) rights: Rights,
     followers: Arc<Followers>,
     plane: ControlPlane,
     _lifecycle: BrokerLifecycle,
@@ -70,7 +71,7 @@ impl Node {
         assert_eq!(plane.create(topic(TOPIC, 2)).await, ErrorCode::NONE);
         assert_eq!(plane.create(topic("secret", 1)).await, ErrorCode::NONE);
         plane.published().await;
-        let rights = Arc::new(Rights::default());
+        let rights = Rights::default();
         let broker = Arc::new(broker(BrokerParts {
             config: config(),
             environment: environment.clone(),
@@ -78,7 +79,7 @@ impl Node {
             partitions,
             groups,
             controller: plane.channel(),
-            authorizer: rights.clone(),
+            authorizer: rights.authorizer.clone(),
             quotas: Arc::new(Unlimited),
         }));
         let registered = plane.cache.current().image.cluster().broker(NODE).unwrap().epoch;

@@ -8,7 +8,6 @@ use protocol::generated::{
     AddOffsetsToTxnRequest, AddPartitionsToTxnRequest, DescribeTransactionsRequest, EndTxnRequest,
     EndTxnResponse, InitProducerIdRequest, ListTransactionsRequest,
 };
-use std::sync::atomic::Ordering;
 use std::time::Duration;
 use tokio::time::Instant;
 
@@ -191,7 +190,7 @@ async fn a_producer_whose_markers_are_stuck_does_not_hold_up_the_requests_of_a_b
     added(&node, 3, producer, TOPIC, &[0]).await;
     // Nothing listens at the registered address of this broker, so the marker is never written.
     let ended = end(&node, 5, producer, true).await;
-    node.rights.cluster.store(true, Ordering::Relaxed);
+    node.rights.allow_cluster(true);
     let next = add(5, (ended.producer_id, ended.producer_epoch), TOPIC, &[0]);
     let before = Instant::now();
     for _ in 0..10 {

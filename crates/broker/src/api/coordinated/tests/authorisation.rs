@@ -1,0 +1,100 @@
+//! Requests whose result depends on the operation that an ACL allows.
+
+use std::time::Duration;
+
+use protocol::ErrorCode;
+use protocol::generated::consumer_group_heartbeat_request::TopicPartitions;
+use protocol::generated::metadata_request::MetadataRequestTopic;
+use protocol::generated::{
+    ConsumerGroupDescribeRequest, ConsumerGroupHeartbeatRequest, InitProducerIdRequest,
+    MetadataRequest,
+};
+
+use super::node::{Node, TOPIC};
+use crate::authorisation::Operation::{Describe, IdempotentWrite, Read, Write};
+use crate::authorisation::Resource::{Cluster, Group, Topic};
+use crate::testing::acls::{allow, deny};
+use crate::testing::control_plane::pass;
+use crate::testing::log::CapturedLog;
+
+#[tokio::test(start_paused = true)]
+async fn an_idempotent_producer_needs_write_on_any_topic_or_idempotent_write() {
+    let node = Node::start().await;
+    let denied = ErrorCode::CLUSTER_AUTHORIZATION_FAILED;
+    for (acls, expected) in [
+        (vec![allow(Write, Topic("any"))], ErrorCode::NONE),
+        (vec![allow(IdempotentWrite, Cluster)], ErrorCode::NONE),
+        (vec![allow(Read, Topic("any"))], denied),
+        (vec![allow(Write, Topic("any")), deny(Write, Topic("*"))], denied),
+    ] {
+        node.rights.set(acls.clone());
+        let request = InitProducerIdRequest { transactional_id: None, ..Default::default() };
+        assert_eq!(node.ask(4, &request).await.decode().unwrap().error_code, expected, "{acls:?}");
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn metadata_does_not_reveal_whether_a_denied_topic_exists_and_audits_no_filtering() {
+    let node = Node::start().await;
+    node.rights.set([allow(Describe, Topic(TOPIC))]);
+    let log = CapturedLog::start();
+    let denial_count = || log.lines().iter().filter(|line| line.contains("=denied")).count();
+    let all = node.ask(12, &MetadataRequest { topics: None, ..Default::default() }).await;
+    assert_eq!((all.decode().unwrap().topics.len(), denial_count()), (1, 0));
+    let topics = ["secret", "missing", "__consumer_offsets"]
+        .map(|name| MetadataRequestTopic { name: Some(name.into()), ..Default::default() });
+    let request = MetadataRequest { topics: Some(topics.into()), ..Default::default() };
+    let response = node.ask(12, &request).await;
+    let mut topics = response.decode().unwrap().topics;
+    topics.iter_mut().for_each(|topic| topic.name = None);
+    assert_eq!(topics[0].error_code, ErrorCode::TOPIC_AUTHORIZATION_FAILED);
+    assert!(topics.iter().all(|topic| *topic == topics[0]), "{topics:?}");
+    assert_eq!(denial_count(), 3);
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_regular_expression_loses_a_topic_at_the_refresh_after_its_acl_is_removed() {
+    let node = Node::with_groups().await;
+    let join = ConsumerGroupHeartbeatRequest {
+        group_id: "g".into(),
+        member_id: "m".into(),
+        rebalance_timeout_ms: 60_000,
+        subscribed_topic_regex: Some(".*".into()),
+        topic_partitions: Some(Vec::new()),
+        ..ConsumerGroupHeartbeatRequest::default()
+    };
+    let (mut member_epoch, mut assigned) = (0, Vec::<TopicPartitions>::new());
+    let mut topic_count_after = async |heartbeat_count| {
+        for _ in 0..heartbeat_count {
+            let topic_partitions = Some(assigned.clone());
+            let request =
+                ConsumerGroupHeartbeatRequest { member_epoch, topic_partitions, ..join.clone() };
+            let response = node.ask(1, &request).await;
+            let response = response.decode().unwrap();
+            assert_eq!(response.error_code, ErrorCode::NONE);
+            member_epoch = response.member_epoch;
+            if let Some(assignment) = response.assignment {
+                let topics = assignment.topic_partitions.into_iter();
+                assigned = topics
+                    .map(|it| TopicPartitions { topic_id: it.topic_id, partitions: it.partitions })
+                    .collect();
+            }
+            pass(Duration::from_secs(30)).await;
+        }
+        assigned.len()
+    };
+    node.rights.set([allow(Read, Group("g")), allow(Read, Topic(TOPIC))]);
+    assert_eq!(topic_count_after(2).await, 1);
+
+    node.rights.set([allow(Read, Group("g"))]);
+    let request =
+        ConsumerGroupDescribeRequest { group_ids: vec!["g".into()], ..Default::default() };
+    let response = node.ask(1, &request).await;
+    let group = response.decode().unwrap().groups.remove(0);
+    assert_eq!(
+        (group.error_code, &*group.group_state),
+        (ErrorCode::TOPIC_AUTHORIZATION_FAILED, "")
+    );
+    // The refresh interval is ten minutes.
+    assert_eq!(topic_count_after(24).await, 0);
+}

@@ -1,0 +1,61 @@
+//! The authorizer before and after the ACLs are loaded, and its audit log.
+
+use super::*;
+use crate::testing::acls::{Rights, allow, deny};
+use crate::testing::log::CapturedLog;
+
+fn sender(principal: &Principal) -> Sender<'_> {
+    Sender { principal, host: [10, 0, 0, 7].into(), api_key: ApiKey::Produce }
+}
+
+#[tokio::test(start_paused = true)]
+async fn only_super_users_are_allowed_until_the_acls_are_loaded() {
+    let (admin, alice) = (Principal::user("admin"), Principal::user("alice"));
+    let policy =
+        Policy { super_users: [admin.clone()].into(), allow_everyone_if_no_acl_found: true };
+    let rights = Rights::unloaded(Some(policy));
+    let authorizer = &rights.authorizer;
+    let results = |principal| {
+        let (sender, write) = (sender(principal), Operation::Write);
+        [
+            authorizer.authorise(sender, write, Resource::Topic("t")),
+            authorizer.authorise_by_resource_type(sender, write, ResourceType::Topic),
+        ]
+    };
+    assert_eq!([results(&admin), results(&alice)], [[true; 2], [false; 2]]);
+    rights.set([]);
+    assert_eq!(results(&alice), [true; 2]);
+}
+
+#[test]
+fn authorized_operations_has_a_bit_for_each_allowed_operation() {
+    let alice = Principal::user("alice");
+    let bits = |of: &Rights, on| of.authorizer.authorized_operations(sender(&alice), on);
+    let rights = Rights::default();
+    rights.set([allow(Operation::Read, Resource::Topic("t"))]);
+    assert_eq!(bits(&rights, Resource::Topic("t")), 1 << 3 | 1 << 8);
+    assert_eq!(bits(&rights, Resource::Cluster), 0);
+    // What Kafka 4.3 returns without an authorizer.
+    let disabled = Rights::unloaded(None);
+    assert_eq!(bits(&disabled, Resource::Topic("t")), 3_576);
+    assert_eq!(bits(&disabled, Resource::Cluster), 8_096);
+    assert_eq!(bits(&disabled, Resource::Group("g")), 3_400);
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_denial_is_logged_once_with_its_reason_and_filtering_is_not_logged() {
+    let (rights, alice) = (Rights::default(), Principal::user("alice"));
+    rights.set([deny(Operation::All, Resource::Group("a\nb"))]);
+    let (log, authorizer) = (CapturedLog::start(), &rights.authorizer);
+    for _ in 0..2 {
+        assert!(!authorizer.authorise(sender(&alice), Operation::Read, Resource::Group("a\nb")));
+    }
+    assert!(!authorizer.authorise_silently(sender(&alice), Operation::Read, Resource::Topic("t")));
+    let expected = concat!(
+        r#"INFO message=denied principal="User:alice" host="10.0.0.7" operation="Read" "#,
+        r#"resource="Group:a\nb" request="Produce" "#,
+        r#"reason="the ACL Deny User:* All on Group:LITERAL:a\nb from *""#,
+    );
+    assert_eq!(log.lines(), [expected]);
+    assert_eq!(authorizer.audit.denial_count(), 2);
+}

@@ -1,0 +1,87 @@
+//! CreateAcls and DeleteAcls (KIP-801).
+//!
+//! Invariants:
+//! - No two records hold the same ACL: creating an existing ACL succeeds without a record.
+//! - A request that is too large changes nothing.
+
+use std::collections::BTreeSet;
+use std::sync::Arc;
+
+use protocol::ErrorCode;
+use protocol::generated::metadata::{MetadataRecord, RemoveAccessControlEntryRecord};
+use security::acl::{AclBinding, AclFilter};
+
+use super::{ApiError, Controller, Outcome, RECORDS_PER_REQUEST_MAX, Random, check_record_count};
+use crate::image::acl_record;
+use crate::record::VersionedRecord;
+
+/// The most ACLs in the response to DeleteAcls, which repeats an ACL for each filter that matches.
+const MATCH_COUNT_MAX: usize = 10 * RECORDS_PER_REQUEST_MAX;
+
+/// The result for one ACL of a request: whether the ACL is new.
+pub type AclCreation = Result<bool, ApiError>;
+/// The result for one filter of a request: the ACLs that it has matched.
+pub type AclDeletion = Result<Vec<Arc<AclBinding>>, ApiError>;
+
+impl Controller<'_> {
+    /// Creates ACLs. An element that is already an error keeps it as its result.
+    pub fn create_acls(
+        &self,
+        acls: &[Result<AclBinding, ApiError>],
+        random: &mut dyn Random,
+    ) -> Outcome<Vec<AclCreation>> {
+        let (existing, supports_cidr) =
+            (self.image().acls().set(), self.metadata_version().has_cidr_acls());
+        let mut created = BTreeSet::new();
+        let mut response = Vec::with_capacity(acls.len());
+        for acl in acls {
+            response.push(acl.as_ref().map_err(Clone::clone).and_then(|acl| {
+                acl.validate(supports_cidr)
+                    .map_err(|error| ApiError::new(error.error_code(), error.to_string()))?;
+                Ok(!existing.contains(acl) && created.insert(acl))
+            }));
+        }
+        if let Err(error) = check_record_count(created.len()) {
+            let results = response.into_iter().enumerate();
+            let results =
+                results.map(|(at, result)| result.and(Err(error.clone().for_position(at))));
+            return Outcome::none(results.collect());
+        }
+        let records = created.into_iter().map(|acl| acl_record(random.topic_id(), acl));
+        Outcome { records: records.map(VersionedRecord::first).collect(), response }
+    }
+
+    /// Deletes the ACLs that the filters select. An element that is already an error keeps it as
+    /// its result.
+    ///
+    /// # Errors
+    /// When the filters select too many ACLs.
+    pub fn delete_acls(
+        &self,
+        filters: &[Result<AclFilter, ApiError>],
+    ) -> Result<Outcome<Vec<AclDeletion>>, ApiError> {
+        let (mut ids, mut match_count) = (BTreeSet::new(), 0);
+        let mut response = Vec::with_capacity(filters.len());
+        for filter in filters {
+            let mut matches = Vec::new();
+            for (acl, id) in filter.iter().flat_map(|filter| self.image().acls().find(filter)) {
+                ids.insert(*id);
+                match_count += 1;
+                if ids.len() > RECORDS_PER_REQUEST_MAX || match_count > MATCH_COUNT_MAX {
+                    let message = format!(
+                        "Cannot remove more than {RECORDS_PER_REQUEST_MAX} acls in a single delete \
+                         operation."
+                    );
+                    return Err(ApiError::new(ErrorCode::INVALID_REQUEST, message));
+                }
+                matches.push(Arc::clone(acl));
+            }
+            response.push(filter.as_ref().map(|_| matches).map_err(Clone::clone));
+        }
+        let records = ids.into_iter().map(|id| {
+            let record = RemoveAccessControlEntryRecord { id };
+            VersionedRecord::first(MetadataRecord::RemoveAccessControlEntry(record))
+        });
+        Ok(Outcome { records: records.collect(), response })
+    }
+}
