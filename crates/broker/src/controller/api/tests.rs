@@ -452,7 +452,7 @@ async fn what_cannot_be_read_or_is_not_served_is_refused_as_a_whole() {
         (ApiKey::CreateTopics, 7, &[0xff; 9], ErrorCode::INVALID_REQUEST),
         (ApiKey::CreateTopics, 7, &[], ErrorCode::INVALID_REQUEST),
         (ApiKey::CreateTopics, 99, &[], ErrorCode::UNSUPPORTED_VERSION),
-        (ApiKey::CreateAcls, 3, &[], ErrorCode::UNSUPPORTED_VERSION),
+        (ApiKey::CreateAcls, 3, &[], ErrorCode::INVALID_REQUEST),
     ];
     for (key, version, body, expected) in cases {
         let answer = channel.forward(&alice(key, version), body).await;

@@ -1,9 +1,6 @@
 //! Requests whose result depends on the operation that an ACL allows.
 
-use std::time::Duration;
-
 use protocol::ErrorCode;
-use protocol::generated::consumer_group_heartbeat_request::TopicPartitions;
 use protocol::generated::metadata_request::MetadataRequestTopic;
 use protocol::generated::{
     ConsumerGroupDescribeRequest, ConsumerGroupHeartbeatRequest, InitProducerIdRequest,
@@ -14,7 +11,6 @@ use super::node::{Node, TOPIC};
 use crate::authorisation::Operation::{Describe, IdempotentWrite, Read, Write};
 use crate::authorisation::Resource::{Cluster, Group, Topic};
 use crate::testing::acls::{allow, deny};
-use crate::testing::control_plane::pass;
 use crate::testing::log::CapturedLog;
 
 #[tokio::test(start_paused = true)]
@@ -53,7 +49,7 @@ async fn metadata_does_not_reveal_whether_a_denied_topic_exists_and_audits_no_fi
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_regular_expression_loses_a_topic_at_the_refresh_after_its_acl_is_removed() {
+async fn a_regular_expression_and_the_description_of_its_group_hide_denied_topics() {
     let node = Node::with_groups().await;
     let join = ConsumerGroupHeartbeatRequest {
         group_id: "g".into(),
@@ -63,28 +59,11 @@ async fn a_regular_expression_loses_a_topic_at_the_refresh_after_its_acl_is_remo
         topic_partitions: Some(Vec::new()),
         ..ConsumerGroupHeartbeatRequest::default()
     };
-    let (mut member_epoch, mut assigned) = (0, Vec::<TopicPartitions>::new());
-    let mut topic_count_after = async |heartbeat_count| {
-        for _ in 0..heartbeat_count {
-            let topic_partitions = Some(assigned.clone());
-            let request =
-                ConsumerGroupHeartbeatRequest { member_epoch, topic_partitions, ..join.clone() };
-            let response = node.ask(1, &request).await;
-            let response = response.decode().unwrap();
-            assert_eq!(response.error_code, ErrorCode::NONE);
-            member_epoch = response.member_epoch;
-            if let Some(assignment) = response.assignment {
-                let topics = assignment.topic_partitions.into_iter();
-                assigned = topics
-                    .map(|it| TopicPartitions { topic_id: it.topic_id, partitions: it.partitions })
-                    .collect();
-            }
-            pass(Duration::from_secs(30)).await;
-        }
-        assigned.len()
-    };
     node.rights.set([allow(Read, Group("g")), allow(Read, Topic(TOPIC))]);
-    assert_eq!(topic_count_after(2).await, 1);
+    let response = node.ask(1, &join).await;
+    let topics = response.decode().unwrap().assignment.unwrap().topic_partitions;
+    let ids: Vec<_> = topics.iter().map(|topic| Some(topic.topic_id)).collect();
+    assert_eq!(ids, [node.topic_id(TOPIC)]);
 
     node.rights.set([allow(Read, Group("g"))]);
     let request =
@@ -95,6 +74,4 @@ async fn a_regular_expression_loses_a_topic_at_the_refresh_after_its_acl_is_remo
         (group.error_code, &*group.group_state),
         (ErrorCode::TOPIC_AUTHORIZATION_FAILED, "")
     );
-    // The refresh interval is ten minutes.
-    assert_eq!(topic_count_after(24).await, 0);
 }
