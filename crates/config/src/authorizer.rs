@@ -7,9 +7,10 @@ use security::acl::Policy;
 use crate::error::{ConfigError, ConfigWarning};
 use crate::key::Reason;
 use crate::settings::Settings;
+use crate::value::is_true;
 
-pub(super) const CLASS_KEY: &str = "authorizer.class.name";
-pub(super) const ALLOW_EVERYONE_KEY: &str = "allow.everyone.if.no.acl.found";
+const CLASS_KEY: &str = "authorizer.class.name";
+const ALLOW_EVERYONE_KEY: &str = "allow.everyone.if.no.acl.found";
 const SUPER_USERS_KEY: &str = "super.users";
 /// The keys that only the authorizer reads. They are not in Kafka's table of keys.
 pub(super) const POLICY_KEYS: [&str; 2] = [ALLOW_EVERYONE_KEY, SUPER_USERS_KEY];
@@ -43,11 +44,6 @@ pub(super) fn warnings(settings: &Settings) -> impl Iterator<Item = ConfigWarnin
             key: key.to_owned(),
             reason: Reason::Authorizer,
         })
-}
-
-/// As in Kafka, any other text is false.
-pub(super) fn is_true(text: &str) -> bool {
-    text.trim().eq_ignore_ascii_case("true")
 }
 
 fn class(settings: &Settings) -> &str {

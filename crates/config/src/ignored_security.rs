@@ -8,11 +8,10 @@
 
 use std::collections::BTreeMap;
 
-use crate::authorizer::{ALLOW_EVERYONE_KEY, CLASS_KEY, is_true};
 use crate::endpoint::is_secured_protocol;
 use crate::key::Support;
 use crate::keys::{base_name, broker_key};
-use crate::value::{Value, asks_for_something};
+use crate::value::{Value, asks_for_something, is_true};
 
 const PROTOCOL_MAP: &str = "listener.security.protocol.map";
 /// The keys whose entries begin with the name of a listener.
@@ -46,9 +45,9 @@ pub(super) fn find<'a>(
         key if base_name(key) == "ssl.client.auth" => {
             variable.value.trim() != "none" && in_force("listeners").is_some_and(has_secured)
         }
-        CLASS_KEY => !variable.value.trim().is_empty(),
-        ALLOW_EVERYONE_KEY => {
-            !is_true(variable.value) && in_force(ALLOW_EVERYONE_KEY).is_some_and(is_true)
+        "authorizer.class.name" => !variable.value.trim().is_empty(),
+        key @ "allow.everyone.if.no.acl.found" => {
+            !is_true(variable.value) && in_force(key).is_some_and(is_true)
         }
         // Not implemented either, but no matter of security.
         "remote.log.storage.system.enable" => false,

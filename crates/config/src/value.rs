@@ -272,3 +272,8 @@ pub(super) fn asks_for_something(key: &ConfigKey, value: &Value) -> bool {
     };
     !is_empty && Value::default_of(key).as_ref() != Some(value)
 }
+
+/// Reads the flag of a plugin as Kafka does: any text but `true` is false.
+pub(super) fn is_true(text: &str) -> bool {
+    text.trim().eq_ignore_ascii_case("true")
+}

@@ -87,7 +87,7 @@ pub struct AclBinding {
     pub permission: Permission,
 }
 
-/// Why an ACL cannot be created.
+/// The reason why an ACL cannot be created.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum InvalidAcl {
     #[error("The only valid name for the CLUSTER resource is {CLUSTER_NAME}")]

@@ -9,7 +9,7 @@ use super::kinds::{Operation, PatternType, Permission, ResourceType};
 pub const ANY_CODE: i8 = 1;
 const MATCH_CODE: i8 = 2;
 
-/// Which patterns a filter selects.
+/// The patterns that a filter selects.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum PatternFilter {
     /// Patterns of both types that have the filter's name.

@@ -92,7 +92,7 @@ kind! {
 }
 
 kind! {
-    /// How the resource name of an ACL is compared with the name of a resource.
+    /// The comparison of the resource name of an ACL with the name of a resource.
     PatternType {
         Literal = 3 "LITERAL",
         Prefixed = 4 "PREFIXED",

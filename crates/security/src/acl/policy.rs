@@ -14,7 +14,7 @@ use super::kinds::{Operation, PatternType, Permission, ResourceType};
 use super::set::{AclSet, Rules, for_host};
 use crate::Principal;
 
-/// What a client attempts.
+/// An operation that a client attempts on a resource.
 #[derive(Debug, Clone, Copy)]
 pub struct Action<'a> {
     pub principal: &'a Principal,
