@@ -9,6 +9,8 @@ from waiting import Failure
 CLUSTER_ID = "iykqZaBdSNekMPfftoQUpg"
 # The latest metadata.version that both servers support.
 RELEASE = os.environ.get("KAFKA_VERSION", "4.3.1").rpartition(".")[0]
+STANDARD_AUTHORIZER = "org.apache.kafka.metadata.authorizer.StandardAuthorizer"
+PLAIN_MODULE = "org.apache.kafka.common.security.plain.PlainLoginModule required"
 
 
 def formatted_node(server, klamm, folder, properties, format_options, **environment):
@@ -46,3 +48,12 @@ def write_properties(file, properties):
 def prefixed(listener, properties):
     """The properties as overrides for one listener."""
     return {f"listener.name.{listener.lower()}.{key}": value for key, value in properties.items()}
+
+
+def plain_client(user, password):
+    """The properties of a Java client or a tool that logs in with PLAIN."""
+    return {
+        "security.protocol": "SASL_PLAINTEXT",
+        "sasl.mechanism": "PLAIN",
+        "sasl.jaas.config": f'{PLAIN_MODULE} username="{user}" password="{password}";',
+    }

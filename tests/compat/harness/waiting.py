@@ -15,7 +15,7 @@ class NotYet(Failure):
     """Something cannot be had now, but may be later."""
 
 
-def until(what, is_true, seconds_max=SECONDS_MAX):
+def until(what, is_true, seconds_max=SECONDS_MAX, poll_seconds=LOOK_AGAIN_SECONDS):
     """Returns the first result that is true."""
     deadline = time.monotonic() + seconds_max
     while True:
@@ -27,4 +27,4 @@ def until(what, is_true, seconds_max=SECONDS_MAX):
             return result
         if time.monotonic() > deadline:
             raise Failure(f"not in {seconds_max} s: {what} ({why})")
-        time.sleep(LOOK_AGAIN_SECONDS)
+        time.sleep(poll_seconds)

@@ -81,6 +81,8 @@ const LONG_SCENARIOS: &[Stage] = &[
     Stage { name: "copier", work: frameworks::copier },
     Stage { name: "sasl-long", work: security::sasl_long },
     Stage { name: "mixed-tls", work: security::mixed_tls },
+    Stage { name: "acls", work: security::acls },
+    Stage { name: "acls-long", work: security::acls_long },
 ];
 
 /// Runs the scenarios of these names, or all if there is none; `--full` adds those that take long.
@@ -176,7 +178,8 @@ mod tests {
              example-shop, example-logs, clients, transactions, connect, streams, sasl, tls, \
              metadata-shell, mixed-4.4, mixed-quorum-4.4, sweep-kafka, clients-long, \
              clients-cluster, transactions-long, transactions-kafka, example-shops, example-bank, \
-             connect-long, streams-long, mirror, members, copier, sasl-long, mixed-tls"
+             connect-long, streams-long, mirror, members, copier, sasl-long, mixed-tls, acls, \
+             acls-long"
         );
     }
 }

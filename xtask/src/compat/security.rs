@@ -1,5 +1,5 @@
-//! TLS and SASL with Kafka's own clients and tools, and with nodes of Apache Kafka. The checks are
-//! the Python programs in `tests/compat/sasl` and `tests/compat/tls`.
+//! TLS, SASL and ACLs with Kafka's own clients and tools, and with nodes of Apache Kafka. The
+//! checks are the Python programs in the folders `sasl`, `tls` and `acls` of `tests/compat`.
 
 use std::path::Path;
 
@@ -15,6 +15,15 @@ pub(super) fn sasl(root: &Path) -> Result<()> {
 
 pub(super) fn sasl_long(root: &Path) -> Result<()> {
     check(root, "sasl", &["--full"])
+}
+
+/// A sample of the matrix of ACLs and requests, whose outcomes must be those of Apache Kafka.
+pub(super) fn acls(root: &Path) -> Result<()> {
+    check(root, "acls", &[])
+}
+
+pub(super) fn acls_long(root: &Path) -> Result<()> {
+    check(root, "acls", &["--full"])
 }
 
 /// Three nodes with mutual TLS on every listener.

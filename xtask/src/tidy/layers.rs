@@ -64,7 +64,17 @@ const LAYERS: &[Layer] = &[
     shell("klamm-client", &["protocol", "security", "net"]),
     shell(
         "tools",
-        &["protocol", "raft", "metadata", "storage", "net", "quorum", "config", "klamm-client"],
+        &[
+            "protocol",
+            "raft",
+            "metadata",
+            "storage",
+            "net",
+            "quorum",
+            "config",
+            "security",
+            "klamm-client",
+        ],
     ),
     shell(
         "klamm",

@@ -8,9 +8,9 @@ use std::process::ExitCode;
 use anyhow::Result;
 use tools::call::Call;
 use tools::commands::{
-    broker_api_versions, client_metrics, cluster, configs, console_consumer, console_producer,
-    consumer_groups, consumer_perf_test, delete_records, dump_log, e2e_latency, features,
-    get_offsets, groups, leader_election, log_dirs, log_verify, metadata_quorum, metrics,
+    acls, broker_api_versions, client_metrics, cluster, configs, console_consumer,
+    console_producer, consumer_groups, consumer_perf_test, delete_records, dump_log, e2e_latency,
+    features, get_offsets, groups, leader_election, log_dirs, log_verify, metadata_quorum, metrics,
     producer_perf_test, reassign_partitions, topics, transactions, verifiable_consumer,
     verifiable_producer,
 };
@@ -251,6 +251,14 @@ pub(crate) const COMMANDS: &[Command] = &[
         grammar: leader_election::TOOL.grammar(),
         marks_failures: true,
         run: leader_election::run,
+    },
+    Command {
+        words: &["acls"],
+        tool: "kafka-acls",
+        about: "Add, remove, list and explain ACLs.",
+        grammar: acls::TOOL.grammar(),
+        marks_failures: true,
+        run: acls::run,
     },
     Command {
         words: &["client-metrics"],

@@ -3,6 +3,7 @@
 #![allow(clippy::unwrap_used, reason = "a test fails by panicking")]
 
 mod absent;
+mod acls;
 mod clients;
 mod cluster;
 mod cluster_state;

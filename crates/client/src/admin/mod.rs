@@ -1,4 +1,4 @@
-//! The admin client: topics, configurations, groups, offsets, quotas, credentials, features,
+//! The admin client: topics, configurations, groups, offsets, quotas, credentials, ACLs, features,
 //! replicas, transactions and the controller quorum. Calls have the names of Kafka's Java client.
 //!
 //! A call on several items returns an outcome for each of them. It sends one request to each node,
@@ -9,6 +9,7 @@
 //! - A change is sent again only if it is known not to have been applied.
 //! - A request that may wait for the controller never delays one that a broker serves itself.
 
+mod acls;
 mod call;
 mod cluster;
 mod configs;
@@ -46,6 +47,10 @@ pub use quorum::{QuorumInfo, QuorumReplica, VoterEndpoint};
 pub use quotas::{ClientQuotaEntity, QuotaMatch, QuotaOp};
 pub use replicas::{ElectionType, LogDirDescription, Reassignment, ReplicaInfo};
 pub use scram::{ScramCredentialChange, ScramCredentialInfo};
+pub use security::acl::{
+    AclBinding, AclFilter, Operation as AclOperation, PatternFilter, PatternType,
+    Permission as AclPermission, ResourceType,
+};
 pub use security::sasl::scram::ScramMechanism;
 pub use topics::{NewPartitions, NewTopic, PartitionDescription, TopicDescription};
 pub use transactions::{
@@ -63,7 +68,7 @@ const REQUEST_TIMEOUT_MS: u64 = 30_000;
 /// Administers a cluster. Clones share their connections.
 ///
 /// Connected to controllers (`bootstrap.controllers`), it serves the calls on the cluster,
-/// configurations, features, reassignments and the quorum. Other calls then fail with
+/// configurations, ACLs, features, reassignments and the quorum. Other calls then fail with
 /// `UNSUPPORTED_ENDPOINT_TYPE`.
 ///
 /// ```no_run

@@ -1,5 +1,6 @@
 //! The tools, a module for each command.
 
+pub mod acls;
 pub mod broker_api_versions;
 pub mod client_metrics;
 pub mod cluster;
