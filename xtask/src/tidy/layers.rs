@@ -38,10 +38,10 @@ pub(super) enum UnsafeCode {
 const LAYERS: &[Layer] = &[
     pure("protocol", &[]),
     pure("raft", &["protocol"]),
+    pure("security", &["protocol"]),
     pure("metadata", &["protocol", "security"]),
     pure("replica", &["protocol"]),
     pure("coordinator", &["protocol", "metadata"]),
-    pure("security", &["protocol"]),
     shell("storage", &["protocol"]),
     shell("net", &["protocol", "security"]),
     shell("config", &["protocol", "metadata", "security", "storage"]),
