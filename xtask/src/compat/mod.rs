@@ -62,6 +62,7 @@ const LONG_SCENARIOS: &[Stage] = &[
         name: "metadata-shell",
         work: |root| run_check(root, "metadata-shell", &["klamm", "compat-quorum"]),
     },
+    Stage { name: "host-name", work: |root| run_check(root, "host-name", &["klamm"]) },
     Stage { name: "mixed-4.4", work: |root| run_check_of(NEXT_KAFKA, root, "mixed", &["klamm"]) },
     Stage {
         name: "mixed-quorum-4.4",
@@ -176,7 +177,8 @@ mod tests {
              our-directories, compaction, compaction-node, dump-log, metadata-log, \
              storage-tool, mixed, mixed-quorum, sweep, tools-kafka, tools-klamm, tour, \
              example-shop, example-logs, clients, transactions, connect, streams, sasl, tls, \
-             metadata-shell, mixed-4.4, mixed-quorum-4.4, sweep-kafka, clients-long, \
+             metadata-shell, host-name, \
+             mixed-4.4, mixed-quorum-4.4, sweep-kafka, clients-long, \
              clients-cluster, transactions-long, transactions-kafka, example-shops, example-bank, \
              connect-long, streams-long, mirror, members, copier, sasl-long, mixed-tls, acls, \
              acls-long"
