@@ -177,8 +177,7 @@ mod tests {
              our-directories, compaction, compaction-node, dump-log, metadata-log, \
              storage-tool, mixed, mixed-quorum, sweep, tools-kafka, tools-klamm, tour, \
              example-shop, example-logs, clients, transactions, connect, streams, sasl, tls, \
-             metadata-shell, host-name, \
-             mixed-4.4, mixed-quorum-4.4, sweep-kafka, clients-long, \
+             metadata-shell, host-name, mixed-4.4, mixed-quorum-4.4, sweep-kafka, clients-long, \
              clients-cluster, transactions-long, transactions-kafka, example-shops, example-bank, \
              connect-long, streams-long, mirror, members, copier, sasl-long, mixed-tls, acls, \
              acls-long"

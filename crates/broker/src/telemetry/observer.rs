@@ -56,7 +56,8 @@ impl Observer for ListenerObserver {
             }
             CloseKind::UnfinishedHandshake => {
                 if let Some(repeats) = self.unfinished_handshakes.note(reason.to_string()) {
-                    info!(connection = %id, %listener, %peer, "close connection: {reason}{repeats}");
+                    let cause = format!("{reason}{repeats}");
+                    info!(connection = %id, %listener, %peer, "close connection: {cause}");
                 }
             }
             CloseKind::Malformed
