@@ -70,7 +70,8 @@ def record_requests(topics):
     fetch = {"Topics": topics("Topic", Partitions=[partition])}
     yield Request("Fetch", "", fetch)
     replica = {"ReplicaId": UNKNOWN_NODE}
-    yield Request("Fetch", "as a follower", fetch | replica | {"ReplicaState": replica})
+    # Klamm rejects a follower that sends no leader epoch, which the sweep accepts as a difference.
+    yield Request("Fetch", "as a follower", fetch | replica | {"ReplicaState": replica}, "9+")
 
 
 def partition_requests():
