@@ -55,6 +55,9 @@ pub enum ConfigError {
     /// Values that cannot be together.
     #[error("{0}")]
     Conflict(String),
+    /// A variable that cannot be resolved.
+    #[error(transparent)]
+    Provider(#[from] providers::ProviderError),
     /// Text that is not of Java's properties format.
     #[error("read configuration: {0}")]
     Malformed(String),

@@ -23,6 +23,7 @@ pub mod ids;
 pub mod java_number;
 pub mod json;
 pub mod mutants;
+pub mod nearest;
 pub mod properties;
 pub mod record_frame;
 pub mod records;

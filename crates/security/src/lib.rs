@@ -12,6 +12,7 @@
 #![forbid(unsafe_code)]
 
 pub mod acl;
+mod config_map;
 pub mod jaas;
 pub mod java_options;
 mod java_regex;
@@ -23,6 +24,7 @@ mod setting;
 pub mod text_file;
 pub mod tls;
 
+pub use config_map::ConfigMap;
 pub use principal::Principal;
 pub use secret::Secret;
 pub use security_protocol::SecurityProtocol;

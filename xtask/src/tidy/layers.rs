@@ -45,7 +45,9 @@ const LAYERS: &[Layer] = &[
     shell("storage", &["protocol"]),
     shell("gssapi", &["security"]).with_one_unsafe_module(),
     shell("net", &["protocol", "security", "gssapi"]),
-    shell("config", &["protocol", "metadata", "security", "storage"]),
+    shell("exposition", &["net"]),
+    shell("providers", &["protocol", "security"]),
+    shell("config", &["protocol", "metadata", "providers", "security", "storage"]),
     shell("quorum", &["protocol", "raft", "storage", "net"]),
     shell(
         "broker",
@@ -60,6 +62,7 @@ const LAYERS: &[Layer] = &[
             "net",
             "quorum",
             "config",
+            "exposition",
         ],
     ),
     shell("klamm-client", &["protocol", "security", "net"]),

@@ -26,12 +26,12 @@ use crate::metadata_follower::{FollowerParts, MetadataFollower, MetadataPublishe
 use crate::metadata_log::MetadataLog;
 use crate::node_context::{ControllerNode, Identity, NodeContext};
 use crate::quotas::ClientQuotas;
-use crate::telemetry::endpoint::MetricsEndpoint;
 use crate::telemetry::gauges::{
     ControllerGauges, MetadataGauges, ProcessGauges, QuorumGauges, WorkerGauges,
 };
 use crate::telemetry::{BrokerState, Telemetry};
 use config::{AdvertisedListener, BrokerConfig};
+use exposition::MetricsEndpoint;
 use metadata::image::{ConfigResource, MetadataImage};
 use net::connector::Connector;
 use net::server::{Server, Service};
@@ -573,7 +573,7 @@ impl Starting {
         let endpoint = MetricsEndpoint::start(
             self.environment.transport.as_ref(),
             &address,
-            Arc::clone(telemetry),
+            telemetry.clone(),
             self.environment.timers.clone(),
         );
         let endpoint = endpoint.await.map_err(|source| StartError::Listen {

@@ -2,8 +2,8 @@
 //!
 //! Not the job of this module: deciding on the state.
 
-use super::exposition::Exposition;
 use super::families;
+use exposition::Exposition;
 use std::fmt;
 use std::sync::atomic::{AtomicU8, Ordering};
 

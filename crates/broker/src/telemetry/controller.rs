@@ -1,7 +1,7 @@
 //! Counters of the controller: elections, the time that commits take, and heartbeats.
 
-use super::exposition::Exposition;
 use super::families;
+use exposition::Exposition;
 use metadata::image::{LeaderRecoveryState, MetadataDelta, PartitionRegistration};
 use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicU64, Ordering};

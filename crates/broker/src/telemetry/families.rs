@@ -3,7 +3,7 @@
 //! Names follow the rules in `docs/operations/metrics.md`, whose tables a test compares with this
 //! file.
 
-use super::exposition::{Family, Kind};
+use exposition::{Family, Kind};
 
 /// A constant for each family; the description is its documentation.
 macro_rules! families {

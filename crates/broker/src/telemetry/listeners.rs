@@ -1,8 +1,8 @@
 //! Connections and bytes of a listener, in Kafka's `socket-server-metrics` and a few of our own.
 
-use super::exposition::Exposition;
 use super::families;
 use super::sharded::Sharded;
+use exposition::Exposition;
 use net::framing::FrameError;
 use net::request_context::ListenerName;
 use net::server::{CloseReason, RequestSizes};

@@ -16,11 +16,8 @@
 
 mod broker_state;
 mod controller;
-pub(crate) mod endpoint;
-pub(crate) mod exposition;
 pub(crate) mod families;
 pub(crate) mod gauges;
-mod histogram;
 mod listeners;
 mod observer;
 mod replication;
@@ -134,5 +131,15 @@ impl Telemetry {
         for (name, metrics) in &*listeners {
             metrics.collect(name, exposition);
         }
+    }
+}
+
+impl exposition::Monitored for Telemetry {
+    fn metrics(&self) -> net::BoxFuture<'_, String> {
+        Box::pin(self.exposition())
+    }
+
+    fn unready_reason(&self) -> Option<String> {
+        Self::unready_reason(self)
     }
 }

@@ -1,7 +1,7 @@
 //! Counters of replication: changes of in-sync replicas of the partitions that this broker leads.
 
-use super::exposition::Exposition;
 use super::families;
+use exposition::Exposition;
 use std::sync::atomic::{AtomicU64, Ordering};
 
 #[derive(Debug, Default)]

@@ -2,10 +2,10 @@
 //!
 //! Kafka distinguishes fetches of consumers and of followers; here both are `Fetch`.
 
-use super::exposition::{Exposition, Family};
 use super::families;
-use super::histogram::{Histogram, HistogramSnapshot, Unit};
 use super::sharded::Sharded;
+use exposition::{Exposition, Family};
+use exposition::{Histogram, HistogramSnapshot, Unit};
 use net::server::{RequestSizes, RequestTimes};
 use protocol::ApiKey;
 use std::sync::OnceLock;

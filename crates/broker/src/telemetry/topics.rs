@@ -3,9 +3,9 @@
 //! Invariant: the metrics of a topic exist as long as its handle is held, and those of all topics
 //! never go back.
 
-use super::exposition::{Exposition, Family};
 use super::families;
 use super::sharded::Sharded;
+use exposition::{Exposition, Family};
 use std::collections::BTreeMap;
 use std::fmt;
 use std::sync::atomic::{AtomicU64, Ordering};

@@ -1,10 +1,10 @@
 //! Questions to transaction coordinators whether partitions take part in a transaction: Kafka's
 //! `AddPartitionsToTxnManager`.
 
-use super::exposition::Exposition;
 use super::families;
 use super::gauges::GaugeSource;
-use super::histogram::{Histogram, HistogramSnapshot, Unit};
+use exposition::Exposition;
+use exposition::{Histogram, HistogramSnapshot, Unit};
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 

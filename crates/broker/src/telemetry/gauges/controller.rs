@@ -4,8 +4,8 @@ use super::GaugeSource;
 use crate::clock::Clock;
 use crate::metadata_cache::MetadataCache;
 use crate::telemetry::ControllerMetrics;
-use crate::telemetry::exposition::Exposition;
 use crate::telemetry::families;
+use exposition::Exposition;
 use metadata::image::{BrokerRegistration, ClusterImage, NO_LEADER, TopicsImage};
 use std::sync::Arc;
 

@@ -2,8 +2,8 @@
 
 use super::GaugeSource;
 use crate::metadata_cache::MetadataCache;
-use crate::telemetry::exposition::Exposition;
 use crate::telemetry::families;
+use exposition::Exposition;
 use std::sync::Arc;
 
 /// Gauges of every node.

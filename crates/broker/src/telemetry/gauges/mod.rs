@@ -8,7 +8,7 @@ mod quorum;
 mod replicas;
 mod workers;
 
-use super::exposition::Exposition;
+use exposition::Exposition;
 
 pub(crate) use controller::ControllerGauges;
 pub(crate) use growth::{Growth, ratio};

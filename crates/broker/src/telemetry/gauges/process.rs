@@ -8,8 +8,8 @@
 //! Not for simulated nodes: these numbers are those of the whole process.
 
 use super::GaugeSource;
-use crate::telemetry::exposition::{Exposition, Number};
 use crate::telemetry::families;
+use exposition::{Exposition, Number};
 use std::fs;
 
 /// `USER_HZ`: the unit of times in `/proc`, the same on all of Linux that Rust's tier 1 has.

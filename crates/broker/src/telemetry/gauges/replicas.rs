@@ -2,8 +2,8 @@
 
 use super::GaugeSource;
 use crate::clock::Clock;
-use crate::telemetry::exposition::Exposition;
 use crate::telemetry::families;
+use exposition::Exposition;
 use protocol::ids::Offset;
 use std::sync::Arc;
 

@@ -6,8 +6,8 @@
 use super::GaugeSource;
 use super::growth::{Growth, ratio};
 use crate::clock::Clock;
-use crate::telemetry::exposition::Exposition;
 use crate::telemetry::families;
+use exposition::Exposition;
 use tokio::runtime::{Handle, RuntimeMetrics};
 
 /// Gauges of the workers of a runtime.

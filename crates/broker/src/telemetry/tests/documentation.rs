@@ -76,7 +76,7 @@ fn dashboards_for_kafka_find_their_series() {
 #[test]
 fn counters_and_only_they_end_in_total_unless_kafka_says_count() {
     for family in families::ALL {
-        let is_counter = family.kind == crate::telemetry::exposition::Kind::Counter;
+        let is_counter = family.kind == exposition::Kind::Counter;
         let is_named_so = family.name.ends_with("_total");
         let is_kafkas = is_counter && family.name.ends_with("_count");
         assert_eq!(is_named_so || is_kafkas, is_counter, "{}", family.name);

@@ -1,8 +1,8 @@
 //! Counters of topics, and labels.
 
 use super::scrape;
-use crate::telemetry::exposition::Kind;
 use crate::telemetry::{Exposition, Family, Telemetry};
+use exposition::Kind;
 use std::sync::Arc;
 
 const MESSAGES_IN: &str = "kafka_server_brokertopicmetrics_messagesin_total";

@@ -1,10 +1,10 @@
-//! Values that stand elsewhere: `${provider:path:key}` (KIP-297, 421, 887).
+//! Config providers, which resolve variables of the form `${provider:path:key}` (KIP-297, 421, 887).
 //!
 //! `config.providers` names providers, `config.providers.<name>.class` says what each of them is,
 //! and `config.providers.<name>.param.*` where it may look. There are those that come with Apache
 //! Kafka: properties files, directories with a file for each value, and environment variables.
 //!
-//! Not the job of this module: what keys mean.
+//! Not the job of this crate: what keys mean.
 //!
 //! Invariants:
 //! - What a provider has given is neither shown nor looked at for variables again.
@@ -13,20 +13,28 @@
 //! Departures from Kafka: a provider without a class refuses the configuration, where Kafka passes
 //! it over; and the line ends of a file of a directory are kept, as there.
 
+#![forbid(unsafe_code)]
+
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
 use std::path::{Component, Path, PathBuf};
 
+use protocol::properties::parse_config;
 use regex::Regex;
-
-use crate::error::ConfigError;
-use crate::properties::parse_properties;
+use security::text_file::to_utf8;
 
 const PROVIDERS: &str = "config.providers";
 /// The system property of Java's that restricts the classes of providers, given in `KAFKA_OPTS`.
 const AUTOMATIC: &str = "-Dorg.apache.kafka.automatic.config.providers=";
 
-/// One that was named.
+/// The providers that a configuration names.
+pub struct Providers(BTreeMap<String, Provider>);
+
+/// A provider is misconfigured or cannot read its source. The text contains no provided value.
+#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
+#[error("{0}")]
+pub struct ProviderError(String);
+
 enum Provider {
     Files(AllowedPaths),
     Directories(AllowedPaths),
@@ -52,14 +60,14 @@ struct Variable<'a> {
 pub fn resolve(
     values: &mut BTreeMap<String, String>,
     environment: &[(String, String)],
-) -> Result<BTreeMap<String, String>, ConfigError> {
+) -> Result<BTreeMap<String, String>, ProviderError> {
     let providers = providers_of(values, environment)?;
     let mut before = BTreeMap::new();
     if providers.is_empty() {
         return Ok(before);
     }
     for (key, value) in values.iter_mut() {
-        let resolved = replace(value, &providers)?;
+        let resolved = replace(value, &providers, |_, _| {})?;
         if resolved != *value {
             before.insert(key.clone(), std::mem::replace(value, resolved));
         }
@@ -68,27 +76,59 @@ pub fn resolve(
 }
 
 /// Whether a key says something of a provider.
-pub(super) fn is_of_provider(key: &str) -> bool {
+pub fn is_of_provider(key: &str) -> bool {
     let rest = key.strip_prefix(PROVIDERS);
     rest.is_some_and(|rest| rest.starts_with('.'))
+}
+
+impl Providers {
+    /// Creates the providers that `values` names.
+    ///
+    /// # Errors
+    /// When a provider is unknown, not allowed or misconfigured.
+    pub fn new(
+        values: &BTreeMap<String, String>,
+        environment: &[(String, String)],
+    ) -> Result<Self, ProviderError> {
+        providers_of(values, environment).map(Self)
+    }
+
+    /// Replaces the variables in `text`, and passes each variable and its value to `on_value`.
+    ///
+    /// # Errors
+    /// When a provider cannot read its source.
+    pub fn replace(
+        &self,
+        text: &str,
+        on_value: impl FnMut(&str, &str),
+    ) -> Result<String, ProviderError> {
+        replace(text, &self.0, on_value)
+    }
+}
+
+impl ProviderError {
+    fn value(key: &str, value: &str, reason: &str) -> Self {
+        Self(format!("Invalid value {value} for configuration {key}: {reason}"))
+    }
 }
 
 fn providers_of(
     values: &BTreeMap<String, String>,
     environment: &[(String, String)],
-) -> Result<BTreeMap<String, Provider>, ConfigError> {
+) -> Result<BTreeMap<String, Provider>, ProviderError> {
     let mut providers = BTreeMap::new();
     let names = values.get(PROVIDERS).map_or("", String::as_str).split(',');
     let allowed = allowed_classes(environment);
     for name in names.map(str::trim).filter(|name| !name.is_empty()) {
         let class_key = format!("{PROVIDERS}.{name}.class");
         let Some(class) = values.get(&class_key) else {
-            let reason = format!("names {name}, and there is no {class_key}");
-            return Err(ConfigError::list(PROVIDERS, reason));
+            return Err(ProviderError(format!(
+                "Configuration '{PROVIDERS}' names {name}, and there is no {class_key}"
+            )));
         };
         if allowed.as_ref().is_some_and(|allowed| !allowed.contains(&**class)) {
             let property = AUTOMATIC.trim_start_matches("-D").trim_end_matches('=');
-            return Err(ConfigError::Conflict(format!(
+            return Err(ProviderError(format!(
                 "{class} is not allowed. Update System property '{property}' to allow {class}"
             )));
         }
@@ -108,7 +148,7 @@ fn providers_of(
             }
             _ => {
                 let reason = "Could not load config provider class or one of its dependencies";
-                return Err(ConfigError::value(&class_key, class, reason));
+                return Err(ProviderError::value(&class_key, class, reason));
             }
         };
         providers.insert(name.to_owned(), provider);
@@ -129,18 +169,22 @@ fn allowed_classes(environment: &[(String, String)]) -> Option<BTreeSet<&str>> {
 fn allowed_variables(
     pattern: Option<&str>,
     environment: &[(String, String)],
-) -> Result<BTreeMap<String, String>, ConfigError> {
+) -> Result<BTreeMap<String, String>, ProviderError> {
     let pattern = pattern.unwrap_or(".*");
     let whole = Regex::new(&format!("^(?:{pattern})$"));
     let whole = whole.map_err(|_| {
         let reason = "it is no regular expression";
-        ConfigError::value("allowlist.pattern", pattern, reason)
+        ProviderError::value("allowlist.pattern", pattern, reason)
     })?;
     let allowed = environment.iter().filter(|(name, _)| whole.is_match(name));
     Ok(allowed.cloned().collect())
 }
 
-fn replace(value: &str, providers: &BTreeMap<String, Provider>) -> Result<String, ConfigError> {
+fn replace(
+    value: &str,
+    providers: &BTreeMap<String, Provider>,
+    mut on_value: impl FnMut(&str, &str),
+) -> Result<String, ProviderError> {
     let (mut resolved, mut rest) = (String::with_capacity(value.len()), value);
     while let Some(begin) = rest.find("${") {
         let (before, from) = rest.split_at(begin);
@@ -154,6 +198,9 @@ fn replace(value: &str, providers: &BTreeMap<String, Provider>) -> Result<String
             Some(provider) => provider.value(&variable)?,
             None => None,
         };
+        if let Some(found) = &found {
+            on_value(&from[..size], found);
+        }
         resolved.push_str(found.as_deref().unwrap_or(&from[..size]));
         rest = &from[size..];
     }
@@ -173,10 +220,10 @@ impl<'a> Variable<'a> {
 }
 
 impl Provider {
-    fn value(&self, variable: &Variable<'_>) -> Result<Option<String>, ConfigError> {
+    fn value(&self, variable: &Variable<'_>) -> Result<Option<String>, ProviderError> {
         let (path, key) = (variable.path, variable.key);
         match self {
-            Self::Environment(_) if !path.is_empty() => Err(ConfigError::Conflict(format!(
+            Self::Environment(_) if !path.is_empty() => Err(ProviderError(format!(
                 "Path is not supported for EnvVarConfigProvider, invalid value '{path}'"
             ))),
             Self::Environment(variables) => Ok(variables.get(key).cloned()),
@@ -185,10 +232,10 @@ impl Provider {
                     return Ok(None);
                 };
                 let read = fs::read(&path).ok();
-                let read = read.and_then(|bytes| parse_properties(&bytes).ok());
+                let read = read.and_then(|bytes| parse_config(&to_utf8(&bytes).ok()?).ok());
                 let mut properties = read.ok_or_else(|| {
                     let path = path.display();
-                    ConfigError::Conflict(format!("Could not read properties from file {path}"))
+                    ProviderError(format!("Could not read properties from file {path}"))
                 })?;
                 Ok(properties.remove(key))
             }
@@ -205,7 +252,7 @@ impl Provider {
                 let content = fs::read_to_string(&file);
                 content.map(Some).map_err(|_| {
                     let file = file.display();
-                    ConfigError::Conflict(format!("Could not read file {file} for property {key}"))
+                    ProviderError(format!("Could not read file {file} for property {key}"))
                 })
             }
         }
@@ -213,7 +260,7 @@ impl Provider {
 }
 
 impl AllowedPaths {
-    fn parse(text: Option<&str>) -> Result<Self, ConfigError> {
+    fn parse(text: Option<&str>) -> Result<Self, ProviderError> {
         let Some(text) = text.filter(|text| !text.is_empty()) else {
             return Ok(Self(None));
         };
@@ -221,9 +268,9 @@ impl AllowedPaths {
             let path = normalised(Path::new(path));
             let shown = path.display();
             if !path.is_absolute() {
-                Err(ConfigError::Conflict(format!("Path {shown} is not absolute")))
+                Err(ProviderError(format!("Path {shown} is not absolute")))
             } else if !path.exists() {
-                Err(ConfigError::Conflict(format!("Path {shown} does not exist")))
+                Err(ProviderError(format!("Path {shown} does not exist")))
             } else {
                 Ok(path)
             }

@@ -8,13 +8,13 @@ use std::collections::BTreeMap;
 use std::fmt::{self, Write};
 
 /// The media type of what [`Exposition::finish`] returns.
-pub(super) const CONTENT_TYPE: &str = "text/plain; version=0.0.4; charset=utf-8";
+pub const CONTENT_TYPE: &str = "text/plain; version=0.0.4; charset=utf-8";
 
 const WRITES_TO_MEMORY: &str = "writing to a string does not fail";
 
 /// Name, kind and description that the samples of a family share.
 #[derive(Debug, PartialEq, Eq)]
-pub(crate) struct Family {
+pub struct Family {
     /// The name, in lower case.
     pub name: &'static str,
     pub kind: Kind,
@@ -24,7 +24,7 @@ pub(crate) struct Family {
 
 /// The way in which the samples of a family change.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Kind {
+pub enum Kind {
     /// Only grows, except for a restart.
     Counter,
     /// Goes up and down.
@@ -35,7 +35,7 @@ pub(crate) enum Kind {
 
 /// The value of a sample.
 #[derive(Debug, Clone, Copy, PartialEq)]
-pub(crate) enum Number {
+pub enum Number {
     /// Never below zero.
     Unsigned(u64),
     /// Such as an offset, which may be -1.
@@ -46,7 +46,7 @@ pub(crate) enum Number {
 
 /// Collects samples. Families without samples do not appear.
 #[derive(Debug, Default)]
-pub(crate) struct Exposition {
+pub struct Exposition {
     families: BTreeMap<&'static str, Samples>,
 }
 
@@ -58,7 +58,7 @@ struct Samples {
 
 impl Exposition {
     /// Adds a sample of a counter or a gauge.
-    pub(crate) fn sample(
+    pub fn sample(
         &mut self,
         family: &'static Family,
         labels: &[(&str, &str)],
@@ -67,7 +67,7 @@ impl Exposition {
         self.line(family, "", labels, value.into());
     }
 
-    pub(super) fn histogram(
+    pub fn histogram(
         &mut self,
         family: &'static Family,
         labels: &[(&str, &str)],
@@ -112,7 +112,7 @@ impl Exposition {
     }
 
     /// The text.
-    pub(crate) fn finish(self) -> String {
+    pub fn finish(self) -> String {
         let mut text = String::new();
         for (name, Samples { family, lines }) in self.families {
             write!(text, "# HELP {name} ").expect(WRITES_TO_MEMORY);

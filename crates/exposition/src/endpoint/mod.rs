@@ -12,7 +12,7 @@
 mod request;
 mod response;
 
-use super::Telemetry;
+use net::BoxFuture;
 use net::timers::Timers;
 use net::transport::{Acceptor, Address, Connection, Transport};
 use request::RequestError;
@@ -34,16 +34,25 @@ const ACCEPT_PAUSE: Duration = Duration::from_millis(100);
 const LINGER_TIME: Duration = Duration::from_secs(1);
 const LINGER_BYTES_MAX: usize = 64 << 10;
 
+/// The server whose state an endpoint reports.
+pub trait Monitored: Send + Sync {
+    /// All metrics in Prometheus' text format.
+    fn metrics(&self) -> BoxFuture<'_, String>;
+
+    /// Why the server cannot take requests, or `None` if it is ready.
+    fn unready_reason(&self) -> Option<String>;
+}
+
 /// The endpoint at work. Dropping it closes it.
 #[derive(Debug)]
-pub(crate) struct MetricsEndpoint {
+pub struct MetricsEndpoint {
     local_address: SocketAddr,
     task: AbortHandle,
 }
 
 #[derive(Clone)]
 struct Context {
-    telemetry: Arc<Telemetry>,
+    server: Arc<dyn Monitored>,
     timers: Timers,
 }
 
@@ -52,19 +61,19 @@ impl MetricsEndpoint {
     ///
     /// # Errors
     /// When the transport cannot listen there.
-    pub(crate) async fn start(
+    pub async fn start(
         transport: &dyn Transport,
         address: &Address,
-        telemetry: Arc<Telemetry>,
+        server: Arc<dyn Monitored>,
         timers: Timers,
     ) -> io::Result<Self> {
         let acceptor = transport.listen(address).await?;
         let local_address = acceptor.local_address();
-        let context = Context { telemetry, timers };
+        let context = Context { server, timers };
         Ok(Self { local_address, task: tokio::spawn(accept(acceptor, context)).abort_handle() })
     }
 
-    pub(crate) const fn local_address(&self) -> SocketAddr {
+    pub const fn local_address(&self) -> SocketAddr {
         self.local_address
     }
 }
@@ -125,9 +134,9 @@ async fn serve(mut connection: Connection, context: Context) {
 impl Context {
     async fn respond(&self, request: &request::Request) -> Response {
         let response = match request.path.as_str() {
-            "/metrics" => Response::metrics(self.telemetry.exposition().await),
+            "/metrics" => Response::metrics(self.server.metrics().await),
             "/health" => Response::plain(Status::Ok),
-            "/ready" => match self.telemetry.unready_reason() {
+            "/ready" => match self.server.unready_reason() {
                 None => Response::plain(Status::Ok),
                 Some(unready_reason) => Response::unavailable(&unready_reason),
             },

@@ -10,7 +10,7 @@ const BOUND_COUNT: usize = (LAST_EXPONENT - FIRST_EXPONENT + 1) as usize;
 
 /// Unit of a histogram.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum Unit {
+pub enum Unit {
     /// Observed as durations: bounds in microseconds, sum in nanoseconds; shown in milliseconds.
     Milliseconds,
     /// Bounds and sum in bytes.
@@ -19,7 +19,7 @@ pub(super) enum Unit {
 
 /// Counts of values by bucket, and their sum.
 #[derive(Debug, Default)]
-pub(super) struct Histogram {
+pub struct Histogram {
     /// One for each bound, and one for what is above all of them.
     counts: [AtomicU64; BOUND_COUNT + 1],
     sum: AtomicU64,
@@ -27,27 +27,27 @@ pub(super) struct Histogram {
 
 /// The counts of one or several histograms at one time.
 #[derive(Debug, Default, Clone, PartialEq)]
-pub(super) struct HistogramSnapshot {
+pub struct HistogramSnapshot {
     counts: [u64; BOUND_COUNT + 1],
     sum: u64,
 }
 
 /// One line of a histogram: how many values are at most `bound`.
 #[derive(Debug, Clone, PartialEq)]
-pub(super) struct Bucket {
+pub struct Bucket {
     /// None above all bounds.
-    pub(super) bound: Option<f64>,
-    pub(super) count: u64,
+    pub bound: Option<f64>,
+    pub count: u64,
 }
 
 impl Histogram {
-    pub(super) fn observe_duration(&self, duration: Duration) {
+    pub fn observe_duration(&self, duration: Duration) {
         let nanoseconds = u64::try_from(duration.as_nanos()).unwrap_or(u64::MAX);
         // Bounds are whole microseconds, so rounding up does not change the bucket.
         self.observe(nanoseconds.div_ceil(1_000), nanoseconds);
     }
 
-    pub(super) fn observe_bytes(&self, count: usize) {
+    pub fn observe_bytes(&self, count: usize) {
         self.observe(count as u64, count as u64);
     }
 
@@ -59,7 +59,7 @@ impl Histogram {
 
 impl HistogramSnapshot {
     /// Adds the values of another histogram.
-    pub(super) fn add(&mut self, histogram: &Histogram) {
+    pub fn add(&mut self, histogram: &Histogram) {
         for (count, more) in self.counts.iter_mut().zip(&histogram.counts) {
             *count += more.load(Ordering::Relaxed);
         }
@@ -67,7 +67,7 @@ impl HistogramSnapshot {
     }
 
     /// Counts that include those of the smaller bounds; the last one is the count of all.
-    pub(super) fn buckets(&self, unit: Unit) -> impl Iterator<Item = Bucket> {
+    pub fn buckets(&self, unit: Unit) -> impl Iterator<Item = Bucket> {
         self.counts.iter().enumerate().scan(0, move |count, (index, more)| {
             *count += more;
             let bound = (index < BOUND_COUNT).then(|| bound(index, unit));
@@ -75,7 +75,7 @@ impl HistogramSnapshot {
         })
     }
 
-    pub(super) fn sum(&self, unit: Unit) -> f64 {
+    pub fn sum(&self, unit: Unit) -> f64 {
         match unit {
             Unit::Milliseconds => self.sum as f64 / 1e6,
             Unit::Bytes => self.sum as f64,

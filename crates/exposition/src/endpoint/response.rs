@@ -1,6 +1,6 @@
 //! Answers of the endpoint, as bytes of HTTP/1.1.
 
-use crate::telemetry::exposition::CONTENT_TYPE;
+use crate::text::CONTENT_TYPE;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Status {

@@ -34,7 +34,7 @@ fn environment() -> Vec<(String, String)> {
 }
 
 /// Resolves `value` with a provider `p` of this class and these parameters.
-fn resolved(class: &str, params: &[(&str, &str)], value: &str) -> Result<String, ConfigError> {
+fn resolved(class: &str, params: &[(&str, &str)], value: &str) -> Result<String, ProviderError> {
     let mut values = BTreeMap::from([
         ("config.providers".to_owned(), "p".to_owned()),
         ("config.providers.p.class".to_owned(), format!("{CLASSES}{class}")),

@@ -1,15 +1,30 @@
 //! The endpoint with correct, wrong, slow and too many clients.
 
 use super::*;
-use crate::telemetry::BrokerState;
 use net::transport::memory::{MemoryFaults, MemoryNetwork, MemoryTransport};
+use std::sync::atomic::{AtomicBool, Ordering};
 use tokio::time::Instant;
 
 const SECOND: Duration = Duration::from_secs(1);
 
+#[derive(Default)]
+struct Server {
+    is_ready: AtomicBool,
+}
+
+impl Monitored for Server {
+    fn metrics(&self) -> BoxFuture<'_, String> {
+        Box::pin(async { "requests_total 0\n".repeat(100) })
+    }
+
+    fn unready_reason(&self) -> Option<String> {
+        (!self.is_ready.load(Ordering::Relaxed)).then(|| "starting".to_owned())
+    }
+}
+
 struct Node {
     transport: MemoryTransport,
-    telemetry: Arc<Telemetry>,
+    server: Arc<Server>,
     endpoint: MetricsEndpoint,
     timers: Timers,
 }
@@ -20,11 +35,11 @@ async fn start() -> Node {
 
 async fn start_with(faults: MemoryFaults) -> Node {
     let transport = MemoryNetwork::new(1, faults).node("node", [10, 0, 0, 1].into());
-    let telemetry = Arc::new(Telemetry::default());
+    let server = Arc::new(Server::default());
     let address = Address::new("node", 9404);
-    let (shared, timers) = (Arc::clone(&telemetry), Timers::start());
+    let (shared, timers) = (Arc::clone(&server), Timers::start());
     let endpoint = MetricsEndpoint::start(&transport, &address, shared, timers.clone());
-    Node { endpoint: endpoint.await.unwrap(), transport, telemetry, timers }
+    Node { endpoint: endpoint.await.unwrap(), transport, server, timers }
 }
 
 impl Node {
@@ -57,8 +72,7 @@ async fn answer(connection: &mut Connection) -> String {
 async fn the_metrics_are_served_with_their_length_and_media_type() {
     let node = start().await;
     let answer = node.ask(b"GET /metrics HTTP/1.1\r\nHost: node\r\n\r\n").await;
-    let body = node.telemetry.exposition().await;
-    assert!(body.contains("kafka_server_kafkaserver_brokerstate 0\n"));
+    let body = node.server.metrics().await;
     let length = body.len();
     assert_eq!(
         answer,
@@ -72,14 +86,14 @@ async fn the_metrics_are_served_with_their_length_and_media_type() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_node_is_healthy_at_once_and_ready_while_its_broker_runs() {
+async fn a_server_is_healthy_at_once_and_ready_while_it_says_so() {
     let node = start().await;
     let ready = b"GET /ready HTTP/1.1\r\n\r\n";
     node.check_status(b"GET /health HTTP/1.1\r\n\r\n", "200 OK").await;
     node.check_status(ready, "503 Service Unavailable").await;
-    node.telemetry.set_broker_state(BrokerState::Running);
+    node.server.is_ready.store(true, Ordering::Relaxed);
     node.check_status(ready, "200 OK").await;
-    node.telemetry.set_broker_state(BrokerState::ShuttingDown);
+    node.server.is_ready.store(false, Ordering::Relaxed);
     node.check_status(ready, "503 Service Unavailable").await;
 }
 

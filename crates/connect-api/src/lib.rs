@@ -1,0 +1,29 @@
+//! The interfaces of Kafka Connect plugins in Rust: connectors, tasks, converters, transforms and
+//! predicates, with their [`data`] model and their [`config`] definitions.
+//!
+//! Not the job of this crate: running plugins. A worker runs those in its [`Plugins`].
+
+#![forbid(unsafe_code)]
+#![warn(missing_docs)]
+
+pub mod config;
+mod connector;
+mod converter;
+pub mod data;
+mod error;
+mod plugins;
+mod record;
+pub mod sink;
+pub mod source;
+mod transformation;
+
+pub use async_trait::async_trait;
+pub use bytes::Bytes;
+pub use client::{TimestampType, TopicPartition};
+pub use connector::Connector;
+pub use converter::{Converter, ConverterRole};
+pub use error::{Error, ErrorKind, Result};
+pub use plugins::{Factory, Plugin, Plugins};
+pub use record::{Header, Origin, Parts, Record};
+pub use security::{ConfigMap, Secret};
+pub use transformation::{Predicate, Transformation};

@@ -1,0 +1,88 @@
+//! Sink connectors, which copy records out of Kafka.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use async_trait::async_trait;
+
+use crate::{ConfigMap, Connector, Error, Origin, Parts, Record, Result, TopicPartition};
+
+/// The offset of the next record to read, by original partition.
+pub type Offsets = BTreeMap<TopicPartition, i64>;
+
+/// A connector whose tasks consume records.
+#[async_trait]
+pub trait SinkConnector: Connector {
+    /// Starts a task with one of the [`Connector::task_configs`].
+    async fn start_task(
+        &self,
+        config: &ConfigMap,
+        context: Arc<dyn SinkContext>,
+    ) -> Result<Box<dyn SinkTask>>;
+
+    /// Applies an operator's change to offsets that the sink stores itself; `None` resets one.
+    /// Returns whether the connector implements this method (KIP-875).
+    async fn alter_offsets(
+        &self,
+        _config: &ConfigMap,
+        _offsets: &BTreeMap<TopicPartition, Option<i64>>,
+    ) -> Result<bool> {
+        Ok(false)
+    }
+}
+
+/// Writes the records of its assigned partitions. After the worker has dropped the future of a
+/// call, it commits nothing more and calls only [`Self::stop`].
+#[async_trait]
+pub trait SinkTask: Send {
+    /// Called for newly assigned partitions. A sink that stores offsets returns where to resume.
+    async fn open(&mut self, _partitions: &[TopicPartition]) -> Result<Offsets> {
+        Ok(Offsets::new())
+    }
+
+    /// Writes or buffers records. An idle task is called with no records about once a second.
+    ///
+    /// While the call runs, the partitions are paused and the task stays in its group. After a
+    /// retriable error, the same records are passed again, except those of revoked partitions.
+    async fn put(&mut self, records: &[SinkRecord]) -> Result<()>;
+
+    /// Returns the offsets that are safe to commit, given those after the last `put`.
+    async fn pre_commit(&mut self, current: Offsets) -> Result<Offsets> {
+        Ok(current)
+    }
+
+    /// Called after the last commit for revoked partitions, and without a commit for lost ones.
+    async fn close(&mut self, _partitions: &[TopicPartition]) -> Result<()> {
+        Ok(())
+    }
+
+    /// Releases what dropping the task does not.
+    async fn stop(&mut self) {}
+
+    /// The parts that [`Self::put`] reads.
+    fn inspects(&self) -> Parts {
+        Parts::ALL
+    }
+}
+
+/// The worker's services for a [`SinkTask`].
+pub trait SinkContext: Send + Sync {
+    /// Reports a record of the current `put` that can never be written (KIP-610). Its dead letter
+    /// is stored before its offset is committed.
+    ///
+    /// # Errors
+    /// Unless `errors.tolerance` is `all`. The error names the record, and `put` should return it.
+    fn report(&self, record: &SinkRecord, error: Error) -> Result<()>;
+
+    /// Requests a commit after the current call, before `offset.flush.interval.ms` has passed.
+    fn request_commit(&self);
+}
+
+/// A converted and transformed record.
+#[derive(Debug, Clone, PartialEq)]
+pub struct SinkRecord {
+    /// The record.
+    pub record: Record,
+    /// Where it was read.
+    pub origin: Origin,
+}

@@ -1,0 +1,127 @@
+//! Source connectors, which copy data into Kafka.
+
+use std::sync::Arc;
+
+use async_trait::async_trait;
+
+use crate::data::{Text, Value};
+use crate::{ConfigMap, Connector, Record, Result};
+
+/// A connector whose tasks produce records.
+#[async_trait]
+pub trait SourceConnector: Connector {
+    /// Starts a task with one of the [`Connector::task_configs`].
+    async fn start_task(
+        &self,
+        config: &ConfigMap,
+        context: Arc<dyn SourceContext>,
+    ) -> Result<Box<dyn SourceTask>>;
+
+    /// Whether a task resumes exactly after its last offset, as KIP-618 requires.
+    fn supports_exactly_once(&self, _config: &ConfigMap) -> bool {
+        false
+    }
+
+    /// Whether tasks set [`SourceRecord::ends_transaction`].
+    fn defines_transactions(&self, _config: &ConfigMap) -> bool {
+        false
+    }
+
+    /// Checks offsets that an operator is about to store, by partition; `None` resets one. Returns
+    /// whether the connector implements this method (KIP-875).
+    async fn alter_offsets(
+        &self,
+        _config: &ConfigMap,
+        _offsets: &[(OffsetMap, Option<OffsetMap>)],
+    ) -> Result<bool> {
+        Ok(false)
+    }
+}
+
+/// Reads a part of a source. After the worker has dropped the future of a call, it calls only
+/// [`Self::commit`] and [`Self::stop`].
+#[async_trait]
+pub trait SourceTask: Send {
+    /// Returns the next records as soon as there are any, or none after about a second.
+    async fn poll(&mut self) -> Result<Vec<SourceRecord>>;
+
+    /// Called between polls after these offsets, and all records before them, are stored in Kafka.
+    async fn commit(&mut self, _offsets: &[SourceOffset]) -> Result<()> {
+        Ok(())
+    }
+
+    /// Releases what dropping the task does not.
+    async fn stop(&mut self) {}
+}
+
+/// The worker's services for a [`SourceTask`].
+#[async_trait]
+pub trait SourceContext: Send + Sync {
+    /// The last committed offset of a source partition.
+    async fn offset(&self, partition: &OffsetMap) -> Result<Option<OffsetMap>>;
+}
+
+/// A record and its position in the source.
+#[derive(Debug, Clone, PartialEq)]
+pub struct SourceRecord {
+    /// The record, or `None` to advance the offset without producing anything.
+    pub record: Option<Record>,
+    /// Where the task resumes after this record.
+    pub offset: Option<SourceOffset>,
+    /// Ends the transaction after this record, with `transaction.boundary=connector`.
+    pub ends_transaction: Option<TransactionEnd>,
+}
+
+/// A position in a partition of the source.
+#[derive(Debug, Clone, PartialEq)]
+pub struct SourceOffset {
+    /// Identifies the partition, such as a file or a database.
+    pub partition: OffsetMap,
+    /// The position in it.
+    pub offset: OffsetMap,
+}
+
+/// How a transaction ends.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum TransactionEnd {
+    /// Its records and offsets become visible.
+    Commit,
+    /// Its records and offsets are discarded.
+    Abort,
+}
+
+/// Named primitive values, stored as a JSON object in this order. Integers are read back as
+/// [`Value::Int64`]. Cloning is cheap.
+#[derive(Debug, Clone, Default, PartialEq)]
+pub struct OffsetMap(Arc<[(Text, Value)]>);
+
+impl SourceRecord {
+    /// A record after which the task resumes at `offset` of `partition`.
+    pub const fn new(record: Record, partition: OffsetMap, offset: OffsetMap) -> Self {
+        let offset = Some(SourceOffset { partition, offset });
+        Self { record: Some(record), offset, ends_transaction: None }
+    }
+}
+
+impl OffsetMap {
+    /// A map with constant names.
+    pub fn new<const N: usize>(entries: [(&'static str, Value); N]) -> Self {
+        Self(entries.map(|(name, value)| (Text::from_static(name), value)).into())
+    }
+
+    /// The value of `name`.
+    pub fn get(&self, name: &str) -> Option<&Value> {
+        self.0.iter().find(|entry| entry.0 == name).map(|entry| &entry.1)
+    }
+
+    /// All names and values.
+    pub fn entries(&self) -> &[(Text, Value)] {
+        &self.0
+    }
+}
+
+impl FromIterator<(Text, Value)> for OffsetMap {
+    fn from_iter<I: IntoIterator<Item = (Text, Value)>>(entries: I) -> Self {
+        Self(entries.into_iter().collect())
+    }
+}

@@ -1,0 +1,3 @@
+//! The converters, transforms, predicates and file connectors of Kafka Connect.
+
+#![forbid(unsafe_code)]

@@ -1,0 +1,3 @@
+//! Change data capture from PostgreSQL, with Debezium's records and offsets.
+
+#![forbid(unsafe_code)]

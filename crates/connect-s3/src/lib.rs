@@ -1,0 +1,3 @@
+//! A sink connector for S3 and compatible object stores.
+
+#![forbid(unsafe_code)]

@@ -1,0 +1,3 @@
+//! A Kafka Connect worker: the herder, its internal topics and the REST API.
+
+#![forbid(unsafe_code)]

@@ -1,0 +1,13 @@
+//! Metrics in Prometheus' text format, and the HTTP endpoint that serves them.
+//!
+//! Not the job of this crate: which metrics exist. Each server implements [`Monitored`].
+
+#![forbid(unsafe_code)]
+
+mod endpoint;
+mod histogram;
+mod text;
+
+pub use endpoint::{MetricsEndpoint, Monitored};
+pub use histogram::{Bucket, Histogram, HistogramSnapshot, Unit};
+pub use text::{CONTENT_TYPE, Exposition, Family, Kind, Number};
