@@ -4,6 +4,7 @@
 //! the order of their names, in whichever order they were written.
 
 use super::histogram::{HistogramSnapshot, Unit};
+use std::borrow::Cow;
 use std::collections::BTreeMap;
 use std::fmt::{self, Write};
 
@@ -47,7 +48,7 @@ pub enum Number {
 /// Collects samples. Families without samples do not appear.
 #[derive(Debug, Default)]
 pub struct Exposition {
-    families: BTreeMap<&'static str, Samples>,
+    families: BTreeMap<Cow<'static, str>, Samples>,
 }
 
 #[derive(Debug)]
@@ -65,6 +66,19 @@ impl Exposition {
         value: impl Into<Number>,
     ) {
         self.line(family, "", labels, value.into());
+    }
+
+    /// Adds a sample whose name is the family's followed by `suffix`, for names that are known only
+    /// at run time. Each suffix is a family of its own.
+    pub fn suffixed_sample(
+        &mut self,
+        family: &'static Family,
+        suffix: &str,
+        labels: &[(&str, &str)],
+        value: f64,
+    ) {
+        let name = format!("{}{suffix}", family.name);
+        self.samples(name.into(), family).push(suffix, labels, value.into());
     }
 
     pub fn histogram(
@@ -93,9 +107,29 @@ impl Exposition {
         labels: &[(&str, &str)],
         value: Number,
     ) {
-        let samples =
-            self.families.entry(family.name).or_insert(Samples { family, lines: String::new() });
-        let lines = &mut samples.lines;
+        self.samples(family.name.into(), family).push(suffix, labels, value);
+    }
+
+    fn samples(&mut self, name: Cow<'static, str>, family: &'static Family) -> &mut Samples {
+        self.families.entry(name).or_insert(Samples { family, lines: String::new() })
+    }
+
+    /// The text.
+    pub fn finish(self) -> String {
+        let mut text = String::new();
+        for (name, Samples { family, lines }) in self.families {
+            write!(text, "# HELP {name} ").expect(WRITES_TO_MEMORY);
+            escape_help(&mut text, family.help);
+            let kind = family.kind.name();
+            write!(text, "\n# TYPE {name} {kind}\n{lines}").expect(WRITES_TO_MEMORY);
+        }
+        text
+    }
+}
+
+impl Samples {
+    fn push(&mut self, suffix: &str, labels: &[(&str, &str)], value: Number) {
+        let Self { family, lines } = self;
         lines.push_str(family.name);
         lines.push_str(suffix);
         for (index, (name, value)) in labels.iter().enumerate() {
@@ -109,18 +143,6 @@ impl Exposition {
             lines.push('}');
         }
         writeln!(lines, " {value}").expect(WRITES_TO_MEMORY);
-    }
-
-    /// The text.
-    pub fn finish(self) -> String {
-        let mut text = String::new();
-        for (name, Samples { family, lines }) in self.families {
-            write!(text, "# HELP {name} ").expect(WRITES_TO_MEMORY);
-            escape_help(&mut text, family.help);
-            let kind = family.kind.name();
-            write!(text, "\n# TYPE {name} {kind}\n{lines}").expect(WRITES_TO_MEMORY);
-        }
-        text
     }
 }
 

@@ -86,6 +86,11 @@ impl LoginContext {
         }
     }
 
+    /// The class and the options of each login module.
+    pub fn modules(&self) -> impl Iterator<Item = (&str, &BTreeMap<String, Secret>)> {
+        self.0.iter().map(|module| (module.class.as_str(), &module.options))
+    }
+
     /// The users that PLAIN admits: the options `user_NAME`. The first module that names a user
     /// wins.
     pub fn plain_users(&self) -> BTreeMap<String, Secret> {

@@ -17,8 +17,8 @@ use security::java_options::{JAAS_FILE, JavaOptions};
 use security::sasl::kerberos::SERVICE_NAME;
 use security::sasl::{LoginConfig, Mechanism, reject_java_classes};
 use security::text_file::to_utf8;
-use security::tls::{StoreError, StoreFault, StoreFiles, StoreSource, Stores, TlsConfig};
-use security::{Secret, SecurityProtocol, SettingError};
+use security::tls::{StoreError, Stores, TlsConfig};
+use security::{SecurityProtocol, SettingError};
 
 use crate::error::{Error, ErrorKind, Result};
 use crate::properties::{Properties, PropertyError, invalid};
@@ -89,22 +89,7 @@ fn tls(properties: &Properties, java_options: &JavaOptions) -> Result<TlsConnect
 }
 
 fn load_stores(config: &TlsConfig) -> Result<TlsConnector, StoreError> {
-    let files = StoreFiles {
-        key_store: store_file(config.key_store.as_ref(), StoreError::of_key_store)?,
-        trust_store: store_file(config.trust_store.as_ref(), StoreError::of_trust_store)?,
-    };
-    TlsConnector::new(config, &Stores::parse(config, &files)?)
-}
-
-fn store_file(
-    source: Option<&StoreSource>,
-    error: fn(&StoreSource, StoreFault) -> StoreError,
-) -> Result<Secret<Vec<u8>>, StoreError> {
-    let Some(source @ StoreSource::File { path, .. }) = source else {
-        return Ok(Secret::default());
-    };
-    let unreadable = |cause: io::Error| error(source, StoreFault::Unreadable(cause.to_string()));
-    read_file(path).map(Secret::new).map_err(unreadable)
+    TlsConnector::new(config, &Stores::load(config, read_file)?)
 }
 
 fn credentials(

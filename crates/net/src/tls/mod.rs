@@ -73,7 +73,10 @@ impl TlsAcceptor {
 
     /// Runs the handshake, and returns the client's principal. Without a `mapping` or a client
     /// certificate the client is anonymous.
-    pub(crate) async fn accept(
+    ///
+    /// # Errors
+    /// When the handshake fails.
+    pub async fn accept(
         &self,
         connection: Connection,
         mapping: Option<&PrincipalMapping>,
@@ -124,7 +127,10 @@ impl TlsConnector {
     }
 
     /// Runs the handshake with the server that the caller knows as `host`.
-    pub(crate) async fn connect(
+    ///
+    /// # Errors
+    /// When the handshake fails.
+    pub async fn connect(
         &self,
         connection: Connection,
         host: &str,

@@ -7,6 +7,9 @@ mod jks;
 mod pem;
 mod pkcs12;
 
+use std::io;
+use std::path::Path;
+
 use rustls_pki_types::PrivateKeyDer;
 use thiserror::Error;
 
@@ -85,6 +88,29 @@ enum Format {
 }
 
 impl Stores {
+    /// Parses the stores, whose files `read_file` returns.
+    ///
+    /// # Errors
+    /// When a file cannot be read, and as [`Self::parse`].
+    pub fn load(
+        config: &TlsConfig,
+        read_file: impl Fn(&Path) -> io::Result<Vec<u8>>,
+    ) -> Result<Self, StoreError> {
+        let read = |source: Option<&StoreSource>,
+                    error: fn(&StoreSource, StoreFault) -> StoreError| {
+            let Some(source @ StoreSource::File { path, .. }) = source else {
+                return Ok(Secret::<Vec<u8>>::default());
+            };
+            let content = read_file(path).map(Secret::new);
+            content.map_err(|cause| error(source, StoreFault::Unreadable(cause.to_string())))
+        };
+        let files = StoreFiles {
+            key_store: read(config.key_store.as_ref(), StoreError::of_key_store)?,
+            trust_store: read(config.trust_store.as_ref(), StoreError::of_trust_store)?,
+        };
+        Self::parse(config, &files)
+    }
+
     /// # Errors
     /// When a store is malformed or empty, or a password is wrong.
     pub fn parse(config: &TlsConfig, files: &StoreFiles) -> Result<Self, StoreError> {
