@@ -37,6 +37,7 @@ pub(super) enum UnsafeCode {
 
 const LAYERS: &[Layer] = &[
     pure("protocol", &[]),
+    pure("java", &[]),
     pure("raft", &["protocol"]),
     pure("security", &["protocol"]),
     pure("metadata", &["protocol", "security"]),
@@ -66,11 +67,54 @@ const LAYERS: &[Layer] = &[
         ],
     ),
     shell("klamm-client", &["protocol", "security", "net"]),
-    shell("klamm-streams", &["protocol", "security", "net", "klamm-client"]),
+    shell("klamm-streams", &["protocol", "java", "security", "net", "klamm-client"]),
+    pure("connect-core", &["protocol", "java", "security"]),
+    shell("klamm-connect-api", &["protocol", "java", "security", "klamm-client"]),
+    shell("connect-plugins", &["protocol", "java", "klamm-connect-api"]),
+    shell("connect-postgres", &["security", "klamm-connect-api"]),
+    shell("connect-postgres-sink", BELOW_CONNECTORS),
+    shell("connect-postgres-source", BELOW_CONNECTORS),
+    shell("connect-s3", BELOW_CONNECTORS),
+    shell(
+        "connect-tasks",
+        &[
+            "protocol",
+            "java",
+            "security",
+            "net",
+            "providers",
+            "klamm-client",
+            "connect-core",
+            "klamm-connect-api",
+            "connect-plugins",
+        ],
+    ),
+    shell(
+        "connect-hosts",
+        &["protocol", "security", "connect-core", "klamm-connect-api", "connect-tasks"],
+    ),
+    shell(
+        "klamm-connect",
+        &[
+            "protocol",
+            "java",
+            "security",
+            "net",
+            "exposition",
+            "providers",
+            "klamm-client",
+            "connect-core",
+            "klamm-connect-api",
+            "connect-plugins",
+            "connect-tasks",
+            "connect-hosts",
+        ],
+    ),
     shell(
         "tools",
         &[
             "protocol",
+            "java",
             "raft",
             "metadata",
             "storage",
@@ -95,6 +139,10 @@ const LAYERS: &[Layer] = &[
             "broker",
             "klamm-client",
             "tools",
+            "klamm-connect",
+            "connect-postgres-sink",
+            "connect-postgres-source",
+            "connect-s3",
         ],
     )
     .with_one_unsafe_module(),
@@ -124,6 +172,10 @@ const LAYERS: &[Layer] = &[
     chore("null-server", &["protocol"]),
     chore("xtask", &[]),
 ];
+
+/// A connector sees the interfaces of plugins, and nothing of the worker.
+const BELOW_CONNECTORS: &[&str] =
+    &["protocol", "java", "security", "klamm-connect-api", "connect-plugins", "connect-postgres"];
 
 /// External crates that a pure crate has no use for, with the reason. A name also stands for the
 /// names that go on after it with a hyphen or an underscore (`tokio-util`).
