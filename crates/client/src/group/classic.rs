@@ -3,7 +3,7 @@
 //! Not the job of this module: the contents of subscriptions and assignments.
 //!
 //! Invariants:
-//! - No heartbeat is in flight during a join, so no response refers to a past generation.
+//! - A heartbeat during a join only confirms the session: its error may refer to a past generation.
 //! - The member rejoins only after the event that ended its generation is acknowledged.
 //! - A dynamic member that stops leaves the group, so the coordinator does not wait for it.
 
@@ -21,8 +21,8 @@ use protocol::generated::{
 };
 use tokio::time::{Instant, sleep, sleep_until, timeout};
 
-use super::coordinator::RETRY_BACKOFF;
-use super::group_protocol::{Assignment, GroupProtocol, MemberSubscription};
+use super::coordinator::{Coordinator, RETRY_BACKOFF};
+use super::group_protocol::{Assignment, Confirmation, GroupProtocol, MemberSubscription};
 use super::session::{
     LEAVE_TIMEOUT, MemberContext, MemberEvent, Signal, finish_before_stop, milliseconds,
 };
@@ -49,6 +49,10 @@ pub(super) struct ClassicMember<P> {
     generation_id: i32,
     is_leader: bool,
     heartbeat_due: Instant,
+    /// The connection for heartbeats during a join, if the protocol needs confirmations.
+    second_connection: Option<Coordinator>,
+    /// The generation of the latest JoinGroup response, even if no assignment has followed.
+    joined_generation_id: i32,
 }
 
 /// The reason why a generation is over for a member.
@@ -83,7 +87,10 @@ impl End {
 
 impl<P: GroupProtocol> ClassicMember<P> {
     pub(super) fn new(context: MemberContext<Assignment>, protocol: P) -> Self {
+        let connect = || Coordinator::new(&context.cluster, &context.settings.group_id);
         Self {
+            second_connection: protocol.needs_confirmations().then(connect),
+            joined_generation_id: NO_GENERATION,
             context,
             protocol,
             member_id: String::new(),
@@ -153,7 +160,10 @@ impl<P: GroupProtocol> ClassicMember<P> {
     /// Stays in a generation from its assignment to its end.
     async fn serve(&mut self, assignment: Assignment) -> End {
         self.generation_id = assignment.generation_id;
-        self.heartbeat_due = Instant::now() + self.context.settings.heartbeat_interval;
+        self.heartbeat_due = Instant::now();
+        if !self.protocol.needs_confirmations() {
+            self.heartbeat_due += self.context.settings.heartbeat_interval;
+        }
         self.context.publish(&self.member_id, self.generation_id);
         let end = match self.notify(Ok(MemberEvent::Assigned(assignment))).await {
             Some(end) => end,
@@ -170,10 +180,11 @@ impl<P: GroupProtocol> ClassicMember<P> {
         let timeout = self.context.settings.poll_interval_max.saturating_add(JOIN_TIMEOUT_MARGIN);
         let request = self.join_request()?;
         let joined = self.context.coordinator.send_with_timeout(&request, JOIN_GROUP, timeout);
-        let joined = joined.await?;
+        let joined = self.confirm_during(joined).await?;
         let joined = joined.decode()?;
         self.context.coordinator.check(joined.error_code, None)?;
         self.member_id = joined.member_id.to_string();
+        self.joined_generation_id = joined.generation_id;
         self.is_leader = joined.leader == joined.member_id;
         let protocol = joined.protocol_name.as_deref().unwrap_or_default();
         let members = members_of(&joined);
@@ -194,9 +205,12 @@ impl<P: GroupProtocol> ClassicMember<P> {
             protocol_name: joined.protocol_name.as_deref().map(Into::into),
             assignments: assignments.collect(),
         };
-        let synced = coordinator.send_with_timeout(&request, SYNC_GROUP, timeout).await?;
+        let sent_at = Instant::now();
+        let synced = coordinator.send_with_timeout(&request, SYNC_GROUP, timeout);
+        let synced = self.confirm_during(synced).await?;
         let synced = synced.decode()?;
         coordinator.check(synced.error_code, None)?;
+        self.protocol.record_confirmation(Confirmation::Stable, sent_at);
         if self.is_leader && joined.skip_assignment {
             let assignments = self.describe_assignments().await?;
             self.protocol.resume_leadership(&members, &assignments)?;
@@ -207,6 +221,26 @@ impl<P: GroupProtocol> ClassicMember<P> {
             leader_id: joined.leader.to_string(),
             data: Bytes::copy_from_slice(&synced.assignment),
         })
+    }
+
+    /// Waits for a response that the coordinator delays until other members have sent requests.
+    async fn confirm_during<T>(&self, response: impl Future<Output = T>) -> T {
+        let has_assignment = self.generation_id != NO_GENERATION;
+        let Some(coordinator) = self.second_connection.as_ref().filter(|_| has_assignment) else {
+            return response.await;
+        };
+        let heartbeats = async {
+            sleep_until(self.heartbeat_due).await;
+            loop {
+                let _ = self.send_heartbeat(coordinator, self.joined_generation_id).await;
+                sleep(self.context.settings.heartbeat_interval).await;
+            }
+        };
+        tokio::select! {
+            biased;
+            response = response => response,
+            never = heartbeats => never,
+        }
     }
 
     fn join_request(&mut self) -> Result<JoinGroupRequest> {
@@ -289,7 +323,11 @@ impl<P: GroupProtocol> ClassicMember<P> {
             self.leave().await;
             return Some(End::Forgotten);
         }
-        let error = self.send_heartbeat().await.err();
+        let sent_at = Instant::now();
+        let error = self.send_heartbeat(&self.context.coordinator, self.generation_id).await.err();
+        if error.is_none() {
+            self.protocol.record_confirmation(Confirmation::Stable, sent_at);
+        }
         let end = error.as_ref().and_then(End::of_heartbeat);
         if matches!(end, Some(End::Lost | End::Forgotten)) {
             self.context.mark_lost();
@@ -302,16 +340,19 @@ impl<P: GroupProtocol> ClassicMember<P> {
         end
     }
 
-    async fn send_heartbeat(&self) -> Result<()> {
-        let coordinator = &self.context.coordinator;
+    async fn send_heartbeat(&self, coordinator: &Coordinator, generation_id: i32) -> Result<()> {
         let request = HeartbeatRequest {
             group_id: coordinator.group_id().into(),
-            generation_id: self.generation_id,
+            generation_id,
             member_id: self.member_id.as_str().into(),
             group_instance_id: self.context.settings.instance_id.as_deref().map(Into::into),
         };
-        let response = coordinator.send(&request, HEARTBEAT).await?;
-        coordinator.check(response.decode()?.error_code, None)
+        let sent_at = Instant::now();
+        let code = coordinator.send(&request, HEARTBEAT).await?.decode()?.error_code;
+        if matches!(code, ErrorCode::NONE | ErrorCode::REBALANCE_IN_PROGRESS) {
+            self.protocol.record_confirmation(Confirmation::Alive, sent_at);
+        }
+        coordinator.check(code, None)
     }
 
     /// Leaves the group. A static member keeps its place until its session expires, and so does a

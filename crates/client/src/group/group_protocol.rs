@@ -6,6 +6,7 @@
 use std::collections::BTreeMap;
 
 use bytes::Bytes;
+use tokio::time::Instant;
 
 use crate::error::Result;
 
@@ -63,6 +64,28 @@ pub trait GroupProtocol: Send + Sync + 'static {
     fn needs_rebalance(&mut self) -> impl Future<Output = bool> + Send {
         async { false }
     }
+
+    /// Whether the application needs [`Self::record_confirmation`] to be called without gaps. The
+    /// member then also sends a heartbeat right after each assignment, and heartbeats on a second
+    /// connection while it waits for a rebalance to complete.
+    fn needs_confirmations(&self) -> bool {
+        false
+    }
+
+    /// Called when the response to a request that was sent at `sent_at` proves the membership. An
+    /// application can thus stop its work before the coordinator may remove the member.
+    fn record_confirmation(&self, confirmation: Confirmation, sent_at: Instant) {
+        let _ = (confirmation, sent_at);
+    }
+}
+
+/// The timeout of a member that the coordinator cannot have started before a request was sent.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Confirmation {
+    /// The session timeout: the coordinator has accepted a heartbeat.
+    Alive,
+    /// The rebalance timeout: no rebalance was in progress.
+    Stable,
 }
 
 /// A protocol that a member supports.

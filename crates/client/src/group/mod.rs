@@ -20,7 +20,9 @@ mod subscription;
 
 pub use assignor::{Assignor, Partitions};
 pub use group_offsets::GroupOffsets;
-pub use group_protocol::{Assignment, GroupProtocol, MemberSubscription, ProtocolMetadata};
+pub use group_protocol::{
+    Assignment, Confirmation, GroupProtocol, MemberSubscription, ProtocolMetadata,
+};
 pub use member::Member;
 pub use session::MemberEvent;
 pub use subscription::{ConsumerAssignment, ConsumerSubscription};
