@@ -2,6 +2,9 @@
 
 #![forbid(unsafe_code)]
 
+pub mod assignor;
 mod job;
+pub mod membership;
+pub mod protocol;
 
 pub use job::{Job, State, TargetState, TaskId};

@@ -1,3 +1,5 @@
 //! A Kafka Connect worker: the herder, its internal topics and the REST API.
 
 #![forbid(unsafe_code)]
+
+pub mod group;

@@ -1,0 +1,76 @@
+//! Finds the plugins of members that advertise none, such as Java's workers.
+//!
+//! Invariant: no rebalance waits for a request. A member is assumed to have all plugins until then.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+use std::time::Duration;
+
+use connect_api::async_trait;
+use connect_core::protocol::Subscription;
+use tokio::time::{sleep, timeout};
+use tokio_util::sync::{CancellationToken, DropGuard};
+
+use super::shared::Shared;
+
+const REQUEST_TIMEOUT: Duration = Duration::from_secs(30);
+
+/// A Java worker joins before its REST API is ready, so the first requests usually fail.
+const BACKOFF_MIN: Duration = Duration::from_millis(250);
+const BACKOFF_MAX: Duration = Duration::from_secs(60);
+
+/// Lists the plugins of other workers.
+#[async_trait]
+pub trait PluginDirectory: Send + Sync {
+    /// The classes in the response to `GET /connector-plugins?connectorsOnly=false`.
+    async fn plugin_classes(&self, worker_url: &str) -> connect_api::Result<BTreeSet<String>>;
+}
+
+/// The requests of a leader.
+pub(super) struct Discovery {
+    shared: Arc<Shared>,
+    directory: Arc<dyn PluginDirectory>,
+    /// Pending and completed requests, by member id.
+    requests: BTreeMap<String, DropGuard>,
+}
+
+impl Discovery {
+    pub(super) fn new(shared: Arc<Shared>, directory: Arc<dyn PluginDirectory>) -> Self {
+        Self { shared, directory, requests: BTreeMap::new() }
+    }
+
+    /// Starts the requests to new members, and cancels the requests to departed members.
+    pub(super) fn set_members(&mut self, members: &BTreeMap<String, Subscription>) {
+        self.requests.retain(|id, _| members.contains_key(id));
+        for (id, member) in members {
+            if member.plugins().is_some() || self.requests.contains_key(id) {
+                continue;
+            }
+            let token = CancellationToken::new();
+            self.requests.insert(id.clone(), token.clone().drop_guard());
+            let (shared, id) = (self.shared.clone(), id.clone());
+            let request = request_plugins(self.directory.clone(), member.url.clone());
+            tokio::spawn(async move {
+                if let Some(plugins) = token.run_until_cancelled(request).await {
+                    shared.update(|membership, _| membership.record_plugins(&id, plugins));
+                }
+            });
+        }
+    }
+}
+
+async fn request_plugins(directory: Arc<dyn PluginDirectory>, url: String) -> BTreeSet<String> {
+    let mut backoff = BACKOFF_MIN;
+    loop {
+        let error = match timeout(REQUEST_TIMEOUT, directory.plugin_classes(&url)).await {
+            Ok(Ok(plugins)) => return plugins,
+            Ok(Err(error)) => error.to_string(),
+            Err(elapsed) => elapsed.to_string(),
+        };
+        if backoff < BACKOFF_MAX && backoff * 2 >= BACKOFF_MAX {
+            tracing::warn!("list the plugins of the worker {url}: {error}; assuming it has all");
+        }
+        sleep(backoff).await;
+        backoff = BACKOFF_MAX.min(backoff * 2);
+    }
+}

@@ -1,0 +1,89 @@
+//! The worker's membership in its group: runs [`Membership`] on a member of a classic group.
+//!
+//! Invariant: heartbeats and the lease never wait for the herder, a plugin or another worker.
+
+mod discovery;
+mod driver;
+mod settings;
+mod shared;
+mod worker_protocol;
+
+use std::sync::Arc;
+
+use client::Cluster;
+use connect_core::Job;
+use connect_core::assignor::Workload;
+use connect_core::membership::{GroupEvent, Membership};
+use tokio::sync::mpsc;
+use tokio_util::sync::CancellationToken;
+
+pub use self::discovery::PluginDirectory;
+use self::driver::Driver;
+pub use self::settings::GroupSettings;
+use self::shared::Shared;
+
+/// A handle of the membership.
+#[derive(Clone)]
+pub struct Group {
+    shared: Arc<Shared>,
+    leaving: CancellationToken,
+    left: CancellationToken,
+}
+
+impl Group {
+    /// Starts to join the group. Dropping the receiver of the events leaves it in the background.
+    pub fn join(
+        cluster: &Cluster,
+        settings: GroupSettings,
+        workload: Workload,
+        directory: Arc<dyn PluginDirectory>,
+    ) -> client::Result<(Self, mpsc::UnboundedReceiver<GroupEvent>)> {
+        let shared = Arc::new(Shared::new(Membership::new(settings.membership()?, workload)));
+        let (leaving, left) = (CancellationToken::new(), CancellationToken::new());
+        let group = Self { shared: shared.clone(), leaving: leaving.clone(), left: left.clone() };
+        let (events, receiver) = mpsc::unbounded_channel();
+        let driver = Driver { cluster: cluster.clone(), settings, shared, directory, events };
+        let member = driver.join()?;
+        tokio::spawn(async move {
+            let _left = left.drop_guard();
+            driver.run(member, &leaving).await;
+        });
+        Ok((group, receiver))
+    }
+
+    /// Takes the latest state of the config topic. A change of the jobs starts a rebalance.
+    pub fn set_workload(&self, workload: Workload) {
+        self.shared.update(|membership, _| membership.set_workload(workload));
+    }
+
+    /// Reports that a revoked or lost job has stopped.
+    pub fn release(&self, job: &Job) {
+        self.shared.update(|membership, _| membership.release(job));
+    }
+
+    /// Starts a rebalance.
+    pub fn request_rejoin(&self) {
+        self.shared.update(|membership, _| membership.request_rejoin());
+    }
+
+    /// Whether no other worker can have been assigned the job at this instant.
+    pub fn owns(&self, job: &Job) -> bool {
+        self.shared.with(|membership, now_ms| membership.owns(now_ms, job))
+    }
+
+    /// Whether the worker is certainly a member of the group at this instant.
+    pub fn is_certain(&self) -> bool {
+        self.shared.with(|membership, now_ms| membership.is_certain(now_ms))
+    }
+
+    /// The reason why the coordinator rejects this worker, which keeps trying to join.
+    pub fn last_error(&self) -> Option<client::Error> {
+        self.shared.last_error.borrow().clone()
+    }
+
+    /// Leaves the group. The jobs must have stopped, because other workers start them at once.
+    pub async fn leave(&self) {
+        self.leaving.cancel();
+        self.left.cancelled().await;
+    }
+}
