@@ -1,0 +1,134 @@
+//! Where and how to connect, and an open connection.
+//!
+//! Invariants: a connection attempt ends within its timeout, and TCP keepalives detect a server
+//! that has vanished in about a minute.
+
+use std::ops::{Deref, DerefMut};
+use std::time::Duration;
+
+use connect_api::Secret;
+use tokio::task::AbortHandle;
+use tokio_postgres::config::TargetSessionAttrs;
+use tokio_postgres::{Client, Config};
+use tokio_postgres_rustls::MakeRustlsConnect;
+
+use crate::error::{Cause, DatabaseError};
+use crate::tls::{SslMode, TlsSettings};
+
+/// The settings of a connection.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct ConnectionSettings {
+    /// Hosts and ports, which are tried in order.
+    pub servers: Vec<(String, u16)>,
+    pub database: String,
+    pub user: String,
+    pub password: Option<Secret>,
+    pub tls: TlsSettings,
+    pub application_name: String,
+    /// Options for the backend, such as `-c search_path=shop`.
+    pub options: Option<String>,
+    /// The time for each server, including TLS and the login.
+    pub connect_timeout: Duration,
+    /// Whether read-only servers are skipped.
+    pub requires_primary: bool,
+}
+
+/// A client whose socket is closed when it is dropped, even while a statement is running.
+pub struct Connection {
+    client: Client,
+    driver: AbortHandle,
+}
+
+impl ConnectionSettings {
+    /// The idle time before the first TCP keepalive.
+    pub const KEEPALIVE_IDLE: Duration = Duration::from_secs(30);
+    /// The time between TCP keepalives.
+    pub const KEEPALIVE_INTERVAL: Duration = Duration::from_secs(10);
+    /// How long sent data or keepalives may stay unacknowledged.
+    pub const TCP_USER_TIMEOUT: Duration = Duration::from_secs(60);
+
+    /// Settings without a password, with `sslmode=prefer`.
+    pub fn new(host: &str, port: u16, database: &str, user: &str) -> Self {
+        Self {
+            servers: vec![(host.to_owned(), port)],
+            database: database.to_owned(),
+            user: user.to_owned(),
+            password: None,
+            tls: TlsSettings::default(),
+            application_name: "Klamm Connect".to_owned(),
+            options: None,
+            connect_timeout: Duration::from_secs(10),
+            requires_primary: false,
+        }
+    }
+
+    /// Connects to the first server that accepts the connection.
+    ///
+    /// # Errors
+    /// The error of the last server.
+    pub async fn connect(&self) -> Result<Connection, DatabaseError> {
+        let tls = MakeRustlsConnect::new(self.tls.client_config()?);
+        let mut failure = DatabaseError::new(Cause::Other, "no PostgreSQL server is configured");
+        for (host, port) in &self.servers {
+            let config = self.driver_config(host, *port);
+            let attempt = tokio::time::timeout(self.connect_timeout, config.connect(tls.clone()));
+            let error = match attempt.await {
+                Ok(Ok((client, driver))) => {
+                    let driver = tokio::spawn(async {
+                        if let Err(error) = driver.await.map_err(DatabaseError::from) {
+                            tracing::info!("the connection to PostgreSQL has ended: {error}");
+                        }
+                    });
+                    return Ok(Connection { client, driver: driver.abort_handle() });
+                }
+                Ok(Err(error)) => error.into(),
+                Err(_) => DatabaseError::new(Cause::Unavailable, "timed out"),
+            };
+            failure = error.context(format_args!("connect to PostgreSQL at {host}:{port}"));
+        }
+        Err(failure)
+    }
+
+    fn driver_config(&self, host: &str, port: u16) -> Config {
+        let mut config = Config::new();
+        config.host(host).port(port).dbname(&self.database).user(&self.user);
+        config.application_name(&self.application_name);
+        config.keepalives_idle(Self::KEEPALIVE_IDLE).keepalives_interval(Self::KEEPALIVE_INTERVAL);
+        config.tcp_user_timeout(Self::TCP_USER_TIMEOUT);
+        config.ssl_mode(match self.tls.mode {
+            SslMode::Disable => tokio_postgres::config::SslMode::Disable,
+            SslMode::Prefer => tokio_postgres::config::SslMode::Prefer,
+            _ => tokio_postgres::config::SslMode::Require,
+        });
+        if let Some(password) = &self.password {
+            config.password(password.reveal());
+        }
+        if let Some(options) = &self.options {
+            config.options(options);
+        }
+        if self.requires_primary {
+            config.target_session_attrs(TargetSessionAttrs::ReadWrite);
+        }
+        config
+    }
+}
+
+impl Deref for Connection {
+    type Target = Client;
+
+    fn deref(&self) -> &Client {
+        &self.client
+    }
+}
+
+impl DerefMut for Connection {
+    fn deref_mut(&mut self) -> &mut Client {
+        &mut self.client
+    }
+}
+
+impl Drop for Connection {
+    fn drop(&mut self) {
+        self.driver.abort();
+    }
+}
