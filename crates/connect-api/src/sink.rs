@@ -46,7 +46,8 @@ pub trait SinkTask: Send {
     /// retriable error, the same records are passed again, except those of revoked partitions.
     async fn put(&mut self, records: &[SinkRecord]) -> Result<()>;
 
-    /// Returns the offsets that are safe to commit, given those after the last `put`.
+    /// Returns the offsets that are safe to commit, given those after the last `put`. An offset
+    /// above the current one, or below a committed one, is ignored.
     async fn pre_commit(&mut self, current: Offsets) -> Result<Offsets> {
         Ok(current)
     }
@@ -66,6 +67,7 @@ pub trait SinkTask: Send {
 }
 
 /// The worker's services for a [`SinkTask`].
+#[async_trait]
 pub trait SinkContext: Send + Sync {
     /// Reports a record of the current `put` that can never be written (KIP-610). Its dead letter
     /// is stored before its offset is committed.
@@ -76,6 +78,13 @@ pub trait SinkContext: Send + Sync {
 
     /// Requests a commit after the current call, before `offset.flush.interval.ms` has passed.
     fn request_commit(&self);
+
+    /// Stores the dead letters so far, and then commits `offsets`, which may lie within the current
+    /// `put`. It completes only while a call of the task other than `stop` is running.
+    ///
+    /// # Errors
+    /// A retriable error if the commit fails, or if a partition is no longer assigned to the task.
+    async fn commit(&self, offsets: Offsets) -> Result<()>;
 }
 
 /// A converted and transformed record.

@@ -1,0 +1,63 @@
+//! Connects to Kafka, creates topics, and translates the client's errors.
+
+use std::fmt::Display;
+use std::time::Duration;
+
+use client::admin::NewTopic;
+use client::exception::Exception;
+use client::{Admin, Cluster, ErrorCode, Properties};
+use connect_api::{Error, Result};
+
+/// The backoff before a failed call to Kafka is repeated.
+pub(crate) const RETRY_BACKOFF: Duration = Duration::from_millis(250);
+
+/// A cluster that connects on first use, on the current runtime, and logs unreachable nodes.
+pub fn connect(properties: &Properties) -> Result<Cluster> {
+    let builder = Cluster::builder(properties.get("bootstrap.servers").unwrap_or_default());
+    let cluster = builder.properties(properties).build().map_err(kafka_error("create client"))?;
+    let id = cluster.client_id().to_owned();
+    cluster.on_unreachable(move |address, error| {
+        tracing::warn!("{id}: connect to {address}: {error}");
+    });
+    Ok(cluster)
+}
+
+/// Translates the failure of `action`, for `map_err`.
+pub fn kafka_error(action: impl Display) -> impl FnOnce(client::Error) -> Error {
+    move |error| {
+        let message = format!("{action}: {error}");
+        if error.kind() == client::ErrorKind::Config {
+            return Error::config(message);
+        }
+        let new = if error.is_retriable() { Error::retriable } else { Error::failed };
+        new(message).with_class(Exception::from(error).qualified_class())
+    }
+}
+
+/// Creates a topic unless it exists, which then needs no permission to create it. Returns whether
+/// this call created it.
+pub(crate) async fn ensure_topic(admin: &Admin, topic: &NewTopic) -> client::Result<bool> {
+    if admin.describe_topics(&[&topic.name]).await.values().all(Result::is_ok) {
+        return Ok(false);
+    }
+    match admin.create_topics(std::slice::from_ref(topic)).await.into_values().collect() {
+        Ok(()) => Ok(true),
+        Err::<_, client::Error>(error) if error.code() == Some(ErrorCode::TOPIC_ALREADY_EXISTS) => {
+            Ok(false)
+        }
+        Err(error) => Err(error),
+    }
+}
+
+/// Repeats a call for as long as its error is retriable.
+pub(crate) async fn retry<T, F: Future<Output = client::Result<T>>>(
+    mut call: impl FnMut() -> F,
+) -> client::Result<T> {
+    loop {
+        match call().await {
+            Err(error) if error.is_retriable() => tracing::warn!("retrying a request: {error}"),
+            result => return result,
+        }
+        tokio::time::sleep(RETRY_BACKOFF).await;
+    }
+}

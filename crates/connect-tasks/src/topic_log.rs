@@ -1,0 +1,202 @@
+//! A compacted topic as a replicated log: it is replayed, followed in the background and written.
+//!
+//! Invariant: when [`TopicLog::read_to_end`] returns, every record that was acknowledged before the
+//! call has been applied. Under `read_committed` it therefore waits for open transactions.
+
+use std::collections::BTreeMap;
+use std::future::poll_fn;
+use std::task::Poll;
+use std::time::Duration;
+
+use client::admin::{ConfigResource, NewTopic, OffsetSpec};
+use client::{Admin, Cluster, Consumer, ConsumerRecord, ErrorCode, OffsetAndMetadata, Producer};
+use client::{Properties, Record, TopicPartition};
+use connect_api::{Bytes, Error, Result};
+use futures_util::StreamExt;
+use tokio::sync::watch;
+use tokio::task::JoinSet;
+
+use crate::kafka::{RETRY_BACKOFF, connect, ensure_topic, kafka_error};
+use crate::worker_config::WorkerConfig;
+
+/// The time for a created topic to appear in the metadata.
+const METADATA_TIMEOUT: Duration = Duration::from_secs(60);
+
+/// The topic of a [`TopicLog`], and the properties of its clients.
+#[derive(Debug, Clone)]
+pub struct TopicLogSettings {
+    /// Created if it does not exist.
+    pub topic: NewTopic,
+    /// The configuration key that names the topic, for errors.
+    pub topic_key: String,
+    pub admin: Properties,
+    pub consumer: Properties,
+    pub producer: Properties,
+}
+
+/// A followed topic. Dropping it ends the following.
+pub struct TopicLog {
+    topic: String,
+    partitions: Vec<TopicPartition>,
+    admin: Admin,
+    producer: Producer,
+    progress: watch::Receiver<Progress>,
+    _follower: JoinSet<()>,
+}
+
+/// The positions up to which records are applied, or why the topic cannot be read now.
+type Progress = client::Result<BTreeMap<TopicPartition, OffsetAndMetadata>>;
+
+impl TopicLogSettings {
+    /// The settings for a distributed worker's `config`, `status` or `offset` storage.
+    pub fn of_worker(config: &WorkerConfig, storage: &str) -> Self {
+        let plural = if storage == "status" { "es" } else { "s" };
+        let admin = config.client_properties(&format!("{storage}{plural}"));
+        let (mut consumer, mut producer) = (admin.clone(), admin.clone());
+        if config.string("exactly.once.source.support") != "disabled" {
+            consumer.set("isolation.level", "read_committed");
+        }
+        producer.set("delivery.timeout.ms", i32::MAX.to_string());
+        let topic_key = format!("{storage}.storage.topic");
+        Self { topic: config.storage_topic(storage), topic_key, admin, consumer, producer }
+    }
+}
+
+impl TopicLog {
+    /// Creates or checks the topic, and starts to pass its records to `apply`, which must not
+    /// block. Call [`Self::read_to_end`] to wait for the replay.
+    pub async fn start(
+        settings: TopicLogSettings,
+        apply: impl FnMut(ConsumerRecord) + Send + 'static,
+    ) -> Result<Self> {
+        let TopicLogSettings { topic, topic_key, admin, mut consumer, mut producer } = settings;
+        let name = &topic.name;
+        let failed = |verb| kafka_error(format!("{verb} topic '{name}' of {topic_key}"));
+        let admin = Admin::new(&connect(&admin)?).map_err(failed("open"))?;
+        if !ensure_topic(&admin, &topic).await.map_err(failed("create"))? {
+            verify_compaction(&admin, name, &topic_key).await?;
+        }
+        // A broker would create the topic without compaction.
+        admin.cluster().disable_auto_creation([name.clone()]);
+        let found = client::topics::wait_for(admin.cluster(), name, METADATA_TIMEOUT).await;
+        let found = found.map_err(failed("open"))?;
+        let partitions: Vec<_> =
+            found.partitions.iter().map(|it| TopicPartition::new(name, it.index)).collect();
+
+        // Compaction needs all records of a key in one partition.
+        producer.extend([("partitioner.class", ""), ("partitioner.ignore.keys", "false")]);
+        producer.set("acks", "all");
+        let cluster = connect(&producer)?;
+        cluster.disable_auto_creation([name.clone()]);
+        let producer = Producer::new(&cluster, &producer).map_err(failed("open"))?;
+
+        consumer.extend([("auto.offset.reset", "earliest"), ("enable.auto.commit", "false")]);
+        let mut consumer =
+            Consumer::new(&connect(&consumer)?, &consumer).map_err(failed("open"))?;
+        consumer.assign(partitions.iter().cloned()).map_err(failed("open"))?;
+        let (sender, progress) = watch::channel(Ok(BTreeMap::new()));
+        let follower = JoinSet::from_iter([follow(name.clone(), consumer, apply, sender)]);
+        Ok(Self { topic: topic.name, partitions, admin, producer, progress, _follower: follower })
+    }
+
+    pub fn topic(&self) -> &str {
+        &self.topic
+    }
+
+    pub fn partition_count(&self) -> usize {
+        self.partitions.len()
+    }
+
+    /// The cluster, for further clients such as a transactional producer.
+    pub fn cluster(&self) -> &Cluster {
+        self.admin.cluster()
+    }
+
+    /// Waits until the records up to the current high watermarks are applied. Cancel safe, and
+    /// without a timeout of its own.
+    pub async fn read_to_end(&self) -> Result<()> {
+        let failed = || kafka_error(format!("read topic '{}'", self.topic));
+        let mut progress = self.progress.clone();
+        for (partition, end) in self.admin.list_offsets(&self.partitions, OffsetSpec::Latest).await
+        {
+            let end = end.map_err(failed())?.map_or(0, |listed| listed.offset);
+            let is_decided = |progress: &Progress| match progress {
+                Ok(positions) => positions.get(&partition).map_or(0, |it| it.offset) >= end,
+                Err(error) => !error.is_retriable(),
+            };
+            let decided = progress.wait_for(is_decided).await;
+            if let Err(error) = &*decided.map_err(|_| Error::failed("the worker is stopping"))? {
+                return Err(failed()(error.clone()));
+            }
+        }
+        Ok(())
+    }
+
+    /// Appends keys and values in order, and waits for their acknowledgements. If the future is
+    /// dropped, they may still be written.
+    pub async fn write(&self, entries: Vec<(Bytes, Option<Bytes>)>) -> Result<()> {
+        let failed = |error| kafka_error(format!("write topic '{}'", self.topic))(error);
+        let mut deliveries = Vec::with_capacity(entries.len());
+        for (key, value) in entries {
+            let record = Record { value, ..Record::tombstone(self.topic(), key) };
+            deliveries.push(self.producer.send(record).await.map_err(failed)?);
+        }
+        self.producer.begin_flush();
+        for delivery in deliveries {
+            delivery.await.map_err(failed)?;
+        }
+        Ok(())
+    }
+}
+
+/// Rejects a topic from which retention would delete records.
+async fn verify_compaction(admin: &Admin, topic: &str, topic_key: &str) -> Result<()> {
+    let described = admin.describe_configs(&[ConfigResource::topic(topic)], false).await;
+    let entries = match described.into_values().next().unwrap_or(Ok(Vec::new())) {
+        Ok(entries) => entries,
+        Err(error) => match error.code() {
+            // As in Kafka, the check needs no permission. An unknown topic was just created.
+            Some(
+                ErrorCode::TOPIC_AUTHORIZATION_FAILED
+                | ErrorCode::CLUSTER_AUTHORIZATION_FAILED
+                | ErrorCode::UNKNOWN_TOPIC_OR_PARTITION,
+            ) => return Ok(()),
+            _ => return Err(kafka_error(format!("describe topic '{topic}'"))(error)),
+        },
+    };
+    match entries.into_iter().find(|it| it.name == "cleanup.policy").and_then(|it| it.value) {
+        Some(policy) if policy.split(',').any(|it| !matches!(it.trim(), "compact" | "")) => {
+            Err(Error::config(format!(
+                "Topic '{topic}' supplied via the '{topic_key}' property is required to have \
+                 'cleanup.policy=compact', but has 'cleanup.policy={policy}', with which its \
+                 records would eventually be deleted."
+            )))
+        }
+        _ => Ok(()),
+    }
+}
+
+async fn follow(
+    topic: String,
+    mut consumer: Consumer,
+    mut apply: impl FnMut(ConsumerRecord),
+    progress: watch::Sender<Progress>,
+) {
+    loop {
+        // Transaction markers move a position without a record, so publish after every wakeup.
+        let error = poll_fn(|context| {
+            while let Poll::Ready(Some(next)) = consumer.poll_next_unpin(context) {
+                match next {
+                    Ok(record) => apply(record),
+                    Err(error) => return Poll::Ready(error),
+                }
+            }
+            progress.send_modify(|progress| *progress = Ok(consumer.positions()));
+            Poll::Pending
+        })
+        .await;
+        tracing::warn!("read topic '{topic}': {error}");
+        progress.send_modify(|progress| *progress = Err(error));
+        tokio::time::sleep(4 * RETRY_BACKOFF).await;
+    }
+}

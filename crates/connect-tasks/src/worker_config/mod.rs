@@ -1,0 +1,195 @@
+//! A worker's configuration: Kafka's `worker.properties`, for both modes.
+//!
+//! Invariant: every key of either mode can be read, and no error shows a provided value.
+
+mod keys;
+
+use std::ops::Deref;
+use std::sync::Arc;
+use std::time::Duration;
+
+use client::Properties;
+use client::admin::NewTopic;
+use connect_api::config::{KeyError, ParsedConfig};
+use connect_api::{ConfigMap, Error, Result};
+use protocol::nearest::nearest;
+use providers::Providers;
+
+/// How a worker stores its state.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum WorkerMode {
+    /// In topics that a group of workers shares.
+    Distributed,
+    /// In memory, with offsets in a file.
+    Standalone,
+}
+
+/// A checked configuration, with typed access through [`ParsedConfig`]. Cloning is cheap.
+#[derive(Clone)]
+pub struct WorkerConfig(Arc<Values>);
+
+struct Values {
+    mode: WorkerMode,
+    unresolved: ConfigMap,
+    originals: ConfigMap,
+    parsed: ParsedConfig,
+    providers: Providers,
+}
+
+impl WorkerConfig {
+    /// Resolves the variables of `unresolved`, and checks all values.
+    pub fn new(
+        mode: WorkerMode,
+        unresolved: ConfigMap,
+        environment: &[(String, String)],
+    ) -> Result<Self> {
+        let invalid = |error: providers::ProviderError| Error::config(error.to_string());
+        let mut originals = unresolved.clone();
+        let variables = providers::resolve(&mut originals, environment).map_err(invalid)?;
+        let providers = Providers::new(&originals, environment).map_err(invalid)?;
+        let hide_value = |error: KeyError| match variables.get(&error.key) {
+            Some(text) => KeyError::invalid(&error.key, text, "The provided value is invalid"),
+            None => error,
+        };
+        let parsed = keys::definition(mode).parse(&originals).map_err(hide_value)?;
+        Ok(Self(Arc::new(Values { mode, unresolved, originals, parsed, providers })))
+    }
+
+    pub fn mode(&self) -> WorkerMode {
+        self.0.mode
+    }
+
+    /// The keys that were set, with their variables resolved.
+    pub fn originals(&self) -> &ConfigMap {
+        &self.0.originals
+    }
+
+    /// The keys as they were given to [`Self::new`].
+    pub fn unresolved(&self) -> &ConfigMap {
+        &self.0.unresolved
+    }
+
+    /// Whether a key was set explicitly.
+    pub fn is_set(&self, key: &str) -> bool {
+        self.originals().contains_key(key)
+    }
+
+    /// The providers for the variables of connectors.
+    pub fn providers(&self) -> &Providers {
+        &self.0.providers
+    }
+
+    /// A key in milliseconds that has a default.
+    pub fn duration(&self, key: &str) -> Duration {
+        milliseconds(self.integer(key))
+    }
+
+    /// Whether source tasks write in transactions (KIP-618).
+    pub fn is_exactly_once(&self) -> bool {
+        self.mode() == WorkerMode::Distributed
+            && self.string("exactly.once.source.support") == "enabled"
+    }
+
+    /// A sentence for each key that has no meaning.
+    pub fn warnings(&self) -> Vec<String> {
+        let definition = keys::definition(self.mode());
+        let defined = definition.keys.iter().map(|key| &*key.name);
+        let names: Vec<&str> = defined.chain(keys::CLIENT_KEYS.split_whitespace()).collect();
+        let is_known = |key: &str| {
+            names.contains(&key) || keys::PREFIXES.iter().any(|prefix| key.starts_with(prefix))
+        };
+        let warning = |key: &String| match nearest(key, names.iter()) {
+            Some(name) => format!("unknown worker configuration {key}; did you mean {name}?"),
+            None => format!("unknown worker configuration {key}"),
+        };
+        self.originals().keys().filter(|key| !is_known(key)).map(warning).collect()
+    }
+
+    /// The properties of one of the worker's own clients, such as `configs`, `statuses` or
+    /// `offsets`. They have no `group.id`. Pass them to [`crate::connect`].
+    pub fn client_properties(&self, purpose: &str) -> Properties {
+        let parts = [self.optional_string("group.id"), self.optional_string("client.id")];
+        let parts = parts.into_iter().flatten().chain([purpose]).filter(|it| !it.is_empty());
+        let mut properties: Properties =
+            self.originals().iter().filter(|(key, _)| *key != "group.id").collect();
+        properties.set("client.id", parts.collect::<Vec<_>>().join("-"));
+        properties
+    }
+
+    /// The compacted topic of a distributed worker's `config`, `status` or `offset` storage.
+    pub fn storage_topic(&self, storage: &str) -> NewTopic {
+        let key = |name| format!("{storage}.storage.{name}");
+        let mut configs = self.originals().with_prefix(&key(""));
+        for name in ["topic", "partitions", "replication.factor", "file.filename"] {
+            configs.remove(name);
+        }
+        configs.set("cleanup.policy", "compact");
+        let count = if storage == "config" { 1 } else { self.integer(&key("partitions")) };
+        let factor = self.integer(&key("replication.factor"));
+        let name = self.optional_string(&key("topic")).unwrap_or_default();
+        NewTopic { configs: (*configs).clone(), ..NewTopic::new(name, count as i32, factor as i16) }
+    }
+}
+
+impl Deref for WorkerConfig {
+    type Target = ParsedConfig;
+
+    fn deref(&self) -> &ParsedConfig {
+        &self.0.parsed
+    }
+}
+
+/// A configured time, limited to a century so that adding it to an instant cannot overflow.
+pub(crate) fn milliseconds(count: i64) -> Duration {
+    Duration::from_millis(count.clamp(0, 100 * 365 * 86_400_000).unsigned_abs())
+}
+
+#[cfg(test)]
+pub(crate) mod tests {
+    use super::*;
+
+    pub(crate) fn distributed(entries: &[(&str, &str)]) -> Result<WorkerConfig> {
+        let required = [
+            ("bootstrap.servers", "node:9092"),
+            ("group.id", "cluster"),
+            ("config.storage.topic", "configs"),
+            ("status.storage.topic", "statuses"),
+            ("offset.storage.topic", "offsets"),
+            ("key.converter", "StringConverter"),
+            ("value.converter", "StringConverter"),
+        ];
+        let config = required.iter().chain(entries).copied().collect();
+        WorkerConfig::new(WorkerMode::Distributed, config, &[("WORD".into(), "hush".into())])
+    }
+
+    #[test]
+    fn an_unknown_key_is_reported_with_the_nearest_name() {
+        let config = distributed(&[("listener", ""), ("producer.acks", "1")]).unwrap();
+        let expected = "unknown worker configuration listener; did you mean listeners?";
+        assert_eq!(config.warnings(), [expected]);
+    }
+
+    #[test]
+    fn an_invalid_provided_value_is_not_shown() {
+        let class = "org.apache.kafka.common.config.provider.EnvVarConfigProvider";
+        let config = distributed(&[
+            ("config.providers", "env"),
+            ("config.providers.env.class", class),
+            ("session.timeout.ms", "${env:WORD}"),
+        ]);
+        let message = config.err().unwrap().message;
+        assert!(message.contains("${env:WORD}") && !message.contains("hush"), "{message}");
+    }
+
+    #[test]
+    fn a_storage_topic_takes_extra_settings_and_is_always_compacted() {
+        let config = distributed(&[
+            ("config.storage.min.insync.replicas", "2"),
+            ("config.storage.cleanup.policy", "delete"),
+            ("config.storage.partitions", "7"),
+        ]);
+        let expected = NewTopic::new("configs", 1, 3).with_config("cleanup.policy", "compact");
+        let expected = expected.with_config("min.insync.replicas", "2");
+        assert_eq!(config.unwrap().storage_topic("config"), expected);
+    }
+}
