@@ -1,3 +1,19 @@
-//! Behaviour of Java's library that shows in Kafka's output: dates, patterns, the order of hash maps.
+//! Behaviour of Java's library that shows in Kafka's output: dates, regular expressions and the
+//! order of hash maps. Where releases of Java differ, this crate follows Java 21 and later.
+//!
+//! Not the job of this crate: clocks, time zones other than UTC, and locales other than `en_US`.
 
 #![forbid(unsafe_code)]
+
+pub mod calendar;
+mod date_format;
+pub mod hash;
+mod pattern;
+
+pub use date_format::{DateFormat, DateFormatError, date_to_string};
+pub use pattern::{Pattern, PatternError};
+
+/// As `String.trim`, which removes spaces and control characters.
+pub fn trim(text: &str) -> &str {
+    text.trim_matches(|character| character <= ' ')
+}
