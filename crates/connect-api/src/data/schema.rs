@@ -1,7 +1,7 @@
 //! Schemas, and the logical types that Connect defines.
 
 use std::ops::Deref;
-use std::sync::Arc;
+use std::sync::{Arc, LazyLock};
 
 use super::{Text, Value};
 
@@ -47,6 +47,16 @@ pub enum Type {
     Struct(Vec<Field>),
 }
 
+/// A logical type that Connect defines, identified by the name of a schema.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[expect(missing_docs, reason = "the names are the types")]
+pub enum LogicalType {
+    Decimal,
+    Date,
+    Time,
+    Timestamp,
+}
+
 /// A field of a struct.
 #[derive(Debug, Clone, PartialEq)]
 pub struct Field {
@@ -79,6 +89,29 @@ impl Schema {
         }
     }
 
+    /// A required schema without a name. All calls share one schema for each primitive type.
+    pub fn required(kind: Type) -> Self {
+        Self::shared(kind, false)
+    }
+
+    /// As [`Self::required`], but allowing null.
+    pub fn optional(kind: Type) -> Self {
+        Self::shared(kind, true)
+    }
+
+    fn shared(kind: Type, is_optional: bool) -> Self {
+        fn build(kind: Type, is_optional: bool) -> Schema {
+            SchemaBuilder { is_optional, ..Schema::builder(kind) }.build()
+        }
+        static PRIMITIVES: LazyLock<[[Schema; 9]; 2]> = LazyLock::new(|| {
+            use Type::{Boolean, Bytes, Float32, Float64, Int8, Int16, Int32, Int64, String};
+            let kinds = [String, Int64, Int32, Boolean, Float64, Bytes, Int16, Int8, Float32];
+            [false, true].map(|is_optional| kinds.clone().map(|kind| build(kind, is_optional)))
+        });
+        let shared = PRIMITIVES[usize::from(is_optional)].iter().find(|it| it.kind == kind);
+        shared.cloned().unwrap_or_else(|| build(kind, is_optional))
+    }
+
     /// Starts a schema for decimals with `scale` digits after the point.
     pub fn decimal(scale: i32) -> SchemaBuilder {
         let builder = Self::builder(Type::Bytes).name(Self::DECIMAL).version(1);
@@ -108,6 +141,27 @@ impl Schema {
     /// The fields of a struct; none for other types.
     pub fn fields(&self) -> &[Field] {
         if let Type::Struct(fields) = &self.kind { fields } else { &[] }
+    }
+
+    /// The logical type, if the name is one of Connect's.
+    pub fn logical_type(&self) -> Option<LogicalType> {
+        match self.name.as_deref()? {
+            Self::DECIMAL => Some(LogicalType::Decimal),
+            Self::DATE => Some(LogicalType::Date),
+            Self::TIME => Some(LogicalType::Time),
+            Self::TIMESTAMP => Some(LogicalType::Timestamp),
+            _ => None,
+        }
+    }
+
+    /// The value of a parameter.
+    pub fn parameter_value(&self, name: &str) -> Option<&str> {
+        self.parameters.iter().find(|parameter| parameter.0 == name).map(|parameter| &*parameter.1)
+    }
+
+    /// The field with this name.
+    pub fn field(&self, name: &str) -> Option<&Field> {
+        self.fields().iter().find(|field| field.name == name)
     }
 
     /// The position of a field.

@@ -2,7 +2,7 @@
 
 use bytes::Bytes;
 
-use super::{BigDecimal, Schema, Text};
+use super::{BigDecimal, Field, Schema, Text};
 
 /// A value and, unless the data is schemaless, its schema.
 #[derive(Debug, Clone, Default, PartialEq)]
@@ -64,6 +64,69 @@ impl Value {
     pub const fn is_null(&self) -> bool {
         matches!(self, Self::Null)
     }
+
+    /// An integer of any width.
+    pub fn as_i64(&self) -> Option<i64> {
+        match *self {
+            Self::Int8(value) => Some(value.into()),
+            Self::Int16(value) => Some(value.into()),
+            Self::Int32(value) => Some(value.into()),
+            Self::Int64(value) => Some(value),
+            _ => None,
+        }
+    }
+
+    /// A floating-point number of either width.
+    pub fn as_f64(&self) -> Option<f64> {
+        match *self {
+            Self::Float32(value) => Some(value.into()),
+            Self::Float64(value) => Some(value),
+            _ => None,
+        }
+    }
+
+    /// The text of a string.
+    pub fn as_str(&self) -> Option<&str> {
+        if let Self::String(value) = self { Some(value) } else { None }
+    }
+
+    /// The value of a boolean.
+    pub fn as_bool(&self) -> Option<bool> {
+        if let Self::Boolean(value) = self { Some(*value) } else { None }
+    }
+
+    /// The content of a byte array.
+    pub fn as_bytes(&self) -> Option<&Bytes> {
+        if let Self::Bytes(value) = self { Some(value) } else { None }
+    }
+
+    /// The elements of an array.
+    pub fn as_array(&self) -> Option<&[Self]> {
+        if let Self::Array(value) = self { Some(value) } else { None }
+    }
+
+    /// The entries of a map.
+    pub fn as_map(&self) -> Option<&[(Self, Self)]> {
+        if let Self::Map(value) = self { Some(value) } else { None }
+    }
+
+    /// The struct, if this is one.
+    pub fn as_struct(&self) -> Option<&Struct> {
+        if let Self::Struct(value) = self { Some(value) } else { None }
+    }
+
+    /// A field of a struct, as [`Struct::get`], or an entry of a map.
+    pub fn get(&self, name: &str) -> Option<&Self> {
+        if let Self::Struct(fields) = self {
+            return fields.get(name);
+        }
+        self.as_map()?.iter().find(|entry| entry.0.as_str() == Some(name)).map(|entry| &entry.1)
+    }
+
+    /// This value, or the default of `schema` in place of null.
+    pub fn or_default<'a>(&'a self, schema: &'a Schema) -> &'a Self {
+        if self.is_null() { &schema.default } else { self }
+    }
 }
 
 impl Struct {
@@ -89,11 +152,15 @@ impl Struct {
         &self.values
     }
 
+    /// The fields with their values, without defaults.
+    pub fn iter(&self) -> impl Iterator<Item = (&Field, &Value)> {
+        self.schema.fields().iter().zip(&self.values)
+    }
+
     /// The value of a field, or its default in place of null. `None` if there is no such field.
     pub fn get(&self, name: &str) -> Option<&Value> {
         let index = self.schema.field_index(name)?;
-        let value = &self.values[index];
-        Some(if value.is_null() { &self.schema.fields()[index].schema.default } else { value })
+        Some(self.values[index].or_default(&self.schema.fields()[index].schema))
     }
 }
 

@@ -1,0 +1,186 @@
+//! Conversion of JSON to values.
+//!
+//! As in Kafka, a scalar of the wrong JSON type is read as 0, false or null, and integers wrap.
+
+use base64::Engine;
+use base64::engine::{GeneralPurpose, general_purpose};
+use connect_api::data::{LogicalType, Schema, Struct, Type, Value, logical};
+use connect_api::{Bytes, Error, Result};
+use java::calendar::MS_PER_DAY;
+
+use super::node::Node;
+use super::scan::Kind;
+use crate::number;
+
+const BASE64: GeneralPurpose = GeneralPurpose::new(
+    &base64::alphabet::STANDARD,
+    general_purpose::PAD.with_decode_allow_trailing_bits(true),
+);
+
+#[derive(Clone, Copy)]
+pub(super) struct Reader {
+    pub(super) uses_defaults: bool,
+}
+
+pub(super) fn schemaless(node: Node<'_>) -> Value {
+    match node.kind() {
+        Kind::Missing | Kind::Null | Kind::KnownSchema => Value::Null,
+        Kind::Boolean => node.is_true().into(),
+        Kind::Integer => node.number(&Type::Int64),
+        Kind::Decimal => node.number(&Type::Float64),
+        Kind::String | Kind::EscapedString => node.text().into(),
+        Kind::Array => Value::Array(node.children().map(schemaless).collect()),
+        Kind::Object => {
+            let mut entries = Vec::with_capacity(node.members().count());
+            for (name, value) in node.members() {
+                entries.push((name.text().into(), schemaless(value)));
+            }
+            Value::hash_map(entries)
+        }
+    }
+}
+
+impl Reader {
+    pub(super) fn value(self, schema: &Schema, node: Option<Node<'_>>) -> Result<Value> {
+        let Some(node) = node.filter(|node| node.kind() != Kind::Null) else {
+            return self.null(schema);
+        };
+        match (schema.logical_type(), &schema.kind) {
+            (Some(LogicalType::Decimal), _) => decimal(schema, node),
+            (Some(logical_type), _) => date(logical_type, node),
+            (_, Type::Boolean) => Ok(node.is_true().into()),
+            (_, Type::String) => Ok(node.text().into()),
+            (_, Type::Bytes) => binary(node).map(Value::from),
+            (_, Type::Array(items)) => self.array(items, node),
+            (_, Type::Map { keys, values }) => self.map(keys, values, node),
+            (_, Type::Struct(_)) => self.fields(schema, node),
+            (_, kind) => Ok(node.number(kind)),
+        }
+    }
+
+    fn null(self, schema: &Schema) -> Result<Value> {
+        if self.uses_defaults && !schema.default.is_null() {
+            Ok(schema.default.clone())
+        } else if schema.is_optional {
+            Ok(Value::Null)
+        } else {
+            Err(Error::data(format!("Invalid null value for required {} field", schema.kind)))
+        }
+    }
+
+    fn array(self, schema: &Schema, node: Node<'_>) -> Result<Value> {
+        let read = |item| self.value(schema, Some(item));
+        let items: Result<_> = match node.kind() {
+            Kind::Object => node.distinct_members().map(|member| read(member.1)).collect(),
+            _ => node.children().map(read).collect(),
+        };
+        items.map(Value::Array)
+    }
+
+    fn map(self, keys: &Schema, values: &Schema, node: Node<'_>) -> Result<Value> {
+        let mut entries = Vec::new();
+        if keys.kind == Type::String {
+            expect(
+                node,
+                Kind::Object,
+                "Maps with string fields should be encoded as JSON objects",
+            )?;
+            for (name, value) in node.distinct_members() {
+                entries.push((name.into(), self.value(values, Some(value))?));
+            }
+        } else {
+            let rule = "Maps with non-string fields should be encoded as JSON array of tuples";
+            expect(node, Kind::Array, rule)?;
+            for entry in node.children() {
+                if entry.kind() != Kind::Array || entry.children().count() != 2 {
+                    return Err(Error::data(
+                        "Found invalid map entry, expected an array of length 2",
+                    ));
+                }
+                let mut pair = entry.children();
+                entries.push((self.value(keys, pair.next())?, self.value(values, pair.next())?));
+            }
+        }
+        Ok(Value::hash_map(entries))
+    }
+
+    fn fields(self, schema: &Schema, node: Node<'_>) -> Result<Value> {
+        expect(node, Kind::Object, "Structs should be encoded as JSON objects")?;
+        // Members usually come in the order of the fields, and then need no lookup.
+        let mut members = node.members();
+        let is_ordered = schema
+            .fields()
+            .iter()
+            .all(|field| members.next().is_some_and(|member| member.0.is_text(&field.name)));
+        let by_name = (!is_ordered || members.next().is_some()).then(|| node.members_by_name());
+        let mut members = node.members();
+        let mut values = Vec::with_capacity(schema.fields().len());
+        for field in schema.fields() {
+            let member = match &by_name {
+                Some(by_name) => by_name.get(&*field.name).copied(),
+                None => members.next().map(|member| member.1),
+            };
+            let value = self.value(&field.schema, member)?;
+            // Only these can be or contain a null that stands for a scalar of the wrong type.
+            if matches!(value, Value::Null | Value::Array(_) | Value::Map(_)) {
+                field.validate(&value)?;
+            }
+            values.push(value);
+        }
+        Ok(Struct::new(schema.clone(), values).into())
+    }
+}
+
+fn expect(node: Node<'_>, kind: Kind, rule: &str) -> Result<()> {
+    if node.kind() == kind {
+        return Ok(());
+    }
+    Err(Error::data(format!("{rule}, but found {}", node.type_name())))
+}
+
+fn decimal(schema: &Schema, node: Node<'_>) -> Result<Value> {
+    match binary(node)? {
+        Some(bytes) if bytes.is_empty() => Err(Error::data("Invalid bytes for Decimal field")),
+        Some(bytes) => {
+            Ok(logical::decimal_from_bytes(&bytes, logical::decimal_scale(schema)?).into())
+        }
+        None => number::parse_decimal(node.source())
+            .map(Value::from)
+            .ok_or_else(|| wrong_type(LogicalType::Decimal, "numeric or bytes", node)),
+    }
+}
+
+fn date(logical_type: LogicalType, node: Node<'_>) -> Result<Value> {
+    let int = || {
+        node.source()
+            .parse::<i32>()
+            .map(i64::from)
+            .map_err(|_| wrong_type(logical_type, "integer", node))
+    };
+    Ok(Value::Date(match logical_type {
+        LogicalType::Date => int()? * MS_PER_DAY,
+        LogicalType::Time => logical::time_of_day_ms(int()?)?.into(),
+        _ => node.integer().ok_or_else(|| wrong_type(logical_type, "integral", node))?,
+    }))
+}
+
+fn wrong_type(logical_type: LogicalType, expected: &str, node: Node<'_>) -> Error {
+    Error::data(format!(
+        "Invalid type for {logical_type:?}, underlying representation should be {expected} but \
+         was {}",
+        node.type_name()
+    ))
+}
+
+/// Decodes a string. Jackson allows blanks and padding after any group of four characters.
+fn binary(node: Node<'_>) -> Result<Option<Bytes>> {
+    let Some(text) = node.as_str() else { return Ok(None) };
+    let bytes = BASE64.decode(&*text).or_else(|_| {
+        let mut bytes = Vec::new();
+        let mut groups = text.as_bytes().split(|byte| *byte <= b' ').flat_map(|it| it.chunks(4));
+        groups.try_for_each(|group| BASE64.decode_vec(group, &mut bytes)).map(|()| bytes)
+    });
+    bytes
+        .map(|bytes| Some(bytes.into()))
+        .map_err(|_| Error::data("Invalid bytes field: not Base64"))
+}
