@@ -252,6 +252,8 @@ fn rest_keys() -> Vec<ConfigKey> {
     vec![
         ConfigKey::new("listeners", Type::List, "URLs of the REST API.").default("http://:8083"),
         ConfigKey::new("admin.listeners", Type::List, "URLs of the admin endpoints."),
+        ConfigKey::new("klamm.rest.password.file", Type::String, "Users of the REST API."),
+        ConfigKey::new("klamm.metrics.listener", Type::String, "Address of the metrics."),
         ConfigKey::new(
             "access.control.allow.methods",
             Type::String,
