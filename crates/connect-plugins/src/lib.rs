@@ -10,6 +10,7 @@ mod exception;
 mod literal;
 mod number;
 mod schemas;
+mod transforms;
 
 use connect_api::config::ConfigDef;
 use connect_api::{Factory, Plugin};
@@ -22,6 +23,7 @@ const KAFKA_VERSION: &str = "4.3.1";
 pub fn plugins() -> Vec<Plugin> {
     let mut plugins = Vec::new();
     plugins.extend(converters::plugins());
+    plugins.extend(transforms::plugins());
     plugins
 }
 

@@ -51,6 +51,16 @@ pub(crate) fn convert_text(text: &str, kind: &Type) -> Option<Value> {
     direct.or_else(|| convert(&parse_decimal(text)?.into(), kind))
 }
 
+/// As `Double.parseDouble` and `Float.parseFloat`, without hexadecimal notation.
+pub(crate) fn parse_float<T: FromStr>(text: &str) -> Option<T> {
+    let text = java::trim(text);
+    if matches!(text.trim_start_matches(['+', '-']), "NaN" | "Infinity") {
+        return text.strip_prefix('-').filter(|it| *it == "NaN").unwrap_or(text).parse().ok();
+    }
+    let text = text.strip_suffix(['f', 'F', 'd', 'D']).unwrap_or(text);
+    text.parse().ok().filter(|_| text.bytes().any(|byte| byte.is_ascii_digit()))
+}
+
 /// As `new BigDecimal(text)`.
 pub(crate) fn parse_decimal(text: &str) -> Option<BigDecimal> {
     let (mantissa, exponent) = text.split_once(['e', 'E']).unwrap_or((text, "0"));

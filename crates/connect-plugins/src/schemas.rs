@@ -2,7 +2,7 @@
 
 use std::collections::HashSet;
 
-use connect_api::data::{Field, Schema, Text, Type, Value};
+use connect_api::data::{Field, Schema, SchemaBuilder, Text, Type, Value};
 use connect_api::{Error, Result};
 
 use crate::exception;
@@ -33,6 +33,11 @@ impl Fields {
     }
 }
 
+/// A required schema of another type, with the name, version, documentation and parameters.
+pub(crate) fn derived(source: &Schema, kind: Type) -> SchemaBuilder {
+    SchemaBuilder { kind, is_optional: false, default: Value::Null, ..source.to_builder() }
+}
+
 /// Adds a default value, which must be valid for the schema.
 pub(crate) fn with_default(schema: &Schema, default: Value) -> Result<Schema> {
     // Kafka compares the default's schema with the unfinished builder, which never matches.
@@ -43,6 +48,12 @@ pub(crate) fn with_default(schema: &Schema, default: Value) -> Result<Schema> {
         .validate(&default)
         .map_err(|error| invalid(format!("Invalid default value: {error}")))?;
     Ok(schema.to_builder().default_value(default).build())
+}
+
+/// As [`with_default`], where null means no default.
+pub(crate) fn build(builder: SchemaBuilder, is_optional: bool, default: Value) -> Result<Schema> {
+    let schema = SchemaBuilder { is_optional, ..builder }.build();
+    if default.is_null() { Ok(schema) } else { with_default(&schema, default) }
 }
 
 /// Kafka's error for an invalid schema.

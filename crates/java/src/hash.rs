@@ -4,7 +4,7 @@
 //! bucket of more than eight keys, which takes deliberately colliding keys.
 
 /// The capacity of `new HashMap<>()`.
-const DEFAULT_CAPACITY: usize = 16;
+pub const DEFAULT_CAPACITY: usize = 16;
 
 /// As `String.hashCode`.
 pub fn string(text: &str) -> i32 {
