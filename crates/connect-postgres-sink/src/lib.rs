@@ -1,3 +1,71 @@
 //! A sink connector for PostgreSQL with the keys of the JDBC sink.
+//!
+//! `sql` turns records into statements without I/O, `database` runs them, and `task` retries.
 
 #![forbid(unsafe_code)]
+
+mod config;
+mod database;
+mod sql;
+mod task;
+#[cfg(test)]
+mod tests;
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use connect_api::config::KeyError;
+use connect_api::sink::{SinkConnector, SinkContext, SinkTask};
+use connect_api::{ConfigMap, Connector, Factory, Plugin, Result, TopicPartition, async_trait};
+
+use config::SinkConfig;
+use database::{Session, StoredOffsets};
+use task::PostgresSinkTask;
+
+struct PostgresSink;
+
+/// The connector, under the class name of the JDBC sink.
+pub fn plugins() -> Vec<Plugin> {
+    vec![Plugin {
+        class: "io.confluent.connect.jdbc.JdbcSinkConnector",
+        version: env!("CARGO_PKG_VERSION"),
+        config_def: config::config_def,
+        factory: Factory::Sink(Arc::new(PostgresSink)),
+        is_isolated: true,
+    }]
+}
+
+#[async_trait]
+impl Connector for PostgresSink {
+    fn task_class(&self) -> &str {
+        "io.confluent.connect.jdbc.sink.JdbcSinkTask"
+    }
+
+    /// Does not connect, so that a connector can be reconfigured during an outage.
+    async fn validate(&self, config: &ConfigMap) -> Vec<KeyError> {
+        SinkConfig::parse(config).err().into_iter().collect()
+    }
+}
+
+#[async_trait]
+impl SinkConnector for PostgresSink {
+    async fn start_task(
+        &self,
+        config: &ConfigMap,
+        context: Arc<dyn SinkContext>,
+    ) -> Result<Box<dyn SinkTask>> {
+        Ok(Box::new(PostgresSinkTask::start(SinkConfig::parse(config)?, context).await?))
+    }
+
+    async fn alter_offsets(
+        &self,
+        config: &ConfigMap,
+        offsets: &BTreeMap<TopicPartition, Option<i64>>,
+    ) -> Result<bool> {
+        let config = SinkConfig::parse(config)?;
+        if let Some(stored) = StoredOffsets::new(&config) {
+            stored.alter(&Session::connect(&config.target).await?, offsets).await?;
+        }
+        Ok(true)
+    }
+}

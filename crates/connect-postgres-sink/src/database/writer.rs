@@ -1,0 +1,190 @@
+//! Writes the records of a `put` in one transaction, and isolates those that cannot be written.
+//!
+//! Invariants:
+//! - A record is reported only if it fails alone, against the current definition of its table.
+//! - `COMMIT` is a request of its own, so statements that were blocked when their task died cannot
+//!   overwrite the rows of its successor.
+//! - The connection is closed after any error, which rolls the transaction back.
+
+use std::sync::Arc;
+
+use connect_api::sink::{Offsets, SinkContext, SinkRecord};
+use connect_api::{Error, ErrorKind, Result, TopicPartition};
+use connect_postgres::{Cause, DatabaseError};
+
+use super::catalog::Catalog;
+use super::offsets::{Ranges, StoredOffsets, partition_of};
+use super::session::Session;
+use crate::config::SinkConfig;
+use crate::sql::{Batch, Layout, Mapping};
+
+pub(crate) struct Writer {
+    pub(crate) config: SinkConfig,
+    context: Arc<dyn SinkContext>,
+    /// Present between successful calls.
+    connected: Option<(Session, Catalog)>,
+    offsets: Option<StoredOffsets>,
+}
+
+/// A transaction that is about to write its rows.
+struct Transaction<'a> {
+    session: &'a Session,
+    /// The statements that precede the first rows.
+    prefix: String,
+    batch: Batch<'a>,
+    request_rows_max: usize,
+    /// The records for which there is no statement.
+    rejected: Vec<(&'a SinkRecord, Error)>,
+}
+
+impl Writer {
+    pub(crate) fn new(config: SinkConfig, context: Arc<dyn SinkContext>, session: Session) -> Self {
+        let offsets = StoredOffsets::new(&config);
+        Self { config, context, connected: Some((session, Catalog::default())), offsets }
+    }
+
+    pub(crate) async fn open(&mut self, partitions: &[TopicPartition]) -> Result<Offsets> {
+        let Some(stored) = &mut self.offsets else { return Ok(Offsets::new()) };
+        let (session, catalog) = reconnect(self.connected.take(), &self.config).await?;
+        let offsets = stored.open(&session, partitions).await?;
+        self.connected = Some((session, catalog));
+        Ok(offsets)
+    }
+
+    pub(crate) async fn write(&mut self, records: &[SinkRecord]) -> Result<()> {
+        let (session, mut catalog) = reconnect(self.connected.take(), &self.config).await?;
+        if !self.begin(&session, &mut catalog, records).await?.try_commit().await? {
+            catalog = Catalog::default();
+            self.begin(&session, &mut catalog, records).await?.isolate(&*self.context).await?;
+            if self.offsets.is_some() {
+                // The stored offsets must not pass a dead letter that is not durable.
+                self.context.commit(Offsets::new()).await?;
+            }
+            session.run("COMMIT").await.map_err(|error| error.context("commit rows"))?;
+        }
+        // A reset of all offsets names only the partitions that the consumer group knows.
+        if self.offsets.as_mut().is_some_and(|offsets| offsets.advance(&Ranges::of(records))) {
+            self.context.request_commit();
+        }
+        self.connected = Some((session, catalog));
+        Ok(())
+    }
+
+    async fn begin<'a>(
+        &'a self,
+        session: &'a Session,
+        catalog: &mut Catalog,
+        records: &'a [SinkRecord],
+    ) -> Result<Transaction<'a>> {
+        let mut transaction = Transaction {
+            session,
+            prefix: session.begin.clone(),
+            batch: Batch::new(&self.config.mapping),
+            request_rows_max: self.config.request_rows_max,
+            rejected: Vec::new(),
+        };
+        for record in records {
+            match transaction.add(catalog, &self.config.mapping, record).await {
+                Err(error) if error.kind == ErrorKind::Data => {
+                    transaction.rejected.push((record, error))
+                }
+                outcome => outcome?,
+            }
+        }
+        if let Some(offsets) = &self.offsets {
+            let written = offsets.begin(session, &Ranges::of(records)).await?;
+            let is_new = |record: &SinkRecord| {
+                written.is_empty()
+                    || written.get(&partition_of(record)) <= Some(&record.origin.offset)
+            };
+            transaction.prefix.clear();
+            transaction.batch.rows.retain(|row| is_new(row.record));
+            transaction.rejected.retain(|(record, _)| is_new(record));
+        }
+        Ok(transaction)
+    }
+}
+
+impl<'a> Transaction<'a> {
+    /// Writes all records. Returns false after a rollback, if a record or a table is at fault.
+    async fn try_commit(mut self) -> Result<bool> {
+        if self.rejected.is_empty() {
+            match self.commit().await {
+                Ok(()) => return Ok(true),
+                Err(error) if error.cause == Cause::Unavailable => {
+                    return Err(error.context("write rows").into());
+                }
+                Err(_) => {}
+            }
+        }
+        if self.prefix.is_empty() {
+            self.session.run("ROLLBACK").await?;
+        }
+        Ok(false)
+    }
+
+    /// Writes the valid records, and reports the others, which it finds by bisection.
+    async fn isolate(self, context: &dyn SinkContext) -> Result<()> {
+        for (record, error) in self.rejected {
+            context.report(record, error)?;
+        }
+        // A deferred constraint would fail the commit, without identifying a row.
+        self.session.run(&(self.prefix + "SET CONSTRAINTS ALL IMMEDIATE;SAVEPOINT s")).await?;
+        let mut pending = self.batch.requests(self.request_rows_max);
+        pending.reverse();
+        while let Some(rows) = pending.pop() {
+            let mut sql = String::new();
+            self.batch.write_sql(&mut sql, rows);
+            let Err(error) = self.session.run(&(sql + "RELEASE s;SAVEPOINT s")).await else {
+                continue;
+            };
+            let error = error.context(format!("write to table {}", self.batch.table_of(&rows[0])));
+            match (rows, error.cause) {
+                ([row], Cause::Row) => {
+                    context.report(row.record, Error::data(error.to_string()))?
+                }
+                ([_], _) | (_, Cause::Unavailable) => return Err(error.into()),
+                _ => pending.extend(rows.chunks(rows.len().div_ceil(2)).rev()),
+            }
+            self.session.run("ROLLBACK TO s").await?;
+        }
+        Ok(())
+    }
+
+    async fn add(
+        &mut self,
+        catalog: &mut Catalog,
+        mapping: &Mapping,
+        record: &'a SinkRecord,
+    ) -> Result<()> {
+        if let Some(index) = self.batch.layout_for(&record.record) {
+            return self.batch.push(index, record);
+        }
+        let mut layout = Layout::new(mapping, &record.record)?;
+        if !catalog.bind(self.session, mapping, &mut layout).await? {
+            return Ok(());
+        }
+        let index = self.batch.add_layout(layout);
+        self.batch.push(index, record)
+    }
+
+    async fn commit(&mut self) -> Result<(), DatabaseError> {
+        let mut sql = std::mem::take(&mut self.prefix);
+        for rows in self.batch.requests(self.request_rows_max) {
+            self.batch.write_sql(&mut sql, rows);
+            self.session.run(&sql).await?;
+            sql.clear();
+        }
+        self.session.run(&(sql + "COMMIT")).await.map(drop)
+    }
+}
+
+async fn reconnect(
+    connected: Option<(Session, Catalog)>,
+    config: &SinkConfig,
+) -> Result<(Session, Catalog)> {
+    match connected.filter(|(session, _)| !session.is_closed()) {
+        Some(connected) => Ok(connected),
+        None => Ok((Session::connect(&config.target).await?, Catalog::default())),
+    }
+}

@@ -1,0 +1,204 @@
+//! The rows of one `put`, from which a request for any range can be assembled.
+//!
+//! Invariant: rows are written in the order of their records, and none is merged away, so
+//! constraints and triggers see every change. Consecutive inserts share a statement.
+
+use std::collections::HashSet;
+use std::ops::Range;
+
+use connect_api::data::Value;
+use connect_api::sink::SinkRecord;
+use connect_api::{Error, Record, Result};
+
+use super::debezium::is_placeholder;
+use super::layout::{Column, Layout};
+use super::mapping::{InsertMode, Mapping};
+
+/// A request exceeds this size only if it has a single row.
+const REQUEST_BYTES_MAX: usize = 1 << 20;
+
+pub(crate) struct Batch<'a> {
+    mapping: &'a Mapping,
+    layouts: Vec<Layout<'a>>,
+    /// The text of all rows.
+    text: String,
+    pub(crate) rows: Vec<Row<'a>>,
+}
+
+pub(crate) struct Row<'a> {
+    pub(crate) record: &'a SinkRecord,
+    layout: usize,
+    /// The tuple of an insert, or a whole update or delete.
+    text: Range<usize>,
+    /// The end of the key's values, if the text is a tuple.
+    key_end: Option<usize>,
+}
+
+/// Writes the parts of one row.
+struct RowWriter<'a> {
+    mapping: &'a Mapping,
+    layout: &'a Layout<'a>,
+    record: &'a SinkRecord,
+    out: &'a mut String,
+}
+
+impl<'a> Batch<'a> {
+    pub(crate) const fn new(mapping: &'a Mapping) -> Self {
+        Self { mapping, layouts: Vec::new(), text: String::new(), rows: Vec::new() }
+    }
+
+    /// Returns the index for [`Self::push`].
+    pub(crate) fn add_layout(&mut self, layout: Layout<'a>) -> usize {
+        self.layouts.push(layout);
+        self.layouts.len() - 1
+    }
+
+    /// # Errors
+    /// When a value cannot be written.
+    pub(crate) fn push(&mut self, layout_index: usize, record: &'a SinkRecord) -> Result<()> {
+        let (layout, start) = (&self.layouts[layout_index], self.text.len());
+        let mut writer = RowWriter { mapping: self.mapping, layout, record, out: &mut self.text };
+        if let Some(key) = layout.keys.iter().find(|key| key.value(record, self.mapping).is_null())
+        {
+            return Err(Error::data(format!("the key column {} is null", key.name)));
+        }
+        let mut key_end = None;
+        match self.mapping.insert_mode {
+            _ if layout.is_delete() => writer.write_delete()?,
+            InsertMode::Update if layout.values.is_empty() => return Ok(()),
+            InsertMode::Update => writer.write_update()?,
+            InsertMode::Insert | InsertMode::Upsert => key_end = Some(writer.write_tuple()?),
+        }
+        self.rows.push(Row { record, layout: layout_index, text: start..self.text.len(), key_end });
+        Ok(())
+    }
+
+    pub(crate) fn layout_for(&self, record: &Record) -> Option<usize> {
+        self.layouts.iter().rposition(|layout| layout.is_for(record))
+    }
+
+    pub(crate) fn table_of(&self, row: &Row<'_>) -> &str {
+        &self.layouts[row.layout].table
+    }
+
+    /// Divides the rows into requests.
+    pub(crate) fn requests(&self, rows_max: usize) -> Vec<&[Row<'a>]> {
+        let (mut requests, mut rest) = (Vec::new(), self.rows.as_slice());
+        while let Some(first) = rest.first() {
+            let count =
+                rest.partition_point(|row| row.text.end - first.text.start <= REQUEST_BYTES_MAX);
+            requests.extend(rest.split_off(..count.clamp(1, rows_max)));
+        }
+        requests
+    }
+
+    /// Appends the statements for `rows`.
+    pub(crate) fn write_sql(&self, sql: &mut String, rows: &[Row<'_>]) {
+        let is_upsert = self.mapping.insert_mode == InsertMode::Upsert;
+        let mut rows = rows.iter().peekable();
+        while let Some(first) = rows.next() {
+            if first.key_end.is_none() {
+                sql.extend([&self.text[first.text.clone()], ";"]);
+                continue;
+            }
+            // One statement cannot upsert a key twice.
+            let mut keys = HashSet::from([self.key_of(first)]);
+            let mut fits = |row: &&Row<'_>| {
+                row.layout == first.layout && (!is_upsert || keys.insert(self.key_of(row)))
+            };
+            let layout = &self.layouts[first.layout];
+            sql.extend(["INSERT INTO ", &layout.table, " AS t"]);
+            write_names(sql, layout.columns());
+            sql.extend([" OVERRIDING SYSTEM VALUE VALUES ", &self.text[first.text.clone()]]);
+            while let Some(row) = rows.next_if(&mut fits) {
+                sql.extend([",", &self.text[row.text.clone()]]);
+            }
+            if is_upsert {
+                write_conflict_clause(sql, layout);
+            }
+            sql.push(';');
+        }
+    }
+
+    fn key_of(&self, row: &Row<'_>) -> Option<&str> {
+        row.key_end.map(|end| &self.text[row.text.start..end])
+    }
+}
+
+impl RowWriter<'_> {
+    /// Returns the end of the key's values.
+    fn write_tuple(&mut self) -> Result<usize> {
+        let mut key_end = self.out.len();
+        for (index, column) in self.layout.columns().enumerate() {
+            self.out.push(if index == 0 { '(' } else { ',' });
+            if index < self.layout.keys.len() {
+                self.write_constant(column, &column.value(self.record, self.mapping))?;
+                key_end = self.out.len();
+            } else {
+                self.write_value(column)?;
+            }
+        }
+        self.out.push(')');
+        Ok(key_end)
+    }
+
+    fn write_update(&mut self) -> Result<()> {
+        self.out.extend(["UPDATE ", &self.layout.table]);
+        for (index, column) in self.layout.values.iter().enumerate() {
+            self.out.extend([if index == 0 { " SET " } else { "," }, &column.name, "="]);
+            self.write_value(column)?;
+        }
+        self.write_condition()
+    }
+
+    fn write_delete(&mut self) -> Result<()> {
+        self.out.extend(["DELETE FROM ", &self.layout.table]);
+        self.write_condition()
+    }
+
+    /// Debezium's placeholder stands for the value that the row has already.
+    fn write_value(&mut self, column: &Column) -> Result<()> {
+        let value = column.value(self.record, self.mapping);
+        if self.mapping.insert_mode == InsertMode::Insert
+            || !is_placeholder(&value, &self.mapping.placeholder)
+        {
+            return self.write_constant(column, &value);
+        }
+        self.out.extend(["(SELECT ", &column.name, " FROM ", &self.layout.table]);
+        self.write_condition()?;
+        self.out.push(')');
+        Ok(())
+    }
+
+    fn write_condition(&mut self) -> Result<()> {
+        assert!(!self.layout.keys.is_empty(), "the configuration requires a primary key");
+        for (index, key) in self.layout.keys.iter().enumerate() {
+            self.out.extend([if index == 0 { " WHERE " } else { " AND " }, &key.name, "="]);
+            self.write_constant(key, &key.value(self.record, self.mapping))?;
+        }
+        Ok(())
+    }
+
+    fn write_constant(&mut self, column: &Column, value: &Value) -> Result<()> {
+        let written = self.mapping.literals.write(self.out, value, column.conversion());
+        written.map_err(|error| Error::data(format!("write column {}: {error}", column.name)))
+    }
+}
+
+fn write_conflict_clause(sql: &mut String, layout: &Layout<'_>) {
+    sql.push_str(" ON CONFLICT");
+    write_names(sql, layout.keys.iter());
+    if layout.values.is_empty() {
+        sql.push_str(" DO NOTHING");
+    }
+    for (index, Column { name, .. }) in layout.values.iter().enumerate() {
+        sql.extend([if index == 0 { " DO UPDATE SET " } else { "," }, name, "=excluded.", name]);
+    }
+}
+
+fn write_names<'a>(sql: &mut String, columns: impl Iterator<Item = &'a Column>) {
+    for (index, column) in columns.enumerate() {
+        sql.extend([if index == 0 { " (" } else { "," }, &column.name]);
+    }
+    sql.push(')');
+}

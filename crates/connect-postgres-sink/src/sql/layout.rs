@@ -1,0 +1,183 @@
+//! The table and the columns for all records with the same topic and schemas.
+
+use std::borrow::Cow;
+use std::collections::HashSet;
+
+use connect_api::data::{Schema, SchemaAndValue, Type, Value};
+use connect_api::sink::SinkRecord;
+use connect_api::{Error, Record, Result};
+
+use super::literal::Conversion;
+use super::mapping::{KeyMode, Mapping};
+use super::types::{ColumnType, FieldType};
+
+pub(crate) struct Layout<'a> {
+    /// The record that the layout was derived from.
+    sample: &'a Record,
+    /// The quoted name.
+    pub(crate) table: String,
+    pub(super) keys: Vec<Column>,
+    /// The columns outside the primary key.
+    pub(super) values: Vec<Column>,
+}
+
+pub(super) struct Column {
+    /// The quoted name.
+    pub(super) name: String,
+    pub(super) schema: Schema,
+    pub(super) column_type: ColumnType,
+    field_type: FieldType,
+    source: Source,
+}
+
+#[derive(Clone, Copy)]
+enum Source {
+    Topic,
+    Partition,
+    Offset,
+    Key,
+    KeyField(usize),
+    ValueField(usize),
+}
+
+impl<'a> Layout<'a> {
+    /// # Errors
+    /// When the record cannot be a row of any table.
+    pub(crate) fn new(mapping: &Mapping, record: &'a Record) -> Result<Self> {
+        let table = mapping.names.table(&mapping.table_format, &record.topic)?;
+        if record.value.value.is_null() && !mapping.deletes {
+            return Err(Error::data("the record is a tombstone, and delete.enabled is false"));
+        }
+        let fields = match record.value.value {
+            Value::Null => &[],
+            _ => struct_schema(&record.value, "value")?.fields(),
+        };
+        let (keys, mut values) = (key_columns(mapping, record)?, Vec::new());
+        for (index, field) in fields.iter().enumerate() {
+            let selected = &mapping.value_fields;
+            if selected.is_empty() || selected.iter().any(|name| **name == *field.name) {
+                let source = Source::ValueField(index);
+                values.push(Column::new(mapping, &field.name, &field.schema, source)?);
+            }
+        }
+        values.retain(|column| keys.iter().all(|key| key.name != column.name));
+        let layout = Self { sample: record, table, keys, values };
+        let mut names = HashSet::new();
+        if let Some(column) = layout.columns().find(|column| !names.insert(&column.name)) {
+            return Err(Error::data(format!("two fields map to column {}", column.name)));
+        }
+        if names.is_empty() {
+            return Err(Error::data("the record has no field to write; check fields.whitelist"));
+        }
+        Ok(layout)
+    }
+
+    pub(super) fn is_for(&self, record: &Record) -> bool {
+        let is_alike =
+            |one: &SchemaAndValue, other: &SchemaAndValue| match (&one.value, &other.value) {
+                (Value::Struct(one), Value::Struct(other)) => one.schema() == other.schema(),
+                (Value::Struct(_), _) | (_, Value::Struct(_)) => false,
+                _ => one.value.is_null() == other.value.is_null() && one.schema == other.schema,
+            };
+        self.sample.topic == record.topic
+            && is_alike(&self.sample.value, &record.value)
+            && is_alike(&self.sample.key, &record.key)
+    }
+
+    pub(crate) const fn is_delete(&self) -> bool {
+        self.sample.value.value.is_null()
+    }
+
+    pub(super) fn columns(&self) -> impl Iterator<Item = &Column> {
+        self.keys.iter().chain(&self.values)
+    }
+}
+
+impl Column {
+    fn new(mapping: &Mapping, name: &str, schema: &Schema, source: Source) -> Result<Self> {
+        Ok(Self {
+            name: mapping.names.column(name)?,
+            schema: schema.clone(),
+            column_type: ColumnType::default(),
+            field_type: FieldType::of(schema),
+            source,
+        })
+    }
+
+    /// `record` must be one that the column's layout is for.
+    pub(super) fn value<'a>(&'a self, record: &'a SinkRecord, mapping: &Mapping) -> Cow<'a, Value> {
+        let SinkRecord { record, origin } = record;
+        let field = |data: &'a SchemaAndValue, index: usize| {
+            &data.value.as_struct().expect("the layout is for this struct").values()[index]
+        };
+        let value = match self.source {
+            Source::Topic => return Cow::Owned((*origin.topic).into()),
+            Source::Partition => return Cow::Owned(origin.partition.into()),
+            Source::Offset => return Cow::Owned(origin.offset.into()),
+            Source::Key => &record.key.value,
+            Source::KeyField(index) => field(&record.key, index),
+            Source::ValueField(index) => field(&record.value, index),
+        };
+        Cow::Borrowed(if mapping.replaces_null { value.or_default(&self.schema) } else { value })
+    }
+
+    pub(super) const fn conversion(&self) -> Conversion<'_> {
+        Conversion { schema: &self.schema, field: self.field_type, column: self.column_type }
+    }
+}
+
+fn key_columns(mapping: &Mapping, record: &Record) -> Result<Vec<Column>> {
+    match (mapping.key_mode, &record.key.value, &record.key.schema) {
+        (KeyMode::None, ..) => Ok(Vec::new()),
+        (KeyMode::Kafka, ..) => {
+            let sources = [Source::Topic, Source::Partition, Source::Offset];
+            let schemas = [Type::String, Type::Int32, Type::Int64].map(Schema::required);
+            let parts = mapping.key_fields.iter().zip(&schemas).zip(sources);
+            parts
+                .map(|((name, schema), source)| Column::new(mapping, name, schema, source))
+                .collect()
+        }
+        (KeyMode::RecordValue, ..) => {
+            key_fields(mapping, &record.value, "value", Source::ValueField)
+        }
+        (KeyMode::RecordKey, Value::Null, _) => Err(Error::data(
+            "the key is null, and pk.mode is record_key; does the source have a key?",
+        )),
+        (KeyMode::RecordKey, Value::Struct(_), _) | (KeyMode::RecordKey, _, None) => {
+            key_fields(mapping, &record.key, "key", Source::KeyField)
+        }
+        (KeyMode::RecordKey, _, Some(schema)) => match mapping.key_fields.as_slice() {
+            [name] => Ok(vec![Column::new(mapping, name, schema, Source::Key)?]),
+            _ => Err(Error::data("the key is not a struct, so pk.fields must name one column")),
+        },
+    }
+}
+
+fn key_fields(
+    mapping: &Mapping,
+    data: &SchemaAndValue,
+    part: &str,
+    source: fn(usize) -> Source,
+) -> Result<Vec<Column>> {
+    let schema = struct_schema(data, part)?;
+    let fields = schema.fields();
+    let column = |at: usize| Column::new(mapping, &fields[at].name, &fields[at].schema, source(at));
+    if fields.is_empty() {
+        return Err(Error::data(format!("the {part} has no field for the primary key")));
+    }
+    if mapping.key_fields.is_empty() {
+        return (0..fields.len()).map(column).collect();
+    }
+    let missing = |name| Error::data(format!("the {part} lacks the field {name:?} of pk.fields"));
+    let names = mapping.key_fields.iter();
+    names.map(|name| column(schema.field_index(name).ok_or_else(|| missing(name))?)).collect()
+}
+
+fn struct_schema<'a>(data: &'a SchemaAndValue, part: &str) -> Result<&'a Schema> {
+    data.value.as_struct().map(|fields| fields.schema()).ok_or_else(|| {
+        Error::data(format!(
+            "the {part} is not a struct with a schema; with JsonConverter, set \
+             {part}.converter.schemas.enable=true and send the schema"
+        ))
+    })
+}

@@ -1,0 +1,22 @@
+//! The translation of records to SQL, without I/O.
+//!
+//! Values are untyped string constants, which the server parses as the type of their column. Any
+//! column type therefore works, and no prepared statement goes stale when a table is altered.
+
+mod batch;
+mod debezium;
+mod layout;
+mod literal;
+mod mapping;
+mod names;
+mod table;
+mod temporal;
+mod types;
+
+pub(crate) use batch::Batch;
+pub(crate) use layout::Layout;
+pub(crate) use literal::Literals;
+pub(crate) use mapping::{InsertMode, KeyMode, Mapping};
+pub(crate) use names::Names;
+pub(crate) use table::{Table, TableColumn};
+pub(crate) use types::ColumnType;

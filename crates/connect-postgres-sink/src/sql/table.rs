@@ -1,0 +1,88 @@
+//! An existing table, and the statements that create or extend one.
+//!
+//! Invariant: a missing table or column is never blamed on the record. The task fails, and writes
+//! the record after the table has been repaired.
+
+use std::collections::HashMap;
+
+use connect_api::data::Type;
+use connect_api::{Error, Result};
+
+use super::layout::{Column, Layout};
+use super::literal::Conversion;
+use super::mapping::Mapping;
+use super::types::{ColumnType, sql_type};
+
+/// The columns of a table, by quoted name.
+pub(crate) struct Table(pub(crate) HashMap<String, TableColumn>);
+
+pub(crate) struct TableColumn {
+    pub(crate) column_type: ColumnType,
+    pub(crate) is_generated: bool,
+}
+
+impl Table {
+    pub(crate) fn create_statement(layout: &Layout<'_>, mapping: &Mapping) -> Result<String> {
+        let table = &layout.table;
+        if !mapping.creates_tables {
+            return Err(Error::failed(format!(
+                "table {table} is missing, and auto.create is false"
+            )));
+        }
+        let define = |column: &Column| definition(column, !column.schema.is_optional, mapping);
+        let mut items = layout.columns().map(define).collect::<Result<Vec<_>>>()?;
+        if !layout.keys.is_empty() {
+            let names: Vec<_> = layout.keys.iter().map(|key| key.name.as_str()).collect();
+            items.push(format!("PRIMARY KEY ({})", names.join(",")));
+        }
+        Ok(format!("CREATE TABLE IF NOT EXISTS {table} ({})", items.join(", ")))
+    }
+
+    /// Adds the missing columns. One without a default is nullable, because of the existing rows.
+    pub(crate) fn alter_statement(&self, layout: &Layout<'_>, mapping: &Mapping) -> Result<String> {
+        let table = &layout.table;
+        let is_missing = |column: &&Column| !self.0.contains_key(&column.name);
+        if let Some(Column { name, .. }) = layout.keys.iter().find(is_missing) {
+            return Err(Error::failed(format!("table {table} lacks the key column {name}")));
+        }
+        let mut actions = Vec::new();
+        for column in layout.values.iter().filter(is_missing) {
+            let Column { name, schema, .. } = column;
+            if !mapping.adds_columns {
+                let problem = format!("table {table} lacks the column {name}");
+                return Err(Error::failed(format!("{problem}, and auto.evolve is false")));
+            }
+            let is_required = !schema.is_optional && !schema.default.is_null();
+            actions
+                .push(format!("ADD IF NOT EXISTS {}", definition(column, is_required, mapping)?));
+        }
+        Ok(format!("ALTER TABLE {table} {}", actions.join(", ")))
+    }
+
+    /// Gives `layout` the types of the columns, and removes those that the server computes. Returns
+    /// false if a column is missing.
+    pub(crate) fn bind(&self, layout: &mut Layout<'_>) -> bool {
+        for column in layout.keys.iter_mut().chain(&mut layout.values) {
+            let Some(existing) = self.0.get(&column.name) else { return false };
+            column.column_type = existing.column_type;
+        }
+        layout.values.retain(|column| !self.0[&column.name].is_generated);
+        true
+    }
+}
+
+fn definition(column: &Column, is_required: bool, mapping: &Mapping) -> Result<String> {
+    let Column { name, schema, .. } = column;
+    let (type_name, is_array) = (sql_type(schema), matches!(schema.kind, Type::Array(_)));
+    let mut sql = format!("{name} {type_name}{}", if is_array { "[]" } else { "" });
+    if is_required {
+        sql.push_str(" NOT NULL");
+    }
+    if !schema.default.is_null() {
+        sql.push_str(" DEFAULT ");
+        let types =
+            Conversion { column: ColumnType::named(type_name, is_array), ..column.conversion() };
+        mapping.literals.write(&mut sql, &schema.default, types)?;
+    }
+    Ok(sql)
+}

@@ -1,0 +1,125 @@
+//! The types of fields and of columns, as far as they decide the text of a value.
+
+use connect_api::data::{Schema, Type};
+
+/// The logical type of a field, or of the elements of an array.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum FieldType {
+    Plain,
+    /// A value whose usual text is valid input for this SQL type.
+    Named(&'static str),
+    Date,
+    Time {
+        units_per_second: i64,
+    },
+    Timestamp {
+        units_per_second: i64,
+    },
+    /// ISO 8601 text for this SQL type.
+    Iso(&'static str),
+    MicroDuration,
+    VariableScaleDecimal,
+    Bits {
+        length: Option<usize>,
+    },
+    Point,
+    Geometry,
+}
+
+/// The type of an existing column.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+pub(crate) struct ColumnType {
+    /// Of the elements, for an array.
+    pub(super) family: Family,
+    pub(super) is_array: bool,
+}
+
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+pub(super) enum Family {
+    Number,
+    Bits,
+    Bytes,
+    Hstore,
+    #[default]
+    Other,
+}
+
+impl FieldType {
+    pub(super) fn of(schema: &Schema) -> Self {
+        if let Type::Array(elements) = &schema.kind {
+            return Self::of(elements);
+        }
+        let time = |units_per_second| Self::Time { units_per_second };
+        let timestamp = |units_per_second| Self::Timestamp { units_per_second };
+        match schema.name.as_deref().unwrap_or_default() {
+            Schema::DECIMAL => Self::Named("numeric"),
+            Schema::DATE | "io.debezium.time.Date" => Self::Date,
+            Schema::TIME | "io.debezium.time.Time" => time(1_000),
+            "io.debezium.time.MicroTime" => time(1_000_000),
+            "io.debezium.time.NanoTime" => time(1_000_000_000),
+            Schema::TIMESTAMP | "io.debezium.time.Timestamp" => timestamp(1_000),
+            "io.debezium.time.MicroTimestamp" => timestamp(1_000_000),
+            "io.debezium.time.NanoTimestamp" => timestamp(1_000_000_000),
+            "io.debezium.time.ZonedTimestamp" => Self::Iso("timestamptz"),
+            "io.debezium.time.IsoTimestamp" => Self::Iso("timestamp"),
+            "io.debezium.time.IsoDate" => Self::Iso("date"),
+            "io.debezium.time.IsoTime" => Self::Named("time"),
+            "io.debezium.time.ZonedTime" => Self::Named("timetz"),
+            "io.debezium.time.Interval" => Self::Named("interval"),
+            "io.debezium.time.MicroDuration" => Self::MicroDuration,
+            "io.debezium.data.Uuid" => Self::Named("uuid"),
+            "io.debezium.data.Json" => Self::Named("jsonb"),
+            "io.debezium.data.Xml" => Self::Named("xml"),
+            "io.debezium.data.VariableScaleDecimal" => Self::VariableScaleDecimal,
+            "io.debezium.data.Bits" => Self::Bits {
+                length: schema.parameter_value("length").and_then(|it| it.parse().ok()),
+            },
+            "io.debezium.data.geometry.Point" => Self::Point,
+            "io.debezium.data.geometry.Geometry" | "io.debezium.data.geometry.Geography" => {
+                Self::Geometry
+            }
+            _ => Self::Plain,
+        }
+    }
+}
+
+impl ColumnType {
+    /// From the name in `pg_type`, where the name of an array begins with an underscore.
+    pub(crate) fn named(name: &str, is_array: bool) -> Self {
+        let family = match name.trim_start_matches('_') {
+            "int2" | "int4" | "int8" | "float4" | "float8" | "numeric" => Family::Number,
+            "bit" | "varbit" => Family::Bits,
+            "bytea" => Family::Bytes,
+            "hstore" => Family::Hstore,
+            _ => Family::Other,
+        };
+        Self { family, is_array }
+    }
+}
+
+/// The name in `pg_type` for a new column, or for its elements if it is an array.
+pub(super) fn sql_type(schema: &Schema) -> &'static str {
+    match FieldType::of(schema) {
+        FieldType::Named(name) | FieldType::Iso(name) => name,
+        FieldType::Date => "date",
+        FieldType::Time { .. } => "time",
+        FieldType::Timestamp { .. } => "timestamp",
+        FieldType::MicroDuration => "interval",
+        FieldType::VariableScaleDecimal => "numeric",
+        FieldType::Bits { .. } => "varbit",
+        FieldType::Point => "point",
+        FieldType::Geometry => "geometry",
+        FieldType::Plain => match &schema.kind {
+            Type::Int8 | Type::Int16 => "int2",
+            Type::Int32 => "int4",
+            Type::Int64 => "int8",
+            Type::Float32 => "float4",
+            Type::Float64 => "float8",
+            Type::Boolean => "bool",
+            Type::String => "text",
+            Type::Bytes => "bytea",
+            Type::Array(elements) => sql_type(elements),
+            Type::Map { .. } | Type::Struct(_) => "jsonb",
+        },
+    }
+}
