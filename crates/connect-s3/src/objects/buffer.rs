@@ -1,0 +1,175 @@
+//! The unpublished chunks of all partitions of a task.
+//!
+//! Invariants:
+//! - A rejected record leaves no bytes in any object.
+//! - The chunks of a partition are published in order, one at a time.
+
+use std::collections::{BTreeMap, VecDeque};
+use std::sync::Arc;
+
+use connect_api::sink::{Offsets, SinkRecord};
+use connect_api::{Parts, Result, TopicPartition};
+
+use super::body::Body;
+use super::chunk::{Chunk, Object, Rotation};
+use super::encoder::{Encoder, Output};
+use super::naming::Naming;
+
+pub(crate) struct Buffer {
+    encoder: Encoder,
+    naming: Naming,
+    rotation: Rotation,
+    /// By index and topic, because indexes compare faster.
+    partitions: BTreeMap<(i32, Arc<str>), Partition>,
+    /// The directory of the latest record.
+    directory: String,
+}
+
+#[derive(Default)]
+struct Partition {
+    /// The first offset and the objects of each closed chunk.
+    closed: VecDeque<(i64, Vec<Object>)>,
+    open: Option<Chunk>,
+}
+
+impl Buffer {
+    pub(crate) const fn new(encoder: Encoder, naming: Naming, rotation: Rotation) -> Self {
+        Self { encoder, naming, rotation, partitions: BTreeMap::new(), directory: String::new() }
+    }
+
+    /// # Errors
+    /// When the record can never be written.
+    pub(crate) fn append(&mut self, sink_record: &SinkRecord, now_ms: i64) -> Result<()> {
+        let Self { encoder, naming, rotation, partitions, directory } = self;
+        let SinkRecord { record, origin } = sink_record;
+        if !encoder.encode(record)? {
+            return Ok(());
+        }
+        let (has_value, schema) = (!record.value.value.is_null(), record.value.schema.as_ref());
+        let time_ms =
+            has_value.then(|| rotation.time_source.time_ms(record, now_ms)).transpose()?;
+        directory.clear();
+        naming.write_directory(directory, sink_record, time_ms)?;
+
+        let partition =
+            partitions.entry((origin.partition, Arc::clone(&origin.topic))).or_default();
+        if let (Some(chunk), Some(time_ms)) = (&partition.open, time_ms)
+            && chunk.ends_before(rotation, directory, time_ms, schema)
+        {
+            partition.close();
+        }
+        let chunk =
+            partition.open.get_or_insert_with(|| Chunk::new(origin.offset, rotation, now_ms));
+        let objects = match chunk.directories.get_mut(directory) {
+            Some(objects) => objects,
+            None => {
+                let create = |output: &Output| {
+                    let path = naming.path(directory, origin, &output.suffix)?;
+                    Ok(Object::new(path, Body::new(encoder.body)))
+                };
+                let objects = encoder.outputs.iter().map(create).collect::<Result<_>>()?;
+                chunk.directories.entry(directory.clone()).or_insert(objects)
+            }
+        };
+        for (object, output) in objects.iter_mut().zip(&encoder.outputs) {
+            object.body.append(&output.encoded);
+        }
+        if chunk.first_value.is_none() {
+            chunk.first_value = time_ms.map(|time_ms| (time_ms, schema.cloned()));
+        }
+        chunk.record_count += 1;
+        if chunk.record_count >= rotation.records_max {
+            partition.close();
+        }
+        Ok(())
+    }
+
+    /// Closes the chunks that are due, and then the largest ones until the others fit in memory.
+    pub(crate) fn rotate(&mut self, now_ms: i64) {
+        let mut open = Vec::new();
+        for partition in self.partitions.values_mut() {
+            match &partition.open {
+                Some(chunk) if chunk.is_due(now_ms) => partition.close(),
+                Some(chunk) => open.push((chunk.memory_bytes(), partition)),
+                None => {}
+            }
+        }
+        open.sort_unstable_by_key(|(bytes, _)| *bytes);
+        let mut total_bytes = 0;
+        for (bytes, partition) in open {
+            total_bytes += bytes;
+            if total_bytes > self.rotation.memory_bytes_max {
+                partition.close();
+            }
+        }
+    }
+
+    /// The next objects to publish, and the offsets that must be committed before.
+    pub(crate) fn publishable(&mut self, count_max: usize) -> (Offsets, Vec<&mut Object>) {
+        let (mut offsets, mut selected) = (Offsets::new(), Vec::new());
+        for ((index, topic), partition) in &mut self.partitions {
+            partition.drop_published();
+            let room = count_max - selected.len();
+            if let Some((offset, objects)) = partition.closed.front_mut().filter(|_| room > 0) {
+                offsets.insert(
+                    TopicPartition { topic: topic.to_string(), partition: *index },
+                    *offset,
+                );
+                selected.extend(objects.iter_mut().rev().filter(|it| !it.is_published).take(room));
+            }
+        }
+        (offsets, selected)
+    }
+
+    /// Objects with full parts, which are invisible in the store and so need no commit.
+    pub(crate) fn with_full_parts(&mut self) -> impl Iterator<Item = &mut Object> {
+        let chunks = self.partitions.values_mut().filter_map(|it| it.open.as_mut());
+        let objects = chunks.flat_map(|chunk| chunk.directories.values_mut().flatten());
+        objects.filter(|object| !object.body.parts.is_empty())
+    }
+
+    /// Forgets the selected partitions, and returns their objects.
+    pub(crate) fn remove(&mut self, is_selected: impl Fn(&TopicPartition) -> bool) -> Vec<Object> {
+        let removed = self.partitions.extract_if(.., |(index, topic), _| {
+            is_selected(&TopicPartition { topic: topic.to_string(), partition: *index })
+        });
+        let mut objects = Vec::new();
+        for (_, Partition { closed, open }) in removed {
+            objects.extend(closed.into_iter().flat_map(|(_, objects)| objects));
+            objects.extend(open.into_iter().flat_map(|it| it.directories.into_values().flatten()));
+        }
+        objects
+    }
+
+    /// The first offset of the oldest chunk that is not wholly published.
+    pub(crate) fn unpublished_offset(&self, partition: &TopicPartition) -> Option<i64> {
+        let key = (partition.partition, partition.topic.as_str().into());
+        let Partition { closed, open } = self.partitions.get(&key)?;
+        closed.front().map(|(offset, _)| *offset).or_else(|| Some(open.as_ref()?.first_offset))
+    }
+
+    pub(crate) fn inspects(&self) -> Parts {
+        self.encoder.inspects()
+    }
+}
+
+impl Partition {
+    fn close(&mut self) {
+        if let Some(chunk) = self.open.take() {
+            let mut objects: Vec<_> = chunk.directories.into_values().flatten().collect();
+            objects.iter_mut().for_each(|object| object.body.finish());
+            self.closed.push_back((chunk.first_offset, objects));
+        }
+    }
+
+    /// The objects of a chunk are published from the last to the first.
+    fn drop_published(&mut self) {
+        while let Some((_, objects)) = self.closed.front_mut() {
+            while objects.pop_if(|object| object.is_published).is_some() {}
+            if !objects.is_empty() {
+                return;
+            }
+            self.closed.pop_front();
+        }
+    }
+}

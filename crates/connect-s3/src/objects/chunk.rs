@@ -1,0 +1,101 @@
+//! A chunk: consecutive records of one partition, whose objects are all closed together.
+
+use std::collections::BTreeMap;
+
+use connect_api::data::Schema;
+use java::calendar::MS_PER_DAY;
+use jiff::tz::TimeZone;
+use object_store::MultipartId;
+use object_store::multipart::PartId;
+use object_store::path::Path;
+
+use super::body::Body;
+use super::time::{TimeSource, local_ms};
+
+/// S3 allows 10,000 parts. The remainder is for the records of one `put`.
+const PARTS_MAX: usize = 9_000;
+
+/// The conditions that end a chunk.
+pub(crate) struct Rotation {
+    pub(crate) records_max: i64,
+    pub(crate) interval_ms: Option<i64>,
+    /// Whether a record for another directory starts a new chunk.
+    pub(crate) is_per_directory: bool,
+    pub(crate) schedule_ms: Option<i64>,
+    /// For all chunks of a task.
+    pub(crate) memory_bytes_max: usize,
+    pub(crate) time_source: TimeSource,
+    pub(crate) time_zone: TimeZone,
+}
+
+pub(super) struct Chunk {
+    pub(super) first_offset: i64,
+    pub(super) record_count: i64,
+    /// The time and the schema of the first record that is not a tombstone.
+    pub(super) first_value: Option<(i64, Option<Schema>)>,
+    /// The time of the clock at which the chunk ends.
+    deadline_ms: i64,
+    /// For each directory, an object for each output of the encoder.
+    pub(super) directories: BTreeMap<String, Vec<Object>>,
+}
+
+/// An object and the progress of its upload, from which a retry resumes.
+pub(crate) struct Object {
+    pub(crate) path: Path,
+    pub(crate) body: Body,
+    /// The multipart upload and its uploaded parts.
+    pub(crate) upload: Option<(MultipartId, Vec<PartId>)>,
+    pub(crate) is_published: bool,
+}
+
+impl Chunk {
+    pub(super) fn new(first_offset: i64, rotation: &Rotation, now_ms: i64) -> Self {
+        let of_day = local_ms(&rotation.time_zone, now_ms).unwrap_or(now_ms).rem_euclid(MS_PER_DAY);
+        let scheduled = rotation.schedule_ms.map(|period| match period {
+            ..=MS_PER_DAY => (period - of_day % period).min(MS_PER_DAY - of_day),
+            _ => period - of_day,
+        });
+        let interval =
+            rotation.interval_ms.filter(|_| rotation.time_source == TimeSource::Wallclock);
+        let lifetime = scheduled.into_iter().chain(interval).min().unwrap_or(i64::MAX);
+        Self {
+            first_offset,
+            record_count: 0,
+            first_value: None,
+            deadline_ms: now_ms.saturating_add(lifetime),
+            directories: BTreeMap::new(),
+        }
+    }
+
+    /// Whether a record that is not a tombstone belongs to the next chunk.
+    pub(super) fn ends_before(
+        &self,
+        rotation: &Rotation,
+        directory: &str,
+        time_ms: i64,
+        schema: Option<&Schema>,
+    ) -> bool {
+        let Some((first_ms, first_schema)) = &self.first_value else { return false };
+        first_schema.as_ref() != schema
+            || rotation.interval_ms.is_some_and(|it| time_ms.saturating_sub(*first_ms) >= it)
+            || (rotation.is_per_directory && !self.directories.contains_key(directory))
+    }
+
+    pub(super) fn is_due(&self, now_ms: i64) -> bool {
+        let mut uploads = self.directories.values().flatten().filter_map(|it| it.upload.as_ref());
+        now_ms >= self.deadline_ms || uploads.any(|(_, parts)| parts.len() >= PARTS_MAX)
+    }
+
+    pub(super) fn memory_bytes(&self) -> usize {
+        let objects = self.directories.values().flatten();
+        objects
+            .map(|it| size_of::<Object>() + 2 * it.path.as_ref().len() + it.body.memory_bytes())
+            .sum()
+    }
+}
+
+impl Object {
+    pub(super) const fn new(path: Path, body: Body) -> Self {
+        Self { path, body, upload: None, is_published: false }
+    }
+}

@@ -1,0 +1,204 @@
+//! The choice of credentials, in the order of Amazon's SDK for Java.
+//!
+//! Invariant: a source that is configured but unusable is an error. Falling through to the next
+//! source would write with another identity.
+
+use std::io::ErrorKind;
+use std::sync::Arc;
+
+use connect_api::{ConfigMap, Error, Result, Secret};
+use object_store::aws::{AmazonS3Builder, AmazonS3ConfigKey, AwsCredentialProvider};
+use object_store::{RetryConfig, StaticCredentialProvider};
+use tokio::sync::Mutex;
+
+use super::http::{BoxError, Http, amazon_endpoint, parse_endpoint};
+use super::role::{AssumedRole, Role, credential};
+
+type Found = Result<Option<AwsCredentialProvider>, BoxError>;
+
+pub(crate) struct CredentialsConfig {
+    /// An id and its secret, which take precedence over `sources`.
+    pub(crate) access_key: Option<(String, Secret)>,
+    pub(crate) sources: &'static [Source],
+    pub(crate) role: Option<Role>,
+    pub(crate) region: String,
+}
+
+#[derive(Debug, Clone, Copy)]
+pub(crate) enum Source {
+    Environment,
+    WebIdentity,
+    Profile,
+    Container,
+    Instance,
+}
+
+struct Lookup<'a> {
+    environment: &'a ConfigMap,
+    http: &'a Http,
+    region: &'a str,
+}
+
+impl Source {
+    pub(crate) const ALL: &[Self] =
+        &[Self::Environment, Self::WebIdentity, Self::Profile, Self::Container, Self::Instance];
+}
+
+impl CredentialsConfig {
+    /// Sends no request: the provider fetches temporary credentials on first use.
+    pub(super) fn provider(
+        &self,
+        environment: &ConfigMap,
+        http: &Http,
+    ) -> Result<AwsCredentialProvider> {
+        let lookup = Lookup { environment, http, region: &self.region };
+        let found = match &self.access_key {
+            Some((id, secret)) => fixed(Some(id), Some(secret.reveal()), None),
+            None => self.sources.iter().find_map(|it| lookup.find(*it).transpose()).transpose(),
+        };
+        let none = || format!("none in {:?}; set aws.access.key.id", self.sources);
+        found
+            .and_then(|found| lookup.assume(found.ok_or_else(none)?, self.role.clone()))
+            .map_err(|error| Error::failed(format!("find AWS credentials: {error}")))
+    }
+}
+
+impl Lookup<'_> {
+    fn find(&self, source: Source) -> Found {
+        let variable = |name| self.environment.get(name);
+        match source {
+            Source::Environment => fixed(
+                variable("AWS_ACCESS_KEY_ID"),
+                variable("AWS_SECRET_ACCESS_KEY"),
+                variable("AWS_SESSION_TOKEN"),
+            ),
+            Source::WebIdentity => self.temporary(&["AWS_WEB_IDENTITY_TOKEN_FILE", "AWS_ROLE_ARN"]),
+            Source::Profile => self.of_profile(),
+            Source::Container => {
+                match self.temporary(&["AWS_CONTAINER_CREDENTIALS_RELATIVE_URI"])? {
+                    None => self.temporary(&[
+                        "AWS_CONTAINER_CREDENTIALS_FULL_URI",
+                        "AWS_CONTAINER_AUTHORIZATION_TOKEN_FILE",
+                    ]),
+                    found => Ok(found),
+                }
+            }
+            Source::Instance => match variable("AWS_EC2_METADATA_DISABLED") {
+                Some(flag) if flag.eq_ignore_ascii_case("true") => Ok(None),
+                _ => self.temporary(&[]),
+            },
+        }
+    }
+
+    /// The provider that `object_store` selects for these variables, unless the first is unset.
+    fn temporary(&self, variables: &[&str]) -> Found {
+        // The providers are private, and only a client exposes one.
+        let mut builder = AmazonS3Builder::new()
+            .with_bucket_name("unused")
+            .with_http_connector(self.http.clone())
+            .with_retry(RetryConfig { max_retries: 1, ..RetryConfig::default() })
+            .with_config(AmazonS3ConfigKey::StsEndpoint, self.sts_endpoint()?);
+        for (index, name) in variables.iter().enumerate() {
+            builder = match self.environment.get(name) {
+                Some(value) => builder.with_config(name.to_ascii_lowercase().parse()?, value),
+                None if index == 0 => return Ok(None),
+                None => return Err(format!("{} needs {name}", variables[0]).into()),
+            };
+        }
+        if let Some(name) = self.environment.get("AWS_ROLE_SESSION_NAME") {
+            builder = builder.with_config(AmazonS3ConfigKey::RoleSessionName, name);
+        }
+        Ok(Some(Arc::clone(builder.build()?.credentials())))
+    }
+
+    fn of_profile(&self) -> Found {
+        let config = self.read("AWS_CONFIG_FILE", "config")?;
+        let text = config + "\n" + &self.read("AWS_SHARED_CREDENTIALS_FILE", "credentials")?;
+        let name = self.environment.get("AWS_PROFILE").unwrap_or("default");
+        let profile = parse_profile(&text, name);
+        let keys = parse_profile(&text, profile.get("source_profile").unwrap_or(name));
+        let role = profile.get("role_arn").map(|arn| Role {
+            arn: arn.to_owned(),
+            session_name: profile.get("role_session_name").unwrap_or("klamm-connect").to_owned(),
+            external_id: profile.get("external_id").map(Secret::new),
+        });
+        let identities = ["role_arn", "credential_process", "sso_role_name"];
+        let is_chosen = name != "default" || identities.iter().any(|it| profile.contains_key(*it));
+        match fixed(
+            keys.get("aws_access_key_id"),
+            keys.get("aws_secret_access_key"),
+            keys.get("aws_session_token"),
+        )? {
+            Some(source) => self.assume(source, role).map(Some),
+            None if is_chosen => Err(format!("profile {name} has no access key").into()),
+            None => Ok(None),
+        }
+    }
+
+    /// A file in `~/.aws`, or at the path in `variable`. A missing file is empty.
+    fn read(&self, variable: &str, name: &str) -> Result<String, BoxError> {
+        let default = self.environment.get("HOME").map(|home| format!("{home}/.aws/{name}"));
+        let Some(path) = self.environment.get(variable).or(default.as_deref()) else {
+            return Ok(String::new());
+        };
+        match std::fs::read_to_string(path) {
+            Err(error) if error.kind() != ErrorKind::NotFound => {
+                Err(format!("read {path}: {error}").into())
+            }
+            text => Ok(text.unwrap_or_default()),
+        }
+    }
+
+    fn assume(
+        &self,
+        source: AwsCredentialProvider,
+        role: Option<Role>,
+    ) -> Result<AwsCredentialProvider, BoxError> {
+        let Some(role) = role else { return Ok(source) };
+        let (endpoint, region) = (self.sts_endpoint()?, self.region.to_owned());
+        let (http, issued) = (self.http.clone(), Mutex::default());
+        Ok(Arc::new(AssumedRole { role, source, endpoint, region, http, issued }))
+    }
+
+    fn sts_endpoint(&self) -> Result<String, BoxError> {
+        let default = amazon_endpoint("sts", self.region);
+        let url = self.environment.get("AWS_ENDPOINT_URL_STS").unwrap_or(&default);
+        Ok(parse_endpoint(url).ok_or("AWS_ENDPOINT_URL_STS or s3.region is invalid")?)
+    }
+}
+
+fn fixed(id: Option<&str>, secret: Option<&str>, token: Option<&str>) -> Found {
+    match (id, secret) {
+        (Some(id), Some(secret)) => {
+            Ok(Some(Arc::new(StaticCredentialProvider::new(credential(id, secret, token)?))))
+        }
+        (None, None) => Ok(None),
+        _ => Err("an access key needs both an id and a secret".into()),
+    }
+}
+
+/// The entries of the sections `[NAME]` and `[profile NAME]`.
+fn parse_profile(text: &str, name: &str) -> ConfigMap {
+    let (mut profile, mut is_inside) = (ConfigMap::default(), false);
+    for line in text.lines().map(|line| line.trim_start_matches('\u{feff}').trim()) {
+        if let Some((section, _)) = line.strip_prefix('[').and_then(|rest| rest.split_once(']')) {
+            is_inside = section.trim_start_matches("profile ").trim() == name;
+        } else if let Some((key, value)) = line.split_once('=').filter(|_| is_inside) {
+            // No value that is used contains a space, so the rest is a comment.
+            profile.set(key.trim(), value.split_whitespace().next().unwrap_or_default());
+        }
+    }
+    profile
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_profile_merges_its_sections_of_both_files() {
+        let text = "\u{feff}[profile a]\r\nx = 1\r\ny=2 # two\r\n[b]\ny=3\n[a] ; keys\nx=4=\n#x=5";
+        let profile = parse_profile(text, "a");
+        assert_eq!((profile.get("x"), profile.get("y")), (Some("4="), Some("2")));
+    }
+}

@@ -1,0 +1,133 @@
+//! The HTTP client below `object_store`, and the URLs and error responses of Amazon's services.
+//!
+//! Invariant: every request ends within a timeout, and every response has a bounded size.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use connect_api::{ConfigMap, Error, Result, async_trait};
+use http_body_util::{BodyExt, Limited};
+use hyper::header::CONTENT_LENGTH;
+use hyper::{Method, Uri};
+use hyper_rustls::{HttpsConnector, HttpsConnectorBuilder};
+use hyper_util::client::legacy::{Client, connect};
+use hyper_util::rt::{TokioExecutor, TokioTimer};
+use object_store::ClientOptions;
+use object_store::client::{
+    HttpClient, HttpConnector, HttpError, HttpErrorKind, HttpRequest, HttpRequestBody,
+    HttpResponse, HttpService,
+};
+use rustls::pki_types::CertificateDer;
+use rustls::pki_types::pem::PemObject;
+use rustls::{ClientConfig, RootCertStore};
+
+const CONNECT_TIMEOUT: Duration = Duration::from_secs(5);
+/// Below the 20 s after which S3 closes an idle connection.
+const IDLE_TIMEOUT: Duration = Duration::from_secs(15);
+/// Extended by the time to send the body at [`BYTES_PER_SECOND_MIN`].
+const REQUEST_TIMEOUT: Duration = Duration::from_secs(60);
+const BYTES_PER_SECOND_MIN: u64 = 100_000;
+const RESPONSE_BYTES_MAX: usize = 1 << 20;
+
+pub(super) type BoxError = Box<dyn std::error::Error + Send + Sync>;
+
+#[derive(Debug, Clone)]
+pub(super) struct Http(Client<HttpsConnector<connect::HttpConnector>, HttpRequestBody>);
+
+impl Http {
+    pub(super) fn new(environment: &ConfigMap) -> Result<Self> {
+        let roots = match environment.get("AWS_CA_BUNDLE") {
+            Some(path) => read_roots(path)
+                .map_err(|error| Error::failed(format!("read AWS_CA_BUNDLE {path}: {error}")))?,
+            None => RootCertStore { roots: webpki_roots::TLS_SERVER_ROOTS.to_vec() },
+        };
+        let provider = Arc::new(rustls::crypto::aws_lc_rs::default_provider());
+        let tls = ClientConfig::builder_with_provider(provider)
+            .with_safe_default_protocol_versions()
+            .expect("the default provider supports the default versions")
+            .with_root_certificates(roots)
+            .with_no_client_auth();
+        let mut tcp = connect::HttpConnector::new();
+        tcp.enforce_http(false);
+        tcp.set_nodelay(true);
+        tcp.set_connect_timeout(Some(CONNECT_TIMEOUT));
+        let https =
+            HttpsConnectorBuilder::new().with_tls_config(tls).https_or_http().enable_http1();
+        let mut builder = Client::builder(TokioExecutor::new());
+        builder.pool_timer(TokioTimer::new()).pool_idle_timeout(IDLE_TIMEOUT);
+        Ok(Self(builder.build(https.wrap_connector(tcp))))
+    }
+
+    async fn exchange(&self, request: HttpRequest) -> Result<HttpResponse, BoxError> {
+        let (head, body) = self.0.request(request).await?.into_parts();
+        let body = Limited::new(body, RESPONSE_BYTES_MAX).collect().await?.to_bytes();
+        Ok(HttpResponse::from_parts(head, body.into()))
+    }
+}
+
+impl HttpConnector for Http {
+    fn connect(&self, _options: &ClientOptions) -> object_store::Result<HttpClient> {
+        Ok(HttpClient::new(self.clone()))
+    }
+}
+
+#[async_trait]
+impl HttpService for Http {
+    async fn call(&self, mut request: HttpRequest) -> Result<HttpResponse, HttpError> {
+        let size = request.body().content_length() as u64;
+        if matches!(*request.method(), Method::PUT | Method::POST) {
+            request.headers_mut().insert(CONTENT_LENGTH, size.into());
+        }
+        let timeout = REQUEST_TIMEOUT + Duration::from_secs(size / BYTES_PER_SECOND_MIN);
+        let outcome = tokio::time::timeout(timeout, self.exchange(request)).await;
+        outcome.map_err(|error| HttpError::new(HttpErrorKind::Timeout, error))?.map_err(|error| {
+            // Only the innermost error names the cause, such as a refused connection.
+            let cause = std::iter::successors(error.source(), |&it| it.source()).last();
+            let message = cause.map_or_else(|| error.to_string(), ToString::to_string);
+            HttpError::new_boxed(HttpErrorKind::Request, message.into())
+        })
+    }
+}
+
+pub(crate) fn amazon_endpoint(service: &str, region: &str) -> String {
+    let suffix = if region.starts_with("cn-") { ".cn" } else { "" };
+    format!("https://{service}.{region}.amazonaws.com{suffix}")
+}
+
+/// Normalizes a URL that both parsers of `object_store` accept, and that has no password.
+pub(crate) fn parse_endpoint(text: &str) -> Option<String> {
+    let url = url::Url::parse(text).ok().filter(|url| matches!(url.scheme(), "http" | "https"))?;
+    let is_valid = !text.contains(['@', '?', '#']) && url.as_str().parse::<Uri>().is_ok();
+    is_valid.then(|| url.as_str().trim_end_matches('/').to_owned())
+}
+
+/// Reduces the XML of an error to its code and message. The rest can contain the session token.
+pub(super) fn summarize(error: &str) -> String {
+    let status = error.split('<').next().unwrap_or(error).trim_end();
+    let parts = [Some(status), element(error, "Code"), element(error, "Message")];
+    parts.into_iter().flatten().filter_map(|part| part.lines().next()).collect::<Vec<_>>().join(" ")
+}
+
+/// The text of the first element with this name.
+pub(super) fn element<'a>(xml: &'a str, name: &str) -> Option<&'a str> {
+    Some(xml.split_once(&format!("<{name}>"))?.1.split_once('<')?.0.trim())
+}
+
+fn read_roots(path: &str) -> Result<RootCertStore, BoxError> {
+    let mut roots = RootCertStore::empty();
+    for certificate in CertificateDer::pem_file_iter(path)? {
+        roots.add(certificate?)?;
+    }
+    if roots.is_empty() { Err("it contains no certificate".into()) } else { Ok(roots) }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn an_error_does_not_repeat_the_token() {
+        let error = "400: <Error><Code>Expired</Code><Message>Old.</Message><Token-0>t</Token-0>";
+        assert_eq!(summarize(error), "400: Expired Old.");
+    }
+}

@@ -1,0 +1,111 @@
+//! The task: the order of uploads and offset commits.
+//!
+//! Invariants:
+//! - A chunk is published only while its first offset is the committed offset. A successor thus
+//!   finds at most one object per directory beyond that offset, named after the directory's next
+//!   record. Its own first object there has the same name and replaces it, wherever it rotates.
+//! - That commit is repeated before every attempt, so a task that has lost its partition stops.
+//! - Records are accepted only when no upload is outstanding, which bounds the memory.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use connect_api::sink::{Offsets, SinkContext, SinkRecord, SinkTask};
+use connect_api::{Error, ErrorKind, Parts, Result, TopicPartition, async_trait};
+use futures_util::future::join_all;
+
+use crate::config::SinkConfig;
+use crate::objects::Buffer;
+use crate::store::Bucket;
+
+const CONCURRENT_UPLOADS_MAX: usize = 16;
+/// The task then fails, so that its status shows the outage and its restart reloads credentials.
+const RETRIES_MAX: u32 = 10;
+
+pub(crate) struct S3SinkTask {
+    buffer: Buffer,
+    bucket: Bucket,
+    context: Arc<dyn SinkContext>,
+    retry_backoff: Duration,
+    /// Retries since the last successful upload.
+    retries: u32,
+}
+
+impl S3SinkTask {
+    pub(crate) fn new(config: SinkConfig, bucket: Bucket, context: Arc<dyn SinkContext>) -> Self {
+        let SinkConfig { buffer, retry_backoff, .. } = config;
+        Self { buffer, bucket, context, retry_backoff, retries: 0 }
+    }
+
+    pub(crate) async fn put_at(&mut self, records: &[SinkRecord], now_ms: i64) -> Result<()> {
+        self.buffer.rotate(now_ms);
+        self.upload().await?;
+        for record in records {
+            self.buffer
+                .append(record, now_ms)
+                .or_else(|error| self.context.report(record, error))?;
+        }
+        match self.upload().await {
+            // The records are accepted and must not be passed again. The next call retries.
+            Err(error) if error.kind == ErrorKind::Retriable => {
+                tracing::warn!("{error}; retrying");
+                Ok(())
+            }
+            outcome => outcome,
+        }
+    }
+
+    async fn upload(&mut self) -> Result<()> {
+        loop {
+            let (offsets, objects) = self.buffer.publishable(CONCURRENT_UPLOADS_MAX);
+            let outcomes = if objects.is_empty() {
+                let objects: Vec<_> =
+                    self.buffer.with_full_parts().take(CONCURRENT_UPLOADS_MAX).collect();
+                join_all(objects.into_iter().map(|object| self.bucket.upload_parts(object))).await
+            } else {
+                self.context.commit(offsets).await?;
+                self.context.request_commit();
+                join_all(objects.into_iter().map(|object| self.bucket.publish(object))).await
+            };
+            if outcomes.is_empty() {
+                return Ok(());
+            }
+            match outcomes.into_iter().find_map(Result::err) {
+                None => self.retries = 0,
+                Some(error) if error.kind == ErrorKind::Retriable && self.retries < RETRIES_MAX => {
+                    self.retries += 1;
+                    tokio::time::sleep(self.retry_backoff).await;
+                    return Err(error);
+                }
+                Some(error) => return Err(Error::failed(error.message)),
+            }
+        }
+    }
+}
+
+#[async_trait]
+impl SinkTask for S3SinkTask {
+    async fn put(&mut self, records: &[SinkRecord]) -> Result<()> {
+        self.put_at(records, jiff::Timestamp::now().as_millisecond()).await
+    }
+
+    async fn pre_commit(&mut self, mut current: Offsets) -> Result<Offsets> {
+        for (partition, offset) in &mut current {
+            *offset = self.buffer.unpublished_offset(partition).unwrap_or(*offset);
+        }
+        Ok(current)
+    }
+
+    async fn close(&mut self, partitions: &[TopicPartition]) -> Result<()> {
+        self.bucket.abort(self.buffer.remove(|partition| partitions.contains(partition))).await;
+        Ok(())
+    }
+
+    async fn stop(&mut self) {
+        self.bucket.abort(self.buffer.remove(|_| true)).await;
+    }
+
+    fn inspects(&self) -> Parts {
+        self.buffer.inspects()
+    }
+}

@@ -1,0 +1,83 @@
+//! A store in memory and a consumer group for partition 0 of topic `t`, which outlive their tasks.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+use std::sync::atomic::AtomicI64;
+use std::sync::atomic::Ordering::Relaxed;
+
+use connect_api::config::KeyError;
+use connect_api::sink::{Offsets, SinkContext, SinkRecord};
+use connect_api::{Bytes, Converter, Error, Origin, Record, Result, TimestampType, async_trait};
+use connect_plugins::JsonConverter;
+use futures_util::{FutureExt, TryStreamExt};
+use object_store::memory::InMemory;
+use object_store::{ObjectStore, ObjectStoreExt};
+
+use crate::config::SinkConfig;
+use crate::store::Bucket;
+use crate::task::S3SinkTask;
+
+pub(super) struct World {
+    store: Arc<InMemory>,
+    pub(super) committed: AtomicI64,
+    /// The commits that succeed before all further ones fail.
+    pub(super) commits_left: AtomicI64,
+}
+
+impl World {
+    pub(super) fn new() -> Arc<Self> {
+        Arc::new(Self { store: Arc::default(), committed: 0.into(), commits_left: i64::MAX.into() })
+    }
+
+    pub(super) fn task(self: &Arc<Self>, settings: &str) -> S3SinkTask {
+        let bucket = Bucket { creating: self.store.clone(), continuing: self.store.clone() };
+        S3SinkTask::new(config(settings).unwrap(), bucket, self.clone())
+    }
+
+    pub(super) fn objects(&self) -> BTreeMap<String, Bytes> {
+        let listed: Vec<_> = run(self.store.list(None).try_collect()).unwrap();
+        let read = |path| run(run(self.store.get(path)).unwrap().bytes()).unwrap();
+        listed.iter().map(|it| (it.location.to_string(), read(&it.location))).collect()
+    }
+}
+
+#[async_trait]
+impl SinkContext for World {
+    fn report(&self, _record: &SinkRecord, error: Error) -> Result<()> {
+        Err(error)
+    }
+
+    fn request_commit(&self) {}
+
+    async fn commit(&self, offsets: Offsets) -> Result<()> {
+        if self.commits_left.fetch_sub(1, Relaxed) <= 0 {
+            return Err(Error::retriable("the group is rebalancing"));
+        }
+        offsets.values().for_each(|offset| self.committed.store(*offset, Relaxed));
+        Ok(())
+    }
+}
+
+/// Parses `key=value` pairs between spaces. `F:` and `P:` abbreviate the packages of the classes.
+pub(super) fn config(settings: &str) -> Result<SinkConfig, KeyError> {
+    let text = format!("s3.bucket.name=b flush.size=1 format.class=F:json.JsonFormat {settings}")
+        .replace("F:", "io.confluent.connect.s3.format.")
+        .replace("P:", "io.confluent.connect.storage.partitioner.");
+    SinkConfig::parse(&text.split(' ').filter_map(|pair| pair.split_once('=')).collect())
+}
+
+/// Records with these JSON values, from offset 0.
+pub(super) fn records(values: &[impl AsRef<str>]) -> Vec<SinkRecord> {
+    let mut converter = JsonConverter::schemaless();
+    let numbered = values.iter().zip(0..).map(|(json, offset)| {
+        let value = converter.decode("t", Some(&json.as_ref().to_owned().into())).unwrap();
+        let timestamp_type = TimestampType::CreateTime;
+        let origin = Origin { topic: "t".into(), partition: 0, offset, timestamp_type };
+        SinkRecord { record: Record::new("t", value), origin }
+    });
+    numbered.collect()
+}
+
+pub(super) fn run<T>(future: impl Future<Output = T>) -> T {
+    future.now_or_never().expect("the store in memory never waits")
+}
