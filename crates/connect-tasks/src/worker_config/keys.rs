@@ -56,7 +56,7 @@ pub(super) const CLIENT_KEYS: &str = "
     ssl.truststore.location ssl.truststore.password ssl.truststore.type";
 
 pub(super) fn definition(mode: WorkerMode) -> ConfigDef {
-    let keys = [tasks_keys(), storage_keys(), group_keys(), rest_keys(), klamm_keys()];
+    let keys = [tasks_keys(), storage_keys(), group_keys(), rest_keys(), host_keys(), klamm_keys()];
     ConfigDef::new(keys.into_iter().flatten().map(|key| {
         let is_required = match &*key.name {
             "bootstrap.servers" | "key.converter" | "value.converter" => true,
@@ -275,6 +275,21 @@ fn rest_keys() -> Vec<ConfigKey> {
         ConfigKey::new("ssl.client.auth", Type::String, "Whether REST clients need a certificate.")
             .default("none")
             .one_of(&["required", "requested", "none"]),
+    ]
+}
+
+/// Klamm's keys for child processes.
+fn host_keys() -> Vec<ConfigKey> {
+    vec![
+        ConfigKey::new("klamm.host.isolation", Type::String, "What has its own child process.")
+            .default("plugin")
+            .one_of(&["plugin", "connector"]),
+        ConfigKey::new("klamm.host.idle.timeout.ms", Type::Long, "Lifetime of an unused child.")
+            .default("30000")
+            .at_least(0),
+        ConfigKey::new("klamm.java.home", Type::String, "Installation of Java."),
+        ConfigKey::new("klamm.java.kafka.home", Type::String, "Installation of Apache Kafka."),
+        ConfigKey::new("klamm.java.heap.opts", Type::String, "Heap options of each JVM."),
     ]
 }
 

@@ -45,8 +45,12 @@ impl WorkerConfig {
     ) -> Result<Self> {
         let invalid = |error: providers::ProviderError| Error::config(error.to_string());
         let mut originals = unresolved.clone();
+        let all_providers = originals.remove_entry("config.providers");
+        originals.set("config.providers", built_in_providers(&unresolved));
         let variables = providers::resolve(&mut originals, environment).map_err(invalid)?;
         let providers = Providers::new(&originals, environment).map_err(invalid)?;
+        originals.remove("config.providers");
+        originals.extend(all_providers);
         let hide_value = |error: KeyError| match variables.get(&error.key) {
             Some(text) => KeyError::invalid(&error.key, text, "The provided value is invalid"),
             None => error,
@@ -139,6 +143,16 @@ impl Deref for WorkerConfig {
     }
 }
 
+/// `config.providers` without the Java plugins, whose variables only a JVM resolves.
+fn built_in_providers(config: &ConfigMap) -> String {
+    let is_built_in = |name: &&str| {
+        let class = config.get(&format!("config.providers.{}.class", name.trim()));
+        class.is_none_or(|class| class.starts_with("org.apache.kafka."))
+    };
+    let names = config.get("config.providers").unwrap_or_default().split(',');
+    names.filter(is_built_in).collect::<Vec<_>>().join(",")
+}
+
 /// A configured time, limited to a century so that adding it to an instant cannot overflow.
 pub(crate) fn milliseconds(count: i64) -> Duration {
     Duration::from_millis(count.clamp(0, 100 * 365 * 86_400_000).unsigned_abs())
@@ -179,6 +193,14 @@ pub(crate) mod tests {
         ]);
         let message = config.err().unwrap().message;
         assert!(message.contains("${env:WORD}") && !message.contains("hush"), "{message}");
+    }
+
+    #[test]
+    fn a_java_provider_is_left_to_a_jvm() {
+        let config = distributed(&[("config.providers", "v"), ("config.providers.v.class", "a.B")]);
+        let config = config.unwrap();
+        assert_eq!(config.list("config.providers"), ["v"]);
+        assert_eq!(config.providers().replace("${v:a}", |_, _| {}).unwrap(), "${v:a}");
     }
 
     #[test]
