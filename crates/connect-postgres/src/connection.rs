@@ -1,4 +1,4 @@
-//! Where and how to connect, and an open connection.
+//! The settings of a connection, and an open connection.
 //!
 //! Invariants: a connection attempt ends within its timeout, and TCP keepalives detect a server
 //! that has vanished in about a minute.
@@ -44,7 +44,7 @@ impl ConnectionSettings {
     pub const KEEPALIVE_IDLE: Duration = Duration::from_secs(30);
     /// The time between TCP keepalives.
     pub const KEEPALIVE_INTERVAL: Duration = Duration::from_secs(10);
-    /// How long sent data or keepalives may stay unacknowledged.
+    /// The time for which sent data or keepalives may stay unacknowledged.
     pub const TCP_USER_TIMEOUT: Duration = Duration::from_secs(60);
 
     /// Settings without a password, with `sslmode=prefer`.

@@ -15,7 +15,7 @@ pub struct DatabaseError {
     pub message: String,
 }
 
-/// Why a connection attempt or a statement failed.
+/// The reason why a connection attempt or a statement failed.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Cause {
     /// The server is down, full, read-only or busy. The same statement can succeed later.

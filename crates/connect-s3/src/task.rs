@@ -5,6 +5,7 @@
 //!   finds at most one object per directory beyond that offset, named after the directory's next
 //!   record. Its own first object there has the same name and replaces it, wherever it rotates.
 //! - That commit is repeated before every attempt, so a task that has lost its partition stops.
+//!   An object is first written conditionally, so a delayed request cannot replace a successor's.
 //! - Records are accepted only when no upload is outstanding, which bounds the memory.
 
 use std::sync::Arc;

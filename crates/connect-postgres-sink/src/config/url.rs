@@ -18,7 +18,8 @@ const NON_VALIDATING_FACTORY: &str = "org.postgresql.ssl.NonValidatingFactory";
 /// Properties that only tune Java's driver, or that it ignores too.
 const IGNORED: &str = "assumeMinServerVersion autoReconnect autosave binaryTransfer \
     cancelSignalTimeout characterEncoding cleanupSavepoints defaultRowFetchSize hostRecheckSeconds \
-    loadBalanceHosts loggerLevel logServerErrorDetail preferQueryMode preparedStatementCacheQueries \
+    ds.pool.size loadBalanceHosts loggerLevel logServerErrorDetail \
+    preferQueryMode preparedStatementCacheQueries \
     preparedStatementCacheSizeMiB prepareThreshold reWriteBatchedInserts stringtype tcpKeepAlive \
     tcpNoDelay useUnicode";
 

@@ -55,6 +55,7 @@ pub(super) fn parse(parsed: &ParsedConfig) -> Result<BucketConfig, KeyError> {
         builder: with_encryption(builder, parsed)?,
         acl: text(parsed, "s3.acl.canned").and_then(|acl| acl.parse().ok()),
         credentials: credentials(parsed, region)?,
+        writes_conditionally: parsed.boolean("klamm.conditional.writes"),
     })
 }
 

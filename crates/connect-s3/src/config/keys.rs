@@ -89,6 +89,8 @@ fn bucket() -> Vec<Key> {
         Key::new("s3.acl.canned", String, "The ACL of new objects.").one_of(ACLS),
         Key::new("s3.send.digest", Boolean, "Whether uploads have a checksum, for Object Lock.")
             .default("false"),
+        Key::new("klamm.conditional.writes", Boolean, "Whether uploads use If-None-Match.")
+            .default("true"),
         Key::new("s3.part.size", Int, "The size of the parts of a multipart upload.")
             .default("26214400")
             .at_least(5 << 20),

@@ -45,6 +45,8 @@ pub(crate) struct Object {
     pub(crate) body: Body,
     /// The multipart upload and its uploaded parts.
     pub(crate) upload: Option<(MultipartId, Vec<PartId>)>,
+    /// Set when the store has rejected a conditional write.
+    pub(crate) may_replace: bool,
     pub(crate) is_published: bool,
 }
 
@@ -96,6 +98,6 @@ impl Chunk {
 
 impl Object {
     pub(super) const fn new(path: Path, body: Body) -> Self {
-        Self { path, body, upload: None, is_published: false }
+        Self { path, body, upload: None, may_replace: false, is_published: false }
     }
 }

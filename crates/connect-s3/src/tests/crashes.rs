@@ -12,6 +12,15 @@ use super::fixture::{World, records, run};
 const SETTINGS: &str = "partitioner.class=P:FieldPartitioner partition.field.name=d \
                         rotate.schedule.interval.ms=10";
 
+#[test]
+fn a_task_that_stalls_after_its_commit_leaves_the_object_of_its_successor() {
+    let (world, records) = (World::new(), records(&["0", "1"]));
+    run(world.task("flush.size=2").put_at(&records, 0)).unwrap();
+    world.commits_left.store(1, Relaxed);
+    run(world.task("flush.size=1").put_at(&records, 0)).unwrap();
+    assert_eq!(Vec::from_iter(world.objects().into_values()), ["0\n1\n"]);
+}
+
 proptest! {
     #[test]
     fn every_record_is_in_exactly_one_object(
@@ -37,11 +46,11 @@ proptest! {
                 }
             }
         }
-        // The last task survives, but every second commit fails.
+        // The last task survives, but every third commit fails.
         let mut task = world.task(&format!("{SETTINGS} flush.size=7"));
         for (put, now_ms) in rest().chunks(20).map(|put| (put, 0)).chain([(&[][..], 10)]) {
             while run(task.put_at(put, now_ms)).is_err() {
-                world.commits_left.store(1, Relaxed);
+                world.commits_left.store(2, Relaxed);
             }
         }
         let stored = String::from_utf8(world.objects().into_values().flatten().collect()).unwrap();

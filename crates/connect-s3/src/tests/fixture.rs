@@ -30,7 +30,11 @@ impl World {
     }
 
     pub(super) fn task(self: &Arc<Self>, settings: &str) -> S3SinkTask {
-        let bucket = Bucket { creating: self.store.clone(), continuing: self.store.clone() };
+        let bucket = Bucket {
+            creating: self.store.clone(),
+            continuing: self.store.clone(),
+            conditional: Some(self.store.clone()),
+        };
         S3SinkTask::new(config(settings).unwrap(), bucket, self.clone())
     }
 
