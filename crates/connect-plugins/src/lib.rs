@@ -7,6 +7,7 @@
 
 mod converters;
 mod exception;
+mod file;
 mod literal;
 mod number;
 mod schemas;
@@ -23,6 +24,7 @@ const KAFKA_VERSION: &str = "4.3.1";
 pub fn plugins() -> Vec<Plugin> {
     let mut plugins = Vec::new();
     plugins.extend(converters::plugins());
+    plugins.extend(file::plugins());
     plugins.extend(transforms::plugins());
     plugins
 }
