@@ -13,8 +13,8 @@ pub struct SchemaAndValue {
     pub value: Value,
 }
 
-/// A value.
-#[derive(Debug, Clone, Default, PartialEq)]
+/// A value. As in Java, NaN equals itself, so a schema with that default equals its copies.
+#[derive(Debug, Clone, Default)]
 #[expect(missing_docs, reason = "the names are the types")]
 pub enum Value {
     #[default]
@@ -126,6 +126,33 @@ impl Value {
     /// This value, or the default of `schema` in place of null.
     pub fn or_default<'a>(&'a self, schema: &'a Schema) -> &'a Self {
         if self.is_null() { &schema.default } else { self }
+    }
+}
+
+impl PartialEq for Value {
+    fn eq(&self, other: &Self) -> bool {
+        match (self, other) {
+            (Self::Null, Self::Null) => true,
+            (Self::Int8(left), Self::Int8(right)) => left == right,
+            (Self::Int16(left), Self::Int16(right)) => left == right,
+            (Self::Int32(left), Self::Int32(right)) => left == right,
+            (Self::Int64(left), Self::Int64(right)) => left == right,
+            (Self::Float32(left), Self::Float32(right)) => {
+                left == right || left.is_nan() && right.is_nan()
+            }
+            (Self::Float64(left), Self::Float64(right)) => {
+                left == right || left.is_nan() && right.is_nan()
+            }
+            (Self::Boolean(left), Self::Boolean(right)) => left == right,
+            (Self::String(left), Self::String(right)) => left == right,
+            (Self::Bytes(left), Self::Bytes(right)) => left == right,
+            (Self::Decimal(left), Self::Decimal(right)) => left == right,
+            (Self::Date(left), Self::Date(right)) => left == right,
+            (Self::Array(left), Self::Array(right)) => left == right,
+            (Self::Map(left), Self::Map(right)) => left == right,
+            (Self::Struct(left), Self::Struct(right)) => left == right,
+            _ => false,
+        }
     }
 }
 

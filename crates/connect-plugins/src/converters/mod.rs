@@ -61,3 +61,6 @@ fn with_type_key(mut definition: ConfigDef) -> ConfigDef {
     definition.keys.insert(0, key.one_of(&["key", "value", "header"]).importance(Importance::Low));
     definition
 }
+
+#[cfg(test)]
+mod tests;

@@ -10,7 +10,7 @@ use java::calendar::MS_PER_DAY;
 
 use crate::number;
 
-/// What the elements of a collection have in common.
+/// The common type of the elements of a collection.
 enum Common {
     Nothing,
     /// One type, with its schema unless that is incomplete.
@@ -25,7 +25,7 @@ pub(super) fn array(items: Vec<SchemaAndValue>) -> Option<SchemaAndValue> {
     Some(SchemaAndValue { schema, value: Value::Array(items) })
 }
 
-/// As [`array`]. The values are converted only if the keys have a common type.
+/// As [`array()`]. The values are converted only if the keys have a common type.
 pub(super) fn map(
     keys: Vec<SchemaAndValue>,
     values: Vec<SchemaAndValue>,

@@ -8,7 +8,7 @@ use super::keys::Configurable;
 
 /// A transform of either the key or the value.
 pub(super) trait PartTransform: Send {
-    /// What the transform inspects besides its part.
+    /// The further parts that the transform inspects.
     const OTHER_PARTS: Parts = Parts::NONE;
 
     fn apply(&mut self, data: SchemaAndValue, rest: Rest<'_>) -> Result<SchemaAndValue>;

@@ -6,7 +6,7 @@ use connect_api::config::{ConfigKey, ConfigType, ParsedConfig};
 use connect_api::data::{Field, Schema, SchemaAndValue, Struct, Type, Value};
 use connect_api::{Error, Result};
 
-/// How null fields are read: the key `replace.null.with.default`.
+/// The treatment of null fields: the key `replace.null.with.default`.
 #[derive(Clone, Copy)]
 pub(super) enum Nulls {
     Replaced,

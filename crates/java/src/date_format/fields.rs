@@ -27,6 +27,7 @@ pub(super) const MONTHS: [&str; 12] = [
 ];
 
 const FIRST_GREGORIAN_DAY: i64 = -141_427;
+const FIRST_GREGORIAN_YEAR: i64 = 1582;
 
 /// The first day of a month, given the year and the month, in one calendar.
 pub(super) type MonthStart = fn(i64, i64) -> i64;
@@ -63,10 +64,14 @@ pub(super) fn date_of_day(day: i64) -> (i64, i64, i64) {
     }
 }
 
-/// Computes a day in the calendar that applies to the result.
-pub(super) fn find_day(compute: impl Fn(MonthStart) -> i64) -> i64 {
+/// Computes a day from the fields of `year`. A Julian year stays Julian however far they carry.
+pub(super) fn find_day(year: i64, compute: impl Fn(MonthStart) -> i64) -> i64 {
     let day = compute(calendar::first_day_of_month);
-    if day < FIRST_GREGORIAN_DAY { compute(calendar::first_day_of_julian_month) } else { day }
+    if day < FIRST_GREGORIAN_DAY || year < FIRST_GREGORIAN_YEAR {
+        compute(calendar::first_day_of_julian_month)
+    } else {
+        day
+    }
 }
 
 /// The index in [`WEEKDAYS`].

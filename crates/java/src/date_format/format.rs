@@ -37,7 +37,7 @@ fn push_number(text: &mut String, Field { letter, count }: Field, number: i64) {
 
 fn number(letter: char, moment: &Moment) -> i64 {
     let Moment { day, year, month, day_of_month, hour, minute, second, ms } = *moment;
-    let first_day = |year, month| find_day(|month_start| month_start(year, month));
+    let first_day = |year, month| find_day(year, |month_start| month_start(year, month));
     let week_year = || date_of_day(week_start(day) + 6).0;
     match letter {
         'y' if year < 1 => 1 - year,

@@ -101,6 +101,7 @@ mod tests {
             assert_eq!(parsed, crate::calendar::moment_ms(expected), "{text}");
         };
         check("yyyy-MM-dd", "2020-13-32 and more", "2021-02-01T00:00");
+        check("yyyy-MM", "1500-6001", "2000-01-14T00:00");
         check("yyMMdd", "461119", "2046-11-19T00:00");
         check("yyMMdd", "461121", "1946-11-21T00:00");
         check("h:mm a XXX", "12:30 pm +02:00", "1970-01-01T10:30");

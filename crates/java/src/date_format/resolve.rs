@@ -58,7 +58,8 @@ impl ParsedFields {
         };
         let seconds = (hour * 60 + self.value(Unit::Minute, 0)) * 60 + self.value(Unit::Second, 0);
         let ms = seconds * 1000 + self.value(Unit::Millisecond, 0);
-        let day = find_day(|month_start| self.day(month_start) + ms.div_euclid(MS_PER_DAY));
+        let day =
+            find_day(self.year(), |month_start| self.day(month_start) + ms.div_euclid(MS_PER_DAY));
         let ms = ms.rem_euclid(MS_PER_DAY) - self.value(Unit::ZoneMinutes, 0) * 60_000;
         day.wrapping_mul(MS_PER_DAY).wrapping_add(ms)
     }
@@ -66,18 +67,16 @@ impl ParsedFields {
     fn day(&self, month_start: MonthStart) -> i64 {
         let day_of_week = self.value(Unit::Weekday, 0);
         let week = |first_day, unit| week_start(first_day) + 7 * (self.value(unit, 1) - 1);
-        if self.rank(Unit::WeekYear) > self.rank(Unit::Year) {
-            let first_day = month_start(self.value(Unit::WeekYear, 0), 1);
+        let year = self.year();
+        if self.is_week_date() {
             // Java reads a weekday outside its range as counted from Monday.
             let shift = if (0..7).contains(&day_of_week) {
                 day_of_week
             } else {
                 7 * day_of_week.div_euclid(7) + (day_of_week + 1).rem_euclid(7)
             };
-            return week(first_day, Unit::WeekOfYear) + shift;
+            return week(month_start(year, 1), Unit::WeekOfYear) + shift;
         }
-        let year = self.value(Unit::Year, 1970);
-        let year = if self.value(Unit::Era, 1) == 0 { 1 - year } else { year };
         let month = self.value(Unit::Month, 1);
         match self.deciding_unit() {
             unit @ Unit::DayOfYear => month_start(year, 1) + self.value(unit, 1) - 1,
@@ -94,6 +93,18 @@ impl ParsedFields {
             }
             unit => month_start(year, month) + self.value(unit, 1) - 1,
         }
+    }
+
+    const fn year(&self) -> i64 {
+        if self.is_week_date() {
+            return self.value(Unit::WeekYear, 0);
+        }
+        let year = self.value(Unit::Year, 1970);
+        if self.value(Unit::Era, 1) == 0 { 1 - year } else { year }
+    }
+
+    const fn is_week_date(&self) -> bool {
+        self.rank(Unit::WeekYear) > self.rank(Unit::Year)
     }
 
     /// The field that selects the day. A week is complete only together with a weekday.

@@ -87,6 +87,10 @@ impl<'a> Translator<'a> {
                 '(' => self.group()?,
                 ')' => {
                     self.has_comments = self.open_groups.pop().ok_or("Unmatched closing ')'")?;
+                    // `fancy-regex` cannot repeat a group that is empty or only an assertion.
+                    if self.rest.starts_with(['*', '+', '?', '{']) {
+                        self.output += "a{0}";
+                    }
                     self.output.push(')');
                 }
                 '[' => self.class()?,

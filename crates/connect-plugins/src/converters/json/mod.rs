@@ -3,6 +3,7 @@
 //! A schema is serialized once and parsed once. A record that starts with the same schema text as
 //! the previous record is scanned only from its payload.
 
+mod escapes;
 mod node;
 mod read;
 mod scan;
@@ -16,7 +17,7 @@ use connect_api::data::{Schema, SchemaAndValue, SchemaCache, Text};
 use connect_api::{Bytes, ConfigMap, Converter, Error, ErrorKind, Result};
 use node::Node;
 use read::Reader;
-use scan::{Kind, Token};
+use scan::{Content, Kind, Token};
 use write::Writer;
 
 /// The limit on the total size of the cached schemas that were read from records.
@@ -151,7 +152,8 @@ impl Converter for JsonConverter {
     fn decode(&mut self, _topic: &str, bytes: Option<&Bytes>) -> Result<SchemaAndValue> {
         let Some(bytes) = bytes else { return Ok(SchemaAndValue::NULL) };
         let text = scan::decode_text(bytes);
-        scan::scan(&text, &self.read_schemas.latest.0, &mut self.tokens).map_err(|cause| {
+        let content = Content::Record { known_schema: &self.read_schemas.latest.0 };
+        scan::scan(&text, content, &mut self.tokens).map_err(|cause| {
             Error::data(format!(
                 "Converting byte[] to Kafka Connect data failed due to serialization error: {cause}"
             ))

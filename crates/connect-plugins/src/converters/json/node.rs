@@ -5,6 +5,7 @@ use std::collections::HashMap;
 
 use connect_api::data::{Text, Type, Value};
 
+use super::escapes::unescape;
 use super::scan::{Kind, Token};
 use crate::number;
 
@@ -59,7 +60,7 @@ impl<'a> Node<'a> {
 
     pub(super) fn as_str(self) -> Option<Cow<'a, str>> {
         let content = self.source().strip_prefix('"')?.strip_suffix('"')?;
-        Some(if self.kind() == Kind::String { content.into() } else { unescape(content).into() })
+        Some(if self.kind() == Kind::String { content.into() } else { unescape(content).0.into() })
     }
 
     pub(super) fn text(self) -> Option<Text> {
@@ -103,29 +104,4 @@ impl<'a> Node<'a> {
     pub(super) fn is_text(self, text: &str) -> bool {
         self.as_str().is_some_and(|it| it == text)
     }
-}
-
-/// Resolves escapes, which the scanner has validated. An unpaired surrogate becomes `?`, as it
-/// does when Java encodes it.
-fn unescape(mut rest: &str) -> String {
-    let mut text = String::with_capacity(rest.len());
-    while let Some(start) = rest.find('\\') {
-        text += &rest[..start];
-        rest = &rest[start..];
-        let units = std::iter::from_fn(|| {
-            let (unit, size) = match rest.strip_prefix('\\')?.as_bytes()[0] {
-                b'u' => (u16::from_str_radix(&rest[2..6], 16).expect("the digits were scanned"), 6),
-                b'b' => (0x08, 2),
-                b't' => (0x09, 2),
-                b'n' => (0x0a, 2),
-                b'f' => (0x0c, 2),
-                b'r' => (0x0d, 2),
-                byte => (byte.into(), 2),
-            };
-            rest = &rest[size..];
-            Some(unit)
-        });
-        text.extend(char::decode_utf16(units).map(|character| character.unwrap_or('?')));
-    }
-    text + rest
 }

@@ -52,7 +52,10 @@ impl Reader {
             (_, Type::String) => Ok(node.text().into()),
             (_, Type::Bytes) => binary(node).map(Value::from),
             (_, Type::Array(items)) => self.array(items, node),
-            (_, Type::Map { keys, values }) => self.map(keys, values, node),
+            (_, Type::Map { keys, values }) if keys.kind == Type::String => {
+                self.object(values, node)
+            }
+            (_, Type::Map { keys, values }) => self.pairs(keys, values, node),
             (_, Type::Struct(_)) => self.fields(schema, node),
             (_, kind) => Ok(node.number(kind)),
         }
@@ -69,37 +72,36 @@ impl Reader {
     }
 
     fn array(self, schema: &Schema, node: Node<'_>) -> Result<Value> {
-        let read = |item| self.value(schema, Some(item));
-        let items: Result<_> = match node.kind() {
-            Kind::Object => node.distinct_members().map(|member| read(member.1)).collect(),
-            _ => node.children().map(read).collect(),
+        let nodes: Vec<_> = match node.kind() {
+            Kind::Object => node.distinct_members().map(|member| member.1).collect(),
+            _ => node.children().collect(),
         };
-        items.map(Value::Array)
+        let mut items = Vec::with_capacity(nodes.len());
+        for item in nodes {
+            items.push(self.value(schema, Some(item))?);
+        }
+        Ok(Value::Array(items))
     }
 
-    fn map(self, keys: &Schema, values: &Schema, node: Node<'_>) -> Result<Value> {
+    fn object(self, values: &Schema, node: Node<'_>) -> Result<Value> {
+        expect(node, Kind::Object, "Maps with string fields should be encoded as JSON objects")?;
         let mut entries = Vec::new();
-        if keys.kind == Type::String {
-            expect(
-                node,
-                Kind::Object,
-                "Maps with string fields should be encoded as JSON objects",
-            )?;
-            for (name, value) in node.distinct_members() {
-                entries.push((name.into(), self.value(values, Some(value))?));
+        for (name, value) in node.distinct_members() {
+            entries.push((name.into(), self.value(values, Some(value))?));
+        }
+        Ok(Value::hash_map(entries))
+    }
+
+    fn pairs(self, keys: &Schema, values: &Schema, node: Node<'_>) -> Result<Value> {
+        let rule = "Maps with non-string fields should be encoded as JSON array of tuples";
+        expect(node, Kind::Array, rule)?;
+        let mut entries = Vec::new();
+        for entry in node.children() {
+            if entry.kind() != Kind::Array || entry.children().count() != 2 {
+                return Err(Error::data("Found invalid map entry, expected an array of length 2"));
             }
-        } else {
-            let rule = "Maps with non-string fields should be encoded as JSON array of tuples";
-            expect(node, Kind::Array, rule)?;
-            for entry in node.children() {
-                if entry.kind() != Kind::Array || entry.children().count() != 2 {
-                    return Err(Error::data(
-                        "Found invalid map entry, expected an array of length 2",
-                    ));
-                }
-                let mut pair = entry.children();
-                entries.push((self.value(keys, pair.next())?, self.value(values, pair.next())?));
-            }
+            let mut pair = entry.children();
+            entries.push((self.value(keys, pair.next())?, self.value(values, pair.next())?));
         }
         Ok(Value::hash_map(entries))
     }

@@ -7,12 +7,15 @@
 use connect_api::Bytes;
 use connect_api::data::Text;
 
+use super::escapes::{plain_prefix_size, unescape};
 use crate::converters::charset::{ByteOrder, Charset};
 use crate::number;
 
 /// Jackson's limits, which also bound our recursion and the time to convert a number.
 const DEPTH_MAX: usize = 1000;
 const DIGIT_COUNT_MAX: usize = 1000;
+/// Lower, because each level of data with a schema needs more stack.
+const SCHEMA_DEPTH_MAX: usize = 256;
 
 #[derive(Clone, Copy)]
 pub(super) struct Token {
@@ -39,13 +42,23 @@ pub(super) enum Kind {
     KnownSchema,
 }
 
+/// The kind of document.
+#[derive(Clone, Copy)]
+pub(super) enum Content<'a> {
+    /// `known_schema` is empty or a valid object.
+    Record {
+        known_schema: &'a str,
+    },
+    Schema,
+}
+
 /// The error is what was expected at the current position.
 type Scanned<T> = Result<T, &'static str>;
 
 struct Scanner<'a> {
     text: &'a str,
     position: usize,
-    known_schema: &'a str,
+    content: Content<'a>,
     tokens: &'a mut Vec<Token>,
 }
 
@@ -73,10 +86,14 @@ fn valid_prefix(bytes: &Bytes) -> Text {
     })
 }
 
-/// Replaces `tokens` with those of the first value. `known_schema` is empty or a valid object.
-pub(super) fn scan(text: &str, known_schema: &str, tokens: &mut Vec<Token>) -> Result<(), String> {
+/// Replaces `tokens` with those of the first value.
+pub(super) fn scan(
+    text: &str,
+    content: Content<'_>,
+    tokens: &mut Vec<Token>,
+) -> Result<(), String> {
     tokens.clear();
-    let mut scanner = Scanner { text, position: 0, known_schema, tokens };
+    let mut scanner = Scanner { text, position: 0, content, tokens };
     scanner.value(0).map_err(|expected| format!("expected {expected} at byte {}", scanner.position))
 }
 
@@ -100,13 +117,17 @@ impl<'a> Scanner<'a> {
     }
 
     fn skip_known_schema(&mut self) -> bool {
+        let Content::Record { known_schema } = self.content else { return false };
         let name = self.tokens[self.tokens.len() - 2];
-        !self.known_schema.is_empty()
+        !known_schema.is_empty()
             && &self.text[name.start..name.end] == "\"schema\""
-            && self.skip(self.known_schema)
+            && self.skip(known_schema)
     }
 
     fn container(&mut self, kind: Kind, close: u8, depth: usize) -> Scanned<Kind> {
+        if depth > SCHEMA_DEPTH_MAX && matches!(self.content, Content::Schema) {
+            return Err("a schema with at most 256 levels of nesting");
+        }
         if depth > DEPTH_MAX {
             return Err("at most 1000 levels of nesting");
         }
@@ -117,17 +138,24 @@ impl<'a> Scanner<'a> {
                 return Err("a comma or a closing bracket");
             }
             if kind == Kind::Object {
-                if self.skip_blanks() != Some(b'"') {
-                    return Err("a field name in double quotes");
-                }
-                self.value(depth)?;
-                if !self.skip_delimiter(b':') {
-                    return Err("a colon");
-                }
+                self.name()?;
             }
             self.value(depth)?;
         }
         Ok(kind)
+    }
+
+    fn name(&mut self) -> Scanned<()> {
+        if self.skip_blanks() != Some(b'"') {
+            return Err("a field name in double quotes");
+        }
+        let start = self.position;
+        let kind = self.string()?;
+        if kind == Kind::EscapedString && !unescape(&self.text[start..self.position]).1 {
+            return Err("a field name without an unpaired surrogate");
+        }
+        self.tokens.push(Token { kind, start, end: self.position, count: 1 });
+        if self.skip_delimiter(b':') { Ok(()) } else { Err("a colon") }
     }
 
     fn string(&mut self) -> Scanned<Kind> {
@@ -213,18 +241,6 @@ impl<'a> Scanner<'a> {
     fn rest(&self) -> &'a [u8] {
         &self.text.as_bytes()[self.position..]
     }
-}
-
-/// The number of bytes before the first quote, backslash or special byte.
-pub(super) fn plain_prefix_size(bytes: &[u8], is_special: impl Fn(u8) -> bool) -> usize {
-    let is_plain = |byte: u8| (byte != b'"') & (byte != b'\\') & !is_special(byte);
-    // Without a branch for each byte, the compiler tests a whole block at once.
-    let blocks = bytes.as_chunks::<16>().0.iter();
-    let size = 16
-        * blocks
-            .take_while(|block| block.iter().fold(true, |all, byte| all & is_plain(*byte)))
-            .count();
-    size + bytes[size..].iter().take_while(|byte| is_plain(**byte)).count()
 }
 
 const fn is_blank(byte: u8) -> bool {

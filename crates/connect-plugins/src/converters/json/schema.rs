@@ -5,14 +5,14 @@ use connect_api::{Error, Result};
 
 use super::node::Node;
 use super::read::Reader;
-use super::scan::{self, Kind};
+use super::scan::{self, Content, Kind};
 use super::write::{self, Writer};
 use crate::schemas::{self, Fields};
 
 /// Parses a schema, or `null` for none.
 pub(super) fn parse(text: &Text, reader: Reader) -> Result<Option<Schema>> {
     let mut tokens = Vec::new();
-    scan::scan(text, "", &mut tokens).map_err(Error::data)?;
+    scan::scan(text, Content::Schema, &mut tokens).map_err(Error::data)?;
     read(Node::root(text, &tokens), reader)
 }
 

@@ -4,7 +4,7 @@ use base64::prelude::{BASE64_STANDARD, Engine};
 use connect_api::data::{BigDecimal, LogicalType, Schema, Struct, Type, Value, logical};
 use connect_api::{Error, Result};
 
-use super::scan::plain_prefix_size;
+use super::escapes::plain_prefix_size;
 use crate::exception;
 
 #[derive(Clone, Copy)]
