@@ -2,11 +2,26 @@
 
 #![forbid(unsafe_code)]
 
+pub mod catalog;
+mod connector;
+pub mod connector_config;
+mod control;
 pub mod host;
+mod isolation;
 mod kafka;
+mod local_host;
+mod metrics;
+mod offsets;
+mod sink;
+mod source;
+mod sync;
+mod task;
 mod topic_log;
+pub mod variables;
 mod worker_config;
 
 pub use kafka::{connect, kafka_error};
+pub use local_host::LocalHost;
+pub use offsets::open_offset_store;
 pub use topic_log::{TopicLog, TopicLogSettings};
 pub use worker_config::{WorkerConfig, WorkerMode};

@@ -9,6 +9,7 @@ use std::task::Poll;
 use std::time::Duration;
 
 use client::admin::{ConfigResource, NewTopic, OffsetSpec};
+use client::consumer::SeekTo;
 use client::{Admin, Cluster, Consumer, ConsumerRecord, ErrorCode, OffsetAndMetadata, Producer};
 use client::{Properties, Record, TopicPartition};
 use connect_api::{Bytes, Error, Result};
@@ -94,6 +95,9 @@ impl TopicLog {
         let mut consumer =
             Consumer::new(&connect(&consumer)?, &consumer).map_err(failed("open"))?;
         consumer.assign(partitions.iter().cloned()).map_err(failed("open"))?;
+        for partition in &partitions {
+            consumer.seek(partition, SeekTo::Beginning).map_err(failed("open"))?;
+        }
         let (sender, progress) = watch::channel(Ok(BTreeMap::new()));
         let follower = JoinSet::from_iter([follow(name.clone(), consumer, apply, sender)]);
         Ok(Self { topic: topic.name, partitions, admin, producer, progress, _follower: follower })

@@ -1,0 +1,129 @@
+//! The metrics of one task. They are recorded once for each batch, and for each failed record.
+
+mod names;
+mod sensor;
+
+use std::collections::BTreeMap;
+use std::sync::Mutex;
+use std::time::Duration;
+
+use connect_core::TaskId;
+use tokio::time::Instant;
+
+use crate::host::{Metric, MetricValue};
+use crate::sync::lock;
+use crate::worker_config::WorkerConfig;
+use sensor::{Sensor, Windows};
+
+pub(crate) use names::{Group, Measure};
+
+pub(crate) struct TaskMetrics {
+    windows: Windows,
+    started_at: Instant,
+    values: Mutex<Values>,
+}
+
+struct Values {
+    groups: Vec<Group>,
+    sensors: BTreeMap<Measure, Sensor>,
+    texts: Vec<(String, String)>,
+    status: &'static str,
+    status_since: Instant,
+    /// The time in each status before `status_since`.
+    status_times: BTreeMap<&'static str, Duration>,
+}
+
+impl TaskMetrics {
+    pub(crate) fn new(config: &WorkerConfig) -> Self {
+        let length = config.duration("metrics.sample.window.ms");
+        let windows = Windows { length, count: config.integer("metrics.num.samples") as u32 };
+        let started_at = Instant::now();
+        let values = Values {
+            groups: vec![Group::TASK, Group::ERRORS],
+            sensors: BTreeMap::new(),
+            texts: Vec::new(),
+            status: "unassigned",
+            status_since: started_at,
+            status_times: BTreeMap::new(),
+        };
+        Self { windows, started_at, values: values.into() }
+    }
+
+    /// Adds the metrics of a source or of a sink.
+    pub(crate) fn add_group(&self, group: Group, connector_type: &str) {
+        let mut values = lock(&self.values);
+        values.groups.push(group);
+        values.texts.push(("connector-type".into(), connector_type.into()));
+    }
+
+    /// Adds `ROLE-class` and `ROLE-version`.
+    pub(crate) fn add_plugin(&self, role: &str, class: &str, version: &str) {
+        let texts = [("class", class), ("version", version)];
+        lock(&self.values)
+            .texts
+            .extend(texts.map(|(name, text)| (format!("{role}-{name}"), text.into())));
+    }
+
+    pub(crate) fn set_status(&self, status: &'static str) {
+        let values = &mut *lock(&self.values);
+        let now = Instant::now();
+        *values.status_times.entry(values.status).or_default() += now - values.status_since;
+        (values.status, values.status_since) = (status, now);
+    }
+
+    pub(crate) fn record(&self, measure: Measure, value: f64) {
+        lock(&self.values).sensors.entry(measure).or_default().record(
+            value,
+            self.windows,
+            Instant::now(),
+        );
+    }
+
+    pub(crate) fn count(&self, measure: Measure, count: usize) {
+        self.record(measure, count as f64);
+    }
+
+    pub(crate) fn record_time(&self, measure: Measure, start: Instant) {
+        self.record(measure, start.elapsed().as_secs_f64() * 1000.0);
+    }
+
+    pub(crate) fn record_commit(&self, start: Instant, is_success: bool) {
+        self.count(Measure::Commit, 1);
+        self.count(Measure::CommitSuccess, is_success.into());
+        self.count(Measure::CommitFailure, (!is_success).into());
+        if is_success {
+            self.record_time(Measure::CommitTime, start);
+        }
+    }
+
+    pub(crate) fn samples(&self, id: &TaskId) -> Vec<Metric> {
+        let (values, now) = (lock(&self.values), Instant::now());
+        let tags =
+            vec![("connector".into(), id.connector.clone()), ("task".into(), id.task.to_string())];
+        let mut samples = Vec::new();
+        let mut add = |group: &Group, name: &str, value| {
+            let (group, name) = (group.name.into(), name.into());
+            samples.push(Metric { group, name, tags: tags.clone(), value });
+        };
+        for group in &values.groups {
+            for (name, measure, statistic) in group.metrics {
+                let sensor = values.sensors.get(measure);
+                let value = sensor.map_or(0.0, |it| it.read(*statistic, self.windows, now));
+                add(group, name, MetricValue::Number(value));
+            }
+        }
+        let lifetime = (now - self.started_at).max(Duration::from_nanos(1));
+        for (name, status) in [("running-ratio", "running"), ("pause-ratio", "paused")] {
+            let mut time = values.status_times.get(status).copied().unwrap_or_default();
+            if status == values.status {
+                time += now - values.status_since;
+            }
+            add(&Group::TASK, name, MetricValue::Number(time.div_duration_f64(lifetime)));
+        }
+        add(&Group::TASK, "status", MetricValue::Text(values.status.into()));
+        for (name, text) in &values.texts {
+            add(&Group::TASK, name, MetricValue::Text(text.clone()));
+        }
+        samples
+    }
+}

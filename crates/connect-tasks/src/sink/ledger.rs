@@ -1,0 +1,123 @@
+//! The delivered and the committed offset of each open partition of a sink task.
+//!
+//! Invariant: a regular commit neither passes the delivered records nor moves an offset back.
+
+use std::collections::BTreeMap;
+
+use connect_api::TopicPartition;
+use connect_api::sink::Offsets;
+
+#[derive(Default)]
+pub(super) struct Ledger(BTreeMap<TopicPartition, Entry>);
+
+#[derive(Default)]
+struct Entry {
+    /// Where this task began to read, once that is known.
+    start: Option<i64>,
+    delivered: Option<i64>,
+    committed: Option<i64>,
+}
+
+impl Ledger {
+    pub(super) fn open(&mut self, partition: &TopicPartition) {
+        self.0.insert(partition.clone(), Entry::default());
+    }
+
+    pub(super) fn close(&mut self, partition: &TopicPartition) {
+        self.0.remove(partition);
+    }
+
+    /// Records the first position of a partition; later calls change nothing.
+    pub(super) fn start_at(&mut self, partition: &TopicPartition, offset: i64) {
+        if let Some(entry) = self.0.get_mut(partition) {
+            entry.start.get_or_insert(offset);
+        }
+    }
+
+    pub(super) fn set_delivered(&mut self, partition: &TopicPartition, next_offset: i64) {
+        if let Some(entry) = self.0.get_mut(partition) {
+            if entry.current() > Some(next_offset) {
+                // The log was truncated or recreated, and the consumer has reset its position.
+                entry.committed = None;
+            }
+            entry.delivered = Some(next_offset);
+        }
+    }
+
+    pub(super) fn set_committed(&mut self, offsets: &Offsets) {
+        for (partition, offset) in offsets {
+            if let Some(entry) = self.0.get_mut(partition) {
+                entry.committed = Some(*offset);
+            }
+        }
+    }
+
+    pub(super) fn is_open(&self, partition: &TopicPartition) -> bool {
+        self.0.contains_key(partition)
+    }
+
+    pub(super) fn partitions(&self) -> Vec<TopicPartition> {
+        self.0.keys().cloned().collect()
+    }
+
+    /// The offsets after the last `put`.
+    pub(super) fn current(&self) -> Offsets {
+        self.0
+            .iter()
+            .filter_map(|(partition, it)| Some((partition.clone(), it.current()?)))
+            .collect()
+    }
+
+    /// The part of a task's `proposed` offsets that is valid and new.
+    pub(super) fn committable(&self, mut proposed: Offsets) -> Offsets {
+        proposed.retain(|partition, &mut offset| {
+            let is_new = |it: &Entry| it.committed < Some(offset) && Some(offset) <= it.current();
+            offset >= 0 && self.0.get(partition).is_some_and(is_new)
+        });
+        proposed
+    }
+
+    pub(super) fn uncommitted_count(&self) -> usize {
+        let count = |it: &Entry| usize::try_from(it.delivered? - it.committed.or(it.start)?).ok();
+        self.0.values().filter_map(count).sum()
+    }
+}
+
+impl Entry {
+    fn current(&self) -> Option<i64> {
+        self.delivered.or(self.start)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_offsets_between_the_committed_and_the_delivered_are_committed() {
+        let (partition, mut ledger) = (TopicPartition::new("t", 0), Ledger::default());
+        let at = |offset| Offsets::from([(partition.clone(), offset)]);
+        let valid =
+            |it: &Ledger| Vec::from_iter((-1..9).filter(|n| !it.committable(at(*n)).is_empty()));
+        ledger.open(&partition);
+        assert!(valid(&ledger).is_empty());
+        ledger.start_at(&partition, 2);
+        ledger.start_at(&partition, 7);
+        assert_eq!(ledger.current(), at(2));
+        ledger.set_delivered(&partition, 5);
+        ledger.set_committed(&at(3));
+        assert_eq!((valid(&ledger), ledger.uncommitted_count()), (vec![4, 5], 2));
+        ledger.close(&partition);
+        assert!(valid(&ledger).is_empty());
+    }
+
+    #[test]
+    fn commits_continue_after_a_reset_to_an_earlier_offset() {
+        let (partition, mut ledger) = (TopicPartition::new("t", 0), Ledger::default());
+        ledger.open(&partition);
+        ledger.set_delivered(&partition, 100);
+        ledger.set_committed(&ledger.current());
+        ledger.set_delivered(&partition, 3);
+        assert_eq!(ledger.committable(ledger.current()), [(partition, 3)].into());
+    }
+}

@@ -1,0 +1,137 @@
+//! The Kafka side of a sink task: its consumer, the current batch, dead letters and commits.
+//!
+//! Invariants:
+//! - There is one batch at most, and no record is fetched until it is delivered.
+//! - The consumer is polled during every call of the task, so it stays in its group.
+//! - An offset is committed only after the dead letters before it are stored.
+
+use std::convert::Infallible;
+use std::sync::Arc;
+use std::time::Duration;
+
+use client::{Consumer, ConsumerRecord};
+use connect_api::sink::Offsets;
+use connect_api::{Error, Result};
+use tokio::sync::mpsc;
+use tokio::time::{Instant, sleep, timeout};
+
+use super::dead_letters::DeadLetters;
+use super::ledger::Ledger;
+use super::services::{CommitRequest, Services};
+use crate::kafka::RETRY_BACKOFF;
+use crate::metrics::Measure;
+use crate::task::{ErrorHandler, TaskContext};
+
+/// A call that returns within this time does not need to pause the partitions.
+const SLOW_CALL: Duration = Duration::from_millis(100);
+
+pub(super) struct Member {
+    pub(super) consumer: Consumer,
+    pub(super) services: Arc<Services>,
+    pub(super) ledger: Ledger,
+    /// The consumed records that are not delivered yet.
+    pub(super) batch: Vec<ConsumerRecord>,
+    /// The state of all partitions; `None` after a change of the assignment.
+    pub(super) is_paused: Option<bool>,
+    context: Arc<TaskContext>,
+    dead_letters: Option<DeadLetters>,
+    commit_requests: mpsc::UnboundedReceiver<CommitRequest>,
+}
+
+impl Member {
+    pub(super) async fn new(context: &Arc<TaskContext>, consumer: Consumer) -> Result<Self> {
+        let (commits, commit_requests) = mpsc::unbounded_channel();
+        Ok(Self {
+            consumer,
+            services: Arc::new(Services::new(ErrorHandler::new(context), commits)),
+            ledger: Ledger::default(),
+            batch: Vec::new(),
+            is_paused: None,
+            context: Arc::clone(context),
+            dead_letters: DeadLetters::open(context).await?,
+            commit_requests,
+        })
+    }
+
+    /// Awaits a call of the task, and meanwhile polls the consumer and serves commit requests.
+    pub(super) async fn attend<T>(&mut self, call: impl Future<Output = T>) -> T {
+        tokio::select! {
+            biased;
+            output = call => output,
+            never = self.serve() => match never {},
+        }
+    }
+
+    pub(super) fn set_paused(&mut self, is_paused: bool) {
+        if self.is_paused.replace(is_paused) != Some(is_paused) {
+            let all = self.consumer.assignment();
+            let set =
+                if is_paused { self.consumer.pause(&all) } else { self.consumer.resume(&all) };
+            set.expect("the partitions are assigned");
+        }
+    }
+
+    pub(super) async fn store_dead_letters(&mut self) -> Result<()> {
+        let failures = self.services.take_failures();
+        let Some(dead_letters) = &mut self.dead_letters else { return Ok(()) };
+        dead_letters.add(&self.batch, failures)?;
+        dead_letters.flush().await
+    }
+
+    /// The error is retriable, unless a dead letter has failed.
+    pub(super) async fn commit(&mut self, offsets: &Offsets) -> Result<()> {
+        self.store_dead_letters().await?;
+        if offsets.is_empty() {
+            return Ok(());
+        }
+        if let Some(partition) = offsets.keys().find(|it| !self.ledger.is_open(it)) {
+            return Err(Error::retriable(format!("{partition} is not assigned to this task")));
+        }
+        let request = offsets.iter().map(|(it, offset)| (it.clone(), (*offset).into())).collect();
+        let limit = self.context.worker_config().duration("offset.flush.timeout.ms");
+        let (metrics, start) = (self.context.metrics(), Instant::now());
+        let result = timeout(limit, self.consumer.commit(&request)).await;
+        metrics.record_commit(start, result == Ok(Ok(())));
+        metrics.count(Measure::CommitSkip, result.is_err().into());
+        let result = result.map_err(|_| Error::retriable("offset.flush.timeout.ms has elapsed"))?;
+        result.map_err(|error| Error::retriable(error.message()))?;
+        self.ledger.set_committed(offsets);
+        metrics.count(Measure::Active, self.ledger.uncommitted_count());
+        Ok(())
+    }
+
+    /// Leaves the group.
+    pub(super) async fn close(self) {
+        drop(self.commit_requests);
+        if let Err(error) = self.consumer.close().await {
+            self.context.warn("leave group", &error);
+        }
+    }
+
+    async fn serve(&mut self) -> Infallible {
+        loop {
+            let mut request = timeout(SLOW_CALL, self.commit_requests.recv()).await.ok().flatten();
+            if request.is_none() {
+                self.set_paused(true);
+                // New partitions return nothing either, until the task has opened them.
+                tokio::select! {
+                    received = self.commit_requests.recv() => request = received,
+                    polled = self.consumer.recv() => {
+                        self.context.warn("consume", &polled.expect_err("all is paused"));
+                        sleep(RETRY_BACKOFF).await;
+                    }
+                }
+            }
+            if let Some((offsets, result)) = request {
+                let _ = result.send(self.commit(&offsets).await);
+            }
+        }
+    }
+}
+
+/// The first and the last record of each run of one partition.
+pub(super) fn runs(batch: &[ConsumerRecord]) -> impl Iterator<Item = [&ConsumerRecord; 2]> {
+    let runs = batch
+        .chunk_by(|left, right| left.partition == right.partition && left.topic == right.topic);
+    runs.map(|run| [&run[0], &run[run.len() - 1]])
+}

@@ -1,0 +1,258 @@
+//! Runs a sink task: consumes and converts records, delivers them and commits their offsets.
+//!
+//! Invariants:
+//! - The task's methods are called one at a time, so a rebalance waits for a running `put`.
+//! - A record that fails the task is the first one that is neither delivered nor committed, so a
+//!   restart repeats nothing before it.
+
+mod dead_letters;
+mod ledger;
+mod member;
+mod services;
+mod subscription;
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use client::consumer::SeekTo;
+use client::{Consumer, ConsumerRecord};
+use connect_api::sink::{SinkConnector, SinkRecord, SinkTask};
+use connect_api::{Error, ErrorKind, Result, TopicPartition};
+use connect_core::TargetState;
+use tokio::sync::mpsc;
+use tokio::time::{Instant, sleep, timeout};
+
+use crate::control::CLEANUP_TIMEOUT;
+use crate::kafka::{RETRY_BACKOFF, connect, kafka_error};
+use crate::metrics::Measure;
+use crate::task::{Backoff, Pipeline, Progress, Retries, TaskContext};
+use member::{Member, runs};
+use subscription::{Change, ChangeKind};
+
+/// The interval of empty calls to `put`.
+const IDLE_INTERVAL: Duration = Duration::from_secs(1);
+
+struct Sink {
+    context: Arc<TaskContext>,
+    task: Box<dyn SinkTask>,
+    member: Member,
+    changes: mpsc::UnboundedReceiver<Change>,
+    pipeline: Pipeline,
+    progress: Progress,
+    /// The member's batch after conversion and transforms.
+    records: Vec<SinkRecord>,
+    /// Fails the task once the records before the invalid one are delivered.
+    invalid_record: Option<Error>,
+    /// False after a failure that leaves the task's offsets or the assignment in doubt.
+    may_commit: bool,
+    backoff: Backoff,
+    put_at: Instant,
+    commit_at: Instant,
+}
+
+/// Runs the task until it is stopped or fails.
+pub(crate) async fn run(context: &Arc<TaskContext>, connector: &dyn SinkConnector) -> Result<()> {
+    let (control, grace) = (&context.control, context.graceful_timeout());
+    let started = control.until_stopped(Duration::ZERO, Sink::start(context, connector)).await;
+    let Some(mut sink) = started.transpose()? else { return Ok(()) };
+    let result = control.until_stopped(grace, sink.run()).await;
+    let partitions = sink.member.ledger.partitions();
+    if result.is_some() && sink.may_commit && !partitions.is_empty() {
+        let revoked = control.until_stopped(grace, timeout(grace, sink.revoke(&partitions))).await;
+        if let Some(Ok(Err(error))) = revoked {
+            context.warn("close partitions", &error);
+        }
+    }
+    drop(sink.changes);
+    let _ = timeout(CLEANUP_TIMEOUT, async { tokio::join!(sink.member.close(), sink.task.stop()) })
+        .await;
+    result.unwrap_or(Ok(()))
+}
+
+impl Sink {
+    async fn start(context: &Arc<TaskContext>, connector: &dyn SinkConnector) -> Result<Self> {
+        let pipeline = Pipeline::new(context)?;
+        let properties =
+            context.connector.consumer_properties(&format!("connector-consumer-{}", context.id));
+        let consumer = Consumer::new(&connect(&properties)?, &properties);
+        let mut member =
+            Member::new(context, consumer.map_err(kafka_error("create consumer"))?).await?;
+        context.connector.warn_of_unused("consumer", &properties);
+        Ok(Self {
+            context: Arc::clone(context),
+            task: connector
+                .start_task(&context.task_config.config, member.services.clone())
+                .await?,
+            changes: subscription::subscribe(context, &mut member.consumer)?,
+            member,
+            pipeline,
+            progress: Progress::new(Arc::clone(context)),
+            records: Vec::new(),
+            invalid_record: None,
+            may_commit: true,
+            backoff: Backoff::default(),
+            put_at: Instant::now() + IDLE_INTERVAL,
+            commit_at: Instant::now() + context.commit_interval(),
+        })
+    }
+
+    async fn run(&mut self) -> Result<()> {
+        while let Some(state) = self.context.control.target_state() {
+            self.progress.reach(state);
+            let is_paused = state != TargetState::Started;
+            self.member.set_paused(
+                is_paused || !self.member.batch.is_empty() || self.invalid_record.is_some(),
+            );
+            let wake_at = if is_paused { self.commit_at } else { self.commit_at.min(self.put_at) };
+            tokio::select! {
+                biased;
+                () = self.context.control.changed_from(state) => continue,
+                Some(change) = self.changes.recv() => {
+                    self.rebalance(&change).await.inspect_err(|_| self.may_commit = false)?;
+                }
+                polled = self.member.consumer.poll(wake_at - Instant::now()) => match polled {
+                    Ok(batch) if batch.is_empty() => {}
+                    Ok(batch) => self.convert(batch).await?,
+                    Err(error) if error.is_retriable() => {
+                        self.context.warn("consume", &error);
+                        sleep(RETRY_BACKOFF).await;
+                    }
+                    Err(error) => return Err(kafka_error("consume")(error)),
+                },
+            }
+            if !is_paused && Instant::now() >= self.put_at {
+                self.put().await?;
+            }
+            if self.member.services.take_commit_request() || Instant::now() >= self.commit_at {
+                self.commit().await.inspect_err(|_| self.may_commit = false)?;
+            }
+        }
+        Ok(())
+    }
+
+    async fn convert(&mut self, batch: Vec<ConsumerRecord>) -> Result<()> {
+        let (services, parts) = (Arc::clone(&self.member.services), self.task.inspects());
+        services.begin_batch();
+        self.put_at = Instant::now();
+        self.context.metrics().count(Measure::Read, batch.len());
+        for [first, _] in runs(&batch) {
+            self.progress.use_topic(&first.topic, self.put_at);
+            self.member.ledger.start_at(&first.topic_partition(), first.offset);
+        }
+        self.member.batch = batch;
+        let (mut index, mut retries) = (0, Retries::default());
+        while let Some(raw) = self.member.batch.get(index) {
+            match self.pipeline.decode(raw, parts) {
+                Ok(record) => self.records.extend(record),
+                Err(failure) => {
+                    let location = raw.into();
+                    if self
+                        .member
+                        .attend(services.errors.wait_for_retry(&failure, &mut retries))
+                        .await
+                    {
+                        continue;
+                    }
+                    if let Err(error) = services.reject(location, failure) {
+                        self.invalid_record = Some(error);
+                        break;
+                    }
+                }
+            }
+            (index, retries) = (index + 1, Retries::default());
+        }
+        // Before `put`, because a sink may store offsets itself.
+        self.member.store_dead_letters().await?;
+        self.member.batch.truncate(index);
+        Ok(())
+    }
+
+    async fn put(&mut self) -> Result<()> {
+        let start = Instant::now();
+        let result = self.member.attend(self.task.put(&self.records)).await;
+        self.member.store_dead_letters().await.inspect_err(|_| self.may_commit = false)?;
+        match result {
+            Err(error) if error.kind == ErrorKind::Retriable => {
+                self.put_at = Instant::now() + self.backoff.after(&self.context, "put", &error);
+                return Ok(());
+            }
+            result => result?,
+        }
+        (self.backoff, self.put_at) = (Backoff::default(), Instant::now() + IDLE_INTERVAL);
+        let batch = std::mem::take(&mut self.member.batch);
+        for [_, last] in runs(&batch) {
+            self.member.ledger.set_delivered(&last.topic_partition(), last.next_offset().offset);
+        }
+        if !batch.is_empty() {
+            let metrics = self.context.metrics();
+            metrics.record_time(Measure::CallTime, start);
+            metrics.count(Measure::Written, self.records.len());
+            metrics.count(Measure::Active, self.member.ledger.uncommitted_count());
+        }
+        self.records.clear();
+        self.invalid_record.take().map_or(Ok(()), Err)
+    }
+
+    async fn commit(&mut self) -> Result<()> {
+        // Without a commit, `auto.offset.reset=latest` would skip records at the next start.
+        for (partition, position) in self.member.consumer.positions() {
+            self.member.ledger.start_at(&partition, position.offset);
+        }
+        let current = self.member.ledger.current();
+        let result = match self.member.attend(self.task.pre_commit(current)).await {
+            Ok(proposed) => self.member.commit(&self.member.ledger.committable(proposed)).await,
+            Err(error) => Err(error),
+        };
+        self.commit_at = Instant::now() + self.context.commit_interval();
+        match result {
+            Err(error) if error.kind == ErrorKind::Retriable => {
+                self.context.warn("commit offsets", &error)
+            }
+            result => result?,
+        }
+        Ok(())
+    }
+
+    async fn rebalance(&mut self, change: &Change) -> Result<()> {
+        self.member.is_paused = None;
+        match change.kind {
+            ChangeKind::Assigned => self.open(&change.partitions).await?,
+            ChangeKind::Revoked => self.revoke(&change.partitions).await?,
+            ChangeKind::Lost => self.close(&change.partitions).await?,
+        }
+        self.context.metrics().count(Measure::Partitions, self.member.ledger.partitions().len());
+        Ok(())
+    }
+
+    async fn open(&mut self, partitions: &[TopicPartition]) -> Result<()> {
+        partitions.iter().for_each(|partition| self.member.ledger.open(partition));
+        let mut backoff = Backoff::default();
+        let stored = loop {
+            match self.member.attend(self.task.open(partitions)).await {
+                Err(error) if error.kind == ErrorKind::Retriable => {
+                    self.member.attend(sleep(backoff.after(&self.context, "open", &error))).await;
+                }
+                result => break result?,
+            }
+        };
+        for (partition, offset) in partitions.iter().filter_map(|it| stored.get_key_value(it)) {
+            let sought = self.member.consumer.seek(partition, SeekTo::Offset(*offset));
+            sought.map_err(kafka_error(format!("resume {partition} at offset {offset}")))?;
+        }
+        Ok(())
+    }
+
+    async fn revoke(&mut self, partitions: &[TopicPartition]) -> Result<()> {
+        self.commit().await?;
+        self.close(partitions).await
+    }
+
+    async fn close(&mut self, partitions: &[TopicPartition]) -> Result<()> {
+        let ledger = &mut self.member.ledger;
+        partitions.iter().for_each(|partition| ledger.close(partition));
+        let is_open = |topic: &str, index| ledger.is_open(&TopicPartition::new(topic, index));
+        self.member.batch.retain(|record| is_open(&record.topic, record.partition));
+        self.records.retain(|record| is_open(&record.origin.topic, record.origin.partition));
+        self.member.attend(self.task.close(partitions)).await
+    }
+}

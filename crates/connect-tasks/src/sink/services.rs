@@ -1,0 +1,104 @@
+//! The [`SinkContext`] of a task, which also collects the failed records of the current batch.
+//!
+//! Invariant: a record is reported once, however often its batch is redelivered.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::fmt;
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::{Arc, Mutex};
+
+use client::ConsumerRecord;
+use connect_api::sink::{Offsets, SinkContext, SinkRecord};
+use connect_api::{Error, Origin, Result, async_trait};
+use tokio::sync::{mpsc, oneshot};
+
+use crate::sync::lock;
+use crate::task::{ErrorHandler, Failure, Stage};
+
+/// A call of [`SinkContext::commit`].
+pub(super) type CommitRequest = (Offsets, oneshot::Sender<Result<()>>);
+
+pub(super) struct Services {
+    pub(super) errors: ErrorHandler,
+    commits: mpsc::UnboundedSender<CommitRequest>,
+    is_commit_requested: AtomicBool,
+    skipped: Mutex<BTreeSet<Location>>,
+    /// The failures that have no dead letter yet.
+    failures: Mutex<BTreeMap<Location, Failure>>,
+}
+
+/// Where a record was read.
+#[derive(Clone, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) struct Location {
+    topic: Arc<str>,
+    partition: i32,
+    offset: i64,
+}
+
+impl Services {
+    pub(super) fn new(errors: ErrorHandler, commits: mpsc::UnboundedSender<CommitRequest>) -> Self {
+        let (is_commit_requested, skipped, failures) = Default::default();
+        Self { errors, commits, is_commit_requested, skipped, failures }
+    }
+
+    pub(super) fn begin_batch(&self) {
+        lock(&self.skipped).clear();
+    }
+
+    /// Fails unless the record is skipped. As in Kafka, it gets a dead letter in both cases.
+    pub(super) fn reject(&self, location: Location, failure: Failure) -> Result<()> {
+        if lock(&self.skipped).contains(&location) {
+            return Ok(());
+        }
+        let skipped = self.errors.handle(&failure, &location.to_string(), None);
+        lock(&self.failures).insert(location.clone(), failure);
+        skipped?;
+        lock(&self.skipped).insert(location);
+        Ok(())
+    }
+
+    pub(super) fn take_failures(&self) -> BTreeMap<Location, Failure> {
+        std::mem::take(&mut lock(&self.failures))
+    }
+
+    pub(super) fn take_commit_request(&self) -> bool {
+        self.is_commit_requested.swap(false, Ordering::Relaxed)
+    }
+}
+
+#[async_trait]
+impl SinkContext for Services {
+    fn report(&self, record: &SinkRecord, error: Error) -> Result<()> {
+        let Origin { topic, partition, offset, .. } = record.origin.clone();
+        self.reject(Location { topic, partition, offset }, Stage::PUT.failure(error))
+    }
+
+    fn request_commit(&self) {
+        self.is_commit_requested.store(true, Ordering::Relaxed);
+    }
+
+    async fn commit(&self, offsets: Offsets) -> Result<()> {
+        let (sender, result) = oneshot::channel();
+        let _ = self.commits.send((offsets, sender));
+        result
+            .await
+            .map_err(|_| Error::retriable("commit offsets: the call of the task has ended"))?
+    }
+}
+
+impl From<&ConsumerRecord> for Location {
+    fn from(record: &ConsumerRecord) -> Self {
+        Self {
+            topic: Arc::clone(&record.topic),
+            partition: record.partition,
+            offset: record.offset,
+        }
+    }
+}
+
+impl fmt::Display for Location {
+    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let Self { topic, partition, offset } = self;
+        write!(formatter, "the record at topic '{topic}', partition {partition}, offset {offset}")
+    }
+}

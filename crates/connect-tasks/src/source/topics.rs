@@ -1,0 +1,79 @@
+//! Creates a source's topics before their first record, by `topic.creation.*` (KIP-158).
+
+use std::collections::HashSet;
+use std::sync::Arc;
+
+use client::Admin;
+use client::admin::NewTopic;
+use connect_api::{Error, Result};
+use java::Pattern;
+
+use crate::catalog::distinct_items;
+use crate::connector::ConfiguredConnector;
+use crate::kafka::{ensure_topic, kafka_error, retry};
+use crate::task::TaskContext;
+
+pub(super) struct TopicCreator {
+    admin: Admin,
+    /// The first group that matches applies.
+    groups: Vec<Group>,
+    default: NewTopic,
+    existing: HashSet<Arc<str>>,
+}
+
+struct Group {
+    include: Pattern,
+    exclude: Pattern,
+    template: NewTopic,
+}
+
+impl TopicCreator {
+    /// `None` if the creation of topics is left to the brokers.
+    pub(super) fn new(context: &TaskContext) -> Result<Option<Self>> {
+        let connector = &context.connector;
+        let settings = connector.config().with_prefix("topic.creation.");
+        if settings.is_empty() || !context.worker_config().boolean("topic.creation.enable") {
+            return Ok(None);
+        }
+        let names = distinct_items(&settings, "groups").into_iter().filter(|it| *it != "default");
+        Ok(Some(Self {
+            admin: connector.admin(&format!("connector-adminclient-{}", context.id))?,
+            groups: names.map(|name| Group::new(connector, name)).collect::<Result<_>>()?,
+            default: Group::new(connector, "default")?.template,
+            existing: HashSet::new(),
+        }))
+    }
+
+    pub(super) async fn ensure(&mut self, name: &Arc<str>) -> Result<()> {
+        // The producer rejects an invalid name as an error of the record.
+        if self.existing.contains(name) || client::topics::validate_name(name).is_err() {
+            return Ok(());
+        }
+        let group =
+            self.groups.iter().find(|it| it.include.matches(name) && !it.exclude.matches(name));
+        let template = group.map_or(&self.default, |group| &group.template);
+        let topic = NewTopic { name: name.to_string(), ..template.clone() };
+        let created = Box::pin(retry(|| ensure_topic(&self.admin, &topic))).await;
+        created.map_err(kafka_error(format!("create topic '{name}'")))?;
+        self.existing.insert(Arc::clone(name));
+        Ok(())
+    }
+}
+
+impl Group {
+    fn new(connector: &ConfiguredConnector, group: &str) -> Result<Self> {
+        let key = |name| format!("topic.creation.{group}.{name}");
+        let pattern = |name| {
+            let pattern = Pattern::new(&connector.values.list(&key(name)).join("|"));
+            pattern.map_err(|error| Error::config(format!("{}: {error}", key(name))))
+        };
+        let count = connector.values.integer(&key("partitions"));
+        let factor = connector.values.integer(&key("replication.factor"));
+        let mut template = NewTopic::new("", count as i32, factor as i16);
+        template.configs.append(&mut connector.config().with_prefix(&key("")));
+        for name in ["include", "exclude", "partitions", "replication.factor"] {
+            template.configs.remove(name);
+        }
+        Ok(Self { include: pattern("include")?, exclude: pattern("exclude")?, template })
+    }
+}

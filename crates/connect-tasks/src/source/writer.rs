@@ -1,0 +1,190 @@
+//! Converts and sends a source's records, and follows their acknowledgements.
+//!
+//! Invariant: an offset is in [`Writer::acknowledged`] only after its record and all earlier
+//! records were acknowledged, dropped by a transform or skipped by `errors.tolerance`.
+
+use std::collections::VecDeque;
+use std::future::poll_fn;
+use std::sync::Arc;
+use std::task::{Context, Poll, Waker, ready};
+
+use client::Producer;
+use client::producer::Delivery;
+use connect_api::source::SourceOffset;
+use connect_api::{Record, Result};
+use futures_util::FutureExt;
+use tokio::time::Instant;
+
+use super::latest::LatestOffsets;
+use super::topics::TopicCreator;
+use crate::kafka::kafka_error;
+use crate::metrics::Measure;
+use crate::offsets::json;
+use crate::task::{ErrorHandler, Pipeline, Progress, Retries, Stage, TaskContext};
+
+pub(super) struct Writer {
+    pub(super) producer: Producer,
+    pub(super) progress: Progress,
+    /// The offsets that the next commit may store.
+    pub(super) acknowledged: LatestOffsets,
+    context: Arc<TaskContext>,
+    pipeline: Pipeline,
+    errors: ErrorHandler,
+    creator: Option<TopicCreator>,
+    /// The topic of the previous record of this batch, which needs no further lookup.
+    last_topic: Option<Arc<str>>,
+    batch_time: Instant,
+    batch_time_ms: i64,
+    in_flight: VecDeque<InFlight>,
+}
+
+struct InFlight {
+    /// The result and the topic, unless nothing was sent.
+    delivery: Option<(Delivery, Arc<str>)>,
+    offset: Option<SourceOffset>,
+}
+
+impl Writer {
+    pub(super) fn new(context: &Arc<TaskContext>, producer: Producer) -> Result<Self> {
+        Ok(Self {
+            producer,
+            progress: Progress::new(Arc::clone(context)),
+            acknowledged: LatestOffsets::default(),
+            context: Arc::clone(context),
+            pipeline: Pipeline::new(context)?,
+            errors: ErrorHandler::new(context),
+            creator: TopicCreator::new(context)?,
+            last_topic: None,
+            batch_time: Instant::now(),
+            batch_time_ms: 0,
+            in_flight: VecDeque::new(),
+        })
+    }
+
+    /// Reads the clocks for all records of a poll.
+    pub(super) fn begin_batch(&mut self) {
+        self.last_topic = None;
+        self.batch_time = Instant::now();
+        self.batch_time_ms = std::time::UNIX_EPOCH.elapsed().unwrap_or_default().as_millis() as i64;
+    }
+
+    /// Returns whether a record was sent.
+    pub(super) async fn write(
+        &mut self,
+        record: Option<Record>,
+        offset: Option<SourceOffset>,
+    ) -> Result<bool> {
+        let mut delivery = None;
+        if let Some(record) = record
+            && let Some(mut record) = self.encode(record, offset.as_ref()).await?
+        {
+            let topic = Arc::clone(&record.topic);
+            if self.last_topic.as_ref() != Some(&topic) {
+                if let Some(creator) = &mut self.creator {
+                    creator.ensure(&topic).await?;
+                }
+                self.progress.use_topic(&topic, self.batch_time);
+                self.last_topic = Some(Arc::clone(&topic));
+            }
+            record.timestamp.get_or_insert(self.batch_time_ms);
+            match self.producer.send(record).await {
+                Ok(sent) => delivery = Some((sent, topic)),
+                Err(error) => {
+                    // In a transaction, the cause may be the failure of an earlier record.
+                    self.collect()?;
+                    self.reject(error, &topic, offset.as_ref())?;
+                }
+            }
+        }
+        let is_sent = delivery.is_some();
+        self.in_flight.push_back(InFlight { delivery, offset });
+        Ok(is_sent)
+    }
+
+    /// Collects the acknowledgements that have arrived.
+    pub(super) fn collect(&mut self) -> Result<()> {
+        let _ = self.poll_in_flight(&mut Context::from_waker(Waker::noop()), 0)?;
+        self.context.metrics().count(Measure::Active, self.in_flight.len());
+        Ok(())
+    }
+
+    /// Waits until at most `count` records are in flight. Cancel safe.
+    pub(super) async fn drain_to(&mut self, count: usize) -> Result<()> {
+        if self.in_flight.len() > count {
+            self.producer.begin_flush();
+        }
+        poll_fn(|context| self.poll_in_flight(context, count)).await
+    }
+
+    /// Forgets the records and offsets of an aborted transaction.
+    pub(super) fn discard(&mut self) {
+        self.in_flight.clear();
+        self.acknowledged = LatestOffsets::default();
+    }
+
+    async fn encode(
+        &mut self,
+        mut record: Record,
+        offset: Option<&SourceOffset>,
+    ) -> Result<Option<client::Record>> {
+        let mut retries = Retries::default();
+        loop {
+            let original = self.errors.needs_original().then(|| record.clone());
+            let failure = match self.pipeline.encode(record) {
+                Ok(encoded) => return Ok(encoded),
+                Err(failure) => failure,
+            };
+            let is_retried = self.errors.wait_for_retry(&failure, &mut retries).await;
+            match original {
+                Some(original) if is_retried => record = original,
+                _ => {
+                    return self
+                        .errors
+                        .handle(&failure, &location(offset), original.as_ref())
+                        .map(|()| None);
+                }
+            }
+        }
+    }
+
+    fn poll_in_flight(&mut self, context: &mut Context<'_>, count: usize) -> Poll<Result<()>> {
+        while self.in_flight.len() > count {
+            if let Some((delivery, topic)) = &mut self.in_flight[0].delivery
+                && let Err(error) = ready!(delivery.poll_unpin(context))
+            {
+                let topic = Arc::clone(topic);
+                let skipped = self.reject(error, &topic, self.in_flight[0].offset.as_ref());
+                // The task fails, and its last commit must stop before this record.
+                skipped.inspect_err(|_| self.in_flight.clear())?;
+            }
+            if let Some(offset) = self.in_flight.pop_front().and_then(|record| record.offset) {
+                self.acknowledged.advance(offset)?;
+            }
+        }
+        Poll::Ready(Ok(()))
+    }
+
+    /// Handles a record that the producer has failed. A timeout is not the record's fault, and a
+    /// transaction cannot continue, so `errors.tolerance` applies to neither.
+    fn reject(
+        &self,
+        error: client::Error,
+        topic: &str,
+        offset: Option<&SourceOffset>,
+    ) -> Result<()> {
+        let location = location(offset);
+        if error.is_retriable() || self.context.worker_config().is_exactly_once() {
+            return Err(kafka_error(format!("send {location} to topic '{topic}'"))(error));
+        }
+        let error = kafka_error(format!("send to topic '{topic}'"))(error);
+        self.errors.handle(&Stage::PRODUCE.failure(error), &location, None)
+    }
+}
+
+fn location(offset: Option<&SourceOffset>) -> String {
+    let Some(SourceOffset { partition, offset }) = offset else {
+        return "a record without a source offset".into();
+    };
+    let [partition, offset] = [partition, offset].map(|map| json::encode(map).unwrap_or_default());
+    format!("the record with source partition {partition} and offset {offset}")
+}

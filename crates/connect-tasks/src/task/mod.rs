@@ -1,0 +1,9 @@
+//! What source and sink tasks have in common.
+
+mod context;
+mod errors;
+mod pipeline;
+
+pub(crate) use context::{Backoff, Progress, TaskContext};
+pub(crate) use errors::{ErrorHandler, Failure, Retries, Stage};
+pub(crate) use pipeline::Pipeline;

@@ -1,0 +1,182 @@
+//! The converters and transforms between a task and Kafka, in either direction.
+
+use std::sync::Arc;
+
+use client::ConsumerRecord;
+use connect_api::data::SchemaAndValue;
+use connect_api::sink::SinkRecord;
+use connect_api::{Bytes, ConfigMap, Converter, ConverterRole, Error, Factory, Header, Origin};
+use connect_api::{Parts, Plugin, Predicate, Record, Result, Transformation};
+
+use super::context::TaskContext;
+use super::errors::{Failure, Stage};
+use crate::catalog::{Interface, distinct_items};
+use crate::connector::ConfiguredConnector;
+
+pub(crate) struct Pipeline {
+    key: Conversion,
+    value: Conversion,
+    header: Conversion,
+    transforms: Vec<Transform>,
+    /// The parts that the transforms and predicates inspect.
+    inspected: Parts,
+}
+
+struct Conversion {
+    stage: Stage,
+    converter: Box<dyn Converter>,
+}
+
+struct Transform {
+    stage: Stage,
+    transformation: Box<dyn Transformation>,
+    predicate: Option<Box<dyn Predicate>>,
+    is_negated: bool,
+}
+
+impl Pipeline {
+    pub(crate) fn new(context: &TaskContext) -> Result<Self> {
+        let (mut transforms, mut inspected) = (Vec::new(), Parts::NONE);
+        for alias in distinct_items(context.connector.config(), "transforms") {
+            let transform = Transform::new(&context.connector, &format!("transforms.{alias}."))?;
+            let tested = transform.predicate.as_ref().map_or(Parts::NONE, |it| it.inspects());
+            inspected = inspected | tested | transform.transformation.inspects();
+            transforms.push(transform);
+        }
+        Ok(Self {
+            key: Conversion::new(context, ConverterRole::Key)?,
+            value: Conversion::new(context, ConverterRole::Value)?,
+            header: Conversion::new(context, ConverterRole::Header)?,
+            transforms,
+            inspected,
+        })
+    }
+
+    /// Transforms and serializes a source's record. `None` if a transform drops it.
+    pub(crate) fn encode(&mut self, record: Record) -> Result<Option<client::Record>, Failure> {
+        let Some(record) = self.transform(record, None)? else { return Ok(None) };
+        let topic = record.topic;
+        let mut headers = Vec::with_capacity(record.headers.len());
+        for header in &record.headers {
+            let value = self.header.encode(&topic, &header.value)?;
+            headers.push(client::Header { key: header.key.to_string(), value });
+        }
+        let key = self.key.encode(&topic, &record.key)?;
+        let value = self.value.encode(&topic, &record.value)?;
+        if let Some(timestamp @ ..-1) = record.timestamp {
+            let error = Error::data(format!("Invalid record timestamp {timestamp}"));
+            return Err(Stage::PRODUCE.failure(error));
+        }
+        let (partition, timestamp) = (record.partition, record.timestamp.filter(|it| *it >= 0));
+        Ok(Some(client::Record { topic, partition, timestamp, key, value, headers }))
+    }
+
+    /// Deserializes and transforms a record for a sink that inspects `parts`.
+    pub(crate) fn decode(
+        &mut self,
+        raw: &ConsumerRecord,
+        parts: Parts,
+    ) -> Result<Option<SinkRecord>, Failure> {
+        let (parts, topic) = (parts | self.inspected, &raw.topic);
+        let mut record = Record::new(Arc::clone(topic), SchemaAndValue::NULL);
+        record.partition = Some(raw.partition);
+        record.timestamp = Some(raw.timestamp).filter(|it| *it >= 0);
+        if parts.contains(Parts::KEY) {
+            record.key = self.key.decode(topic, raw.key.as_ref())?;
+        }
+        if parts.contains(Parts::VALUE) {
+            record.value = self.value.decode(topic, raw.value.as_ref())?;
+        }
+        if parts.contains(Parts::HEADERS) {
+            for header in &raw.headers {
+                let value = self.header.decode(topic, header.value.as_ref())?;
+                record.headers.push(Header { key: header.key.as_str().into(), value });
+            }
+        }
+        let &ConsumerRecord { partition, offset, timestamp_type, .. } = raw;
+        let origin = Origin { topic: Arc::clone(topic), partition, offset, timestamp_type };
+        Ok(self.transform(record, Some(&origin))?.map(|record| SinkRecord { record, origin }))
+    }
+
+    fn transform(
+        &mut self,
+        mut record: Record,
+        origin: Option<&Origin>,
+    ) -> Result<Option<Record>, Failure> {
+        for Transform { stage, transformation, predicate, is_negated } in &mut self.transforms {
+            let failed = |error| stage.failure(error);
+            if let Some(predicate) = predicate
+                && predicate.test(&record).map_err(failed)? == *is_negated
+            {
+                continue;
+            }
+            match transformation.apply(record, origin).map_err(failed)? {
+                Some(transformed) => record = transformed,
+                None => return Ok(None),
+            }
+        }
+        Ok(Some(record))
+    }
+}
+
+impl Conversion {
+    /// As in Kafka, the settings come from the configuration that names the class.
+    fn new(context: &TaskContext, role: ConverterRole) -> Result<Self> {
+        let (part, name, interface) = match role {
+            ConverterRole::Key => ("key", "KEY_CONVERTER", Interface::Converter),
+            ConverterRole::Value => ("value", "VALUE_CONVERTER", Interface::Converter),
+            ConverterRole::Header => ("header", "HEADER_CONVERTER", Interface::HeaderConverter),
+        };
+        let (key, worker) = (format!("{part}.converter"), &context.connector.worker);
+        let (class, config) = match context.connector.config().get(&key) {
+            Some(class) => (class, context.connector.config()),
+            None => (worker.config.string(&key), worker.config.originals()),
+        };
+        let mut settings = config.with_prefix(&format!("{key}."));
+        settings.set("converter.type", part);
+        let plugin = worker.catalog.require(class, interface)?;
+        context.metrics().add_plugin(&format!("{part}-converter"), plugin.class, plugin.version);
+        let converter = match plugin.factory {
+            Factory::Converter(new) => new(&settings, role)?,
+            Factory::HeaderConverter(new) => new(&settings)?,
+            _ => return Err(wrong_type(plugin)),
+        };
+        Ok(Self { stage: Stage { name, class: plugin.class }, converter })
+    }
+
+    fn encode(&mut self, topic: &str, data: &SchemaAndValue) -> Result<Option<Bytes>, Failure> {
+        self.converter.encode(topic, data).map_err(|error| self.stage.failure(error))
+    }
+
+    fn decode(&mut self, topic: &str, bytes: Option<&Bytes>) -> Result<SchemaAndValue, Failure> {
+        self.converter.decode(topic, bytes).map_err(|error| self.stage.failure(error))
+    }
+}
+
+impl Transform {
+    fn new(connector: &ConfiguredConnector, prefix: &str) -> Result<Self> {
+        let find = |prefix: &str, interface| -> Result<(&Plugin, ConfigMap)> {
+            let settings = connector.config().with_prefix(prefix);
+            let class = settings.get("type").unwrap_or_default();
+            Ok((connector.worker.catalog.require(class, interface)?, settings))
+        };
+        let predicate = connector.values.optional_string(&format!("{prefix}predicate"));
+        let predicate = predicate.filter(|alias| !alias.is_empty()).map(|alias| {
+            let (plugin, settings) = find(&format!("predicates.{alias}."), Interface::Predicate)?;
+            let Factory::Predicate(new) = plugin.factory else { return Err(wrong_type(plugin)) };
+            new(&settings)
+        });
+        let (plugin, settings) = find(prefix, Interface::Transformation)?;
+        let Factory::Transformation(new) = plugin.factory else { return Err(wrong_type(plugin)) };
+        Ok(Self {
+            stage: Stage { name: "TRANSFORMATION", class: plugin.class },
+            transformation: new(&settings)?,
+            predicate: predicate.transpose()?,
+            is_negated: connector.values.boolean(&format!("{prefix}negate")),
+        })
+    }
+}
+
+fn wrong_type(plugin: &Plugin) -> Error {
+    Error::config(format!("plugins of different types have the class {}", plugin.class))
+}
