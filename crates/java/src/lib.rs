@@ -8,9 +8,11 @@
 pub mod calendar;
 mod date_format;
 pub mod hash;
+#[cfg(feature = "pattern")]
 mod pattern;
 
 pub use date_format::{DateFormat, DateFormatError, date_to_string};
+#[cfg(feature = "pattern")]
 pub use pattern::{Pattern, PatternError};
 
 /// As `String.trim`, which removes spaces and control characters.

@@ -6,9 +6,9 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use crate::layout::{ChangelogRetention, ChangelogTopic, Layout, SubtopologyLayout};
+use java::hash;
 
-const FALSE_HASH: i32 = 1237;
+use crate::layout::{ChangelogRetention, ChangelogTopic, Layout, SubtopologyLayout};
 
 /// The repartition topics, given the input topics of each sub-topology.
 pub(super) fn repartition_order<'a>(
@@ -20,18 +20,14 @@ pub(super) fn repartition_order<'a>(
     });
     let topics = readers.into_iter().flat_map(|(_, inputs)| {
         let internal = inputs.iter().filter(|it| layout.repartition_topics.contains_key(**it));
-        in_table_order(internal.copied(), |topic| string_hash(topic))
+        in_table_order(internal.copied(), |topic| hash::string(topic))
     });
     topics.collect()
 }
 
 fn in_table_order<T>(items: impl IntoIterator<Item = T>, hash: impl Fn(&T) -> i32) -> Vec<T> {
     let mut items = Vec::from_iter(items);
-    let bucket_count = (items.len() * 4).div_ceil(3).next_power_of_two().max(16);
-    items.sort_by_cached_key(|item| {
-        let hash = hash(item).cast_unsigned();
-        (hash ^ (hash >> 16)) as usize % bucket_count
-    });
+    hash::sort(&mut items, hash);
     items
 }
 
@@ -39,29 +35,24 @@ fn subtopology_hash(topics: &SubtopologyLayout, inputs: &BTreeSet<&str>) -> i32 
     let plain = ChangelogTopic::default();
     let reused = topics.source_changelog_topics.iter().map(|name| (name, &plain));
     let changelogs = topics.changelog_topics.iter().chain(reused);
-    let low = sum(changelogs.map(|(name, topic)| string_hash(name) ^ changelog_hash(name, topic)));
-    let high = sum(inputs.iter().copied().map(string_hash));
+    let low =
+        hash::set(changelogs.map(|(name, topic)| hash::string(name) ^ changelog_hash(name, topic)));
+    let high = hash::set(inputs.iter().copied().map(hash::string));
     ((i64::from(high) << 32 | i64::from(low)) % 0xffff_ffff) as i32
 }
 
 fn changelog_hash(name: &str, topic: &ChangelogTopic) -> i32 {
-    let configs = topic.configs.iter().map(|(name, value)| string_hash(name) ^ string_hash(value));
+    let configs =
+        topic.configs.iter().map(|(name, value)| hash::string(name) ^ hash::string(value));
     let time = match topic.retention {
         ChangelogRetention::Compacted => None,
         ChangelogRetention::Windowed { retention_ms: time }
-        | ChangelogRetention::Versioned { history_ms: time } => Some((time ^ (time >> 32)) as i32),
+        | ChangelogRetention::Versioned { history_ms: time } => Some(hash::long(time)),
     };
-    polynomial([1, string_hash(name), sum(configs)].into_iter().chain(time).chain([FALSE_HASH]))
-}
-
-fn string_hash(text: &str) -> i32 {
-    polynomial(text.encode_utf16().map(i32::from))
-}
-
-fn polynomial(terms: impl Iterator<Item = i32>) -> i32 {
-    terms.fold(0, |hash, term| hash.wrapping_mul(31).wrapping_add(term))
-}
-
-fn sum(hashes: impl Iterator<Item = i32>) -> i32 {
-    hashes.fold(0, i32::wrapping_add)
+    hash::list(
+        [hash::string(name), hash::set(configs)]
+            .into_iter()
+            .chain(time)
+            .chain([hash::boolean(false)]),
+    )
 }

@@ -4,6 +4,7 @@ use std::io::Write;
 
 use anyhow::Result;
 use client::Properties;
+use java::DateFormat;
 use regex::Regex;
 
 use crate::cluster;
@@ -12,7 +13,6 @@ use crate::shell::arguments::{OptionSpec, Values};
 use crate::system;
 
 use super::illegal;
-use crate::java_text::date_pattern::DatePattern;
 
 /// The client id unless a property sets it.
 pub(super) const CLIENT_ID: &str = "perf-consumer-client";
@@ -73,7 +73,7 @@ pub(super) struct Plan {
     pub(super) record_count: u64,
     pub(super) timeout_ms: i64,
     pub(super) reporting_interval_ms: i64,
-    pub(super) dates: DatePattern,
+    pub(super) dates: DateFormat,
     pub(super) with_header: bool,
     pub(super) is_detailed: bool,
     pub(super) with_metrics: bool,
@@ -133,7 +133,7 @@ impl Plan {
             record_count: count.unwrap_or(0).max(0).cast_unsigned(),
             timeout_ms: timeout_ms.unwrap_or(10_000),
             reporting_interval_ms: interval_ms,
-            dates: DatePattern::parse(dates).map_err(illegal)?,
+            dates: DateFormat::new(dates).map_err(|error| illegal(error.to_string()))?,
             with_header: !values.has("hide-header"),
             is_detailed: values.has("show-detailed-stats"),
             with_metrics: values.has("print-metrics"),

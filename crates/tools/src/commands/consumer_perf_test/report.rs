@@ -2,7 +2,8 @@
 
 use std::io;
 
-use crate::java_text::date_pattern::DatePattern;
+use java::DateFormat;
+
 use crate::json_line::Object;
 use crate::measures::decimal;
 use crate::shell::output::Output;
@@ -53,11 +54,11 @@ impl Report {
     ///
     /// # Errors
     /// When it cannot be written.
-    pub(super) fn print(&self, dates: &DatePattern, out: &mut dyn Output) -> io::Result<()> {
+    pub(super) fn print(&self, dates: &DateFormat, out: &mut dyn Output) -> io::Result<()> {
         out.rows([self.object()], || format!("{}\n", self.text(dates)))
     }
 
-    fn text(&self, dates: &DatePattern) -> String {
+    fn text(&self, dates: &DateFormat) -> String {
         let times = match self.time {
             // The id of the only thread.
             Time::Now(now_ms) => [dates.format(now_ms), "0".to_owned()],
@@ -116,7 +117,7 @@ mod tests {
 
     #[test]
     fn in_text_there_are_columns() {
-        let dates = DatePattern::parse("yyyy-MM-dd HH:mm:ss:SSS").unwrap();
+        let dates = DateFormat::new("yyyy-MM-dd HH:mm:ss:SSS").unwrap();
         let rest = "1.0000, 0.5000, 1024, 512.0000, 1000, 900, 1.2500, 1024.0000";
         let now = report(Time::Now(1_000)).text(&dates);
         assert_eq!(now, format!("1970-01-01 00:00:01:000, 0, {rest}"));

@@ -12,10 +12,10 @@ use std::time::Duration;
 use anyhow::Result;
 use client::Admin;
 use client::admin::{DelegationToken, NewDelegationToken, Principal};
+use java::DateFormat;
 
 use crate::call::Call;
 use crate::cluster::{self, Bootstrap, FirstCall};
-use crate::java_text::date_pattern::DatePattern;
 use crate::json_line::Object;
 use crate::shell::arguments::KAFKA_VERSION;
 use crate::shell::arguments::jopt::Parsed;
@@ -153,7 +153,7 @@ fn list(principals: &[Principal]) -> String {
 }
 
 fn date(at_ms: i64) -> String {
-    DatePattern::parse("yyyy-MM-dd'T'HH:mm").expect("the pattern is valid").format(at_ms)
+    DateFormat::new("yyyy-MM-dd'T'HH:mm").expect("the pattern is valid").format(at_ms)
 }
 
 /// None for a negative period, which selects the default.

@@ -16,10 +16,10 @@ use std::process::ExitCode;
 use std::time::{Duration, Instant};
 
 use anyhow::{Result, bail};
+use java::DateFormat;
 
 use crate::call::Call;
 use crate::cluster;
-use crate::java_text::date_pattern::DatePattern;
 use crate::shell::arguments::jopt::{Parsed, Tool};
 use crate::shell::arguments::{KAFKA_VERSION, OptionSpec};
 use crate::shell::output::Output;
@@ -109,8 +109,8 @@ fn print(parsed: &Parsed, out: &mut dyn Output) -> Result<()> {
         objects: objects.collect::<Result<_>>()?,
         attributes: attributes.map(|list| list.split(',').map(str::to_owned).collect()),
     };
-    let dates = parsed.single("date-format")?.map(DatePattern::parse);
-    let dates = dates.transpose().map_err(anyhow::Error::msg)?;
+    let dates = parsed.single("date-format")?.map(DateFormat::new);
+    let dates = dates.transpose()?;
     let format = Format::find(parsed.single("report-format")?.unwrap_or_default());
     let interval_ms = parsed.integer("reporting-interval")?.unwrap_or(INTERVAL_MS);
     let interval = u64::try_from(interval_ms).map(Duration::from_millis).ok();
