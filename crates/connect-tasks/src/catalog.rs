@@ -115,7 +115,8 @@ pub fn find<'a>(
 ) -> Option<&'a PluginInfo> {
     let mut found = plugins.iter().filter(|info| {
         let own = Interface::of(info.kind);
-        interface.is_none_or(|wanted| wanted == own) && names(&info.class, own).contains(&name.trim())
+        interface.is_none_or(|wanted| wanted == own)
+            && names(&info.class, own).contains(&name.trim())
     });
     let first = found.next()?;
     found.all(|other| other.class == first.class).then_some(first)
@@ -124,13 +125,8 @@ pub fn find<'a>(
 /// Kafka's error for a class that is not among `plugins`, with the nearest name.
 pub fn unknown_class(plugins: &[PluginInfo], name: &str, interface: Interface) -> Error {
     let classes: BTreeSet<&str> = interface.classes(plugins).collect();
-    let known = classes.iter().flat_map(|class| names(class, interface));
-    // Comparing without the package keeps classes of one package from resembling each other.
-    let similar = nearest(simple_name(name.trim()), known).and_then(|alias| {
-        classes.iter().find(|class| names(class, interface).contains(&alias))
-    });
-    let nested = || classes.iter().rfind(|class| class.starts_with(&format!("{name}$")));
-    let hint = similar.or_else(nested).map(|class| format!(" (did you mean {class}?)"));
+    let hint =
+        nearest_class(plugins, name, interface).map(|class| format!(" (did you mean {class}?)"));
     Error::config(format!(
         "Failed to find any class that implements {} and which name matches {name}{}, available \
          {}s are: {}",
@@ -139,6 +135,21 @@ pub fn unknown_class(plugins: &[PluginInfo], name: &str, interface: Interface) -
         interface.name().to_lowercase(),
         Vec::from_iter(classes).join(", ")
     ))
+}
+
+/// The class among `plugins` that a mistyped `name` probably means.
+pub fn nearest_class<'a>(
+    plugins: &'a [PluginInfo],
+    name: &str,
+    interface: Interface,
+) -> Option<&'a str> {
+    let classes: BTreeSet<&str> = interface.classes(plugins).collect();
+    let known = classes.iter().flat_map(|class| names(class, interface));
+    // Comparing without the package keeps classes of one package from resembling each other.
+    let similar = nearest(simple_name(name.trim()), known)
+        .and_then(|alias| classes.iter().find(|class| names(class, interface).contains(&alias)));
+    let nested = || classes.iter().rfind(|class| class.starts_with(&format!("{name}$")));
+    similar.or_else(nested).copied()
 }
 
 /// The connector, converters, transforms and predicates of a connector. `worker` supplies the
@@ -208,7 +219,8 @@ mod tests {
     #[test]
     fn an_alias_names_a_class_unless_it_is_ambiguous() {
         let plugins = plugins();
-        let class = |name| find(&plugins, name, Some(Interface::Connector)).map(|info| &*info.class);
+        let class =
+            |name| find(&plugins, name, Some(Interface::Connector)).map(|info| &*info.class);
         assert_eq!(class("FileSource"), Some("a.FileSourceConnector"));
         assert_eq!(class("FileSourceConnector "), Some("a.FileSourceConnector"));
         assert_eq!(class("b.JdbcSinkConnector"), Some("b.JdbcSinkConnector"));

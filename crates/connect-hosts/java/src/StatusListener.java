@@ -1,0 +1,53 @@
+package klamm.connect;
+
+import java.util.Map;
+import org.apache.kafka.common.config.ConfigException;
+import org.apache.kafka.connect.runtime.ConnectorStatus;
+import org.apache.kafka.connect.runtime.TargetState;
+import org.apache.kafka.connect.runtime.TaskStatus;
+import org.apache.kafka.connect.runtime.TooManyTasksException;
+import org.apache.kafka.connect.runtime.Worker;
+import org.apache.kafka.connect.util.ConnectorTaskId;
+
+/** Reports the state changes of one run. */
+final class StatusListener implements ConnectorStatus.Listener, TaskStatus.Listener {
+    private final Run run;
+    private final Worker worker;
+    private final Secrets secrets;
+    private volatile boolean hasStarted;
+
+    StatusListener(Run run, Worker worker, Secrets secrets) {
+        this.run = run;
+        this.worker = worker;
+        this.secrets = secrets;
+    }
+
+    @Override public void onStartup(String connector) { reach(TargetState.STARTED); }
+    @Override public void onResume(String connector) { reach(TargetState.STARTED); }
+    @Override public void onPause(String connector) { reach(TargetState.PAUSED); }
+    @Override public void onStop(String connector) { reach(TargetState.STOPPED); }
+    @Override public void onFailure(String connector, Throwable error) { fail(error); }
+    @Override public void onShutdown(String connector) {}
+    @Override public void onDeletion(String connector) {}
+    @Override public void onRestart(String connector) {}
+
+    @Override public void onStartup(ConnectorTaskId task) { reach(TargetState.STARTED); }
+    @Override public void onResume(ConnectorTaskId task) { reach(TargetState.STARTED); }
+    @Override public void onPause(ConnectorTaskId task) { reach(TargetState.PAUSED); }
+    @Override public void onFailure(ConnectorTaskId task, Throwable error) { fail(error); }
+    @Override public void onShutdown(ConnectorTaskId task) {}
+    @Override public void onDeletion(ConnectorTaskId task) {}
+    @Override public void onRestart(ConnectorTaskId task) {}
+
+    private void reach(TargetState state) {
+        hasStarted |= state == TargetState.STARTED;
+        String version = run.task == null ? worker.connectorVersion(run.connector) : worker.taskVersion(run.task);
+        run.report(Map.of("reached", Json.object().put("state", state.name()).put("plugin_version", version)));
+    }
+
+    /** A ConfigException that is only the cause of a failure may be transient: Kafka's clients throw one when DNS fails. */
+    private void fail(Throwable error) {
+        boolean isMisconfigured = !hasStarted && error instanceof ConfigException || error instanceof TooManyTasksException;
+        run.report(Map.of("failed", Failure.ofJob(error, isMisconfigured, secrets)));
+    }
+}
