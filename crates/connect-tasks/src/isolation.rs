@@ -5,13 +5,28 @@
 
 use std::future::poll_fn;
 use std::pin::pin;
+use std::sync::Mutex;
 use std::task::Poll;
+use std::thread::JoinHandle;
 
 use connect_api::{Error, Result};
 use tokio::sync::oneshot;
 
+use crate::sync::lock;
+
 /// That of a main thread, because nested values are converted recursively.
 const STACK_BYTES: usize = 8 << 20;
+
+/// The threads that nothing waits for, and that may not have ended.
+static ABANDONED: Mutex<Vec<JoinHandle<()>>> = Mutex::new(Vec::new());
+
+/// Moves its thread to [`ABANDONED`] when it is dropped.
+struct AwaitedThread(Option<JoinHandle<()>>);
+
+/// Whether a plugin still blocks a thread of this process after its job or request has ended.
+pub fn has_abandoned_threads() -> bool {
+    lock(&ABANDONED).iter().any(|thread| !thread.is_finished())
+}
 
 /// Runs `work` on a new thread. Dropping the returned future abandons it.
 pub(crate) async fn isolate<T: Send + 'static>(
@@ -42,8 +57,16 @@ pub(crate) async fn isolate<T: Send + 'static>(
         }
     };
     let builder = std::thread::Builder::new().name(thread_name.replace('\0', ""));
-    builder.stack_size(STACK_BYTES).spawn(run).map_err(failed)?;
+    let _thread = AwaitedThread(Some(builder.stack_size(STACK_BYTES).spawn(run).map_err(failed)?));
     receiver.await.unwrap_or_else(|_| Err(Error::failed("a plugin has panicked; see the log")))
+}
+
+impl Drop for AwaitedThread {
+    fn drop(&mut self) {
+        let mut abandoned = lock(&ABANDONED);
+        abandoned.extend(self.0.take());
+        abandoned.retain(|thread| !thread.is_finished());
+    }
 }
 
 #[cfg(test)]
@@ -66,6 +89,7 @@ mod tests {
             _ = work => panic!("the thread is blocked"),
             _ = is_blocked => {}
         }
+        assert!(has_abandoned_threads());
         unblock.send(()).unwrap();
         assert!(sent.await.is_err());
     }

@@ -20,6 +20,7 @@ mod topic_log;
 pub mod variables;
 mod worker_config;
 
+pub use isolation::has_abandoned_threads;
 pub use kafka::{connect, kafka_error};
 pub use local_host::LocalHost;
 pub use offsets::open_offset_store;

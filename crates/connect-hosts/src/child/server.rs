@@ -3,6 +3,7 @@
 use std::collections::HashMap;
 use std::io;
 use std::sync::Arc;
+use std::time::Duration;
 
 use connect_api::Error;
 use connect_core::Job;
@@ -15,6 +16,8 @@ use tokio::task::JoinSet;
 use super::log;
 use super::proxies::RemoteSupervisor;
 use crate::wire::{Channel, Config, Reply, RunId, ToChild, ToWorker};
+
+const THREAD_CHECK_INTERVAL: Duration = Duration::from_millis(20);
 
 struct Server {
     host: Arc<dyn Host>,
@@ -68,6 +71,10 @@ impl Server {
                 let job = self.jobs.remove(&run).expect("the worker stops each run once");
                 self.stops.spawn(async move {
                     host.stop(&job, reason).await;
+                    // A blocked plugin keeps its connections, so the worker must kill this process.
+                    while connect_tasks::has_abandoned_threads() {
+                        tokio::time::sleep(THREAD_CHECK_INTERVAL).await;
+                    }
                     reply.send(Ok(()));
                 });
             }

@@ -19,7 +19,7 @@ pub(super) struct Installation {
     pub(super) libs: PathBuf,
 }
 
-/// Why Java plugins cannot run, and what to set.
+/// The reason that Java plugins cannot run, and what to set.
 #[derive(Debug, PartialEq, Eq)]
 pub(crate) struct JavaUnavailable(pub(crate) String);
 

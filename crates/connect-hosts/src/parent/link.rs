@@ -19,7 +19,7 @@ use crate::wire::{Base64, Channel, Reply, RunId, ToChild, ToWorker};
 pub(super) struct Link {
     pub(super) pid: u32,
     pub(super) channel: Channel<ToChild>,
-    /// How many heartbeats the child has sent since the last check.
+    /// The number of heartbeats that the child has sent since the last check.
     pub(super) heartbeat_count: AtomicU64,
     /// Set to have the child killed. The text completes "was killed because".
     pub(super) kill_reason: SetOnce<String>,

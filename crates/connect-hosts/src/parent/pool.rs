@@ -30,11 +30,11 @@ pub(crate) struct Pool {
 #[derive(Clone, Copy)]
 pub(crate) struct Timeouts {
     pub(crate) heartbeat_interval: Duration,
-    /// How long a child may send no heartbeat.
+    /// The time for which a child may send no heartbeat.
     pub(crate) unresponsive: Duration,
-    /// How long a child is kept without jobs and calls.
+    /// The time for which a child is kept without jobs and calls.
     pub(crate) idle: Duration,
-    /// How long a child may take to stop a job.
+    /// The time for a child to stop a job.
     pub(crate) stop: Duration,
 }
 

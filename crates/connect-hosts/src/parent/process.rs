@@ -25,7 +25,7 @@ use crate::wire::{Channel, Setup, ToChild};
 /// A process that a plugin has started may keep the output open after the child's exit.
 const OUTPUT_TIMEOUT: Duration = Duration::from_secs(1);
 
-/// How to start a child.
+/// The command and the first message of a child.
 pub(crate) struct Launch {
     pub(crate) command: Command,
     pub(crate) setup: Setup,

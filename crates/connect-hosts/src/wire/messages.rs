@@ -91,7 +91,7 @@ pub(crate) enum ToWorker {
     },
 }
 
-/// What a child knows about its worker.
+/// The settings of a child.
 #[derive(Clone, Serialize, Deserialize)]
 pub(crate) struct Setup {
     /// The worker's properties, with their variables.
