@@ -1,4 +1,4 @@
-//! What source and sink connectors have in common.
+//! The interface that source and sink connectors share.
 
 use async_trait::async_trait;
 

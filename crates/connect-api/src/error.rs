@@ -15,11 +15,11 @@ pub struct Error {
     pub kind: ErrorKind,
     /// The class of the exception that Java reports for the same failure.
     pub class: Cow<'static, str>,
-    /// What failed and why. It must not contain a password.
+    /// The operation and the cause. It must not contain a password.
     pub message: String,
 }
 
-/// How a worker handles an [`Error`].
+/// Decides how a worker handles an [`Error`].
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub enum ErrorKind {
     /// The configuration is wrong. The task fails and is not restarted automatically.

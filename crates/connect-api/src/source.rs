@@ -81,7 +81,7 @@ pub struct SourceOffset {
     pub offset: OffsetMap,
 }
 
-/// How a transaction ends.
+/// The outcome of a transaction.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum TransactionEnd {
     /// Its records and offsets become visible.

@@ -21,7 +21,7 @@ use crate::worker_config::WorkerConfig;
 /// The longest timeout of Kafka's clients, in milliseconds.
 const FOREVER: &str = "2147483647";
 
-/// What all connectors of a host share.
+/// The state that all connectors of a host share.
 pub(crate) struct Worker {
     pub(crate) config: WorkerConfig,
     pub(crate) catalog: Catalog,

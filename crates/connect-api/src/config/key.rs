@@ -18,7 +18,7 @@ pub struct ConfigKey {
     pub is_required: bool,
     /// The default as a user would write it.
     pub default: Option<Cow<'static, str>>,
-    /// How prominently a user interface shows it.
+    /// Its prominence in a user interface.
     pub importance: Importance,
     /// Its meaning.
     pub documentation: &'static str,
@@ -44,7 +44,7 @@ pub enum ConfigType {
     Password,
 }
 
-/// How prominently a user interface shows a key.
+/// The prominence of a key in a user interface.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 #[expect(missing_docs, reason = "the names are the levels")]
 pub enum Importance {
@@ -66,7 +66,7 @@ pub enum ConfigValue {
     Password(Secret),
 }
 
-/// What is wrong with one key of a configuration.
+/// An error in one key of a configuration.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct KeyError {
     /// The key.

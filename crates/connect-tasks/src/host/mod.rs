@@ -78,7 +78,7 @@ pub struct Run {
     pub target_state: TargetState,
 }
 
-/// Why a job stops.
+/// The reason for stopping a job.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum StopReason {
     /// The worker still owns the job, so it may commit.
@@ -103,7 +103,7 @@ pub trait Supervisor: Send + Sync {
     async fn verify_ownership(&self) -> Result<()>;
 }
 
-/// What has happened to a [`Run`].
+/// An event of a [`Run`].
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum RunEvent {
     /// The job has reached a target state.

@@ -1,6 +1,6 @@
 //! Lists, alters and resets the offsets of a source connector (KIP-875).
 //!
-//! A field that equals a provided value, such as a file name, is shown and accepted as its variable.
+//! A field that equals a provided value is shown and accepted as its variable.
 
 use connect_api::source::{OffsetMap, SourceConnector};
 use connect_api::{Error, Result};

@@ -2,23 +2,33 @@
 
 use std::collections::HashSet;
 use std::sync::Arc;
+use std::time::Duration;
 
-use client::Admin;
 use client::admin::NewTopic;
+use client::{Admin, Producer};
 use connect_api::{Error, Result};
 use java::Pattern;
+use tokio::time::timeout;
 
 use crate::catalog::distinct_items;
 use crate::connector::ConfiguredConnector;
 use crate::kafka::{ensure_topic, kafka_error, retry};
 use crate::task::TaskContext;
 
-pub(super) struct TopicCreator {
+/// The time after which a task logs that it is waiting for a topic.
+const WARNING_DELAY: Duration = Duration::from_secs(5);
+
+pub(super) struct Topics {
+    context: Arc<TaskContext>,
+    creator: Option<TopicCreator>,
+    prepared: HashSet<Arc<str>>,
+}
+
+struct TopicCreator {
     admin: Admin,
     /// The first group that matches applies.
     groups: Vec<Group>,
     default: NewTopic,
-    existing: HashSet<Arc<str>>,
 }
 
 struct Group {
@@ -27,9 +37,33 @@ struct Group {
     template: NewTopic,
 }
 
+impl Topics {
+    pub(super) fn new(context: &Arc<TaskContext>) -> Result<Self> {
+        let creator = TopicCreator::new(context)?;
+        Ok(Self { context: Arc::clone(context), creator, prepared: HashSet::new() })
+    }
+
+    pub(super) async fn prepare(&mut self, name: &Arc<str>, producer: &Producer) -> Result<()> {
+        // The producer rejects an invalid name as an error of the record.
+        if self.prepared.contains(name) || client::topics::validate_name(name).is_err() {
+            return Ok(());
+        }
+        // Boxed, because this future is part of the future of every record.
+        if let Some(creator) = &self.creator {
+            Box::pin(creator.ensure(name)).await?;
+        }
+        if Box::pin(timeout(WARNING_DELAY, producer.partition_count(name))).await.is_err() {
+            let hint = "if it does not exist, create it or set topic.creation.default.*";
+            self.context.warn("waiting for metadata", &format!("topic '{name}': {hint}"));
+        }
+        self.prepared.insert(Arc::clone(name));
+        Ok(())
+    }
+}
+
 impl TopicCreator {
     /// `None` if the creation of topics is left to the brokers.
-    pub(super) fn new(context: &TaskContext) -> Result<Option<Self>> {
+    fn new(context: &TaskContext) -> Result<Option<Self>> {
         let connector = &context.connector;
         let settings = connector.config().with_prefix("topic.creation.");
         if settings.is_empty() || !context.worker_config().boolean("topic.creation.enable") {
@@ -40,22 +74,16 @@ impl TopicCreator {
             admin: connector.admin(&format!("connector-adminclient-{}", context.id))?,
             groups: names.map(|name| Group::new(connector, name)).collect::<Result<_>>()?,
             default: Group::new(connector, "default")?.template,
-            existing: HashSet::new(),
         }))
     }
 
-    pub(super) async fn ensure(&mut self, name: &Arc<str>) -> Result<()> {
-        // The producer rejects an invalid name as an error of the record.
-        if self.existing.contains(name) || client::topics::validate_name(name).is_err() {
-            return Ok(());
-        }
+    async fn ensure(&self, name: &str) -> Result<()> {
         let group =
             self.groups.iter().find(|it| it.include.matches(name) && !it.exclude.matches(name));
         let template = group.map_or(&self.default, |group| &group.template);
         let topic = NewTopic { name: name.to_string(), ..template.clone() };
-        let created = Box::pin(retry(|| ensure_topic(&self.admin, &topic))).await;
+        let created = retry(|| ensure_topic(&self.admin, &topic)).await;
         created.map_err(kafka_error(format!("create topic '{name}'")))?;
-        self.existing.insert(Arc::clone(name));
         Ok(())
     }
 }

@@ -16,7 +16,7 @@ use futures_util::FutureExt;
 use tokio::time::Instant;
 
 use super::latest::LatestOffsets;
-use super::topics::TopicCreator;
+use super::topics::Topics;
 use crate::kafka::kafka_error;
 use crate::metrics::Measure;
 use crate::offsets::json;
@@ -30,7 +30,7 @@ pub(super) struct Writer {
     context: Arc<TaskContext>,
     pipeline: Pipeline,
     errors: ErrorHandler,
-    creator: Option<TopicCreator>,
+    topics: Topics,
     /// The topic of the previous record of this batch, which needs no further lookup.
     last_topic: Option<Arc<str>>,
     batch_time: Instant,
@@ -53,7 +53,7 @@ impl Writer {
             context: Arc::clone(context),
             pipeline: Pipeline::new(context)?,
             errors: ErrorHandler::new(context),
-            creator: TopicCreator::new(context)?,
+            topics: Topics::new(context)?,
             last_topic: None,
             batch_time: Instant::now(),
             batch_time_ms: 0,
@@ -80,9 +80,7 @@ impl Writer {
         {
             let topic = Arc::clone(&record.topic);
             if self.last_topic.as_ref() != Some(&topic) {
-                if let Some(creator) = &mut self.creator {
-                    creator.ensure(&topic).await?;
-                }
+                self.topics.prepare(&topic, &self.producer).await?;
                 self.progress.use_topic(&topic, self.batch_time);
                 self.last_topic = Some(Arc::clone(&topic));
             }

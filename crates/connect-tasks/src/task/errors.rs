@@ -19,7 +19,7 @@ pub(crate) struct Stage {
     pub(crate) class: &'static str,
 }
 
-/// Why a record has failed.
+/// The error of a record, and its stage.
 #[derive(Debug)]
 pub(crate) struct Failure {
     pub(crate) stage: Stage,

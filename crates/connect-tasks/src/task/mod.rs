@@ -1,4 +1,4 @@
-//! What source and sink tasks have in common.
+//! The parts that source and sink tasks share.
 
 mod context;
 mod errors;

@@ -15,7 +15,7 @@ use connect_api::{ConfigMap, Error, Result};
 use protocol::nearest::nearest;
 use providers::Providers;
 
-/// How a worker stores its state.
+/// The place where a worker stores its state.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum WorkerMode {
     /// In topics that a group of workers shares.
