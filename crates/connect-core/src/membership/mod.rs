@@ -111,7 +111,17 @@ impl Membership {
         self.workload = workload;
     }
 
-    /// A revoked or lost job has stopped.
+    /// Starts a rebalance unless the assignment is based on this config offset or a later one.
+    pub fn require_assignment_at(&mut self, offset: i64) {
+        self.changed_at_offset = self.changed_at_offset.max(offset);
+    }
+
+    /// Delays the next join until a deleted or reconfigured job is released.
+    pub fn hold(&mut self, job: Job) {
+        self.stopping.insert(job);
+    }
+
+    /// A revoked, lost or held job has stopped.
     pub fn release(&mut self, job: &Job) {
         self.stopping.remove(job);
     }
