@@ -3,3 +3,5 @@
 #![forbid(unsafe_code)]
 
 pub mod group;
+mod herder;
+mod storage;

@@ -56,7 +56,17 @@ impl Group {
         self.shared.update(|membership, _| membership.set_workload(workload));
     }
 
-    /// Reports that a revoked or lost job has stopped.
+    /// Starts a rebalance unless the assignment is based on this config offset or a later one.
+    pub fn require_assignment_at(&self, offset: i64) {
+        self.shared.update(|membership, _| membership.require_assignment_at(offset));
+    }
+
+    /// Delays the next join until a deleted or reconfigured job is released.
+    pub fn hold(&self, job: Job) {
+        self.shared.update(|membership, _| membership.hold(job));
+    }
+
+    /// Reports that a revoked, lost or held job has stopped.
     pub fn release(&self, job: &Job) {
         self.shared.update(|membership, _| membership.release(job));
     }

@@ -1,0 +1,51 @@
+//! The requests that read, alter and reset a connector's offsets (KIP-875).
+//!
+//! Invariant: offsets are modified only after the last commit of every task.
+
+use std::time::Duration;
+
+use connect_core::herder::HerderCore;
+use connect_tasks::host::ConnectorOffset;
+
+use super::Herder;
+use super::entities::ConnectorType;
+use super::error::HerderResult;
+
+const MODIFICATION_TIMEOUT: Duration = Duration::from_secs(90);
+
+impl Herder {
+    pub(crate) async fn offsets(&self, name: &str) -> HerderResult<Vec<ConnectorOffset>> {
+        Ok(self.host().offsets(&self.connector_config(name).await?).await?)
+    }
+
+    /// Alters offsets, or resets all with `None`. Returns the message of the response.
+    pub(crate) async fn modify_offsets(
+        &self,
+        name: &str,
+        offsets: Option<Vec<ConnectorOffset>>,
+    ) -> HerderResult<String> {
+        let stopped_config = |core: &HerderCore| core.config().stopped_config(name).cloned();
+        self.require_leadership().await?;
+        let lock = self.lock_connector(name).await;
+        let config = self.machine().read(stopped_config)?;
+        let kind = self.0.plugins.connector_type(config.get("connector.class")).await;
+        let is_decided = |core: &HerderCore| {
+            core.has_stopped_tasks(name)
+                || core.generation().is_some() && !core.is_leader()
+                || core.config().stopped_config(name).is_err()
+        };
+        self.machine().wait_until(is_decided).await;
+        self.require_leadership().await?;
+        if kind != ConnectorType::Sink && self.config().is_exactly_once() {
+            self.run_fencing_round(name).await?;
+        }
+        // Any worker may have resumed the connector meanwhile.
+        self.0.config_log.read_to_end().await?;
+        let config = self.machine().read(stopped_config)?;
+        self.complete("modify offsets", MODIFICATION_TIMEOUT, async move |herder| {
+            let _lock = lock;
+            Ok(herder.host().modify_offsets(&config, offsets).await?)
+        })
+        .await
+    }
+}

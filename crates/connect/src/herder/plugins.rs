@@ -1,0 +1,60 @@
+//! The installed plugins, listed in the background because a host may need a JVM to find them.
+
+use std::collections::BTreeSet;
+use std::sync::Arc;
+use std::time::Duration;
+
+use connect_tasks::catalog::{self, Interface};
+use connect_tasks::host::{Host, PluginInfo, PluginType};
+use tokio::sync::SetOnce;
+use tokio::task::JoinSet;
+use tokio::time::{Instant, sleep, timeout_at};
+
+use super::entities::ConnectorType;
+
+/// The time after the start for which the first join waits for the list.
+const JOIN_TIMEOUT: Duration = Duration::from_millis(500);
+
+/// The time after the start for which requests wait for the list.
+const REQUEST_TIMEOUT: Duration = Duration::from_secs(15);
+
+const RETRY_BACKOFF: Duration = Duration::from_secs(30);
+
+pub(super) struct InstalledPlugins {
+    list: Arc<SetOnce<Vec<PluginInfo>>>,
+    started_at: Instant,
+    _listing: JoinSet<()>,
+}
+
+impl InstalledPlugins {
+    pub(super) fn list(host: Arc<dyn Host>) -> Self {
+        let list = Arc::new(SetOnce::new());
+        let result = list.clone();
+        let listing = async move {
+            while let Err(error) = host.plugins().await.map(|plugins| drop(result.set(plugins))) {
+                tracing::warn!("list plugins: {error}");
+                sleep(RETRY_BACKOFF).await;
+            }
+        };
+        Self { list, started_at: Instant::now(), _listing: JoinSet::from_iter([listing]) }
+    }
+
+    pub(super) async fn classes(&self) -> Option<BTreeSet<String>> {
+        Some(self.wait(JOIN_TIMEOUT).await?.iter().map(|plugin| plugin.class.clone()).collect())
+    }
+
+    pub(super) async fn connector_type(&self, class: Option<&str>) -> ConnectorType {
+        let plugins = self.wait(REQUEST_TIMEOUT).await.unwrap_or_default();
+        let plugin = class.and_then(|it| catalog::find(plugins, it, Some(Interface::Connector)));
+        match plugin.map(|plugin| plugin.kind) {
+            Some(PluginType::Source) => ConnectorType::Source,
+            Some(PluginType::Sink) => ConnectorType::Sink,
+            _ => ConnectorType::Unknown,
+        }
+    }
+
+    async fn wait(&self, timeout: Duration) -> Option<&[PluginInfo]> {
+        let _ = timeout_at(self.started_at + timeout, self.list.wait()).await;
+        self.list.get().map(Vec::as_slice)
+    }
+}

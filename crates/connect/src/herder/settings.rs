@@ -1,0 +1,47 @@
+//! The settings of the state machine and of the group, from the worker's configuration.
+
+use std::collections::BTreeSet;
+use std::time::Duration;
+
+use connect_api::{Error, Result};
+use connect_core::herder::{Backoff, HerderSettings, SessionKeySettings};
+use connect_tasks::WorkerConfig;
+
+use crate::group::GroupSettings;
+
+pub(super) fn herder_settings(
+    config: &WorkerConfig,
+    worker_id: String,
+    session_keys: SessionKeySettings,
+) -> HerderSettings {
+    let backoff = Backoff {
+        initial_ms: config.integer("klamm.auto.restart.backoff.ms").unsigned_abs(),
+        max_ms: config.integer("klamm.auto.restart.backoff.max.ms").unsigned_abs(),
+    };
+    HerderSettings {
+        worker_id,
+        restart_backoff: config.boolean("klamm.auto.restart.enable").then_some(backoff),
+        is_topic_tracking_enabled: config.boolean("topic.tracking.enable"),
+        session_keys,
+    }
+}
+
+pub(super) fn group_settings(
+    config: &WorkerConfig,
+    url: String,
+    plugins: Option<BTreeSet<String>>,
+) -> Result<GroupSettings> {
+    let protocol = config.string("connect.protocol").parse();
+    let delay = "scheduled.rebalance.max.delay.ms";
+    Ok(GroupSettings {
+        group_id: config.string("group.id").into(),
+        url,
+        protocol: protocol.map_err(|error| Error::config(format!("{error}")))?,
+        session_timeout: config.duration("session.timeout.ms"),
+        heartbeat_interval: config.duration("heartbeat.interval.ms"),
+        rebalance_timeout: config.duration("rebalance.timeout.ms"),
+        sync_timeout: config.duration("worker.sync.timeout.ms"),
+        rebalance_delay: if config.is_set(delay) { config.duration(delay) } else { Duration::ZERO },
+        plugins,
+    })
+}
