@@ -95,7 +95,8 @@ impl Resolved {
 fn is_at(before: &str, rest: &str, value: &str) -> bool {
     rest.strip_prefix(value).is_some_and(|after| {
         value.len() >= DISTINCTIVE_BYTES_MIN
-            || !(before.ends_with(char::is_alphanumeric) || after.starts_with(char::is_alphanumeric))
+            || !(before.ends_with(char::is_alphanumeric)
+                || after.starts_with(char::is_alphanumeric))
     })
 }
 
@@ -106,8 +107,10 @@ pub(crate) mod tests {
     /// Resolves `${env:PORT}` and `${env:TOKEN}`.
     pub(crate) fn resolve(entries: &[(&str, &str)]) -> Resolved {
         let class = "org.apache.kafka.common.config.provider.EnvVarConfigProvider";
-        let worker =
-            ConfigMap::from_iter([("config.providers", "env"), ("config.providers.env.class", class)]);
+        let worker = ConfigMap::from_iter([
+            ("config.providers", "env"),
+            ("config.providers.env.class", class),
+        ]);
         let environment = [("PORT", "54"), ("TOKEN", "correct-horse\n")];
         let environment = environment.map(|(name, value)| (name.to_owned(), value.to_owned()));
         let providers = Providers::new(&worker, &environment).unwrap();

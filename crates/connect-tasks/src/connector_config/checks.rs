@@ -40,7 +40,9 @@ pub(super) struct Findings {
 pub(super) fn run(definition: &Definition<'_>) -> Findings {
     let mut findings = Findings::default();
     let config = definition.config;
-    findings.errors.extend(definition.keys().filter_map(|key| key.parse(config.get(&key.name)).err()));
+    findings
+        .errors
+        .extend(definition.keys().filter_map(|key| key.parse(config.get(&key.name)).err()));
     findings.check_plugins(definition);
     findings.check_predicates(config);
     match &definition.connector.factory {
@@ -86,7 +88,8 @@ impl Findings {
     fn check_predicates(&mut self, config: &ConfigMap) {
         let predicates = BTreeSet::from_iter(distinct_items(config, "predicates"));
         for alias in distinct_items(config, "transforms") {
-            let [key, negate] = ["predicate", "negate"].map(|name| format!("transforms.{alias}.{name}"));
+            let [key, negate] =
+                ["predicate", "negate"].map(|name| format!("transforms.{alias}.{name}"));
             match config.get(&key).map(str::trim) {
                 Some(name) if !name.is_empty() && !predicates.contains(name) => {
                     let reason = "The alias is not listed in predicates";
@@ -166,7 +169,10 @@ impl Findings {
         if definition.text(key) == workers {
             self.reject(key, format!("Consumer group {workers} {conflict}"));
         } else if definition.text(key).is_empty() && format!("connect-{name}") == workers {
-            self.reject("name", format!("Consumer group for sink connector named {name} {conflict}"));
+            self.reject(
+                "name",
+                format!("Consumer group for sink connector named {name} {conflict}"),
+            );
         }
     }
 
@@ -184,8 +190,11 @@ impl Findings {
             let mut converters = CONVERTER_KEYS.iter().map(|(name, _)| *name);
             let converter = converters.find(|name| key.starts_with(&format!("{name}.")));
             if let Some(name) = converter.filter(|name| definition.text(name).is_empty()) {
-                self.warnings.push(format!("{key} is ignored unless the connector also sets {name}"));
-            } else if other_keys.is_none() || WORKER_PREFIXES.iter().any(|each| key.starts_with(each)) {
+                self.warnings
+                    .push(format!("{key} is ignored unless the connector also sets {name}"));
+            } else if other_keys.is_none()
+                || WORKER_PREFIXES.iter().any(|each| key.starts_with(each))
+            {
                 self.warnings.push(format!("configuration {key} is unknown{hint}"));
             } else {
                 let class = definition.connector.class;

@@ -122,9 +122,11 @@ fn source() -> Vec<ConfigKey> {
         key("exactly.once.support", STRING, "Whether validation demands exactly-once delivery.")
             .default("requested")
             .one_of(&["requested", "required"]),
-        key("transaction.boundary", STRING, "What ends a transaction.")
-            .default("poll")
-            .one_of(&["poll", "interval", "connector"]),
+        key("transaction.boundary", STRING, "What ends a transaction.").default("poll").one_of(&[
+            "poll",
+            "interval",
+            "connector",
+        ]),
         key("transaction.boundary.interval.ms", Long, "The interval between commits.")
             .at_least(0)
             .importance(Low),

@@ -28,7 +28,9 @@ impl<'a> OverridePolicy<'a> {
             "All" => None,
             "None" => Some(Vec::new()),
             "Principal" => Some(vec!["sasl.jaas.config", "sasl.mechanism", "security.protocol"]),
-            "Allowlist" => Some(distinct_items(worker, "connector.client.config.override.allowlist")),
+            "Allowlist" => {
+                Some(distinct_items(worker, "connector.client.config.override.allowlist"))
+            }
             _ => {
                 let reason = "The built-in policies are All, None, Principal and Allowlist";
                 return Err(KeyError::invalid(POLICY, class, reason));

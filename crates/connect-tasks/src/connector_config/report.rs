@@ -35,7 +35,8 @@ pub(super) fn config_infos(
     }
     for (name, errors) in messages {
         let recommended_values = Vec::new();
-        let value = ConfigValueInfo { name, value: None, recommended_values, errors, visible: true };
+        let value =
+            ConfigValueInfo { name, value: None, recommended_values, errors, visible: true };
         configs.push(ConfigInfo { definition: None, value: Some(value) });
     }
     let name = resolved.original("connector.class").unwrap_or(definition.text("connector.class"));
@@ -86,8 +87,10 @@ fn shown_value(key: &ConfigKey, resolved: &Resolved) -> Option<String> {
 /// The choices of a key, or the installed plugins for a key that names a plugin.
 fn recommended_values(definition: &Definition<'_>, key: &ConfigKey) -> Vec<Option<String>> {
     let mut plugin_keys = CONVERTER_KEYS.iter().chain(&ALIAS_KEYS);
-    let found = plugin_keys.find(|(name, _)| key.kind == ConfigType::Class && key.name.starts_with(name));
-    let classes = found.into_iter().flat_map(|(_, interface)| interface.classes(definition.catalog.infos()));
+    let found =
+        plugin_keys.find(|(name, _)| key.kind == ConfigType::Class && key.name.starts_with(name));
+    let classes =
+        found.into_iter().flat_map(|(_, interface)| interface.classes(definition.catalog.infos()));
     let values = classes.chain(key.recommended_values.iter().copied());
     values.map(|value| Some(value.to_owned())).collect()
 }

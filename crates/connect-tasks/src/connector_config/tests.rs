@@ -26,7 +26,8 @@ fn pairs(text: &str) -> Resolved {
 }
 
 fn parse(base: &str, more: &str) -> Result<ConnectorConfig> {
-    let worker = pairs("group.id=connect-cluster connector.client.config.override.policy=Principal");
+    let worker =
+        pairs("group.id=connect-cluster connector.client.config.override.policy=Principal");
     ConnectorConfig::parse(&pairs(&format!("{base} {more}")).config, &worker.config, &catalog())
 }
 
@@ -62,7 +63,8 @@ fn mistakes_are_named() {
 fn keys_without_effect_cause_warnings() {
     let warnings = parse(SINK, "task.max=2").unwrap().warnings;
     assert_eq!(warnings, ["configuration task.max is unknown (did you mean tasks.max?)"]);
-    let more = "harmless=1 consumer.override.sasl.mechanism=PLAIN key.converter.schemas.enable=false";
+    let more =
+        "harmless=1 consumer.override.sasl.mechanism=PLAIN key.converter.schemas.enable=false";
     assert_eq!(
         parse(STRICT, more).unwrap().warnings,
         ["key.converter.schemas.enable is ignored unless the connector also sets key.converter"]

@@ -295,7 +295,16 @@ fn host_keys() -> Vec<ConfigKey> {
 
 /// Keys that Kafka does not have.
 fn klamm_keys() -> Vec<ConfigKey> {
-    vec![]
+    vec![
+        ConfigKey::new("klamm.auto.restart.enable", Type::Boolean, "Whether failed tasks restart.")
+            .default("true"),
+        ConfigKey::new("klamm.auto.restart.backoff.ms", Type::Long, "First restart backoff.")
+            .default("1000")
+            .at_least(1),
+        ConfigKey::new("klamm.auto.restart.backoff.max.ms", Type::Long, "Longest restart backoff.")
+            .default("300000")
+            .at_least(1),
+    ]
 }
 
 fn not_empty(value: &ConfigValue) -> Result<(), String> {
