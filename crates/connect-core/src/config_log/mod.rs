@@ -38,9 +38,11 @@ struct Entry {
     tasks: Vec<ConfigMap>,
     /// The offset after the last commit, which identifies the generation of the tasks.
     tasks_offset: i64,
-    /// The connector's configuration at the last commit. Without it the tasks are not assigned:
-    /// compaction has left the commit incomplete, or it may belong to a deleted connector.
-    applied_config: Option<ConfigMap>,
+    /// False if compaction has left the commit incomplete, or it may belong to a deleted connector.
+    has_assignable_tasks: bool,
+    /// The configuration has changed since the last commit. Even a reverted change needs a commit:
+    /// after compaction the last one would precede its connector, and new leaders would ignore it.
+    is_reconfigured: bool,
     /// The last task count record. It outlives the connector, as zombies may.
     producer_count: Option<i32>,
     is_fencing_pending: bool,
@@ -76,7 +78,7 @@ impl ConfigLog {
         }
         match record.ok()? {
             ConfigRecord::Connector { connector, config: Some(config) } => {
-                if self.update(&connector, |entry| entry.config.replace(config)).is_none() {
+                if self.update(&connector, |entry| entry.configure(config)).is_none() {
                     self.jobs_offset = self.offset;
                 }
                 Some(ConfigChange::Connector(connector))
@@ -197,11 +199,19 @@ impl ConfigLog {
     /// transforms, so they are stale after any change of its configuration.
     pub fn has_current_tasks(&self, connector: &str, tasks: &[ConfigMap]) -> bool {
         let entry = self.entries.get(connector);
-        entry.is_some_and(|entry| entry.applied_config == entry.config && entry.tasks == tasks)
+        entry.is_some_and(|entry| {
+            entry.has_assignable_tasks && !entry.is_reconfigured && entry.tasks == tasks
+        })
     }
 }
 
 impl Entry {
+    /// Returns the previous configuration.
+    fn configure(&mut self, config: ConfigMap) -> Option<ConfigMap> {
+        self.is_reconfigured |= self.config.as_ref() != Some(&config);
+        self.config.replace(config)
+    }
+
     fn delete(&mut self) {
         let Self { target_state, producer_count, .. } = *self;
         *self = Self { target_state, producer_count, ..Self::default() };
@@ -210,13 +220,14 @@ impl Entry {
     fn commit(&mut self, task_count: i32, offset: i64) {
         let mut uncommitted = mem::take(&mut self.uncommitted_tasks);
         let tasks: Option<Vec<_>> = (0..task_count).map(|task| uncommitted.remove(&task)).collect();
-        self.applied_config = self.config.clone().filter(|_| tasks.is_some());
+        self.has_assignable_tasks = self.config.is_some() && tasks.is_some();
+        self.is_reconfigured = false;
         self.tasks = tasks.unwrap_or_default();
         self.tasks_offset = offset;
         self.is_fencing_pending = true;
     }
 
     fn assignable_tasks(&self) -> &[ConfigMap] {
-        if self.applied_config.is_some() { &self.tasks } else { &[] }
+        if self.has_assignable_tasks { &self.tasks } else { &[] }
     }
 }

@@ -74,6 +74,8 @@ fn tasks_are_stale_after_a_change_of_the_connector_or_an_incomplete_commit() {
     assert!(replay(&[CONNECTOR, TASK_0, COMMIT_1, CONNECTOR]).has_current_tasks("c", &tasks));
     let changed = ("connector-c", r#"{"properties":{"a":null}}"#);
     assert!(!replay(&[CONNECTOR, TASK_0, COMMIT_1, changed]).has_current_tasks("c", &tasks));
+    let reverted = replay(&[CONNECTOR, TASK_0, COMMIT_1, changed, CONNECTOR]);
+    assert!(!reverted.has_current_tasks("c", &tasks));
     assert!(!replay(&[TASK_0, COMMIT_1, CONNECTOR]).has_current_tasks("c", &tasks));
     assert!(!replay(&[CONNECTOR, COMMIT_1]).has_current_tasks("c", &[]));
 }
