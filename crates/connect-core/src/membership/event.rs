@@ -1,4 +1,4 @@
-//! What the herder learns from the group.
+//! The events that the herder receives from the group.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -32,7 +32,7 @@ pub struct Generation {
     pub leadership: Option<Leadership>,
 }
 
-/// What only the leader knows about a generation.
+/// The members and owners of a generation, which only its leader knows.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Leadership {
     pub member_urls: BTreeSet<String>,

@@ -40,7 +40,7 @@ pub struct MembershipSettings {
     pub first_join_id: i64,
 }
 
-/// What the shell must do.
+/// An action for the shell.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum MembershipEffect {
     Notify(GroupEvent),

@@ -44,7 +44,7 @@ pub enum ConnectProtocol {
 #[error("connect.protocol={0} is not supported: use sessioned or compatible on all workers")]
 pub struct UnsupportedProtocol(String);
 
-/// What a worker tells the leader when it joins.
+/// The state of a joining worker, for the leader.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Subscription {
     pub url: String,
