@@ -13,7 +13,7 @@ pub struct EncodedRecord {
     pub value: Option<String>,
 }
 
-/// Why a record of an internal topic was skipped.
+/// The reason why a record of an internal topic was skipped.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 pub enum InvalidRecord {
     #[error("the value is not JSON")]

@@ -1,8 +1,8 @@
-//! The state machine that decides what runs on a worker, given its assignment and the configuration.
+//! The state machine that decides what runs on a worker, given its assignment and the config log.
 //!
 //! Invariants:
 //! - A job runs only while it is assigned here. A rebalance stops only the jobs that move.
-//! - The worker joins a rebalance only after every revoked, deleted or reconfigured job has stopped.
+//! - The worker rejoins only after every revoked, deleted or reconfigured job has stopped.
 //! - A job that runs without events costs nothing between rebalances.
 
 mod backoff;

@@ -1,4 +1,4 @@
-//! What requests, the group membership and metrics read from the state machine.
+//! The queries of the state machine, for requests, the group membership and metrics.
 
 use std::collections::BTreeSet;
 

@@ -54,7 +54,7 @@ impl HerderCore {
         self.statuses.apply(record);
     }
 
-    /// Run by the leader: deletes the statuses of deleted jobs, and corrects those of ownerless jobs.
+    /// On the leader: corrects the statuses of deleted and ownerless jobs.
     pub(super) fn clean_statuses(&mut self) {
         let Some(leadership) = self.generation.as_ref().and_then(|it| it.leadership.as_ref())
         else {
@@ -84,7 +84,8 @@ impl HerderCore {
         if read.worker_id == own.worker_id {
             read.generation < own.generation && read.state != own.state
         } else {
-            read.generation <= self.generation_id
+            let is_stop = read.state == State::Unassigned && own.state != State::Unassigned;
+            read.generation < self.generation_id || read.generation == self.generation_id && is_stop
         }
     }
 

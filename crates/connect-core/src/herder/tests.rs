@@ -252,9 +252,13 @@ fn pause_needs_no_rebalance() {
 #[test]
 fn owner_rewrites_a_delayed_status_but_not_that_of_a_later_owner() {
     let mut worker = Worker::running(BACKOFF, &[task(0)]);
+    // Two groups that share their topics by mistake must not rewrite each other forever.
+    worker.read_status(task(0), State::Failed, 0);
+    assert_eq!(worker.state(&task(0)), Some(State::Failed));
+    worker.assign(&[task(0)]);
     worker.read_status(task(0), State::Failed, 0);
     assert_eq!(worker.state(&task(0)), Some(State::Running));
-    worker.read_status(task(0), State::Paused, 1);
+    worker.read_status(task(0), State::Paused, 2);
     worker.lose();
     worker.report(&task(0), Report::Stopped);
     assert_eq!(worker.state(&task(0)), Some(State::Paused));

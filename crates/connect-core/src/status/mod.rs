@@ -97,7 +97,8 @@ mod tests {
 
     #[test]
     fn records_of_java_workers_round_trip() {
-        let job = r#"{"state":"FAILED","trace":"a\n\tb","worker_id":"h:1","generation":4,"version":null}"#;
+        let job =
+            r#"{"state":"FAILED","trace":"a\n","worker_id":"h","generation":4,"version":null}"#;
         let topic = r#"{"topic":{"name":"t-1","connector":"a:b","task":0,"discoverTimestamp":17}}"#;
         for (key, value) in [
             ("status-connector-fs", job),

@@ -10,6 +10,7 @@ use connect_core::membership::GroupEvent;
 use connect_tasks::host::{Run, StopReason};
 use futures_util::TryFutureExt;
 use tokio::sync::mpsc;
+use tokio::task::AbortHandle;
 use tokio::time::{Instant, sleep_until};
 
 use super::Herder;
@@ -21,12 +22,15 @@ struct Driver {
     runs: BTreeMap<Job, mpsc::UnboundedSender<Command>>,
     /// The config offset that the group knows.
     announced_offset: Option<i64>,
+    /// The latest rotation of the session key. No other queues behind it while Kafka is down.
+    rotation: Option<AbortHandle>,
 }
 
 pub(super) async fn drive(herder: Herder, mut effects: mpsc::UnboundedReceiver<Effect>) {
     let machine = herder.0.machine.clone();
     let mut changes = machine.changes();
-    let mut driver = Driver { herder, runs: BTreeMap::new(), announced_offset: None };
+    let mut driver =
+        Driver { herder, runs: BTreeMap::new(), announced_offset: None, rotation: None };
     loop {
         while let Ok(effect) = effects.try_recv() {
             driver.start(effect);
@@ -67,7 +71,11 @@ impl Driver {
                 herder.spawn(|it| it.claim_leadership().map_err(warn("fence the previous leader")));
             }
             Effect::RotateSessionKey => {
-                herder.spawn(|it| it.rotate_session_key().map_err(warn("rotate the session key")));
+                if self.rotation.as_ref().is_none_or(AbortHandle::is_finished) {
+                    let failed = warn("rotate the session key");
+                    let rotation = herder.spawn(|it| it.rotate_session_key().map_err(failed));
+                    self.rotation = Some(rotation.abort_handle());
+                }
             }
             Effect::SetLoggerLevel { namespace, level } => {
                 (herder.0.parts.set_logger_level)(&namespace, &level);

@@ -3,7 +3,7 @@
 //!
 //! Invariants:
 //! - No lock that two connectors share is held during a call to the host.
-//! - Requests are cancel safe. They wait for a rebalance or a plugin without a timeout of their own.
+//! - Requests are cancel safe. They wait for a rebalance or a plugin without a timeout.
 
 mod config_writes;
 mod configs;

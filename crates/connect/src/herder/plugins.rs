@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use connect_tasks::catalog::{self, Interface};
 use connect_tasks::host::{Host, PluginInfo, PluginType};
-use tokio::sync::SetOnce;
+use tokio::sync::{Notify, watch};
 use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep, timeout_at};
 
@@ -18,25 +18,32 @@ const JOIN_TIMEOUT: Duration = Duration::from_millis(500);
 /// The time after the start for which requests wait for the list.
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(15);
 
-const RETRY_BACKOFF: Duration = Duration::from_secs(30);
+const RETRY_BACKOFF: Duration = Duration::from_secs(10);
 
 pub(super) struct InstalledPlugins {
-    list: Arc<SetOnce<Vec<PluginInfo>>>,
+    list: watch::Receiver<Option<Arc<[PluginInfo]>>>,
+    /// Notified when a class is missing, because the host's scan may have failed.
+    misses: Arc<Notify>,
     started_at: Instant,
     _listing: JoinSet<()>,
 }
 
 impl InstalledPlugins {
     pub(super) fn list(host: Arc<dyn Host>) -> Self {
-        let list = Arc::new(SetOnce::new());
-        let result = list.clone();
+        let (sender, list) = watch::channel(None);
+        let misses = Arc::new(Notify::new());
+        let missed = misses.clone();
         let listing = async move {
-            while let Err(error) = host.plugins().await.map(|plugins| drop(result.set(plugins))) {
-                tracing::warn!("list plugins: {error}");
+            loop {
+                match host.plugins().await {
+                    Ok(plugins) => sender.send_modify(|list| *list = Some(plugins.into())),
+                    Err(error) => tracing::warn!("list plugins: {error}"),
+                }
                 sleep(RETRY_BACKOFF).await;
+                missed.notified().await;
             }
         };
-        Self { list, started_at: Instant::now(), _listing: JoinSet::from_iter([listing]) }
+        Self { list, misses, started_at: Instant::now(), _listing: JoinSet::from_iter([listing]) }
     }
 
     pub(super) async fn classes(&self) -> Option<BTreeSet<String>> {
@@ -45,16 +52,20 @@ impl InstalledPlugins {
 
     pub(super) async fn connector_type(&self, class: Option<&str>) -> ConnectorType {
         let plugins = self.wait(REQUEST_TIMEOUT).await.unwrap_or_default();
-        let plugin = class.and_then(|it| catalog::find(plugins, it, Some(Interface::Connector)));
+        let plugin = class.and_then(|it| catalog::find(&plugins, it, Some(Interface::Connector)));
         match plugin.map(|plugin| plugin.kind) {
             Some(PluginType::Source) => ConnectorType::Source,
             Some(PluginType::Sink) => ConnectorType::Sink,
-            _ => ConnectorType::Unknown,
+            _ => {
+                self.misses.notify_one();
+                ConnectorType::Unknown
+            }
         }
     }
 
-    async fn wait(&self, timeout: Duration) -> Option<&[PluginInfo]> {
-        let _ = timeout_at(self.started_at + timeout, self.list.wait()).await;
-        self.list.get().map(Vec::as_slice)
+    async fn wait(&self, timeout: Duration) -> Option<Arc<[PluginInfo]>> {
+        let _ = timeout_at(self.started_at + timeout, self.list.clone().wait_for(Option::is_some))
+            .await;
+        self.list.borrow().clone()
     }
 }
