@@ -1,0 +1,192 @@
+//! A connector's configuration, checked and parsed.
+
+use std::collections::BTreeMap;
+use std::path::PathBuf;
+use std::time::Duration;
+
+use connect_api::config::{KeyError, ParsedConfig};
+use connect_api::{Bytes, ConfigMap};
+use connect_postgres::{ConnectionSettings, SslMode, TlsSettings};
+
+use super::keys;
+use super::masks::Mask;
+use super::names::{Naming, TableName};
+use super::patterns::{Filter, Patterns};
+use super::replication::Replication;
+use crate::types::{BinaryMode, DecimalMode, Modes, TimeMode};
+
+/// Stands for a timeout of 0.
+const NO_TIMEOUT: Duration = Duration::from_secs(u32::MAX as u64);
+
+pub(crate) struct Settings {
+    pub(crate) connection: ConnectionSettings,
+    pub(crate) response_timeout: Duration,
+    pub(crate) replication: Replication,
+    pub(crate) batch_records_max: usize,
+    pub(crate) naming: Naming,
+    schemas: Filter,
+    pub(crate) tables: Filter,
+    pub(crate) columns: Filter,
+    pub(crate) message_prefixes: Filter,
+    pub(crate) snapshot_tables: Patterns,
+    /// Queries by `schema.table`.
+    pub(crate) snapshot_queries: BTreeMap<String, String>,
+    /// Tables and their key columns.
+    pub(crate) custom_keys: Vec<(Patterns, Patterns)>,
+    pub(crate) masks: Vec<(Patterns, Mask)>,
+    pub(crate) propagated_columns: Patterns,
+    pub(crate) propagated_types: Patterns,
+    pub(crate) modes: Modes,
+    pub(crate) placeholder: Bytes,
+    pub(crate) conversion_failure: ConversionFailure,
+    skipped_operations: Vec<String>,
+    pub(crate) skips_unchanged_rows: bool,
+    pub(crate) has_tombstones: bool,
+    pub(crate) has_transaction_metadata: bool,
+    pub(crate) has_context_headers: bool,
+}
+
+/// What happens to a value that its schema cannot represent.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum ConversionFailure {
+    Fail,
+    Warn,
+    Skip,
+}
+
+impl Settings {
+    pub(crate) fn read(config: &ConfigMap) -> Result<Self, KeyError> {
+        let parsed = keys::definition().parse(config)?;
+        keys::check_restricted(config)?;
+        Ok(Self {
+            connection: connection(&parsed),
+            response_timeout: match parsed.integer("database.query.timeout.ms") {
+                0 => NO_TIMEOUT,
+                timeout_ms => Duration::from_millis(timeout_ms.unsigned_abs()),
+            },
+            replication: Replication::read(&parsed)?,
+            batch_records_max: parsed.integer("max.batch.size") as usize,
+            naming: Naming::read(&parsed),
+            schemas: Filter::read(config, "schema")?,
+            tables: Filter::read(config, "table")?,
+            columns: Filter::read(config, "column")?,
+            message_prefixes: Filter::read(config, "message.prefix")?,
+            snapshot_tables: Patterns::read(config, "snapshot.include.collection.list")?,
+            snapshot_queries: snapshot_queries(config)?,
+            custom_keys: custom_keys(config)?,
+            masks: Mask::read_all(config)?,
+            propagated_columns: Patterns::read(config, "column.propagate.source.type")?,
+            propagated_types: Patterns::read(config, "datatype.propagate.source.type")?,
+            modes: modes(&parsed),
+            placeholder: placeholder(&parsed)?,
+            conversion_failure: match parsed.string("event.converting.failure.handling.mode") {
+                "fail" => ConversionFailure::Fail,
+                "skip" => ConversionFailure::Skip,
+                _ => ConversionFailure::Warn,
+            },
+            skipped_operations: skipped_operations(&parsed)?,
+            skips_unchanged_rows: parsed.boolean("skip.messages.without.change"),
+            has_tombstones: parsed.boolean("tombstones.on.delete"),
+            has_transaction_metadata: parsed.boolean("provide.transaction.metadata"),
+            has_context_headers: parsed.boolean("extended.headers.enabled"),
+        })
+    }
+
+    pub(crate) fn is_captured(&self, name: &TableName) -> bool {
+        // Debezium treats this table of PostGIS as a system table.
+        name.table != "spatial_ref_sys"
+            && self.schemas.includes(&name.schema)
+            && self.tables.includes(&name.to_string())
+    }
+
+    pub(crate) fn is_skipped(&self, operation: &str) -> bool {
+        self.skipped_operations.iter().any(|skipped| skipped == operation)
+    }
+}
+
+fn connection(parsed: &ParsedConfig) -> ConnectionSettings {
+    let path = |key| parsed.optional_string(key).filter(|it| !it.is_empty()).map(PathBuf::from);
+    let tls = TlsSettings {
+        mode: SslMode::parse(parsed.string("database.sslmode")).expect("the key lists the modes"),
+        root_certificate: path("database.sslrootcert"),
+        certificate: path("database.sslcert"),
+        key: path("database.sslkey"),
+        key_password: parsed.password("database.sslpassword").cloned(),
+    };
+    let defaults = ConnectionSettings::new(
+        parsed.string("database.hostname").trim_matches(['[', ']']),
+        parsed.integer("database.port") as u16,
+        parsed.string("database.dbname"),
+        parsed.string("database.user"),
+    );
+    ConnectionSettings { password: parsed.password("database.password").cloned(), tls, ..defaults }
+}
+
+fn modes(parsed: &ParsedConfig) -> Modes {
+    Modes {
+        decimal: match parsed.string("decimal.handling.mode") {
+            "double" => DecimalMode::Double,
+            "string" => DecimalMode::String,
+            _ => DecimalMode::Precise,
+        },
+        time: match parsed.string("time.precision.mode") {
+            "adaptive_time_microseconds" => TimeMode::AdaptiveTimeMicroseconds,
+            "connect" => TimeMode::Connect,
+            "isostring" => TimeMode::IsoString,
+            "microseconds" => TimeMode::Microseconds,
+            "nanoseconds" => TimeMode::Nanoseconds,
+            _ => TimeMode::Adaptive,
+        },
+        binary: match parsed.string("binary.handling.mode") {
+            "base64" => BinaryMode::Base64,
+            "base64-url-safe" => BinaryMode::Base64UrlSafe,
+            "hex" => BinaryMode::Hex,
+            _ => BinaryMode::Bytes,
+        },
+        is_interval_text: parsed.string("interval.handling.mode") == "string",
+        is_hstore_map: parsed.string("hstore.handling.mode") == "map",
+        money_scale: parsed.integer("money.fraction.digits") as i32,
+        includes_unknown: parsed.boolean("include.unknown.datatypes"),
+    }
+}
+
+fn snapshot_queries(config: &ConfigMap) -> Result<BTreeMap<String, String>, KeyError> {
+    let key = "snapshot.select.statement.overrides";
+    let read = |table: &str| {
+        let name = table.replace('"', "");
+        let query = [table, &name].into_iter().find_map(|it| config.get(&format!("{key}.{it}")));
+        let missing = || KeyError::invalid(key, table, &format!("{key}.{table} is not set"));
+        Ok((name, query.ok_or_else(missing)?.to_owned()))
+    };
+    entries(config, key, ',').map(read).collect()
+}
+
+fn custom_keys(config: &ConfigMap) -> Result<Vec<(Patterns, Patterns)>, KeyError> {
+    let key = "message.key.columns";
+    let read = |entry: &str| {
+        let invalid = || KeyError::invalid(key, entry, "Expected schema.table:column,column");
+        let (tables, columns) = entry.rsplit_once(':').ok_or_else(invalid)?;
+        Ok((Patterns::parse(key, tables)?, Patterns::parse(key, columns)?))
+    };
+    entries(config, key, ';').map(read).collect()
+}
+
+fn entries<'a>(config: &'a ConfigMap, key: &str, separator: char) -> impl Iterator<Item = &'a str> {
+    config.get(key).unwrap_or_default().split(separator).map(str::trim).filter(|it| !it.is_empty())
+}
+
+fn placeholder(parsed: &ParsedConfig) -> Result<Bytes, KeyError> {
+    let key = "unavailable.value.placeholder";
+    let text = parsed.string(key);
+    let bytes = text.strip_prefix("hex:").map_or_else(|| Ok(text.into()), hex::decode);
+    bytes.map(Bytes::from).map_err(|error| KeyError::invalid(key, text, &error.to_string()))
+}
+
+fn skipped_operations(parsed: &ParsedConfig) -> Result<Vec<String>, KeyError> {
+    let key = "skipped.operations";
+    let read = |name: &String| match name.to_ascii_lowercase().as_str() {
+        name @ ("c" | "u" | "d" | "t" | "none") => Ok(name.to_owned()),
+        _ => Err(KeyError::invalid(key, name, "Expected c, u, d, t or none")),
+    };
+    parsed.list(key).iter().map(read).collect()
+}

@@ -1,0 +1,64 @@
+//! Tests of the configuration, and settings for other tests.
+
+use connect_api::ConfigMap;
+
+use super::{Settings, TableName, keys};
+
+const REQUIRED: &str = "database.hostname=h database.user=u database.dbname=d topic.prefix=p";
+
+/// The required keys and `key=value key=value`.
+pub(crate) fn config(keys: &str) -> ConfigMap {
+    REQUIRED.split(' ').chain(keys.split(' ')).filter_map(|entry| entry.split_once('=')).collect()
+}
+
+pub(crate) fn settings(keys: &str) -> Settings {
+    Settings::read(&config(keys)).unwrap()
+}
+
+pub(crate) fn table(name: &str) -> TableName {
+    TableName { schema: "public".to_owned(), table: name.to_owned() }
+}
+
+#[test]
+fn an_invalid_or_unsupported_value_is_rejected_by_its_key() {
+    for keys in [
+        "slot.name=a'b",
+        "topic.prefix=a/b",
+        "database.port=65536",
+        "plugin.name=decoderbufs",
+        "table.include.list=(",
+        "table.exclude.list=a table.include.list=b",
+        "message.key.columns=id",
+        "skipped.operations=c,x",
+        "signal.data.collection=public.signals",
+        "column.mask.with.99999999999.chars=a",
+        "column.mask.hash.CRC.with.salt.x=a",
+        "unavailable.value.placeholder=hex:f",
+        "replica.identity.autoset.values=a:FULL;DROP",
+        "snapshot.select.statement.overrides=public.a",
+    ] {
+        let error = Settings::read(&config(keys)).err().expect(keys);
+        assert!(keys.starts_with(&error.key) && error.message.contains(&error.key), "{error:?}");
+    }
+}
+
+#[test]
+fn harmless_keys_are_accepted_but_not_filters_that_would_be_ignored() {
+    let is_accepted = keys::definition().other_keys.unwrap();
+    let harmless =
+        ["database.server.name", "schema.history.internal.kafka.topic", "max.queue.size"];
+    assert!(harmless.into_iter().all(is_accepted));
+    assert!(
+        !["table.whitelist", "column.blacklist", "max.queue.sizes", ""]
+            .into_iter()
+            .any(is_accepted)
+    );
+    settings("include.schema.comments=FALSE signal.data.collection=");
+}
+
+#[test]
+fn patterns_match_whole_names_in_any_case_and_may_contain_commas() {
+    let settings = settings(r"table.include.list=public.a{1,2},PUBLIC.b\,c,");
+    let captured = ["aa", "aaa", "b,c", "b"].map(|name| settings.is_captured(&table(name)));
+    assert_eq!(captured, [true, false, true, false]);
+}

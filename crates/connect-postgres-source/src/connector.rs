@@ -1,0 +1,80 @@
+//! The connector, which has one task because a slot has one reader.
+
+use std::sync::Arc;
+
+use connect_api::config::KeyError;
+use connect_api::source::{OffsetMap, SourceConnector, SourceContext, SourceTask};
+use connect_api::{ConfigMap, Connector, Error, Result, async_trait};
+
+use crate::config::Settings;
+use crate::position::Position;
+use crate::server::ServerStatus;
+use crate::task::PostgresTask;
+
+pub(crate) struct PostgresConnector;
+
+#[async_trait]
+impl Connector for PostgresConnector {
+    fn task_class(&self) -> &str {
+        "io.debezium.connector.postgresql.PostgresConnectorTask"
+    }
+
+    async fn validate(&self, config: &ConfigMap) -> Vec<KeyError> {
+        check(config).await.err().into_iter().collect()
+    }
+
+    async fn task_configs(&self, config: &ConfigMap, _tasks_max: usize) -> Result<Vec<ConfigMap>> {
+        let mut config = config.clone();
+        // Debezium, which may run the task on a Java worker, has another default.
+        config.set("plugin.name", "pgoutput");
+        Ok(vec![config])
+    }
+}
+
+#[async_trait]
+impl SourceConnector for PostgresConnector {
+    async fn start_task(
+        &self,
+        config: &ConfigMap,
+        context: Arc<dyn SourceContext>,
+    ) -> Result<Box<dyn SourceTask>> {
+        Ok(Box::new(PostgresTask::start(Settings::read(config)?, &*context).await?))
+    }
+
+    fn supports_exactly_once(&self, _config: &ConfigMap) -> bool {
+        true
+    }
+
+    async fn alter_offsets(
+        &self,
+        config: &ConfigMap,
+        offsets: &[(OffsetMap, Option<OffsetMap>)],
+    ) -> Result<bool> {
+        for (partition, offset) in offsets {
+            let Some(offset) = offset else { continue };
+            let prefix = Settings::read(config)?.naming.prefix;
+            if *partition != OffsetMap::new([("server", prefix.as_str().into())]) {
+                return Err(Error::config(format!(
+                    r#"the partition must be {{"server": "{prefix}"}}"#
+                )));
+            }
+            Position::from_offset(offset)?;
+        }
+        Ok(true)
+    }
+}
+
+async fn check(config: &ConfigMap) -> Result<(), KeyError> {
+    let (connection, _) =
+        ServerStatus::connect(&Settings::read(config)?).await.map_err(|error| {
+            let key = match error.code.as_deref() {
+                Some("28P01") => "database.password",
+                Some("28000" | "42501") => "database.user",
+                Some("3D000") => "database.dbname",
+                _ => "database.hostname",
+            };
+            KeyError::new(key, error.to_string())
+        })?;
+    connection.close().await;
+    Ok(())
+}

@@ -1,0 +1,165 @@
+//! One field of a table's key or value.
+
+use connect_api::data::{Field, SchemaBuilder, Type, Value};
+use connect_api::{Error, Result};
+use tracing::warn;
+
+use crate::config::{ConversionFailure, Mask, Settings, TableName};
+use crate::types::{Codec, SourceType};
+use crate::wire::Cell;
+
+#[derive(Debug, Clone)]
+pub(crate) struct ColumnDefinition {
+    pub(crate) name: String,
+    pub(crate) source: SourceType,
+    pub(crate) is_required: bool,
+    /// The default as an SQL expression.
+    pub(crate) default: Option<String>,
+}
+
+pub(super) struct Column {
+    /// The position in the table's rows.
+    pub(super) index: usize,
+    /// `schema.table.column`
+    qualified_name: String,
+    field_name: String,
+    codec: Codec,
+    /// The mask and the declared length.
+    mask: Option<(Mask, usize)>,
+    absent: Value,
+    unavailable: Option<Value>,
+    on_failure: ConversionFailure,
+}
+
+impl ColumnDefinition {
+    /// The type's name in JDBC.
+    fn type_name(&self) -> String {
+        let is_serial = self.default.as_ref().is_some_and(|it| it.starts_with("nextval("));
+        let name = match self.source.name.as_str() {
+            "int2" if is_serial => "smallserial",
+            "int4" if is_serial => "serial",
+            "int8" if is_serial => "bigserial",
+            name => name,
+        };
+        name.to_uppercase()
+    }
+
+    fn annotate(&self, schema: SchemaBuilder) -> SchemaBuilder {
+        let (length, scale) = self.source.length_and_scale();
+        schema
+            .parameter("__debezium.source.column.type", self.type_name())
+            .parameter("__debezium.source.column.length", length.to_string())
+            .parameter("__debezium.source.column.scale", scale.to_string())
+            .parameter("__debezium.source.column.name", self.name.as_str())
+    }
+}
+
+impl Column {
+    /// A field without masks and annotations, as in a key. `None` for an unknown type.
+    pub(super) fn new(
+        table: &TableName,
+        index: usize,
+        definition: &ColumnDefinition,
+        settings: &Settings,
+    ) -> Option<Self> {
+        let ColumnDefinition { name, source, is_required, default } = definition;
+        let codec = Codec::new(source, &settings.modes)?;
+        let default = default.as_ref().and_then(|it| codec.default_value(source, it));
+        let codec = codec.map_schema(|schema| SchemaBuilder {
+            is_optional: !is_required,
+            ..schema.default_value(default)
+        });
+        Some(Self {
+            index,
+            qualified_name: format!("{table}.{name}"),
+            field_name: settings.naming.field(name),
+            mask: None,
+            absent: codec.absent_value(),
+            unavailable: codec.unavailable_value(&settings.placeholder),
+            on_failure: settings.conversion_failure,
+            codec,
+        })
+    }
+
+    /// A field of the value, or `None` if the column is omitted.
+    pub(super) fn of_value(
+        table: &TableName,
+        index: usize,
+        definition: &ColumnDefinition,
+        settings: &Settings,
+    ) -> Option<Self> {
+        let name = format!("{table}.{}", definition.name);
+        if !settings.columns.includes(&name) {
+            return None;
+        }
+        let Some(mut column) = Self::new(table, index, definition, settings) else {
+            let kind = &definition.source.name;
+            warn!("column {name} of type {kind} is omitted: set include.unknown.datatypes=true");
+            return None;
+        };
+        if let Some((_, mask)) = settings.masks.iter().find(|rule| rule.0.matches(&name)) {
+            if let (Type::String, _) | (Type::Bytes, Mask::Truncate(_)) =
+                (&column.codec.schema.kind, mask)
+            {
+                column.codec = column.codec.map_schema(|schema| mask.annotate(schema));
+                column.mask = Some((mask.clone(), definition.source.length_and_scale().0 as usize));
+            } else {
+                warn!("column {name} is not masked or truncated, because it is not a string");
+            }
+        }
+        if settings.propagated_columns.matches(&name)
+            || settings.propagated_types.matches(&format!("{table}.{}", definition.type_name()))
+        {
+            column.codec = column.codec.map_schema(|schema| definition.annotate(schema));
+        }
+        column.absent = column.codec.absent_value();
+        Some(column)
+    }
+
+    /// The column's value, or `None` if its schema had to become optional first. That happens for a
+    /// row older than a `NOT NULL` constraint, and is better than an invented value.
+    pub(super) fn read(&mut self, row: &[Cell]) -> Result<Option<Value>> {
+        let converted = match (row.get(self.index), &self.unavailable) {
+            (Some(Cell::Text(text)), _) => self.codec.parse(text),
+            (Some(Cell::Null), _) => Some(Value::Null),
+            (Some(Cell::Absent), _) => Some(self.absent.clone()),
+            // Not masked, so that consumers recognize it.
+            (Some(Cell::Unchanged), Some(placeholder)) => return Ok(Some(placeholder.clone())),
+            (Some(Cell::Unchanged), None) => None,
+            (None, _) => {
+                return Err(Error::failed(format!("a row lacks column {}", self.qualified_name)));
+            }
+        };
+        let mut value = converted.map_or_else(|| self.handle_failure(), Ok)?;
+        if let Some((mask, length)) = &self.mask {
+            value = mask.apply(value, *length);
+        }
+        if self.codec.accepts(&value) {
+            return Ok(Some(value));
+        }
+        warn!("column {} contains null, so its schema becomes optional", self.qualified_name);
+        self.codec = self.codec.clone().nullable();
+        self.absent = Value::Null;
+        Ok(None)
+    }
+
+    fn handle_failure(&mut self) -> Result<Value> {
+        if self.on_failure != ConversionFailure::Skip {
+            let message = format!(
+                "column {} has a value that its schema cannot represent, such as NaN, a nested \
+                array or an unchanged TOAST value (event.converting.failure.handling.mode)",
+                self.qualified_name
+            );
+            if self.on_failure == ConversionFailure::Fail {
+                return Err(Error::failed(message));
+            }
+            warn!("{message}: such values are sent as null");
+            self.on_failure = ConversionFailure::Skip;
+        }
+        Ok(Value::Null)
+    }
+
+    pub(super) fn field(&self) -> Field {
+        Field::new(self.field_name.as_str(), self.codec.schema.clone())
+    }
+}

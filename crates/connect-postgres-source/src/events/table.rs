@@ -1,0 +1,198 @@
+//! A captured table: its topic, and the schemas and values of its keys and rows.
+
+use std::collections::HashSet;
+use std::sync::Arc;
+
+use connect_api::data::{Schema, SchemaAndValue, SchemaBuilder, Text, Type, Value};
+use connect_api::{Error, Header, Result};
+
+use super::column::{Column, ColumnDefinition};
+use crate::config::{Settings, TableName};
+use crate::schemas::structure;
+use crate::wire::Cell;
+
+#[derive(Debug, Clone)]
+pub(crate) struct TableDefinition {
+    pub(crate) name: TableName,
+    pub(crate) columns: Vec<ColumnDefinition>,
+    /// Indexes into `columns`.
+    pub(crate) key: Vec<usize>,
+}
+
+pub(crate) struct Table {
+    /// `schema.table`
+    pub(super) qualified_name: Text,
+    pub(super) schema_name: Text,
+    pub(super) table_name: Text,
+    pub(super) topic: Arc<str>,
+    key: Projection,
+    value: Projection,
+    pub(super) envelope_name: String,
+    /// Cached until the schema of the rows changes.
+    pub(super) envelope: Option<Schema>,
+    pub(super) has_reported_absent_key: bool,
+}
+
+/// The part of a change event that comes from the rows.
+pub(crate) struct Event {
+    pub(super) operation: &'static str,
+    pub(super) key: SchemaAndValue,
+    pub(super) before: Value,
+    pub(super) after: Value,
+    pub(super) header: Option<Header>,
+    pub(super) has_tombstone: bool,
+}
+
+/// Columns that form a struct.
+struct Projection {
+    columns: Vec<Column>,
+    schema: Schema,
+}
+
+impl TableDefinition {
+    /// The columns that records contain. A user may have no privilege for the others.
+    pub(crate) fn needed_columns(&self, settings: &Settings) -> Vec<&str> {
+        let key = self.configured_key(settings);
+        let is_needed = |(index, name): &(usize, &str)| {
+            key.contains(index) || settings.columns.includes(&format!("{}.{name}", self.name))
+        };
+        let names = self.columns.iter().map(|column| column.name.as_str());
+        names.enumerate().filter(is_needed).map(|(_, name)| name).collect()
+    }
+
+    fn configured_key(&self, settings: &Settings) -> Vec<usize> {
+        let name = self.name.to_string();
+        let rules: Vec<_> = settings.custom_keys.iter().filter(|it| it.0.matches(&name)).collect();
+        let rank = |&index: &usize| {
+            let mut rules = rules.iter().enumerate();
+            rules.find_map(|(rank, rule)| Some((rank, rule.1.position(&self.columns[index].name)?)))
+        };
+        let mut key: Vec<_> = (0..self.columns.len()).filter(|it| rank(it).is_some()).collect();
+        key.sort_by_key(rank);
+        if key.is_empty() && !rules.is_empty() {
+            tracing::warn!("message.key.columns matches no column of table {name}");
+        }
+        if key.is_empty() { self.key.clone() } else { key }
+    }
+}
+
+impl Table {
+    pub(crate) fn new(definition: &TableDefinition, settings: &Settings) -> Result<Self> {
+        let TableDefinition { name, columns, .. } = definition;
+        let key_column = |index: usize| {
+            Column::new(name, index, &columns[index], settings).ok_or_else(|| {
+                Error::config(format!(
+                    "key column {name}.{} has an unknown type: set include.unknown.datatypes=true",
+                    columns[index].name
+                ))
+            })
+        };
+        let key = definition.configured_key(settings).into_iter().map(key_column);
+        let value_column = |(index, column)| Column::of_value(name, index, column, settings);
+        let value = columns.iter().enumerate().filter_map(value_column).collect();
+        let topic = settings.naming.topic(name);
+        let schema_name = |suffix| settings.naming.schema(&topic, suffix);
+        let schema = |suffix| Schema::builder(Type::Struct(Vec::new())).name(schema_name(suffix));
+        Ok(Self {
+            qualified_name: name.to_string().into(),
+            schema_name: name.schema.as_str().into(),
+            table_name: name.table.as_str().into(),
+            key: Projection::new(key.collect::<Result<_>>()?, schema("Key"), name)?,
+            value: Projection::new(value, schema("Value").optional(), name)?,
+            envelope_name: schema_name("Envelope"),
+            envelope: None,
+            has_reported_absent_key: false,
+            topic: topic.into(),
+        })
+    }
+
+    /// An event with the key of the newer row.
+    pub(crate) fn event(
+        &mut self,
+        operation: &'static str,
+        old: Option<&[Cell]>,
+        new: Option<&[Cell]>,
+    ) -> Result<Event> {
+        let key = self.key(new.or(old))?;
+        loop {
+            if let (Some(before), Some(after)) = (self.value.read(old)?, self.value.read(new)?) {
+                return Ok(Event {
+                    operation,
+                    key,
+                    before,
+                    after,
+                    header: None,
+                    has_tombstone: false,
+                });
+            }
+            self.envelope = None;
+        }
+    }
+
+    fn key(&mut self, row: Option<&[Cell]>) -> Result<SchemaAndValue> {
+        if self.key.columns.is_empty() || row.is_none_or(|row| self.is_key_absent(row)) {
+            return Ok(SchemaAndValue::NULL);
+        }
+        loop {
+            if let Some(key) = self.key.read(row)? {
+                return Ok(SchemaAndValue::new(self.key.schema.clone(), key));
+            }
+        }
+    }
+
+    /// Whether the replica identity lacks a column of the key.
+    pub(super) fn is_key_absent(&self, row: &[Cell]) -> bool {
+        self.key.columns.iter().any(|column| row.get(column.index) == Some(&Cell::Absent))
+    }
+
+    pub(super) fn is_key_changed(&self, old: &[Cell], new: &[Cell]) -> bool {
+        !self.is_key_absent(old) && self.key.is_changed(old, new)
+    }
+
+    pub(super) fn is_value_changed(&self, old: &[Cell], new: &[Cell]) -> bool {
+        self.value.is_changed(old, new)
+    }
+
+    pub(super) const fn row_schema(&self) -> &Schema {
+        &self.value.schema
+    }
+}
+
+impl Projection {
+    fn new(columns: Vec<Column>, schema: SchemaBuilder, table: &TableName) -> Result<Self> {
+        let schema = with_fields(schema, &columns);
+        let mut names = HashSet::new();
+        if let Some(field) = schema.fields().iter().find(|field| !names.insert(field.name.as_str()))
+        {
+            return Err(Error::config(format!(
+                "two columns of table {table} become the field {}: set \
+                field.name.adjustment.mode=avro_unicode",
+                field.name
+            )));
+        }
+        Ok(Self { columns, schema })
+    }
+
+    /// `None` if the schema had to change for this row, which happens once per column at most.
+    fn read(&mut self, row: Option<&[Cell]>) -> Result<Option<Value>> {
+        let Some(row) = row else { return Ok(Some(Value::Null)) };
+        let mut values = Vec::with_capacity(self.columns.len());
+        for column in &mut self.columns {
+            values.extend(column.read(row)?);
+        }
+        if values.len() < self.columns.len() {
+            self.schema = with_fields(self.schema.to_builder(), &self.columns);
+            return Ok(None);
+        }
+        Ok(Some(structure(&self.schema, values)))
+    }
+
+    fn is_changed(&self, old: &[Cell], new: &[Cell]) -> bool {
+        self.columns.iter().any(|column| old.get(column.index) != new.get(column.index))
+    }
+}
+
+fn with_fields(schema: SchemaBuilder, columns: &[Column]) -> Schema {
+    let kind = Type::Struct(columns.iter().map(Column::field).collect());
+    SchemaBuilder { kind, ..schema }.build()
+}

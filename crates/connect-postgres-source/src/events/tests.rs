@@ -1,0 +1,137 @@
+//! Tests of the decoder against a model of the server.
+
+use std::sync::Arc;
+
+use connect_api::Record;
+use connect_api::data::Value;
+use proptest::collection::vec;
+use proptest::prelude::*;
+
+use super::{ColumnDefinition, Decoder, Envelopes, TableDefinition};
+use crate::config::tests::{settings, table};
+use crate::position::{Lsn, Position};
+use crate::types::SourceType;
+use crate::wire::Cell;
+use crate::wire::pgoutput::{Change, Message};
+
+const CAPTURED: u32 = 1;
+const OTHER: u32 = 2;
+
+fn decoder(keys: &str, position: Position) -> Decoder {
+    let envelopes = Arc::new(Envelopes::new(settings(keys).into(), "run"));
+    let mut decoder = Decoder::new(envelopes, position, Some(position.commit));
+    let column = |name: &str| ColumnDefinition {
+        name: name.to_owned(),
+        source: SourceType::new("int4", -1),
+        is_required: true,
+        default: Some("5".to_owned()),
+    };
+    let columns = vec![column("id"), column("n")];
+    decoder
+        .define(CAPTURED, Some(&TableDefinition { name: table("t"), columns, key: vec![0] }))
+        .unwrap();
+    decoder.define(OTHER, None).unwrap();
+    decoder
+}
+
+fn cell(number: usize) -> Cell {
+    Cell::Text(number.to_string().into())
+}
+
+fn records(keys: &str, change: Change) -> connect_api::Result<Vec<Record>> {
+    let mut decoder = decoder(keys, Position::default());
+    decoder.decode(Lsn(1), Message::Change { table_id: CAPTURED, change })?;
+    Ok(decoder.records)
+}
+
+/// What a server sends from `start`. The transactions overlap, and changes may share an LSN.
+fn stream(transactions: &[Vec<(u8, u64)>], start: Lsn) -> Vec<(Lsn, Message)> {
+    let mut messages = Vec::new();
+    for (xid, changes) in (1..).zip(transactions) {
+        let (mut lsn, end) = (Lsn(50 - u64::from(xid)), Lsn(100 + u64::from(xid)));
+        if end <= start {
+            continue;
+        }
+        messages.push((lsn, Message::Begin { xid, time_us: 1 }));
+        for (index, (kind, distance)) in changes.iter().enumerate() {
+            lsn.0 += distance;
+            let row = vec![cell(index); 2];
+            let captured = |change| Message::Change { table_id: CAPTURED, change };
+            let message = match kind {
+                0 => captured(Change::Insert(row)),
+                1 => captured(Change::Delete(row)),
+                2 => captured(Change::Update { old: Some(row), new: vec![cell(99); 2] }),
+                3 => Message::Truncate { table_ids: vec![OTHER, CAPTURED] },
+                4 => Message::Change { table_id: OTHER, change: Change::Insert(row) },
+                _ => Message::Logical {
+                    is_transactional: true,
+                    prefix: "p".into(),
+                    content: "c".into(),
+                },
+            };
+            messages.push((lsn, message));
+        }
+        messages.push((end, Message::Commit { end }));
+    }
+    messages
+}
+
+proptest! {
+    #[test]
+    fn restarts_at_any_message_neither_lose_nor_repeat_a_record(
+        transactions in vec(vec((0..6_u8, 0..2_u64), 0..6), 1..4),
+        kills in vec(0..10_usize, 1..5),
+    ) {
+        prop_assert_eq!(run(&transactions, &kills), run(&transactions, &[]));
+    }
+}
+
+/// All records of runs that each end after a number of messages, and of a last complete run.
+fn run(transactions: &[Vec<(u8, u64)>], kills: &[usize]) -> Vec<Record> {
+    let (mut position, mut records) = (Position::at(Lsn(100)), Vec::new());
+    for &count in kills.iter().chain(&[usize::MAX]) {
+        let mut decoder =
+            decoder("provide.transaction.metadata=true skipped.operations=none", position);
+        for (lsn, message) in stream(transactions, position.commit).into_iter().take(count) {
+            decoder.decode(lsn, message).unwrap();
+        }
+        position = Position::from_offset(&decoder.offset()).unwrap();
+        records.append(&mut decoder.records);
+    }
+    records
+}
+
+#[test]
+fn a_keepalive_advances_the_position_only_between_transactions() {
+    let mut decoder = decoder("", Position::at(Lsn(5)));
+    decoder.advance(Lsn(9));
+    decoder.advance(Lsn(3));
+    decoder.decode(Lsn(7), Message::Begin { xid: 1, time_us: 1 }).unwrap();
+    decoder.advance(Lsn(20));
+    assert_eq!(decoder.position().commit, Lsn(9));
+}
+
+#[test]
+fn a_null_from_before_a_constraint_stays_null() {
+    let change = Change::Update { old: Some(vec![cell(1); 2]), new: vec![cell(1), Cell::Null] };
+    let value = records("", change).unwrap().remove(0).value;
+    value.schema.unwrap().validate(&value.value).unwrap();
+    assert_eq!(value.value.get("after").unwrap().get("n"), Some(&Value::Null));
+}
+
+#[test]
+fn a_key_outside_the_replica_identity_is_not_invented() {
+    let old = vec![Cell::Absent, cell(1)];
+    let keys = |change| -> Vec<_> {
+        records("", change).unwrap().iter().map(|it| it.key.value.to_string()).collect()
+    };
+    assert_eq!(keys(Change::Delete(old.clone())), ["null"]);
+    assert_eq!(keys(Change::Update { old: Some(old), new: vec![cell(2); 2] }), ["Struct{id=2}"]);
+}
+
+#[test]
+fn an_inconvertible_value_can_fail_the_task() {
+    let change = Change::Insert(vec![cell(1), Cell::Unchanged]);
+    let error = records("event.converting.failure.handling.mode=fail", change).unwrap_err();
+    assert!(error.message.contains("public.t.n"));
+}

@@ -1,0 +1,204 @@
+//! Reads the definitions of tables and types.
+//!
+//! The stream has a table's columns and replica identity as they were at the time of a change, but
+//! the catalog has only the present. The stream therefore takes precedence, and the catalog adds
+//! constraints and defaults for the columns that still exist with the same type.
+
+use std::time::Duration;
+
+use serde::Deserialize;
+use serde::de::IgnoredAny;
+
+use crate::config::TableName;
+use crate::events::{ColumnDefinition, TableDefinition};
+use crate::types::SourceType;
+use crate::wire::pgoutput::{Relation, RelationColumn, ReplicaIdentity};
+use crate::wire::{Connection, DatabaseResult};
+
+const VISIBILITY_BACKOFF: Duration = Duration::from_millis(20);
+const VISIBILITY_ATTEMPTS: usize = 250;
+const TYPE_DEPTH_MAX: usize = 100;
+
+#[derive(Deserialize)]
+pub(crate) struct ListedTable {
+    pub(crate) id: u32,
+    #[serde(flatten)]
+    pub(crate) name: TableName,
+    pub(crate) is_logged: bool,
+    pub(crate) is_partition: bool,
+    pub(crate) is_partitioned: bool,
+    /// The SQL that follows `REPLICA IDENTITY`.
+    pub(crate) identity: String,
+    pub(crate) has_identity: bool,
+}
+
+#[derive(Deserialize)]
+struct Attribute {
+    name: String,
+    type_id: u32,
+    modifier: i32,
+    is_required: bool,
+    expression: Option<String>,
+    /// The place in the primary key or, without one, in the first unique index.
+    key_index: Option<usize>,
+}
+
+#[derive(Deserialize)]
+struct CatalogType {
+    id: u32,
+    name: String,
+    is_domain: bool,
+    /// The base type of a domain, or the element type of an array, or 0.
+    inner_id: u32,
+    modifier: i32,
+    labels: Option<Vec<String>>,
+}
+
+/// All user tables, ordered by name.
+pub(crate) async fn tables(connection: &mut Connection) -> DatabaseResult<Vec<ListedTable>> {
+    let query = r#"SELECT c.oid::int8 AS id, nspname AS schema, c.relname AS table,
+            c.relpersistence = 'p' AS is_logged, c.relispartition AS is_partition,
+            c.relkind = 'p' AS is_partitioned,
+            CASE c.relreplident WHEN 'd' THEN 'DEFAULT' WHEN 'f' THEN 'FULL' ELSE coalesce(
+                'USING INDEX "' || replace(i.relname, '"', '""') || '"', 'NOTHING') END AS identity,
+            c.relreplident = 'f' OR i.oid IS NOT NULL AS has_identity
+        FROM pg_class c JOIN pg_namespace n ON n.oid = c.relnamespace
+        LEFT JOIN pg_index ON indrelid = c.oid AND indimmediate
+            AND CASE c.relreplident WHEN 'd' THEN indisprimary WHEN 'i' THEN indisreplident END
+        LEFT JOIN pg_class i ON i.oid = indexrelid
+        WHERE c.relkind IN ('r', 'p') AND nspname !~ '^pg_' AND nspname <> 'information_schema'
+        ORDER BY 2, 3"#;
+    connection.rows(query).await
+}
+
+/// The definition of a table in the connection's snapshot.
+pub(crate) async fn current(
+    connection: &mut Connection,
+    table: &ListedTable,
+) -> DatabaseResult<TableDefinition> {
+    let attributes = attributes(connection, table.id).await?;
+    let column = |it: &Attribute| RelationColumn {
+        is_identity: false,
+        name: it.name.clone(),
+        type_id: it.type_id,
+        modifier: it.modifier,
+    };
+    let relation = Relation {
+        id: table.id,
+        name: table.name.clone(),
+        identity: ReplicaIdentity::FullOrNothing,
+        columns: attributes.iter().map(column).collect(),
+    };
+    Ok(define(&relation, &attributes, &types(connection, &relation).await?))
+}
+
+/// The definition of a table for the changes of transaction `xid`.
+pub(crate) async fn streamed(
+    connection: &mut Connection,
+    relation: &Relation,
+    xid: u32,
+) -> DatabaseResult<TableDefinition> {
+    // A commit is streamed before other sessions see it, for long if it waits for a standby.
+    let running = format!("SELECT FROM pg_locks WHERE transactionid = '{xid}'");
+    for _ in 0..VISIBILITY_ATTEMPTS {
+        if connection.rows::<IgnoredAny>(&running).await?.is_empty() {
+            break;
+        }
+        tokio::time::sleep(VISIBILITY_BACKOFF).await;
+    }
+    let attributes = attributes(connection, relation.id).await?;
+    if attributes.is_empty() {
+        tracing::warn!(
+            "table {} was dropped: its remaining changes lack the constraints and defaults",
+            relation.name
+        );
+    }
+    Ok(define(relation, &attributes, &types(connection, relation).await?))
+}
+
+async fn attributes(connection: &mut Connection, table_id: u32) -> DatabaseResult<Vec<Attribute>> {
+    let query = format!(
+        "SELECT attname AS name, atttypid::int8 AS type_id, atttypmod AS modifier,
+            attnotnull OR typnotnull AS is_required, pg_get_expr(adbin, adrelid) AS expression,
+            array_position((
+                SELECT (indkey::int2[])[0:indnkeyatts - 1]
+                FROM pg_index JOIN pg_class i ON i.oid = indexrelid
+                WHERE indrelid = '{table_id}' AND indisunique AND indisvalid
+                    AND indpred IS NULL AND indexprs IS NULL
+                ORDER BY indisprimary DESC, indisreplident DESC, relname LIMIT 1
+            ), attnum) AS key_index
+        FROM pg_attribute JOIN pg_type t ON t.oid = atttypid
+        LEFT JOIN pg_attrdef ON adrelid = attrelid AND adnum = attnum AND attgenerated = ''
+        WHERE attrelid = '{table_id}' AND attnum > 0 AND NOT attisdropped ORDER BY attnum"
+    );
+    connection.rows(&query).await
+}
+
+/// The types of the columns, and the types that those consist of.
+async fn types(
+    connection: &mut Connection,
+    relation: &Relation,
+) -> DatabaseResult<Vec<CatalogType>> {
+    let ids: Vec<_> = relation.columns.iter().map(|column| column.type_id.to_string()).collect();
+    let inner = "CASE WHEN typinput = 'array_in'::regproc THEN typelem ELSE typbasetype END";
+    let query = format!(
+        "WITH RECURSIVE used(id) AS (
+            SELECT unnest('{{{}}}'::oid[]) UNION SELECT {inner} FROM used JOIN pg_type ON oid = id)
+        SELECT id::int8, typname AS name, typtype = 'd' AS is_domain, ({inner})::int8 AS inner_id,
+            CASE id WHEN 'money'::regtype THEN scale(0::money::numeric) ELSE typtypmod END
+                AS modifier,
+            CASE typtype WHEN 'e' THEN ARRAY(
+                SELECT enumlabel FROM pg_enum WHERE enumtypid = id ORDER BY enumsortorder
+            ) END AS labels
+        FROM used JOIN pg_type ON oid = id",
+        ids.join(",")
+    );
+    connection.rows(&query).await
+}
+
+fn define(relation: &Relation, attributes: &[Attribute], types: &[CatalogType]) -> TableDefinition {
+    let has_identity_index = relation.identity != ReplicaIdentity::FullOrNothing;
+    let define = |column: &RelationColumn| {
+        let same =
+            attributes.iter().find(|it| it.name == column.name && it.type_id == column.type_id);
+        ColumnDefinition {
+            name: column.name.clone(),
+            source: resolve(types, column.type_id, column.modifier, 0),
+            is_required: has_identity_index && column.is_identity
+                || same.is_some_and(|it| it.is_required),
+            default: same.and_then(|it| it.expression.clone()),
+        }
+    };
+    let columns = relation.columns.iter().map(define).collect();
+    TableDefinition { name: relation.name.clone(), columns, key: key(relation, attributes) }
+}
+
+fn key(relation: &Relation, attributes: &[Attribute]) -> Vec<usize> {
+    let columns = &relation.columns;
+    let mut indexed: Vec<_> = attributes.iter().filter(|it| it.key_index.is_some()).collect();
+    indexed.sort_by_key(|it| it.key_index);
+    let position = |attribute: &Attribute| columns.iter().position(|it| it.name == attribute.name);
+    let current: Vec<_> =
+        indexed.into_iter().map(position).collect::<Option<_>>().unwrap_or_default();
+    let mut identity: Vec<_> = (0..columns.len()).filter(|&it| columns[it].is_identity).collect();
+    identity.sort_by_key(|index| current.iter().position(|it| it == index));
+    match relation.identity {
+        ReplicaIdentity::PrimaryKey if !identity.is_empty() => identity,
+        ReplicaIdentity::Index if current.is_empty() => identity,
+        _ => current,
+    }
+}
+
+fn resolve(types: &[CatalogType], id: u32, modifier: i32, depth: usize) -> SourceType {
+    let Some(found) = types.iter().find(|it| it.id == id && depth < TYPE_DEPTH_MAX) else {
+        // The type was dropped, and only the text of its values remains.
+        return SourceType::new("text", -1);
+    };
+    let modifier = if modifier < 0 { found.modifier } else { modifier };
+    let inner = || resolve(types, found.inner_id, modifier, depth + 1);
+    if found.is_domain {
+        return SourceType { name: found.name.clone(), ..inner() };
+    }
+    let element = (found.inner_id != 0).then(|| inner().into());
+    SourceType { labels: found.labels.clone(), element, ..SourceType::new(&found.name, modifier) }
+}

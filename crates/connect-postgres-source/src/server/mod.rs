@@ -1,0 +1,16 @@
+//! The objects in the database: its catalog, the publication and the replication slot.
+
+pub(crate) mod catalog;
+pub(crate) mod publication;
+pub(crate) mod slot;
+mod status;
+
+pub(crate) use status::ServerStatus;
+
+use connect_api::Error;
+use connect_postgres::DatabaseError;
+
+/// Fails the task, so that its status shows the cause and it restarts from the stored offset.
+pub(crate) fn failure(error: DatabaseError) -> Error {
+    Error::failed(error.to_string())
+}

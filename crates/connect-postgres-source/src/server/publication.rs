@@ -1,0 +1,143 @@
+//! Prepares the publication and the replica identities.
+//!
+//! Unlike Debezium, the connector never removes a table from a publication, which others may share.
+
+use std::collections::HashSet;
+
+use connect_postgres::{Cause, DatabaseError, quote_identifier, quote_literal};
+use serde::Deserialize;
+use tracing::warn;
+
+use super::catalog::{self, ListedTable};
+use crate::config::{PublicationMode, Settings};
+use crate::wire::{Connection, DatabaseResult};
+
+/// Another connector has created the same publication concurrently.
+const DUPLICATE_CODES: [&str; 2] = ["42710", "23505"];
+
+#[derive(Deserialize)]
+struct Publication {
+    has_all_tables: bool,
+    is_via_root: bool,
+    has_updates: bool,
+    /// The tables that were added by name.
+    members: HashSet<u32>,
+    /// The tables under whose names changes are sent.
+    published: HashSet<u32>,
+}
+
+/// Must precede the creation of the slot, which cannot decode changes older than the publication.
+pub(crate) async fn prepare(
+    connection: &mut Connection,
+    settings: &Settings,
+) -> DatabaseResult<()> {
+    let name = &settings.replication.publication;
+    let mut tables = catalog::tables(connection).await?;
+    set_replica_identities(connection, &mut tables, settings).await?;
+    let existing = read(connection, name).await?;
+    if let Some(statement) = statement(existing.as_ref(), &tables, settings) {
+        match connection.execute(&statement).await {
+            Err(error) if error.code.as_deref().is_some_and(|it| DUPLICATE_CODES.contains(&it)) => {
+            }
+            result => result.map_err(|error| {
+                error.context(format_args!(
+                    "set up publication {name} (publication.autocreate.mode)"
+                ))
+            })?,
+        }
+    }
+    let Some(publication) = read(connection, name).await? else {
+        let advice = "create it, or change publication.autocreate.mode";
+        let message = format!("publication {name} does not exist: {advice}");
+        return Err(DatabaseError::new(Cause::Schema, message));
+    };
+    report_gaps(&publication, &tables, settings);
+    Ok(())
+}
+
+async fn set_replica_identities(
+    connection: &mut Connection,
+    tables: &mut [ListedTable],
+    settings: &Settings,
+) -> DatabaseResult<()> {
+    for table in tables {
+        let mut rules = settings.replication.replica_identities.iter();
+        if let Some((_, identity)) = rules.find(|rule| rule.0.matches(&table.name.to_string()))
+            && settings.is_captured(&table.name)
+            && *identity != table.identity
+        {
+            let statement =
+                format!("ALTER TABLE {} REPLICA IDENTITY {identity}", table.name.quoted());
+            connection.execute(&statement).await.map_err(|error| error.context(&statement))?;
+            table.has_identity = identity != "NOTHING";
+        }
+    }
+    Ok(())
+}
+
+async fn read(connection: &mut Connection, name: &str) -> DatabaseResult<Option<Publication>> {
+    let query = format!(
+        "SELECT puballtables AS has_all_tables, pubviaroot AS is_via_root,
+            pubupdate OR pubdelete AS has_updates,
+            ARRAY(SELECT prrelid::int8 FROM pg_publication_rel WHERE prpubid = p.oid) AS members,
+            ARRAY(SELECT relid::int8 FROM pg_get_publication_tables(pubname::text)) AS published
+        FROM pg_publication p WHERE pubname = {}",
+        quote_literal(name)
+    );
+    Ok(connection.rows(&query).await?.pop())
+}
+
+fn statement(
+    existing: Option<&Publication>,
+    tables: &[ListedTable],
+    settings: &Settings,
+) -> Option<String> {
+    let replication = &settings.replication;
+    let name = quote_identifier(&replication.publication);
+    let is_missing = |table: &&ListedTable| {
+        let is_present = existing.is_some_and(|it| {
+            it.has_all_tables || it.members.contains(&table.id) || it.published.contains(&table.id)
+        });
+        !is_present && table.is_logged && settings.is_captured(&table.name)
+    };
+    let missing = tables.iter().filter(is_missing).map(|it| format!("ONLY {}", it.name.quoted()));
+    let missing = missing.collect::<Vec<_>>().join(", ");
+    let scope = match (replication.publication_mode, existing) {
+        (PublicationMode::Filtered, Some(_)) if !missing.is_empty() => {
+            return Some(format!("ALTER PUBLICATION {name} ADD TABLE {missing}"));
+        }
+        (PublicationMode::Disabled, _) | (_, Some(_)) => return None,
+        (PublicationMode::AllTables, None) => "FOR ALL TABLES".to_owned(),
+        (PublicationMode::Filtered, None) if !missing.is_empty() => format!("FOR TABLE {missing}"),
+        _ => String::new(),
+    };
+    let via_root = replication.publishes_via_root;
+    Some(format!(
+        "CREATE PUBLICATION {name} {scope} WITH (publish_via_partition_root = {via_root})"
+    ))
+}
+
+fn report_gaps(publication: &Publication, tables: &[ListedTable], settings: &Settings) {
+    let name = &settings.replication.publication;
+    if !tables.iter().any(|table| settings.is_captured(&table.name)) {
+        warn!("no table matches the include and exclude lists; they must match schema.table");
+    }
+    for listed @ ListedTable { name: table, .. } in tables {
+        if publication.published.contains(&listed.id) {
+            if publication.has_updates && !listed.has_identity && !listed.is_partitioned {
+                warn!(
+                    "table {table} is in publication {name} without a replica identity, so \
+                    PostgreSQL rejects its updates and deletes: add a primary key, or set REPLICA \
+                    IDENTITY FULL"
+                );
+            }
+        } else if listed.is_partitioned && !publication.is_via_root && settings.is_captured(table) {
+            warn!(
+                "changes of table {table} are streamed only for captured partitions, under their \
+                names, because publication {name} does not have publish_via_partition_root"
+            );
+        } else if !(listed.is_partition && publication.is_via_root) && settings.is_captured(table) {
+            warn!("table {table} is not in publication {name}, so its changes are not streamed");
+        }
+    }
+}

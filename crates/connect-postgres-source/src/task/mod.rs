@@ -1,0 +1,194 @@
+//! The task: an optional snapshot, then the stream.
+//!
+//! Invariants:
+//! - A batch holds all records of a change, and ends with their offset as an entry without a record.
+//!   No transform can drop that entry, and no offset separates a delete from its tombstone.
+//! - The slot advances only to offsets that the worker has stored.
+//! - Every error fails the task, which the worker restarts from the stored offset.
+
+mod plan;
+mod snapshot;
+mod streaming;
+
+use std::mem;
+use std::sync::Arc;
+use std::time::Duration;
+
+use connect_api::source::{OffsetMap, SourceContext, SourceOffset, SourceRecord, SourceTask};
+use connect_api::{Error, Record, Result, async_trait};
+use tokio::task::JoinSet;
+use tokio::time::Instant;
+
+use crate::clock;
+use crate::config::{Settings, SnapshotMode};
+use crate::events::{Decoder, Envelopes};
+use crate::position::Position;
+use crate::server::{ServerStatus, failure, publication, slot};
+use crate::types::uuid_text;
+use crate::wire::{self, Connection, DatabaseResult, Purpose};
+use plan::Plan;
+use snapshot::Snapshot;
+use streaming::Streaming;
+
+const POLL_TIMEOUT: Duration = Duration::from_millis(500);
+
+pub(crate) struct PostgresTask {
+    settings: Arc<Settings>,
+    envelopes: Arc<Envelopes>,
+    partition: OffsetMap,
+    server: ServerStatus,
+    /// Whether the stream continues a stored offset.
+    is_resumed: bool,
+    phase: Phase,
+    /// Aborts the check of retained WAL when the task is dropped.
+    monitor: JoinSet<()>,
+}
+
+enum Phase {
+    Snapshot(Box<Snapshot>),
+    Streaming(Box<Streaming>),
+    /// After `initial_only` or a failure.
+    Ended,
+}
+
+impl PostgresTask {
+    pub(crate) async fn start(settings: Settings, context: &dyn SourceContext) -> Result<Self> {
+        let settings = Arc::new(settings);
+        let replication = &settings.replication;
+        let partition = OffsetMap::new([("server", settings.naming.prefix.as_str().into())]);
+        let (mut connection, server) = ServerStatus::connect(&settings).await.map_err(failure)?;
+        let offset = context.offset(&partition).await?;
+        let offset = offset.as_ref().map(Position::from_offset).transpose()?;
+        let mut task = Self {
+            settings: Arc::clone(&settings),
+            envelopes: Arc::new(Envelopes::new(Arc::clone(&settings), &run_id()?)),
+            partition,
+            server,
+            is_resumed: offset.is_some(),
+            phase: Phase::Ended,
+            monitor: JoinSet::new(),
+        };
+        let plan = if replication.snapshot_mode == SnapshotMode::InitialOnly {
+            let resume = Some(offset.unwrap_or(Position::at(task.server.wal_end)));
+            Plan { resume, takes_snapshot: offset.is_none_or(|offset| offset.is_in_snapshot) }
+        } else {
+            let slot = slot::read_released(&mut connection, replication).await.map_err(failure)?;
+            let plan = plan::plan(replication, offset, slot.as_ref(), task.server.wal_end)?;
+            publication::prepare(&mut connection, &settings).await.map_err(failure)?;
+            if slot.is_some() && plan.resume.is_none() {
+                tracing::warn!("replacing the invalidated replication slot {}", replication.slot);
+                slot::remove(&mut connection, replication).await.map_err(failure)?;
+            }
+            task.monitor.spawn(slot::monitor(Arc::clone(&settings)));
+            plan
+        };
+        task.phase = task.first_phase(connection, plan).await.map_err(failure)?;
+        Ok(task)
+    }
+
+    async fn next_batch(&mut self) -> Result<(Vec<Record>, Option<OffsetMap>)> {
+        self.phase = match mem::replace(&mut self.phase, Phase::Ended) {
+            Phase::Snapshot(done) if !done.position.is_in_snapshot => {
+                self.after_snapshot(done.connection, done.position).await.map_err(failure)?
+            }
+            phase => phase,
+        };
+        let deadline = Instant::now() + POLL_TIMEOUT;
+        match &mut self.phase {
+            Phase::Snapshot(snapshot) => {
+                let records = snapshot.poll(deadline).await?;
+                let offset = snapshot.position.offset_entries(clock::now_ns() / 1000);
+                Ok((records, Some(offset.into_iter().collect())))
+            }
+            Phase::Streaming(streaming) => streaming.poll(deadline).await,
+            Phase::Ended => {
+                tokio::time::sleep_until(deadline).await;
+                Ok((Vec::new(), None))
+            }
+        }
+    }
+
+    async fn first_phase(&self, mut connection: Connection, plan: Plan) -> DatabaseResult<Phase> {
+        connection.execute("BEGIN READ ONLY ISOLATION LEVEL REPEATABLE READ").await?;
+        let replication = &self.settings.replication;
+        let position = match plan.resume {
+            Some(position) => position,
+            None => Position::at(slot::create(&mut connection, replication, &self.server).await?),
+        };
+        if !plan.takes_snapshot {
+            return self.after_snapshot(connection, position).await;
+        }
+        let envelopes = Arc::clone(&self.envelopes);
+        let snapshot =
+            Snapshot::start(connection, envelopes, position, self.server.next_xid).await?;
+        Ok(Phase::Snapshot(snapshot.into()))
+    }
+
+    async fn after_snapshot(
+        &self,
+        mut connection: Connection,
+        position: Position,
+    ) -> DatabaseResult<Phase> {
+        connection.execute("COMMIT").await?;
+        if self.settings.replication.snapshot_mode == SnapshotMode::InitialOnly {
+            connection.close().await;
+            return Ok(Phase::Ended);
+        }
+        let stream =
+            slot::stream(connection, &self.settings, &self.server, position.commit).await?;
+        let previous_commit = self.is_resumed.then_some(position.commit);
+        let decoder = Decoder::new(Arc::clone(&self.envelopes), position, previous_commit);
+        Ok(Phase::Streaming(Streaming::new(stream, Arc::clone(&self.envelopes), decoder).into()))
+    }
+
+    async fn drop_slot(&self) -> DatabaseResult<()> {
+        let mut connection = wire::connect(&self.settings, Purpose::Queries).await?;
+        slot::remove(&mut connection, &self.settings.replication).await?;
+        connection.close().await;
+        Ok(())
+    }
+}
+
+#[async_trait]
+impl SourceTask for PostgresTask {
+    async fn poll(&mut self) -> Result<Vec<SourceRecord>> {
+        let (records, offset) =
+            self.next_batch().await.inspect_err(|_| self.phase = Phase::Ended)?;
+        let entry = |record, offset| SourceRecord { record, offset, ends_transaction: None };
+        let offset =
+            offset.map(|offset| SourceOffset { partition: self.partition.clone(), offset });
+        let records = records.into_iter().map(|record| entry(Some(record), None));
+        Ok(records.chain(offset.map(|offset| entry(None, Some(offset)))).collect())
+    }
+
+    async fn commit(&mut self, offsets: &[SourceOffset]) -> Result<()> {
+        if let (Phase::Streaming(streaming), Some(last)) = (&self.phase, offsets.last())
+            && self.settings.replication.advances_slot
+        {
+            streaming.stream.confirm(Position::from_offset(&last.offset)?.commit);
+        }
+        Ok(())
+    }
+
+    async fn stop(&mut self) {
+        match mem::replace(&mut self.phase, Phase::Ended) {
+            Phase::Streaming(streaming) => streaming.stream.close().await,
+            Phase::Snapshot(_) => {}
+            Phase::Ended => return,
+        }
+        let replication = &self.settings.replication;
+        if replication.drops_slot_on_stop
+            && replication.snapshot_mode != SnapshotMode::InitialOnly
+            && let Err(error) = self.drop_slot().await
+        {
+            tracing::warn!("drop replication slot {}: {error}", replication.slot);
+        }
+    }
+}
+
+/// A UUID of version 7, which starts with the time.
+fn run_id() -> Result<String> {
+    let mut bytes = (i128::from(clock::now_ns() / 1_000_000) << 80).to_be_bytes();
+    aws_lc_rs::rand::fill(&mut bytes[6..]).map_err(|_| Error::failed("generate a random id"))?;
+    Ok(uuid_text(bytes, 7))
+}

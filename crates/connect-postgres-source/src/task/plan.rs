@@ -1,0 +1,154 @@
+//! Decides how a task starts, from the stored offset and the state of the slot.
+//!
+//! Invariant: if changes after the offset are unavailable, the task fails, unless a snapshot
+//! replaces them or the configuration accepts the loss.
+
+use connect_api::{Error, Result};
+
+use crate::config::{Replication, SnapshotMode};
+use crate::position::{Lsn, Position};
+use crate::server::slot::Slot;
+
+#[derive(Debug, PartialEq, Eq)]
+pub(super) struct Plan {
+    /// Where the existing slot is streamed from. `None` if a new slot is needed.
+    pub(super) resume: Option<Position>,
+    pub(super) takes_snapshot: bool,
+}
+
+pub(super) fn plan(
+    replication: &Replication,
+    offset: Option<Position>,
+    slot: Option<&Slot>,
+    wal_end: Lsn,
+) -> Result<Plan> {
+    let (name, mode) = (&replication.slot, replication.snapshot_mode);
+    if let Some(conflict) = slot.and_then(conflict) {
+        let advice = "each connector needs its own slot.name";
+        return Err(Error::failed(format!("replication slot {name} {conflict}; {advice}")));
+    }
+    let usable = slot.filter(|slot| !slot.is_lost);
+    let from_slot = usable.map(|slot| Position::at(slot.confirmed));
+    let Some(offset) = offset else {
+        return Ok(Plan { resume: from_slot, takes_snapshot: mode != SnapshotMode::NoData });
+    };
+    if offset.is_in_snapshot && mode == SnapshotMode::NoData {
+        tracing::warn!("the interrupted snapshot stays incomplete, because of snapshot.mode");
+    }
+    let takes_snapshot =
+        mode == SnapshotMode::Always || offset.is_in_snapshot && mode != SnapshotMode::NoData;
+    let is_commit_known = offset.commit != Lsn::default();
+    let lsn = offset.partial.filter(|_| !is_commit_known).map_or(offset.commit, |it| it.lsn);
+    let mut advice =
+        "set snapshot.mode=when_needed or reset the offsets to take a new snapshot".to_owned();
+    let (gap, is_accepted) = match usable {
+        None if slot.is_some() => {
+            ("was invalidated (see max_slot_wal_keep_size)".to_owned(), false)
+        }
+        None => ("does not exist".to_owned(), replication.drops_slot_on_stop),
+        Some(_) if lsn > wal_end => {
+            (format!("is on a restored or different server, whose WAL ends at {wal_end}"), false)
+        }
+        Some(slot) if lsn < if is_commit_known { slot.confirmed } else { slot.restart } => {
+            advice += ", or set offset.mismatch.strategy=trust_slot to skip them";
+            let is_accepted = replication.trusts_slot || replication.drops_slot_on_stop;
+            (format!("was recreated or advanced to {}", slot.confirmed), is_accepted)
+        }
+        Some(slot) => {
+            let commit = offset.commit.max(slot.confirmed);
+            let resume = Position { commit, is_in_snapshot: false, ..offset };
+            return Ok(Plan { resume: Some(resume), takes_snapshot });
+        }
+    };
+    let message =
+        format!("replication slot {name} {gap}, so changes after offset {lsn} are unavailable");
+    let takes_snapshot =
+        takes_snapshot || mode == SnapshotMode::WhenNeeded && (!is_accepted || slot.is_none());
+    if !takes_snapshot && !is_accepted {
+        return Err(Error::failed(format!("{message}: {advice}")));
+    }
+    tracing::warn!("{message}");
+    Ok(Plan { resume: from_slot, takes_snapshot })
+}
+
+fn conflict(slot: &Slot) -> Option<String> {
+    match slot.plugin.as_deref() {
+        None => Some("is a physical slot".to_owned()),
+        _ if !slot.is_in_this_database => Some("belongs to another database".to_owned()),
+        Some("pgoutput") => slot.active_pid.map(|pid| format!("is in use by server process {pid}")),
+        Some(plugin) => Some(format!("uses the plugin {plugin} instead of pgoutput")),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::config::tests::settings;
+
+    fn slot(confirmed: u64) -> Slot {
+        let plugin = Some("pgoutput".to_owned());
+        Slot { plugin, is_in_this_database: true, confirmed: Lsn(confirmed), ..Slot::default() }
+    }
+
+    fn at(commit: u64) -> Option<Position> {
+        Some(Position::at(Lsn(commit)))
+    }
+
+    fn check(
+        keys: &str,
+        offset: Option<Position>,
+        slot: Option<Slot>,
+    ) -> Result<(Option<Position>, bool)> {
+        let plan = plan(&settings(keys).replication, offset, slot.as_ref(), Lsn(100))?;
+        Ok((plan.resume, plan.takes_snapshot))
+    }
+
+    #[test]
+    fn a_first_start_takes_a_snapshot_and_keeps_an_existing_slot() {
+        assert_eq!(check("", None, None), Ok((None, true)));
+        assert_eq!(check("", None, Some(slot(5))), Ok((at(5), true)));
+        assert_eq!(check("snapshot.mode=never", None, None), Ok((None, false)));
+    }
+
+    #[test]
+    fn a_repeated_snapshot_does_not_move_the_stream() {
+        let interrupted = at(9).map(|it| Position { is_in_snapshot: true, ..it });
+        assert_eq!(check("", interrupted, Some(slot(5))), Ok((at(9), true)));
+        assert_eq!(check("snapshot.mode=always", at(9), Some(slot(5))), Ok((at(9), true)));
+        assert_eq!(check("snapshot.mode=when_needed", at(9), Some(slot(9))), Ok((at(9), false)));
+    }
+
+    #[test]
+    fn a_gap_fails_the_task_unless_a_snapshot_may_replace_it() {
+        for (offset, slot, message, resume) in [
+            (at(9), None, "does not exist", None),
+            (at(9), Some(Slot { is_lost: true, ..slot(5) }), "invalidated", None),
+            (at(9), Some(slot(10)), "advanced to 0/A", at(10)),
+            (at(101), Some(slot(5)), "different server", at(5)),
+        ] {
+            assert!(check("", offset, slot.clone()).unwrap_err().message.contains(message));
+            assert_eq!(check("snapshot.mode=when_needed", offset, slot), Ok((resume, true)));
+        }
+    }
+
+    #[test]
+    fn the_configuration_can_accept_a_gap() {
+        let trust = "offset.mismatch.strategy=trust_slot";
+        assert_eq!(check(trust, at(9), Some(slot(10))), Ok((at(10), false)));
+        assert!(check(trust, at(9), None).is_err());
+        assert_eq!(check("slot.drop.on.stop=true", at(9), None), Ok((None, false)));
+    }
+
+    #[test]
+    fn the_slot_of_another_client_is_never_replaced() {
+        let lost = Slot { is_lost: true, ..slot(5) };
+        for slot in [
+            Slot { plugin: None, ..lost.clone() },
+            Slot { plugin: Some("wal2json".to_owned()), ..lost.clone() },
+            Slot { is_in_this_database: false, ..lost.clone() },
+            Slot { active_pid: Some(1), ..lost },
+        ] {
+            assert!(check("snapshot.mode=always", None, Some(slot)).is_err());
+        }
+    }
+}

@@ -1,0 +1,104 @@
+//! Values that stand in for others: a column's default, the zero of a required column that the
+//! replica identity omits, and the placeholder of an unchanged TOAST value.
+
+use bytes::Bytes;
+use connect_api::data::{Text, Type, Value};
+use md5::{Digest, Md5};
+
+use super::codec::{Codec, Parser};
+use super::collections;
+use super::source_type::SourceType;
+use super::temporal::Temporal;
+
+impl Codec {
+    /// The schema's default for the expression of a column. As in Debezium, a function call yields
+    /// the zero of the type, and other expressions and rarer types yield nothing.
+    pub(crate) fn default_value(&self, source: &SourceType, expression: &str) -> Option<Value> {
+        let zero = match source.name.as_str() {
+            "uuid" => "00000000-0000-0000-0000-000000000000",
+            "json" | "jsonb" => "{}",
+            "numeric" if !self.schema.fields().is_empty() => return None,
+            "bool" | "bit" | "varbit" | "int2" | "int4" | "int8" | "float4" | "float8"
+            | "numeric" | "text" | "varchar" | "bpchar" | "xml" | "date" | "time" | "timestamp"
+            | "timestamptz" | "interval" => self.zero_text(),
+            _ if source.labels.is_some() => "",
+            _ => return None,
+        };
+        let text = match literal(expression) {
+            Some(text) => text.into(),
+            None if is_function_call(expression) => zero.into(),
+            None => return None,
+        };
+        self.parse(&text)
+    }
+
+    /// The value of a column that an old row does not contain.
+    pub(crate) fn absent_value(&self) -> Value {
+        match self.parser {
+            _ if self.schema.is_optional => Value::Null,
+            _ if !self.schema.default.is_null() => self.schema.default.clone(),
+            Parser::Temporal(Temporal::ZonedTimestamp { .. }) => "1970-01-01T00:00:00Z".into(),
+            _ => self.parse(&self.zero_text().into()).unwrap_or_default(),
+        }
+    }
+
+    /// The placeholder in the form of this type, or `None` if the type cannot hold it.
+    pub(crate) fn unavailable_value(&self, placeholder: &Bytes) -> Option<Value> {
+        let text = Text::from(&*String::from_utf8_lossy(placeholder));
+        let numbers =
+            |value: fn(i8) -> Value| placeholder.iter().map(|it| value(it.cast_signed())).collect();
+        Some(match (&self.parser, &self.schema.kind) {
+            (Parser::Hstore, _) => {
+                collections::hstore_value(vec![(text.clone(), Some(text))], &self.schema)
+            }
+            (Parser::Array(items), _) => Value::Array(match (&items.parser, &items.schema.kind) {
+                (Parser::Primitive, Type::Int16) => numbers(|byte| i16::from(byte).into()),
+                (Parser::Primitive, Type::Int32) => numbers(|byte| i32::from(byte).into()),
+                (Parser::Primitive, Type::Int64) => numbers(|byte| i64::from(byte).into()),
+                (Parser::Primitive, Type::Float32) => numbers(|byte| f32::from(byte).into()),
+                (Parser::Primitive, Type::Float64) => numbers(|byte| f64::from(byte).into()),
+                _ => vec![items.unavailable_value(placeholder)?],
+            }),
+            _ if self.schema.name.as_deref() == Some("io.debezium.data.Uuid") => {
+                uuid_text(Md5::digest(placeholder).into(), 3).into()
+            }
+            (_, Type::String) => text.into(),
+            (Parser::Bytea(_) | Parser::Unknown(_) | Parser::Bits, _) => placeholder.clone().into(),
+            _ => return None,
+        })
+    }
+
+    fn zero_text(&self) -> &'static str {
+        match self.parser {
+            Parser::Primitive if self.schema.kind == Type::String => "",
+            Parser::Primitive | Parser::Bits | Parser::Decimal(_) => "0",
+            Parser::Bytea(_) => "\\x",
+            Parser::Unknown(_) | Parser::Hstore => "",
+            Parser::Temporal(temporal) => temporal.zero_text(),
+            Parser::Shape(shape) => shape.zero_text(),
+            Parser::Array(_) => "{}",
+        }
+    }
+}
+
+/// The text of a UUID with these bytes, except for its version and variant.
+pub(crate) fn uuid_text(mut bytes: [u8; 16], version: u8) -> String {
+    bytes[6] = (version << 4) | (bytes[6] & 0x0f);
+    bytes[8] = 0x80 | (bytes[8] & 0x3f);
+    [0..4, 4..6, 6..8, 8..10, 10..16].map(|group| hex::encode(&bytes[group])).join("-")
+}
+
+/// The text of `1.5`, `true` or `'it''s'::text`. The server puts operations in parentheses.
+fn literal(expression: &str) -> Option<String> {
+    if let Some(quoted) = expression.strip_prefix('\'') {
+        return Some(quoted.rsplit_once('\'')?.0.replace("''", "'"));
+    }
+    let is_number = expression.bytes().all(|byte| byte.is_ascii_digit() || byte == b'.');
+    (is_number || matches!(expression, "true" | "false")).then(|| expression.to_owned())
+}
+
+fn is_function_call(expression: &str) -> bool {
+    let call = expression.trim_start_matches('(');
+    let rest = call.trim_start_matches(|it: char| it.is_alphanumeric() || matches!(it, '_' | '.'));
+    rest.starts_with('(') || call.starts_with("CURRENT_") || call.starts_with("LOCALTIME")
+}

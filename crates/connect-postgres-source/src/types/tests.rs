@@ -1,0 +1,64 @@
+//! Cases that the comparison with Debezium in tests/compat/connect-cdc does not cover.
+
+use proptest::prelude::*;
+
+use super::{Codec, SourceType};
+use crate::config::tests::settings;
+
+const TYPES: &str = "bool varbit int4 float8 text bytea numeric money date time timetz timestamp \
+    timestamptz interval hstore vector point line circle lseg box path polygon geometry _text";
+
+fn codec(keys: &str, name: &str, modifier: i32) -> Codec {
+    let element = name.strip_prefix('_').map(|name| SourceType::new(name, modifier).into());
+    let source = SourceType { element, ..SourceType::new(name, modifier) };
+    Codec::new(&source, &settings(keys).modes).unwrap()
+}
+
+#[track_caller]
+fn check(codec: &Codec, text: &str, expected: Option<&str>) {
+    assert_eq!(codec.parse(&text.into()).map(|value| value.to_string()).as_deref(), expected);
+}
+
+#[test]
+fn money_is_read_in_any_locale() {
+    check(&codec("", "money", 2), "-1.234,56 €", Some("-1234.56"));
+    check(&codec("", "money", 2), "($92,233,720,368,547,758.08)", Some("-92233720368547758.08"));
+    check(&codec("", "money", 0), "¥1,234", Some("1234.00"));
+}
+
+#[test]
+fn numerics_may_have_a_negative_scale_or_many_digits() {
+    check(&codec("", "numeric", (5 << 16) + 0x7fe + 4), "12300", Some("1.23E+4"));
+    let long = codec("", "numeric", -1).parse(&"100000000000000000000.00".into()).unwrap();
+    assert_eq!(long.get("scale"), Some(&0.into()));
+}
+
+#[test]
+fn a_value_that_does_not_fit_is_not_converted() {
+    check(&codec("time.precision.mode=nanoseconds", "timestamp", -1), "9999-01-01 00:00:00", None);
+    check(&codec("", "interval", -1), "P178000000Y", None);
+    check(&codec("", "numeric", -1), "1e999999999", None);
+    check(&codec("", "_text", -1), "{{a},{b}}", None);
+    check(&codec("", "_text", -1), r#"{"{a}"}"#, Some("[{a}]"));
+}
+
+#[test]
+fn substitutes_fit_their_schemas() {
+    for name in TYPES.split(' ') {
+        let codec = codec("", name, 4);
+        for value in codec.unavailable_value(&"?".into()).into_iter().chain([codec.absent_value()])
+        {
+            codec.schema.validate(&value).expect(name);
+        }
+    }
+}
+
+#[test]
+fn no_text_causes_a_panic() {
+    let codecs: Vec<_> = TYPES.split(' ').map(|name| codec("", name, -1)).collect();
+    proptest!(|(text in r#"[P{"]?([0-9]{0,19}[-+:., TYMS"\\{}é]){0,6}[0-9]{0,2}"#)| {
+        for codec in &codecs {
+            codec.parse(&text.as_str().into());
+        }
+    });
+}
