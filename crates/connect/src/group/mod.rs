@@ -4,6 +4,7 @@
 
 mod discovery;
 mod driver;
+mod liveness;
 mod settings;
 mod shared;
 mod worker_protocol;
@@ -19,6 +20,7 @@ use tokio_util::sync::CancellationToken;
 
 pub use self::discovery::PluginDirectory;
 use self::driver::Driver;
+pub(crate) use self::liveness::Liveness;
 pub use self::settings::GroupSettings;
 use self::shared::Shared;
 

@@ -34,7 +34,7 @@ use tokio::task::JoinHandle;
 use tokio::time::timeout;
 use tokio_util::sync::CancellationToken;
 
-use crate::group::{Group, PluginDirectory};
+use crate::group::{Group, Liveness, PluginDirectory};
 use crate::storage::{FencableProducer, Log};
 pub(crate) use entities::{
     ConnectorInfo, ConnectorStateInfo, ConnectorTaskId, ConnectorType, Health,
@@ -77,6 +77,7 @@ struct Shared {
     writer: Arc<Mutex<Option<FencableProducer>>>,
     connector_locks: Mutex<BTreeMap<String, Weak<Mutex<()>>>>,
     signer: Signer,
+    liveness: Liveness,
     plugins: InstalledPlugins,
     /// Hosts call supervisors from runtimes that end with their job.
     runtime: Handle,
@@ -105,12 +106,14 @@ impl Herder {
             status_log,
             connector_locks: Mutex::default(),
             signer,
+            liveness: Liveness::default(),
             plugins,
             runtime: Handle::current(),
             stopped: CancellationToken::new(),
         }));
         if herder.config().mode() == WorkerMode::Distributed {
             let mut events = herder.join_group().await?;
+            herder.spawn(Self::probe_workers);
             herder.spawn(async move |herder| {
                 while let Some(event) = events.recv().await {
                     herder.machine().handle(Input::Group(event));

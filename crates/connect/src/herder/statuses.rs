@@ -1,17 +1,19 @@
 //! The requests for statuses, restarts and active topics.
 
+use std::collections::BTreeSet;
 use std::time::Duration;
 
 use connect_core::config_log::ConfigRecord;
 use connect_core::herder::{HerderCore, Input};
 use connect_core::status::Status;
 use connect_core::{Job, RestartRequest, State, TaskId};
-use tokio::time::timeout;
+use tokio::time::{sleep, timeout};
 
 use super::Herder;
 use super::config_writes::{Writer, require_local};
 use super::entities::{ConnectorStateInfo, JobState};
 use super::error::{HerderError, HerderResult};
+use crate::group::Liveness;
 
 /// The time for which a restart waits for the plugin to start, so that the next status is current.
 const START_TIMEOUT: Duration = Duration::from_secs(10);
@@ -83,13 +85,35 @@ impl Herder {
         self.read_own_statuses().await
     }
 
+    /// Probes the other workers that have jobs, so that no job is RUNNING in a dead process.
+    pub(super) async fn probe_workers(self) {
+        let mut changes = self.machine().changes();
+        let mut worker_ids = BTreeSet::new();
+        changes.mark_changed();
+        loop {
+            if changes.borrow_and_update().has_changed() {
+                worker_ids = self.machine().read(|core| {
+                    let statuses = core.statuses().jobs().map(|(_, status)| status);
+                    let owned = statuses.filter(|status| status.state != State::Unassigned);
+                    owned.map(|status| status.worker_id.clone()).collect()
+                });
+                worker_ids.remove(&self.0.parts.worker_id);
+            }
+            self.0.liveness.probe(&worker_ids).await;
+            sleep(Liveness::PROBE_INTERVAL).await;
+        }
+    }
+
     async fn state_info(
         &self,
         name: &str,
         restart: Option<&RestartRequest>,
     ) -> Option<ConnectorStateInfo> {
         let job_state = |core: &HerderCore, job: &Job| {
-            let status = core.status(job)?.clone();
+            let mut status = core.status(job)?.clone();
+            if self.0.liveness.is_dead(&status.worker_id) {
+                (status.state, status.trace) = (State::Unassigned, None);
+            }
             let is_restarting = restart.is_some_and(|it| it.is_restarting(job, status.state));
             let state = if is_restarting { State::Restarting } else { status.state };
             Some(JobState::new(job, Status { state, ..status }))
