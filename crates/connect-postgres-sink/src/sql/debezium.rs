@@ -5,6 +5,8 @@ use connect_api::data::logical::{decimal_from_bytes, decimal_text};
 
 /// Bounds the padding of a bit string. Debezium declares 2^31 - 1 bits for an unlimited `varbit`.
 const PADDED_BITS_MAX: usize = 1 << 16;
+/// The form of the default placeholder in a `uuid[]`: its name-based UUID.
+const UUID_PLACEHOLDER: &str = "b68a35a7-17ad-35b3-af2a-ae46edb4545a";
 
 pub(super) fn variable_scale_decimal(value: &Value) -> Option<String> {
     let scale = value.get("scale")?.as_i64()?.try_into().ok()?;
@@ -25,6 +27,7 @@ pub(super) fn bits(bytes: &[u8], length: Option<usize>) -> String {
 
 /// Whether `value` is `placeholder` in the form for text, bytes, an array or an `hstore`.
 pub(super) fn is_placeholder(value: &Value, placeholder: &str) -> bool {
+    let number = |item: &Value| item.as_f64().or_else(|| Some(item.as_i64()? as f64));
     match value {
         _ if placeholder.is_empty() => false,
         Value::String(text) => {
@@ -34,8 +37,8 @@ pub(super) fn is_placeholder(value: &Value, placeholder: &str) -> bool {
         }
         Value::Bytes(bytes) => bytes == placeholder.as_bytes(),
         Value::Array(items) => match items.as_slice() {
-            [item] => is_placeholder(item, placeholder),
-            _ => items.iter().map(Value::as_i64).eq(placeholder.bytes().map(|it| Some(it.into()))),
+            [item] => item.as_str() == Some(UUID_PLACEHOLDER) || is_placeholder(item, placeholder),
+            _ => items.iter().map(number).eq(placeholder.bytes().map(|it| Some(it.into()))),
         },
         Value::Map(entries) => {
             matches!(entries.as_slice(), [(key, _)] if is_placeholder(key, placeholder))

@@ -9,10 +9,16 @@ const SECONDS_PER_DAY: i64 = 86_400;
 /// The numbers that Debezium sends for infinite timestamps, in any unit.
 const INFINITY: i64 = 9_223_372_036_825_200_000;
 const NEGATIVE_INFINITY: i64 = -9_223_372_036_832_400_000;
+/// Likewise for dates. Both are outside the range of PostgreSQL.
+const INFINITE_DAY: i64 = 2_146_033_979;
+const NEGATIVE_INFINITE_DAY: i64 = -2_147_472_691;
 
 pub(super) fn write_date(out: &mut String, day: i64) -> Result {
-    let era = write_day(out, day)?;
-    out.write_str(era)
+    match day {
+        INFINITE_DAY => out.write_str("infinity"),
+        NEGATIVE_INFINITE_DAY => out.write_str("-infinity"),
+        _ => write_day(out, day).and_then(|era| out.write_str(era)),
+    }
 }
 
 /// A time outside of a day is valid for an `interval` column.

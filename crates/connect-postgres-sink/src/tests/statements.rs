@@ -89,4 +89,10 @@ fn debeziums_encodings_are_decoded() {
     check(text(), r#"{"a":"b","c":null}"#, "hstore", r#"'"a"=>"b","c"=>NULL'"#);
     let unchanged = r#"(SELECT "v" FROM "t" WHERE "k"='1')"#;
     check(text(), "__debezium_unavailable_value", "text", unchanged);
+    let array = |kind| Schema::required(Type::Array(Schema::required(kind)));
+    let floats = b"__debezium_unavailable_value".map(|byte| f64::from(byte).into());
+    check(array(Type::Float64), Value::Array(floats.into()), "_float8", unchanged);
+    let uuid = "b68a35a7-17ad-35b3-af2a-ae46edb4545a".into();
+    check(array(Type::String), Value::Array(vec![uuid]), "_uuid", unchanged);
+    check(debezium(Type::Int32, "time.Date"), 2_146_033_979, "date", "'infinity'");
 }
