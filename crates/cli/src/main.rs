@@ -5,6 +5,7 @@
 
 #![deny(unsafe_code)]
 
+mod connect;
 mod node_tools;
 mod server;
 mod shell;
@@ -13,5 +14,6 @@ use std::process::ExitCode;
 
 fn main() -> ExitCode {
     server::apply_krb5_property();
+    ::connect::run_if_child(connect::plugins);
     shell::invocation::run(std::env::args_os().collect())
 }

@@ -70,7 +70,10 @@ class Worker:
         if standalone is None:
             program, storage = "connect-distributed", group_properties(properties.get("group.id", "connect"))
         else:
-            program, storage = "connect-standalone", {"offset.storage.file.filename": scratch / f"{name}.offsets"}
+            program, storage = (
+                "connect-standalone",
+                {"offset.storage.file.filename": scratch / f"{name}.offsets"},
+            )
         # Written at each start, so a change takes effect with `restart`.
         self.properties = {**DEFAULTS, **storage, "listeners": self.url, **properties}
         arguments = [program, self.file, *(standalone or ())]
@@ -107,13 +110,19 @@ class Worker:
         """All output of all runs."""
         return "".join(file.read_text(errors="replace") for file in (self.process.output, self.process.errors))
 
-    def request(self, method: str, path: str, body: Any = None, headers: Mapping[str, str] | None = None) -> Response:
+    def request(
+        self, method: str, path: str, body: Any = None, headers: Mapping[str, str] | None = None
+    ) -> Response:
         """Sends one request. A body other than bytes is encoded as JSON."""
         self.process.check()
+        if self.process.child is None:
+            raise Failure(f"{self.name} is not running")
         if self.tls is None:
             connection = http.client.HTTPConnection(self.address, timeout=RESPONSE_SECONDS_MAX)
         else:
-            connection = http.client.HTTPSConnection(self.address, timeout=RESPONSE_SECONDS_MAX, context=self.tls)
+            connection = http.client.HTTPSConnection(
+                self.address, timeout=RESPONSE_SECONDS_MAX, context=self.tls
+            )
         data = body if body is None or isinstance(body, bytes) else json.dumps(body, default=str).encode()
         try:
             connection.request(method, path, data, {**self.headers, **(headers or {})})
@@ -124,6 +133,10 @@ class Worker:
 
     def call(self, method: str, path: str, body: Any = None) -> Any:
         """Retries until the request succeeds, and returns the JSON of the response."""
+        return self.retry(method, path, body).json()
+
+    def retry(self, method: str, path: str, body: Any = None) -> Response:
+        """Returns the first successful response."""
 
         def attempt() -> Response:
             response = self.request(method, path, body)
@@ -132,7 +145,7 @@ class Worker:
             failure = NotYet if response.status in TRANSIENT_STATUSES else Failure
             raise failure(f"{self.name}: {method} {path}: {response.status} {response.text}")
 
-        return until(f"{method} {path}", attempt).json()
+        return until(f"{method} {path}", attempt)
 
     def wait_until_healthy(self) -> None:
         self.call("GET", "/health")

@@ -1,5 +1,9 @@
 //! Where the nodes of this machine and user listen.
 
+use std::collections::BTreeMap;
+
+use anyhow::{Result, bail};
+
 use super::selection::Selection;
 use super::statement::Statement;
 
@@ -9,6 +13,25 @@ pub(crate) fn addresses(are_for_controllers: bool) -> Vec<(String, String)> {
     let nodes = Selection::default().find().unwrap_or_default();
     let of_node = nodes.iter().flat_map(|node| of_node(&node.statement, are_for_controllers));
     of_node.collect()
+}
+
+/// The brokers of this machine and user, as a value of `bootstrap.servers`.
+///
+/// # Errors
+/// When they belong to several clusters.
+pub(crate) fn local_brokers() -> Result<Option<String>> {
+    let mut clusters = BTreeMap::<_, Vec<_>>::new();
+    let nodes = Selection::default().find().unwrap_or_default();
+    for serving in nodes.iter().flat_map(|node| &node.statement.serving) {
+        if let Some(listener) = serving.listeners.iter().find(|it| !it.is_for_controllers) {
+            clusters.entry(&serving.cluster_id).or_default().push(listener.address.to_string());
+        }
+    }
+    let mut lists: Vec<_> = clusters.values().map(|addresses| addresses.join(",")).collect();
+    if lists.len() > 1 {
+        bail!("several clusters are running; pass --bootstrap-server {}", lists.join(" or "));
+    }
+    Ok(lists.pop())
 }
 
 fn of_node(statement: &Statement, are_for_controllers: bool) -> Vec<(String, String)> {

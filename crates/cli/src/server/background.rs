@@ -46,7 +46,7 @@ const LINE_BYTES_MAX: u64 = 4096;
 
 /// A node that is about to start in the background.
 #[derive(Debug)]
-pub(super) struct Launch {
+pub(crate) struct Launch {
     pub(super) program: PathBuf,
     /// The name that the program is called by first.
     pub(super) arguments: Vec<OsString>,
@@ -75,7 +75,7 @@ pub(super) struct Started {
 
 /// Whoever has started this process and waits until it is ready.
 #[derive(Debug)]
-pub(super) struct Starter(());
+pub(crate) struct Starter(());
 
 /// Where the output goes of a node that works in `directory`, with this value of `LOG_DIR`.
 pub(super) fn log_file(directory: &Path, log_directory: Option<&OsStr>) -> PathBuf {
@@ -104,13 +104,18 @@ impl Launch {
             }
             words.push(file.into());
         }
+        Self::of_arguments(words, LOG_FILE)
+    }
+
+    /// A start of this program, which logs to the file `log_name`.
+    pub(crate) fn of_arguments(arguments: Vec<OsString>, log_name: &str) -> Result<Self> {
         let directory = std::env::current_dir().context("read working directory")?;
         let log_directory = std::env::var_os(LOG_DIRECTORY);
         Ok(Self {
             program: std::env::current_exe().context("find program")?,
-            arguments: words,
+            arguments,
             variables: None,
-            log_file: log_file(&directory, log_directory.as_deref()),
+            log_file: log_file(&directory, log_directory.as_deref()).with_file_name(log_name),
             directory,
         })
     }
@@ -120,7 +125,7 @@ impl Launch {
     ///
     /// # Errors
     /// When it cannot be started at all.
-    pub(super) fn run(&self, out: &mut dyn Output) -> Result<ExitCode> {
+    pub(crate) fn run(&self, out: &mut dyn Output) -> Result<ExitCode> {
         Ok(self.run_until_ready(out)?.err().unwrap_or(ExitCode::SUCCESS))
     }
 
@@ -231,7 +236,7 @@ impl Starter {
     ///
     /// # Errors
     /// When the operating system refuses a session.
-    pub(super) fn recognise(variables: &[(String, String)]) -> Result<Option<Self>> {
+    pub(crate) fn recognise(variables: &[(String, String)]) -> Result<Option<Self>> {
         let given = variables.iter().find(|(name, _)| name == STARTER);
         let given = given.and_then(|(_, pid)| pid.parse().ok());
         if given.is_none() || given != getppid().map(|pid| pid.as_raw_pid()) {
@@ -246,7 +251,7 @@ impl Starter {
     ///
     /// # Errors
     /// When they cannot be sent there.
-    pub(super) fn release(self, line: &str) -> Result<()> {
+    pub(crate) fn release(self, line: &str) -> Result<()> {
         // One write, and if nobody reads it, the node runs all the same.
         let _ = io::stderr().write_all(format!("\0{line}\n").as_bytes());
         rustix::stdio::dup2_stderr(io::stdout()).context("send errors to the log")

@@ -48,13 +48,13 @@ pub(super) fn number(
     number.with_context(|| format!("--{long} takes a number from {first} to {last}, not `{text}`"))
 }
 
-/// A command on nodes that run.
+/// A command with options and operands.
 #[derive(Debug)]
 pub(crate) struct Control {
-    pub(super) about: &'static str,
-    pub(super) options: &'static [OptionSpec],
-    /// The argument beside the options, such as `ID` or `[ID]`; empty if there is none.
-    pub(super) operand: &'static str,
+    pub(crate) about: &'static str,
+    pub(crate) options: &'static [OptionSpec],
+    /// The argument beside the options, such as `ID`, `[ID]` or `ID...`; empty if there is none.
+    pub(crate) operand: &'static str,
 }
 
 impl Control {
@@ -80,6 +80,19 @@ impl Control {
         call: &Call,
         out: &mut dyn Write,
     ) -> Result<Option<(Values, Option<String>)>> {
+        let given = self.read_with_operands(call, out)?;
+        Ok(given.map(|(values, mut operands)| (values, operands.pop())))
+    }
+
+    /// Like [`Self::read`], with all arguments beside the options.
+    ///
+    /// # Errors
+    /// As [`Self::read`].
+    pub(crate) fn read_with_operands(
+        &self,
+        call: &Call,
+        out: &mut dyn Write,
+    ) -> Result<Option<(Values, Vec<String>)>> {
         let program = &call.program;
         let usage = format!("usage: {program} [OPTION]... {}", self.operand);
         let usage = usage.trim_end().to_owned();
@@ -89,17 +102,18 @@ impl Control {
                 return Ok(None);
             }
             Ok(Parsed { values, others }) => {
-                let (operand, further) = match others.split_first() {
-                    Some((first, rest)) if !self.operand.is_empty() => (Some(first.clone()), rest),
-                    _ => (None, &others[..]),
+                let further = match self.operand {
+                    "" => &others[..],
+                    several if several.ends_with("...") => &[],
+                    _ => others.get(1..).unwrap_or_default(),
                 };
                 let is_needed = !self.operand.is_empty() && !self.operand.starts_with('[');
                 if !further.is_empty() {
                     format!("Found non argument parameters: {}", further.join(","))
-                } else if operand.is_none() && is_needed {
-                    format!("{} is missing", self.operand)
+                } else if others.is_empty() && is_needed {
+                    format!("{} is missing", self.operand.trim_end_matches('.'))
                 } else {
-                    return Ok(Some((values, operand)));
+                    return Ok(Some((values, others)));
                 }
             }
             Err(message) => message,

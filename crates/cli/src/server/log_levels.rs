@@ -87,6 +87,16 @@ impl Loggers for LogLevels {
     }
 }
 
+impl connect::LogFilter for LogLevels {
+    fn levels(&self) -> BTreeMap<String, LevelFilter> {
+        Loggers::levels(self).into_iter().map(|(name, level)| (name, filter_of(level))).collect()
+    }
+
+    fn set_level(&self, logger: &str, level: LevelFilter) {
+        Loggers::set_level(self, logger, Some(level_of(level)));
+    }
+}
+
 impl State {
     /// The level of a part: its own, or that of the nearest one around it.
     fn level_of(&self, part: &str) -> LogLevel {

@@ -18,6 +18,7 @@ use tools::shell::arguments::Grammar;
 use tools::shell::output::Output;
 
 use super::{completions, manual};
+use crate::connect::{connectors, worker};
 use crate::node_tools::{metadata_shell, storage};
 use crate::server;
 
@@ -235,6 +236,102 @@ pub(crate) const COMMANDS: &[Command] = &[
         grammar: streams_application_reset::TOOL.grammar(),
         marks_failures: false,
         run: streams_application_reset::run,
+    },
+    Command {
+        words: &["connect", "start"],
+        tool: "connect-start",
+        about: "Start a Connect worker; no configuration is needed.",
+        grammar: worker::START.grammar(),
+        marks_failures: false,
+        run: worker::start,
+    },
+    Command {
+        words: &["connect-distributed"],
+        tool: "connect-distributed",
+        about: "Start a distributed Connect worker.",
+        grammar: worker::DISTRIBUTED.grammar(),
+        marks_failures: false,
+        run: worker::distributed,
+    },
+    Command {
+        words: &["connect-standalone"],
+        tool: "connect-standalone",
+        about: "Start a standalone Connect worker.",
+        grammar: worker::STANDALONE.grammar(),
+        marks_failures: false,
+        run: worker::standalone,
+    },
+    Command {
+        words: &["connectors", "list"],
+        tool: "kafka-connectors-list",
+        about: "List connectors.",
+        grammar: connectors::status::LIST.grammar(),
+        marks_failures: false,
+        run: connectors::status::list,
+    },
+    Command {
+        words: &["connectors", "status"],
+        tool: "kafka-connectors-status",
+        about: "Show the states and failures of connectors.",
+        grammar: connectors::status::STATUS.grammar(),
+        marks_failures: false,
+        run: connectors::status::status,
+    },
+    Command {
+        words: &["connectors", "apply"],
+        tool: "kafka-connectors-apply",
+        about: "Create or update connectors from files.",
+        grammar: connectors::apply::CONTROL.grammar(),
+        marks_failures: false,
+        run: connectors::apply::run,
+    },
+    Command {
+        words: &["connectors", "restart"],
+        tool: "kafka-connectors-restart",
+        about: "Restart connectors and their tasks.",
+        grammar: connectors::lifecycle::RESTART.grammar(),
+        marks_failures: false,
+        run: connectors::lifecycle::restart,
+    },
+    Command {
+        words: &["connectors", "pause"],
+        tool: "kafka-connectors-pause",
+        about: "Pause connectors.",
+        grammar: connectors::lifecycle::PAUSE.grammar(),
+        marks_failures: false,
+        run: connectors::lifecycle::pause,
+    },
+    Command {
+        words: &["connectors", "resume"],
+        tool: "kafka-connectors-resume",
+        about: "Resume connectors.",
+        grammar: connectors::lifecycle::RESUME.grammar(),
+        marks_failures: false,
+        run: connectors::lifecycle::resume,
+    },
+    Command {
+        words: &["connectors", "stop"],
+        tool: "kafka-connectors-stop",
+        about: "Stop connectors.",
+        grammar: connectors::lifecycle::STOP.grammar(),
+        marks_failures: false,
+        run: connectors::lifecycle::stop,
+    },
+    Command {
+        words: &["connectors", "delete"],
+        tool: "kafka-connectors-delete",
+        about: "Delete connectors.",
+        grammar: connectors::lifecycle::DELETE.grammar(),
+        marks_failures: false,
+        run: connectors::lifecycle::delete,
+    },
+    Command {
+        words: &["connectors", "offsets"],
+        tool: "kafka-connectors-offsets",
+        about: "Show, alter or reset the offsets of a connector.",
+        grammar: connectors::offsets::CONTROL.grammar(),
+        marks_failures: false,
+        run: connectors::offsets::run,
     },
     Command {
         words: &["get-offsets"],

@@ -323,6 +323,7 @@ mod tests {
         check("klamm cluster cluster-id", "klamm cluster", "kafka-cluster: cluster-id");
         check("/bin/kafka-storage info", "kafka-storage", "kafka-storage: info");
         check("bin/kafka-storage.sh", "kafka-storage", "kafka-storage: ");
+        check("bin/connect-standalone.sh a", "connect-standalone", "connect-standalone: a");
         check("renamed storage", "klamm storage", "kafka-storage: ");
         check("klamm help storage", "klamm storage", "kafka-storage: --help");
     }
@@ -356,7 +357,10 @@ mod tests {
             let refusal = called(line).1;
             assert!(refusal.ends_with(&format!("lists them. Is it {guess}?")), "{refusal}");
         };
-        check("klamm start server.properties", "`server start` or `cluster start`");
+        check(
+            "klamm start server.properties",
+            "`server start`, `cluster start` or `connect start`",
+        );
         check("klamm cluster-start", "`cluster start`");
         let server = "`server start`, `server stop`, `server restart` or `server status`";
         check("klamm server", server);
@@ -384,9 +388,8 @@ mod tests {
         for (line, expected) in [
             ("zookeeper-shell.sh localhost:2181 ls /", "`klamm metadata-shell`"),
             ("klamm zookeeper", "ZooKeeper is not needed"),
-            ("klamm connect-distributed a.properties", "own bin/connect-distributed.sh"),
-            ("bin/connect-standalone.sh", "own bin/connect-standalone.sh"),
-            ("klamm help connect", "Kafka Connect is not part of Klamm"),
+            ("bin/connect-plugin-path.sh", "own bin/connect-plugin-path.sh"),
+            ("klamm help connect", "`connect start`"),
             ("kafka-mirror-maker.sh", "own bin/connect-mirror-maker.sh"),
             ("klamm streams", "`klamm streams-application-reset`"),
             ("kafka-streams-groups.sh --list", "`klamm consumer-groups`"),
@@ -403,8 +406,8 @@ mod tests {
                            that there are";
             assert_eq!(called(line).1, refusal, "{line}");
         }
-        let (_, refusal) = called("connect-standalone.sh a.properties");
-        assert!(refusal.starts_with("connect-standalone: "), "{refusal}");
+        let (_, refusal) = called("connect-foo.sh a.properties");
+        assert!(refusal.starts_with("connect-foo: "), "{refusal}");
         assert_eq!(called("kafkacat help").1, "help");
     }
 }

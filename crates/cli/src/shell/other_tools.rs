@@ -7,19 +7,16 @@ pub(super) const WITHOUT_ZOOKEEPER: &str = "ZooKeeper is not needed: nodes keep 
 /// The pointer for a tool or command of this name, with or without the prefix `kafka-`.
 pub(super) fn pointer(name: &str) -> Option<String> {
     let name = name.strip_prefix("kafka-").unwrap_or(name);
-    let client = |product: &str, script: &str| {
-        format!(
-            "{product} is not part of Klamm. Run Apache Kafka's own {script} with a Klamm broker \
-             as the bootstrap server."
-        )
-    };
     Some(match name.split('-').next()? {
         "zookeeper" => {
             format!("{WITHOUT_ZOOKEEPER} To inspect the metadata, use `klamm metadata-shell`.")
         }
-        _ if name.contains("mirror") => client("MirrorMaker", "bin/connect-mirror-maker.sh"),
-        "connect" if name == "connect" => client("Kafka Connect", "bin/connect-distributed.sh"),
-        "connect" => client("Kafka Connect", &format!("bin/{name}.sh")),
+        _ if name.contains("mirror") => "MirrorMaker is not part of Klamm. Run Apache Kafka's own \
+             bin/connect-mirror-maker.sh with a Klamm broker as the bootstrap server."
+            .to_owned(),
+        "connect" if name == "connect-plugin-path" => "Use Apache Kafka's own \
+             bin/connect-plugin-path.sh. A worker lists its plugins at /connector-plugins."
+            .to_owned(),
         "streams" if name == "streams-groups" => "Klamm does not run streams groups (KIP-1071). \
              Kafka Streams applications use consumer groups by default: see `klamm \
              consumer-groups`."

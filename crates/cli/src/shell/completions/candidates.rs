@@ -92,7 +92,7 @@ impl Candidates {
         let words = match kind {
             _ if option == "bootstrap-server" => server::addresses(false),
             _ if option == "bootstrap-controller" => server::addresses(true),
-            "FILE" | "CONFIG" | "COMMAND_CONFIG" | "SNAPSHOT" => return Self::Files,
+            "FILE" | "FILE..." | "CONFIG" | "COMMAND_CONFIG" | "SNAPSHOT" => return Self::Files,
             "DIRECTORY" => return Self::Directories,
             "COMMAND" => next_words(&position.operands),
             "TOPIC" => plain(cluster_names::names(Noun::Topic, position)),

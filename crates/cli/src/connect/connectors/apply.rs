@@ -1,0 +1,103 @@
+//! `klamm connectors apply`: makes connectors match their files.
+//!
+//! Invariants: all files are validated before the first change, and a connector whose
+//! configuration is unchanged is not restarted.
+
+use std::collections::BTreeSet;
+use std::process::ExitCode;
+
+use anyhow::{Context, Result, ensure};
+use connect::{ConnectorDefinition, Method, path_segment};
+use serde_json::{Value, json};
+use tools::call::Call;
+use tools::shell::arguments::OptionSpec;
+use tools::shell::output::Output;
+
+use super::session::{self, Session, connector_path, optional, options, report};
+use crate::server::Control;
+
+const DRY_RUN: OptionSpec =
+    OptionSpec::flag("dry-run", "Validate the files and show the changes without making them.");
+
+pub(crate) const CONTROL: Control = Control {
+    about: "Creates or updates the connector of each FILE, after validating all of them. A file \
+            has properties, a JSON object of keys and values, or a JSON object with the fields \
+            name and config. The FILE - is standard input.",
+    options: options![DRY_RUN],
+    operand: "FILE...",
+};
+
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Change {
+    Create,
+    Update,
+    None,
+}
+
+pub(crate) fn run(call: &Call, out: &mut dyn Output) -> Result<ExitCode> {
+    session::run(&CONTROL, call, out, |session, out| {
+        let (mut names, mut changes) = (BTreeSet::new(), Vec::new());
+        for file in &session.operands {
+            let path = if file == "-" { "/dev/stdin" } else { file };
+            let connector = ConnectorDefinition::read(path.as_ref())?;
+            ensure!(names.insert(connector.name.clone()), "two files define {}", connector.name);
+            let change = plan(session, &connector).with_context(|| format!("validate {file}"))?;
+            changes.push((connector, change));
+        }
+        let is_dry_run = session.values.has(DRY_RUN.long);
+        for (connector, change) in changes {
+            let name = &connector.name;
+            if !is_dry_run {
+                apply(session, &connector, change).with_context(|| format!("apply {name}"))?;
+            }
+            report(out, name, describe(change, is_dry_run))?;
+        }
+        Ok(ExitCode::SUCCESS)
+    })
+}
+
+fn plan(session: &Session, connector: &ConnectorDefinition) -> Result<Change> {
+    let config = json!(*connector.config);
+    let change = match optional(session.get(&connector_path(&connector.name, "/config")))? {
+        Some(current) if current == config => return Ok(Change::None),
+        Some(_) => Change::Update,
+        None => Change::Create,
+    };
+    let class = connector.config.get("connector.class").filter(|class| !class.is_empty());
+    let class = path_segment(class.context("connector.class is not set")?);
+    let path = format!("/connector-plugins/{class}/config/validate");
+    let result = session.send(Method::PUT, &path, &config.to_string())?;
+    let errors: String = errors(&result).collect();
+    ensure!(errors.is_empty(), "the configuration is invalid{errors}");
+    Ok(change)
+}
+
+/// A line for each error of a validation.
+fn errors(result: &Value) -> impl Iterator<Item = String> {
+    result["configs"].as_array().into_iter().flatten().flat_map(|config| {
+        let key = config["value"]["name"].as_str().unwrap_or_default();
+        let errors = config["value"]["errors"].as_array().into_iter().flatten();
+        errors.filter_map(Value::as_str).map(move |error| format!("\n  {key}: {error}"))
+    })
+}
+
+fn apply(session: &Session, connector: &ConnectorDefinition, change: Change) -> Result<()> {
+    let (method, path, body) = match change {
+        Change::Create => (Method::POST, "/connectors".to_owned(), connector.to_json()),
+        Change::Update => {
+            (Method::PUT, connector_path(&connector.name, "/config"), json!(*connector.config))
+        }
+        Change::None => return Ok(()),
+    };
+    session.send(method, &path, &body.to_string()).map(drop)
+}
+
+const fn describe(change: Change, is_dry_run: bool) -> &'static str {
+    match (change, is_dry_run) {
+        (Change::Create, false) => "created",
+        (Change::Create, true) => "would be created",
+        (Change::Update, false) => "updated",
+        (Change::Update, true) => "would be updated",
+        (Change::None, _) => "unchanged",
+    }
+}

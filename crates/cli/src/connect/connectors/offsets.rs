@@ -1,0 +1,65 @@
+//! `klamm connectors offsets`: shows, alters or resets the offsets of a connector.
+//!
+//! Offsets stay JSON text, because the order of a source partition's fields is part of its key.
+
+use std::collections::BTreeMap;
+use std::process::ExitCode;
+
+use anyhow::{Context, Error, Result};
+use connect::Method;
+use serde_json::value::RawValue;
+use tools::call::Call;
+use tools::shell::arguments::OptionSpec;
+use tools::shell::output::{Cell, Output};
+use tools::text_file;
+
+use super::session::{self, connector_path, options, report};
+use super::status::table;
+use crate::server::Control;
+
+const ALTER: OptionSpec = OptionSpec::optional(
+    "alter",
+    "FILE",
+    "Write the offsets in FILE, which has the format that --json prints.",
+);
+const RESET: OptionSpec = OptionSpec::flag(
+    "reset",
+    "Delete all offsets, so that the connector starts from the beginning.",
+);
+
+pub(crate) const CONTROL: Control = Control {
+    about: "Shows the committed offsets of a connector. To alter or reset them, stop the connector \
+            first.",
+    options: options![ALTER, RESET],
+    operand: "NAME",
+};
+
+pub(crate) fn run(call: &Call, out: &mut dyn Output) -> Result<ExitCode> {
+    session::run(&CONTROL, call, out, |session, out| {
+        session.values.exclude(ALTER.long, &[RESET.long]).map_err(Error::msg)?;
+        let name = &session.operands[0];
+        let path = connector_path(name, "/offsets");
+        let response = match session.values.last(ALTER.long) {
+            Some(file) => session.send(Method::PATCH, &path, &text_file::read(file)?)?,
+            None if session.values.has(RESET.long) => session.send(Method::DELETE, &path, "")?,
+            None => return print(&session.send_for_text(Method::GET, &path, "")?, out),
+        };
+        report(out, name, response["message"].as_str().unwrap_or_default())?;
+        Ok(ExitCode::SUCCESS)
+    })
+}
+
+fn print(response: &str, out: &mut dyn Output) -> Result<ExitCode> {
+    let parsed: BTreeMap<&str, Vec<BTreeMap<&str, &RawValue>>> =
+        serde_json::from_str(response).context("read offsets")?;
+    if let Some(objects) = out.objects() {
+        objects.print_lines(format!("{response}\n").as_bytes())?;
+        return Ok(ExitCode::SUCCESS);
+    }
+    let columns = [("partition", "PARTITION"), ("offset", "OFFSET")];
+    let rows = parsed.get("offsets").into_iter().flatten().map(|entry| {
+        columns.map(|(field, _)| Cell::of(entry.get(field).map(|value| value.get()))).into()
+    });
+    out.table(&table(&columns, rows.collect()))?;
+    Ok(ExitCode::SUCCESS)
+}

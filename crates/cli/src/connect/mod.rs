@@ -1,0 +1,15 @@
+//! Kafka Connect: the commands that start a worker, and those that manage connectors over REST.
+//!
+//! Not the job of this module: what a worker does; that is the crate `connect`.
+
+pub(crate) mod connectors;
+pub(crate) mod worker;
+
+use connect::api::Plugins;
+
+/// The plugins that are built into this program.
+pub(crate) fn plugins() -> Plugins {
+    connect::plugins_with(connect_postgres_sink::plugins())
+        .with(connect_postgres_source::plugins())
+        .with(connect_s3::plugins())
+}

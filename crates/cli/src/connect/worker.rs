@@ -1,0 +1,151 @@
+//! `klamm connect start`, `connect-distributed` and `connect-standalone`: a worker as a process.
+
+use std::io::{self, Write};
+use std::path::Path;
+use std::process::ExitCode;
+
+use anyhow::{Context, Result};
+use connect::api::ConfigMap;
+use connect::{ConnectorDefinition, Worker, WorkerMode, WorkerSetup, read_properties};
+use tools::call::Call;
+use tools::shell::arguments::{OptionSpec, Values};
+use tools::shell::output::Output;
+use tools::signals::{OnHangup, Signals, StopSignal};
+use tools::system;
+
+use crate::server::{self, Control, Launch, Starter};
+
+const OVERRIDE: OptionSpec = OptionSpec::optional(
+    "override",
+    "PROPERTY=VALUE",
+    "Override a property of the file. Can be repeated.",
+);
+const DAEMON: OptionSpec = OptionSpec::flag(
+    "daemon",
+    "Run in the background, and wait until the REST API is listening. The log is in $LOG_DIR, or \
+     else in ./logs.",
+);
+const BOOTSTRAP_SERVER: OptionSpec = OptionSpec::optional(
+    "bootstrap-server",
+    "HOST:PORT,...",
+    "The brokers to connect to. Default: those that you run on this machine, or else \
+     127.0.0.1:9092.",
+);
+const PORT: OptionSpec =
+    OptionSpec::optional("port", "PORT", "The port of the REST API on 127.0.0.1. Default: 8083.");
+
+pub(crate) const START: Control = Control {
+    about: "Starts a distributed Kafka Connect worker. Unless FILE or an option says otherwise, it \
+            listens on 127.0.0.1:8083, connects to the local brokers, uses JSON converters, and \
+            creates its internal topics with up to three replicas.",
+    options: &[BOOTSTRAP_SERVER, PORT, OVERRIDE, DAEMON, OptionSpec::HELP],
+    operand: "[FILE]",
+};
+
+pub(crate) const DISTRIBUTED: Control = Control {
+    about: "Starts a distributed Kafka Connect worker with the properties in FILE and with Apache \
+            Kafka's defaults.",
+    options: &[OVERRIDE, DAEMON, OptionSpec::HELP],
+    operand: "FILE",
+};
+
+pub(crate) const STANDALONE: Control = Control {
+    about: "Starts a standalone Kafka Connect worker, which stores source offsets in a file. The \
+            first FILE has the worker's properties. Each further FILE defines a connector, as \
+            properties or as JSON.",
+    options: &[OVERRIDE, DAEMON, OptionSpec::HELP],
+    operand: "FILE...",
+};
+
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Command {
+    Start,
+    Distributed,
+    Standalone,
+}
+
+pub(crate) fn start(call: &Call, out: &mut dyn Output) -> Result<ExitCode> {
+    run(Command::Start, call, out)
+}
+
+pub(crate) fn distributed(call: &Call, out: &mut dyn Output) -> Result<ExitCode> {
+    run(Command::Distributed, call, out)
+}
+
+pub(crate) fn standalone(call: &Call, out: &mut dyn Output) -> Result<ExitCode> {
+    run(Command::Standalone, call, out)
+}
+
+fn run(command: Command, call: &Call, out: &mut dyn Output) -> Result<ExitCode> {
+    let (control, mode, log_name) = match command {
+        Command::Start => (START, WorkerMode::Distributed, "connectDistributed.out"),
+        Command::Distributed => (DISTRIBUTED, WorkerMode::Distributed, "connectDistributed.out"),
+        Command::Standalone => (STANDALONE, WorkerMode::Standalone, "connectStandalone.out"),
+    };
+    let Some((values, files)) = control.read_with_operands(call, out)? else {
+        return Ok(ExitCode::SUCCESS);
+    };
+    let variables = system::variables();
+    let starter = Starter::recognise(&variables)?;
+    if values.has(DAEMON.long) && starter.is_none() {
+        return Launch::of_arguments(std::env::args_os().collect(), log_name)?.run(out);
+    }
+    let mut properties = properties(files.first().map(Path::new), &values)?;
+    if command == Command::Start && !properties.contains_key("bootstrap.servers") {
+        properties.extend(server::local_brokers()?.map(|it| ("bootstrap.servers".to_owned(), it)));
+    }
+    let connectors = files.iter().skip(1).map(|file| ConnectorDefinition::read(file.as_ref()));
+    let setup = WorkerSetup {
+        mode,
+        properties,
+        uses_local_defaults: command == Command::Start,
+        plugins: super::plugins(),
+        connectors: connectors.collect::<Result<_, _>>()?,
+        log_filter: server::install_log(&variables, out.objects().is_some())?,
+    };
+    server::raise_descriptor_limit();
+    let runtime = tokio::runtime::Runtime::new().context("start runtime")?;
+    let stopped = runtime.block_on(serve(setup, starter));
+    // A plugin may have blocked a thread.
+    runtime.shutdown_background();
+    Ok(stopped?.exit_code().into())
+}
+
+fn properties(file: Option<&Path>, values: &Values) -> Result<ConfigMap> {
+    let mut properties = file.map(read_properties).transpose()?.unwrap_or_default();
+    if let Some(servers) = values.last(BOOTSTRAP_SERVER.long) {
+        properties.set("bootstrap.servers", servers);
+    }
+    if let Some(port) = values.number::<u16>(PORT.long).map_err(anyhow::Error::msg)? {
+        properties.set("listeners", format!("http://127.0.0.1:{port}"));
+    }
+    for text in values.all(OVERRIDE.long) {
+        let (key, value) = text.split_once('=').context("--override takes PROPERTY=VALUE")?;
+        properties.set(key.trim(), value);
+    }
+    Ok(properties)
+}
+
+async fn serve(setup: WorkerSetup, starter: Option<Starter>) -> Result<StopSignal> {
+    let on_hangup = if starter.is_some() { OnHangup::Ignore } else { OnHangup::Stop };
+    let mut signals = Signals::catch(on_hangup).context("catch signals")?;
+    let mut worker = Worker::bind(setup).await.context("start worker")?;
+    if let Some(starter) = starter {
+        // The starter shows standard error, and not the log.
+        for warning in worker.warnings() {
+            let _ = writeln!(io::stderr(), "warning: {warning}");
+        }
+        starter.release(&format!("the worker is listening at {}", worker.url()))?;
+    }
+    let result = match signals.unless_caught(worker.run()).await {
+        Ok(Err(error)) => Err(error).context("start worker"),
+        Err(signal) => {
+            tracing::info!("stopping on {}", signal.name());
+            Ok(signal)
+        }
+    };
+    if signals.unless_caught(worker.stop()).await.is_err() {
+        tracing::warn!("stopping immediately");
+    }
+    result
+}

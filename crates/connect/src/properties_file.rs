@@ -1,0 +1,25 @@
+//! Reads properties files, with any byte-order mark and line ending.
+
+use std::fmt::Display;
+use std::fs;
+use std::path::Path;
+
+use connect_api::{ConfigMap, Error, Result};
+use security::text_file::to_utf8;
+
+/// Reads a file such as `worker.properties`. Errors name the file and show none of its content.
+pub fn read_properties(path: &Path) -> Result<ConfigMap> {
+    read_file(path, parse_properties)
+}
+
+pub(crate) fn parse_properties(bytes: &[u8]) -> Result<ConfigMap> {
+    let properties = protocol::properties::parse_config(bytes);
+    Ok(properties.map_err(|error| Error::config(error.to_string()))?.into_iter().collect())
+}
+
+/// Parses a text file, and adds its path to any error.
+pub(crate) fn read_file<T>(path: &Path, parse: impl FnOnce(&[u8]) -> Result<T>) -> Result<T> {
+    let invalid = |cause: &dyn Display| Error::config(format!("read {}: {cause}", path.display()));
+    let bytes = fs::read(path).map_err(|error| invalid(&error))?;
+    parse(&to_utf8(&bytes).map_err(|error| invalid(&error))?).map_err(|error| invalid(&error))
+}

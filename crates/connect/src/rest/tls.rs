@@ -1,0 +1,57 @@
+//! The TLS settings of listeners and of the client.
+
+use std::fmt::Display;
+use std::{env, fs};
+
+use connect_api::{ConfigMap, Error, Result};
+use net::tls::{TlsAcceptor, TlsConnector};
+use security::java_options::JavaOptions;
+use security::tls::{ClientAuth, Stores, TlsConfig};
+
+/// The `ssl.*` keys for `listeners` or `admin.listeners`. As in Kafka, one key with the prefix
+/// `listeners.https.` hides all keys without it.
+pub(crate) fn listener_settings(worker: &ConfigMap, listeners_key: &str) -> ConfigMap {
+    let prefixed = worker.with_prefix(&format!("{listeners_key}.https."));
+    if prefixed.is_empty() { worker.clone() } else { prefixed }
+}
+
+/// Reads the stores, and returns the acceptor with its `ssl.client.auth`.
+pub(super) fn acceptor(settings: &ConfigMap) -> Result<(TlsAcceptor, ClientAuth)> {
+    let client_auth = settings.get("ssl.client.auth").unwrap_or("none");
+    let client_auth = match client_auth.trim().to_ascii_lowercase().as_str() {
+        "none" => ClientAuth::None,
+        "requested" => ClientAuth::Requested,
+        "required" => ClientAuth::Required,
+        _ => return Err(invalid("ssl.client.auth must be required, requested or none")),
+    };
+    let (config, stores) = load(settings)?;
+    if config.key_store.is_none() {
+        return Err(invalid("ssl.keystore.location is not set"));
+    }
+    // The default would admit any certificate from a public authority.
+    if client_auth == ClientAuth::Required && config.trust_store.is_none() {
+        return Err(invalid("ssl.client.auth=required needs ssl.truststore.location"));
+    }
+    Ok((TlsAcceptor::new(&config, &stores, client_auth).map_err(invalid)?, client_auth))
+}
+
+/// Reads the stores.
+pub(super) fn connector(settings: &ConfigMap) -> Result<TlsConnector> {
+    let (config, stores) = load(settings)?;
+    TlsConnector::new(&config, &stores).map_err(invalid)
+}
+
+pub(super) fn java_options() -> JavaOptions {
+    JavaOptions::of_environment(|name| env::var(name).ok())
+}
+
+fn load(settings: &ConfigMap) -> Result<(TlsConfig, Stores)> {
+    let config = TlsConfig::read(|key| settings.get(key)).map_err(invalid)?;
+    let config = config.with_java_options(&java_options()).map_err(invalid)?;
+    let stores = Stores::load(&config, |path| fs::read(path)).map_err(invalid)?;
+    Ok((config, stores))
+}
+
+fn invalid(cause: impl Display) -> Error {
+    Error::config(format!("configure HTTPS: {cause}"))
+}

@@ -1,0 +1,110 @@
+//! Serves the metrics of the herder and the hosts in Prometheus' text format.
+//!
+//! The attribute `NAME` of Kafka's MBean `kafka.connect:type=GROUP` is `kafka_connect_GROUP_NAME`.
+//! A text attribute becomes a label of a sample with the value 1.
+
+use std::sync::Arc;
+
+use connect_api::config::KeyError;
+use connect_api::{Error, Result};
+use connect_tasks::WorkerConfig;
+use connect_tasks::host::{Metric, MetricValue};
+use exposition::{Exposition, Family, Kind, MetricsEndpoint, Monitored};
+use net::BoxFuture;
+use net::timers::Timers;
+use net::transport::Transport;
+use tokio::sync::watch;
+
+use crate::rest::{Services, Startup, parse_address};
+
+const LISTENER: &str = "klamm.metrics.listener";
+const GAUGES: Family = Family {
+    name: "kafka_connect_",
+    kind: Kind::Gauge,
+    help: "The Kafka Connect metric of this group and name.",
+};
+const COUNTERS: Family = Family { kind: Kind::Counter, ..GAUGES };
+
+struct WorkerMetrics(watch::Receiver<Startup>);
+
+/// Opens the endpoint, if one is configured.
+pub(super) async fn serve(
+    transport: &dyn Transport,
+    config: &WorkerConfig,
+    startup: watch::Receiver<Startup>,
+) -> Result<Option<MetricsEndpoint>> {
+    let Some(text) = config.optional_string(LISTENER).filter(|text| !text.is_empty()) else {
+        return Ok(None);
+    };
+    let invalid = |reason: &str| Error::from(KeyError::invalid(LISTENER, text, reason));
+    let address = parse_address(text).ok_or_else(|| invalid("Expected HOST:PORT"))?;
+    let metrics = Arc::new(WorkerMetrics(startup));
+    let endpoint = MetricsEndpoint::start(transport, &address, metrics, Timers::start()).await;
+    endpoint.map(Some).map_err(|error| invalid(&error.to_string()))
+}
+
+impl Monitored for WorkerMetrics {
+    fn metrics(&self) -> BoxFuture<'_, String> {
+        let services = self.0.borrow().services.clone();
+        Box::pin(async move {
+            let Some(Services { herder, host }) = services else { return String::new() };
+            let (of_herder, of_host) = tokio::join!(herder.metrics(), host.metrics());
+            render(of_herder.into_iter().chain(of_host))
+        })
+    }
+
+    fn unready_reason(&self) -> Option<String> {
+        let startup = self.0.borrow();
+        (!startup.is_complete).then(|| startup.message())
+    }
+}
+
+fn render(metrics: impl IntoIterator<Item = Metric>) -> String {
+    let mut exposition = Exposition::default();
+    for Metric { group, name, mut tags, value } in metrics {
+        let is_counter = name.ends_with("-total") || name.starts_with("total-");
+        let family = if is_counter { &COUNTERS } else { &GAUGES };
+        let suffix = identifier(&format!("{group}-{name}"));
+        let number = match value {
+            MetricValue::Number(number) => number,
+            MetricValue::Text(text) => {
+                tags.push((name, text));
+                1.0
+            }
+        };
+        tags.iter_mut().for_each(|(tag, _)| *tag = identifier(tag));
+        let labels: Vec<_> = tags.iter().map(|(tag, text)| (tag.as_str(), text.as_str())).collect();
+        exposition.suffixed_sample(family, &suffix, &labels, number);
+    }
+    exposition.finish()
+}
+
+fn identifier(name: &str) -> String {
+    name.to_ascii_lowercase().replace(|character: char| !character.is_ascii_alphanumeric(), "_")
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn each_attribute_is_a_family_and_text_becomes_a_label() {
+        let metric = |name: &str, value| Metric {
+            group: "task-metrics".into(),
+            name: name.into(),
+            tags: vec![("connector".into(), "a \"b\"".into())],
+            value,
+        };
+        let text = render([
+            metric("poll-total", MetricValue::Number(3.0)),
+            metric("task-class", MetricValue::Text("C".into())),
+        ]);
+        let expected = [
+            "# TYPE kafka_connect_task_metrics_poll_total counter",
+            r#"kafka_connect_task_metrics_poll_total{connector="a \"b\""} 3"#,
+            "# TYPE kafka_connect_task_metrics_task_class gauge",
+            r#"kafka_connect_task_metrics_task_class{connector="a \"b\"",task_class="C"} 1"#,
+        ];
+        assert!(text.lines().filter(|line| !line.starts_with("# HELP")).eq(expected), "{text}");
+    }
+}

@@ -1,0 +1,186 @@
+//! A worker: assembles the REST server, the herder and the hosts, and stops them in order.
+//!
+//! Invariant: the listeners are open before the first connection to Kafka, so an unreachable
+//! cluster is reported over REST, and the worker waits for it.
+
+mod cluster;
+mod defaults;
+mod metrics;
+mod program;
+
+use std::convert::Infallible;
+use std::sync::Arc;
+use std::time::Duration;
+
+use connect_api::{ConfigMap, Error, Plugin, Plugins, Result};
+use connect_hosts::{HostSetup, RoutingHost};
+use connect_tasks::{WorkerConfig, WorkerMode, open_offset_store};
+use exposition::MetricsEndpoint;
+use net::transport::tcp::{TcpOptions, TcpTransport};
+use tokio::sync::watch;
+use tracing::{info, warn};
+
+use crate::herder::{Health, Herder, HerderParts};
+use crate::rest::{
+    Api, ConnectorDefinition, LogFilter, Loggers, RestClient, RestServer, Services, Startup,
+    listener_settings,
+};
+
+pub use defaults::DEFAULT_URL;
+pub use program::run_with;
+
+const HEALTH_BACKOFF: Duration = Duration::from_millis(20);
+
+/// The input of [`Worker::bind`].
+pub struct WorkerSetup {
+    pub mode: WorkerMode,
+    /// The keys of `worker.properties`.
+    pub properties: ConfigMap,
+    /// Whether missing keys have the defaults of `klamm connect start` instead of Kafka's.
+    pub uses_local_defaults: bool,
+    /// Must equal the plugins that `main` passes to [`crate::run_if_child`].
+    pub plugins: Plugins,
+    /// Connectors to create at the start, for a standalone worker.
+    pub connectors: Vec<ConnectorDefinition>,
+    pub log_filter: Arc<dyn LogFilter>,
+}
+
+/// A Connect worker. Call [`Self::run`] once, and then [`Self::stop`].
+pub struct Worker {
+    config: WorkerConfig,
+    uses_local_defaults: bool,
+    plugins: Plugins,
+    connectors: Vec<ConnectorDefinition>,
+    loggers: Arc<Loggers>,
+    client: RestClient,
+    server: RestServer,
+    startup: watch::Sender<Startup>,
+    host: Option<Arc<RoutingHost>>,
+    _metrics: Option<MetricsEndpoint>,
+}
+
+/// Kafka's file connectors, converters, transforms and predicates, and the `additional` plugins.
+pub fn plugins_with(additional: impl IntoIterator<Item = Plugin>) -> Plugins {
+    Plugins::default().with(connect_plugins::plugins()).with(additional)
+}
+
+impl Worker {
+    /// Checks the configuration and opens the listeners.
+    pub async fn bind(setup: WorkerSetup) -> Result<Self> {
+        let WorkerSetup { mut properties, uses_local_defaults, plugins, connectors, .. } = setup;
+        if uses_local_defaults {
+            defaults::add_local(&mut properties);
+        }
+        let config = parse_config(setup.mode, properties)?;
+        let transport = TcpTransport::new(TcpOptions::default());
+        let startup = watch::Sender::new(Startup::default());
+        let loggers = Arc::new(Loggers::new(setup.log_filter));
+        let api = Api { startup: startup.subscribe(), loggers: Arc::clone(&loggers) };
+        let client = RestClient::new(listener_settings(config.originals(), "listeners"));
+        let worker = Self {
+            server: RestServer::start(&transport, &config, &api, client.clone()).await?,
+            _metrics: metrics::serve(&transport, &config, startup.subscribe()).await?,
+            config,
+            uses_local_defaults,
+            plugins,
+            connectors,
+            loggers,
+            client,
+            startup,
+            host: None,
+        };
+        for warning in worker.warnings() {
+            warn!("{warning}");
+        }
+        info!("the REST API is listening at {}", worker.url());
+        Ok(worker)
+    }
+
+    /// Connects to Kafka and runs connectors. Returns only if the startup fails.
+    pub async fn run(&mut self) -> Result<Infallible> {
+        let herder = self.start_herder().await?;
+        self.complete_startup(&herder).await?;
+        std::future::pending().await
+    }
+
+    /// Stops all tasks, which commit their offsets, and leaves the group.
+    pub async fn stop(self) {
+        let services = self.startup.borrow().services.clone();
+        // Fails the requests that still wait for the startup.
+        drop(self.startup);
+        if let Some(services) = services {
+            services.herder.shutdown().await;
+        }
+        if let Some(host) = self.host {
+            host.shutdown().await;
+        }
+        self.server.stop().await;
+        info!("Kafka Connect stopped");
+    }
+
+    /// The advertised URL of the REST API.
+    pub fn url(&self) -> &str {
+        &self.server.url
+    }
+
+    /// Unknown keys and insecure settings. They are also logged.
+    pub fn warnings(&self) -> Vec<String> {
+        [self.config.warnings(), self.server.warnings.clone()].concat()
+    }
+
+    async fn start_herder(&mut self) -> Result<Herder> {
+        let cluster = cluster::describe(&self.config, &self.startup).await?;
+        if self.uses_local_defaults {
+            let mut properties = self.config.unresolved().clone();
+            defaults::add_replication_factors(&mut properties, cluster.nodes.len());
+            self.config = parse_config(self.config.mode(), properties)?;
+        }
+        let host = Arc::new(RoutingHost::new(HostSetup {
+            config: self.config.clone(),
+            plugins: self.plugins.clone(),
+            offsets: open_offset_store(&self.config).await?,
+            worker_id: self.server.worker_id.clone(),
+        })?);
+        self.host = Some(Arc::clone(&host));
+        let loggers = Arc::clone(&self.loggers);
+        let herder = Herder::start(HerderParts {
+            config: self.config.clone(),
+            worker_id: self.server.worker_id.clone(),
+            url: self.server.url.clone(),
+            host: host.clone(),
+            leader_client: Arc::new(self.client.clone()),
+            plugin_directory: Arc::new(self.client.clone()),
+            set_logger_level: Box::new(move |name, level| _ = loggers.set_level(name, level)),
+        });
+        let herder = herder.await.map_err(|error| Error::failed(error.to_string()))?;
+        let services = Services { herder: herder.clone(), host };
+        self.startup.send_modify(|startup| startup.services = Some(services));
+        Ok(herder)
+    }
+
+    async fn complete_startup(&self, herder: &Herder) -> Result<()> {
+        loop {
+            let problem = match herder.health().await {
+                Health::Healthy => break,
+                Health::Starting => None,
+                Health::Unhealthy(reason) => Some(reason),
+            };
+            self.startup.send_modify(|startup| startup.problem = problem);
+            tokio::time::sleep(HEALTH_BACKOFF).await;
+        }
+        for ConnectorDefinition { name, config, initial_state } in &self.connectors {
+            let created = herder.create_connector(name, config.clone(), *initial_state).await;
+            created.map_err(|error| Error::config(format!("create connector {name}: {error}")))?;
+        }
+        self.startup.send_modify(|startup| startup.is_complete = true);
+        // Scripts wait for this text.
+        info!("Kafka Connect started");
+        Ok(())
+    }
+}
+
+fn parse_config(mode: WorkerMode, properties: ConfigMap) -> Result<WorkerConfig> {
+    let environment = std::env::vars_os()
+        .filter_map(|(name, value)| Some((name.into_string().ok()?, value.into_string().ok()?)));
+    WorkerConfig::new(mode, properties, &environment.collect::<Vec<_>>())
+}
