@@ -62,20 +62,22 @@ impl Host for ChildHost {
     }
 
     async fn stop(&self, job: &Job, reason: StopReason) {
-        let Some(run) = self.link.begin_stop(job) else { return };
+        let run = self.link.begin_stop(job);
         let name = match job {
             Job::Connector(connector) => format!("connector {connector}"),
             Job::Task(task) => format!("task {task}"),
         };
-        if self.is_jvm && reason == StopReason::Lost {
-            // Kafka's worker cannot stop a task without flushing and committing.
+        // Kafka's worker commits at every stop, and an earlier stop may be committing already.
+        let would_commit = if run.is_some() { self.is_jvm } else { self.link.is_stopping(job) };
+        if reason == StopReason::Lost && would_commit {
             return self.kill(&format!("another worker may be running {name}")).await;
         }
+        let Some(run) = run else { return };
         let stopped = self.link.channel.call::<()>(ToChild::Stop { run, reason });
         if !matches!(timeout(self.stop_timeout, stopped).await, Ok(Ok(()))) {
             self.kill(&format!("{name} did not stop in task.shutdown.graceful.timeout.ms")).await;
         }
-        self.link.end_stop(run);
+        self.link.end_stop(job, run);
     }
 
     async fn task_configs(&self, config: &ConfigMap) -> Result<Vec<ConfigMap>> {

@@ -33,6 +33,7 @@ struct Runs {
     last_id: RunId,
     /// The runs that are not being stopped.
     ids: HashMap<Job, RunId>,
+    stopping: HashSet<Job>,
     supervisors: HashMap<RunId, Arc<dyn Supervisor>>,
 }
 
@@ -63,11 +64,18 @@ impl Link {
 
     /// Keeps the supervisor until [`Self::end_stop`], because the last commit needs it.
     pub(super) fn begin_stop(&self, job: &Job) -> Option<RunId> {
-        lock(&self.runs).ids.remove(job)
+        let mut runs = lock(&self.runs);
+        runs.ids.remove(job).inspect(|_| _ = runs.stopping.insert(job.clone()))
     }
 
-    pub(super) fn end_stop(&self, run: RunId) {
-        lock(&self.runs).supervisors.remove(&run);
+    pub(super) fn is_stopping(&self, job: &Job) -> bool {
+        lock(&self.runs).stopping.contains(job)
+    }
+
+    pub(super) fn end_stop(&self, job: &Job, run: RunId) {
+        let mut runs = lock(&self.runs);
+        runs.stopping.remove(job);
+        runs.supervisors.remove(&run);
     }
 
     /// Returns when the child has exited.

@@ -204,6 +204,14 @@ async fn a_child_that_does_not_stop_a_job_is_killed() {
 }
 
 #[tokio::test]
+async fn losing_a_job_ends_its_graceful_stop() {
+    let (host, job) = (child(&pool(TIMEOUTS), None), Job::Connector("hang".into()));
+    start(&host, "hang").await;
+    tokio::join!(host.stop(&job, StopReason::Revoked), host.stop(&job, StopReason::Lost));
+    expect_failure(start(&host, "late").await, "another worker may be running").await;
+}
+
+#[tokio::test]
 async fn a_child_without_heartbeats_is_killed() {
     let host = child(&pool(Timeouts { unresponsive: SOON, ..TIMEOUTS }), None);
     kill_process(pid(&host), Signal::STOP).unwrap();

@@ -37,7 +37,7 @@ enum Placement {
     /// The route is not known yet, which may take a scan.
     Pending(TargetState),
     Placed(Arc<dyn Host>),
-    Stopped,
+    Cancelled,
 }
 
 impl RoutingHost {
@@ -108,11 +108,20 @@ impl Host for RoutingHost {
         }
     }
 
+    /// Keeps the job until it has stopped, because it may be lost in the meantime.
     async fn stop(&self, job: &Job, reason: StopReason) {
-        let Some(slot) = lock(&self.jobs).remove(job) else { return };
-        let placement = std::mem::replace(&mut *slot.lock().await, Placement::Stopped);
-        if let Placement::Placed(host) = placement {
+        let Some(slot) = lock(&self.jobs).get(job).cloned() else { return };
+        let mut placement = slot.lock().await;
+        if let Placement::Placed(host) = &*placement {
+            let host = Arc::clone(host);
+            drop(placement);
             host.stop(job, reason).await;
+        } else {
+            *placement = Placement::Cancelled;
+        }
+        let mut jobs = lock(&self.jobs);
+        if jobs.get(job).is_some_and(|current| Arc::ptr_eq(current, &slot)) {
+            jobs.remove(job);
         }
     }
 
