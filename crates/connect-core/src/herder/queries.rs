@@ -80,7 +80,7 @@ impl HerderCore {
             config_offset: self.config.offset(),
             jobs,
             revoked: BTreeSet::new(),
-            leadership: Some(Leadership { member_urls: [url.into()].into(), owner_urls }),
+            leadership: Some(Leadership { moving_jobs: BTreeSet::new(), owner_urls }),
         })
     }
 

@@ -63,7 +63,9 @@ impl HerderCore {
         for (job, status) in self.statuses.jobs() {
             if !self.config.has_job(job) {
                 self.effects.push(write(job, None));
-            } else if status.state != State::Unassigned && !leadership.owner_urls.contains_key(job)
+            } else if status.state != State::Unassigned
+                && !leadership.owner_urls.contains_key(job)
+                && !leadership.moving_jobs.contains(job)
             {
                 let (state, generation) = (State::Unassigned, self.generation_id);
                 let status = Status { state, trace: None, generation, ..status.clone() };

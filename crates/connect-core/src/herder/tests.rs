@@ -85,7 +85,7 @@ impl Worker {
 
     fn lead(&mut self, protocol: ConnectProtocol) -> String {
         let owner_urls = BTreeMap::from([(task(1), "there".into())]);
-        let leadership = Some(Leadership { member_urls: ["there".into()].into(), owner_urls });
+        let leadership = Some(Leadership { moving_jobs: BTreeSet::new(), owner_urls });
         self.join(Generation { leadership, protocol, ..self.next_generation(&[]) })
     }
 
@@ -296,4 +296,13 @@ fn leader_rotates_a_missing_or_expired_session_key() {
     assert_eq!((worker.tick().as_str(), worker.now_ms), ("RotateSessionKey;", 14_000));
     worker.assign(&[]);
     assert_eq!(worker.core.deadline_ms(), None);
+}
+
+#[test]
+fn leader_leaves_the_status_of_a_moving_job_to_its_owner() {
+    let mut worker = Worker::running(BACKOFF, &[]);
+    worker.read_status(task(0), State::Running, 0);
+    let leadership = Some(Leadership { moving_jobs: [task(0)].into(), ..Leadership::default() });
+    worker.join(Generation { leadership, ..worker.next_generation(&[]) });
+    assert_eq!(worker.state(&task(0)), Some(State::Running));
 }

@@ -32,10 +32,11 @@ pub struct Generation {
     pub leadership: Option<Leadership>,
 }
 
-/// The members and owners of a generation, which only its leader knows.
+/// The owners of the jobs in a generation, which only its leader knows.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Leadership {
-    pub member_urls: BTreeSet<String>,
+    /// Revoked in order to move. A worker that misses the revocation may keep its job instead.
+    pub moving_jobs: BTreeSet<Job>,
     /// Lacks the jobs that are moving or wait for a scheduled rebalance.
     pub owner_urls: BTreeMap<Job, String>,
 }

@@ -48,7 +48,7 @@ impl Leader {
         let owners = self.assignor.owners().iter();
         let owners = owners.filter_map(|(job, id)| Some((job.clone(), self.urls.get(id)?.clone())));
         Leadership {
-            member_urls: self.urls.values().cloned().collect(),
+            moving_jobs: self.assignor.moving_jobs().cloned().collect(),
             owner_urls: owners.collect(),
         }
     }
