@@ -23,7 +23,7 @@ pub(super) struct DeadLetters {
     topic: Arc<str>,
     has_headers: bool,
     producer: Producer,
-    /// A letter stays in these queues until it is acknowledged, so a failure blocks every commit.
+    /// A letter stays in these queues until it is acknowledged, so a failure is permanent.
     unsent: VecDeque<(Location, Record)>,
     in_flight: VecDeque<(Location, Delivery)>,
 }

@@ -71,16 +71,22 @@ impl Member {
         }
     }
 
-    pub(super) async fn store_dead_letters(&mut self) -> Result<()> {
+    /// Fails if the task has reported a record of an earlier batch, whose bytes are gone.
+    pub(super) fn queue_dead_letters(&mut self) -> Result<()> {
         let failures = self.services.take_failures();
+        self.dead_letters.as_mut().map_or(Ok(()), |letters| letters.add(&self.batch, failures))
+    }
+
+    pub(super) async fn store_dead_letters(&mut self) -> Result<()> {
+        self.queue_dead_letters()?;
         let Some(dead_letters) = &mut self.dead_letters else { return Ok(()) };
-        dead_letters.add(&self.batch, failures)?;
         dead_letters.flush().await
     }
 
-    /// The error is retriable, unless a dead letter has failed.
+    /// Commits offsets whose dead letters are stored, as those of delivered batches are. A failed
+    /// request is a retriable error.
     pub(super) async fn commit(&mut self, offsets: &Offsets) -> Result<()> {
-        self.store_dead_letters().await?;
+        self.queue_dead_letters()?;
         if offsets.is_empty() {
             return Ok(());
         }
@@ -123,7 +129,10 @@ impl Member {
                 }
             }
             if let Some((offsets, result)) = request {
-                let _ = result.send(self.commit(&offsets).await);
+                let _ = result.send(match self.store_dead_letters().await {
+                    Ok(()) => self.commit(&offsets).await,
+                    failed => failed,
+                });
             }
         }
     }

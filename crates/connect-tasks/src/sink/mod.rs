@@ -170,7 +170,8 @@ impl Sink {
     async fn put(&mut self) -> Result<()> {
         let start = Instant::now();
         let result = self.member.attend(self.task.put(&self.records)).await;
-        self.member.store_dead_letters().await.inspect_err(|_| self.may_commit = false)?;
+        self.member.queue_dead_letters().inspect_err(|_| self.may_commit = false)?;
+        self.member.store_dead_letters().await?;
         match result {
             Err(error) if error.kind == ErrorKind::Retriable => {
                 self.put_at = Instant::now() + self.backoff.after(&self.context, "put", &error);

@@ -1,5 +1,6 @@
 //! Whole clients against a whole node: the crate `client`, as tools and services use it.
 
+mod connect_tasks;
 mod consumer;
 mod groups;
 mod producer;
