@@ -92,7 +92,7 @@ impl<K: Serde, V: Serde> VersionedKeyValueStore<K, V> {
 
     /// Returns the interval that the write splits.
     fn write(&self, key: &K, value: Option<Vec<u8>>, timestamp: i64) -> Result<Option<Interval>> {
-        self.access.origin()?;
+        let origin = self.access.origin()?;
         let (store, key) = (&self.access.store, encode_key(key)?);
         if timestamp < 0 {
             let name = &store.spec().name;
@@ -100,8 +100,8 @@ impl<K: Serde, V: Serde> VersionedKeyValueStore<K, V> {
             return Err(Error::new(ErrorKind::Timestamp, message));
         }
         let insertion = self.versions.insert(store, &key, value.as_deref(), timestamp)?;
-        let value = value.map(Into::into);
-        store.log(ChangelogRecord { value, ..ChangelogRecord::new(&key, None, timestamp) });
+        let (value, cause) = (value.map(Into::into), (origin.node, origin.record.clone()));
+        store.log(ChangelogRecord { value, cause, ..ChangelogRecord::new(&key, None, timestamp) });
         let Some(insertion) = insertion else { return Ok(None) };
         insertion.rows.into_iter().try_for_each(|(key, entry)| self.access.put(key, entry))?;
         Ok(Some(insertion.split))

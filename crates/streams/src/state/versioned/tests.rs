@@ -7,7 +7,7 @@ use proptest::prelude::*;
 use super::*;
 use crate::engine::MemoryEngine;
 use crate::processor::{Context, from_fn};
-use crate::record::Record;
+use crate::record::{Origin, Record};
 use crate::state::Store;
 use crate::testing::TestDriver;
 use crate::topology::Topology;
@@ -95,4 +95,13 @@ fn old_versions_and_deletions_leave_the_engine_but_latest_values_stay() {
         assert_eq!(store.get(&-1).unwrap().unwrap().value, Some(7));
         assert!(store.delete(&-1, 0).is_err(), "the view is read-only");
     }
+}
+
+#[test]
+fn a_changelog_record_names_the_processor_that_caused_it() {
+    let store = Store::open(&builder().spec, Box::<MemoryEngine>::default(), false).unwrap();
+    let origin = Origin { node: 3, ..Origin::default() };
+    let prices: Prices = StoreAccess::view(&store, Some(origin)).unwrap();
+    prices.put(&1, &Some(2), 0).unwrap();
+    assert_eq!(store.take_log()[0].cause.0, 3);
 }
