@@ -90,6 +90,28 @@ class Postgres:
     def jdbc_url(self, database: str = "postgres") -> str:
         return f"jdbc:postgresql://{self.host}:{self.port}/{database}"
 
+    def source_config(self) -> dict[str, object]:
+        """The keys with which the change capture connector reaches this server."""
+        return {
+            "connector.class": "io.debezium.connector.postgresql.PostgresConnector",
+            "plugin.name": "pgoutput",
+            "database.hostname": self.host,
+            "database.port": self.port,
+            "database.user": self.user,
+            "database.password": self.password or "",
+            "database.dbname": "postgres",
+        }
+
+    def sink_config(self) -> dict[str, object]:
+        """The same for the sink connector."""
+        return {
+            "connector.class": "io.confluent.connect.jdbc.JdbcSinkConnector",
+            "connection.url": self.jdbc_url(),
+            "connection.user": self.user,
+            "connection.password": self.password or "",
+            "connection.backoff.ms": 100,
+        }
+
     def psql_command(self, database: str = "postgres") -> list[str]:
         """A psql that reads statements from its standard input, and stops at the first error."""
         options = ["-XAtq", "-v", "ON_ERROR_STOP=1", "-h", str(self.data), "-p", str(self.port)]

@@ -80,6 +80,18 @@ class Seaweed:
         until("SeaweedFS starts", lambda: [self._request("filer", "POST", f"/buckets/{self.bucket}/")])
         until("the bucket exists", lambda: [self.names("")])
 
+    def sink_config(self) -> dict[str, object]:
+        """The keys with which the S3 sink writes JSON to the bucket."""
+        return {
+            "connector.class": "io.confluent.connect.s3.S3SinkConnector",
+            "storage.class": "io.confluent.connect.s3.storage.S3Storage",
+            "format.class": "io.confluent.connect.s3.format.json.JsonFormat",
+            "store.url": self.url,
+            "s3.bucket.name": self.bucket,
+            "aws.access.key.id": self.access_key,
+            "aws.secret.access.key": self.secret_key,
+        }
+
     def names(self, prefix: str) -> list[str]:
         """The sorted names of the objects that begin with `prefix`."""
         names, query = [], f"/{self.bucket}?list-type=2&prefix={quote(prefix)}"

@@ -7,7 +7,7 @@ mod gauges;
 mod parser;
 mod topics;
 
-use super::Telemetry;
+use super::{BrokerState, Telemetry};
 use parser::Metrics;
 
 /// The metrics of a scrape.

@@ -10,7 +10,8 @@ pub(super) fn check(plugin: &Plugin, requirement: &str) -> Result<(), String> {
         return Ok(());
     }
     Err(format!(
-        "Plugin {} not found that matches the version range {requirement}, available versions: [{}]",
+        "Plugin {} not found that matches the version range {requirement}, available \
+         versions: [{}]",
         plugin.class, plugin.version
     ))
 }
