@@ -1,0 +1,85 @@
+"""How JVMs end: killed, stuck, idle, or with a worker that stops, pauses or crashes."""
+
+import os
+import signal
+
+from stage import Stage, arguments, expect, expect_in, hosts
+from waiting import until
+
+
+def check_exactly_once(stage: Stage) -> None:
+    properties = {"exactly.once.source.support": "enabled", "session.timeout.ms": 6000, "heartbeat.interval.ms": 1000}
+    with stage.worker("exactly-once", properties) as worker:
+
+        def end_jvm(number: signal.Signals, of_worker: bool) -> None:
+            stage.wait_for_progress("once")
+            [jvm] = hosts(worker, "probe")
+            os.kill(worker.process.child.pid if of_worker else jvm, number)
+            until(f"the JVM ends after {number.name}", lambda: not arguments(jvm))
+
+        stage.start_counter(worker, "once", {"exactly.once.support": "required", "delay.ms": 5})
+        end_jvm(signal.SIGKILL, of_worker=False)
+        end_jvm(signal.SIGSTOP, of_worker=True)
+        worker.process.child.send_signal(signal.SIGCONT)
+        end_jvm(signal.SIGKILL, of_worker=True)
+        worker.restart()
+        stage.wait_for_progress("once")
+        worker.stop_connector("once")
+        stage.expect_each_count_once("once")
+        # Fences the task's producer through the JVM.
+        worker.call("DELETE", "/connectors/once/offsets")
+        expect(worker.offsets("once"), [])
+
+
+def check_stuck_tasks(stage: Stage) -> None:
+    properties = {"task.shutdown.graceful.timeout.ms": 500, "klamm.host.idle.timeout.ms": 5000}
+    with stage.worker("stuck", properties) as worker:
+        for mode in ("healthy", "sleep", "stuck"):
+            stage.start_counter(worker, mode, {"mode": mode})
+            worker.wait_for(mode)
+        [jvm] = hosts(worker)
+        worker.call("POST", "/connectors/sleep/tasks/0/restart")
+        until("the sleeping task restarts", lambda: worker.log().count("[sleep|task-0] logged") > 1)
+        expect(hosts(worker), [jvm])
+        worker.delete("stuck")
+        until("the JVM is killed", lambda: "killed because task stuck-0 did not stop" in worker.log())
+        stage.wait_for_progress("healthy")
+        worker.delete("sleep")
+        worker.delete("healthy")
+        until("the idle JVM ends", lambda: not hosts(worker))
+
+
+def check_standalone(stage: Stage) -> None:
+    """Offsets are committed only at shutdown, and the plugin is on CLASSPATH."""
+    file = stage.scratch / "alone-connector.properties"
+    file.write_text("name=alone\nconnector.class=probe.Counter\ntopic=alone\n")
+    stage.cluster.create_topic("alone", 1)
+    properties = {
+        "group.id": None,
+        "plugin.path": None,
+        "offset.flush.interval.ms": 3_600_000,
+        "klamm.host.isolation": "connector",
+    }
+    with stage.worker("alone", properties, standalone=[file], CLASSPATH=str(stage.scratch / "plugins/probe")) as worker:
+        stage.wait_for_progress("alone")
+        [jvm] = hosts(worker, 'connector "alone"')
+        # As a service manager, which signals all processes of a service.
+        os.kill(jvm, signal.SIGTERM)
+        worker.restart()
+        stage.wait_for_progress("alone")
+        worker.stop()
+        stage.expect_each_count_once("alone")
+
+
+def check_missing_installation(stage: Stage) -> None:
+    for setting, message in [
+        ({"klamm.java.kafka.home": stage.scratch}, "set klamm.java.kafka.home or KAFKA_HOME"),
+        ({"klamm.java.home": stage.scratch}, "has no bin/java"),
+        ({"klamm.java.heap.opts": "-Xmx2GB"}, "Invalid maximum heap size"),
+    ]:
+        with stage.worker("no-java", setting, standalone=[]) as worker:
+            worker.put("native", {"connector.class": "FileStreamSink", "topics": "none"})
+            worker.wait_for("native")
+            response = worker.request("PUT", "/connectors/java/config", {"connector.class": "probe.Counter"})
+            expect_in(message, response.text)
+            worker.stop()
