@@ -1,0 +1,118 @@
+"""PostgreSQL to PostgreSQL through change capture, with the configurations of examples/cdc."""
+
+import json
+import os
+import subprocess
+from pathlib import Path
+
+from cluster import free_ports
+from postgres import literal
+from stage import Stage, expect
+
+EXAMPLE = Path(__file__).resolve().parents[3] / "examples/cdc"
+UUID = "a0eebc99-9c0b-4ef8-bb6d-6bb9bd380a11"
+# Column types with the values of successive rows. The remaining rows have null.
+COLUMNS = {
+    "timestamp": ["2026-03-29 02:30:00.123456", "1969-12-31 23:59:59.999999", "infinity", "0044-03-15 BC"],
+    "timestamp(3)": ["2026-01-01 00:00:00.001", "-infinity"],
+    "timestamptz": ["2026-03-29 02:30:00.123456+05:30", "infinity", "12026-01-01", "0044-03-15 BC"],
+    "date": ["2026-02-28", "0044-03-15 BC", "infinity", "-infinity"],
+    "time": ["23:59:59.999999", "24:00"],
+    "timetz": ["12:00:00.5+00"],
+    "interval": ["1 year 2 mons 3 days 04:05:06.789", "-1 day -00:00:01.5"],
+    "numeric(30,4)": ["-12345678901234567890123456.7890", "0"],
+    "numeric": ["1.500", "1e-30", "1e40"],
+    "float8": ["0.1", "1e300"],
+    "float4": ["0.1"],
+    "money": ["12.34"],
+    "bool": ["true", "false"],
+    "uuid": [UUID],
+    "json": ['{"a":  [1, "\\""]}'],
+    "jsonb": ['{"a": null}', "null"],
+    "mood": ["so so"],
+    "text DEFAULT 'default'": ["it's \\ ü\n", ""],
+    "char(3)": ["a"],
+    "bytea": ["\\x00ff27", ""],
+    "bit": ["1"],
+    "bit(11)": ["00100000010"],
+    "inet": ["192.0.2.1/24"],
+    "int4range": ["[1,5)"],
+    "point": ["(1.5,-2)"],
+    "hstore": ['a=>"b c",d=>NULL'],
+    "int[]": ["{1,NULL}", "{}"],
+    "text[]": ['{"a,\\"b",NULL,"NULL"}'],
+    "uuid[]": [f"{{{UUID}}}"],
+    "mood[]": ["{good}"],
+    "timestamp[]": ['{"2026-01-01 00:00:00.000001"}'],
+    "numeric(5,2)[]": ["{1.50}"],
+}
+# Values that are stored out of line, so that an update of another column does not send them.
+LARGE = {
+    "text": "string_agg(md5(n::text), '')",
+    "bytea": "string_agg(md5(n::text), '')::bytea",
+    "jsonb": "jsonb_agg(md5(n::text))",
+    "text[]": "array_agg(md5(n::text))",
+    "int[]": "array_agg(hashint4(n))",
+    "uuid[]": "array_agg(md5(n::text)::uuid)",
+    "hstore": "hstore('a', string_agg(md5(n::text), ''))",
+}
+
+
+def types_survive_capture(stage: Stage) -> None:
+    def insert(first_id: int) -> None:
+        for row in range(5):
+            values = [literal(it[row]) if row < len(it) else "NULL" for it in COLUMNS.values()] + [*LARGE.values()]
+            db.sql(f"INSERT INTO customers SELECT {first_id + row}, 0, {', '.join(values)} FROM generate_series(1, 1000) n")
+
+    def expect_equal_tables() -> None:
+        cells = "SELECT id, key, value FROM {} t, each(hstore(t))"
+        source, copy = cells.format("customers"), cells.format("customers_copy")
+        difference = f"({source} EXCEPT {copy}) UNION ALL ({copy} EXCEPT {source})"
+        stage.expect_rows(f"SELECT id, key, left(value, 50) FROM ({difference}) d ORDER BY 1, 2 LIMIT 20", "")
+
+    db = stage.db
+    columns = ", ".join(f"c{index} {kind}" for index, kind in enumerate([*COLUMNS, *LARGE]))
+    db.sql(f"""CREATE EXTENSION hstore; CREATE TYPE mood AS ENUM ('good', 'so so');
+        CREATE TABLE customers (id int PRIMARY KEY, n int, {columns}, twice int GENERATED ALWAYS AS (2 * n) STORED);
+        CREATE TABLE customers_copy (LIKE customers INCLUDING ALL)""")
+    insert(0)
+    stage.produce("types.public.customers", [])
+    for name in ("source", "sink"):
+        text = (EXAMPLE / f"{name}.json").read_text()
+        for variable, value in {"PGPORT": db.port, "PGPASSWORD": db.password, "TOPIC_PREFIX": "types"}.items():
+            text = text.replace(f"${{env:{variable}}}", str(value))
+        stage.worker.put(name, json.loads(text)["config"])
+    expect_equal_tables()
+    insert(10)
+    db.sql("UPDATE customers SET n = 1; DELETE FROM customers WHERE id = 1")
+    expect_equal_tables()
+
+
+def example(stage: Stage) -> None:
+    """Types the statements of the example's README into its psql."""
+
+    def query(statement: str) -> str:
+        print(f"{statement}\n\\echo END", file=session.stdin, flush=True)
+        lines = []
+        while (line := session.stdout.readline()) != "END\n":
+            assert line, "the example has ended"
+            lines.append(line.rstrip())
+        return "\n".join(lines).rstrip()
+
+    port = free_ports(2)
+    environment = os.environ | {
+        "PATH": f"{stage.klamm.parent}:{os.environ['PATH']}",
+        "BOOTSTRAP_SERVERS": stage.cluster.bootstrap,
+        "POSTGRES_PORT": str(port),
+        "CONNECT_PORT": str(port + 1),
+    }
+    transcript = (EXAMPLE / "README.md").read_text().split("```sql\n")[1].split("```")[0]
+    with subprocess.Popen([EXAMPLE / "run"], env=environment, stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True) as session:
+        query(transcript)
+        source = query("TABLE customers ORDER BY id;")
+        assert "Carol" in source and "Bob" not in source, source
+        expect("the copy", lambda: query("TABLE customers_copy ORDER BY id;"), source)
+    assert session.returncode == 0
+
+
+CHECKS = [types_survive_capture, example]

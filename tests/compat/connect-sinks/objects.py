@@ -1,0 +1,95 @@
+"""Checks of the S3 sink that can share a worker and a store."""
+
+import base64
+import random
+
+from stage import JSON_FORMAT, PARTITIONER, Stage, expect
+from waiting import until
+
+BYTE_ARRAYS = {
+    "format.class": "io.confluent.connect.s3.format.bytearray.ByteArrayFormat",
+    "value.converter": "org.apache.kafka.connect.converters.ByteArrayConverter",
+}
+
+
+def default_layout_over_tls(stage: Stage) -> None:
+    stage.produce("layout", [(None, {"n": n}) for n in range(5)])
+    stage.s3_sink("layout", {"flush.size": 2, "store.url": stage.s3.tls_url, "schema.compatibility": "NONE"})
+    assert stage.objects("layout", 4) == {
+        "partition=0/layout+0+0000000000.json": b'{"n":0}\n{"n":1}\n',
+        "partition=0/layout+0+0000000002.json": b'{"n":2}\n{"n":3}\n',
+    }
+
+
+def odd_fields_keys_and_tombstones(stage: Stage) -> None:
+    stage.produce("fields", [("k", {"a": "../x 'y\"?#ü"}), ("k", {"b": 1}), ("gone", None)])
+    config = {"partitioner.class": PARTITIONER.format("Field"), "partition.field.name": "a", "s3.compression.type": "gzip"}
+    for part in ("keys", "headers"):
+        config |= {f"store.kafka.{part}": "true", f"{part}.format.class": JSON_FORMAT}
+    stage.s3_sink("fields", config)
+    stage.expect_failure("fields", "topic 'fields', partition 0, offset 1", "partition.field.name")
+    stage.s3_sink("fields", config | {"errors.tolerance": "all", "behavior.on.null.values": "write"})
+    found = stage.objects("fields", 3)
+    assert len(found) == 6, found
+    assert found["a=..%2Fx 'y\"?#ü/fields+0+0000000000.headers.json.gz"] == b'[{"key":"h","value":"v"}]\n'
+    assert found["tombstone/fields+0+0000000002.keys.json.gz"] == b'"gone"\n'
+
+
+def multipart_upload(stage: Stage) -> None:
+    values = [random.Random(n).randbytes(500_000) for n in range(24)]
+    stage.produce("parts", [(None, value) for value in values])
+    stage.worker.put("earlier", stage.s3_config("parts") | BYTE_ARRAYS | {"flush.size": 13})
+    expect("an object to replace", lambda: stage.committed("earlier"), 13)
+    stage.s3_sink("parts", BYTE_ARRAYS | {"flush.size": 24, "s3.part.size": 5 << 20, "format.bytearray.separator": "\r\n"})
+    assert stage.objects("parts", 24) == {"partition=0/parts+0+0000000000.bin": b"\r\n".join([*values, b""])}
+
+
+def refusing_store_loses_nothing(stage: Stage) -> None:
+    stage.produce("refused", [(None, n) for n in range(3)])
+    stage.s3_sink("refused", {"aws.secret.access.key": "wrong"})
+    stage.expect_failure("refused", "SignatureDoesNotMatch")
+    stage.amazon.refusals["refusing"] = (403, "AccessDenied")
+    stage.s3_sink("refused", {"store.url": stage.amazon.url, "s3.bucket.name": "refusing", "errors.tolerance": "all"})
+    stage.expect_failure("refused", "AccessDenied")
+    stage.amazon.refusals["refusing"] = (507, "StorageFull")
+    until("the store is full", lambda: "StorageFull" in stage.worker.log())
+    del stage.amazon.refusals["refusing"]
+    expect("the offset", lambda: stage.committed("refused"), 3)
+    bodies = [body for path, (_, body) in stage.amazon.uploads.copy().items() if path.startswith("/refusing/")]
+    assert bodies == [b"0\n", b"1\n", b"2\n"], bodies
+
+
+def credentials_and_encryption(stage: Stage) -> None:
+    (stage.scratch / "aws-credentials").write_text("[default]\naws_access_key_id=profile\naws_secret_access_key=s\n")
+    (stage.scratch / "aws-token").write_text("token")
+    stage.produce("signed", [(None, 1)])
+    encryption, key = "x-amz-server-side-encryption", base64.b64encode(bytes(32)).decode()
+    for identity, provider, setting, header, value in [
+        ("environment", "EnvironmentVariable", "s3.ssea.name", encryption, "AES256"),
+        ("profile", "Profile", "s3.sse.kms.key.id", f"{encryption}-aws-kms-key-id", "kms-key"),
+        ("web", "WebIdentityToken", "s3.sse.customer.key", f"{encryption}-customer-key", key),
+        ("role", "AwsAssumeRole", "s3.acl.canned", "x-amz-acl", "private"),
+    ]:
+        config = {name: it for name, it in stage.s3_config("signed").items() if not name.startswith("aws.")}
+        config |= {"store.url": stage.amazon.url, "s3.bucket.name": identity, setting: value}
+        config["s3.credentials.provider.class"] = f"{provider}CredentialsProvider"
+        config["s3.credentials.provider.sts.role.arn"] = "role" if identity == "role" else ""
+        stage.worker.put(identity, config)
+        path = f"/{identity}/topics/signed/partition=0/signed+0+0000000000.json"
+        headers, _ = until(path, lambda path=path: stage.amazon.uploads.get(path))
+        assert f"Credential={identity}/" in headers["Authorization"] and headers[header] == value, str(headers)
+
+
+def unsupported_s3_input(stage: Stage) -> None:
+    stage.expect_rejection(stage.s3_config("t") | {"topic.dir": "x"}, "topics.dir")
+    stage.expect_rejection(stage.s3_config("t") | {"s3.object.tagging": True}, "s3.object.tagging")
+
+
+CHECKS = [
+    default_layout_over_tls,
+    odd_fields_keys_and_tombstones,
+    multipart_upload,
+    refusing_store_loses_nothing,
+    credentials_and_encryption,
+    unsupported_s3_input,
+]

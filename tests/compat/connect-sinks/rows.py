@@ -1,0 +1,177 @@
+"""Checks of the PostgreSQL sink that can share a worker and a database."""
+
+import random
+import subprocess
+
+import certificates
+import topics
+from connect_worker import JSON_CONVERTER, connector_path
+from mocks import CommitDropper, serving
+from postgres import identifier
+from stage import Stage, expect, keyed, struct
+
+UPSERT = {"insert.mode": "upsert", "pk.mode": "record_key", "delete.enabled": True}
+EXACTLY_ONCE = {"klamm.exactly.once": True}
+
+
+def order_per_key(stage: Stage) -> None:
+    chance = random.Random(1)
+    changes = [(0, None)] + [(chance.randrange(40), chance.choice([n, n, None])) for n in range(2000)]
+    stage.produce("ordered", [keyed(key) if n is None else keyed(key, n=n) for key, n in changes])
+    stage.jdbc_sink("ordered", UPSERT | {"batch.size": 70})
+    final = [f"{key}|{n}" for key, n in sorted(dict(changes).items()) if n is not None]
+    stage.expect_rows("TABLE ordered ORDER BY id", "\n".join(final))
+
+
+def update_with_folded_names(stage: Stage) -> None:
+    stage.db.sql("CREATE SCHEMA other; CREATE TABLE other.t_updated AS VALUES (1, 'a'), (2, 'b')")
+    stage.produce("Updated", [(None, struct(Column1=key, Column2="new", extra=0)) for key in (3, 2)])
+    config = {"insert.mode": "update", "pk.mode": "record_value", "pk.fields": "Column1", "fields.whitelist": "Column2"}
+    names = {"quote.sql.identifiers": "never", "table.name.format": "T_${topic}", "connection.currentSchema": "other"}
+    stage.jdbc_sink("Updated", config | names)
+    stage.expect_rows("TABLE other.t_updated ORDER BY 1", "1|a\n2|new")
+
+
+def created_types_and_odd_names(stage: Stage) -> None:
+    def logical(kind: str, name: str) -> dict[str, object]:
+        return {"type": kind, "name": f"org.apache.kafka.connect.data.{name}", "parameters": {"scale": "2"}}
+
+    odd = "a \"b\"/'c';\\ ü"
+    value = struct(
+        **{odd: ({"type": "string", "default": odd}, odd)},
+        price=(logical("bytes", "Decimal"), "BNI="),
+        day=(logical("int32", "Date"), 1),
+        time=(logical("int32", "Time"), 1500),
+        at=(logical("int64", "Timestamp"), 1),
+        raw=({"type": "bytes"}, "AP8="),
+        tags=({"type": "array", "items": {"type": "string", "optional": True}}, [odd, None]),
+        nested=tuple(struct(x=1.5).values()),
+    )
+    stage.produce("odd", [(None, value)])
+    config = {"pk.mode": "kafka", "table.name.format": identifier(odd + ".${topic}"), "db.timezone": "Europe/Vienna"}
+    stage.jdbc_sink("odd", config | EXACTLY_ONCE, name=odd)
+    row = {"__connect_topic": "odd", "__connect_partition": 0, "__connect_offset": 0, odd: odd, "price": 12.34}
+    row |= {"day": "1970-01-02", "time": "00:00:01.5", "at": "1970-01-01T01:00:00.001"}
+    row |= {"raw": "\\x00ff", "tags": [odd, None], "nested": {"x": 1.5}}
+    expect("the row", lambda: stage.db.rows(f"TABLE {identifier(odd + '.odd')}"), [row])
+
+
+def altered_and_dropped_table(stage: Stage) -> None:
+    stage.produce("altered", [keyed(1, a=1), keyed(2, a=2, b="x")])
+    stage.jdbc_sink("altered", UPSERT | {"auto.evolve": True})
+    stage.expect_rows("TABLE altered ORDER BY id", "1|1|\n2|2|x")
+    stage.db.sql("ALTER TABLE altered DROP b, ALTER a TYPE text")
+    stage.produce("altered", [keyed(1, a=3, b="y")])
+    stage.expect_rows("TABLE altered ORDER BY id", "1|3|y\n2|2|")
+    stage.db.sql("DROP TABLE altered")
+    stage.produce("altered", [keyed(4, a=4)])
+    stage.expect_rows("TABLE altered", "4|4")
+
+
+def unfit_or_full_table_loses_nothing(stage: Stage) -> None:
+    stage.produce("unfit", [keyed(1, a=1)])
+    stage.jdbc_sink("unfit", UPSERT | {"auto.create": False, "errors.tolerance": "all", "max.retries": 1})
+    full = """CREATE FUNCTION no_space() RETURNS bool LANGUAGE plpgsql AS 'BEGIN RAISE disk_full; END';
+        ALTER TABLE unfit ADD PRIMARY KEY (id), ADD CONSTRAINT space CHECK (no_space())"""
+    for error, repair in [
+        ("auto.create", "CREATE TABLE unfit (id int)"),
+        ("auto.evolve", "ALTER TABLE unfit ADD a int"),
+        ("no unique or exclusion constraint", full),
+        ("53100", "ALTER TABLE unfit DROP CONSTRAINT space"),
+    ]:
+        stage.expect_failure("unfit", error)
+        stage.db.sql(repair)
+    stage.expect_rows("TABLE unfit", "1|1")
+
+
+def read_only_target_loses_nothing(stage: Stage) -> None:
+    stage.db.sql("CREATE ROLE ro SUPERUSER LOGIN PASSWORD 'ro-secret'; ALTER ROLE ro SET default_transaction_read_only = on")
+    stage.produce("readonly", [keyed(1, a=1)])
+    login = {"connection.user": "ro", "connection.password": "ro-secret"}
+    stage.jdbc_sink("readonly", login | {"errors.tolerance": "all", "max.retries": 1})
+    stage.expect_failure("readonly", "read-only")
+    stage.db.sql("ALTER ROLE ro RESET ALL")
+    stage.expect_rows("TABLE readonly", "1|1")
+
+
+def bad_rows_are_isolated(stage: Stage) -> None:
+    stage.db.sql("CREATE TABLE bad (id int UNIQUE DEFERRABLE INITIALLY DEFERRED, a varchar(3), b text UNIQUE)")
+    bad = {7: keyed(7, a="long"), 8: keyed(1 << 40, a=""), 30: keyed(1, a=""), 31: keyed(31), 50: keyed(50, a="\0")}
+    bad[99] = keyed(99, b=random.Random(1).randbytes(9000).hex())
+    records = [bad.get(n, keyed(n, a="ok")) for n in range(100)]
+    stage.produce("bad", records[:10])
+    stage.jdbc_sink("bad", EXACTLY_ONCE)
+    stage.expect_failure("bad", "topic 'bad', partition 0, offset 7", "too long")
+    stage.produce("bad", records[10:])
+    letters = {"topic.name": "letters", "topic.replication.factor": 1, "context.headers.enable": True}
+    tolerant = {f"errors.deadletterqueue.{key}": value for key, value in letters.items()}
+    stage.jdbc_sink("bad", EXACTLY_ONCE | tolerant | {"errors.tolerance": "all"})
+    expect("the offset", lambda: stage.committed("bad"), 100)
+    stage.expect_rows("SELECT count(*) FROM bad", "94")
+    found = [int(dict(it.headers)["__connect.errors.offset"]) for it in topics.read(stage.cluster.bootstrap, "letters")]
+    assert sorted(found) == sorted(bad), found
+
+
+def lost_commit_responses(stage: Stage) -> None:
+    stage.produce("lost", [keyed(n, a=1) for n in range(1500)], partitions=2)
+    with serving(CommitDropper(stage.db.port)) as proxy:
+        url = f"jdbc:postgresql://127.0.0.1:{proxy.server_address[1]}/postgres?sslmode=disable"
+        stage.jdbc_sink("lost", EXACTLY_ONCE | {"connection.url": url})
+        expect("the offsets", lambda: stage.committed("lost"), 1500)
+        stage.worker.delete("lost")
+    assert proxy.commits >= 2
+    stage.expect_rows("SELECT count(*), count(DISTINCT id) FROM lost", "1500|1500")
+
+
+def stored_offsets_are_altered_and_reset(stage: Stage) -> None:
+    query = "SELECT string_agg(id::text, '' ORDER BY id) FROM rewound"
+    stage.produce("rewound", [keyed(n, a=1) for n in range(3)])
+    stage.jdbc_sink("rewound", EXACTLY_ONCE)
+    stage.expect_rows(query, "012")
+    offset = {"partition": {"kafka_topic": "rewound", "kafka_partition": 0}, "offset": {"kafka_offset": 2}}
+    for method, body, expected in [("PATCH", {"offsets": [offset]}, "0122"), ("DELETE", None, "0011222")]:
+        stage.worker.stop_connector("rewound")
+        stage.worker.call(method, connector_path("rewound", "/offsets"), body)
+        stage.worker.call("PUT", connector_path("rewound", "/resume"))
+        stage.expect_rows(query, expected)
+
+
+def logins_and_certificates(stage: Stage) -> None:
+    stage.db.sql("CREATE ROLE alice SUPERUSER LOGIN")
+    stage.produce("tls", [keyed(1, a=1)])
+    pem, der = certificates.FOLDER / "alice.pem", stage.scratch / "alice.pk8"
+    subprocess.run(["openssl", "pkcs8", "-topk8", "-in", pem, "-outform", "DER", "-out", der, "-passout", "pass:key-secret"], check=True)
+    for query, error in [
+        ("password=wrong", "password authentication failed"),
+        ("ssl=true", "trust store"),
+        ("user=alice", "client certificate"),
+        (f"sslmode=require&sslrootcert={certificates.FOLDER}/other-ca.crt", "trust store"),
+    ]:
+        stage.jdbc_sink("tls", {"connection.url": f"{stage.db.jdbc_url()}?{query}"})
+        stage.expect_failure("tls", error)
+    query = f"user=alice&ssl=true&sslrootcert={certificates.CA}&sslcert={pem}&sslkey={der}&sslpassword=key-secret"
+    stage.jdbc_sink("tls", {"connection.url": f"{stage.db.jdbc_url()}?{query}"})
+    stage.expect_rows("TABLE tls", "1|1")
+
+
+def unsupported_jdbc_input(stage: Stage) -> None:
+    stage.expect_rejection(stage.jdbc_config("t") | {"insert.mod": "upsert"}, "insert.mode")
+    stage.expect_rejection(stage.jdbc_config("t") | {"connection.url": "jdbc:sqlite:x"}, "connection.url")
+    stage.produce("plain", [(None, {"a": 1})])
+    stage.jdbc_sink("plain", {"value.converter": JSON_CONVERTER, "value.converter.schemas.enable": False})
+    stage.expect_failure("plain", "value.converter.schemas.enable", "offset 0")
+
+
+CHECKS = [
+    order_per_key,
+    update_with_folded_names,
+    created_types_and_odd_names,
+    altered_and_dropped_table,
+    unfit_or_full_table_loses_nothing,
+    read_only_target_loses_nothing,
+    bad_rows_are_isolated,
+    lost_commit_responses,
+    stored_offsets_are_altered_and_reset,
+    logins_and_certificates,
+    unsupported_jdbc_input,
+]
