@@ -9,7 +9,7 @@ from contextlib import suppress
 from itertools import cycle, islice
 from pathlib import Path
 
-from connect_worker import Worker
+from connect_worker import Properties, Worker
 from postgres import children
 from rows import EXACTLY_ONCE
 from stage import PARTITIONER, WORKER, Stage, expect, keyed
@@ -31,14 +31,15 @@ BACKLOG_BYTES = 400 << 20
 class Pipeline:
     """Numbered records in a topic, which both sinks must deliver exactly once."""
 
-    def __init__(self, stage: Stage, topic: str) -> None:
+    def __init__(self, stage: Stage, topic: str, config: Properties) -> None:
         self.stage, self.topic, self.count = stage, topic, 0
+        self.config = {"tasks.max": 2, **config}
         self.produce(PARTITIONS)
         self.start()
 
     def start(self) -> None:
-        self.stage.jdbc_sink(self.topic, EXACTLY_ONCE | FAST_FAILOVER | {"tasks.max": 2}, name=f"{self.topic}-rows")
-        self.stage.s3_sink(self.topic, ROTATION | FAST_FAILOVER | {"tasks.max": 2})
+        self.stage.jdbc_sink(self.topic, EXACTLY_ONCE | self.config, name=f"{self.topic}-rows")
+        self.stage.s3_sink(self.topic, ROTATION | self.config)
 
     def produce(self, count: int, padding: str = "") -> None:
         numbers = range(self.count, self.count + count)
@@ -63,12 +64,12 @@ class Pipeline:
 
 
 def kills(stage: Stage) -> None:
-    kill_in_turn(Pipeline(stage, "kills"), ["postgres", "worker"])
+    kill_in_turn(Pipeline(stage, "kills", FAST_FAILOVER), ["postgres", "worker"])
 
 
 def many_kills(stage: Stage) -> None:
     victims = cycle(["worker", "postgres", "worker", "broker", "worker", "s3"])
-    kill_in_turn(Pipeline(stage, "many_kills"), list(islice(victims, 30)))
+    kill_in_turn(Pipeline(stage, "many_kills", FAST_FAILOVER), list(islice(victims, 30)))
 
 
 def kill_in_turn(pipeline: Pipeline, victims: list[str]) -> None:
@@ -130,7 +131,7 @@ def stopped_targets_bound_memory(stage: Stage) -> None:
 
 
 def outage_of_ten_minutes(stage: Stage) -> None:
-    pipeline = Pipeline(stage, "outage")
+    pipeline = Pipeline(stage, "outage", {})
     pipeline.make_busy()
     stage.db.kill()
     stage.s3.kill()
