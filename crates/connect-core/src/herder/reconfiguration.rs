@@ -14,6 +14,9 @@ use crate::job::{Job, TargetState};
 
 const RETRY_BACKOFF: Backoff = Backoff { initial_ms: 250, max_ms: 60_000 };
 
+/// A request to stop a connector commits no tasks just before it writes the target state.
+const CORRECTION_DELAY_MS: u64 = 1000;
+
 impl HerderCore {
     /// Requests the task configurations if `job` is a running connector instance.
     pub(super) fn reconfigure(&mut self, job: &Job) {
@@ -38,7 +41,7 @@ impl HerderCore {
         if let Some(run) = self.slots.get_mut(&job).and_then(|slot| slot.active_run())
             && !self.config.has_current_tasks(connector, &run.reconfiguration.tasks)
         {
-            self.reconfigure(&job);
+            self.set_timer(&job, Some(CORRECTION_DELAY_MS));
         }
     }
 

@@ -229,7 +229,11 @@ fn tasks_are_published_when_they_change_until_the_leader_accepts_them() {
     assert_eq!(worker.report(&instance(), generated("2")), "publish;");
     assert_eq!(worker.commit("2"), "");
     assert_eq!(worker.report(&instance(), Report::TasksPublished), "");
-    assert_eq!(worker.commit("delayed"), "generate;");
+    assert_eq!(worker.commit("delayed"), "");
+    assert_eq!(worker.tick(), "generate;");
+    worker.report(&instance(), generated("delayed"));
+    let stop = worker.core.config.plan_target_state("c", TargetState::Stopped).unwrap();
+    assert_eq!(worker.append(stop) + &worker.tick(), "Stopped connector c;");
 }
 
 #[test]

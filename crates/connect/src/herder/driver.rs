@@ -56,7 +56,7 @@ impl Driver {
                 self.runs.insert(id.job.clone(), sender);
                 let task_config = task_config.unwrap_or_default();
                 let run = Run { job: id.job.clone(), connector_config, task_config, target_state };
-                herder.spawn(|herder| RunSupervisor { herder, id }.run(run, commands));
+                herder.spawn(|herder| RunSupervisor::new(herder, id).run(run, commands));
             }
             Effect::SetTargetState { run, .. } => self.send(&run, Command::ApplyTargetState),
             Effect::Stop { run, is_lost } => {

@@ -29,7 +29,7 @@ use connect_core::membership::GroupEvent;
 use connect_tasks::host::Host;
 use connect_tasks::{WorkerConfig, WorkerMode, kafka_error};
 use tokio::runtime::Handle;
-use tokio::sync::{Mutex, OwnedMutexGuard, mpsc};
+use tokio::sync::{Mutex, OwnedMutexGuard, Semaphore, mpsc};
 use tokio::task::JoinHandle;
 use tokio::time::timeout;
 use tokio_util::sync::CancellationToken;
@@ -76,6 +76,7 @@ struct Shared {
     /// Locked for each write to the config log.
     writer: Arc<Mutex<Option<FencableProducer>>>,
     connector_locks: Mutex<BTreeMap<String, Weak<Mutex<()>>>>,
+    start_permits: Semaphore,
     signer: Signer,
     liveness: Liveness,
     plugins: InstalledPlugins,
@@ -105,6 +106,7 @@ impl Herder {
             config_log,
             status_log,
             connector_locks: Mutex::default(),
+            start_permits: Semaphore::new(run::CONCURRENT_STARTS_MAX),
             signer,
             liveness: Liveness::default(),
             plugins,
@@ -112,7 +114,8 @@ impl Herder {
             stopped: CancellationToken::new(),
         }));
         if herder.config().mode() == WorkerMode::Distributed {
-            let mut events = herder.join_group().await?;
+            let mut events =
+                herder.join_group().await.inspect_err(|_| herder.0.stopped.cancel())?;
             herder.spawn(Self::probe_workers);
             herder.spawn(async move |herder| {
                 while let Some(event) = events.recv().await {
@@ -129,12 +132,24 @@ impl Herder {
         let HerderParts { config, url, plugin_directory, .. } = &self.0.parts;
         let classes = self.0.plugins.classes().await;
         let settings = settings::group_settings(config, url.clone(), classes)?;
+        let runtime = self.start_group_thread();
+        let runtime = runtime.map_err(|it| HerderError::Failed(format!("start thread: {it}")))?;
+        let _context = runtime.enter();
         let cluster = connect_tasks::connect(&config.client_properties("group"))?;
         let workload = self.machine().read(|core| core.config().workload());
         let (group, events) = Group::join(&cluster, settings, workload, plugin_directory.clone())
             .map_err(kafka_error("join the group"))?;
         self.machine().group.get_or_init(|| group);
         Ok(events)
+    }
+
+    /// Starts a runtime on which heartbeats do not queue behind jobs and requests.
+    fn start_group_thread(&self) -> std::io::Result<Handle> {
+        let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
+        let (handle, stopped) = (runtime.handle().clone(), self.0.stopped.clone());
+        let thread = std::thread::Builder::new().name("group".into());
+        thread.spawn(move || runtime.block_on(stopped.cancelled()))?;
+        Ok(handle)
     }
 
     pub(crate) async fn health(&self) -> Health {

@@ -7,14 +7,21 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use connect_api::{ConfigMap, Error, ErrorKind, Result, async_trait};
+use connect_core::TargetState;
 use connect_core::herder::{Failure, Report, RunId};
 use connect_tasks::host::{Run, RunEvent, StopReason, Supervisor};
 use futures_util::stream::FuturesUnordered;
 use futures_util::{FutureExt, StreamExt};
-use tokio::sync::{Mutex, mpsc};
+use tokio::sync::{Mutex, Notify, SemaphorePermit, mpsc};
 use tokio::time::{Instant, sleep, timeout};
 
 use super::Herder;
+
+/// Thousands of simultaneous starts would starve the worker of CPU until it loses its session.
+pub(super) const CONCURRENT_STARTS_MAX: usize = 8;
+
+/// The time after which a start that is slow or hangs no longer delays other starts.
+const START_PERMIT_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// The time beyond the graceful timeout after which a rebalance no longer waits for a host.
 const STOP_MARGIN: Duration = Duration::from_secs(15);
@@ -35,16 +42,26 @@ pub(super) enum Command {
 
 #[derive(Clone)]
 pub(super) struct RunSupervisor {
-    pub herder: Herder,
-    pub id: RunId,
+    herder: Herder,
+    id: RunId,
+    /// Notified by each event, the first of which completes the start.
+    reported: Arc<Notify>,
 }
 
 impl RunSupervisor {
-    pub(super) async fn run(self, run: Run, mut commands: mpsc::UnboundedReceiver<Command>) {
+    pub(super) fn new(herder: Herder, id: RunId) -> Self {
+        Self { herder, id, reported: Arc::default() }
+    }
+
+    pub(super) async fn run(self, mut run: Run, mut commands: mpsc::UnboundedReceiver<Command>) {
         let (host, job) = (self.herder.host(), &self.id.job);
+        let Some(permit) = self.acquire_permit(&mut commands).await else {
+            return self.herder.machine().report(&self.id, Report::Stopped);
+        };
+        run.target_state = self.target_state();
         tracing::info!("starting {job}");
         let started = host.start(run, Arc::new(self.clone())).shared();
-        let Some(reason) = self.serve(started.clone(), &mut commands).await else { return };
+        let Some(reason) = self.serve(started.clone(), permit, &mut commands).await else { return };
 
         tracing::info!("stopping {job}");
         let stop = async {
@@ -68,14 +85,30 @@ impl RunSupervisor {
         self.herder.machine().report(&self.id, Report::Stopped);
     }
 
+    /// Waits for the turn of this start. Returns `None` if the job is stopped first.
+    async fn acquire_permit(
+        &self,
+        commands: &mut mpsc::UnboundedReceiver<Command>,
+    ) -> Option<SemaphorePermit<'_>> {
+        let stopped =
+            async { while let Some(Command::ApplyTargetState) = commands.recv().await {} };
+        tokio::select! {
+            biased;
+            () = stopped => None,
+            permit = self.herder.0.start_permits.acquire() => permit.ok(),
+        }
+    }
+
     /// Carries out commands until the first stop, which cancels those that are incomplete.
     async fn serve(
         &self,
         started: impl Future<Output = ()> + Clone + Send,
+        permit: SemaphorePermit<'_>,
         commands: &mut mpsc::UnboundedReceiver<Command>,
     ) -> Option<StopReason> {
         let transition = Mutex::new(());
-        let mut calls = FuturesUnordered::from_iter([started.clone().boxed()]);
+        let release = timeout(START_PERMIT_TIMEOUT, self.reported.notified()).map(|_| drop(permit));
+        let mut calls = FuturesUnordered::from_iter([started.clone().boxed(), release.boxed()]);
         loop {
             let command = tokio::select! {
                 command = commands.recv() => command?,
@@ -95,9 +128,7 @@ impl RunSupervisor {
     /// Passes the latest state, because the call also affects the connector's other jobs.
     async fn apply_target_state(&self, transition: &Mutex<()>) {
         let _transition = transition.lock().await;
-        let connector = self.id.job.connector();
-        let state = self.herder.machine().read(|core| core.config().target_state(connector));
-        self.herder.host().set_target_state(connector, state).await;
+        self.herder.host().set_target_state(self.id.job.connector(), self.target_state()).await;
     }
 
     async fn generate_tasks(&self, config: ConfigMap) {
@@ -129,6 +160,10 @@ impl RunSupervisor {
         Report::Failed(Failure { trace: error.trace(), is_permanent })
     }
 
+    fn target_state(&self) -> TargetState {
+        self.herder.machine().read(|core| core.config().target_state(self.id.job.connector()))
+    }
+
     fn is_current(&self) -> bool {
         self.herder.machine().read(|core| core.is_current(&self.id))
     }
@@ -137,6 +172,7 @@ impl RunSupervisor {
 #[async_trait]
 impl Supervisor for RunSupervisor {
     fn report(&self, event: RunEvent) {
+        self.reported.notify_one();
         let report = match event {
             RunEvent::Reached { state, plugin_version } => {
                 Report::Reached { state, plugin_version }
