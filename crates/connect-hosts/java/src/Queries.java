@@ -122,10 +122,16 @@ final class Queries {
         return secrets.resolve(config, worker.configTransformer()::transform);
     }
 
-    /** Plugins may define a key with null in place of an empty list. */
     private static void normalizeDefinition(JsonNode definition) {
-        if (definition instanceof ObjectNode key && !key.hasNonNull("dependents")) {
-            key.putArray("dependents");
+        if (definition instanceof ObjectNode key) {
+            // Plugins may pass null in place of an empty list.
+            if (!key.hasNonNull("dependents")) {
+                key.putArray("dependents");
+            }
+            // The name in Kafka 4.1.
+            if (key.has("order")) {
+                key.set("order_in_group", key.remove("order"));
+            }
         }
     }
 
