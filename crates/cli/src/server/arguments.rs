@@ -1,9 +1,10 @@
 //! The arguments of `klamm server start`, which are those of Kafka's `kafka-server-start`. Under
 //! that name the file has to be named; otherwise a node can do without.
 
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 
 use tools::shell::arguments::{Grammar, OptionSpec, UsageError, Values, help_of_options, jopt};
+use tools::shell::output::Format;
 
 use super::START;
 
@@ -61,6 +62,17 @@ pub(crate) struct StartArguments {
 }
 
 pub(crate) const GRAMMAR: Grammar = Grammar::of_options(ABOUT, OPTIONS).with_operands("[FILE]");
+
+/// The arguments of this command in the command line of a process, if the line calls it.
+pub(super) fn of_command_line(words: &[String]) -> Option<Vec<String>> {
+    let mut arguments = match words {
+        [link, rest @ ..] if Path::new(link).file_stem() == Some(START.as_ref()) => rest.to_vec(),
+        [_, noun, verb, rest @ ..] if noun == "server" && verb == "start" => rest.to_vec(),
+        _ => return None,
+    };
+    Format::take_from(&mut arguments).ok()?;
+    Some(arguments)
+}
 
 /// Reads the arguments behind `program`.
 ///

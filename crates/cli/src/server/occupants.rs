@@ -17,7 +17,7 @@ use tools::system;
 use super::presence;
 use super::running::RunningNode;
 use super::statement::Statement;
-use crate::shell::invocation::message;
+use crate::failure::message;
 
 /// `st` of `/proc/net/tcp` for a socket that accepts connections.
 const LISTENING: &str = "0A";

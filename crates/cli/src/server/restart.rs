@@ -22,7 +22,7 @@ use super::control::{CONFIG, Control, DATA, NODE_ID, PROCESS_ROLE, TIMEOUT_SECON
 use super::running::{Invocation, RunningNode};
 use super::selection::Selection;
 use super::{catching_up, restart_checks, restart_risks, stop};
-use crate::shell::invocation::message;
+use crate::failure::message;
 
 pub(crate) const CONTROL: Control = Control {
     about: "Restarts the nodes that this user runs on this machine, one at a time. Each is stopped \

@@ -18,7 +18,6 @@ use super::arguments::{self, Parsed};
 use super::own_access::OwnAccess;
 use super::running::{Invocation, RunningNode};
 use super::{occupants, ports, start, takeover};
-use crate::shell::invocation;
 
 /// A node that stops and starts writes less than this to the directory of its metadata log.
 const ROOM_BYTES: usize = 1 << 20;
@@ -60,7 +59,7 @@ fn check_start(invocation: &Invocation) -> Result<BrokerConfig> {
     let texts = invocation.arguments.iter();
     let texts = texts.map(|text| text.clone().into_string().ok());
     let texts = texts.collect::<Option<Vec<_>>>();
-    let arguments = texts.as_deref().and_then(invocation::arguments_of_start);
+    let arguments = texts.as_deref().and_then(arguments::of_command_line);
     let arguments = arguments.context("read its command line: it is not `klamm server start`")?;
     let Parsed::Start(mut arguments) = arguments::parse("klamm server start", &arguments)? else {
         bail!("read its command line: it is not `klamm server start`");

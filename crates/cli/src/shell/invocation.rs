@@ -14,7 +14,7 @@ use tools::shell::output::{Format, Output};
 use tools::shell::terminal::{self, Screen, Style};
 use tools::shell::words::wrap;
 
-use crate::server;
+use crate::failure::message;
 use crate::shell::commands::{COMMANDS, Command, PROGRAM, file_name, find, find_linked};
 use crate::shell::other_tools::{WITHOUT_ZOOKEEPER, pointer};
 
@@ -77,31 +77,6 @@ fn unwritten(error: io::Error) -> io::Error {
         // The caller tries again.
         io::ErrorKind::Interrupted => error,
         kind => io::Error::new(kind, format!("write output: {error}")),
-    }
-}
-
-/// The message of an error and of its causes; many messages have that of their cause already.
-/// Zero bytes, which a repeated value may have, are escaped: a terminal does not show them, and the
-/// program that starts a node in the background takes one for the sign that the node is ready.
-pub(crate) fn message(error: &anyhow::Error) -> String {
-    let mut text = String::new();
-    for cause in error.chain().map(ToString::to_string) {
-        if text.is_empty() {
-            text = cause;
-        } else if !text.contains(&cause) {
-            text = format!("{text}: {cause}");
-        }
-    }
-    text.replace('\0', "\\0")
-}
-
-/// The arguments of the command that starts a node, if these words call it.
-pub(crate) fn arguments_of_start(words: &[String]) -> Option<Vec<String>> {
-    match recognise(words) {
-        Ok(Request::Command(command, call, _)) if command.tool == server::START => {
-            Some(call.arguments)
-        }
-        _ => None,
     }
 }
 

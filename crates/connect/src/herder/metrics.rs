@@ -1,4 +1,4 @@
-//! The worker's job counts and rebalance metrics, under Kafka's names.
+//! The worker's job counts, connector states and rebalance metrics, under Kafka's names.
 
 use std::collections::BTreeMap;
 
@@ -14,13 +14,36 @@ const REBALANCE: &str = "connect-worker-rebalance-metrics";
 impl Herder {
     pub(crate) async fn metrics(&self) -> Vec<Metric> {
         let machine = self.machine();
-        machine.read(|core| {
+        let mut metrics = machine.read(|core| {
             let mut metrics = job_metrics(core);
             if machine.group.get().is_some() {
                 metrics.extend(rebalance_metrics(core, machine.now().monotonic_ms));
             }
             metrics
-        })
+        });
+        let connectors: Vec<_> = machine.read(|core| {
+            let local = core.local_states().filter(|(job, _)| matches!(job, Job::Connector(_)));
+            local.map(|(job, _)| job.connector().to_owned()).collect()
+        });
+        for name in connectors {
+            metrics.extend(self.connector_metrics(&name).await.into_iter().flatten());
+        }
+        metrics
+    }
+
+    async fn connector_metrics(&self, name: &str) -> Option<[Metric; 4]> {
+        let status = self.connector_status(name).await.ok()?;
+        let class = self.connector_info(name).await.ok()?.config.0.remove("connector.class")?;
+        let attributes = [
+            ("connector-class", class),
+            ("connector-type", format!("{:?}", status.kind).to_lowercase()),
+            ("connector-version", status.connector.version.unwrap_or_default()),
+            ("status", status.connector.state.to_lowercase()),
+        ];
+        Some(attributes.map(|(attribute, text)| Metric {
+            tags: vec![("connector".into(), name.into())],
+            ..metric("connector-metrics", attribute, MetricValue::Text(text))
+        }))
     }
 }
 

@@ -63,7 +63,7 @@ impl RestServer {
         api: &Api,
         client: RestClient,
     ) -> Result<Self> {
-        let policy = Arc::new(Policy::new(config, client)?);
+        let policy = Arc::new(Policy::new(config, client, api.clone())?);
         let regular = listeners::listen(transport, config, "listeners").await?;
         let admin = listeners::listen(transport, config, "admin.listeners").await?;
         let (scheme, address) = listeners::advertised(transport, config, &regular).await?;

@@ -22,6 +22,7 @@ use tokio::sync::{Semaphore, SemaphorePermit};
 use tokio::time::timeout;
 use tracing::{debug, info};
 
+use super::api::Api;
 use super::authentication::Users;
 use super::client::RestClient;
 use super::headers::{ResponseHeaders, is_preflight};
@@ -40,13 +41,14 @@ pub(super) struct Service {
     policy: Arc<Policy>,
 }
 
-/// The settings and limits that all listeners share.
+/// The settings, limits and clients that all listeners share.
 pub(super) struct Policy {
     users: Option<Users>,
     has_peers: bool,
     headers: ResponseHeaders,
     body_bytes: Semaphore,
     client: RestClient,
+    api: Api,
 }
 
 impl Service {
@@ -90,7 +92,10 @@ impl Service {
         if let Some(Owner(url)) = response.extensions_mut().remove()
             && let Some(request) = peers::forwarded_request(head, body)
         {
-            return peers::forward(&self.policy.client, &url, request).await;
+            response = peers::forward(&self.policy.client, &url, request).await?;
+            if let Ok(services) = self.policy.api.services().await {
+                services.herder.refresh().await;
+            }
         }
         Ok(response)
     }
@@ -103,13 +108,14 @@ impl Service {
 }
 
 impl Policy {
-    pub(super) fn new(config: &WorkerConfig, client: RestClient) -> Result<Self> {
+    pub(super) fn new(config: &WorkerConfig, client: RestClient, api: Api) -> Result<Self> {
         Ok(Self {
             users: Users::load(config, &tls::java_options())?,
             has_peers: config.mode() == WorkerMode::Distributed,
             headers: ResponseHeaders::new(config)?,
             body_bytes: Semaphore::new(ALL_BODIES_BYTES_MAX),
             client,
+            api,
         })
     }
 

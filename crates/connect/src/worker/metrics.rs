@@ -49,6 +49,8 @@ impl Monitored for WorkerMetrics {
         Box::pin(async move {
             let Some(Services { herder, host }) = services else { return String::new() };
             let (of_herder, of_host) = tokio::join!(herder.metrics(), host.metrics());
+            // A JVM reports this group too, and Prometheus rejects duplicate samples.
+            let of_host = of_host.into_iter().filter(|metric| metric.group != "connector-metrics");
             render(of_herder.into_iter().chain(of_host))
         })
     }

@@ -10,11 +10,11 @@ use tools::shell::arguments::{OptionSpec, Values};
 use super::create::create_nodes;
 use super::directory::{ClusterDirectory, lock};
 use super::properties::{HOST, Properties};
+use crate::failure::message;
 use crate::server::control::number;
 use crate::server::credentials::private_files;
 use crate::server::replicas::Replicas;
 use crate::server::{draft, ports};
-use crate::shell::invocation::message;
 
 pub(super) const NODES: OptionSpec =
     OptionSpec::optional("nodes", "NUMBER", "The number of brokers in a new cluster. Default: 3.");

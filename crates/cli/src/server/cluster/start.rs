@@ -15,12 +15,12 @@ use super::create::EXAMPLE_USER;
 use super::directory::{ClusterDirectory, ClusterNode, Running, lock};
 use super::plan::{NODES, PORT, Plan, SECURE};
 use super::{DATA, directory_of, node_id, status};
+use crate::failure::message;
 use crate::server::background::{Launch, Started, Starting, log_file};
 use crate::server::control::Control;
 use crate::server::credentials::User;
 use crate::server::ports;
 use crate::server::statement::Phase;
-use crate::shell::invocation::message;
 
 pub(crate) const CONTROL: Control = Control {
     about: "Starts a test cluster on this machine, and creates it first if necessary. Each broker \

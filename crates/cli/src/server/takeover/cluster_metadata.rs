@@ -10,8 +10,8 @@ use metadata::image::{MetadataImage, ResourceKind};
 use metadata::topic_names::SHARE_GROUP_STATE;
 
 use super::report::{Area, Report};
+use crate::failure::message;
 use crate::node_tools::metadata_shell::source::{self, Contradictions};
-use crate::shell::invocation::message;
 
 /// The most topics that one finding names.
 const NAMED_MAX: usize = 10;

@@ -12,8 +12,8 @@ use storage::disk::Disk;
 use tools::node_files;
 
 use super::report::{Area, Report};
+use crate::failure::message;
 use crate::server::occupants;
-use crate::shell::invocation::message;
 
 pub(super) async fn check(disk: &dyn Disk, config: &BrokerConfig, report: &mut Report) {
     let area = &mut report.of("log directories");

@@ -36,10 +36,10 @@ struct WrittenConnector {
 
 pub(super) async fn list(herder: Herder, parameters: Parameters) -> RestResult {
     let mut names = herder.connectors().await;
-    java::hash::sort(&mut names, |name| java::hash::string(name));
     if parameters.first("expand").is_none() {
         return Ok(json_response(names));
     }
+    java::hash::sort(&mut names, |name| java::hash::string(name));
     let mut connectors = Vec::new();
     for name in names {
         match expand(&herder, &name, &parameters).await {

@@ -1,0 +1,16 @@
+//! The text with which a command reports its failure.
+
+/// The message of an error and of its causes; many messages have that of their cause already.
+/// Zero bytes, which a repeated value may have, are escaped: a terminal does not show them, and the
+/// program that starts a node in the background takes one for the sign that the node is ready.
+pub(crate) fn message(error: &anyhow::Error) -> String {
+    let mut text = String::new();
+    for cause in error.chain().map(ToString::to_string) {
+        if text.is_empty() {
+            text = cause;
+        } else if !text.contains(&cause) {
+            text = format!("{text}: {cause}");
+        }
+    }
+    text.replace('\0', "\\0")
+}
