@@ -5,17 +5,14 @@ and again, and with every second one a broker. A sink connector copies one of th
 meanwhile. At the end a topic has to have each number once and in order, up to the task's offset.
 """
 
-import json
 import os
 import subprocess
 import sys
-import urllib.error
-import urllib.request
 from collections import defaultdict
 from pathlib import Path
 
-from cluster import free_ports
-from process import KAFKA, kafka
+from connect_worker import Worker, group_properties
+from process import KAFKA
 from secured_cluster import cluster_for
 from topics import read
 from waiting import Failure, NotYet, until
@@ -23,7 +20,6 @@ from waiting import Failure, NotYet, until
 HERE = Path(__file__).parent
 CLASSES = HERE / "target"
 SOURCES = HERE / "src"
-ANSWER_SECONDS_MAX = 90
 TASKS = 2
 NO_LEADER = "IO Error trying to forward REST request"
 # Transactions that the connector ends itself, and one for each poll, with offsets in a topic of its own.
@@ -39,24 +35,14 @@ GRANTS = [
     "--operation Create --operation Read --operation Write --operation DescribeConfigs "
     "--topic connect-configs --topic connect-offsets --topic connect-status --topic polled-offsets",
 ]
-WORKER = """
-group.id=numbers
-key.converter=org.apache.kafka.connect.storage.StringConverter
-value.converter=org.apache.kafka.connect.storage.StringConverter
-config.storage.topic=connect-configs
-offset.storage.topic=connect-offsets
-status.storage.topic=connect-status
-config.storage.replication.factor=-1
-offset.storage.replication.factor=-1
-status.storage.replication.factor=-1
-exactly.once.source.support=enabled
-plugin.discovery=service_load
-offset.flush.interval.ms=1000
-# A killed worker is missed soon, and its tasks are moved at once.
-session.timeout.ms=6000
-heartbeat.interval.ms=1000
-scheduled.rebalance.max.delay.ms=0
-"""
+WORKER = group_properties("connect") | {
+    "group.id": "numbers",
+    "exactly.once.source.support": "enabled",
+    # A killed worker is missed soon, and its tasks are moved at once.
+    "session.timeout.ms": 6000,
+    "heartbeat.interval.ms": 1000,
+    "scheduled.rebalance.max.delay.ms": 0,
+}
 
 
 def compile_connector():
@@ -67,64 +53,41 @@ def compile_connector():
     subprocess.run([*command, "-d", CLASSES, *sources], check=True)
 
 
-class Worker:
+class NumbersWorker(Worker):
+    """Kafka's worker, with the connector of this scenario."""
+
     def __init__(self, cluster, scratch, name):
-        self.address = f"127.0.0.1:{free_ports(1)}"
-        properties = scratch / f"{name}.properties"
-        connection = "".join(
-            f"{client}{key}={value}\n"
+        connection = {
+            f"{client}{key}": value
             for client in ("", "producer.", "consumer.", "admin.")
             for key, value in cluster.application_properties().items()
-        )
-        properties.write_text(f"{connection}listeners=http://{self.address}\n{WORKER}")
-        self.process = kafka(
-            scratch, name, "connect-distributed", properties, heap="384m", CLASSPATH=f"{CLASSES}:{SOURCES}"
-        )
+        }
+        super().__init__(None, scratch, name, connection | WORKER, CLASSPATH=f"{CLASSES}:{SOURCES}")
 
-    def ask(self, method, path, body=None):
-        """Calls its REST interface. During a rebalance it answers with an error, and is asked again."""
-        request = urllib.request.Request(
-            f"http://{self.address}/connectors{path}",
-            data=None if body is None else json.dumps(body).encode(),
-            headers={"Content-Type": "application/json"},
-            method=method,
-        )
-
-        def answer():
-            self.process.check()
-            try:
-                with urllib.request.urlopen(request, timeout=ANSWER_SECONDS_MAX) as response:
-                    return True, json.loads(response.read() or "null")
-            except urllib.error.HTTPError as refused:
-                raise NotYet(f"{refused}: {refused.read().decode()}") from refused
-
-        return until(f"{method} {path}", answer)[1]
-
-    def offsets(self, source):
+    def next_numbers(self, source):
         """The number at which each task would go on."""
-        answer = self.ask("GET", f"/{source}/offsets")
-        return {each["partition"]["task"]: each["offset"]["next"] for each in answer["offsets"]}
+        return {each["partition"]["task"]: each["offset"]["next"] for each in self.offsets(source)}
 
     def has_task(self, sources):
         """Whether it runs a task of these."""
-        states = [self.ask("GET", f"/{source}/status") for source in sources]
+        states = [self.status(source) for source in sources]
         tasks = [task for state in states for task in state["tasks"]]
         return any(task["worker_id"] == self.address for task in tasks if task["state"] == "RUNNING")
 
     def restart_tasks_without_leader(self, source):
         """Restarts tasks that began while the leading worker was killed; Connect gives these up."""
-        for task in self.ask("GET", f"/{source}/status")["tasks"]:
+        for task in self.status(source)["tasks"]:
             if task["state"] != "FAILED":
                 continue
             if NO_LEADER not in task["trace"]:
                 raise NotYet(f"task {task['id']} of {source} has failed: {task['trace']}")
-            self.ask("POST", f"/{source}/tasks/{task['id']}/restart")
+            self.call("POST", f"/connectors/{source}/tasks/{task['id']}/restart")
 
 
 def create_connectors(worker, copy):
     for source, properties in CONNECTORS.items():
         config = {"connector.class": "klamm.connect.Numbers", "tasks.max": TASKS, "topic": source}
-        worker.ask("PUT", f"/{source}/config", config | properties)
+        worker.put(source, config | properties)
     sink = {
         "connector.class": "org.apache.kafka.connect.file.FileStreamSinkConnector",
         "topics": "defined",
@@ -133,7 +96,7 @@ def create_connectors(worker, copy):
         # The group waits for a task that was killed no longer than for its worker.
         "consumer.override.session.timeout.ms": 6000,
     }
-    worker.ask("PUT", "/copy/config", sink)
+    worker.put("copy", sink)
 
 
 def have_gone_on(worker, before):
@@ -141,7 +104,7 @@ def have_gone_on(worker, before):
     for source in CONNECTORS:
         worker.restart_tasks_without_leader(source)
     return all(
-        len(offsets := worker.offsets(source)) == TASKS
+        len(offsets := worker.next_numbers(source)) == TASKS
         and all(offsets[task] > before[source].get(task, 0) for task in offsets)
         for source in CONNECTORS
     )
@@ -150,13 +113,13 @@ def have_gone_on(worker, before):
 def kill_and_go_on(cluster, victim, witness, broker):
     """Kills a worker that is at work, and a broker if there is one to kill."""
     until("the worker has a task", lambda: victim.has_task(CONNECTORS))
-    before = {source: witness.offsets(source) for source in CONNECTORS}
-    victim.process.kill()
+    before = {source: witness.next_numbers(source) for source in CONNECTORS}
+    victim.kill()
     if broker:
         cluster.kill(broker)
         if len(cluster.nodes) == 1:
             cluster.start(broker)
-    victim.process.start()
+    victim.start()
     until("every task goes on", lambda: have_gone_on(witness, before))
     if broker and len(cluster.nodes) > 1:
         cluster.start(broker)
@@ -164,14 +127,8 @@ def kill_and_go_on(cluster, victim, witness, broker):
 
 def stop(worker, source):
     """Stops the tasks, and returns their last offsets."""
-    worker.ask("PUT", f"/{source}/stop")
-
-    def is_stopped():
-        state = worker.ask("GET", f"/{source}/status")
-        return state["connector"]["state"] == "STOPPED" and not state["tasks"]
-
-    until(f"{source} is stopped", is_stopped)
-    return worker.offsets(source)
+    worker.stop_connector(source)
+    return worker.next_numbers(source)
 
 
 def check(topic, records, offsets):
@@ -204,8 +161,8 @@ def main():
     with cluster_for(sys.argv[5:], klamm, scratch, nodes, GRANTS) as cluster:
         for source in CONNECTORS:
             cluster.create_topic(source, 3)
-        first, second = (Worker(cluster, scratch, name) for name in ("worker-1", "worker-2"))
-        with first.process, second.process:
+        first, second = (NumbersWorker(cluster, scratch, name) for name in ("worker-1", "worker-2"))
+        with first, second:
             copy = scratch / "copy"
             create_connectors(first, copy)
             until("every task has begun", lambda: have_gone_on(first, defaultdict(dict)))
