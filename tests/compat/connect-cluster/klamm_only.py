@@ -13,7 +13,10 @@ from process import KAFKA
 from waiting import until
 from workers import SHORT_SESSION, Workers, expect, heartbeat_connector
 
-JAVA = {"klamm.java.kafka.home": KAFKA.parent.parent / ".kafka"}
+JAVA = {
+    "klamm.java.kafka.home": KAFKA.parent.parent / ".kafka",
+    "klamm.java.heap.opts": "-Xmx256m -XX:TieredStopAtLevel=1",
+}
 
 
 def run(cluster: Cluster, scratch: Path, is_long: bool) -> None:

@@ -73,11 +73,6 @@ impl Group {
         self.shared.update(|membership, _| membership.release(job));
     }
 
-    /// Starts a rebalance.
-    pub fn request_rejoin(&self) {
-        self.shared.update(|membership, _| membership.request_rejoin());
-    }
-
     /// Whether no other worker can have been assigned the job at this instant.
     pub fn owns(&self, job: &Job) -> bool {
         self.shared.with(|membership, now_ms| membership.owns(now_ms, job))
