@@ -46,7 +46,7 @@ pub(crate) struct Settings {
     pub(crate) has_context_headers: bool,
 }
 
-/// What happens to a value that its schema cannot represent.
+/// The handling of a value that its schema cannot represent.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum ConversionFailure {
     Fail,

@@ -32,7 +32,7 @@ pub(crate) struct Source {
     pub(crate) processed_ns: i64,
 }
 
-/// What the records of a task have in common.
+/// The schemas and values that the records of a task share.
 pub(crate) struct Envelopes {
     pub(crate) settings: Arc<Settings>,
     prefix: Value,

@@ -79,7 +79,7 @@ impl TransactionMetadata {
         self.record("END", lsn, self.total.into(), collections)
     }
 
-    /// What Debezium needs to resume the counts. This connector counts the replayed events instead.
+    /// The counts from which Debezium resumes. This connector counts the replayed events instead.
     pub(super) fn offset_entries(&self) -> impl Iterator<Item = (Text, Value)> {
         let counts = self.counts.iter().map(|(name, count)| {
             (format!("transaction_data_collection_order_{name}").into(), Value::Int64(*count))

@@ -38,6 +38,7 @@ struct Attribute {
     type_id: u32,
     modifier: i32,
     is_required: bool,
+    is_generated: bool,
     expression: Option<String>,
     /// The place in the primary key or, without one, in the first unique index.
     key_index: Option<usize>,
@@ -113,14 +114,26 @@ pub(crate) async fn streamed(
             relation.name
         );
     }
-    Ok(define(relation, &attributes, &types(connection, relation).await?))
+    let mut definition = define(relation, &attributes, &types(connection, relation).await?);
+    for Attribute { name, is_generated, key_index, .. } in &attributes {
+        if *is_generated && relation.columns.iter().all(|column| column.name != *name) {
+            let table = &relation.name;
+            tracing::warn!("PostgreSQL does not stream the generated column {table}.{name}");
+            if key_index.is_some() {
+                // The rest of the key is not unique.
+                tracing::warn!("changes of table {table} have no key without message.key.columns");
+                definition.key.clear();
+            }
+        }
+    }
+    Ok(definition)
 }
 
 async fn attributes(connection: &mut Connection, table_id: u32) -> DatabaseResult<Vec<Attribute>> {
     let query = format!(
         "SELECT attname AS name, atttypid::int8 AS type_id, atttypmod AS modifier,
             attnotnull OR typnotnull AS is_required, pg_get_expr(adbin, adrelid) AS expression,
-            array_position((
+            attgenerated <> '' AS is_generated, array_position((
                 SELECT (indkey::int2[])[0:indnkeyatts - 1]
                 FROM pg_index JOIN pg_class i ON i.oid = indexrelid
                 WHERE indrelid = '{table_id}' AND indisunique AND indisvalid

@@ -14,12 +14,16 @@ use crate::wire::{Connection, DatabaseResult};
 
 /// Another connector has created the same publication concurrently.
 const DUPLICATE_CODES: [&str; 2] = ["42710", "23505"];
+const OPERATIONS: [(&str, &str); 4] =
+    [("c", "insert"), ("u", "update"), ("d", "delete"), ("t", "truncate")];
 
 #[derive(Deserialize)]
 struct Publication {
     has_all_tables: bool,
     is_via_root: bool,
     has_updates: bool,
+    /// Whether each of the [`OPERATIONS`] is published.
+    operations: [bool; 4],
     /// The tables that were added by name.
     members: HashSet<u32>,
     /// The tables under whose names changes are sent.
@@ -79,6 +83,7 @@ async fn read(connection: &mut Connection, name: &str) -> DatabaseResult<Option<
     let query = format!(
         "SELECT puballtables AS has_all_tables, pubviaroot AS is_via_root,
             pubupdate OR pubdelete AS has_updates,
+            ARRAY[pubinsert, pubupdate, pubdelete, pubtruncate] AS operations,
             ARRAY(SELECT prrelid::int8 FROM pg_publication_rel WHERE prpubid = p.oid) AS members,
             ARRAY(SELECT relid::int8 FROM pg_get_publication_tables(pubname::text)) AS published
         FROM pg_publication p WHERE pubname = {}",
@@ -111,16 +116,23 @@ fn statement(
         (PublicationMode::Filtered, None) if !missing.is_empty() => format!("FOR TABLE {missing}"),
         _ => String::new(),
     };
+    let operations =
+        OPERATIONS.iter().filter(|(code, _)| *code == "t" || !settings.is_skipped(code));
+    let operations = operations.map(|(_, name)| *name).collect::<Vec<_>>().join(",");
     let via_root = replication.publishes_via_root;
-    Some(format!(
-        "CREATE PUBLICATION {name} {scope} WITH (publish_via_partition_root = {via_root})"
-    ))
+    let options = format!("publish = '{operations}', publish_via_partition_root = {via_root}");
+    Some(format!("CREATE PUBLICATION {name} {scope} WITH ({options})"))
 }
 
 fn report_gaps(publication: &Publication, tables: &[ListedTable], settings: &Settings) {
     let name = &settings.replication.publication;
     if !tables.iter().any(|table| settings.is_captured(&table.name)) {
         warn!("no table matches the include and exclude lists; they must match schema.table");
+    }
+    for ((code, operation), is_published) in OPERATIONS.into_iter().zip(publication.operations) {
+        if !is_published && !settings.is_skipped(code) {
+            warn!("publication {name} does not publish {operation}, so no such change is streamed");
+        }
     }
     for listed @ ListedTable { name: table, .. } in tables {
         if publication.published.contains(&listed.id) {

@@ -1,7 +1,7 @@
 //! The task: an optional snapshot, then the stream.
 //!
 //! Invariants:
-//! - A batch holds all records of a change, and ends with their offset as an entry without a record.
+//! - A batch holds all records of a change, and ends with an entry that has only the offset.
 //!   No transform can drop that entry, and no offset separates a delete from its tombstone.
 //! - The slot advances only to offsets that the worker has stored.
 //! - Every error fails the task, which the worker restarts from the stored offset.
@@ -56,9 +56,9 @@ impl PostgresTask {
         let settings = Arc::new(settings);
         let replication = &settings.replication;
         let partition = OffsetMap::new([("server", settings.naming.prefix.as_str().into())]);
-        let (mut connection, server) = ServerStatus::connect(&settings).await.map_err(failure)?;
         let offset = context.offset(&partition).await?;
         let offset = offset.as_ref().map(Position::from_offset).transpose()?;
+        let (mut connection, server) = ServerStatus::connect(&settings).await.map_err(failure)?;
         let mut task = Self {
             settings: Arc::clone(&settings),
             envelopes: Arc::new(Envelopes::new(Arc::clone(&settings), &run_id()?)),

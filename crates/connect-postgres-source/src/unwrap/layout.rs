@@ -1,4 +1,4 @@
-//! What `ExtractNewRecordState` derives once from the schema of an envelope.
+//! The positions and schemas that `ExtractNewRecordState` derives once for each envelope schema.
 
 use connect_api::data::{Field, Schema, SchemaAndValue, SchemaBuilder, Struct, Type, Value};
 use connect_api::{Error, Header, Result};

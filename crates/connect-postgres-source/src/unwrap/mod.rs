@@ -7,10 +7,11 @@ mod options;
 #[cfg(test)]
 mod tests;
 
-use std::collections::HashMap;
 use std::mem;
 
-use connect_api::data::{Schema, SchemaAndValue, SchemaBuilder, Struct, Text, Type, Value};
+use connect_api::data::{
+    Schema, SchemaAndValue, SchemaBuilder, SchemaCache, Struct, Text, Type, Value,
+};
 use connect_api::{ConfigMap, Error, Header, Origin, Record, Result, Transformation};
 
 use crate::schemas::{constant, record_part};
@@ -18,12 +19,9 @@ use layout::Layout;
 pub(crate) use options::definition;
 use options::{Deletes, Options};
 
-const LAYOUTS_MAX: usize = 4096;
-
 struct ExtractNewRecordState {
     options: Options,
-    /// By the name of the envelope's schema.
-    layouts: HashMap<String, Layout>,
+    layouts: SchemaCache<Layout>,
     /// The headers added to the previous record if it was a delete event. In a source connector,
     /// Debezium shares them with the tombstone.
     delete_headers: Vec<Header>,
@@ -57,20 +55,11 @@ impl Transformation for ExtractNewRecordState {
 
 impl ExtractNewRecordState {
     fn flatten(&mut self, mut record: Record, envelope: Struct) -> Result<Option<Record>> {
-        let (options, name) = (&self.options, schema_name(&envelope));
+        let (options, schema) = (&self.options, envelope.schema());
         if envelope.get("op").and_then(Value::as_str) == Some("t") {
             return Ok(None);
         }
-        let layout = match self.layouts.get(name) {
-            Some(layout) if layout.envelope == *envelope.schema() => layout,
-            _ => {
-                if self.layouts.len() >= LAYOUTS_MAX {
-                    self.layouts.clear();
-                }
-                self.layouts.insert(name.to_owned(), Layout::new(envelope.schema(), options)?);
-                &self.layouts[name]
-            }
-        };
+        let layout = self.layouts.get_or_derive(schema, || Layout::new(schema, options))?;
         let mut values = envelope.into_values();
         let is_delete = values[layout.after].is_null();
         let row_index = if is_delete { layout.before } else { layout.after };
@@ -95,6 +84,9 @@ impl ExtractNewRecordState {
             (Value::Struct(row), deletes) if !is_delete || deletes == Deletes::Rewritten => {
                 let mut row = row.into_values();
                 if deletes == Deletes::Rewritten {
+                    if options.replaces_nulls {
+                        replace_nulls(&mut row, &layout.flattened);
+                    }
                     row.push(constant(if is_delete { "true" } else { "false" }));
                 }
                 row.extend(added);
@@ -126,6 +118,12 @@ impl ExtractNewRecordState {
             let schema = SchemaBuilder { kind: Type::Struct(fields), ..all.schema().to_builder() };
             *part = record_part(&schema.build(), values);
         }
+    }
+}
+
+fn replace_nulls(row: &mut [Value], schema: &Schema) {
+    for (value, field) in row.iter_mut().zip(schema.fields()).filter(|it| it.0.is_null()) {
+        value.clone_from(&field.schema.default);
     }
 }
 

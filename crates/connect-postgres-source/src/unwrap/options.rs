@@ -11,6 +11,7 @@ const DELETE_MODE: &str = "delete.tombstone.handling.mode";
 pub(super) struct Options {
     pub(super) deletes: Deletes,
     pub(super) keeps_tombstones: bool,
+    pub(super) replaces_nulls: bool,
     pub(super) route_field: Option<String>,
     pub(super) fields: Vec<Reference>,
     pub(super) headers: Vec<Reference>,
@@ -19,7 +20,7 @@ pub(super) struct Options {
     pub(super) keeps_required_fields: bool,
 }
 
-/// What a delete event becomes.
+/// The result of a delete event.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum Deletes {
     Dropped,
@@ -53,7 +54,7 @@ pub(crate) fn definition() -> ConfigDef {
         text("drop.fields.header.name", "The header that lists fields to remove."),
         flag("drop.fields.from.key", false, "Removes the listed fields from the key too."),
         flag("drop.fields.keep.schema.compatible", true, "Removes only optional fields."),
-        flag("replace.null.with.default", true, "No effect: the converter's key decides."),
+        flag("replace.null.with.default", true, "Fills in defaults in the rewrite modes."),
         choice("delete.handling.mode", &["drop", "rewrite", "none"], "Deprecated; for deletes."),
         flag("drop.tombstones", true, "Deprecated; removes tombstones."),
     ])
@@ -76,6 +77,7 @@ impl Options {
             },
             keeps_tombstones: mode == "rewrite-with-tombstone"
                 || is_deprecated && !parsed.boolean("drop.tombstones"),
+            replaces_nulls: parsed.boolean("replace.null.with.default"),
             route_field: name("route.by.field"),
             fields: references(&parsed, "add.fields")?,
             headers: references(&parsed, "add.headers")?,
