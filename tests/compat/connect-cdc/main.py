@@ -1,0 +1,45 @@
+"""Change data capture from PostgreSQL: run connect-cdc KLAMM SCRATCH [long | debezium | CHECK]...
+
+Without an argument: the records against the digests of Debezium's, and bad input.
+`long`: failures of the server, and exactly-once delivery under kills.
+`debezium`: the records against a running Debezium, and the takeover in both directions.
+"""
+
+import sys
+from pathlib import Path
+
+import bad_input
+import kills
+import outages
+import records
+import takeover
+from cluster import Cluster
+from pipeline import Servers
+from postgres import Postgres
+from waiting import Failure
+
+CHECKS = {
+    "records": records.check_digests,
+    "bad-input": bad_input.check,
+    "outages": outages.check,
+    "kills": kills.check,
+    "comparison": records.compare,
+    "takeover": takeover.check,
+}
+GROUPS = {"long": ["outages", "kills"], "debezium": ["comparison", "takeover"]}
+
+
+def main(klamm: str, folder: str, *arguments: str) -> None:
+    scratch = Path(folder)
+    names = [name for argument in arguments for name in GROUPS.get(argument, [argument])]
+    with Cluster(klamm, scratch, 1) as cluster, Postgres(scratch, password="it's secret", tls=True) as postgres:
+        for name in names or ["records", "bad-input"]:
+            CHECKS[name](Servers(klamm, scratch, cluster.bootstrap, postgres))
+            print(f"{name}: ok", flush=True)
+
+
+if __name__ == "__main__":
+    try:
+        main(*sys.argv[1:])
+    except Failure as failure:
+        sys.exit(str(failure))

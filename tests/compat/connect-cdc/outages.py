@@ -1,0 +1,102 @@
+"""A paused task, and a server that is busy, restarts, hangs, discards WAL or is misconfigured."""
+
+import dataclasses
+import os
+import signal
+from concurrent.futures import ThreadPoolExecutor
+
+from capture import NO_SCHEMAS, Capture, run_case
+from pipeline import Servers, expect
+from postgres import Postgres
+from waiting import until
+
+SWITCH_WAL = "SELECT pg_logical_emit_message(true, '', ''); SELECT pg_switch_wal();"
+
+
+def check(servers: Servers) -> None:
+    hba = ["host all all 127.0.0.1/32 md5"]
+    settings = {"wal_level": "replica", "password_encryption": "md5"}
+    # Offsets are stored only when a task pauses, stops or fails.
+    properties = NO_SCHEMAS | {"offset.flush.interval.ms": 3_600_000}
+    with Postgres(servers.scratch, "outages", "password", settings=settings, hba=hba) as postgres:
+        servers = dataclasses.replace(servers, postgres=postgres)
+        with servers.worker("outages", False, properties) as worker:
+            worker.wait_until_healthy()
+            for case in (restarted_server, busy_server, silent_server, paused_task, lost_slot):
+                run_case(servers, worker, case)
+
+
+def restarted_server(capture: Capture) -> None:
+    capture.expect_rejection({}, "set wal_level=logical")
+    capture.expect_rejection({"database.sslmode": "require"}, "does not offer TLS")
+    capture.sql("ALTER SYSTEM SET wal_level = logical")
+    capture.postgres.restart()
+    capture.put({"status.update.interval.ms": 50})
+    capture.expect_events("r1")
+    start = capture.slot("confirmed_flush_lsn")
+    lsn = capture.sql("INSERT INTO t VALUES (2); SELECT pg_current_wal_lsn()")
+    capture.expect_events("r1 c2")
+    until("a status update", lambda: capture.sql(f"SELECT 1 FROM pg_stat_replication WHERE write_lsn >= '{lsn}'"))
+    expect("the slot before an offset is stored", capture.slot("confirmed_flush_lsn"), start)
+    capture.postgres.stop()
+    capture.expect_failure("connect to PostgreSQL")
+    capture.postgres.start()
+    capture.sql("INSERT INTO t VALUES (3)")
+    capture.expect_events("r1 c2 c3")
+
+
+def busy_server(capture: Capture) -> None:
+    """Each row that is inserted while the task starts is either in the snapshot or in the stream."""
+    insert_until_streaming = """SET statement_timeout = '300s'; DO $$ BEGIN
+        WHILE NOT EXISTS (SELECT FROM pg_stat_activity WHERE query ~ '^START_REPLICATION SLOT .busy_server') LOOP
+            INSERT INTO t SELECT max(id) + 1 FROM t;
+            COMMIT;
+        END LOOP; END $$; INSERT INTO t SELECT max(id) + 1 FROM t RETURNING id"""
+    with ThreadPoolExecutor() as pool:
+        last = pool.submit(capture.sql, insert_until_streaming)
+        until("the inserts start", lambda: capture.sql("SELECT 1 FROM t WHERE id = 2"))
+        capture.put()
+    rows = list(range(1, int(last.result()) + 1))
+    expect("the rows", sorted(record["key"]["id"] for record in capture.records(len(rows))), rows)
+
+
+def silent_server(capture: Capture) -> None:
+    capture.put({"database.query.timeout.ms": 3000})
+    capture.expect_events("r1")
+    sender = int(until("the stream starts", lambda: capture.slot("active_pid")))
+    os.kill(sender, signal.SIGSTOP)
+    try:
+        capture.expect_log("no response in 3000 ms")
+    finally:
+        os.kill(sender, signal.SIGCONT)
+    capture.sql("INSERT INTO t VALUES (2)")
+    capture.expect_events("r1 c2")
+
+
+def paused_task(capture: Capture) -> None:
+    capture.sql("ALTER DATABASE paused_task SET wal_sender_timeout = '3s'")
+    capture.put({"klamm.wal.warning.bytes": 8 << 20, "klamm.wal.check.interval.ms": 500})
+    capture.expect_events("r1")
+    sender = until("the stream starts", lambda: capture.slot("active_pid"))
+    capture.worker.call("PUT", "/connectors/paused_task/pause")
+    capture.worker.wait_for(capture.name, "PAUSED")
+    # More than the buffers of the sockets hold.
+    now = capture.sql("INSERT INTO t SELECT generate_series(2, 10000), repeat('x', 1500); SELECT now()")
+    capture.expect_log("replication slot paused_task retains")
+    late_update = f"SELECT 1 FROM pg_stat_replication WHERE reply_time - interval '6s' > '{now}'"
+    until("a status update after twice wal_sender_timeout", lambda: capture.sql(late_update))
+    capture.resume()
+    expect("records", len(capture.records(10000)), 10000)
+    expect("the server process", capture.slot("active_pid"), sender)
+
+
+def lost_slot(capture: Capture) -> None:
+    capture.put()
+    capture.expect_events("r1")
+    capture.stop()
+    capture.sql("ALTER SYSTEM SET max_slot_wal_keep_size = '1MB'; SELECT pg_reload_conf(); INSERT INTO t VALUES (2)")
+    until("the slot is lost", lambda: capture.sql(f"{SWITCH_WAL} CHECKPOINT") and capture.slot("wal_status") == "lost")
+    capture.resume()
+    capture.expect_failure("was invalidated")
+    capture.put({"snapshot.mode": "when_needed"})
+    capture.expect_events("r1 r1 r2")
