@@ -44,7 +44,7 @@ fn records(keys: &str, change: Change) -> connect_api::Result<Vec<Record>> {
     Ok(decoder.records)
 }
 
-/// The messages that a server sends from `start`. The transactions overlap, and changes may share an LSN.
+/// The messages from `start`. The transactions overlap, and changes may share an LSN.
 fn stream(transactions: &[Vec<(u8, u64)>], start: Lsn) -> Vec<(Lsn, Message)> {
     let mut messages = Vec::new();
     for (xid, changes) in (1..).zip(transactions) {
