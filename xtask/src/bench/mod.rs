@@ -12,6 +12,7 @@ mod acls;
 mod beside;
 mod clients;
 mod cluster;
+mod connect;
 mod failover;
 mod lifecycle;
 mod load;
@@ -205,6 +206,7 @@ fn measure(root: &Path, options: &Options) -> Result<Results> {
         Chosen::Failover => bench.rounds(options, pair, failover::visit, &mut record)?,
         Chosen::Tls => bench.rounds(options, pair, tls::visit, &mut record)?,
         Chosen::Acls => bench.rounds(options, pair, acls::visit, &mut record)?,
+        Chosen::Connect => bench.rounds(options, pair, connect::visit, &mut record)?,
         Chosen::Clients => {
             let libraries = clients::libraries(root)?;
             let visit = |bench: &Bench, _, keep: Keep| clients::visit(bench, &libraries, keep);

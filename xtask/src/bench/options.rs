@@ -33,6 +33,8 @@ pub(super) enum Chosen {
     Clients,
     /// Streams applications in Rust and in Java, in rounds.
     Streams,
+    /// Connect workers of Klamm and of Kafka, in rounds.
+    Connect,
     /// A clean release build.
     Build,
     /// Only the page, from the stored results.
@@ -179,6 +181,7 @@ impl Options {
                 "acls" => options.choose(Chosen::Acls)?,
                 "client" => options.choose(Chosen::Clients)?,
                 "streams" => options.choose(Chosen::Streams)?,
+                "connect" => options.choose(Chosen::Connect)?,
                 "txn" => options.choose(Chosen::Transactions)?,
                 "cluster" => options.choose(Chosen::Cluster)?,
                 "rates" => options.choose(Chosen::Rates)?,
@@ -203,11 +206,15 @@ impl Options {
     fn check(&self) -> Result<()> {
         let has_choice = matches!(
             self.chosen,
-            Chosen::Failover | Chosen::Rates | Chosen::Streams | Chosen::Transactions
+            Chosen::Connect
+                | Chosen::Failover
+                | Chosen::Rates
+                | Chosen::Streams
+                | Chosen::Transactions
         );
         ensure!(
             self.only.is_none() || has_choice,
-            "read --only: it is for failover, rates, streams and txn"
+            "read --only: it is for connect, failover, rates, streams and txn"
         );
         let is_small = self.writes_page && self.size == QUICK;
         ensure!(!is_small, "write page: --quick measures too little for it");
@@ -237,7 +244,7 @@ impl Options {
         ensure!(
             is_first,
             "read arguments: one of txn, cluster, rates, failover, tls, acls, client, streams, \
-             --recovery, --slow-disk, --scale, --build, --again"
+             connect, --recovery, --slow-disk, --scale, --build, --again"
         );
         self.chosen = chosen;
         Ok(())

@@ -60,6 +60,7 @@ cargo xtask bench tls --page         # transfers and new connections over TLS
 cargo xtask bench acls --page        # 100,000 ACLs, and bursts of logins
 cargo xtask bench client --page      # client libraries
 cargo xtask bench streams --page     # Streams; with --only words,join some scenarios
+cargo xtask bench connect --page     # Connect; needs PostgreSQL and Python
 cargo xtask bench --slow-disk --page # beside a slow disk
 cargo xtask bench --scale --page     # partitions, groups, compaction
 cargo xtask bench --recovery --page  # the start after a kill
@@ -100,6 +101,14 @@ const fn row(name: &'static str, title: &'static str, decimals: usize) -> Measur
 const fn plotted(name: &'static str, title: &'static str, decimals: usize) -> Measure {
     Measure { name, title, decimals, is_plotted: true }
 }
+
+const CONNECT_MEMORY: Measure = row("resident_mib", "resident memory, MiB", 0);
+
+const CONNECT_FILES: &[Measure] = &[
+    plotted("cpu_us", "CPU per record, µs", 2),
+    row("per_s", "records per second", 0),
+    CONNECT_MEMORY,
+];
 
 const TRANSFER: &[Measure] = &[
     plotted("cpu_s_per_gb", "server CPU, s per GB", 2),
@@ -598,6 +607,45 @@ const SECTIONS: &[Section] = &[
         counted: "From the start of the process of a new word count until a consumer has its first \
             result, without the record\ncache and with `group.initial.rebalance.delay.ms=0`.",
         measures: &[row("first_ms", "first result after, ms", 0)],
+    },
+    Section {
+        scenario: "connect-start",
+        title: "Connect: start",
+        counted: "A distributed worker on one Klamm node. `kafka` is Java's worker with a heap of \
+            up to 2 GiB, the serial\ncollector and `plugin.discovery=service_load`. From the \
+            second start of the process until\n`GET /connectors` succeeds; the memory is that \
+            of the idle worker 15 s later.",
+        measures: &[row("rest_ms", "REST responds after, ms", 0), CONNECT_MEMORY],
+    },
+    Section {
+        scenario: "connect-files",
+        title: "Connect: file to topic to file",
+        counted: "2,000,000 lines of 100 bytes through the file source, `JsonConverter` with \
+            schemas and the file sink, three\nto six times until the worker is warm. CPU and \
+            memory include the worker's child processes.",
+        measures: CONNECT_FILES,
+    },
+    Section {
+        scenario: "connect-java",
+        title: "Connect: a Java connector",
+        counted: "The same with Java's file connectors in both workers (`klamm.runtime=java`).",
+        measures: CONNECT_FILES,
+    },
+    Section {
+        scenario: "connect-postgres",
+        title: "Connect: changes from PostgreSQL",
+        counted: "The built-in connector beside Debezium 3.7.1 with its defaults, among them \
+            `poll.interval.ms=500`, and\n`JsonConverter` with schemas. First backlogs of 100,000 \
+            inserts in transactions of 100, then 100 commits of\none row per second for 15 s. \
+            Latency is from the insert until a librdkafka consumer has the record.",
+        measures: &[
+            row("p50_ms", "100 commits/s: p50, ms", 1),
+            plotted("p99_ms", "100 commits/s: p99, ms", 1),
+            row("cpu_us", "100 commits/s: CPU per change, µs", 0),
+            row("backlog_cpu_us", "backlog: CPU per change, µs", 1),
+            row("per_s", "backlog: changes per second", 0),
+            CONNECT_MEMORY,
+        ],
     },
     Section {
         scenario: "ready",

@@ -296,6 +296,30 @@ pub(super) const TARGETS: &[Target] = &[
         aim: "Streams: the first result in a fifth of Java's time",
         outcome: |results| beside_kafka(results, "streams-start", "first_ms", 0.2),
     },
+    Target {
+        aim: "Connect: REST responds in a tenth of Java's time",
+        outcome: |results| beside_kafka(results, "connect-start", "rest_ms", 0.1),
+    },
+    Target {
+        aim: "Connect: a tenth of Java's idle memory",
+        outcome: |results| beside_kafka(results, "connect-start", "resident_mib", 0.1),
+    },
+    Target {
+        aim: "Connect: a quarter of Java's CPU from file to file",
+        outcome: |results| beside_kafka(results, "connect-files", "cpu_us", 0.25),
+    },
+    Target {
+        aim: "Connect: half of Debezium's p99 at 100 commits per second",
+        outcome: |results| beside_kafka(results, "connect-postgres", "p99_ms", 0.5),
+    },
+    Target {
+        aim: "Connect: a quarter of Debezium's CPU at 100 commits per second",
+        outcome: |results| beside_kafka(results, "connect-postgres", "cpu_us", 0.25),
+    },
+    Target {
+        aim: "Connect: a Java connector takes at most 1.1 times its CPU in Java's worker",
+        outcome: |results| beside_kafka(results, "connect-java", "cpu_us", 1.1),
+    },
 ];
 
 fn acls_cpu(results: &Results) -> Option<Outcome> {

@@ -1,0 +1,186 @@
+"""Measures one kind of Connect worker on a Klamm node, for `cargo xtask bench connect`.
+
+Arguments: KLAMM SCRATCH (klamm|kafka) SCENARIO RECORDS SECONDS. Prints the figures as a JSON object.
+CPU time and memory are those of the worker and its children. A figure counts only if every record has arrived.
+"""
+
+import filecmp
+import json
+import os
+import subprocess
+import sys
+import time
+from collections.abc import Callable
+from concurrent.futures import ThreadPoolExecutor
+from dataclasses import dataclass
+from pathlib import Path
+
+import java_plugins
+from cluster import Cluster
+from confluent_kafka import OFFSET_BEGINNING, Consumer, TopicPartition
+from connect_worker import JSON_CONVERTER, Properties, Worker
+from postgres import Postgres, children
+from process import KAFKA
+from waiting import Failure, until
+
+Figures = dict[str, float]
+
+KAFKA_HOME = KAFKA.resolve().parent.parent / ".kafka"
+# The heap of Kafka's start script. The harness's default would turn the optimizing compiler off.
+JAVA_HEAP = "-Xms256m -Xmx2g"
+RUNS_MIN, RUNS_MAX = 3, 6
+COMMITS_PER_SECOND = 100
+POLL_SECONDS_MAX = 120
+
+
+@dataclass
+class Setup:
+    cluster: Cluster
+    scratch: Path
+    is_java: bool
+    records: int
+    seconds: int
+
+    def worker(self, properties: Properties, **environment: str) -> Worker:
+        properties = {**self.cluster.application_properties(), "offset.flush.interval.ms": None, **properties}
+        program = None if self.is_java else self.cluster.klamm
+        worker = Worker(program, self.scratch, "worker", properties, **environment)
+        worker.process.environment["KAFKA_HEAP_OPTS"] = JAVA_HEAP
+        return worker
+
+
+def start(setup: Setup) -> Figures:
+    with setup.worker({}) as worker:
+        # The first start creates the internal topics and fills the page cache.
+        worker.wait_until_healthy()
+        worker.stop()
+        started = time.monotonic()
+        worker.start()
+        until("REST responds", lambda: worker.request("GET", "/connectors").status == 200, poll_seconds=0.005)
+        rest_ms = (time.monotonic() - started) * 1000
+        worker.wait_until_healthy()
+        time.sleep(setup.seconds)
+        return {"rest_ms": rest_ms, "resident_mib": resident_mib(worker)}
+
+
+def files(setup: Setup, in_jvm: bool = False) -> Figures:
+    source, copy = setup.scratch / "source.txt", setup.scratch / "copy.txt"
+    source.touch()
+    setup.cluster.create_topic("lines", 1)
+    lines = b"".join(b"%099d\n" % number for number in range(2 * setup.records))
+    runtime, environment = ({"klamm.runtime": "java"}, {"KAFKA_HOME": str(KAFKA_HOME)}) if in_jvm else ({}, {})
+
+    def copy_lines() -> Figures:
+        with open(source, "ab") as file:
+            file.write(lines)
+        until("the copy is complete", lambda: copy.stat().st_size >= source.stat().st_size, poll_seconds=0.02)
+        return {}
+
+    # A file sink may hold its last lines until a commit.
+    properties = {"value.converter": JSON_CONVERTER, "offset.flush.interval.ms": 1000}
+    with setup.worker(properties, **environment) as worker:
+        worker.put("source", {"connector.class": "FileStreamSource", "file": source, "topic": "lines", **runtime})
+        worker.put("sink", {"connector.class": "FileStreamSink", "file": copy, "topics": "lines", **runtime})
+        worker.wait_for("source")
+        worker.wait_for("sink")
+        figures = steady(worker, 2 * setup.records, copy_lines)
+    if not filecmp.cmp(source, copy, shallow=False):
+        raise Failure("the copy differs from the source")
+    return figures
+
+
+def postgres(setup: Setup) -> Figures:
+    topic = "shop.public.orders"
+    setup.cluster.create_topic(topic, 1)
+    consumer = Consumer({**setup.cluster.application_properties(), "group.id": "reader", "enable.auto.commit": False})
+    consumer.assign([TopicPartition(topic, 0, OFFSET_BEGINNING)])
+    properties = {"key.converter": JSON_CONVERTER, "value.converter": JSON_CONVERTER}
+    if setup.is_java:
+        properties["plugin.path"] = str(java_plugins.debezium().parent)
+    with Postgres(setup.scratch) as database, setup.worker(properties) as worker:
+        database.sql("CREATE TABLE orders (id bigserial PRIMARY KEY, item text, price numeric(9, 2), at float8)")
+        worker.put("shop", {**database.source_config(), "topic.prefix": "shop", "snapshot.mode": "no_data"})
+        until("streaming begins", lambda: database.sql("SELECT 1 FROM pg_stat_replication WHERE state = 'streaming'"))
+        rows, commits = setup.records // 10, COMMITS_PER_SECOND * setup.seconds
+        backlog = steady(worker, rows, lambda: insert_backlog(database, consumer, rows))
+        paced = steady(worker, commits, lambda: commit_steadily(database, consumer, commits))
+    consumer.close()
+    return {**paced, "per_s": backlog["per_s"], "backlog_cpu_us": backlog["cpu_us"]}
+
+
+def insert_backlog(database: Postgres, consumer: Consumer, rows: int) -> Figures:
+    database.sql(insert(100) * (rows // 100))
+    for _ in range(rows):
+        next_value(consumer)
+    return {}
+
+
+def commit_steadily(database: Postgres, consumer: Consumer, commits: int) -> Figures:
+    def write() -> None:
+        with subprocess.Popen(database.psql_command(), stdin=subprocess.PIPE, bufsize=0) as psql:
+            first = time.monotonic() + 0.1
+            for number in range(commits):
+                time.sleep(max(0.0, first + number / COMMITS_PER_SECOND - time.monotonic()))
+                psql.stdin.write(insert(1).encode())
+
+    with ThreadPoolExecutor() as threads:
+        threads.submit(write)
+        arrivals = [(next_value(consumer), time.time()) for _ in range(commits)]
+    latencies = sorted((at - json.loads(value)["payload"]["after"]["at"]) * 1000 for value, at in arrivals)
+    return {"p50_ms": latencies[commits // 2], "p99_ms": latencies[commits * 99 // 100]}
+
+
+def insert(rows: int) -> str:
+    values = "md5(random()::text), random() * 1000, extract(epoch FROM clock_timestamp())"
+    return f"INSERT INTO orders (item, price, at) SELECT {values} FROM generate_series(1, {rows});\n"
+
+
+def next_value(consumer: Consumer) -> bytes:
+    message = consumer.poll(POLL_SECONDS_MAX)
+    if message is None or message.error():
+        raise Failure(f"a change has not arrived: {message and message.error()}")
+    return message.value()
+
+
+def steady(worker: Worker, records: int, work: Callable[[], Figures]) -> Figures:
+    """Repeats `work` until the CPU time falls by less than a tenth, and returns the figures of the last run."""
+    runs: list[Figures] = []
+    while len(runs) < RUNS_MIN or (len(runs) < RUNS_MAX and runs[-1]["cpu_us"] < 0.9 * runs[-2]["cpu_us"]):
+        cpu_before, started = cpu_seconds(worker), time.monotonic()
+        figures = work()
+        cpu_us = (cpu_seconds(worker) - cpu_before) * 1e6 / records
+        runs.append({**figures, "cpu_us": cpu_us, "per_s": records / (time.monotonic() - started)})
+    return {**runs[-1], "resident_mib": resident_mib(worker)}
+
+
+def cpu_seconds(worker: Worker) -> float:
+    return sum(int(fields[11]) + int(fields[12]) for fields in statistics(worker)) / os.sysconf("SC_CLK_TCK")
+
+
+def resident_mib(worker: Worker) -> float:
+    return sum(int(fields[21]) for fields in statistics(worker)) * os.sysconf("SC_PAGE_SIZE") / 2**20
+
+
+def statistics(worker: Worker) -> list[list[str]]:
+    """The fields of /proc/PID/stat after the name, for the worker and each of its children."""
+    pid = worker.process.child.pid
+    return [Path(f"/proc/{each}/stat").read_text().rpartition(")")[2].split() for each in [pid, *children(pid)]]
+
+
+SCENARIOS: dict[str, Callable[[Setup], Figures]] = {
+    "start": start,
+    "files": files,
+    "postgres": postgres,
+    "java": lambda setup: files(setup, in_jvm=True),
+}
+
+
+def main() -> None:
+    klamm, scratch, kind, scenario, records, seconds = sys.argv[1:]
+    with Cluster(klamm, Path(scratch), 1, {"group.initial.rebalance.delay.ms": 0}) as cluster:
+        setup = Setup(cluster, Path(scratch), kind == "kafka", int(records), int(seconds))
+        print(json.dumps(SCENARIOS[scenario](setup)))
+
+
+if __name__ == "__main__":
+    main()
