@@ -1,4 +1,4 @@
-//! Config providers, which resolve variables of the form `${provider:path:key}` (KIP-297, 421, 887).
+//! Config providers, which resolve `${provider:path:key}` (KIP-297, 421, 887).
 //!
 //! `config.providers` names providers, `config.providers.<name>.class` says what each of them is,
 //! and `config.providers.<name>.param.*` where it may look. There are those that come with Apache

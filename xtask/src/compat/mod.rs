@@ -4,6 +4,7 @@
 
 mod clients;
 mod compaction;
+mod connect;
 mod directories;
 mod dump_log;
 mod examples;
@@ -109,8 +110,8 @@ pub(crate) fn run(root: &Path, arguments: &[String]) -> Result<()> {
             program::choose(path)?;
             run(root, rest)
         }
-        [] => stages::run(root, SCENARIOS),
-        [full] if full == "--full" => stages::run(root, &[SCENARIOS, LONG_SCENARIOS].concat()),
+        [] => stages::run(root, &[SCENARIOS, connect::SCENARIOS].concat()),
+        [full] if full == "--full" => stages::run(root, &Vec::from_iter(all().copied())),
         [name, clients @ ..] if name == "clients" && !clients.is_empty() => {
             clients::compare_named(root, clients)
         }
@@ -178,7 +179,7 @@ fn all_names() -> String {
 }
 
 fn all() -> impl Iterator<Item = &'static Stage> {
-    SCENARIOS.iter().chain(LONG_SCENARIOS)
+    [SCENARIOS, connect::SCENARIOS, LONG_SCENARIOS, connect::LONG_SCENARIOS].into_iter().flatten()
 }
 
 #[cfg(test)]

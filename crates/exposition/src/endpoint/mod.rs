@@ -39,7 +39,7 @@ pub trait Monitored: Send + Sync {
     /// All metrics in Prometheus' text format.
     fn metrics(&self) -> BoxFuture<'_, String>;
 
-    /// Why the server cannot take requests, or `None` if it is ready.
+    /// The reason why the server cannot take requests, or `None` if it is ready.
     fn unready_reason(&self) -> Option<String>;
 }
 
