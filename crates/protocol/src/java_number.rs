@@ -1,13 +1,25 @@
 //! Floating-point numbers in Java's notation: `2097152.0`, and `1.0E7` from ten million on.
 
+use std::fmt::LowerExp;
+use std::str::FromStr;
+
 /// As `Double.toString`.
 pub fn double(number: f64) -> String {
-    notation(&format!("{number:e}"))
+    notation(&scientific(number))
 }
 
 /// As `Float.toString`.
 pub fn float(number: f32) -> String {
-    notation(&format!("{number:e}"))
+    notation(&scientific(number))
+}
+
+/// The shortest digits that identify a number, but at least two. Of two equally close candidates,
+/// Java takes the even one, which Rust does only when it is given a precision.
+fn scientific<T: LowerExp + FromStr + PartialEq>(number: T) -> String {
+    let shortest = format!("{number:e}");
+    let digits = shortest.bytes().take_while(|byte| *byte != b'e').filter(u8::is_ascii_digit);
+    let closest = format!("{number:.*e}", digits.count().max(2) - 1);
+    if closest.parse().ok() == Some(number) { closest.replace(".0e", "e") } else { shortest }
 }
 
 /// Java's notation of a number, from the shortest digits that tell it from others, as in `-1.25e3`.
@@ -68,5 +80,12 @@ mod tests {
         check(f64::INFINITY, "Infinity");
         check(f64::NEG_INFINITY, "-Infinity");
         assert_eq!(float(0.1), "0.1");
+    }
+
+    #[test]
+    fn the_closest_digits_are_chosen_and_ties_round_to_even() {
+        assert_eq!(float(4_733_393.0 / 4.0), "1183348.2");
+        assert_eq!(double(1.0 / 33_554_432.0), "2.9802322387695312E-8");
+        assert_eq!(double(f64::from_bits(1)), "4.9E-324");
     }
 }
