@@ -10,6 +10,7 @@
 //!   each node are buffered.
 //! - Requests run in their own tasks, so the next fetch overlaps the processing of records.
 
+mod fetch_limits;
 mod fetched;
 mod messages;
 mod partition_state;

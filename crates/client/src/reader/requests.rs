@@ -2,7 +2,7 @@
 //!
 //! Not the job of this module: when a request is sent, and retries.
 
-use std::sync::Arc;
+use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use bytes::Bytes;
@@ -15,15 +15,18 @@ use protocol::generated::offset_for_leader_epoch_request::{
 use protocol::generated::{FetchRequest, ListOffsetsRequest, OffsetForLeaderEpochRequest};
 use protocol::wire::Records;
 use protocol::{ErrorCode, Uuid};
+use tokio::time::Instant;
 
 use super::ReaderSettings;
+use super::fetch_limits::FetchLimits;
 use super::messages::{
     FetchedPart, Kind, Leader, Lookup, Position, Request, RequestPart, Response, ResponsePart,
     Start, Topic, Topics,
 };
 use crate::cluster::{self, Cluster, Purpose};
-use crate::error::{Error, Result};
+use crate::error::{Error, ErrorKind, Result};
 use crate::record::TopicPartition;
+use crate::sync::lock;
 
 /// The newest versions that are useful for a consumer.
 const FETCH: i16 = 17;
@@ -48,12 +51,14 @@ pub(super) struct Sender {
     fetches: Purpose,
     /// Not shared either, because dropping the reader cancels its requests.
     lookups: Purpose,
+    limits: Mutex<FetchLimits>,
 }
 
 impl Sender {
     pub(super) fn new(cluster: &Cluster, settings: ReaderSettings) -> Self {
         let (fetches, lookups) = (cluster.dedicated(), cluster.dedicated());
-        Self { cluster: cluster.clone(), settings, fetches, lookups }
+        let limits = FetchLimits::new(settings.fetch_bytes_max, cluster.request_timeout()).into();
+        Self { cluster: cluster.clone(), settings, fetches, lookups, limits }
     }
 
     /// Fetches the metadata of topics. The shared cache is not used: its topic id may be that of a
@@ -153,11 +158,12 @@ impl Sender {
             topic_id,
             partitions,
         });
+        let max_bytes = lock(&self.limits).bytes(*node);
         let request = FetchRequest {
             replica_id: CONSUMER,
             max_wait_ms: milliseconds(settings.fetch_wait_max.min(wait_max)),
             min_bytes: settings.fetch_bytes_min,
-            max_bytes: settings.fetch_bytes_max,
+            max_bytes,
             isolation_level: settings.is_read_committed.into(),
             topics: topics.collect(),
             rack_id: settings.rack_id.as_deref().unwrap_or_default().into(),
@@ -167,7 +173,13 @@ impl Sender {
         let version_max = if has_ids { FETCH } else { FETCH_BY_NAME };
         let timeout = self.cluster.request_timeout().saturating_add(settings.fetch_wait_max);
         let connection = self.cluster.connection(*node, self.fetches.clone()).await?;
-        let received = connection.send_with_timeout(&request, version_max, timeout).await?;
+        let sent_at = Instant::now();
+        let received = connection.send_with_timeout(&request, version_max, timeout).await;
+        if received.as_ref().is_err_and(|error| error.kind() == ErrorKind::Timeout) {
+            lock(&self.limits).on_timeout(*node);
+        }
+        let received = received?;
+        lock(&self.limits).on_response(*node, received.bytes().len(), sent_at.elapsed());
         let response = received.decode()?;
         if let Ok(throttle_ms @ 1..) = u64::try_from(response.throttle_time_ms) {
             connection.throttle(Duration::from_millis(throttle_ms));

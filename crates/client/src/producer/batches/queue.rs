@@ -92,7 +92,8 @@ impl Queue {
         }
     }
 
-    /// Appends a record. Returns whether it has begun a new batch.
+    /// Appends a record. Returns whether it has begun a new batch. A flushed batch still takes
+    /// records until it is sent; otherwise every flush would cost a round trip.
     pub(super) fn append(
         &mut self,
         entry: &Entry<'_>,
@@ -102,7 +103,6 @@ impl Queue {
     ) -> Result<bool> {
         if let Some(batch) = self.waiting.back_mut()
             && batch.is_open
-            && batch.generation == generation
             && batch.bytes + entry.bytes <= rules.batch_bytes
         {
             batch.content.append(&entry.record)?;

@@ -161,6 +161,22 @@ fn a_batch_waits_for_more_records_until_it_is_full_or_old_or_flushed() {
 }
 
 #[test]
+fn flushes_behind_a_request_in_flight_share_one_batch() {
+    let mut scene = Scene::new(rules(EVER, Mode::Plain));
+    scene.append(0, 10);
+    let request = scene.request();
+    let flushes = [10, 20, 30].map(|bytes| {
+        scene.append(0, bytes);
+        scene.batches.flush()
+    });
+    scene.end(request, Ok(0));
+    assert_eq!(flushes.map(|flush| scene.batches.is_flushed(flush)), [false; 3]);
+    let request = scene.request();
+    assert_eq!(scene.end(request, Ok(1)), [(vec![2, 3, 4], Ok(1))]);
+    assert_eq!(flushes.map(|flush| scene.batches.is_flushed(flush)), [true; 3]);
+}
+
+#[test]
 fn a_full_buffer_is_sent_at_once_and_closes_no_batch() {
     let mut scene = Scene::new(rules(EVER, Mode::Plain));
     scene.append(0, 10);
