@@ -20,6 +20,8 @@ use crate::worker_config::WorkerConfig;
 
 /// The longest timeout of Kafka's clients, in milliseconds.
 const FOREVER: &str = "2147483647";
+/// A partition receives one batch per round trip, so Kafka's 16 KiB would limit the throughput.
+const BATCH_BYTES: &str = "262144";
 
 /// The state that all connectors of a host share.
 pub(crate) struct Worker {
@@ -63,6 +65,7 @@ impl ConfiguredConnector {
         let defaults = [
             ("max.block.ms", FOREVER),
             ("delivery.timeout.ms", FOREVER),
+            ("batch.size", BATCH_BYTES),
             ("enable.idempotence", "false"),
             ("max.in.flight.requests.per.connection", "1"),
         ];

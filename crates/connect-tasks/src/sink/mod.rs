@@ -126,6 +126,8 @@ impl Sink {
             if self.member.services.take_commit_request() || Instant::now() >= self.commit_at {
                 self.commit().await.inspect_err(|_| self.may_commit = false)?;
             }
+            // Lets heartbeats and fetches run even if the task never waits.
+            tokio::task::yield_now().await;
         }
         Ok(())
     }

@@ -148,7 +148,8 @@ impl Source {
     async fn write(&mut self, records: Vec<SourceRecord>) -> Result<()> {
         self.writer.begin_batch();
         let mut sent_count = 0;
-        for SourceRecord { record, offset, ends_transaction } in records {
+        let mut records = records.into_iter();
+        while let Some(SourceRecord { record, offset, ends_transaction }) = records.next() {
             if self.is_exactly_once && self.transaction_size.is_none() {
                 self.writer
                     .producer
@@ -156,7 +157,7 @@ impl Source {
                     .map_err(kafka_error("begin transaction"))?;
                 self.transaction_size = Some(0);
             }
-            if self.writer.write(record, offset).await? {
+            if self.writer.write(record, offset, records.as_mut_slice()).await? {
                 sent_count += 1;
                 self.transaction_size = self.transaction_size.map(|size| size + 1);
             }

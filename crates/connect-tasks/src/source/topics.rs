@@ -1,12 +1,13 @@
 //! Creates a source's topics before their first record, by `topic.creation.*` (KIP-158).
 
-use std::collections::HashSet;
+use std::collections::{BTreeSet, HashSet};
 use std::sync::Arc;
 use std::time::Duration;
 
 use client::admin::NewTopic;
 use client::{Admin, Producer};
 use connect_api::{Error, Result};
+use futures_util::future::join_all;
 use java::Pattern;
 use tokio::time::timeout;
 
@@ -17,6 +18,7 @@ use crate::task::TaskContext;
 
 /// The time after which a task logs that it is waiting for a topic.
 const WARNING_DELAY: Duration = Duration::from_secs(5);
+const CONCURRENT_TOPICS_MAX: usize = 100;
 
 pub(super) struct Topics {
     context: Arc<TaskContext>,
@@ -43,20 +45,38 @@ impl Topics {
         Ok(Self { context: Arc::clone(context), creator, prepared: HashSet::new() })
     }
 
-    pub(super) async fn prepare(&mut self, name: &Arc<str>, producer: &Producer) -> Result<()> {
+    pub(super) fn is_new(&self, name: &str) -> bool {
         // The producer rejects an invalid name as an error of the record.
-        if self.prepared.contains(name) || client::topics::validate_name(name).is_err() {
-            return Ok(());
+        !self.prepared.contains(name) && client::topics::validate_name(name).is_ok()
+    }
+
+    pub(super) async fn prepare(&mut self, name: &Arc<str>, producer: &Producer) -> Result<()> {
+        if self.is_new(name) {
+            // Boxed, because this future is part of the future of every record.
+            Box::pin(self.create_and_find(name, producer)).await?;
+            self.prepared.insert(Arc::clone(name));
         }
-        // Boxed, because this future is part of the future of every record.
+        Ok(())
+    }
+
+    /// A topic that fails stays new, so that [`Self::prepare`] fails at its first record.
+    pub(super) async fn prepare_all(&mut self, names: BTreeSet<&Arc<str>>, producer: &Producer) {
+        let names: Vec<_> = names.into_iter().filter(|name| self.is_new(name)).collect();
+        for names in names.chunks(CONCURRENT_TOPICS_MAX) {
+            let results = join_all(names.iter().map(|it| self.create_and_find(it, producer))).await;
+            let prepared = names.iter().zip(results).filter(|(_, result)| result.is_ok());
+            self.prepared.extend(prepared.map(|(name, _)| Arc::clone(name)));
+        }
+    }
+
+    async fn create_and_find(&self, name: &str, producer: &Producer) -> Result<()> {
         if let Some(creator) = &self.creator {
-            Box::pin(creator.ensure(name)).await?;
+            creator.ensure(name).await?;
         }
-        if Box::pin(timeout(WARNING_DELAY, producer.partition_count(name))).await.is_err() {
+        if timeout(WARNING_DELAY, producer.partition_count(name)).await.is_err() {
             let hint = "if it does not exist, create it or set topic.creation.default.*";
             self.context.warn("waiting for metadata", &format!("topic '{name}': {hint}"));
         }
-        self.prepared.insert(Arc::clone(name));
         Ok(())
     }
 }

@@ -3,14 +3,14 @@
 //! Invariant: an offset is in [`Writer::acknowledged`] only after its record and all earlier
 //! records were acknowledged, dropped by a transform or skipped by `errors.tolerance`.
 
-use std::collections::VecDeque;
+use std::collections::{BTreeSet, VecDeque};
 use std::future::poll_fn;
 use std::sync::Arc;
 use std::task::{Context, Poll, Waker, ready};
 
 use client::Producer;
 use client::producer::Delivery;
-use connect_api::source::SourceOffset;
+use connect_api::source::{SourceOffset, SourceRecord};
 use connect_api::{Record, Result};
 use futures_util::FutureExt;
 use tokio::time::Instant;
@@ -35,6 +35,8 @@ pub(super) struct Writer {
     last_topic: Option<Arc<str>>,
     batch_time: Instant,
     batch_time_ms: i64,
+    /// The next records of this batch, if they were converted early to find their topics.
+    converted: VecDeque<Result<Option<client::Record>>>,
     in_flight: VecDeque<InFlight>,
 }
 
@@ -57,6 +59,7 @@ impl Writer {
             last_topic: None,
             batch_time: Instant::now(),
             batch_time_ms: 0,
+            converted: VecDeque::new(),
             in_flight: VecDeque::new(),
         })
     }
@@ -68,18 +71,25 @@ impl Writer {
         self.batch_time_ms = std::time::UNIX_EPOCH.elapsed().unwrap_or_default().as_millis() as i64;
     }
 
-    /// Returns whether a record was sent.
+    /// Returns whether a record was sent. `following` is the rest of the batch, which the next
+    /// calls must pass in order.
     pub(super) async fn write(
         &mut self,
         record: Option<Record>,
         offset: Option<SourceOffset>,
+        following: &mut [SourceRecord],
     ) -> Result<bool> {
+        let record = match self.converted.pop_front() {
+            Some(converted) => converted?,
+            None => self.encode(record, offset.as_ref()).await?,
+        };
         let mut delivery = None;
-        if let Some(record) = record
-            && let Some(mut record) = self.encode(record, offset.as_ref()).await?
-        {
+        if let Some(mut record) = record {
             let topic = Arc::clone(&record.topic);
             if self.last_topic.as_ref() != Some(&topic) {
+                if self.converted.is_empty() && self.topics.is_new(&topic) {
+                    Box::pin(self.look_ahead(&topic, following)).await;
+                }
                 self.topics.prepare(&topic, &self.producer).await?;
                 self.progress.use_topic(&topic, self.batch_time);
                 self.last_topic = Some(Arc::clone(&topic));
@@ -120,11 +130,27 @@ impl Writer {
         self.acknowledged = LatestOffsets::default();
     }
 
+    /// Prepares all topics of a batch together. One at a time, the round trips for many topics
+    /// would outlast a transaction, again after every restart.
+    async fn look_ahead(&mut self, topic: &Arc<str>, following: &mut [SourceRecord]) {
+        for SourceRecord { record, offset, .. } in following {
+            let converted = self.encode(record.take(), offset.as_ref()).await;
+            self.converted.push_back(converted);
+            if self.converted.back().is_some_and(Result::is_err) {
+                break;
+            }
+        }
+        let mut names = BTreeSet::from([topic]);
+        names.extend(self.converted.iter().flatten().flatten().map(|record| &record.topic));
+        self.topics.prepare_all(names, &self.producer).await;
+    }
+
     async fn encode(
         &mut self,
-        mut record: Record,
+        record: Option<Record>,
         offset: Option<&SourceOffset>,
     ) -> Result<Option<client::Record>> {
+        let Some(mut record) = record else { return Ok(None) };
         let mut retries = Retries::default();
         loop {
             let original = self.errors.needs_original().then(|| record.clone());
