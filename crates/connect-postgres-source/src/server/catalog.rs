@@ -33,6 +33,12 @@ pub(crate) struct ListedTable {
 }
 
 #[derive(Deserialize)]
+struct Description {
+    attributes: Vec<Attribute>,
+    types: Vec<CatalogType>,
+}
+
+#[derive(Deserialize)]
 struct Attribute {
     name: String,
     type_id: u32,
@@ -77,7 +83,8 @@ pub(crate) async fn current(
     connection: &mut Connection,
     table: &ListedTable,
 ) -> DatabaseResult<TableDefinition> {
-    let attributes = attributes(connection, table.id).await?;
+    let type_ids = format!("SELECT atttypid FROM pg_attribute WHERE attrelid = '{}'", table.id);
+    let Description { attributes, types } = describe(connection, table.id, &type_ids).await?;
     let column = |it: &Attribute| RelationColumn {
         is_identity: false,
         name: it.name.clone(),
@@ -90,16 +97,14 @@ pub(crate) async fn current(
         identity: ReplicaIdentity::FullOrNothing,
         columns: attributes.iter().map(column).collect(),
     };
-    Ok(define(&relation, &attributes, &types(connection, &relation).await?))
+    Ok(define(&relation, &attributes, &types))
 }
 
-/// The definition of a table for the changes of transaction `xid`.
-pub(crate) async fn streamed(
+/// A commit is streamed before other sessions see it, for long if it waits for a standby.
+pub(crate) async fn wait_until_visible(
     connection: &mut Connection,
-    relation: &Relation,
     xid: u32,
-) -> DatabaseResult<TableDefinition> {
-    // A commit is streamed before other sessions see it, for long if it waits for a standby.
+) -> DatabaseResult<()> {
     let running = format!("SELECT FROM pg_locks WHERE transactionid = '{xid}'");
     for _ in 0..VISIBILITY_ATTEMPTS {
         if connection.rows::<IgnoredAny>(&running).await?.is_empty() {
@@ -107,14 +112,24 @@ pub(crate) async fn streamed(
         }
         tokio::time::sleep(VISIBILITY_BACKOFF).await;
     }
-    let attributes = attributes(connection, relation.id).await?;
+    Ok(())
+}
+
+/// The definition of a table for the changes of a transaction that is visible.
+pub(crate) async fn streamed(
+    connection: &mut Connection,
+    relation: &Relation,
+) -> DatabaseResult<TableDefinition> {
+    let ids: Vec<_> = relation.columns.iter().map(|column| column.type_id.to_string()).collect();
+    let type_ids = format!("SELECT unnest('{{{}}}'::oid[])", ids.join(","));
+    let Description { attributes, types } = describe(connection, relation.id, &type_ids).await?;
     if attributes.is_empty() {
         tracing::warn!(
             "table {} was dropped: its remaining changes lack the constraints and defaults",
             relation.name
         );
     }
-    let mut definition = define(relation, &attributes, &types(connection, relation).await?);
+    let mut definition = define(relation, &attributes, &types);
     for Attribute { name, is_generated, key_index, .. } in &attributes {
         if *is_generated && relation.columns.iter().all(|column| column.name != *name) {
             let table = &relation.name;
@@ -129,8 +144,19 @@ pub(crate) async fn streamed(
     Ok(definition)
 }
 
-async fn attributes(connection: &mut Connection, table_id: u32) -> DatabaseResult<Vec<Attribute>> {
-    let query = format!(
+/// Takes one round trip. `type_ids` is a query.
+async fn describe(
+    connection: &mut Connection,
+    table_id: u32,
+    type_ids: &str,
+) -> DatabaseResult<Description> {
+    let [attributes, types] = [attributes_query(table_id), types_query(type_ids)]
+        .map(|query| format!("ARRAY(SELECT pg_catalog.to_json(part) FROM ({query}) part)"));
+    connection.row(&format!("SELECT {attributes} AS attributes, {types} AS types")).await
+}
+
+fn attributes_query(table_id: u32) -> String {
+    format!(
         "SELECT attname AS name, atttypid::int8 AS type_id, atttypmod AS modifier,
             attnotnull OR typnotnull AS is_required, pg_get_expr(adbin, adrelid) AS expression,
             attgenerated <> '' AS is_generated, array_position((
@@ -143,30 +169,23 @@ async fn attributes(connection: &mut Connection, table_id: u32) -> DatabaseResul
         FROM pg_attribute JOIN pg_type t ON t.oid = atttypid
         LEFT JOIN pg_attrdef ON adrelid = attrelid AND adnum = attnum AND attgenerated = ''
         WHERE attrelid = '{table_id}' AND attnum > 0 AND NOT attisdropped ORDER BY attnum"
-    );
-    connection.rows(&query).await
+    )
 }
 
 /// The types of the columns, and the types that those consist of.
-async fn types(
-    connection: &mut Connection,
-    relation: &Relation,
-) -> DatabaseResult<Vec<CatalogType>> {
-    let ids: Vec<_> = relation.columns.iter().map(|column| column.type_id.to_string()).collect();
+fn types_query(type_ids: &str) -> String {
     let inner = "CASE WHEN typinput = 'array_in'::regproc THEN typelem ELSE typbasetype END";
-    let query = format!(
+    format!(
         "WITH RECURSIVE used(id) AS (
-            SELECT unnest('{{{}}}'::oid[]) UNION SELECT {inner} FROM used JOIN pg_type ON oid = id)
+            {type_ids} UNION SELECT {inner} FROM used JOIN pg_type ON oid = id)
         SELECT id::int8, typname AS name, typtype = 'd' AS is_domain, ({inner})::int8 AS inner_id,
             CASE id WHEN 'money'::regtype THEN scale(0::money::numeric) ELSE typtypmod END
                 AS modifier,
             CASE typtype WHEN 'e' THEN ARRAY(
                 SELECT enumlabel FROM pg_enum WHERE enumtypid = id ORDER BY enumsortorder
             ) END AS labels
-        FROM used JOIN pg_type ON oid = id",
-        ids.join(",")
-    );
-    connection.rows(&query).await
+        FROM used JOIN pg_type ON oid = id"
+    )
 }
 
 fn define(relation: &Relation, attributes: &[Attribute], types: &[CatalogType]) -> TableDefinition {

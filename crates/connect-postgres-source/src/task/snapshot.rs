@@ -69,12 +69,7 @@ impl Snapshot {
                 && settings.snapshot_tables.is_empty_or_matches(&it.name.to_string())
         });
         tables.sort_by_cached_key(|it| settings.tables.included.position(&it.name.to_string()));
-        for ListedTable { name, .. } in &tables {
-            // Unlike LOCK TABLE, this needs a privilege for only one column.
-            let locked =
-                connection.execute(&format!("SELECT FROM {} LIMIT 0", name.quoted())).await;
-            locked.map_err(|error| in_table(error, name))?;
-        }
+        lock_tables(&mut connection, &tables).await?;
         if let Some(name) = connection.rows::<TableName>(REWRITTEN_TABLES).await?.first() {
             let reason = "it was rewritten or truncated while the snapshot started";
             return Err(in_table(DatabaseError::new(Cause::Schema, reason), name));
@@ -199,6 +194,17 @@ impl Scan {
         let mut take = |index: usize| Some(mem::replace(cells.get_mut(index)?, Cell::Absent));
         self.positions.iter().map(|it| it.and_then(&mut take).unwrap_or(Cell::Absent)).collect()
     }
+}
+
+/// Takes one round trip. Unlike `LOCK TABLE`, a query needs a privilege for only one column.
+async fn lock_tables(connection: &mut Connection, tables: &[ListedTable]) -> DatabaseResult<()> {
+    let queries = tables.iter().map(|it| format!("SELECT FROM {} LIMIT 0", it.name.quoted()));
+    connection.start_query(&Vec::from_iter(queries).join(";")).await?;
+    for ListedTable { name, .. } in tables {
+        // Each query responds with its columns only.
+        connection.next_response().await.map_err(|error| in_table(error, name))?;
+    }
+    Ok(())
 }
 
 fn in_table(error: DatabaseError, table: &TableName) -> DatabaseError {

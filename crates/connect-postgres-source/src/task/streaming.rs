@@ -22,6 +22,8 @@ pub(super) struct Streaming {
     received: vec::IntoIter<Received>,
     /// The connection for the catalog and heartbeat queries; opened on demand.
     queries: Option<Connection>,
+    /// The transaction of the last lookup in this poll, whose other tables need no new checks.
+    visible_xid: Option<u32>,
     next_heartbeat: Option<Instant>,
     /// The position of the last offset that was returned.
     reported: Option<Position>,
@@ -36,7 +38,16 @@ impl Streaming {
         let next_heartbeat =
             envelopes.settings.replication.heartbeat_interval.map(|_| Instant::now());
         let received = vec::IntoIter::default();
-        Self { stream, envelopes, decoder, received, queries: None, next_heartbeat, reported: None }
+        Self {
+            stream,
+            envelopes,
+            decoder,
+            received,
+            queries: None,
+            visible_xid: None,
+            next_heartbeat,
+            reported: None,
+        }
     }
 
     /// Returns as soon as there are records, with the offset after them if it is new. Progress
@@ -46,6 +57,7 @@ impl Streaming {
         deadline: Instant,
     ) -> Result<(Vec<Record>, Option<OffsetMap>)> {
         let deadline = self.next_heartbeat.map_or(deadline, |next| next.min(deadline));
+        self.visible_xid = None;
         self.decoder.set_time(clock::now_ns());
         loop {
             if self.received.as_slice().is_empty() {
@@ -94,7 +106,14 @@ impl Streaming {
             return Ok(None);
         }
         let xid = self.decoder.xid();
-        catalog::streamed(self.queries().await?, relation, xid).await.map(Some)
+        if self.visible_xid.replace(xid) == Some(xid)
+            && let Some(connection) = &mut self.queries
+        {
+            return catalog::streamed(connection, relation).await.map(Some);
+        }
+        let connection = self.queries().await?;
+        catalog::wait_until_visible(connection, xid).await?;
+        catalog::streamed(connection, relation).await.map(Some)
     }
 
     async fn add_heartbeat(&mut self, interval: Duration) {

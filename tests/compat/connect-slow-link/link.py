@@ -1,0 +1,58 @@
+"""A proxy on a loopback port with the latency and the bandwidth of a distant network."""
+
+import queue
+import socket
+import threading
+import time
+from contextlib import suppress
+
+CHUNK_BYTES = 1 << 16
+
+
+class Link:
+    """Forwards to `target_port`. Each direction of each connection has the whole bandwidth."""
+
+    def __init__(self, target_port: int, round_trip_seconds: float, bytes_per_second: float) -> None:
+        self.target_port = target_port
+        self.round_trip_seconds = round_trip_seconds
+        self.bytes_per_second = bytes_per_second
+        # The start of each chunk that a client has sent.
+        self.requests: list[bytes] = []
+        self.listener = socket.create_server(("127.0.0.1", 0))
+        self.port = self.listener.getsockname()[1]
+        threading.Thread(target=self._accept, daemon=True).start()
+
+    def kafka_requests(self, api_key: int) -> int:
+        """Pipelined requests that share a chunk count as one."""
+        return sum(head[0] == 0 and head[4:7] == bytes([0, api_key, 0]) for head in self.requests)
+
+    def _accept(self) -> None:
+        while True:
+            client = self.listener.accept()[0]
+            try:
+                server = socket.create_connection(("127.0.0.1", self.target_port))
+            except OSError:
+                client.close()
+                continue
+            for direction in (client, server, True), (server, client, False):
+                threading.Thread(target=self._read, args=direction, daemon=True).start()
+
+    def _read(self, source: socket.socket, target: socket.socket, is_client: bool) -> None:
+        target.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
+        chunks: queue.Queue[tuple[float, bytes]] = queue.Queue()
+        threading.Thread(target=deliver, args=(chunks, target), daemon=True).start()
+        with suppress(OSError):
+            while chunk := source.recv(CHUNK_BYTES):
+                if is_client:
+                    self.requests.append(chunk[:8])
+                time.sleep(len(chunk) / self.bytes_per_second)
+                chunks.put((time.monotonic() + self.round_trip_seconds / 2, chunk))
+        chunks.put((0, b""))
+
+
+def deliver(chunks: queue.Queue[tuple[float, bytes]], target: socket.socket) -> None:
+    with suppress(OSError):
+        for due, chunk in iter(chunks.get, (0, b"")):
+            time.sleep(max(due - time.monotonic(), 0))
+            target.sendall(chunk)
+        target.shutdown(socket.SHUT_RDWR)
