@@ -103,6 +103,35 @@ def check_restarts(worker: Worker, pipeline: Pipeline, scratch: Path) -> None:
     worker.delete("failing")
 
 
+def check_invalid_records(worker: Worker, cluster: Cluster, scratch: Path) -> None:
+    """No restart duplicates records, and a failed connection makes no record invalid."""
+    cluster.create_topic("small", 1, "max.message.bytes=1000")
+    lines = scratch / "large"
+    lines.write_text(f"a\n{'x' * 5000}\nb\n")
+    worker.put("large", source(lines, "small"))
+    expect("restart after a rejected record", next_attempt(worker, "large"), 0)
+    dead_letters = {
+        "value.converter": "org.apache.kafka.connect.converters.LongConverter",
+        "errors.deadletterqueue.topic.name": "dead",
+        "errors.deadletterqueue.topic.replication.factor": 1,
+    }
+    worker.put("dead", sink(scratch / "dead", "small") | dead_letters)
+    expect("restart after a dead letter", next_attempt(worker, "dead"), 0)
+    expect("dead letters", len(read(cluster.bootstrap, "dead")), 1)
+    login = 'org.apache.kafka.common.security.plain.PlainLoginModule required username="a" password="b";'
+    wrong_login = {
+        "errors.tolerance": "all",
+        "producer.override.security.protocol": "SASL_PLAINTEXT",
+        "producer.override.sasl.mechanism": "PLAIN",
+        "producer.override.sasl.jaas.config": login,
+    }
+    worker.put("denied", source(lines, "small") | wrong_login)
+    until("the second restart is scheduled", lambda: next_attempt(worker, "denied") >= 2)
+    expect("offsets after a failed login", worker.offsets("denied"), [])
+    for connector in ("large", "dead", "denied"):
+        worker.delete(connector)
+
+
 def check_hung_task(worker: Worker, pipeline: Pipeline, scratch: Path) -> None:
     """Opening a FIFO without a reader never returns."""
     os.mkfifo(scratch / "fifo")
@@ -132,6 +161,7 @@ def check_distributed(worker: Worker, cluster: Cluster, scratch: Path, is_long: 
     pipeline.create(worker)
     pipeline.copy_line()
     check_restarts(worker, pipeline, scratch)
+    check_invalid_records(worker, cluster, scratch)
     check_hung_task(worker, pipeline, scratch)
     expect("starts of an unaffected task", worker.log().count("starting task lines-source-0"), 1)
 

@@ -3,9 +3,9 @@
 import json
 import os
 import re
-import select
 import shutil
 import signal
+from contextlib import suppress
 from pathlib import Path
 from urllib.request import ProxyHandler, build_opener
 
@@ -14,7 +14,7 @@ from commands import expect, expect_text, run
 from connect_worker import Worker
 from process import Process
 from topics import read
-from waiting import SECONDS_MAX, until
+from waiting import until
 
 CONFIG = Path(__file__).resolve().parents[3] / "config"
 STOPPED_BY_SIGTERM = 143
@@ -53,22 +53,31 @@ def daemon(klamm: Path, cluster: Cluster, folder: Path) -> None:
         "--override",
         f"klamm.metrics.listener={metrics}",
     ]
-    output = run(klamm, "connect", "start", "-daemon", *options, "--override", "group.id=daemon", cwd=folder)
+    connect = ["env", "-C", folder, f"KLAMM_SCOPE={folder}", klamm, "connect"]
+    start = [*connect, "start", "-daemon", *options, "--override"]
+    cluster.create_topic("connect-uncompacted-offsets", 1)
+    expect_text(run(*start, "group.id=uncompacted", code=1), "cleanup.policy=compact")
+    (folder / "logs/connectDistributed.out").unlink()
+    output = run(*start, "group.id=daemon")
     url, pid = re.findall(r"listening at (\S+)\n.* as process (\d+)", output)[0]
     process = os.pidfd_open(int(pid))
     try:
         (folder / "test.txt").write_text("one\n")
         connector = "name=lines\nconnector.class=FileStreamSource\nfile=test.txt\ntopic=daemon\n"
-        run(klamm, "connectors", "apply", "-", "--url", url, input=connector)
+        output = run(klamm, "connectors", "apply", "-", "--url", url, input=connector + "errors.tolerence=all")
+        expect_text(output, "did you mean errors.tolerance?")
         samples = [
             "kafka_connect_connect_worker_metrics_connector_count 1",
             'kafka_connect_connector_metrics_status{connector="lines",status="running"} 1',
             'kafka_connect_source_task_metrics_source_record_write_total{connector="lines",task="0"} 1',
         ]
         until(f"the metrics have {samples}", lambda: set(samples) <= set(scrape(metrics)))
+        expect_text(run(*connect, "stop", os.getpid(), code=1), "no worker has the process id")
+        expect_text(run(*connect, "stop"), f"(process {pid}) has stopped")
+        expect_text(run(*connect, "stop", code=1), "no worker to stop")
     finally:
-        signal.pidfd_send_signal(process, signal.SIGTERM)
-        select.select([process], [], [], SECONDS_MAX)
+        with suppress(ProcessLookupError):
+            signal.pidfd_send_signal(process, signal.SIGKILL)
     expect_text((folder / "logs/connectDistributed.out").read_text(), "Kafka Connect stopped")
 
 

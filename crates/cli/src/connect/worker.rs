@@ -1,5 +1,6 @@
 //! `klamm connect start`, `connect-distributed` and `connect-standalone`: a worker as a process.
 
+use std::convert::Infallible;
 use std::io::{self, Write};
 use std::path::Path;
 use std::process::ExitCode;
@@ -13,7 +14,7 @@ use tools::shell::output::Output;
 use tools::signals::{OnHangup, Signals, StopSignal};
 use tools::system;
 
-use crate::server::{self, Control, Launch, Starter};
+use crate::server::{self, Control, Launch, Presence, Starter};
 
 const OVERRIDE: OptionSpec = OptionSpec::optional(
     "override",
@@ -22,8 +23,8 @@ const OVERRIDE: OptionSpec = OptionSpec::optional(
 );
 const DAEMON: OptionSpec = OptionSpec::flag(
     "daemon",
-    "Run in the background, and wait until the REST API is listening. The log is in $LOG_DIR, or \
-     else in ./logs.",
+    "Run in the background, and wait until the worker has started or finds no broker. The log is \
+     in $LOG_DIR, or else in ./logs.",
 );
 const BOOTSTRAP_SERVER: OptionSpec = OptionSpec::optional(
     "bootstrap-server",
@@ -88,7 +89,7 @@ fn run(command: Command, call: &Call, out: &mut dyn Output) -> Result<ExitCode> 
     let variables = system::variables();
     let starter = Starter::recognise(&variables)?;
     if values.has(DAEMON.long) && starter.is_none() {
-        return Launch::of_arguments(std::env::args_os().collect(), log_name)?.run(out);
+        return Launch::of_arguments("worker", std::env::args_os().collect(), log_name)?.run(out);
     }
     let mut properties = properties(files.first().map(Path::new), &values)?;
     if command == Command::Start && !properties.contains_key("bootstrap.servers") {
@@ -104,8 +105,9 @@ fn run(command: Command, call: &Call, out: &mut dyn Output) -> Result<ExitCode> 
         log_filter: server::install_log(&variables, out.objects().is_some())?,
     };
     server::raise_descriptor_limit();
+    let mut presence = Presence::of_worker(&variables);
     let runtime = tokio::runtime::Runtime::new().context("start runtime")?;
-    let stopped = runtime.block_on(serve(setup, starter));
+    let stopped = runtime.block_on(serve(setup, starter, &mut presence));
     // A plugin may have blocked a thread.
     runtime.shutdown_background();
     Ok(stopped?.exit_code().into())
@@ -126,26 +128,43 @@ fn properties(file: Option<&Path>, values: &Values) -> Result<ConfigMap> {
     Ok(properties)
 }
 
-async fn serve(setup: WorkerSetup, starter: Option<Starter>) -> Result<StopSignal> {
+async fn serve(
+    setup: WorkerSetup,
+    starter: Option<Starter>,
+    presence: &mut Presence,
+) -> Result<StopSignal> {
     let on_hangup = if starter.is_some() { OnHangup::Ignore } else { OnHangup::Stop };
     let mut signals = Signals::catch(on_hangup).context("catch signals")?;
     let mut worker = Worker::bind(setup).await.context("start worker")?;
-    if let Some(starter) = starter {
-        // The starter shows standard error, and not the log.
-        for warning in worker.warnings() {
-            let _ = writeln!(io::stderr(), "warning: {warning}");
-        }
-        starter.release(&format!("the worker is listening at {}", worker.url()))?;
-    }
-    let result = match signals.unless_caught(worker.run()).await {
+    let result = match signals.unless_caught(run_worker(&mut worker, starter)).await {
         Ok(Err(error)) => Err(error).context("start worker"),
         Err(signal) => {
             tracing::info!("stopping on {}", signal.name());
             Ok(signal)
         }
     };
+    presence.publish_stopping();
     if signals.unless_caught(worker.stop()).await.is_err() {
         tracing::warn!("stopping immediately");
     }
     result
+}
+
+/// Keeps the starter waiting during the startup, so that it reports a failure.
+async fn run_worker(worker: &mut Worker, starter: Option<Starter>) -> Result<Infallible> {
+    let ready = format!("the worker is listening at {}", worker.url());
+    let (warnings, startup) = (worker.warnings(), worker.wait_for_startup());
+    let mut running = std::pin::pin!(worker.run());
+    if let Some(starter) = starter {
+        // The starter shows standard error, and not the log.
+        let warn = |warning: &String| _ = writeln!(io::stderr(), "warning: {warning}");
+        warnings.iter().for_each(warn);
+        tokio::select! {
+            biased;
+            failed = &mut running => return Ok(failed?),
+            problem = startup => problem.iter().for_each(warn),
+        }
+        starter.release(&ready)?;
+    }
+    Ok(running.await?)
 }

@@ -47,6 +47,8 @@ const LINE_BYTES_MAX: u64 = 4096;
 /// A node that is about to start in the background.
 #[derive(Debug)]
 pub(crate) struct Launch {
+    /// `node` or `worker`, for messages.
+    pub(super) kind: &'static str,
     pub(super) program: PathBuf,
     /// The name that the program is called by first.
     pub(super) arguments: Vec<OsString>,
@@ -104,14 +106,19 @@ impl Launch {
             }
             words.push(file.into());
         }
-        Self::of_arguments(words, LOG_FILE)
+        Self::of_arguments("node", words, LOG_FILE)
     }
 
     /// A start of this program, which logs to the file `log_name`.
-    pub(crate) fn of_arguments(arguments: Vec<OsString>, log_name: &str) -> Result<Self> {
+    pub(crate) fn of_arguments(
+        kind: &'static str,
+        arguments: Vec<OsString>,
+        log_name: &str,
+    ) -> Result<Self> {
         let directory = std::env::current_dir().context("read working directory")?;
         let log_directory = std::env::var_os(LOG_DIRECTORY);
         Ok(Self {
+            kind,
             program: std::env::current_exe().context("find program")?,
             arguments,
             variables: None,
@@ -134,11 +141,11 @@ impl Launch {
     /// # Errors
     /// When it cannot be started at all.
     pub(super) fn run_until_ready(&self, out: &mut dyn Output) -> Result<Result<Pid, ExitCode>> {
-        let starting = self.begin()?;
+        let (starting, kind) = (self.begin()?, self.kind);
         if !starting.says_something_within(SOON) {
             let shown = self.log_file.display();
             let last = last_line(&self.log_file).unwrap_or_default();
-            writeln!(io::stderr(), "the node is not ready yet; {shown} ends with: {last}")?;
+            writeln!(io::stderr(), "the {kind} is not ready yet; {shown} ends with: {last}")?;
         }
         let started = starting.finish()?;
         io::stderr().write_all(&started.complaint)?;
@@ -153,7 +160,10 @@ impl Launch {
             }
             Err(status) => {
                 if started.complaint.is_empty() {
-                    writeln!(io::stderr(), "start node: it exited before it was ready: {status}")?;
+                    writeln!(
+                        io::stderr(),
+                        "start {kind}: it exited before it was ready: {status}"
+                    )?;
                 }
                 Ok(Err(ExitCode::from(exit_code(status))))
             }

@@ -37,6 +37,7 @@ mod start;
 mod statement;
 mod status;
 mod stop;
+pub(crate) mod stop_workers;
 pub(crate) mod takeover;
 
 pub(crate) use addresses::{addresses, local_brokers};
@@ -46,6 +47,7 @@ pub(crate) use c_library::apply_krb5_property;
 pub(crate) use control::Control;
 pub(crate) use descriptors::raise_limit as raise_descriptor_limit;
 pub(crate) use logging::install as install_log;
+pub(crate) use presence::Presence;
 pub(crate) use restart::{CONTROL as RESTART, run as restart};
 pub(crate) use run::run;
 pub(crate) use status::{CONTROL as STATUS, run as status};

@@ -34,13 +34,16 @@ pub(super) const SCOPE: &str = "KLAMM_SCOPE";
 /// everything else that the user runs.
 pub(super) const PROCESS_NAME: &str = "klamm-server";
 
+/// The name of a Connect worker, which the commands on nodes therefore do not find.
+pub(super) const WORKER_PROCESS_NAME: &str = "klamm-connect";
+
 /// The name of the file.
 pub(super) const FILE_NAME: &str = "klamm-node";
 
 /// The statement of this process. A node runs all the same where it cannot be made, and says so in
 /// its log.
 #[derive(Debug)]
-pub(super) struct Presence(Option<Published>);
+pub(crate) struct Presence(Option<Published>);
 
 #[derive(Debug)]
 struct Published {
@@ -51,9 +54,21 @@ struct Published {
 impl Presence {
     /// From now on this process can be found, as a node that starts.
     pub(super) fn begin(config_file: Option<&Path>, variables: &[(String, String)]) -> Self {
-        let published = Published::begin(config_file, variables).inspect_err(|error| {
-            tracing::warn!("`klamm server status` and `stop` will not find this node: {error:#}");
-        });
+        let published =
+            Published::begin(PROCESS_NAME, config_file, variables).inspect_err(|error| {
+                tracing::warn!(
+                    "`klamm server status` and `stop` will not find this node: {error:#}"
+                );
+            });
+        Self(published.ok())
+    }
+
+    /// Lets `klamm connect stop` find this process.
+    pub(crate) fn of_worker(variables: &[(String, String)]) -> Self {
+        let published =
+            Published::begin(WORKER_PROCESS_NAME, None, variables).inspect_err(|error| {
+                tracing::warn!("`klamm connect stop` will not find this worker: {error:#}");
+            });
         Self(published.ok())
     }
 
@@ -86,7 +101,7 @@ impl Presence {
     }
 
     /// The node stops.
-    pub(super) fn publish_stopping(&mut self) {
+    pub(crate) fn publish_stopping(&mut self) {
         self.change(|statement| statement.phase = Phase::Stopping);
     }
 
@@ -102,7 +117,11 @@ impl Presence {
 }
 
 impl Published {
-    fn begin(config_file: Option<&Path>, variables: &[(String, String)]) -> Result<Self> {
+    fn begin(
+        name: &str,
+        config_file: Option<&Path>,
+        variables: &[(String, String)],
+    ) -> Result<Self> {
         let config_file = config_file.map(absolute).transpose();
         let published = Self {
             statement: Statement {
@@ -118,7 +137,7 @@ impl Published {
             file: create_file().context("create file in memory")?,
         };
         published.publish()?;
-        fs::write("/proc/self/comm", PROCESS_NAME).context("name process")?;
+        fs::write("/proc/self/comm", name).context("name process")?;
         Ok(published)
     }
 

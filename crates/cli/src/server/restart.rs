@@ -109,6 +109,7 @@ fn launch(invocation: Invocation) -> Launch {
     let log_file =
         invocation.log_file.unwrap_or_else(|| log_file(&invocation.directory, log_directory));
     Launch {
+        kind: "node",
         program: invocation.program,
         arguments: invocation.arguments,
         log_file,

@@ -49,11 +49,17 @@ pub(super) struct Invocation {
 /// # Errors
 /// When there is no `/proc` to look into.
 pub(super) fn find(scope: &str) -> Result<Vec<RunningNode>> {
+    find_named(PROCESS_NAME, scope)
+}
+
+/// Like [`find`], for the processes with this name.
+pub(super) fn find_named(process_name: &str, scope: &str) -> Result<Vec<RunningNode>> {
     let mut found = Vec::new();
     for entry in fs::read_dir("/proc").context("list /proc")? {
         let name = entry.context("list /proc")?.file_name();
         let pid = name.to_str().and_then(|name| name.parse().ok());
-        let node = pid.and_then(Pid::from_raw).and_then(RunningNode::at);
+        let node =
+            pid.and_then(Pid::from_raw).and_then(|pid| RunningNode::named(process_name, pid));
         found.extend(node.filter(|node| node.statement.scope == scope));
     }
     let node_id = |node: &RunningNode| node.statement.node.as_ref().map(|node| node.node_id);
@@ -86,9 +92,13 @@ fn stat_field(folder: &Path, number: usize) -> io::Result<String> {
 impl RunningNode {
     /// The node that this process is; none if it is not, is another user's, or has ended.
     pub(super) fn at(pid: Pid) -> Option<Self> {
+        Self::named(PROCESS_NAME, pid)
+    }
+
+    fn named(process_name: &str, pid: Pid) -> Option<Self> {
         let folder = PathBuf::from(format!("/proc/{}", pid.as_raw_pid()));
         let name = fs::read_to_string(folder.join("comm")).ok()?;
-        if name.trim_end() != PROCESS_NAME {
+        if name.trim_end() != process_name {
             return None;
         }
         let process = pidfd_open(pid, PidfdFlags::empty()).ok()?;

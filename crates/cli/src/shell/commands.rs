@@ -246,6 +246,14 @@ pub(crate) const COMMANDS: &[Command] = &[
         run: worker::start,
     },
     Command {
+        words: &["connect", "stop"],
+        tool: "connect-stop",
+        about: "Stop the Connect workers on this machine.",
+        grammar: server::stop_workers::CONTROL.grammar(),
+        marks_failures: false,
+        run: server::stop_workers::run,
+    },
+    Command {
         words: &["connect-distributed"],
         tool: "connect-distributed",
         about: "Start a distributed Connect worker.",

@@ -52,7 +52,10 @@ impl Services {
         }
         let skipped = self.errors.handle(&failure, &location.to_string(), None);
         lock(&self.failures).insert(location.clone(), failure);
-        skipped?;
+        skipped.map_err(|error| match self.errors.has_dead_letter_topic() {
+            true => ErrorHandler::without_restart(error, "the dead letter"),
+            false => error,
+        })?;
         lock(&self.skipped).insert(location);
         Ok(())
     }

@@ -86,6 +86,19 @@ impl ErrorHandler {
         true
     }
 
+    /// Prevents the automatic restarts after `error`, each of which would write `output` again.
+    pub(crate) fn without_restart(error: Error, output: &str) -> Error {
+        let message = format!(
+            "{error}\nThe task is not restarted automatically, because that would duplicate \
+             {output}."
+        );
+        Error { kind: ErrorKind::Config, message, ..error }
+    }
+
+    pub(crate) fn has_dead_letter_topic(&self) -> bool {
+        !self.context.connector.values.string("errors.deadletterqueue.topic.name").is_empty()
+    }
+
     /// Counts and logs the final failure of the record at `location`. Fails unless it is skipped.
     pub(crate) fn handle(
         &self,

@@ -94,7 +94,7 @@ impl WorkerConfig {
             && self.string("exactly.once.source.support") == "enabled"
     }
 
-    /// A sentence for each key that has no meaning.
+    /// A sentence for each key that has no meaning, and for each client without security settings.
     pub fn warnings(&self) -> Vec<String> {
         let definition = keys::definition(self.mode());
         let defined = definition.keys.iter().map(|key| &*key.name);
@@ -106,7 +106,20 @@ impl WorkerConfig {
             Some(name) => format!("unknown worker configuration {key}; did you mean {name}?"),
             None => format!("unknown worker configuration {key}"),
         };
-        self.originals().keys().filter(|key| !is_known(key)).map(warning).collect()
+        let unknown = self.originals().keys().filter(|key| !is_known(key)).map(warning);
+        let clients = ["producer", "consumer"].into_iter();
+        unknown.chain(clients.filter_map(|client| self.security_warning(client))).collect()
+    }
+
+    fn security_warning(&self, client: &str) -> Option<String> {
+        let protocol = self.originals().get("security.protocol")?.trim();
+        let key = format!("{client}.security.protocol");
+        (!protocol.eq_ignore_ascii_case("PLAINTEXT") && !self.is_set(&key)).then(|| {
+            format!(
+                "{key} is not set, and the {client}s of tasks do not inherit the worker's security \
+                 settings; repeat them with the prefix '{client}.'"
+            )
+        })
     }
 
     /// The properties of one of the worker's own clients, such as `configs`, `statuses` or
@@ -181,6 +194,13 @@ pub(crate) mod tests {
         let config = distributed(&[("listener", ""), ("producer.acks", "1")]).unwrap();
         let expected = "unknown worker configuration listener; did you mean listeners?";
         assert_eq!(config.warnings(), [expected]);
+    }
+
+    #[test]
+    fn a_client_without_the_security_settings_is_reported() {
+        let keys = [("security.protocol", "SSL"), ("producer.security.protocol", "SSL")];
+        let [warning] = &distributed(&keys).unwrap().warnings()[..] else { panic!("one warning") };
+        assert!(warning.starts_with("consumer.security.protocol is not set"), "{warning}");
     }
 
     #[test]

@@ -23,7 +23,11 @@ pub(super) async fn describe(
     let cluster = connect(&config.client_properties("admin"))?;
     let (sender, mut failures) = watch::channel(String::new());
     let unreachable = sender.clone();
-    cluster.on_unreachable(move |_, error| _ = unreachable.send_replace(error.to_string()));
+    cluster.on_unreachable(move |_, error| {
+        if error.is_retriable() {
+            unreachable.send_replace(error.to_string());
+        }
+    });
     let mut describing = std::pin::pin!(describe_with_retries(&cluster, &sender));
     let mut reported = Vec::new();
     let description = loop {

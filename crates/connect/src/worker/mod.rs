@@ -103,6 +103,15 @@ impl Worker {
         std::future::pending().await
     }
 
+    /// Completes when [`Self::run`] has started the worker, or with the problem that delays it.
+    pub fn wait_for_startup(&self) -> impl Future<Output = Option<String>> + use<> {
+        let mut startup = self.startup.subscribe();
+        async move {
+            let reached = startup.wait_for(|it| it.is_complete || it.problem.is_some()).await;
+            reached.ok().filter(|it| !it.is_complete)?.problem.clone()
+        }
+    }
+
     /// Stops all tasks, which commit their offsets, and leaves the group.
     pub async fn stop(self) {
         let services = self.startup.borrow().services.clone();

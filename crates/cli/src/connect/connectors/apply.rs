@@ -4,10 +4,12 @@
 //! configuration is unchanged is not restarted.
 
 use std::collections::BTreeSet;
+use std::io::{self, Write};
 use std::process::ExitCode;
 
 use anyhow::{Context, Result, ensure};
 use connect::{ConnectorDefinition, Method, path_segment};
+use protocol::nearest::nearest;
 use serde_json::{Value, json};
 use tools::call::Call;
 use tools::shell::arguments::OptionSpec;
@@ -69,7 +71,23 @@ fn plan(session: &Session, connector: &ConnectorDefinition) -> Result<Change> {
     let result = session.send(Method::PUT, &path, &config.to_string())?;
     let errors: String = errors(&result).collect();
     ensure!(errors.is_empty(), "the configuration is invalid{errors}");
+    warn_of_misspelt_keys(connector, &result);
     Ok(change)
+}
+
+/// A plugin may read keys that it does not declare, so only those near an unset key are reported.
+fn warn_of_misspelt_keys(connector: &ConnectorDefinition, result: &Value) {
+    let ConnectorDefinition { name, config, .. } = connector;
+    let configs = result["configs"].as_array().into_iter().flatten();
+    let known: BTreeSet<_> = configs.filter_map(|it| it["definition"]["name"].as_str()).collect();
+    for key in config.keys().filter(|key| !known.contains(key.as_str())) {
+        if let Some(meant) = nearest(key, known.iter().copied())
+            && !config.contains_key(meant)
+        {
+            let warning = format!("unknown configuration {key}; did you mean {meant}?");
+            let _ = writeln!(io::stderr(), "warning: {name}: {warning}");
+        }
+    }
 }
 
 /// A line for each error of a validation.

@@ -139,6 +139,7 @@ fn launch(nodes: &[&ClusterNode]) -> Result<()> {
 fn launch_of(node: &ClusterNode) -> Result<Launch> {
     let words: [OsString; 3] = ["klamm", "server", "start"].map(Into::into);
     Ok(Launch {
+        kind: "node",
         program: std::env::current_exe().context("find program")?,
         arguments: words.into_iter().chain([node.config_file().into()]).collect(),
         variables: None,
