@@ -93,6 +93,7 @@ impl ConfiguredConnector {
             self.client_properties("consumer", client_id, Properties::from_iter(defaults));
         // An automatic commit would include records that the task has not written yet.
         properties.set("enable.auto.commit", "false");
+        default_session(&mut properties, self.worker.config.integer("session.timeout.ms"));
         properties
     }
 
@@ -136,5 +137,37 @@ impl ConfiguredConnector {
             settings.iter().chain(overrides.iter()).map(|(key, value)| (key, value.trim())),
         );
         properties
+    }
+}
+
+/// A killed task's consumer keeps its partitions until its session expires. Kafka's 45 s would
+/// outlast the failover, so the default is the worker's session timeout.
+fn default_session(consumer: &mut Properties, timeout_ms: i64) {
+    // With the consumer protocol (KIP-848), the broker sets both times.
+    let is_classic =
+        consumer.get("group.protocol").is_none_or(|it| it.eq_ignore_ascii_case("classic"));
+    let [timeout, interval] = ["session.timeout.ms", "heartbeat.interval.ms"];
+    if is_classic && consumer.get(timeout).or(consumer.get(interval)).is_none() {
+        consumer.set(timeout, timeout_ms.to_string());
+        consumer.set(interval, (timeout_ms / 3).min(3000).to_string());
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_consumer_has_the_session_timeout_of_its_worker_unless_it_is_configured() {
+        for (setting, expected) in [
+            (("group.id", "a"), Some("10000")),
+            (("session.timeout.ms", "60000"), Some("60000")),
+            (("heartbeat.interval.ms", "15000"), None),
+            (("group.protocol", "CONSUMER"), None),
+        ] {
+            let mut properties = Properties::from_iter([setting]);
+            default_session(&mut properties, 10_000);
+            assert_eq!(properties.get("session.timeout.ms"), expected, "{setting:?}");
+        }
     }
 }

@@ -8,8 +8,8 @@ use std::future::poll_fn;
 use std::sync::Arc;
 use std::task::{Context, Poll, Waker, ready};
 
-use client::Producer;
 use client::producer::Delivery;
+use client::{ErrorCode, Producer};
 use connect_api::source::{SourceOffset, SourceRecord};
 use connect_api::{Record, Result};
 use futures_util::FutureExt;
@@ -177,7 +177,12 @@ impl Writer {
                 && let Err(error) = ready!(delivery.poll_unpin(context))
             {
                 let topic = Arc::clone(topic);
-                let skipped = self.reject(error, &topic, self.in_flight[0].offset.as_ref());
+                let would_duplicate = self.is_skippable(&error) && self.in_flight.len() > 1;
+                let mut skipped = self.reject(error, &topic, self.in_flight[0].offset.as_ref());
+                if would_duplicate {
+                    let output = "the records after this one";
+                    skipped = skipped.map_err(|it| ErrorHandler::without_restart(it, output));
+                }
                 // The task fails, and its last commit must stop before this record.
                 skipped.inspect_err(|_| self.in_flight.clear())?;
             }
@@ -188,8 +193,24 @@ impl Writer {
         Poll::Ready(Ok(()))
     }
 
-    /// Handles a record that the producer has failed. A timeout is not the record's fault, and a
-    /// transaction cannot continue, so `errors.tolerance` applies to neither.
+    /// Whether `errors.tolerance` applies: the record itself is invalid, and no transaction has
+    /// failed. Skipping for any other cause, such as an expired password, would lose all records.
+    fn is_skippable(&self, error: &client::Error) -> bool {
+        let is_invalid = matches!(
+            error.kind(),
+            client::ErrorKind::InvalidArgument
+                | client::ErrorKind::Broker(
+                    ErrorCode::MESSAGE_TOO_LARGE
+                        | ErrorCode::RECORD_LIST_TOO_LARGE
+                        | ErrorCode::INVALID_RECORD
+                        | ErrorCode::INVALID_TIMESTAMP
+                        | ErrorCode::INVALID_TOPIC_EXCEPTION
+                )
+        );
+        is_invalid && !self.context.worker_config().is_exactly_once()
+    }
+
+    /// Handles a record that the producer has failed.
     fn reject(
         &self,
         error: client::Error,
@@ -197,7 +218,7 @@ impl Writer {
         offset: Option<&SourceOffset>,
     ) -> Result<()> {
         let location = location(offset);
-        if error.is_retriable() || self.context.worker_config().is_exactly_once() {
+        if !self.is_skippable(&error) {
             return Err(kafka_error(format!("send {location} to topic '{topic}'"))(error));
         }
         let error = kafka_error(format!("send to topic '{topic}'"))(error);
