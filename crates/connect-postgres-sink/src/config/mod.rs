@@ -91,10 +91,12 @@ fn mapping(parsed: &ParsedConfig) -> Result<Mapping, KeyError> {
         deletes: parsed.boolean("delete.enabled"),
         creates_tables: parsed.boolean("auto.create"),
         adds_columns: parsed.boolean("auto.evolve"),
-        replaces_null: parsed.boolean("replace.null.with.default"),
         placeholder: parsed.string("klamm.unavailable.value.placeholder").to_owned(),
         table_format: parsed.string("table.name.format").to_owned(),
         names: Names { folds_case: parsed.string("quote.sql.identifiers") == "never" },
-        literals: Literals { time_zone },
+        literals: Literals {
+            time_zone,
+            replaces_null: parsed.boolean("replace.null.with.default"),
+        },
     })
 }

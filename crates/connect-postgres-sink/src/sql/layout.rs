@@ -118,7 +118,11 @@ impl Column {
             Source::KeyField(index) => field(&record.key, index),
             Source::ValueField(index) => field(&record.value, index),
         };
-        Cow::Borrowed(if mapping.replaces_null { value.or_default(&self.schema) } else { value })
+        Cow::Borrowed(if mapping.literals.replaces_null {
+            value.or_default(&self.schema)
+        } else {
+            value
+        })
     }
 
     pub(super) const fn conversion(&self) -> Conversion<'_> {

@@ -2,6 +2,7 @@
 //!
 //! Invariant: all text of a value passes through the quoting in [`Literals::write`].
 
+use std::cell::RefCell;
 use std::collections::BTreeMap;
 use std::fmt::{self, Write};
 
@@ -20,6 +21,8 @@ use super::{debezium, temporal};
 pub(crate) struct Literals {
     /// `db.timezone`
     pub(crate) time_zone: TimeZone,
+    /// `replace.null.with.default`
+    pub(crate) replaces_null: bool,
 }
 
 /// The types on both sides of a value.
@@ -106,7 +109,7 @@ impl Literals {
                 )
             }
             (Value::Array(_) | Value::Map(_) | Value::Struct(_), _) => {
-                let json = json(value, types.schema).ok_or(fmt::Error)?;
+                let json = json(value, types.schema, self.replaces_null).ok_or(fmt::Error)?;
                 if family == Family::Hstore {
                     write_hstore(out, &json)
                 } else {
@@ -185,14 +188,38 @@ fn write_element(out: &mut String, text: &str) {
     out.push('"');
 }
 
-fn json(value: &Value, schema: &Schema) -> Option<String> {
+fn json(value: &Value, schema: &Schema, replaces_null: bool) -> Option<String> {
     thread_local! {
-        static CONVERTER: std::cell::RefCell<JsonConverter> = {
-            let config = [("schemas.enable", "false"), ("decimal.format", "NUMERIC")];
-            JsonConverter::new(&ConfigMap::from_iter(config)).expect("the keys are valid").into()
-        };
+        /// Indexed by `replaces_null`.
+        static CONVERTERS: RefCell<[JsonConverter; 2]> = ["false", "true"].map(converter).into();
     }
     let (data, mut json) = (SchemaAndValue::new(schema.clone(), value.clone()), Vec::new());
-    CONVERTER.with_borrow_mut(|converter| converter.write(&data, &mut json)).ok()?;
+    let index = usize::from(replaces_null);
+    CONVERTERS.with_borrow_mut(|converters| converters[index].write(&data, &mut json)).ok()?;
     String::from_utf8(json).ok()
+}
+
+fn converter(replaces_null: &str) -> JsonConverter {
+    let config = [
+        ("schemas.enable", "false"),
+        ("decimal.format", "NUMERIC"),
+        ("replace.null.with.default", replaces_null),
+    ];
+    JsonConverter::new(&ConfigMap::from_iter(config)).expect("the keys are valid")
+}
+
+#[cfg(test)]
+mod tests {
+    use connect_api::data::{Field, Struct};
+
+    use super::*;
+
+    #[test]
+    fn a_nested_null_becomes_its_default_only_if_that_is_configured() {
+        let field = Schema::builder(Type::Int32).optional().default_value(7).build();
+        let schema = Schema::builder(Type::Struct(vec![Field::new("n", field)])).build();
+        let value = Struct::new(schema.clone(), vec![Value::Null]).into();
+        assert_eq!(json(&value, &schema, true).unwrap(), r#"{"n":7}"#);
+        assert_eq!(json(&value, &schema, false).unwrap(), r#"{"n":null}"#);
+    }
 }

@@ -13,8 +13,6 @@ pub(crate) struct Mapping {
     pub(crate) deletes: bool,
     pub(crate) creates_tables: bool,
     pub(crate) adds_columns: bool,
-    /// `replace.null.with.default`
-    pub(crate) replaces_null: bool,
     /// Debezium's substitute for a large value that an update did not change; empty for none.
     pub(crate) placeholder: String,
     pub(crate) table_format: String,

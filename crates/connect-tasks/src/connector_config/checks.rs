@@ -198,7 +198,11 @@ impl Findings {
                 self.warnings.push(format!("configuration {key} is unknown{hint}"));
             } else {
                 let class = definition.connector.class;
-                self.reject(key, format!("The built-in {class} does not support {key}{hint}"));
+                let advice = "remove the key, or install the Java plugin in plugin.path";
+                self.reject(
+                    key,
+                    format!("The built-in {class} does not support {key}{hint}; {advice}"),
+                );
             }
         }
         // A misspelt key is the usual reason for a missing one.

@@ -78,16 +78,8 @@ fn tasks_keys() -> Vec<ConfigKey> {
         ConfigKey::new("value.converter", Type::Class, "Default converter for values."),
         ConfigKey::new("header.converter", Type::Class, "Default converter for headers.")
             .default("org.apache.kafka.connect.storage.SimpleHeaderConverter"),
-        ConfigKey::new(
-            "key.converter.plugin.version",
-            Type::String,
-            "Version of the key converter.",
-        ),
-        ConfigKey::new(
-            "value.converter.plugin.version",
-            Type::String,
-            "Version of the value converter.",
-        ),
+        ConfigKey::new("key.converter.plugin.version", Type::String, "Key converter version."),
+        ConfigKey::new("value.converter.plugin.version", Type::String, "Value converter version."),
         ConfigKey::new(
             "header.converter.plugin.version",
             Type::String,
@@ -118,20 +110,12 @@ fn tasks_keys() -> Vec<ConfigKey> {
         ConfigKey::new("plugin.path", Type::List, "Directories of Java plugins."),
         ConfigKey::new("task.shutdown.graceful.timeout.ms", Type::Long, "Time for a task to stop.")
             .default("5000"),
-        ConfigKey::new(
-            "topic.creation.enable",
-            Type::Boolean,
-            "Whether sources may create topics.",
-        )
-        .default("true"),
+        ConfigKey::new("topic.creation.enable", Type::Boolean, "Whether sources create topics.")
+            .default("true"),
         ConfigKey::new("topic.tracking.enable", Type::Boolean, "Whether used topics are recorded.")
             .default("true"),
-        ConfigKey::new(
-            "topic.tracking.allow.reset",
-            Type::Boolean,
-            "Whether used topics can be reset.",
-        )
-        .default("true"),
+        ConfigKey::new("topic.tracking.allow.reset", Type::Boolean, "Whether they can be reset.")
+            .default("true"),
         ConfigKey::new("metric.reporters", Type::List, "Metrics reporters of a JVM.")
             .default("org.apache.kafka.common.metrics.JmxReporter"),
         ConfigKey::new("metrics.num.samples", Type::Int, "Number of windows in a rate.")
