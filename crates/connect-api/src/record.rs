@@ -33,7 +33,7 @@ pub struct Header {
     pub value: SchemaAndValue,
 }
 
-/// Where a sink's record was read. Transforms do not change it, so offsets refer to it (KIP-793).
+/// The position of a sink's record. Transforms do not change it, so offsets refer to it (KIP-793).
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Origin {
     /// The topic.

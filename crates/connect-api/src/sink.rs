@@ -92,6 +92,6 @@ pub trait SinkContext: Send + Sync {
 pub struct SinkRecord {
     /// The record.
     pub record: Record,
-    /// Where it was read.
+    /// Its original topic, partition and offset.
     pub origin: Origin,
 }

@@ -66,7 +66,7 @@ pub trait SourceContext: Send + Sync {
 pub struct SourceRecord {
     /// The record, or `None` to advance the offset without producing anything.
     pub record: Option<Record>,
-    /// Where the task resumes after this record.
+    /// The offset at which the task resumes after this record.
     pub offset: Option<SourceOffset>,
     /// Ends the transaction after this record, with `transaction.boundary=connector`.
     pub ends_transaction: Option<TransactionEnd>,

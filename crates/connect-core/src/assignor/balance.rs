@@ -25,7 +25,7 @@ struct Load {
     starting: BTreeMap<usize, Vec<Job>>,
 }
 
-/// Where a job is before balancing.
+/// The placement of a job before balancing.
 #[derive(Clone, Copy)]
 pub(super) enum Position {
     Running(usize),

@@ -23,7 +23,7 @@ pub(super) struct Rules {
     pub(super) has_plugin_path: bool,
 }
 
-/// Where a connector runs, with the class that selects the child.
+/// The host of a connector, with the class that selects the child.
 #[derive(Debug, PartialEq, Eq)]
 pub(super) enum Route {
     Local,

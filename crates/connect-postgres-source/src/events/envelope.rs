@@ -20,7 +20,7 @@ const CONNECTOR: &str = "postgresql";
 const SNAPSHOT_MARKERS: &str =
     "true,first,first_in_data_collection,last_in_data_collection,last,false,incremental";
 
-/// Where and when an event happened.
+/// The position and time of an event.
 #[derive(Default)]
 pub(crate) struct Source {
     pub(crate) snapshot: Option<&'static str>,

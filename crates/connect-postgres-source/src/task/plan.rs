@@ -11,7 +11,7 @@ use crate::server::slot::Slot;
 
 #[derive(Debug, PartialEq, Eq)]
 pub(super) struct Plan {
-    /// Where the existing slot is streamed from. `None` if a new slot is needed.
+    /// The start position in the existing slot. `None` if a new slot is needed.
     pub(super) resume: Option<Position>,
     pub(super) takes_snapshot: bool,
 }

@@ -30,7 +30,7 @@ const REWRITTEN_TABLES: &str = "SELECT relnamespace::regnamespace AS schema, rel
 
 pub(super) struct Snapshot {
     pub(super) connection: Connection,
-    /// Where streaming starts afterwards.
+    /// The position at which streaming starts afterwards.
     pub(super) position: Position,
     envelopes: Arc<Envelopes>,
     source: Source,

@@ -12,7 +12,7 @@ pub(super) struct Ledger(BTreeMap<TopicPartition, Entry>);
 
 #[derive(Default)]
 struct Entry {
-    /// Where this task began to read, once that is known.
+    /// The offset at which this task began to read, once that is known.
     start: Option<i64>,
     delivered: Option<i64>,
     committed: Option<i64>,

@@ -27,7 +27,7 @@ pub(super) struct Services {
     failures: Mutex<BTreeMap<Location, Failure>>,
 }
 
-/// Where a record was read.
+/// The topic, partition and offset of a record.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) struct Location {
     topic: Arc<str>,

@@ -1,6 +1,6 @@
 //! Resolution of parsed fields to a timestamp, by the documented rules of a lenient `Calendar`.
 //!
-//! Where fields conflict, the combination that was completed last wins. Values outside a field's
+//! If fields conflict, the combination that was completed last wins. Values outside a field's
 //! range carry over, and missing fields default to 1970-01-01 00:00.
 
 use super::fields::{MonthStart, find_day, week_start, weekday};
