@@ -30,6 +30,8 @@ pub enum ErrorKind {
     Retriable,
     /// The task fails and is restarted after a backoff.
     Failed,
+    /// The task fails and is not restarted automatically, because each attempt would do harm.
+    Permanent,
 }
 
 impl Error {
@@ -62,6 +64,11 @@ impl Error {
     #[must_use]
     pub fn with_class(self, class: impl Into<Cow<'static, str>>) -> Self {
         Self { class: class.into(), ..self }
+    }
+
+    /// Whether a task that fails with this error stays failed until an operator acts.
+    pub const fn is_permanent(&self) -> bool {
+        matches!(self.kind, ErrorKind::Config | ErrorKind::Permanent)
     }
 
     /// The text for the `trace` of a status.

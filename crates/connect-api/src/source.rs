@@ -57,7 +57,8 @@ pub trait SourceTask: Send {
 /// The worker's services for a [`SourceTask`].
 #[async_trait]
 pub trait SourceContext: Send + Sync {
-    /// The last committed offset of a source partition.
+    /// The last committed offset of a source partition. The commits of other running tasks may
+    /// appear a second late.
     async fn offset(&self, partition: &OffsetMap) -> Result<Option<OffsetMap>>;
 }
 
@@ -86,7 +87,7 @@ pub struct SourceOffset {
 pub enum TransactionEnd {
     /// Its records and offsets become visible.
     Commit,
-    /// Its records and offsets are discarded.
+    /// Its records are discarded. Its offsets are committed, so the task does not repeat them.
     Abort,
 }
 

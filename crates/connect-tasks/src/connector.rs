@@ -56,6 +56,12 @@ impl ConfiguredConnector {
         &self.resolved.config
     }
 
+    /// The topic with the offsets of a source; empty if there is none.
+    pub(crate) fn offsets_topic(&self) -> &str {
+        let own = self.values.optional_string("offsets.storage.topic");
+        own.or(self.worker.config.optional_string("offset.storage.topic")).unwrap_or_default()
+    }
+
     pub(crate) fn transactional_id(&self, task: i32) -> String {
         let group = self.worker.config.optional_string("group.id").unwrap_or_default();
         format!("{group}-{}-{task}", self.name)

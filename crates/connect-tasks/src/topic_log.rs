@@ -10,14 +10,15 @@ use std::time::Duration;
 
 use client::admin::{ConfigResource, NewTopic, OffsetSpec};
 use client::consumer::SeekTo;
-use client::{Admin, Cluster, Consumer, ConsumerRecord, ErrorCode, OffsetAndMetadata, Producer};
-use client::{Properties, Record, TopicPartition};
+use client::{Admin, Cluster, Consumer, ConsumerRecord, ErrorCode, OffsetAndMetadata};
+use client::{Properties, TopicPartition};
 use connect_api::{Bytes, Error, Result};
 use futures_util::StreamExt;
 use tokio::sync::watch;
 use tokio::task::JoinSet;
 
 use crate::kafka::{RETRY_BACKOFF, connect, ensure_topic, kafka_error};
+use crate::log_writer::LogWriter;
 use crate::worker_config::WorkerConfig;
 
 /// The time for a created topic to appear in the metadata.
@@ -40,7 +41,7 @@ pub struct TopicLog {
     topic: String,
     partitions: Vec<TopicPartition>,
     admin: Admin,
-    producer: Producer,
+    writer: LogWriter,
     progress: watch::Receiver<Progress>,
     _follower: JoinSet<()>,
 }
@@ -54,7 +55,7 @@ impl TopicLogSettings {
         let plural = if storage == "status" { "es" } else { "s" };
         let admin = config.client_properties(&format!("{storage}{plural}"));
         let (mut consumer, mut producer) = (admin.clone(), admin.clone());
-        if config.string("exactly.once.source.support") != "disabled" {
+        if config.is_exactly_once() {
             consumer.set("isolation.level", "read_committed");
         }
         producer.set("delivery.timeout.ms", i32::MAX.to_string());
@@ -70,7 +71,7 @@ impl TopicLog {
         settings: TopicLogSettings,
         apply: impl FnMut(ConsumerRecord) + Send + 'static,
     ) -> Result<Self> {
-        let TopicLogSettings { topic, topic_key, admin, mut consumer, mut producer } = settings;
+        let TopicLogSettings { topic, topic_key, admin, mut consumer, producer } = settings;
         let name = &topic.name;
         let failed = |verb| kafka_error(format!("{verb} topic '{name}' of {topic_key}"));
         let admin = Admin::new(&connect(&admin)?).map_err(failed("open"))?;
@@ -84,12 +85,7 @@ impl TopicLog {
         let partitions: Vec<_> =
             found.partitions.iter().map(|it| TopicPartition::new(name, it.index)).collect();
 
-        // Compaction needs all records of a key in one partition.
-        producer.extend([("partitioner.class", ""), ("partitioner.ignore.keys", "false")]);
-        producer.set("acks", "all");
-        let cluster = connect(&producer)?;
-        cluster.disable_auto_creation([name.clone()]);
-        let producer = Producer::new(&cluster, &producer).map_err(failed("open"))?;
+        let writer = LogWriter::new(name, producer)?;
 
         consumer.extend([("auto.offset.reset", "earliest"), ("enable.auto.commit", "false")]);
         let mut consumer =
@@ -100,7 +96,7 @@ impl TopicLog {
         }
         let (sender, progress) = watch::channel(Ok(BTreeMap::new()));
         let follower = JoinSet::from_iter([follow(name.clone(), consumer, apply, sender)]);
-        Ok(Self { topic: topic.name, partitions, admin, producer, progress, _follower: follower })
+        Ok(Self { topic: topic.name, partitions, admin, writer, progress, _follower: follower })
     }
 
     pub fn topic(&self) -> &str {
@@ -137,19 +133,9 @@ impl TopicLog {
     }
 
     /// Appends keys and values in order, and waits for their acknowledgements. If the future is
-    /// dropped, they may still be written.
+    /// dropped, they are not retried and concurrent writes fail; a sent request may still arrive.
     pub async fn write(&self, entries: Vec<(Bytes, Option<Bytes>)>) -> Result<()> {
-        let failed = |error| kafka_error(format!("write topic '{}'", self.topic))(error);
-        let mut deliveries = Vec::with_capacity(entries.len());
-        for (key, value) in entries {
-            let record = Record { value, ..Record::tombstone(self.topic(), key) };
-            deliveries.push(self.producer.send(record).await.map_err(failed)?);
-        }
-        self.producer.begin_flush();
-        for delivery in deliveries {
-            delivery.await.map_err(failed)?;
-        }
-        Ok(())
+        self.writer.write(entries).await
     }
 }
 

@@ -2,7 +2,8 @@
 
 Failed tasks restart with a backoff, unless their configuration is wrong or restarts are disabled. A hung
 task blocks nothing. A pipeline survives restarts of the worker and the broker, and malformed internal
-records. `long` adds a lost session, 1,000 connectors, and the statuses as a Java worker reports them.
+records. `long` adds a lost session, an offsets outage, 1,000 connectors, and the statuses
+as a Java worker reports them.
 """
 
 import json
@@ -13,7 +14,8 @@ from pathlib import Path
 
 from cluster import Cluster
 from confluent_kafka import Producer
-from connect_worker import Worker
+from connect_worker import Worker, file_sink, file_source
+from offsets_outage import check_offsets_outage
 from topics import read
 from waiting import Failure, until
 
@@ -41,8 +43,8 @@ class Pipeline:
         self.lines: list[str] = []
 
     def create(self, worker: Worker) -> None:
-        worker.put(f"{self.topic}-source", source(self.input, self.topic))
-        worker.put(f"{self.topic}-sink", sink(self.output, self.topic))
+        worker.put(f"{self.topic}-source", file_source(self.input, self.topic))
+        worker.put(f"{self.topic}-sink", file_sink(self.output, self.topic))
 
     def copy_line(self) -> None:
         self.lines.append(str(len(self.lines)))
@@ -55,14 +57,6 @@ class Pipeline:
 
     def check_no_duplicates(self) -> None:
         expect(f"records of {self.topic}", len(read(self.bootstrap, self.topic)), len(self.lines))
-
-
-def source(file: Path, topic: str) -> dict[str, object]:
-    return {"connector.class": "FileStreamSource", "file": file, "topic": topic}
-
-
-def sink(file: Path, topic: str) -> dict[str, object]:
-    return {"connector.class": "FileStreamSink", "file": file, "topics": topic}
 
 
 def expect(what: str, actual: object, expected: object) -> None:
@@ -82,7 +76,7 @@ def check_restarts(worker: Worker, pipeline: Pipeline, scratch: Path) -> None:
     """Of two tasks whose causes are repaired, the one with the wrong configuration stays failed."""
     values = scratch / "values.properties"
     values.write_text("size=10")
-    worker.put("wrong", source(scratch / "absent", pipeline.topic) | {"batch.size": f"${{file:{values}:size}}"})
+    worker.put("wrong", file_source(scratch / "absent", pipeline.topic) | {"batch.size": f"${{file:{values}:size}}"})
     worker.wait_for("wrong")
     values.write_text("size=many")
     worker.call("POST", "/connectors/wrong/tasks/0/restart")
@@ -90,7 +84,7 @@ def check_restarts(worker: Worker, pipeline: Pipeline, scratch: Path) -> None:
     values.write_text("size=10")
 
     output = scratch / "unmounted" / "out"
-    worker.put("failing", sink(output, pipeline.topic))
+    worker.put("failing", file_sink(output, pipeline.topic))
     until("the third restart is scheduled", lambda: next_attempt(worker, "failing") >= 3)
     output.parent.mkdir()
     expect("trace after recovery", worker.wait_for("failing")["tasks"][0].get("trace"), None)
@@ -108,14 +102,14 @@ def check_invalid_records(worker: Worker, cluster: Cluster, scratch: Path) -> No
     cluster.create_topic("small", 1, "max.message.bytes=1000")
     lines = scratch / "large"
     lines.write_text(f"a\n{'x' * 5000}\nb\n")
-    worker.put("large", source(lines, "small"))
+    worker.put("large", file_source(lines, "small"))
     expect("restart after a rejected record", next_attempt(worker, "large"), 0)
     dead_letters = {
         "value.converter": "org.apache.kafka.connect.converters.LongConverter",
         "errors.deadletterqueue.topic.name": "dead",
         "errors.deadletterqueue.topic.replication.factor": 1,
     }
-    worker.put("dead", sink(scratch / "dead", "small") | dead_letters)
+    worker.put("dead", file_sink(scratch / "dead", "small") | dead_letters)
     expect("restart after a dead letter", next_attempt(worker, "dead"), 0)
     expect("dead letters", len(read(cluster.bootstrap, "dead")), 1)
     login = 'org.apache.kafka.common.security.plain.PlainLoginModule required username="a" password="b";'
@@ -125,7 +119,7 @@ def check_invalid_records(worker: Worker, cluster: Cluster, scratch: Path) -> No
         "producer.override.sasl.mechanism": "PLAIN",
         "producer.override.sasl.jaas.config": login,
     }
-    worker.put("denied", source(lines, "small") | wrong_login)
+    worker.put("denied", file_source(lines, "small") | wrong_login)
     until("the second restart is scheduled", lambda: next_attempt(worker, "denied") >= 2)
     expect("offsets after a failed login", worker.offsets("denied"), [])
     for connector in ("large", "dead", "denied"):
@@ -135,13 +129,13 @@ def check_invalid_records(worker: Worker, cluster: Cluster, scratch: Path) -> No
 def check_hung_task(worker: Worker, pipeline: Pipeline, scratch: Path) -> None:
     """Opening a FIFO without a reader never returns."""
     os.mkfifo(scratch / "fifo")
-    worker.put("hung", sink(scratch / "fifo", pipeline.topic))
+    worker.put("hung", file_sink(scratch / "fifo", pipeline.topic))
     until("the task is starting", lambda: worker.status("hung")["tasks"])
     worker.call("PUT", "/connectors/hung/pause")
-    worker.put("other", sink(scratch / "other", pipeline.topic))
+    worker.put("other", file_sink(scratch / "other", pipeline.topic))
     pipeline.wait_for_lines(scratch / "other")
     worker.call("PUT", "/connectors/hung/resume")
-    worker.put("hung", sink(scratch / "repaired", pipeline.topic))
+    worker.put("hung", file_sink(scratch / "repaired", pipeline.topic))
     expect("deletion during a hung stop", worker.request("DELETE", "/connectors/other").status, 204)
     pipeline.copy_line()
     pipeline.wait_for_lines(scratch / "repaired")
@@ -188,7 +182,7 @@ def check_standalone(worker: Worker, cluster: Cluster, scratch: Path) -> None:
     """Also disables restarts."""
     pipeline = Pipeline(cluster, scratch, "alone")
     output = scratch / "missing" / "out"
-    failing = sink(output, pipeline.topic)
+    failing = file_sink(output, pipeline.topic)
     pipeline.create(worker)
     pipeline.copy_line()
     worker.put("manual", failing)
@@ -217,7 +211,7 @@ def check_many_connectors(worker: Worker, cluster: Cluster, scratch: Path) -> No
     (scratch / "empty").touch()
     worker.wait_until_healthy()
     worker.stop()
-    config = source(scratch / "empty", "lines")
+    config = file_source(scratch / "empty", "lines")
     producer = Producer({"bootstrap.servers": cluster.bootstrap})
     for name in (f"c{number}" for number in range(CREATED_THROUGH_REST, MANY_CONNECTORS)):
         connector = config | {"name": name}
@@ -237,7 +231,7 @@ def check_many_connectors(worker: Worker, cluster: Cluster, scratch: Path) -> No
 
 def check_java_reports_restarts(worker: Worker, java: Worker, scratch: Path) -> None:
     java.wait_until_healthy()
-    config = sink(scratch / "never" / "out", "lines") | {"tasks.max": 2}
+    config = file_sink(scratch / "never" / "out", "lines") | {"tasks.max": 2}
     java.put("shared", config)
     for task in java.wait_for("shared", "FAILED", tasks=2)["tasks"]:
         expect(f"restart in {task}", bool(NEXT_ATTEMPT.search(task["trace"])), task["worker_id"] == worker.address)
@@ -257,6 +251,8 @@ def main() -> None:
             mixed = properties | {"group.id": "mixed"}
             with Worker(klamm, scratch, "mixed", mixed) as worker, Worker(None, scratch, "java", mixed) as java:
                 check_java_reports_restarts(worker, java, scratch)
+    if is_long:
+        check_offsets_outage(klamm, scratch / "outage")
     print("Connect recovers failed and hung tasks, and restarts of the worker and the broker")
 
 

@@ -10,7 +10,7 @@ from confluent_kafka.admin import AdminClient, NewTopic
 
 import topics
 from cluster import Cluster
-from connect_worker import Properties, Worker, connector_path
+from connect_worker import Properties, Worker, connector_path, file_sink, file_source
 from waiting import Failure, NotYet, until
 
 TRANSFORMS = "org.apache.kafka.connect.transforms."
@@ -31,14 +31,10 @@ class Case:
         return self.folder / f"{self.name}.txt"
 
     def source(self, config: Properties) -> None:
-        self.worker.put(
-            self.name, {"connector.class": "FileStreamSource", "file": self.file, "topic": self.name, **config}
-        )
+        self.worker.put(self.name, {**file_source(self.file, self.name), **config})
 
     def sink(self, config: Properties) -> None:
-        self.worker.put(
-            self.name, {"connector.class": "FileStreamSink", "file": self.file, "topics": self.name, **config}
-        )
+        self.worker.put(self.name, {**file_sink(self.file, self.name), **config})
 
     def call(self, method: str, suffix: str, body: Any = None) -> Any:
         return self.worker.call(method, connector_path(self.name, suffix), body)

@@ -27,19 +27,26 @@ AT_LEAST_ONCE = [
     sinks.dead_letters,
     sinks.matched_topics,
 ]
-EXACTLY_ONCE = [*SOURCES, sources.interval_transactions]
+EXACTLY_ONCE = [*SOURCES, sources.interval_transactions, sources.records_for_offsets_topic]
 # Kafka's worker behaves differently in these cases.
 ONLY_KLAMM = [
     sources.moved_offsets,
     sources.rejected_large_record,
+    sources.invalid_topic,
     sources.source_pipe,
     sources.provided_file_name,
     sinks.invalid_record,
     sinks.rejected_dead_letter,
+    sinks.incomplete_line,
     sinks.blocked_pipe,
 ]
 # Kafka 4.3.1 times out when it resets an exactly-once connector that has its own offsets topic.
-ONLY_KLAMM_EXACTLY_ONCE = [sources.own_offsets_topic, sources.rejected_large_record, sources.restarts_under_load]
+ONLY_KLAMM_EXACTLY_ONCE = [
+    sources.own_offsets_topic,
+    sources.rejected_large_record,
+    sources.restarts_under_load,
+    sources.transaction_timeouts,
+]
 SETTINGS = {
     "offset.flush.interval.ms": 200,
     "consumer.heartbeat.interval.ms": 200,

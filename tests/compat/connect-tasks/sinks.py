@@ -110,6 +110,16 @@ def rejected_dead_letter(case: Case) -> None:
     case.worker.delete(case.name)
 
 
+def incomplete_line(case: Case) -> None:
+    """A record is not joined to the fragment that a full disk or a crash has left."""
+    case.create_topic()
+    case.produce(["whole"])
+    case.append("wh")
+    case.sink({})
+    case.wait_for_offsets(1)
+    case.expect("lines", case.lines(), ["wh", "whole"])
+
+
 def blocked_pipe(case: Case) -> None:
     """A task whose write blocks is stopped without a commit, and leaves its group."""
     os.mkfifo(case.file)

@@ -130,6 +130,32 @@ def rejected_large_record(case: Case) -> None:
     case.worker.delete(case.name)
 
 
+def invalid_topic(case: Case) -> None:
+    """No record is skipped for the name of its topic."""
+    case.append("a\n")
+    case.source({"topic": "no spaces", "errors.tolerance": "all"})
+    case.expect_failure("InvalidTopicException", "no spaces")
+    case.source({})
+    case.expect_sent(["a"])
+
+
+def records_for_offsets_topic(case: Case) -> None:
+    case.append("a\n")
+    case.source({"offsets.storage.topic": case.name})
+    case.expect_failure("may not produce to their own offsets topics")
+
+
+def transaction_timeouts(case: Case) -> None:
+    """The broker rejects a timeout, and then an interval exceeds the timeout."""
+    case.append("a\n")
+    hourly = {"transaction.boundary": "interval", "transaction.boundary.interval.ms": 3_600_000}
+    key = "producer.override.transaction.timeout.ms"
+    case.source({**hourly, key: 7_200_000})
+    case.expect_failure(f"Lower {key}")
+    case.source({**hourly, key: 4000})
+    case.expect_sent(["a"])
+
+
 def source_pipe(case: Case) -> None:
     os.mkfifo(case.file)
     case.source({})

@@ -183,6 +183,14 @@ class Worker:
         return until(f"{connector} is {state} with {tasks} task(s)", reached)
 
 
+def file_source(file: Path, topic: str) -> dict[str, object]:
+    return {"connector.class": "FileStreamSource", "file": file, "topic": topic}
+
+
+def file_sink(file: Path, topic: str) -> dict[str, object]:
+    return {"connector.class": "FileStreamSink", "file": file, "topics": topic}
+
+
 def connector_path(connector: str, suffix: str = "") -> str:
     return f"/connectors/{quote(connector, safe='')}{suffix}"
 

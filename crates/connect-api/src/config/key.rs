@@ -3,6 +3,8 @@
 use std::borrow::Cow;
 use std::sync::Arc;
 
+use java::trim;
+
 use crate::{Error, Secret};
 
 type Validator = Arc<dyn Fn(&ConfigValue) -> Result<(), String> + Send + Sync>;
@@ -214,9 +216,4 @@ impl From<KeyError> for Error {
 
 fn integer<T: std::str::FromStr + Into<i64>>(text: &str) -> Option<ConfigValue> {
     Some(ConfigValue::Integer(text.parse::<T>().ok()?.into()))
-}
-
-/// As Java's `String.trim`.
-fn trim(text: &str) -> &str {
-    text.trim_matches(|character| character <= ' ')
 }

@@ -11,24 +11,31 @@ mod tests;
 
 use std::collections::HashMap;
 use std::sync::{Arc, Mutex};
+use std::time::Duration;
 
 use connect_api::{ConfigMap, Error, Result, async_trait};
 use connect_core::{Job, TargetState};
 use connect_tasks::host::{
-    ConfigInfos, ConfigKeyInfo, ConnectorOffset, Host, Metric, PluginInfo, Run, RunEvent,
-    StopReason, Supervisor,
+    ConfigInfos, ConfigKeyInfo, ConnectorOffset, Host, Metric, OffsetStore, PluginInfo, Run,
+    RunEvent, StopReason, Supervisor,
 };
 use futures_util::future::join_all;
+use tokio::time::Instant;
 
 use crate::child;
 use crate::locking::lock;
 pub use router::HostSetup;
 use router::Router;
 
+/// Spares the commits of a connector's other tasks when one task has used up its graceful timeout.
+const SETTLE_TIMEOUT_MIN: Duration = Duration::from_secs(1);
+
 /// Runs each connector in the worker's process, in a child process or in a JVM.
 pub struct RoutingHost {
     router: Arc<Router>,
     jobs: Mutex<HashMap<Job, Slot>>,
+    offsets: Arc<dyn OffsetStore>,
+    graceful_timeout: Duration,
 }
 
 type Slot = Arc<tokio::sync::Mutex<Placement>>;
@@ -46,12 +53,32 @@ impl RoutingHost {
         if child::is_child() {
             return Err(Error::config("the program must call run_if_child at the start of main"));
         }
-        Ok(Self { router: Arc::new(Router::new(setup)?), jobs: Mutex::default() })
+        Ok(Self {
+            offsets: Arc::clone(&setup.offsets),
+            graceful_timeout: setup.config.duration("task.shutdown.graceful.timeout.ms"),
+            router: Arc::new(Router::new(setup)?),
+            jobs: Mutex::default(),
+        })
     }
 
     /// Ends all children. Their jobs should have been stopped.
     pub async fn shutdown(&self) {
         self.router.pool.shutdown().await;
+    }
+
+    /// Stops a job together with its offset writes, which outlive a task's thread or process.
+    async fn stop_in(&self, host: &dyn Host, job: &Job, reason: StopReason) {
+        let Job::Task(task) = job else { return host.stop(job, reason).await };
+        let deadline = Instant::now() + self.graceful_timeout;
+        if reason == StopReason::Lost {
+            self.offsets.settle(&task.connector, Duration::ZERO).await;
+        }
+        host.stop(job, reason).await;
+        let limit = match reason {
+            StopReason::Revoked => SETTLE_TIMEOUT_MIN.max(deadline - Instant::now()),
+            StopReason::Lost => Duration::ZERO,
+        };
+        self.offsets.settle(&task.connector, limit).await;
     }
 
     fn slots(&self, is_selected: impl Fn(&Job) -> bool) -> Vec<Slot> {
@@ -115,7 +142,7 @@ impl Host for RoutingHost {
         if let Placement::Placed(host) = &*placement {
             let host = Arc::clone(host);
             drop(placement);
-            host.stop(job, reason).await;
+            self.stop_in(&*host, job, reason).await;
         } else {
             *placement = Placement::Cancelled;
         }

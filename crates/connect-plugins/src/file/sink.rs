@@ -1,10 +1,12 @@
 //! `FileStreamSink`, which appends each value as a line to a file or to standard output.
 //!
-//! Unlike in Kafka, a write error fails the task, and the file is fsynced before a commit.
+//! Unlike in Kafka, a write error fails the task, and the file is fsynced before a commit. After
+//! an incomplete line, such as that of a full disk or a crash, a task starts a new line.
 
 use std::fs::File;
 use std::io::{self, Write};
 use std::os::fd::AsFd;
+use std::os::unix::fs::FileExt;
 use std::sync::Arc;
 
 use connect_api::config::{ConfigDef, ConfigKey, ConfigType, Importance};
@@ -21,6 +23,8 @@ struct FileSinkTask {
     /// False for a pipe or a terminal, whose reader can block a write indefinitely.
     is_regular: bool,
     needs_sync: bool,
+    /// The size of the file before the first write, if its last line had no terminator.
+    unterminated_at: Option<u64>,
     buffer: Vec<u8>,
 }
 
@@ -52,8 +56,16 @@ impl SinkConnector for FileSink {
             Error::failed(format!("{message}: {error}"))
         })?;
         let is_regular = file.metadata().is_ok_and(|metadata| metadata.is_file());
+        let unterminated_at = path.filter(|_| is_regular).and_then(unterminated_size);
         let file = Arc::new(file);
-        Ok(Box::new(FileSinkTask { name, file, is_regular, needs_sync: false, buffer: Vec::new() }))
+        Ok(Box::new(FileSinkTask {
+            name,
+            file,
+            is_regular,
+            needs_sync: false,
+            unterminated_at,
+            buffer: Vec::new(),
+        }))
     }
 
     async fn alter_offsets(
@@ -89,6 +101,12 @@ impl FileSinkTask {
     /// Appends with one write, so that the lines of several tasks do not mix.
     async fn write(&mut self, records: &[SinkRecord]) -> io::Result<()> {
         self.buffer.clear();
+        // If the file has grown, another task has ended the line.
+        if let Some(size) = self.unterminated_at.take()
+            && self.file.metadata()?.len() == size
+        {
+            self.buffer.push(b'\n');
+        }
         for sink_record in records {
             match &sink_record.record.value.value {
                 Value::String(text) => self.buffer.extend_from_slice(text.as_bytes()),
@@ -122,4 +140,12 @@ async fn open(path: Option<&str>) -> io::Result<File> {
         return Ok(io::stdout().as_fd().try_clone_to_owned()?.into());
     };
     Ok(tokio::fs::File::options().create(true).append(true).open(path).await?.into_std().await)
+}
+
+/// The size of a readable file whose last line has no terminator.
+fn unterminated_size(path: &str) -> Option<u64> {
+    let (file, mut last) = (File::open(path).ok()?, [0]);
+    let size = file.metadata().ok()?.len();
+    file.read_exact_at(&mut last, size.checked_sub(1)?).ok()?;
+    (last != *b"\n").then_some(size)
 }

@@ -152,7 +152,7 @@ impl Findings {
             self.reject("topics", message);
         }
         if !dead_letters.is_empty()
-            && Pattern::new(regex).is_ok_and(|pattern| pattern.matches(dead_letters))
+            && Pattern::new(regex).is_ok_and(|it| it.try_matches(dead_letters).unwrap_or(true))
         {
             let message = format!(
                 "The DLQ topic '{dead_letters}' may not be matched by the regex for the topics \

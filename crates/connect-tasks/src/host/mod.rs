@@ -10,6 +10,7 @@
 mod entities;
 
 use std::sync::Arc;
+use std::time::Duration;
 
 use connect_api::{Bytes, ConfigMap, Error, Result, async_trait};
 use connect_core::{Job, TargetState};
@@ -128,6 +129,11 @@ pub trait OffsetStore: Send + Sync {
     /// All keys and values of a connector, including every write that completed before the call.
     async fn read(&self, connector: &str) -> Result<Vec<(Bytes, Bytes)>>;
 
-    /// Returns when the entries are durable.
+    /// Returns when the entries, which belong to one connector, are durable. The write may continue
+    /// after its future is dropped.
     async fn write(&self, entries: Vec<OffsetEntry>) -> Result<()>;
+
+    /// Waits up to `limit` for the connector's incomplete writes, and then cancels them, so that
+    /// they are not retried after a task has moved or its offsets were altered.
+    async fn settle(&self, _connector: &str, _limit: Duration) {}
 }

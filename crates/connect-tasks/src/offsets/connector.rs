@@ -1,29 +1,31 @@
 //! The offsets of one source connector, in the worker's store and in a topic of its own (KIP-618).
 //!
-//! Invariants:
-//! - A partition is written under every key that it already has, whatever the order of the fields
-//!   in the key, so that a Java task finds the offset again.
-//! - The connector's topic takes precedence, and the worker's store is a best-effort copy. A reset
-//!   reaches the copy first, because the copy would otherwise reappear.
+//! Invariant: the connector's topic takes precedence, and the worker's store is a best-effort copy.
+//! A reset reaches the copy first, because the copy would otherwise reappear.
 
-use std::collections::{BTreeMap, BTreeSet};
-use std::sync::{Arc, Mutex};
+use std::collections::BTreeSet;
+use std::sync::Arc;
+use std::time::Duration;
 
 use client::admin::NewTopic;
 use client::producer::key_partition;
 use client::{Producer, Record};
 use connect_api::source::{OffsetMap, SourceContext, SourceOffset};
 use connect_api::{Bytes, Result, async_trait};
-use tokio::time::timeout;
+use tokio::sync::{MappedMutexGuard, Mutex, MutexGuard};
+use tokio::time::{Instant, timeout};
 
 use super::json;
+use super::snapshot::Snapshot;
 use super::topic::TopicStore;
 use crate::connector::{ConfiguredConnector, Worker};
 use crate::host::{OffsetEntry, OffsetStore};
 use crate::kafka::{kafka_error, retry};
-use crate::sync::lock;
 use crate::topic_log::TopicLogSettings;
 use crate::worker_config::WorkerMode;
+
+/// Lookups within this time share one read of the stores.
+const SNAPSHOT_AGE_MAX: Duration = Duration::from_secs(1);
 
 /// A partition and its new offset; `None` resets it.
 pub(crate) type OffsetChange = (OffsetMap, Option<OffsetMap>);
@@ -34,8 +36,8 @@ pub(crate) struct ConnectorOffsets {
     /// The topic that transactions write to.
     topic: String,
     own_store: Option<TopicStore>,
-    /// The stored keys, by the identity of their partition; `None` before the first read.
-    keys: Mutex<Option<BTreeMap<String, BTreeSet<Bytes>>>>,
+    /// The time of the last read, and its result with the later commits of this value.
+    snapshot: Mutex<(Option<Instant>, Snapshot)>,
 }
 
 impl ConnectorOffsets {
@@ -44,17 +46,16 @@ impl ConnectorOffsets {
         let config = &connector.worker.config;
         let shared = config.storage_topic("offset");
         let named = connector.values.optional_string("offsets.storage.topic");
-        let topic = named.unwrap_or(&shared.name).to_owned();
+        let topic = connector.offsets_topic().to_owned();
         let producer = connector.producer_properties(&format!("connector-producer-{owner}"));
         let servers = producer.get("bootstrap.servers").unwrap_or_default().split(',');
-        let is_shared =
-            topic == shared.name && servers.map(str::trim).eq(config.list("bootstrap.servers"));
+        let servers = BTreeSet::from_iter(servers.map(|server| server.trim().to_owned()));
+        let is_shared = topic == shared.name
+            && servers == config.list("bootstrap.servers").iter().cloned().collect();
         let needs_topic = named.is_some() || config.is_exactly_once();
         let mut own_store = None;
         if config.mode() == WorkerMode::Distributed && needs_topic && !is_shared {
-            let mut consumer =
-                connector.consumer_properties(&format!("connector-consumer-{owner}"));
-            consumer.set("isolation.level", "read_committed");
+            let consumer = connector.consumer_properties(&format!("connector-consumer-{owner}"));
             let settings = TopicLogSettings {
                 topic: NewTopic { name: topic.clone(), ..shared },
                 topic_key: "offsets.storage.topic".into(),
@@ -62,22 +63,19 @@ impl ConnectorOffsets {
                 consumer,
                 producer,
             };
-            own_store = Some(TopicStore::open(settings).await?);
+            own_store = Some(TopicStore::open(settings, config).await?);
         }
         let (connector, worker) = (connector.name.clone(), Arc::clone(&connector.worker));
-        Ok(Self { connector, worker, topic, own_store, keys: Mutex::default() })
+        Ok(Self { connector, worker, topic, own_store, snapshot: Mutex::default() })
     }
 
     pub(crate) async fn offsets(&self) -> Result<Vec<SourceOffset>> {
-        let decode = |(partition, value): (_, Bytes)| {
-            Ok(SourceOffset { partition, offset: json::decode(&value)? })
-        };
-        self.read().await?.into_values().map(decode).collect()
+        self.snapshot(SNAPSHOT_AGE_MAX).await?.offsets()
     }
 
     /// The partitions that have an offset, even an invalid one.
     pub(crate) async fn partitions(&self) -> Result<Vec<OffsetMap>> {
-        Ok(self.read().await?.into_values().map(|(partition, _)| partition).collect())
+        Ok(self.snapshot(SNAPSHOT_AGE_MAX).await?.partitions())
     }
 
     /// Stores offsets. With `transaction`, it adds them to that open transaction and commits it.
@@ -94,11 +92,14 @@ impl ConnectorOffsets {
         }
         match (transaction, &self.own_store) {
             (Some(producer), _) => {
-                let committed = self.commit_transaction(producer, entries).await;
+                let committed = self.commit_transaction(producer, entries.clone()).await;
                 committed.map_err(kafka_error("commit transaction"))?;
             }
-            (None, Some(store)) => store.write(entries).await?,
-            (None, None) => self.worker.offsets.write(entries).await?,
+            (None, Some(store)) => store.write(entries.clone()).await?,
+            (None, None) => self.worker.offsets.write(entries.clone()).await?,
+        }
+        for entry in entries {
+            self.snapshot(Duration::MAX).await?.apply(entry)?;
         }
         if !copies.is_empty() {
             let limit = self.worker.config.duration("offset.flush.timeout.ms") / 2;
@@ -109,37 +110,27 @@ impl ConnectorOffsets {
         Ok(())
     }
 
-    /// Each partition and its stored value, by identity.
-    async fn read(&self) -> Result<BTreeMap<String, (OffsetMap, Bytes)>> {
-        let mut entries = self.worker.offsets.read(&self.connector).await?;
-        if let Some(store) = &self.own_store {
-            entries.extend(store.read(&self.connector).await?);
-        }
-        let (mut offsets, mut keys) = (BTreeMap::new(), BTreeMap::<_, BTreeSet<_>>::new());
-        for (key, value) in entries {
-            let partition = json::decode_key(&key).map(|it| json::decode(it.1.get().as_bytes()));
-            if let Some(Ok(partition)) = partition {
-                let identity = json::identity(&partition)?;
-                keys.entry(identity.clone()).or_default().insert(key);
-                offsets.insert(identity, (partition, value));
+    /// Reads the stores unless the last read is more recent than `age_max`.
+    async fn snapshot(&self, age_max: Duration) -> Result<MappedMutexGuard<'_, Snapshot>> {
+        let mut cached = self.snapshot.lock().await;
+        if cached.0.is_none_or(|read_at| read_at.elapsed() >= age_max) {
+            let mut entries = self.worker.offsets.read(&self.connector).await?;
+            if let Some(store) = &self.own_store {
+                entries.extend(store.read(&self.connector).await?);
             }
+            let mut snapshot = Snapshot::default();
+            entries.into_iter().try_for_each(|(key, value)| snapshot.apply((key, Some(value))))?;
+            *cached = (Some(Instant::now()), snapshot);
         }
-        *lock(&self.keys) = Some(keys);
-        Ok(offsets)
+        Ok(MutexGuard::map(cached, |(_, snapshot)| snapshot))
     }
 
     async fn entries(&self, changes: &[OffsetChange]) -> Result<Vec<OffsetEntry>> {
-        if lock(&self.keys).is_none() {
-            self.read().await?;
-        }
-        let (stored, mut entries) = (lock(&self.keys), Vec::new());
+        let (snapshot, mut entries) = (self.snapshot(Duration::MAX).await?, Vec::new());
         for (partition, offset) in changes {
             let value = offset.as_ref().map(json::encode).transpose()?.map(Bytes::from);
-            let identity = json::identity(partition)?;
-            match stored.as_ref().and_then(|keys| keys.get(&identity)) {
-                Some(keys) => entries.extend(keys.iter().map(|key| (key.clone(), value.clone()))),
-                None => entries.push((json::encode_key(&self.connector, partition)?, value)),
-            }
+            let keys = snapshot.keys(&self.connector, partition)?;
+            entries.extend(keys.into_iter().map(|key| (key, value.clone())));
         }
         Ok(entries)
     }
@@ -164,7 +155,30 @@ impl ConnectorOffsets {
 #[async_trait]
 impl SourceContext for ConnectorOffsets {
     async fn offset(&self, partition: &OffsetMap) -> Result<Option<OffsetMap>> {
-        let stored = self.read().await?.remove(&json::identity(partition)?);
-        stored.map(|(_, value)| json::decode(&value)).transpose()
+        self.snapshot(SNAPSHOT_AGE_MAX).await?.offset(partition)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::task::testing::task_context;
+
+    #[tokio::test(start_paused = true)]
+    async fn lookups_share_a_read_and_see_their_own_commits() {
+        let context = task_context(&[("connector.class", "FileStreamSource"), ("topic", "t")]);
+        let store = &context.connector.worker.offsets;
+        let key = Bytes::from(r#"["n",{"b":2,"a":1}]"#);
+        let partition = json::decode(br#"{"a":1,"b":2}"#).unwrap();
+        let at = |line: i64| Some(OffsetMap::new([("line", line.into())]));
+        let offsets = ConnectorOffsets::open(&context.connector, "n").await.unwrap();
+        assert_eq!(offsets.offset(&partition).await, Ok(None));
+        store.write(vec![(key.clone(), Some(r#"{"line":1}"#.into()))]).await.unwrap();
+        assert_eq!(offsets.offset(&partition).await, Ok(None));
+        tokio::time::advance(SNAPSHOT_AGE_MAX).await;
+        assert_eq!(offsets.offset(&partition).await, Ok(at(1)));
+        offsets.commit(&[(partition.clone(), at(2))], None).await.unwrap();
+        assert_eq!(offsets.offset(&partition).await, Ok(at(2)));
+        assert_eq!(store.read("n").await.unwrap(), [(key, r#"{"line":2}"#.into())]);
     }
 }

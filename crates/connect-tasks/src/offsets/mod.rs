@@ -4,6 +4,7 @@ mod connector;
 mod file;
 mod java_map;
 pub(crate) mod json;
+mod snapshot;
 mod topic;
 
 use std::sync::Arc;
@@ -20,7 +21,8 @@ pub(crate) use connector::{ConnectorOffsets, OffsetChange};
 pub async fn open_offset_store(config: &WorkerConfig) -> Result<Arc<dyn OffsetStore>> {
     Ok(match config.mode() {
         WorkerMode::Distributed => {
-            Arc::new(topic::TopicStore::open(TopicLogSettings::of_worker(config, "offset")).await?)
+            let settings = TopicLogSettings::of_worker(config, "offset");
+            Arc::new(topic::TopicStore::open(settings, config).await?)
         }
         WorkerMode::Standalone => {
             Arc::new(file::FileStore::open(config.string("offset.storage.file.filename").as_ref())?)

@@ -39,7 +39,7 @@ impl DeadLetters {
         let key = "errors.deadletterqueue.topic.replication.factor";
         let factor = values.integer(key);
         let topic = NewTopic::new(name, 1, factor as i16);
-        let admin = connector.admin("connector-dlq-adminclient-")?;
+        let admin = connector.admin(&format!("connector-dlq-adminclient-{}", context.id))?;
         let action =
             format!("Could not initialize dead letter queue with topic={name}, {key}={factor}");
         retry(|| ensure_topic(&admin, &topic)).await.map_err(kafka_error(action))?;

@@ -1,5 +1,7 @@
 //! Subscribes a sink's consumer, and passes the changes of its assignment to the task's loop.
 
+use std::sync::Arc;
+
 use client::Consumer;
 use client::consumer::{Rebalance, RebalanceListener};
 use connect_api::{Error, Result, TopicPartition};
@@ -28,7 +30,7 @@ pub(super) enum ChangeKind {
 struct Listener(mpsc::UnboundedSender<Change>);
 
 pub(super) fn subscribe(
-    context: &TaskContext,
+    context: &Arc<TaskContext>,
     consumer: &mut Consumer,
 ) -> Result<mpsc::UnboundedReceiver<Change>> {
     let (sender, changes) = mpsc::unbounded_channel();
@@ -37,7 +39,13 @@ pub(super) fn subscribe(
     let subscribed = if topics.is_empty() {
         let pattern = Pattern::new(context.connector.values.string("topics.regex"));
         let pattern = pattern.map_err(|error| Error::config(format!("topics.regex: {error}")))?;
-        consumer.subscribe_matching(move |topic| pattern.matches(topic))
+        let context = Arc::clone(context);
+        consumer.subscribe_matching(move |topic| {
+            pattern.try_matches(topic).unwrap_or_else(|error| {
+                context.warn("topics.regex", &format!("not consuming topic '{topic}': {error}"));
+                false
+            })
+        })
     } else {
         consumer.subscribe(topics)
     };

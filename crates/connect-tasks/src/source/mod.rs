@@ -23,7 +23,7 @@ use crate::kafka::{kafka_error, retry};
 use crate::metrics::Measure;
 use crate::offsets::{ConnectorOffsets, OffsetChange};
 use crate::task::{Backoff, TaskContext};
-use boundary::Boundary;
+use boundary::{Boundary, explain_timeout};
 use latest::LatestOffsets;
 use writer::Writer;
 
@@ -42,6 +42,8 @@ struct Source {
     /// The number of records in the open transaction.
     transaction_size: Option<usize>,
     committed_at: Instant,
+    /// Whether the last poll has let the producer run.
+    has_waited: bool,
     backoff: Backoff,
 }
 
@@ -49,27 +51,28 @@ struct Source {
 pub(crate) async fn run(context: &Arc<TaskContext>, connector: &dyn SourceConnector) -> Result<()> {
     let (control, grace) = (&context.control, context.graceful_timeout());
     let started = control.until_stopped(Duration::ZERO, Source::start(context, connector)).await;
-    let Some(mut source) = started.transpose()? else { return Ok(()) };
+    let Some(mut source) = started.transpose().map_err(explain_timeout)? else { return Ok(()) };
     // Half of the time is kept for the last commit.
     let result = control.until_stopped(grace / 2, source.run()).await;
     if result == Some(Ok(())) || !source.is_exactly_once {
-        let finished = control.until_stopped(grace, timeout(grace, source.finish(grace / 4))).await;
+        let finished = control.until_stopped(grace, timeout(grace, source.finish())).await;
         if let Some(Ok(Err(error))) = finished {
             context.warn("commit offsets", &error);
         }
     }
     let _ = timeout(CLEANUP_TIMEOUT, source.close()).await;
-    result.unwrap_or(Ok(()))
+    result.unwrap_or(Ok(())).map_err(explain_timeout)
 }
 
 impl Source {
     async fn start(context: &Arc<TaskContext>, connector: &dyn SourceConnector) -> Result<Self> {
-        let boundary = Boundary::new(context);
+        let mut boundary = Boundary::new(context);
         let mut properties = context.connector.source_producer_properties(context.id.task);
-        let timeout_ms = boundary.transaction_timeout().as_millis();
-        properties.set_default("transaction.timeout.ms", timeout_ms.to_string());
-        let writer = Writer::new(context, context.connector.producer(&properties)?)?;
         let is_exactly_once = context.worker_config().is_exactly_once();
+        if is_exactly_once {
+            boundary = boundary.fit_timeout(&mut properties)?;
+        }
+        let writer = Writer::new(context, context.connector.producer(&properties)?)?;
         if is_exactly_once {
             context.control.supervisor()?.fence_zombies().await?;
             let initialized = retry(|| writer.producer.init_transactions()).await;
@@ -88,6 +91,7 @@ impl Source {
             lingers: properties.get("linger.ms").is_some(),
             transaction_size: None,
             committed_at: Instant::now(),
+            has_waited: false,
             backoff: Backoff::default(),
         })
     }
@@ -96,7 +100,7 @@ impl Source {
         let context = Arc::clone(&self.context);
         while let Some(state) = context.control.target_state() {
             if state != TargetState::Started {
-                self.finish(context.graceful_timeout()).await?;
+                self.finish().await?;
                 self.writer.progress.reach(state);
                 let _ =
                     timeout(context.commit_interval(), context.control.changed_from(state)).await;
@@ -110,8 +114,9 @@ impl Source {
             if self.boundary.is_due(self.committed_at.elapsed()) {
                 self.commit().await?;
             }
-            // Lets the producer run even if the task never waits.
-            tokio::task::yield_now().await;
+            if !std::mem::take(&mut self.has_waited) {
+                tokio::task::yield_now().await;
+            }
         }
         Ok(())
     }
@@ -119,6 +124,7 @@ impl Source {
     async fn poll(&mut self) -> Result<Vec<SourceRecord>> {
         let (control, start) = (&self.context.control, Instant::now());
         let while_waiting = async {
+            self.has_waited = true;
             if !self.lingers {
                 self.writer.producer.begin_flush();
             }
@@ -151,11 +157,7 @@ impl Source {
         let mut records = records.into_iter();
         while let Some(SourceRecord { record, offset, ends_transaction }) = records.next() {
             if self.is_exactly_once && self.transaction_size.is_none() {
-                self.writer
-                    .producer
-                    .begin_transaction()
-                    .map_err(kafka_error("begin transaction"))?;
-                self.transaction_size = Some(0);
+                self.begin_transaction()?;
             }
             if self.writer.write(record, offset, records.as_mut_slice()).await? {
                 sent_count += 1;
@@ -171,9 +173,12 @@ impl Source {
         Ok(())
     }
 
-    /// Commits before a pause or a stop, after waiting up to `limit` for acknowledgements.
-    async fn finish(&mut self, limit: Duration) -> Result<()> {
-        let drained = timeout(limit, self.writer.drain_to(0)).await.unwrap_or(Ok(()));
+    /// Commits before a pause or a stop. Acknowledgements may take most of the graceful timeout.
+    async fn finish(&mut self) -> Result<()> {
+        let limit = self.context.graceful_timeout() * 2 / 3;
+        let draining = timeout(limit, self.writer.drain_to(0));
+        let drained = self.context.control.until_stopped(limit, draining).await;
+        let drained = drained.and_then(Result::ok).unwrap_or(Ok(()));
         if self.boundary != Boundary::Connector && (drained.is_ok() || !self.is_exactly_once) {
             self.commit().await?;
         }
@@ -202,8 +207,11 @@ impl Source {
             Err(error) if self.is_exactly_once || error.kind == ErrorKind::Data => {
                 return Err(error);
             }
-            // The next commit includes these offsets.
-            Err(error) => self.context.warn("commit offsets", &error),
+            Err(error) => {
+                // The next commit includes these offsets. A whole interval is left for polling.
+                self.committed_at = Instant::now();
+                self.context.warn("commit offsets", &error);
+            }
         }
         Ok(())
     }
@@ -222,11 +230,18 @@ impl Source {
         stored.map_err(|_| Error::retriable("offset.flush.timeout.ms has elapsed"))?
     }
 
+    /// Discards the records of the open transaction, and commits their offsets in another.
     async fn abort(&mut self) -> Result<()> {
-        self.transaction_size = None;
-        self.writer.discard();
+        self.writer.drain_to(0).await?;
         let aborted = retry(|| self.writer.producer.abort_transaction()).await;
-        aborted.map_err(kafka_error("abort transaction"))
+        aborted.map_err(kafka_error("abort transaction"))?;
+        self.begin_transaction()?;
+        self.commit().await
+    }
+
+    fn begin_transaction(&mut self) -> Result<()> {
+        self.transaction_size = Some(0);
+        self.writer.producer.begin_transaction().map_err(kafka_error("begin transaction"))
     }
 
     /// Drops unsent records, and aborts an open transaction so that it does not block consumers.

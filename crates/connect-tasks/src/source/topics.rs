@@ -8,7 +8,7 @@ use client::admin::NewTopic;
 use client::{Admin, Producer};
 use connect_api::{Error, Result};
 use futures_util::future::join_all;
-use java::Pattern;
+use java::{Pattern, PatternError};
 use tokio::time::timeout;
 
 use crate::catalog::distinct_items;
@@ -46,7 +46,7 @@ impl Topics {
     }
 
     pub(super) fn is_new(&self, name: &str) -> bool {
-        // The producer rejects an invalid name as an error of the record.
+        // The producer rejects an invalid name with an error that names the record.
         !self.prepared.contains(name) && client::topics::validate_name(name).is_ok()
     }
 
@@ -70,6 +70,14 @@ impl Topics {
     }
 
     async fn create_and_find(&self, name: &str, producer: &Producer) -> Result<()> {
+        let connector = &self.context.connector;
+        if connector.worker.config.is_exactly_once() && name == connector.offsets_topic() {
+            // A lookup of an offset would wait for the task's own open transaction.
+            return Err(Error::config(
+                "Source tasks may not produce to their own offsets topics when exactly-once \
+                 support is enabled",
+            ));
+        }
         if let Some(creator) = &self.creator {
             creator.ensure(name).await?;
         }
@@ -98,13 +106,22 @@ impl TopicCreator {
     }
 
     async fn ensure(&self, name: &str) -> Result<()> {
-        let group =
-            self.groups.iter().find(|it| it.include.matches(name) && !it.exclude.matches(name));
-        let template = group.map_or(&self.default, |group| &group.template);
+        let template = self.template(name).map_err(|error| {
+            Error::config(format!("match topic '{name}' with topic.creation.groups: {error}"))
+        })?;
         let topic = NewTopic { name: name.to_string(), ..template.clone() };
         let created = retry(|| ensure_topic(&self.admin, &topic)).await;
         created.map_err(kafka_error(format!("create topic '{name}'")))?;
         Ok(())
+    }
+
+    fn template(&self, name: &str) -> Result<&NewTopic, PatternError> {
+        for group in &self.groups {
+            if group.include.try_matches(name)? && !group.exclude.try_matches(name)? {
+                return Ok(&group.template);
+            }
+        }
+        Ok(&self.default)
     }
 }
 

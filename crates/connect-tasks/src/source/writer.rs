@@ -124,12 +124,6 @@ impl Writer {
         poll_fn(|context| self.poll_in_flight(context, count)).await
     }
 
-    /// Forgets the records and offsets of an aborted transaction.
-    pub(super) fn discard(&mut self) {
-        self.in_flight.clear();
-        self.acknowledged = LatestOffsets::default();
-    }
-
     /// Prepares all topics of a batch together. One at a time, the round trips for many topics
     /// would outlast a transaction, again after every restart.
     async fn look_ahead(&mut self, topic: &Arc<str>, following: &mut [SourceRecord]) {
@@ -194,7 +188,8 @@ impl Writer {
     }
 
     /// Whether `errors.tolerance` applies: the record itself is invalid, and no transaction has
-    /// failed. Skipping for any other cause, such as an expired password, would lose all records.
+    /// failed. Skipping for any other cause, such as an expired password or an invalid topic name,
+    /// would lose all records.
     fn is_skippable(&self, error: &client::Error) -> bool {
         let is_invalid = matches!(
             error.kind(),
@@ -204,7 +199,6 @@ impl Writer {
                         | ErrorCode::RECORD_LIST_TOO_LARGE
                         | ErrorCode::INVALID_RECORD
                         | ErrorCode::INVALID_TIMESTAMP
-                        | ErrorCode::INVALID_TOPIC_EXCEPTION
                 )
         );
         is_invalid && !self.context.worker_config().is_exactly_once()

@@ -3,6 +3,8 @@
 mod context;
 mod errors;
 mod pipeline;
+#[cfg(test)]
+pub(crate) mod testing;
 
 pub(crate) use context::{Backoff, Progress, TaskContext};
 pub(crate) use errors::{ErrorHandler, Failure, Retries, Stage};
