@@ -14,10 +14,15 @@ pub(crate) const RETRY_BACKOFF: Duration = Duration::from_millis(250);
 /// A cluster that connects on first use, on the current runtime, and logs unreachable nodes.
 pub fn connect(properties: &Properties) -> Result<Cluster> {
     let builder = Cluster::builder(properties.get("bootstrap.servers").unwrap_or_default());
-    let cluster = builder.properties(properties).build().map_err(kafka_error("create client"))?;
-    let id = cluster.client_id().to_owned();
+    let id = properties.get("client.id").unwrap_or_default().to_owned();
+    let cluster = builder.properties(properties).build();
+    let cluster = cluster.map_err(kafka_error(format!("create client {id}")))?;
     cluster.on_unreachable(move |address, error| {
-        tracing::warn!("{id}: connect to {address}: {error}");
+        if error.to_string().contains(&address.to_string()) {
+            tracing::warn!("{id}: {error}");
+        } else {
+            tracing::warn!("{id}: connect to {address}: {error}");
+        }
     });
     Ok(cluster)
 }

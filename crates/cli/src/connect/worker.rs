@@ -104,7 +104,6 @@ fn run(command: Command, call: &Call, out: &mut dyn Output) -> Result<ExitCode> 
         connectors: connectors.collect::<Result<_, _>>()?,
         log_filter: server::install_log(&variables, out.objects().is_some())?,
     };
-    server::raise_descriptor_limit();
     let mut presence = Presence::of_worker(&variables);
     let runtime = tokio::runtime::Runtime::new().context("start runtime")?;
     let stopped = runtime.block_on(serve(setup, starter, &mut presence));

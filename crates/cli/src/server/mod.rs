@@ -45,7 +45,6 @@ pub(crate) use arguments::GRAMMAR as START_GRAMMAR;
 pub(crate) use background::{Launch, Starter};
 pub(crate) use c_library::apply_krb5_property;
 pub(crate) use control::Control;
-pub(crate) use descriptors::raise_limit as raise_descriptor_limit;
 pub(crate) use logging::install as install_log;
 pub(crate) use presence::Presence;
 pub(crate) use restart::{CONTROL as RESTART, run as restart};

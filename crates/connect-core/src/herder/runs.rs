@@ -202,12 +202,18 @@ impl HerderCore {
         while self.timers.first().is_some_and(|(due_ms, _)| *due_ms <= self.now.monotonic_ms)
             && let Some((_, job)) = self.timers.pop_first()
         {
-            if self.slots.get(&job).is_some_and(|slot| slot.is_failed) {
+            if let Some(slot) = self.slots.get_mut(&job).filter(|slot| slot.is_failed) {
+                slot.restart_count += 1;
                 self.retry(&job);
             } else {
                 self.reconfigure(&job);
             }
         }
+    }
+
+    /// The automatic restarts of each local job since it was assigned or reconfigured.
+    pub fn restart_counts(&self) -> impl Iterator<Item = (&Job, u64)> {
+        self.slots.iter().map(|(job, slot)| (job, slot.restart_count))
     }
 
     /// The jobs of a connector that are assigned here.

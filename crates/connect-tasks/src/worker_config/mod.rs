@@ -3,6 +3,7 @@
 //! Invariant: every key of either mode can be read, and no error shows a provided value.
 
 mod keys;
+mod warnings;
 
 use std::ops::Deref;
 use std::sync::Arc;
@@ -12,7 +13,6 @@ use client::Properties;
 use client::admin::NewTopic;
 use connect_api::config::{KeyError, ParsedConfig};
 use connect_api::{ConfigMap, Error, Result};
-use protocol::nearest::nearest;
 use providers::Providers;
 
 /// The place where a worker stores its state.
@@ -56,6 +56,12 @@ impl WorkerConfig {
             None => error,
         };
         let parsed = keys::definition(mode).parse(&originals).map_err(hide_value)?;
+        if mode == WorkerMode::Distributed {
+            check_distinct_topics(&parsed)?;
+        } else {
+            // Validation would otherwise accept a connector that requires exactly-once delivery.
+            originals.remove("exactly.once.source.support");
+        }
         Ok(Self(Arc::new(Values { mode, unresolved, originals, parsed, providers })))
     }
 
@@ -94,34 +100,6 @@ impl WorkerConfig {
             && self.string("exactly.once.source.support") == "enabled"
     }
 
-    /// A sentence for each key that has no meaning, and for each client without security settings.
-    pub fn warnings(&self) -> Vec<String> {
-        let definition = keys::definition(self.mode());
-        let defined = definition.keys.iter().map(|key| &*key.name);
-        let names: Vec<&str> = defined.chain(keys::CLIENT_KEYS.split_whitespace()).collect();
-        let is_known = |key: &str| {
-            names.contains(&key) || keys::PREFIXES.iter().any(|prefix| key.starts_with(prefix))
-        };
-        let warning = |key: &String| match nearest(key, names.iter()) {
-            Some(name) => format!("unknown worker configuration {key}; did you mean {name}?"),
-            None => format!("unknown worker configuration {key}"),
-        };
-        let unknown = self.originals().keys().filter(|key| !is_known(key)).map(warning);
-        let clients = ["producer", "consumer"].into_iter();
-        unknown.chain(clients.filter_map(|client| self.security_warning(client))).collect()
-    }
-
-    fn security_warning(&self, client: &str) -> Option<String> {
-        let protocol = self.originals().get("security.protocol")?.trim();
-        let key = format!("{client}.security.protocol");
-        (!protocol.eq_ignore_ascii_case("PLAINTEXT") && !self.is_set(&key)).then(|| {
-            format!(
-                "{key} is not set, and the {client}s of tasks do not inherit the worker's security \
-                 settings; repeat them with the prefix '{client}.'"
-            )
-        })
-    }
-
     /// The properties of one of the worker's own clients, such as `configs`, `statuses` or
     /// `offsets`. They have no `group.id`. Pass them to [`crate::connect`].
     pub fn client_properties(&self, purpose: &str) -> Properties {
@@ -154,6 +132,16 @@ impl Deref for WorkerConfig {
     fn deref(&self) -> &ParsedConfig {
         &self.0.parsed
     }
+}
+
+fn check_distinct_topics(config: &ParsedConfig) -> Result<()> {
+    for stores in [["config", "offset"], ["config", "status"], ["offset", "status"]] {
+        let [first, second] = stores.map(|store| format!("{store}.storage.topic"));
+        if config.string(&first) == config.string(&second) {
+            return Err(Error::config(format!("{first} and {second} must name different topics")));
+        }
+    }
+    Ok(())
 }
 
 /// `config.providers` without the Java plugins, whose variables only a JVM resolves.
@@ -190,17 +178,18 @@ pub(crate) mod tests {
     }
 
     #[test]
-    fn an_unknown_key_is_reported_with_the_nearest_name() {
-        let config = distributed(&[("listener", ""), ("producer.acks", "1")]).unwrap();
-        let expected = "unknown worker configuration listener; did you mean listeners?";
-        assert_eq!(config.warnings(), [expected]);
+    fn two_stores_cannot_share_a_topic() {
+        let message = distributed(&[("status.storage.topic", "configs ")]).err().unwrap().message;
+        assert!(message.starts_with("config.storage.topic and status.storage.topic"), "{message}");
     }
 
     #[test]
-    fn a_client_without_the_security_settings_is_reported() {
-        let keys = [("security.protocol", "SSL"), ("producer.security.protocol", "SSL")];
-        let [warning] = &distributed(&keys).unwrap().warnings()[..] else { panic!("one warning") };
-        assert!(warning.starts_with("consumer.security.protocol is not set"), "{warning}");
+    fn a_standalone_worker_does_not_offer_exactly_once() {
+        let key = "exactly.once.source.support";
+        let config = distributed(&[(key, "enabled"), ("offset.storage.file.filename", "a")]);
+        let properties = config.unwrap().unresolved().clone();
+        let config = WorkerConfig::new(WorkerMode::Standalone, properties, &[]).unwrap();
+        assert!(!config.is_set(key) && config.warnings()[0].starts_with(key));
     }
 
     #[test]

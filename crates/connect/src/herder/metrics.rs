@@ -1,4 +1,4 @@
-//! The worker's job counts, connector states and rebalance metrics, under Kafka's names.
+//! The worker's job counts, job states and rebalance metrics, under Kafka's names.
 
 use std::collections::BTreeMap;
 
@@ -16,8 +16,10 @@ impl Herder {
         let machine = self.machine();
         let mut metrics = machine.read(|core| {
             let mut metrics = job_metrics(core);
+            metrics.extend(task_statuses(core));
             if machine.group.get().is_some() {
                 metrics.extend(rebalance_metrics(core, machine.now().monotonic_ms));
+                metrics.extend(assignment_metrics(core));
             }
             metrics
         });
@@ -29,6 +31,11 @@ impl Herder {
             metrics.extend(self.connector_metrics(&name).await.into_iter().flatten());
         }
         metrics
+    }
+
+    pub(crate) fn restart_counts(&self) -> Vec<(Job, u64)> {
+        self.machine()
+            .read(|core| core.restart_counts().map(|(job, count)| (job.clone(), count)).collect())
     }
 
     async fn connector_metrics(&self, name: &str) -> Option<[Metric; 4]> {
@@ -73,6 +80,19 @@ fn job_metrics(core: &HerderCore) -> Vec<Metric> {
     metrics
 }
 
+/// A host cannot report these: a failed task has none.
+fn task_statuses(core: &HerderCore) -> impl Iterator<Item = Metric> {
+    core.local_states().filter_map(|(job, state)| {
+        let Job::Task(id) = job else { return None };
+        let tags = vec![
+            ("connector".into(), job.connector().into()),
+            ("task".into(), id.task.to_string()),
+        ];
+        let status = MetricValue::Text(state.name().to_lowercase());
+        Some(Metric { tags, ..metric("connector-task-metrics", "status", status) })
+    })
+}
+
 fn totals(kind: &str, count: usize, startups: Startups) -> [Metric; 6] {
     let (successes, failures) = (startups.success_count as f64, startups.failure_count as f64);
     let attempts = successes + failures;
@@ -105,6 +125,13 @@ fn rebalance_metrics(core: &HerderCore, now_ms: u64) -> Vec<Metric> {
     });
     let texts = texts.map(|(name, text)| metric(REBALANCE, name, MetricValue::Text(text)));
     texts.chain(numbers.map(|(name, value)| number(REBALANCE, name, value))).collect()
+}
+
+fn assignment_metrics(core: &HerderCore) -> [Metric; 2] {
+    let jobs = core.generation().into_iter().flat_map(|generation| &generation.jobs);
+    let task_count = jobs.clone().filter(|job| matches!(job, Job::Task(_))).count();
+    [("assigned-connectors", jobs.count() - task_count), ("assigned-tasks", task_count)]
+        .map(|(name, count)| number("connect-coordinator-metrics", name, count as f64))
 }
 
 fn number(group: &str, name: &str, value: f64) -> Metric {

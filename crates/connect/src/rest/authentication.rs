@@ -35,7 +35,8 @@ impl Users {
         if let Some(class) = extensions.iter().find(is_unknown) {
             return Err(Error::config(format!(
                 "rest.extension.classes: the Java class {class} is not supported; only \
-                 {PACKAGE}{EXTENSION} is built in"
+                 {PACKAGE}{EXTENSION} is built in. Remove the class, and protect the API with \
+                 {PASSWORD_FILE} or a proxy"
             )));
         }
         let file = match config.optional_string(PASSWORD_FILE) {

@@ -51,11 +51,20 @@ pub(super) fn parse_json<T: DeserializeOwned>(bytes: &[u8]) -> Result<T> {
 impl ConnectorDefinition {
     /// Reads a properties file, a JSON object of keys and values, or a body of `POST /connectors`.
     pub fn read(path: &Path) -> Result<Self> {
-        read_file(path, Self::parse)
+        let is_json = path.extension().is_some_and(|it| it.eq_ignore_ascii_case("json"));
+        read_file(path, |text| {
+            Self::parse(text).or_else(|error| {
+                // Text before the first brace, such as a comment, makes JSON look like properties.
+                if is_json {
+                    parse_json::<IgnoredAny>(text)?;
+                }
+                Err(error)
+            })
+        })
     }
 
     fn parse(text: &[u8]) -> Result<Self> {
-        let config = if text.trim_ascii_start().starts_with(b"{") {
+        let mut config = if text.trim_ascii_start().starts_with(b"{") {
             let fields: BTreeMap<String, Box<RawValue>> = parse_json(text)?;
             if fields.get("config").is_some_and(|config| config.get().starts_with('{')) {
                 return parse_json::<CreateRequest>(text)?.definition()?.require_name();
@@ -64,7 +73,8 @@ impl ConnectorDefinition {
         } else {
             parse_properties(text)?
         };
-        let name = config.get("name").unwrap_or_default().to_owned();
+        let name = config.get("name").unwrap_or_default().trim_ascii().to_owned();
+        config.set("name", name.as_str());
         Self { name, config, initial_state: None }.require_name()
     }
 
@@ -157,7 +167,7 @@ mod tests {
     #[test]
     fn all_file_formats_define_the_same_connector() {
         for text in [
-            "\u{feff}name=a b\r\nratio=1.50\r\non=true\r\n",
+            "\u{feff}name=a b \r\nratio=1.50\r\non=true\r\n",
             "\u{feff}\r\n{\"name\": \"a b\", \"ratio\": 1.50, \"on\": true}\r\n",
             r#"{"name": " a b ", "config": {"ratio": 1.50, "on": "true", "x": null}, "tasks": []}"#,
         ] {
@@ -167,6 +177,14 @@ mod tests {
             let config = json!({"name": "a b", "ratio": "1.50", "on": "true"});
             assert_eq!(connector.to_json(), json!({"name": "a b", "config": config}), "{text}");
         }
+    }
+
+    #[test]
+    fn a_comment_before_json_is_reported_as_invalid_json() {
+        let file = tempfile::NamedTempFile::with_suffix(".json").unwrap();
+        std::fs::write(&file, "// orders\n{\"name\": \"a\"}").unwrap();
+        let message = ConnectorDefinition::read(file.path()).unwrap_err().message;
+        assert!(message.contains("Invalid JSON: expected value at line 1"), "{message}");
     }
 
     #[test]

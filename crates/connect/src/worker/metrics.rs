@@ -7,6 +7,7 @@ use std::sync::Arc;
 
 use connect_api::config::KeyError;
 use connect_api::{Error, Result};
+use connect_core::Job;
 use connect_tasks::WorkerConfig;
 use connect_tasks::host::{Metric, MetricValue};
 use exposition::{Exposition, Family, Kind, MetricsEndpoint, Monitored};
@@ -15,6 +16,7 @@ use net::timers::Timers;
 use net::transport::Transport;
 use tokio::sync::watch;
 
+use super::descriptors;
 use crate::rest::{Services, Startup, parse_address};
 
 const LISTENER: &str = "klamm.metrics.listener";
@@ -24,6 +26,15 @@ const GAUGES: Family = Family {
     help: "The Kafka Connect metric of this group and name.",
 };
 const COUNTERS: Family = Family { kind: Kind::Counter, ..GAUGES };
+const RESTARTS: Family = Family {
+    name: "klamm_connect_automatic_restarts_total",
+    kind: Kind::Counter,
+    help: "Automatic restarts of a task, or of a connector instance if the task label is empty.",
+};
+const OPEN_FDS: Family =
+    Family { name: "process_open_fds", help: "Open file descriptors.", ..GAUGES };
+const MAX_FDS: Family =
+    Family { name: "process_max_fds", help: "Limit on open file descriptors.", ..GAUGES };
 
 struct WorkerMetrics(watch::Receiver<Startup>);
 
@@ -49,9 +60,22 @@ impl Monitored for WorkerMetrics {
         Box::pin(async move {
             let Some(Services { herder, host }) = services else { return String::new() };
             let (of_herder, of_host) = tokio::join!(herder.metrics(), host.metrics());
-            // A JVM reports this group too, and Prometheus rejects duplicate samples.
-            let of_host = of_host.into_iter().filter(|metric| metric.group != "connector-metrics");
-            render(of_herder.into_iter().chain(of_host))
+            let of_host = of_host.into_iter().filter(|metric| !is_reported_by_herder(metric));
+            let mut exposition = expose(of_herder.into_iter().chain(of_host));
+            for (job, count) in herder.restart_counts() {
+                let task =
+                    if let Job::Task(id) = &job { id.task.to_string() } else { String::new() };
+                exposition.sample(
+                    &RESTARTS,
+                    &[("connector", job.connector()), ("task", &task)],
+                    count,
+                );
+            }
+            if let Some(usage) = descriptors::usage() {
+                exposition.sample(&OPEN_FDS, &[], usage.open_count);
+                exposition.sample(&MAX_FDS, &[], usage.limit);
+            }
+            exposition.finish()
         })
     }
 
@@ -61,7 +85,15 @@ impl Monitored for WorkerMetrics {
     }
 }
 
-fn render(metrics: impl IntoIterator<Item = Metric>) -> String {
+/// Prometheus rejects duplicate samples.
+fn is_reported_by_herder(metric: &Metric) -> bool {
+    matches!(
+        (&*metric.group, &*metric.name),
+        ("connector-metrics", _) | ("connector-task-metrics", "status")
+    )
+}
+
+fn expose(metrics: impl IntoIterator<Item = Metric>) -> Exposition {
     let mut exposition = Exposition::default();
     for Metric { group, name, mut tags, value } in metrics {
         let is_counter = name.ends_with("-total") || name.starts_with("total-");
@@ -78,7 +110,7 @@ fn render(metrics: impl IntoIterator<Item = Metric>) -> String {
         let labels: Vec<_> = tags.iter().map(|(tag, text)| (tag.as_str(), text.as_str())).collect();
         exposition.suffixed_sample(family, &suffix, &labels, number);
     }
-    exposition.finish()
+    exposition
 }
 
 fn identifier(name: &str) -> String {
@@ -97,10 +129,11 @@ mod tests {
             tags: vec![("connector".into(), "a \"b\"".into())],
             value,
         };
-        let text = render([
+        let text = expose([
             metric("poll-total", MetricValue::Number(3.0)),
             metric("task-class", MetricValue::Text("C".into())),
-        ]);
+        ])
+        .finish();
         let expected = [
             "# TYPE kafka_connect_task_metrics_poll_total counter",
             r#"kafka_connect_task_metrics_poll_total{connector="a \"b\""} 3"#,

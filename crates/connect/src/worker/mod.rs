@@ -4,7 +4,9 @@
 //! cluster is reported over REST, and the worker waits for it.
 
 mod cluster;
+mod converters;
 mod defaults;
+mod descriptors;
 mod metrics;
 mod program;
 
@@ -65,13 +67,14 @@ pub fn plugins_with(additional: impl IntoIterator<Item = Plugin>) -> Plugins {
 }
 
 impl Worker {
-    /// Checks the configuration and opens the listeners.
+    /// Checks the configuration, raises the process's limit of open files, and opens the listeners.
     pub async fn bind(setup: WorkerSetup) -> Result<Self> {
         let WorkerSetup { mut properties, uses_local_defaults, plugins, connectors, .. } = setup;
         if uses_local_defaults {
             defaults::add_local(&mut properties);
         }
         let config = parse_config(setup.mode, properties)?;
+        descriptors::raise_limit();
         let transport = TcpTransport::new(TcpOptions::default());
         let startup = watch::Sender::new(Startup::default());
         let loggers = Arc::new(Loggers::new(setup.log_filter));
@@ -100,7 +103,7 @@ impl Worker {
     pub async fn run(&mut self) -> Result<Infallible> {
         let herder = self.start_herder().await?;
         self.complete_startup(&herder).await?;
-        std::future::pending().await
+        Ok(descriptors::monitor().await)
     }
 
     /// Completes when [`Self::run`] has started the worker, or with the problem that delays it.
@@ -151,6 +154,7 @@ impl Worker {
             worker_id: self.server.worker_id.clone(),
         })?);
         self.host = Some(Arc::clone(&host));
+        converters::check(&self.config, &self.plugins, &*host).await?;
         let loggers = Arc::clone(&self.loggers);
         let herder = Herder::start(HerderParts {
             config: self.config.clone(),

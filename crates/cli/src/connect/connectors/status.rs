@@ -1,5 +1,6 @@
 //! `klamm connectors list` and `status`.
 
+use std::io::{self, Write};
 use std::process::ExitCode;
 use std::thread;
 use std::time::{Duration, Instant};
@@ -77,6 +78,13 @@ pub(crate) fn status(call: &Call, out: &mut dyn Output) -> Result<ExitCode> {
                 .iter()
                 .try_for_each(|status| objects.print_lines(format!("{status}\n").as_bytes()))?,
             None => print_jobs(&statuses, out)?,
+        }
+        // An unassigned job has no trace. Kafka before 3.9 has no `/health`.
+        if statuses.iter().flat_map(jobs).any(|job| job["state"] == "UNASSIGNED")
+            && let Err(problem) = optional(session.get("/health"))
+        {
+            out.flush()?;
+            let _ = writeln!(io::stderr(), "warning: {problem:#}");
         }
         Ok(code.into())
     })
