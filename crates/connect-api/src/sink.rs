@@ -5,10 +5,15 @@ use std::sync::Arc;
 
 use async_trait::async_trait;
 
-use crate::{ConfigMap, Connector, Error, Origin, Parts, Record, Result, TopicPartition};
+use crate::{
+    ConfigMap, Connector, Error, OffsetAndMetadata, Origin, Parts, Record, Result, TopicPartition,
+};
 
 /// The offset of the next record to read, by original partition.
 pub type Offsets = BTreeMap<TopicPartition, i64>;
+
+/// Offsets as the consumer group stores them.
+pub type Commits = BTreeMap<TopicPartition, OffsetAndMetadata>;
 
 /// A connector whose tasks consume records.
 #[async_trait]
@@ -28,6 +33,11 @@ pub trait SinkConnector: Connector {
         _offsets: &BTreeMap<TopicPartition, Option<i64>>,
     ) -> Result<bool> {
         Ok(false)
+    }
+
+    /// The default of `max.poll.records`, for a sink that needs round trips for each `put`.
+    fn poll_records_max(&self, _config: &ConfigMap) -> Option<usize> {
+        None
     }
 }
 
@@ -84,7 +94,19 @@ pub trait SinkContext: Send + Sync {
     ///
     /// # Errors
     /// A retriable error if the commit fails, or if a partition is no longer assigned to the task.
-    async fn commit(&self, offsets: Offsets) -> Result<()>;
+    async fn commit(&self, offsets: Offsets) -> Result<()> {
+        self.commit_with_metadata(without_metadata(offsets)).await
+    }
+
+    /// Like [`Self::commit`]. The metadata remains until the partition's next commit; the worker
+    /// does not repeat an offset that this task has committed.
+    async fn commit_with_metadata(&self, commits: Commits) -> Result<()>;
+
+    /// Fetches the committed offsets. Like [`Self::commit`], it completes only during a call.
+    ///
+    /// # Errors
+    /// A retriable error if the coordinator is unavailable.
+    async fn committed(&self, partitions: &[TopicPartition]) -> Result<Commits>;
 }
 
 /// A converted and transformed record.
@@ -94,4 +116,9 @@ pub struct SinkRecord {
     pub record: Record,
     /// Its original topic, partition and offset.
     pub origin: Origin,
+}
+
+/// Gives each offset empty metadata.
+pub fn without_metadata(offsets: Offsets) -> Commits {
+    offsets.into_iter().map(|(partition, offset)| (partition, offset.into())).collect()
 }

@@ -23,6 +23,10 @@ use config::SinkConfig;
 use store::Bucket;
 use task::S3SinkTask;
 
+/// Large enough to complete objects of several partitions, which share a commit and are uploaded
+/// concurrently.
+const POLL_RECORDS_MAX: usize = 10_000;
+
 struct S3Sink;
 
 /// The connector, under the class name that existing configurations use.
@@ -69,5 +73,9 @@ impl SinkConnector for S3Sink {
         _offsets: &BTreeMap<TopicPartition, Option<i64>>,
     ) -> Result<bool> {
         Ok(true)
+    }
+
+    fn poll_records_max(&self, _config: &ConfigMap) -> Option<usize> {
+        Some(POLL_RECORDS_MAX)
     }
 }

@@ -1,11 +1,9 @@
 //! The task: the order of uploads and offset commits.
 //!
 //! Invariants:
-//! - A chunk is published only while its first offset is the committed offset. A successor thus
-//!   finds at most one object per directory beyond that offset, named after the directory's next
-//!   record. Its own first object there has the same name and replaces it, wherever it rotates.
-//! - That commit is repeated before every attempt, so a task that has lost its partition stops.
-//!   An object is first written conditionally, so a delayed request cannot replace a successor's.
+//! - A chunk is published only after its extent is committed, and a successor repeats that extent.
+//!   All uploads of a name thus have the same records, so a delayed request does no harm.
+//! - The extent stays committed until all objects of the chunk are published.
 //! - Records are accepted only when no upload is outstanding, which bounds the memory.
 
 use std::sync::Arc;
@@ -58,13 +56,13 @@ impl S3SinkTask {
 
     async fn upload(&mut self) -> Result<()> {
         loop {
-            let (offsets, objects) = self.buffer.publishable(CONCURRENT_UPLOADS_MAX);
+            let (commits, objects) = self.buffer.publishable(CONCURRENT_UPLOADS_MAX);
             let outcomes = if objects.is_empty() {
                 let objects: Vec<_> =
                     self.buffer.with_full_parts().take(CONCURRENT_UPLOADS_MAX).collect();
                 join_all(objects.into_iter().map(|object| self.bucket.upload_parts(object))).await
             } else {
-                self.context.commit(offsets).await?;
+                self.context.commit_with_metadata(commits).await?;
                 self.context.request_commit();
                 join_all(objects.into_iter().map(|object| self.bucket.publish(object))).await
             };
@@ -86,15 +84,20 @@ impl S3SinkTask {
 
 #[async_trait]
 impl SinkTask for S3SinkTask {
+    async fn open(&mut self, partitions: &[TopicPartition]) -> Result<Offsets> {
+        self.buffer.inherit(&self.context.committed(partitions).await?);
+        Ok(Offsets::new())
+    }
+
     async fn put(&mut self, records: &[SinkRecord]) -> Result<()> {
         self.put_at(records, jiff::Timestamp::now().as_millisecond()).await
     }
 
-    async fn pre_commit(&mut self, mut current: Offsets) -> Result<Offsets> {
-        for (partition, offset) in &mut current {
-            *offset = self.buffer.unpublished_offset(partition).unwrap_or(*offset);
-        }
-        Ok(current)
+    async fn pre_commit(&mut self, current: Offsets) -> Result<Offsets> {
+        let committable = |(partition, offset)| {
+            self.buffer.committable(&partition, offset).map(|offset| (partition, offset))
+        };
+        Ok(current.into_iter().filter_map(committable).collect())
     }
 
     async fn close(&mut self, partitions: &[TopicPartition]) -> Result<()> {

@@ -50,6 +50,7 @@ class Amazon(ThreadingHTTPServer):
         self.url = f"http://127.0.0.1:{self.server_port}"
         self.uploads: dict[str, tuple[Message, bytes]] = {}
         self.refusals: dict[str, tuple[int, str]] = {}
+        self.refused: dict[str, bytes] = {}
 
 
 class AmazonHandler(BaseHTTPRequestHandler):
@@ -58,6 +59,7 @@ class AmazonHandler(BaseHTTPRequestHandler):
     def do_PUT(self) -> None:
         body = self.rfile.read(int(self.headers["Content-Length"]))
         if refusal := self.server.refusals.get(self.path.split("/")[1]):
+            self.server.refused.setdefault(unquote(self.path), body)
             self.respond(refusal[0], f"<Error><Code>{refusal[1]}</Code></Error>")
         else:
             self.server.uploads[unquote(self.path)] = (self.headers, body)

@@ -59,6 +59,22 @@ def refusing_store_loses_nothing(stage: Stage) -> None:
     assert bodies == [b"0\n", b"1\n", b"2\n"], bodies
 
 
+def late_upload_equals_its_replacement(stage: Stage) -> None:
+    """An upload without a successful response may still arrive, at any time."""
+    config = {"store.url": stage.amazon.url, "s3.bucket.name": "late", "timezone": "GMT+8"}
+    config |= {"partitioner.class": PARTITIONER.format("TimeBased"), "path.format": "mmssSSS", "partition.duration.ms": 1}
+    stage.produce("late", [(None, n) for n in range(3)])
+    stage.amazon.refusals["late"] = (403, "AccessDenied")
+    stage.s3_sink("late", config | {"flush.size": 2})
+    stage.expect_failure("late", "AccessDenied")
+    stage.s3_sink("late", config | {"flush.size": 3})
+    del stage.amazon.refusals["late"]
+    expect("the offset", lambda: stage.committed("late"), 3)
+    stored = {path: body for path, (_, body) in stage.amazon.uploads.copy().items()} | stage.amazon.refused
+    lines = [line for path, body in stored.items() if path.startswith("/late/") for line in body.split()]
+    assert sorted(lines) == [b"0", b"1", b"2"], lines
+
+
 def credentials_and_encryption(stage: Stage) -> None:
     (stage.scratch / "aws-credentials").write_text("[default]\naws_access_key_id=profile\naws_secret_access_key=s\n")
     (stage.scratch / "aws-token").write_text("token")
@@ -90,6 +106,7 @@ CHECKS = [
     odd_fields_keys_and_tombstones,
     multipart_upload,
     refusing_store_loses_nothing,
+    late_upload_equals_its_replacement,
     credentials_and_encryption,
     unsupported_s3_input,
 ]

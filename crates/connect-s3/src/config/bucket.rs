@@ -55,7 +55,6 @@ pub(super) fn parse(parsed: &ParsedConfig) -> Result<BucketConfig, KeyError> {
         builder: with_encryption(builder, parsed)?,
         acl: text(parsed, "s3.acl.canned").and_then(|acl| acl.parse().ok()),
         credentials: credentials(parsed, region)?,
-        writes_conditionally: parsed.boolean("klamm.conditional.writes"),
     })
 }
 
@@ -109,7 +108,7 @@ fn credentials(parsed: &ParsedConfig, region: &str) -> Result<CredentialsConfig,
         "Container" => &[Source::Container],
         "InstanceProfile" => &[Source::Instance],
         "EC2ContainerCredentialsProviderWrapper" => &[Source::Container, Source::Instance],
-        _ => return Err(invalid(parsed, PROVIDER, "this provider is not supported")),
+        _ => return Err(invalid(parsed, PROVIDER, "this provider needs the Java plugin")),
     };
     Ok(CredentialsConfig { access_key, sources, role, region: region.to_owned() })
 }

@@ -25,10 +25,13 @@ const ACLS: &[&str] = &[
     "log-delivery-write",
 ];
 
-/// Keys that only tune Java's connector, or that apply to other formats.
+/// Keys that only tune Java's connector, that apply to other formats, or that it ignores too.
 const IGNORED: &[&str] = &[
     "allow.optional.map.keys",
     "avro.codec",
+    "basic.auth.credentials.source",
+    "basic.auth.user.info",
+    "behavior.on.malformed.documents",
     "connect.meta.data",
     "enhanced.avro.schema.support",
     "max.write.duration.ms",
@@ -40,6 +43,7 @@ const IGNORED: &[&str] = &[
     "schema.cache.size",
     "schema.generator.class",
     "schemas.cache.config",
+    "schemas.enable",
     "shutdown.timeout.ms",
 ];
 
@@ -57,7 +61,7 @@ const FIXED: &[(&str, &[&str])] = &[
 pub(crate) fn config_def() -> ConfigDef {
     let fixed = FIXED.iter().map(|(name, values)| {
         let key = Key::new(*name, String, "Only one value is supported.");
-        key.one_of(values).importance(Importance::Low)
+        built_in(key, values).importance(Importance::Low)
     });
     let groups = [
         ("Bucket", bucket()),
@@ -68,7 +72,8 @@ pub(crate) fn config_def() -> ConfigDef {
     ];
     let keys =
         groups.into_iter().flat_map(|(name, keys)| keys.into_iter().map(move |it| it.group(name)));
-    ConfigDef::new(keys.chain(fixed)).reject_other_keys(|key| IGNORED.contains(&key))
+    ConfigDef::new(keys.chain(fixed))
+        .reject_other_keys(|key| IGNORED.contains(&key) || key.starts_with("schema.registry."))
 }
 
 fn bucket() -> Vec<Key> {
@@ -89,8 +94,6 @@ fn bucket() -> Vec<Key> {
         Key::new("s3.acl.canned", String, "The ACL of new objects.").one_of(ACLS),
         Key::new("s3.send.digest", Boolean, "Whether uploads have a checksum, for Object Lock.")
             .default("false"),
-        Key::new("klamm.conditional.writes", Boolean, "Whether uploads use If-None-Match.")
-            .default("true"),
         Key::new("s3.part.size", Int, "The size of the parts of a multipart upload.")
             .default("26214400")
             .at_least(5 << 20),
@@ -120,7 +123,7 @@ fn credentials() -> Vec<Key> {
 
 fn format() -> Vec<Key> {
     vec![
-        Key::new("format.class", Class, "The format of values.").required().one_of(FORMATS),
+        built_in(Key::new("format.class", Class, "The format of values."), FORMATS).required(),
         Key::new("store.kafka.keys", Boolean, "Whether keys get objects too.").default("false"),
         Key::new("keys.format.class", Class, "The format of keys."),
         Key::new("store.kafka.headers", Boolean, "Whether headers get objects too.")
@@ -152,9 +155,8 @@ fn names() -> Vec<Key> {
         Key::new("filename.offset.zero.pad.width", Int, "The least digits of the offset.")
             .default("10")
             .validator(between(0, 100)),
-        Key::new("partitioner.class", Class, "Chooses the directory of a record.")
-            .default(PARTITIONERS[0])
-            .one_of(PARTITIONERS),
+        built_in(Key::new("partitioner.class", Class, "Chooses the directory."), PARTITIONERS)
+            .default(PARTITIONERS[0]),
         Key::new("partition.field.name", List, "The fields for FieldPartitioner."),
         Key::new("partition.duration.ms", Long, "The period of TimeBasedPartitioner.")
             .default("-1"),
@@ -184,6 +186,14 @@ fn rotation() -> Vec<Key> {
             .default("268435456")
             .at_least(1),
     ]
+}
+
+/// Accepts `values`, which are fewer than Java's connector accepts.
+fn built_in(key: Key, values: &'static [&'static str]) -> Key {
+    key.one_of(values).validator(move |value| match value {
+        ConfigValue::String(text) if values.contains(&text.as_str()) => Ok(()),
+        _ => Err(format!("use one of {values:?}, or install the Java plugin in plugin.path")),
+    })
 }
 
 fn between(minimum: i64, maximum: i64) -> impl Fn(&ConfigValue) -> Result<(), std::string::String> {

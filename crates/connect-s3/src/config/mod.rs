@@ -7,7 +7,7 @@ mod values;
 use std::time::Duration;
 
 use connect_api::ConfigMap;
-use connect_api::config::{KeyError, ParsedConfig};
+use connect_api::config::{KeyError, ParsedConfig, parse_time_zone};
 use connect_plugins::JsonConverter;
 use flate2::Compression;
 use jiff::tz::TimeZone;
@@ -34,8 +34,7 @@ pub(crate) struct SinkConfig {
 impl SinkConfig {
     pub(crate) fn parse(config: &ConfigMap) -> Result<Self, KeyError> {
         let parsed = &config_def().parse(config)?;
-        let time_zone = TimeZone::get(text(parsed, "timezone").unwrap_or("UTC"))
-            .map_err(|_| invalid(parsed, "timezone", "not in the system's time zone database"))?;
+        let time_zone = parse_time_zone("timezone", text(parsed, "timezone").unwrap_or("UTC"))?;
         let naming = naming(parsed, &time_zone)?;
         let interval_ms = positive(parsed, "rotate.interval.ms");
         let is_time_based = matches!(naming.partitioner, Partitioner::Time(_));
@@ -45,6 +44,10 @@ impl SinkConfig {
             "RecordField" => TimeSource::Field(parsed.string("timestamp.field").to_owned()),
             _ => TimeSource::Wallclock,
         };
+        let clock_period_ms = match (&naming.partitioner, &time_source) {
+            (Partitioner::Time(format), TimeSource::Wallclock) => Some(format.period_ms),
+            _ => None,
+        };
         let rotation = Rotation {
             records_max: parsed.integer("flush.size"),
             interval_ms,
@@ -52,6 +55,7 @@ impl SinkConfig {
                 && interval_ms.is_some()
                 && parsed.boolean("rotate.file.on.partition.change"),
             schedule_ms: positive(parsed, "rotate.schedule.interval.ms"),
+            clock_period_ms,
             memory_bytes_max: parsed.integer("klamm.buffer.bytes") as usize,
             time_source,
             time_zone,

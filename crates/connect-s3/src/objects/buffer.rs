@@ -3,16 +3,18 @@
 //! Invariants:
 //! - A rejected record leaves no bytes in any object.
 //! - The chunks of a partition are published in order, one at a time.
+//! - The records of an inherited extent form one chunk, whatever the clock and the limits are.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::sync::Arc;
 
-use connect_api::sink::{Offsets, SinkRecord};
+use connect_api::sink::{Commits, SinkRecord};
 use connect_api::{Parts, Result, TopicPartition};
 
 use super::body::Body;
 use super::chunk::{Chunk, Object, Rotation};
 use super::encoder::{Encoder, Output};
+use super::extent::Extent;
 use super::naming::Naming;
 
 pub(crate) struct Buffer {
@@ -27,14 +29,22 @@ pub(crate) struct Buffer {
 
 #[derive(Default)]
 struct Partition {
-    /// The first offset and the objects of each closed chunk.
-    closed: VecDeque<(i64, Vec<Object>)>,
+    /// The chunk that a former task may have published, until this task has published one.
+    inherited: Option<Extent>,
+    closed: VecDeque<(Extent, Vec<Object>)>,
     open: Option<Chunk>,
 }
 
 impl Buffer {
     pub(crate) const fn new(encoder: Encoder, naming: Naming, rotation: Rotation) -> Self {
         Self { encoder, naming, rotation, partitions: BTreeMap::new(), directory: String::new() }
+    }
+
+    /// Takes over the extents in the commits of newly assigned partitions.
+    pub(crate) fn inherit(&mut self, commits: &Commits) {
+        for (partition, commit) in commits {
+            self.partition(partition).inherited = Extent::of_commit(commit);
+        }
     }
 
     /// # Errors
@@ -45,21 +55,27 @@ impl Buffer {
         if !encoder.encode(record)? {
             return Ok(());
         }
+        let partition =
+            partitions.entry((origin.partition, Arc::clone(&origin.topic))).or_default();
+        partition.reach(origin.offset);
+        let inherited = partition.inherited.filter(|extent| extent.contains(origin.offset));
+        let now_ms = inherited.map_or(now_ms, |extent| extent.start_ms);
         let (has_value, schema) = (!record.value.value.is_null(), record.value.schema.as_ref());
         let time_ms =
             has_value.then(|| rotation.time_source.time_ms(record, now_ms)).transpose()?;
         directory.clear();
         naming.write_directory(directory, sink_record, time_ms)?;
 
-        let partition =
-            partitions.entry((origin.partition, Arc::clone(&origin.topic))).or_default();
         if let (Some(chunk), Some(time_ms)) = (&partition.open, time_ms)
+            && !chunk.is_inherited
             && chunk.ends_before(rotation, directory, time_ms, schema)
         {
             partition.close();
         }
-        let chunk =
-            partition.open.get_or_insert_with(|| Chunk::new(origin.offset, rotation, now_ms));
+        let chunk = partition.open.get_or_insert_with(|| match inherited {
+            Some(extent) => Chunk::inherit(extent, rotation),
+            None => Chunk::new(origin.offset, rotation, now_ms),
+        });
         let objects = match chunk.directories.get_mut(directory) {
             Some(objects) => objects,
             None => {
@@ -77,8 +93,7 @@ impl Buffer {
         if chunk.first_value.is_none() {
             chunk.first_value = time_ms.map(|time_ms| (time_ms, schema.cloned()));
         }
-        chunk.record_count += 1;
-        if chunk.record_count >= rotation.records_max {
+        if chunk.count(origin.offset, rotation) {
             partition.close();
         }
         Ok(())
@@ -89,9 +104,9 @@ impl Buffer {
         let mut open = Vec::new();
         for partition in self.partitions.values_mut() {
             match &partition.open {
-                Some(chunk) if chunk.is_due(now_ms) => partition.close(),
-                Some(chunk) => open.push((chunk.memory_bytes(), partition)),
-                None => {}
+                Some(chunk) if chunk.is_due(&self.rotation, now_ms) => partition.close(),
+                Some(chunk) if !chunk.is_inherited => open.push((chunk.memory_bytes(), partition)),
+                _ => {}
             }
         }
         open.sort_unstable_by_key(|(bytes, _)| *bytes);
@@ -104,21 +119,21 @@ impl Buffer {
         }
     }
 
-    /// The next objects to publish, and the offsets that must be committed before.
-    pub(crate) fn publishable(&mut self, count_max: usize) -> (Offsets, Vec<&mut Object>) {
-        let (mut offsets, mut selected) = (Offsets::new(), Vec::new());
+    /// The next objects to publish, and the extents that must be committed before.
+    pub(crate) fn publishable(&mut self, count_max: usize) -> (Commits, Vec<&mut Object>) {
+        let (mut commits, mut selected) = (Commits::new(), Vec::new());
         for ((index, topic), partition) in &mut self.partitions {
             partition.drop_published();
             let room = count_max - selected.len();
-            if let Some((offset, objects)) = partition.closed.front_mut().filter(|_| room > 0) {
-                offsets.insert(
+            if let Some((extent, objects)) = partition.closed.front_mut().filter(|_| room > 0) {
+                commits.insert(
                     TopicPartition { topic: topic.to_string(), partition: *index },
-                    *offset,
+                    extent.to_commit(),
                 );
                 selected.extend(objects.iter_mut().rev().filter(|it| !it.is_published).take(room));
             }
         }
-        (offsets, selected)
+        (commits, selected)
     }
 
     /// Objects with full parts, which are invisible in the store and so need no commit.
@@ -134,18 +149,27 @@ impl Buffer {
             is_selected(&TopicPartition { topic: topic.to_string(), partition: *index })
         });
         let mut objects = Vec::new();
-        for (_, Partition { closed, open }) in removed {
+        for (_, Partition { closed, open, .. }) in removed {
             objects.extend(closed.into_iter().flat_map(|(_, objects)| objects));
             objects.extend(open.into_iter().flat_map(|it| it.directories.into_values().flatten()));
         }
         objects
     }
 
-    /// The first offset of the oldest chunk that is not wholly published.
-    pub(crate) fn unpublished_offset(&self, partition: &TopicPartition) -> Option<i64> {
-        let key = (partition.partition, partition.topic.as_str().into());
-        let Partition { closed, open } = self.partitions.get(&key)?;
-        closed.front().map(|(offset, _)| *offset).or_else(|| Some(open.as_ref()?.first_offset))
+    /// The offset below which all is published, if the records before `current` were passed.
+    /// `None` if a commit would erase an inherited extent.
+    pub(crate) fn committable(&mut self, partition: &TopicPartition, current: i64) -> Option<i64> {
+        let partition = self.partition(partition);
+        partition.reach(current);
+        let Partition { inherited, closed, open } = partition;
+        let oldest =
+            closed.front().map(|(extent, _)| *extent).or(open.as_ref().map(|it| it.extent));
+        let offset = oldest.map_or(current, |extent| extent.first_offset);
+        inherited.is_none_or(|extent| !extent.contains(offset)).then_some(offset)
+    }
+
+    fn partition(&mut self, partition: &TopicPartition) -> &mut Partition {
+        self.partitions.entry((partition.partition, partition.topic.as_str().into())).or_default()
     }
 
     pub(crate) fn inspects(&self) -> Parts {
@@ -154,11 +178,18 @@ impl Buffer {
 }
 
 impl Partition {
+    /// Closes an inherited chunk whose last record has not come again, as after compaction.
+    fn reach(&mut self, offset: i64) {
+        if self.open.as_ref().is_some_and(|it| it.is_inherited && !it.extent.contains(offset)) {
+            self.close();
+        }
+    }
+
     fn close(&mut self) {
         if let Some(chunk) = self.open.take() {
             let mut objects: Vec<_> = chunk.directories.into_values().flatten().collect();
             objects.iter_mut().for_each(|object| object.body.finish());
-            self.closed.push_back((chunk.first_offset, objects));
+            self.closed.push_back((chunk.extent, objects));
         }
     }
 
@@ -170,6 +201,7 @@ impl Partition {
                 return;
             }
             self.closed.pop_front();
+            self.inherited = None;
         }
     }
 }

@@ -10,6 +10,7 @@ use object_store::multipart::PartId;
 use object_store::path::Path;
 
 use super::body::Body;
+use super::extent::Extent;
 use super::time::{TimeSource, local_ms};
 
 /// S3 allows 10,000 parts. The remainder is for the records of one `put`.
@@ -22,6 +23,8 @@ pub(crate) struct Rotation {
     /// Whether a record for another directory starts a new chunk.
     pub(crate) is_per_directory: bool,
     pub(crate) schedule_ms: Option<i64>,
+    /// The period of directories that follow the clock. A chunk stays within one.
+    pub(crate) clock_period_ms: Option<i64>,
     /// For all chunks of a task.
     pub(crate) memory_bytes_max: usize,
     pub(crate) time_source: TimeSource,
@@ -29,8 +32,10 @@ pub(crate) struct Rotation {
 }
 
 pub(super) struct Chunk {
-    pub(super) first_offset: i64,
-    pub(super) record_count: i64,
+    pub(super) extent: Extent,
+    /// Whether a former task has committed the extent, so that rotation does not apply.
+    pub(super) is_inherited: bool,
+    record_count: i64,
     /// The time and the schema of the first record that is not a tombstone.
     pub(super) first_value: Option<(i64, Option<Schema>)>,
     /// The time of the clock at which the chunk ends.
@@ -45,8 +50,6 @@ pub(crate) struct Object {
     pub(crate) body: Body,
     /// The multipart upload and its uploaded parts.
     pub(crate) upload: Option<(MultipartId, Vec<PartId>)>,
-    /// Set when the store has rejected a conditional write.
-    pub(crate) may_replace: bool,
     pub(crate) is_published: bool,
 }
 
@@ -61,12 +64,31 @@ impl Chunk {
             rotation.interval_ms.filter(|_| rotation.time_source == TimeSource::Wallclock);
         let lifetime = scheduled.into_iter().chain(interval).min().unwrap_or(i64::MAX);
         Self {
-            first_offset,
+            extent: Extent { first_offset, last_offset: first_offset, start_ms: now_ms },
+            is_inherited: false,
             record_count: 0,
             first_value: None,
             deadline_ms: now_ms.saturating_add(lifetime),
             directories: BTreeMap::new(),
         }
+    }
+
+    pub(super) fn inherit(extent: Extent, rotation: &Rotation) -> Self {
+        Self {
+            extent,
+            is_inherited: true,
+            ..Self::new(extent.first_offset, rotation, extent.start_ms)
+        }
+    }
+
+    /// Counts an appended record. Returns whether it is the last.
+    pub(super) fn count(&mut self, offset: i64, rotation: &Rotation) -> bool {
+        if self.is_inherited {
+            return offset == self.extent.last_offset;
+        }
+        self.extent.last_offset = offset;
+        self.record_count += 1;
+        self.record_count >= rotation.records_max
     }
 
     /// Whether a record that is not a tombstone belongs to the next chunk.
@@ -83,9 +105,15 @@ impl Chunk {
             || (rotation.is_per_directory && !self.directories.contains_key(directory))
     }
 
-    pub(super) fn is_due(&self, now_ms: i64) -> bool {
+    pub(super) fn is_due(&self, rotation: &Rotation, now_ms: i64) -> bool {
         let mut uploads = self.directories.values().flatten().filter_map(|it| it.upload.as_ref());
-        now_ms >= self.deadline_ms || uploads.any(|(_, parts)| parts.len() >= PARTS_MAX)
+        let period = |time_ms| {
+            let period_ms = rotation.clock_period_ms?;
+            Some(local_ms(&rotation.time_zone, time_ms)?.div_euclid(period_ms))
+        };
+        let has_expired =
+            now_ms >= self.deadline_ms || period(now_ms) != period(self.extent.start_ms);
+        (has_expired && !self.is_inherited) || uploads.any(|(_, parts)| parts.len() >= PARTS_MAX)
     }
 
     pub(super) fn memory_bytes(&self) -> usize {
@@ -98,6 +126,6 @@ impl Chunk {
 
 impl Object {
     pub(super) const fn new(path: Path, body: Body) -> Self {
-        Self { path, body, upload: None, may_replace: false, is_published: false }
+        Self { path, body, upload: None, is_published: false }
     }
 }

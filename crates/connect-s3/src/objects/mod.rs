@@ -4,6 +4,7 @@ mod body;
 mod buffer;
 mod chunk;
 mod encoder;
+mod extent;
 mod naming;
 mod time;
 

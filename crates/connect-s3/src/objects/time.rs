@@ -18,7 +18,7 @@ pub(crate) enum TimeSource {
 pub(crate) struct PathFormat {
     /// The pattern, translated for `strftime`.
     pattern: String,
-    period_ms: i64,
+    pub(crate) period_ms: i64,
     time_zone: TimeZone,
     /// The local start and the directory of the latest period.
     latest: (Option<i64>, String),

@@ -5,13 +5,13 @@ use std::time::Duration;
 
 use connect_api::{ConfigMap, Error, Result};
 use futures_util::future::join_all;
-use hyper::header::{HeaderMap, HeaderName, HeaderValue, IF_NONE_MATCH};
+use hyper::header::{HeaderMap, HeaderName, HeaderValue};
 use object_store::aws::AmazonS3Builder;
 use object_store::multipart::MultipartStore;
-use object_store::{ClientOptions, ObjectStore, PutMode};
+use object_store::{ClientOptions, ObjectStore, ObjectStoreExt};
 
 use super::credentials::CredentialsConfig;
-use super::http::{Http, element, summarize};
+use super::http::{Http, summarize};
 use crate::objects::Object;
 
 /// Short, because a rebalance waits for it.
@@ -22,7 +22,6 @@ pub(crate) struct BucketConfig {
     pub(crate) builder: AmazonS3Builder,
     pub(crate) acl: Option<HeaderValue>,
     pub(crate) credentials: CredentialsConfig,
-    pub(crate) writes_conditionally: bool,
 }
 
 pub(crate) trait Store: ObjectStore + MultipartStore {}
@@ -31,9 +30,6 @@ pub(crate) struct Bucket {
     /// For the requests that create an object, which alone may have the ACL's header.
     pub(crate) creating: Arc<dyn Store>,
     pub(crate) continuing: Arc<dyn Store>,
-    /// Sends `If-None-Match`, for which `complete_multipart` has no option. `None` turns
-    /// conditional writes off.
-    pub(crate) conditional: Option<Arc<dyn Store>>,
 }
 
 impl<T: ObjectStore + MultipartStore> Store for T {}
@@ -51,40 +47,27 @@ impl Bucket {
             store.map_err(|error| Error::config(format!("configure the S3 client: {error}")))
         };
         let acl = config.acl.clone().map(|acl| (HeaderName::from_static("x-amz-acl"), acl));
-        let condition = (IF_NONE_MATCH, HeaderValue::from_static("*"));
-        let conditional: Arc<dyn Store> = build(HeaderMap::from_iter([condition]))?;
         Ok(Self {
-            conditional: config.writes_conditionally.then_some(conditional),
             creating: build(HeaderMap::from_iter(acl))?,
             continuing: build(HeaderMap::new())?,
         })
     }
 
-    /// Makes a closed object visible. If its name is taken, it stays unpublished, and the next call
-    /// replaces the other object.
+    /// Makes a closed object visible.
     pub(crate) async fn publish(&self, object: &mut Object) -> Result<()> {
         if object.upload.is_some() || object.body.parts.len() > 1 {
             self.upload_parts(object).await?;
         }
         let Object { path, body, upload, .. } = &*object;
-        let (completing, mode) = match &self.conditional {
-            Some(conditional) if !object.may_replace => (conditional, PutMode::Create),
-            _ => (&self.continuing, PutMode::Overwrite),
-        };
         let outcome = match upload {
-            Some((id, parts)) => completing.complete_multipart(path, id, parts.clone()).await,
+            Some((id, parts)) => self.continuing.complete_multipart(path, id, parts.clone()).await,
             None => {
                 let payload = body.parts.front().cloned().unwrap_or_default();
-                self.creating.put_opts(path, payload, mode.into()).await
+                self.creating.put(path, payload).await
             }
         };
-        match outcome {
-            Ok(_) => (object.upload, object.is_published) = (None, true),
-            Err(error) if !object.may_replace && is_condition_rejected(&error) => {
-                object.may_replace = true
-            }
-            Err(error) => return Err(classify(error)),
-        }
+        outcome.map_err(classify)?;
+        (object.upload, object.is_published) = (None, true);
         Ok(())
     }
 
@@ -116,12 +99,6 @@ impl Bucket {
         };
         join_all(objects.into_iter().map(abort)).await;
     }
-}
-
-fn is_condition_rejected(error: &object_store::Error) -> bool {
-    use object_store::Error::{AlreadyExists, Precondition};
-    matches!(error, AlreadyExists { .. } | Precondition { .. })
-        || element(&error.to_string(), "Code") == Some("NotImplemented")
 }
 
 /// A missing bucket, upload or permission fails the task, whose restart begins the objects again.

@@ -8,52 +8,67 @@ use proptest::collection::vec;
 use proptest::prelude::*;
 
 use super::fixture::{World, records, run};
+use crate::task::S3SinkTask;
 
-const SETTINGS: &str = "partitioner.class=P:FieldPartitioner partition.field.name=d \
-                        rotate.schedule.interval.ms=10";
+const PARTITIONERS: &[&str] = &[
+    "P:FieldPartitioner partition.field.name=d",
+    "P:FieldPartitioner partition.field.name=d klamm.buffer.bytes=2000",
+    "P:TimeBasedPartitioner partition.duration.ms=7 path.format=ssSSS",
+];
+
+fn pre_commit(task: &mut S3SinkTask, current: i64) -> Offsets {
+    run(task.pre_commit([(TopicPartition::new("t", 0), current)].into())).unwrap()
+}
 
 #[test]
-fn a_task_that_stalls_after_its_commit_leaves_the_object_of_its_successor() {
-    let (world, records) = (World::new(), records(&["0", "1"]));
-    run(world.task("flush.size=2").put_at(&records, 0)).unwrap();
-    world.commits_left.store(1, Relaxed);
-    run(world.task("flush.size=1").put_at(&records, 0)).unwrap();
+fn a_successor_keeps_the_extent_even_without_its_last_record() {
+    let (world, records) = (World::new(), records(&["0", "1", "2"]));
+    run(world.task("flush.size=3").put_at(&records, 0)).unwrap();
+    let mut task = world.task("flush.size=1");
+    assert!(pre_commit(&mut task, 0).is_empty());
+    run(task.put_at(&records[..2], 0)).unwrap();
+    assert!(pre_commit(&mut task, 3).is_empty());
+    run(task.put_at(&[], 0)).unwrap();
+    assert_eq!(Vec::from_iter(pre_commit(&mut task, 3).into_values()), [3]);
     assert_eq!(Vec::from_iter(world.objects().into_values()), ["0\n1\n"]);
 }
 
 proptest! {
     #[test]
-    fn every_record_is_in_exactly_one_object(
+    fn every_record_is_in_exactly_one_object_even_if_uploads_arrive_late(
+        partitioner in prop::sample::select(PARTITIONERS),
         directories in vec(0..24, 1..120),
         lives in vec((1..50, 1..30_usize, 0..12_i64, 0..6_i64, 0..8_usize), 0..8),
     ) {
+        let settings = format!("partitioner.class={partitioner} rotate.schedule.interval.ms=10");
         let json = |(n, directory)| format!(r#"{{"d":{directory},"n":{n}}}"#);
         let mut values: Vec<_> = directories.iter().enumerate().map(json).collect();
-        let (world, records) = (World::new(), records(&values));
-        let rest = || &records[world.committed.load(Relaxed) as usize..];
+        let (world, records, mut uploads) = (World::new(), records(&values), Vec::new());
+        let rest = || &records[world.offset() as usize..];
         for (flush_size, put_size, step_ms, commits, puts) in lives {
-            let mut task = world.task(&format!("{SETTINGS} flush.size={flush_size}"));
+            let mut task = world.task(&format!("{settings} flush.size={flush_size}"));
             world.commits_left.store(commits, Relaxed);
             for (put, step) in rest().chunks(put_size).take(puts).zip(0..) {
                 if run(task.put_at(put, step * step_ms)).is_err() {
                     break;
                 }
                 if step % 3 == 2 {
-                    let partition = TopicPartition { topic: "t".into(), partition: 0 };
                     let end = put[put.len() - 1].origin.offset + 1;
-                    let safe = run(task.pre_commit(Offsets::from([(partition, end)])));
-                    run(world.commit(safe.unwrap())).ok();
+                    run(world.commit(pre_commit(&mut task, end))).ok();
                 }
             }
+            uploads.extend(world.objects());
         }
         // The last task survives, but every third commit fails.
-        let mut task = world.task(&format!("{SETTINGS} flush.size=7"));
+        let mut task = world.task(&format!("{settings} flush.size=7"));
         for (put, now_ms) in rest().chunks(20).map(|put| (put, 0)).chain([(&[][..], 10)]) {
             while run(task.put_at(put, now_ms)).is_err() {
                 world.commits_left.store(2, Relaxed);
             }
         }
-        let stored = String::from_utf8(world.objects().into_values().flatten().collect()).unwrap();
+        let objects = world.objects();
+        prop_assert!(uploads.iter().all(|(name, bytes)| objects[name] == bytes));
+        let stored = String::from_utf8(objects.into_values().flatten().collect()).unwrap();
         let mut lines: Vec<_> = stored.lines().collect();
         lines.sort_unstable();
         values.sort_unstable();

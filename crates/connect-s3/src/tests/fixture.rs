@@ -1,13 +1,15 @@
 //! A store in memory and a consumer group for partition 0 of topic `t`, which outlive their tasks.
 
 use std::collections::BTreeMap;
-use std::sync::Arc;
 use std::sync::atomic::AtomicI64;
 use std::sync::atomic::Ordering::Relaxed;
+use std::sync::{Arc, Mutex};
 
 use connect_api::config::KeyError;
-use connect_api::sink::{Offsets, SinkContext, SinkRecord};
-use connect_api::{Bytes, Converter, Error, Origin, Record, Result, TimestampType, async_trait};
+use connect_api::sink::{Commits, SinkContext, SinkRecord, SinkTask};
+use connect_api::{
+    Bytes, Converter, Error, Origin, Record, Result, TimestampType, TopicPartition, async_trait,
+};
 use connect_plugins::JsonConverter;
 use futures_util::{FutureExt, TryStreamExt};
 use object_store::memory::InMemory;
@@ -19,23 +21,29 @@ use crate::task::S3SinkTask;
 
 pub(super) struct World {
     store: Arc<InMemory>,
-    pub(super) committed: AtomicI64,
+    commits: Mutex<Commits>,
     /// The commits that succeed before all further ones fail.
     pub(super) commits_left: AtomicI64,
 }
 
 impl World {
     pub(super) fn new() -> Arc<Self> {
-        Arc::new(Self { store: Arc::default(), committed: 0.into(), commits_left: i64::MAX.into() })
+        Arc::new(Self {
+            store: Arc::default(),
+            commits: Mutex::default(),
+            commits_left: i64::MAX.into(),
+        })
     }
 
     pub(super) fn task(self: &Arc<Self>, settings: &str) -> S3SinkTask {
-        let bucket = Bucket {
-            creating: self.store.clone(),
-            continuing: self.store.clone(),
-            conditional: Some(self.store.clone()),
-        };
-        S3SinkTask::new(config(settings).unwrap(), bucket, self.clone())
+        let bucket = Bucket { creating: self.store.clone(), continuing: self.store.clone() };
+        let mut task = S3SinkTask::new(config(settings).unwrap(), bucket, self.clone());
+        run(task.open(&[TopicPartition::new("t", 0)])).unwrap();
+        task
+    }
+
+    pub(super) fn offset(&self) -> i64 {
+        self.commits.lock().unwrap().values().map(|commit| commit.offset).sum()
     }
 
     pub(super) fn objects(&self) -> BTreeMap<String, Bytes> {
@@ -53,12 +61,16 @@ impl SinkContext for World {
 
     fn request_commit(&self) {}
 
-    async fn commit(&self, offsets: Offsets) -> Result<()> {
+    async fn commit_with_metadata(&self, commits: Commits) -> Result<()> {
         if self.commits_left.fetch_sub(1, Relaxed) <= 0 {
             return Err(Error::retriable("the group is rebalancing"));
         }
-        offsets.values().for_each(|offset| self.committed.store(*offset, Relaxed));
+        self.commits.lock().unwrap().extend(commits);
         Ok(())
+    }
+
+    async fn committed(&self, _partitions: &[TopicPartition]) -> Result<Commits> {
+        Ok(self.commits.lock().unwrap().clone())
     }
 }
 

@@ -10,7 +10,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use client::{Consumer, ConsumerRecord};
-use connect_api::sink::Offsets;
+use connect_api::sink::Commits;
 use connect_api::{Error, Result};
 use tokio::sync::mpsc;
 use tokio::time::{Instant, sleep, timeout};
@@ -18,7 +18,7 @@ use tokio::time::{Instant, sleep, timeout};
 use super::dead_letters::DeadLetters;
 use super::ledger::Ledger;
 use super::services::{CommitRequest, Services};
-use crate::kafka::RETRY_BACKOFF;
+use crate::kafka::{RETRY_BACKOFF, kafka_error};
 use crate::metrics::Measure;
 use crate::task::{ErrorHandler, TaskContext};
 
@@ -85,7 +85,7 @@ impl Member {
 
     /// Commits offsets whose dead letters are stored, as those of delivered batches are. A failed
     /// request is a retriable error.
-    pub(super) async fn commit(&mut self, offsets: &Offsets) -> Result<()> {
+    pub(super) async fn commit(&mut self, offsets: Commits) -> Result<()> {
         self.queue_dead_letters()?;
         if offsets.is_empty() {
             return Ok(());
@@ -93,15 +93,14 @@ impl Member {
         if let Some(partition) = offsets.keys().find(|it| !self.ledger.is_open(it)) {
             return Err(Error::retriable(format!("{partition} is not assigned to this task")));
         }
-        let request = offsets.iter().map(|(it, offset)| (it.clone(), (*offset).into())).collect();
         let limit = self.context.worker_config().duration("offset.flush.timeout.ms");
         let (metrics, start) = (self.context.metrics(), Instant::now());
-        let result = timeout(limit, self.consumer.commit(&request)).await;
+        let result = timeout(limit, self.consumer.commit(&offsets)).await;
         metrics.record_commit(start, result == Ok(Ok(())));
         metrics.count(Measure::CommitSkip, result.is_err().into());
         let result = result.map_err(|_| Error::retriable("offset.flush.timeout.ms has elapsed"))?;
         result.map_err(|error| Error::retriable(error.message()))?;
-        self.ledger.set_committed(offsets);
+        self.ledger.set_committed(&offsets.into_iter().map(|(key, it)| (key, it.offset)).collect());
         metrics.count(Measure::Active, self.ledger.uncommitted_count());
         Ok(())
     }
@@ -128,11 +127,18 @@ impl Member {
                     }
                 }
             }
-            if let Some((offsets, result)) = request {
-                let _ = result.send(match self.store_dead_letters().await {
-                    Ok(()) => self.commit(&offsets).await,
-                    failed => failed,
-                });
+            match request {
+                Some(CommitRequest::Store(offsets, result)) => {
+                    let _ = result.send(match self.store_dead_letters().await {
+                        Ok(()) => self.commit(offsets).await,
+                        failed => failed,
+                    });
+                }
+                Some(CommitRequest::Fetch(partitions, result)) => {
+                    let committed = self.consumer.committed(&partitions).await;
+                    let _ = result.send(committed.map_err(kafka_error("fetch offsets")));
+                }
+                None => {}
             }
         }
     }

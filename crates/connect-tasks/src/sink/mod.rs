@@ -16,7 +16,7 @@ use std::time::Duration;
 
 use client::consumer::SeekTo;
 use client::{Consumer, ConsumerRecord};
-use connect_api::sink::{SinkConnector, SinkRecord, SinkTask};
+use connect_api::sink::{SinkConnector, SinkRecord, SinkTask, without_metadata};
 use connect_api::{Error, ErrorKind, Result, TopicPartition};
 use connect_core::TargetState;
 use tokio::sync::mpsc;
@@ -72,8 +72,13 @@ pub(crate) async fn run(context: &Arc<TaskContext>, connector: &dyn SinkConnecto
 impl Sink {
     async fn start(context: &Arc<TaskContext>, connector: &dyn SinkConnector) -> Result<Self> {
         let pipeline = Pipeline::new(context)?;
-        let properties =
+        let mut properties =
             context.connector.consumer_properties(&format!("connector-consumer-{}", context.id));
+        if let Some(count) = connector.poll_records_max(&context.task_config.config)
+            && properties.get("max.poll.records").is_none()
+        {
+            properties.set("max.poll.records", count.to_string());
+        }
         let consumer = Consumer::new(&connect(&properties)?, &properties);
         let mut member =
             Member::new(context, consumer.map_err(kafka_error("create consumer"))?).await?;
@@ -203,7 +208,9 @@ impl Sink {
         }
         let current = self.member.ledger.current();
         let result = match self.member.attend(self.task.pre_commit(current)).await {
-            Ok(proposed) => self.member.commit(&self.member.ledger.committable(proposed)).await,
+            Ok(proposed) => {
+                self.member.commit(without_metadata(self.member.ledger.committable(proposed))).await
+            }
             Err(error) => Err(error),
         };
         self.commit_at = Instant::now() + self.context.commit_interval();

@@ -8,15 +8,18 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex};
 
 use client::ConsumerRecord;
-use connect_api::sink::{Offsets, SinkContext, SinkRecord};
-use connect_api::{Error, Origin, Result, async_trait};
+use connect_api::sink::{Commits, SinkContext, SinkRecord};
+use connect_api::{Error, Origin, Result, TopicPartition, async_trait};
 use tokio::sync::{mpsc, oneshot};
 
 use crate::sync::lock;
 use crate::task::{ErrorHandler, Failure, Stage};
 
-/// A call of [`SinkContext::commit`].
-pub(super) type CommitRequest = (Offsets, oneshot::Sender<Result<()>>);
+/// A call of [`SinkContext`] that needs the consumer.
+pub(super) enum CommitRequest {
+    Store(Commits, oneshot::Sender<Result<()>>),
+    Fetch(BTreeSet<TopicPartition>, oneshot::Sender<Result<Commits>>),
+}
 
 pub(super) struct Services {
     pub(super) errors: ErrorHandler,
@@ -67,6 +70,17 @@ impl Services {
     pub(super) fn take_commit_request(&self) -> bool {
         self.is_commit_requested.swap(false, Ordering::Relaxed)
     }
+
+    async fn call<T>(
+        &self,
+        request: impl FnOnce(oneshot::Sender<Result<T>>) -> CommitRequest,
+    ) -> Result<T> {
+        let (sender, result) = oneshot::channel();
+        let _ = self.commits.send(request(sender));
+        result
+            .await
+            .map_err(|_| Error::retriable("access offsets: the call of the task has ended"))?
+    }
 }
 
 #[async_trait]
@@ -80,12 +94,13 @@ impl SinkContext for Services {
         self.is_commit_requested.store(true, Ordering::Relaxed);
     }
 
-    async fn commit(&self, offsets: Offsets) -> Result<()> {
-        let (sender, result) = oneshot::channel();
-        let _ = self.commits.send((offsets, sender));
-        result
-            .await
-            .map_err(|_| Error::retriable("commit offsets: the call of the task has ended"))?
+    async fn commit_with_metadata(&self, commits: Commits) -> Result<()> {
+        self.call(|result| CommitRequest::Store(commits, result)).await
+    }
+
+    async fn committed(&self, partitions: &[TopicPartition]) -> Result<Commits> {
+        let partitions = partitions.iter().cloned().collect();
+        self.call(|result| CommitRequest::Fetch(partitions, result)).await
     }
 }
 
