@@ -22,6 +22,9 @@ use config::SinkConfig;
 use database::{Session, StoredOffsets};
 use task::PostgresSinkTask;
 
+/// The consumer's default, so that a small `batch.size` does not add transactions.
+const POLL_RECORDS_MIN: usize = 500;
+
 struct PostgresSink;
 
 /// The connector, under the class name of the JDBC sink.
@@ -67,5 +70,9 @@ impl SinkConnector for PostgresSink {
             stored.alter(&Session::connect(&config.target).await?, offsets).await?;
         }
         Ok(true)
+    }
+
+    fn poll_records_max(&self, config: &ConfigMap) -> Option<usize> {
+        Some(SinkConfig::parse(config).ok()?.request_rows_max.max(POLL_RECORDS_MIN))
     }
 }

@@ -1,5 +1,6 @@
 """Checks of the PostgreSQL sink that can share a worker and a database."""
 
+import base64
 import random
 import subprocess
 
@@ -112,11 +113,28 @@ def bad_rows_are_isolated(stage: Stage) -> None:
     assert sorted(found) == sorted(bad), found
 
 
+def placeholders_without_a_row(stage: Stage) -> None:
+    """Row 1 has nulls to keep, row 2 is missing, and the changes of row 3 are a replay."""
+    text = "__debezium_unavailable_value"
+    fields = {"t": text, "j": text, "b": ({"type": "bytes"}, base64.b64encode(text.encode()).decode())}
+    fields["a"] = ({"type": "array", "items": {"type": "string"}}, [text])
+    numbers = ({"type": "array", "items": {"type": "int32"}}, list(text.encode()))
+    stage.db.sql("CREATE TABLE toast (id int PRIMARY KEY, t varchar(9000), j jsonb, b bytea, a text[], n int[]); INSERT INTO toast VALUES (1)")
+    stage.produce("toast", [keyed(1, n=numbers, **fields), keyed(2, **fields), keyed(3, n=numbers, **fields), keyed(3)])
+    stage.jdbc_sink("toast", UPSERT)
+    stage.expect_rows("SELECT id, t, j, encode(b, 'escape'), a FROM toast ORDER BY 1", f'1||||\n2|{text}|"{text}"|{text}|{{{text}}}')
+    expect("the warning", lambda: 'placeholder to "toast"' in stage.worker.log(), True)
+    stage.produce("toast", [keyed(4, t="new", n=numbers)])
+    stage.expect_failure("toast", "offset 4", "REPLICA IDENTITY FULL")
+    stage.db.sql("INSERT INTO toast (id, n) VALUES (4, '{7}')")
+    stage.expect_rows("SELECT t, n FROM toast WHERE id = 4", "new|{7}")
+
+
 def lost_commit_responses(stage: Stage) -> None:
     stage.produce("lost", [keyed(n, a=1) for n in range(1500)], partitions=2)
     with serving(CommitDropper(stage.db.port)) as proxy:
         url = f"jdbc:postgresql://127.0.0.1:{proxy.server_address[1]}/postgres?sslmode=disable"
-        stage.jdbc_sink("lost", EXACTLY_ONCE | {"connection.url": url})
+        stage.jdbc_sink("lost", EXACTLY_ONCE | {"connection.url": url, "batch.size": 500})
         expect("the offsets", lambda: stage.committed("lost"), 1500)
         stage.worker.delete("lost")
     assert proxy.commits >= 2
@@ -170,6 +188,7 @@ CHECKS = [
     unfit_or_full_table_loses_nothing,
     read_only_target_loses_nothing,
     bad_rows_are_isolated,
+    placeholders_without_a_row,
     lost_commit_responses,
     stored_offsets_are_altered_and_reset,
     logins_and_certificates,

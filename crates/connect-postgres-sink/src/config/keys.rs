@@ -3,10 +3,18 @@
 use connect_api::config::ConfigType::{Boolean, Int, List, Long, Password, String};
 use connect_api::config::{ConfigDef, ConfigKey as Key};
 
-/// Keys without effect here. The last ones belong to the JDBC source, but
-/// are common in sinks' configurations.
-const IGNORED: &[&str] =
-    &["mssql.use.merge.holdlock", "trim.sensitive.log", "numeric.mapping", "poll.interval.ms"];
+/// Keys without effect here. The last ones belong to the JDBC source or to converters, but are
+/// common in sinks' configurations.
+const IGNORED: &[&str] = &[
+    "mssql.use.merge.holdlock",
+    "trim.sensitive.log",
+    "numeric.mapping",
+    "poll.interval.ms",
+    "schema.registry.url",
+    "schemas.enable",
+    "key.deserializer",
+    "value.deserializer",
+];
 
 /// The parser of the URL checks the keys below `connection.`, which are driver properties.
 pub(crate) fn config_def() -> ConfigDef {

@@ -6,8 +6,7 @@ mod url;
 use std::time::Duration;
 
 use connect_api::ConfigMap;
-use connect_api::config::{KeyError, ParsedConfig};
-use jiff::tz::TimeZone;
+use connect_api::config::{KeyError, ParsedConfig, parse_time_zone};
 
 use crate::sql::{InsertMode, KeyMode, Literals, Mapping, Names};
 
@@ -81,8 +80,7 @@ fn mapping(parsed: &ParsedConfig) -> Result<Mapping, KeyError> {
         }
         (_, names) => names.to_vec(),
     };
-    let time_zone = TimeZone::get(parsed.string("db.timezone"))
-        .map_err(|_| invalid("db.timezone", "not in the system's time zone database"))?;
+    let time_zone = parse_time_zone("db.timezone", parsed.string("db.timezone"))?;
     Ok(Mapping {
         insert_mode,
         key_mode,

@@ -20,8 +20,8 @@ const IGNORED: &str = "assumeMinServerVersion autoReconnect autosave binaryTrans
     cancelSignalTimeout characterEncoding cleanupSavepoints defaultRowFetchSize hostRecheckSeconds \
     ds.pool.size loadBalanceHosts loggerLevel logServerErrorDetail \
     preferQueryMode preparedStatementCacheQueries \
-    preparedStatementCacheSizeMiB prepareThreshold reWriteBatchedInserts stringtype tcpKeepAlive \
-    tcpNoDelay useUnicode";
+    preparedStatementCacheSizeMiB prepareThreshold reWriteBatchedInserts serverTimezone \
+    stringtype tcpKeepAlive tcpNoDelay useUnicode";
 
 /// The database to write to.
 #[derive(Debug)]
@@ -102,9 +102,12 @@ impl Target {
             ("ssl", _)
             | ("sslfactory", NON_VALIDATING_FACTORY | "org.postgresql.ssl.LibPQFactory")
             | ("targetServerType", "any" | "primary" | "master" | "preferPrimary")
+            | ("useSSL", "false")
             | ("gssEncMode" | "channelBinding", "disable" | "allow" | "prefer") => {}
             _ if IGNORED.split(' ').any(|ignored| ignored == name) => {}
-            _ => return Err("this driver property or its value is not supported"),
+            // Ignoring these, as Java's driver does, would give less protection than was requested.
+            ("sslMode" | "useSSL", _) => return Err("use sslmode, in lower case, or remove it"),
+            _ => return Err("unsupported property or value; remove it, or use the Java plugin"),
         }
         Ok(())
     }

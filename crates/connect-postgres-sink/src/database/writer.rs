@@ -6,6 +6,7 @@
 //!   overwrite the rows of its successor.
 //! - The connection is closed after any error, which rolls the transaction back.
 
+use std::mem::take;
 use std::sync::Arc;
 
 use connect_api::sink::{Offsets, SinkContext, SinkRecord};
@@ -14,9 +15,9 @@ use connect_postgres::{Cause, DatabaseError};
 
 use super::catalog::Catalog;
 use super::offsets::{Ranges, StoredOffsets, partition_of};
-use super::session::Session;
+use super::session::{Session, cell};
 use crate::config::SinkConfig;
-use crate::sql::{Batch, Layout, Mapping};
+use crate::sql::{Batch, Layout, MARKED_COLUMN, Mapping, NO_MARKER};
 
 pub(crate) struct Writer {
     pub(crate) config: SinkConfig,
@@ -53,14 +54,20 @@ impl Writer {
 
     pub(crate) async fn write(&mut self, records: &[SinkRecord]) -> Result<()> {
         let (session, mut catalog) = reconnect(self.connected.take(), &self.config).await?;
-        if !self.begin(&session, &mut catalog, records).await?.try_commit().await? {
+        let transaction = self.begin(&session, &mut catalog, records).await?;
+        if transaction.batch.placeholders.may_fail {
+            // A replay would fail once a later batch has deleted the row.
+            self.context.request_commit();
+        }
+        if !transaction.try_commit().await? {
             catalog = Catalog::default();
-            self.begin(&session, &mut catalog, records).await?.isolate(&*self.context).await?;
+            let mut transaction = self.begin(&session, &mut catalog, records).await?;
+            transaction.isolate(&*self.context).await?;
             if self.offsets.is_some() {
                 // The stored offsets must not pass a dead letter that is not durable.
                 self.context.commit(Offsets::new()).await?;
             }
-            session.run("COMMIT").await.map_err(|error| error.context("commit rows"))?;
+            transaction.commit().await.map_err(|error| error.context("commit rows"))?;
         }
         // A reset of all offsets names only the partitions that the consumer group knows.
         if self.offsets.as_mut().is_some_and(|offsets| offsets.advance(&Ranges::of(records))) {
@@ -109,7 +116,7 @@ impl<'a> Transaction<'a> {
     /// Writes all records. Returns false after a rollback, if a record or a table is at fault.
     async fn try_commit(mut self) -> Result<bool> {
         if self.rejected.is_empty() {
-            match self.commit().await {
+            match self.write_and_commit().await {
                 Ok(()) => return Ok(true),
                 Err(error) if error.cause == Cause::Unavailable => {
                     return Err(error.context("write rows").into());
@@ -124,12 +131,13 @@ impl<'a> Transaction<'a> {
     }
 
     /// Writes the valid records, and reports the others, which it finds by bisection.
-    async fn isolate(self, context: &dyn SinkContext) -> Result<()> {
-        for (record, error) in self.rejected {
+    async fn isolate(&mut self, context: &dyn SinkContext) -> Result<()> {
+        for (record, error) in take(&mut self.rejected) {
             context.report(record, error)?;
         }
         // A deferred constraint would fail the commit, without identifying a row.
-        self.session.run(&(self.prefix + "SET CONSTRAINTS ALL IMMEDIATE;SAVEPOINT s")).await?;
+        let sql = take(&mut self.prefix) + "SET CONSTRAINTS ALL IMMEDIATE;SAVEPOINT s";
+        self.session.run(&sql).await?;
         let mut pending = self.batch.requests(self.request_rows_max);
         pending.reverse();
         while let Some(rows) = pending.pop() {
@@ -138,8 +146,15 @@ impl<'a> Transaction<'a> {
             let Err(error) = self.session.run(&(sql + "RELEASE s;SAVEPOINT s")).await else {
                 continue;
             };
-            let error = error.context(format!("write to table {}", self.batch.table_of(&rows[0])));
+            let action = format!("write to table {}", self.batch.table_of(&rows[0]));
+            let error = error.context(&action);
             match (rows, error.cause) {
+                ([row], Cause::Row) if error.message.contains(NO_MARKER) => {
+                    if !self.batch.is_deleted_later(row) {
+                        context
+                            .report(row.record, Error::data(format!("{action}: {NO_MARKER}")))?;
+                    }
+                }
                 ([row], Cause::Row) => {
                     context.report(row.record, Error::data(error.to_string()))?
                 }
@@ -168,14 +183,29 @@ impl<'a> Transaction<'a> {
         self.batch.push(index, record)
     }
 
-    async fn commit(&mut self) -> Result<(), DatabaseError> {
-        let mut sql = std::mem::take(&mut self.prefix);
+    async fn write_and_commit(&mut self) -> Result<(), DatabaseError> {
         for rows in self.batch.requests(self.request_rows_max) {
+            let mut sql = take(&mut self.prefix);
             self.batch.write_sql(&mut sql, rows);
             self.session.run(&sql).await?;
-            sql.clear();
         }
-        self.session.run(&(sql + "COMMIT")).await.map(drop)
+        self.commit().await
+    }
+
+    async fn commit(&mut self) -> Result<(), DatabaseError> {
+        let prefix = take(&mut self.prefix);
+        if !self.batch.placeholders.may_mark {
+            return self.session.run(&(prefix + "COMMIT")).await.map(drop);
+        }
+        let query = format!("SELECT c FROM current_setting('{MARKED_COLUMN}',true) c WHERE c<>''");
+        for row in self.session.run(&format!("{prefix}{query};COMMIT")).await? {
+            let column = cell::<String>(&row, 0)?;
+            tracing::warn!(
+                "wrote the placeholder to {column}, because the record lacks the value and the \
+                 row was missing; set REPLICA IDENTITY FULL on the source table"
+            );
+        }
+        Ok(())
     }
 }
 

@@ -10,9 +10,9 @@ use connect_api::data::Value;
 use connect_api::sink::SinkRecord;
 use connect_api::{Error, Record, Result};
 
-use super::debezium::is_placeholder;
 use super::layout::{Column, Layout};
 use super::mapping::{InsertMode, Mapping};
+use super::placeholder::{current_value, is_placeholder, marker};
 
 /// A request exceeds this size only if it has a single row.
 const REQUEST_BYTES_MAX: usize = 1 << 20;
@@ -23,6 +23,16 @@ pub(crate) struct Batch<'a> {
     /// The text of all rows.
     text: String,
     pub(crate) rows: Vec<Row<'a>>,
+    pub(crate) placeholders: Placeholders,
+}
+
+/// The kinds of placeholders among the upserts of a batch.
+#[derive(Clone, Copy, Default)]
+pub(crate) struct Placeholders {
+    /// A missing row gets a marker.
+    pub(crate) may_mark: bool,
+    /// A missing row is an error.
+    pub(crate) may_fail: bool,
 }
 
 pub(crate) struct Row<'a> {
@@ -40,11 +50,18 @@ struct RowWriter<'a> {
     layout: &'a Layout<'a>,
     record: &'a SinkRecord,
     out: &'a mut String,
+    placeholders: &'a mut Placeholders,
 }
 
 impl<'a> Batch<'a> {
-    pub(crate) const fn new(mapping: &'a Mapping) -> Self {
-        Self { mapping, layouts: Vec::new(), text: String::new(), rows: Vec::new() }
+    pub(crate) fn new(mapping: &'a Mapping) -> Self {
+        Self {
+            mapping,
+            layouts: Vec::new(),
+            text: String::new(),
+            rows: Vec::new(),
+            placeholders: Placeholders::default(),
+        }
     }
 
     /// Returns the index for [`Self::push`].
@@ -57,7 +74,13 @@ impl<'a> Batch<'a> {
     /// When a value cannot be written.
     pub(crate) fn push(&mut self, layout_index: usize, record: &'a SinkRecord) -> Result<()> {
         let (layout, start) = (&self.layouts[layout_index], self.text.len());
-        let mut writer = RowWriter { mapping: self.mapping, layout, record, out: &mut self.text };
+        let mut writer = RowWriter {
+            mapping: self.mapping,
+            layout,
+            record,
+            out: &mut self.text,
+            placeholders: &mut self.placeholders,
+        };
         if let Some(key) = layout.keys.iter().find(|key| key.value(record, self.mapping).is_null())
         {
             return Err(Error::data(format!("the key column {} is null", key.name)));
@@ -79,6 +102,15 @@ impl<'a> Batch<'a> {
 
     pub(crate) fn table_of(&self, row: &Row<'_>) -> &str {
         &self.layouts[row.layout].table
+    }
+
+    /// Whether a later record of the batch deletes the key of `row`.
+    pub(crate) fn is_deleted_later(&self, row: &Row<'_>) -> bool {
+        self.rows.iter().rev().take_while(|it| it.text != row.text).any(|later| {
+            self.layouts[later.layout].is_delete()
+                && self.table_of(later) == self.table_of(row)
+                && later.record.record.key.value == row.record.record.key.value
+        })
     }
 
     /// Divides the rows into requests.
@@ -159,14 +191,26 @@ impl RowWriter<'_> {
     /// Debezium's placeholder stands for the value that the row has already.
     fn write_value(&mut self, column: &Column) -> Result<()> {
         let value = column.value(self.record, self.mapping);
-        if self.mapping.insert_mode == InsertMode::Insert
-            || !is_placeholder(&value, &self.mapping.placeholder)
-        {
+        if !is_placeholder(&value, &self.mapping.placeholder) {
             return self.write_constant(column, &value);
         }
-        self.out.extend(["(SELECT ", &column.name, " FROM ", &self.layout.table]);
-        self.write_condition()?;
-        self.out.push(')');
+        let (name, marker) = (&column.name, marker(&self.mapping.placeholder, column.column_type));
+        let expression = match self.mapping.insert_mode {
+            InsertMode::Insert => marker.ok_or_else(|| {
+                let remedy = "use upsert, or set REPLICA IDENTITY FULL on the source table";
+                Error::data(format!("column {name} cannot hold the placeholder; {remedy}"))
+            })?,
+            InsertMode::Update => name.clone(),
+            InsertMode::Upsert => {
+                self.placeholders.may_mark |= marker.is_some();
+                self.placeholders.may_fail |= marker.is_none();
+                let start = self.out.len();
+                self.write_condition()?;
+                let condition = self.out.split_off(start);
+                current_value(&self.layout.table, name, &condition, marker.as_deref())
+            }
+        };
+        self.out.push_str(&expression);
         Ok(())
     }
 

@@ -5,8 +5,6 @@ use connect_api::data::logical::{decimal_from_bytes, decimal_text};
 
 /// Bounds the padding of a bit string. Debezium declares 2^31 - 1 bits for an unlimited `varbit`.
 const PADDED_BITS_MAX: usize = 1 << 16;
-/// The form of the default placeholder in a `uuid[]`: its name-based UUID.
-const UUID_PLACEHOLDER: &str = "b68a35a7-17ad-35b3-af2a-ae46edb4545a";
 
 pub(super) fn variable_scale_decimal(value: &Value) -> Option<String> {
     let scale = value.get("scale")?.as_i64()?.try_into().ok()?;
@@ -23,26 +21,4 @@ pub(super) fn bits(bytes: &[u8], length: Option<usize>) -> String {
     let significant = (0..bytes.len() * 8).rposition(is_set).map_or(0, |index| index + 1);
     let length = length.filter(|it| *it <= PADDED_BITS_MAX).unwrap_or(0).max(significant);
     (0..length).rev().map(|index| if is_set(index) { '1' } else { '0' }).collect()
-}
-
-/// Whether `value` is `placeholder` in the form for text, bytes, an array or an `hstore`.
-pub(super) fn is_placeholder(value: &Value, placeholder: &str) -> bool {
-    let number = |item: &Value| item.as_f64().or_else(|| Some(item.as_i64()? as f64));
-    match value {
-        _ if placeholder.is_empty() => false,
-        Value::String(text) => {
-            let entry = text.strip_prefix("{\"").and_then(|rest| rest.strip_prefix(placeholder));
-            let entry_value = entry.and_then(|it| it.strip_prefix("\":\"")?.strip_suffix("\"}"));
-            entry_value.unwrap_or(text) == placeholder
-        }
-        Value::Bytes(bytes) => bytes == placeholder.as_bytes(),
-        Value::Array(items) => match items.as_slice() {
-            [item] => item.as_str() == Some(UUID_PLACEHOLDER) || is_placeholder(item, placeholder),
-            _ => items.iter().map(number).eq(placeholder.bytes().map(|it| Some(it.into()))),
-        },
-        Value::Map(entries) => {
-            matches!(entries.as_slice(), [(key, _)] if is_placeholder(key, placeholder))
-        }
-        _ => false,
-    }
 }

@@ -40,6 +40,8 @@ pub(super) enum Family {
     Bits,
     Bytes,
     Hstore,
+    Text,
+    Json,
     #[default]
     Other,
 }
@@ -91,6 +93,8 @@ impl ColumnType {
             "bit" | "varbit" => Family::Bits,
             "bytea" => Family::Bytes,
             "hstore" => Family::Hstore,
+            "text" | "varchar" | "bpchar" | "citext" | "xml" | "tsvector" => Family::Text,
+            "json" | "jsonb" => Family::Json,
             _ => Family::Other,
         };
         Self { family, is_array }

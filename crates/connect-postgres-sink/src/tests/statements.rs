@@ -87,7 +87,7 @@ fn times_keep_their_precision_and_era() {
 fn debeziums_encodings_are_decoded() {
     check(debezium(Type::Bytes, "data.Bits"), Bytes::from(vec![2, 1]), "bit", "'00100000010'");
     check(text(), r#"{"a":"b","c":null}"#, "hstore", r#"'"a"=>"b","c"=>NULL'"#);
-    let unchanged = r#"(SELECT "v" FROM "t" WHERE "k"='1')"#;
+    let unchanged = r#""v""#;
     check(text(), "__debezium_unavailable_value", "text", unchanged);
     let array = |kind| Schema::required(Type::Array(Schema::required(kind)));
     let floats = b"__debezium_unavailable_value".map(|byte| f64::from(byte).into());
@@ -95,4 +95,14 @@ fn debeziums_encodings_are_decoded() {
     let uuid = "b68a35a7-17ad-35b3-af2a-ae46edb4545a".into();
     check(array(Type::String), Value::Array(vec![uuid]), "_uuid", unchanged);
     check(debezium(Type::Int32, "time.Date"), 2_146_033_979, "date", "'infinity'");
+}
+
+#[test]
+fn an_inserted_placeholder_is_text_or_an_error() {
+    let settings = "klamm.unavailable.value.placeholder=?";
+    let insert = |column| sql(settings, text(), column, &[(1, "?".into())]);
+    for (column, marker) in [("text", "'?'"), ("jsonb", r#"'"?"'"#), ("_bytea", r#"'{"?"}'"#)] {
+        assert!(insert(column).unwrap().ends_with(&format!(",{marker});")), "{column}");
+    }
+    assert!(insert("_int4").unwrap_err().message.contains("REPLICA IDENTITY FULL"));
 }
