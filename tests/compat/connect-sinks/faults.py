@@ -144,6 +144,10 @@ def outage_of_ten_minutes(stage: Stage) -> None:
     assert peak - before < BACKLOG_BYTES / 4
     stage.db.start()
     stage.s3.start()
+    until("SeaweedFS restarts", lambda: stage.s3.names("topics/outage/"))
+    # The backlog takes minutes on a busy machine, so only a lack of progress is a failure.
+    while (done := stage.committed("outage")) < pipeline.count:
+        until("the S3 sink continues", lambda done=done: stage.committed("outage") > done, poll_seconds=2)
     pipeline.verify()
 
 
