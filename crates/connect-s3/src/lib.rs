@@ -23,10 +23,6 @@ use config::SinkConfig;
 use store::Bucket;
 use task::S3SinkTask;
 
-/// Large enough to complete objects of several partitions, which share a commit and are uploaded
-/// concurrently.
-const POLL_RECORDS_MAX: usize = 10_000;
-
 struct S3Sink;
 
 /// The connector, under the class name that existing configurations use.
@@ -75,7 +71,10 @@ impl SinkConnector for S3Sink {
         Ok(true)
     }
 
-    fn poll_records_max(&self, _config: &ConfigMap) -> Option<usize> {
-        Some(POLL_RECORDS_MAX)
+    /// Enough for objects of several partitions, which share a commit and are uploaded together,
+    /// but not for thousands of small ones, because a rebalance waits for them.
+    fn poll_records_max(&self, config: &ConfigMap) -> Option<usize> {
+        let flush_size = config::config_def().parse(config).ok()?.integer("flush.size");
+        Some((10 * flush_size).clamp(500, 10_000) as usize)
     }
 }

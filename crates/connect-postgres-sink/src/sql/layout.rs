@@ -42,7 +42,7 @@ enum Source {
 
 impl<'a> Layout<'a> {
     /// # Errors
-    /// When the record cannot be a row of any table.
+    /// When the record cannot be a row of any table, or a name is invalid.
     pub(crate) fn new(mapping: &Mapping, record: &'a Record) -> Result<Self> {
         let table = mapping.names.table(&mapping.table_format, &record.topic)?;
         if record.value.value.is_null() && !mapping.deletes {

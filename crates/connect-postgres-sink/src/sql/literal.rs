@@ -14,7 +14,7 @@ use connect_postgres::quote_literal;
 use java::calendar::MS_PER_DAY;
 use jiff::tz::TimeZone;
 
-use super::types::{ColumnType, Family, FieldType};
+use super::types::{ColumnType, Family, FieldType, is_plain_number};
 use super::{debezium, temporal};
 
 /// Writes constants.
@@ -44,6 +44,11 @@ impl Literals {
             out.push_str("NULL");
             return Ok(());
         }
+        // The server would read the digits as text: 120000 milliseconds as noon.
+        if types.column.family == Family::Temporal && is_plain_number(types.schema) {
+            let remedy = "convert the field with the transform TimestampConverter";
+            return Err(Error::data(format!("a plain number is not a date or time; {remedy}")));
+        }
         out.push('\'');
         let start = out.len();
         let written = self.write_text(out, value, types);
@@ -66,15 +71,15 @@ impl Literals {
             (Value::Null, _) => out.write_str("NULL"),
             (Value::Int8(number), _) => write!(out, "{number}"),
             (Value::Int16(number), _) => write!(out, "{number}"),
-            (Value::Int32(day), FieldType::Date) if family != Family::Number => {
+            (Value::Int32(day), FieldType::Date) if !family.is_number() => {
                 temporal::write_date(out, (*day).into())
             }
             (Value::Int32(number), _) => write_integer(out, (*number).into(), types),
             (Value::Int64(number), _) => write_integer(out, *number, types),
             (Value::Float32(number), _) => write!(out, "{number}"),
             (Value::Float64(number), _) => write!(out, "{number}"),
-            (Value::Decimal(number), _) => out.write_str(&decimal_text(number)),
-            (Value::Boolean(flag), _) if matches!(family, Family::Bits | Family::Number) => {
+            (Value::Decimal(number), _) => write_decimal(out, &decimal_text(number), family),
+            (Value::Boolean(flag), _) if family == Family::Bits || family.is_number() => {
                 write!(out, "{}", u8::from(*flag))
             }
             (Value::Boolean(flag), _) => write!(out, "{flag}"),
@@ -93,9 +98,11 @@ impl Literals {
             (Value::Array(items), _) if types.column.is_array => {
                 self.write_array(out, items, types)
             }
-            (Value::Struct(_), FieldType::VariableScaleDecimal) => {
-                out.write_str(&debezium::variable_scale_decimal(value).ok_or(fmt::Error)?)
-            }
+            (Value::Struct(_), FieldType::VariableScaleDecimal) => write_decimal(
+                out,
+                &debezium::variable_scale_decimal(value).ok_or(fmt::Error)?,
+                family,
+            ),
             (Value::Struct(_), FieldType::Point) => {
                 out.write_str(&debezium::point(value).ok_or(fmt::Error)?)
             }
@@ -141,7 +148,7 @@ impl Literals {
 /// A numeric column receives the bare number, as in a table that Java's connector has created.
 fn write_integer(out: &mut String, number: i64, types: Conversion<'_>) -> fmt::Result {
     match types.field {
-        _ if types.column.family == Family::Number => write!(out, "{number}"),
+        _ if types.column.family.is_number() => write!(out, "{number}"),
         FieldType::Time { units_per_second } => temporal::write_time(out, number, units_per_second),
         // Debezium encodes a local time as if it were UTC.
         FieldType::Timestamp { units_per_second } => {
@@ -150,6 +157,15 @@ fn write_integer(out: &mut String, number: i64, types: Conversion<'_>) -> fmt::R
         FieldType::MicroDuration => temporal::write_time(out, number, 1_000_000),
         _ => write!(out, "{number}"),
     }
+}
+
+/// An integer column rejects `1.00` and `0E-10`. Any other fraction stays an error.
+fn write_decimal(out: &mut String, text: &str, family: Family) -> fmt::Result {
+    out.write_str(match family {
+        Family::Integer if text.starts_with("0E") => "0",
+        Family::Integer => text.trim_end_matches('0').strip_suffix('.').unwrap_or(text),
+        _ => text,
+    })
 }
 
 fn write_hex(out: &mut String, prefix: &str, bytes: &[u8]) -> fmt::Result {

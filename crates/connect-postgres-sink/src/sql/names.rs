@@ -49,10 +49,11 @@ impl Names {
     }
 }
 
+/// The error is not the record's: `errors.tolerance=all` would skip the whole topic.
 fn quote(name: &str) -> Result<String> {
     if name.is_empty() || name.len() > NAME_BYTES_MAX || name.contains('\0') {
         let rule = format!("a name in PostgreSQL has 1 to {NAME_BYTES_MAX} bytes and no NUL");
-        return Err(Error::data(format!("invalid name {name:?}: {rule}")));
+        return Err(Error::failed(format!("invalid name {name:?}: {rule}")));
     }
     Ok(quote_identifier(name))
 }

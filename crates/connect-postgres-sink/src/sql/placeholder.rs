@@ -1,8 +1,8 @@
 //! Debezium's placeholder for a large value that an update did not change.
 //!
 //! Invariant: a value that the target lacks becomes a marker, which is the placeholder's text, or
-//! an error. It never becomes null or a number, which would look real. After a change of the primary
-//! key it is not copied from the old row, because a replay could find another row under that key.
+//! an error. It never becomes null or a number, which would look real. After a change of the key
+//! it is not copied from the old row, because a replay could find another row under that key.
 
 use connect_api::data::Value;
 use connect_api::data::logical::decimal_to_bytes;
@@ -66,7 +66,7 @@ pub(super) fn marker(placeholder: &str, column: ColumnType) -> Option<String> {
         Family::Bytes => placeholder.replace('\\', r"\\"),
         Family::Json => serde_json::Value::from(placeholder).to_string(),
         Family::Hstore => format!("{0}=>{0}", element(placeholder)),
-        Family::Number | Family::Bits | Family::Other => return None,
+        _ => return None,
     };
     if column.is_array {
         text = format!("{{{}}}", element(&text));

@@ -36,7 +36,9 @@ pub(crate) struct ColumnType {
 
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub(super) enum Family {
-    Number,
+    Integer,
+    Fractional,
+    Temporal,
     Bits,
     Bytes,
     Hstore,
@@ -89,7 +91,11 @@ impl ColumnType {
     /// From the name in `pg_type`, where the name of an array begins with an underscore.
     pub(crate) fn named(name: &str, is_array: bool) -> Self {
         let family = match name.trim_start_matches('_') {
-            "int2" | "int4" | "int8" | "float4" | "float8" | "numeric" => Family::Number,
+            "int2" | "int4" | "int8" => Family::Integer,
+            "float4" | "float8" | "numeric" => Family::Fractional,
+            "date" | "time" | "timetz" | "timestamp" | "timestamptz" | "interval" => {
+                Family::Temporal
+            }
             "bit" | "varbit" => Family::Bits,
             "bytea" => Family::Bytes,
             "hstore" => Family::Hstore,
@@ -98,6 +104,12 @@ impl ColumnType {
             _ => Family::Other,
         };
         Self { family, is_array }
+    }
+}
+
+impl Family {
+    pub(super) const fn is_number(self) -> bool {
+        matches!(self, Self::Integer | Self::Fractional)
     }
 }
 
@@ -126,4 +138,9 @@ pub(super) fn sql_type(schema: &Schema) -> &'static str {
             Type::Map { .. } | Type::Struct(_) => "jsonb",
         },
     }
+}
+
+/// Whether the field, or each element of it, is a number without a unit of time.
+pub(super) fn is_plain_number(schema: &Schema) -> bool {
+    ColumnType::named(sql_type(schema), false).family.is_number()
 }

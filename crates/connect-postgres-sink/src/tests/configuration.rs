@@ -53,5 +53,10 @@ fn dots_qualify_a_table_unless_the_format_quotes_them() {
     let table = |format, topic| Names { folds_case: true }.table(format, topic).ok();
     assert_eq!(table("${topic}", "S.a \"b\"/c").unwrap(), r#""s"."a ""b""/c""#);
     assert_eq!(table(r#"s."""${topic}""#, "A.b").unwrap(), r#""s"."""A.b""#);
-    assert_eq!(table("${topic}", &"x".repeat(64)), None);
+}
+
+#[test]
+fn a_long_name_is_not_blamed_on_the_record() {
+    let error = Names { folds_case: false }.table("${topic}", &"x".repeat(64)).unwrap_err();
+    assert_ne!(error.kind, connect_api::ErrorKind::Data);
 }

@@ -1,5 +1,6 @@
 //! The SQL for records.
 
+use connect_api::data::logical::decimal_from_bytes;
 use connect_api::data::{Field, Schema, SchemaAndValue, Struct, Type, Value};
 use connect_api::sink::SinkRecord;
 use connect_api::{Bytes, Origin, Record, Result, TimestampType};
@@ -105,4 +106,20 @@ fn an_inserted_placeholder_is_text_or_an_error() {
         assert!(insert(column).unwrap().ends_with(&format!(",{marker});")), "{column}");
     }
     assert!(insert("_int4").unwrap_err().message.contains("REPLICA IDENTITY FULL"));
+}
+
+#[test]
+fn a_plain_number_is_not_read_as_a_time() {
+    let error = sql("", Schema::required(Type::Int32), "time", &[(1, 120_000.into())]).unwrap_err();
+    assert!(error.message.contains("TimestampConverter"));
+}
+
+#[test]
+fn a_whole_decimal_fits_an_integer_column() {
+    for (unscaled, scale, text) in
+        [(100, 1, "'10'"), (100, 0, "'100'"), (0, 10, "'0'"), (110, 2, "'1.10'")]
+    {
+        let schema = Schema::builder(Type::Bytes).name(Schema::DECIMAL).build();
+        check(schema, decimal_from_bytes(&[unscaled], scale), "int4", text);
+    }
 }
