@@ -17,7 +17,7 @@ pub(crate) enum DecimalMode {
 pub(super) struct Decimal {
     mode: DecimalMode,
     /// `None` if each value has its own scale.
-    scale: Option<i32>,
+    pub(super) scale: Option<i32>,
     /// For `money`, the number of fraction digits in the text. Its separators vary by locale.
     currency_digits: Option<i32>,
 }

@@ -2,13 +2,15 @@
 //! replica identity omits, and the placeholder of an unchanged TOAST value.
 
 use bytes::Bytes;
-use connect_api::data::{Text, Type, Value};
+use connect_api::data::{Text, Type, Value, logical};
+use java::calendar::MS_PER_DAY;
 use md5::{Digest, Md5};
 
 use super::codec::{Codec, Parser};
 use super::collections;
 use super::source_type::SourceType;
-use super::temporal::Temporal;
+use super::temporal::{Temporal, Unit};
+use crate::schemas::structure;
 
 impl Codec {
     /// The schema's default for the expression of a column. As in Debezium, a function call yields
@@ -42,29 +44,56 @@ impl Codec {
         }
     }
 
-    /// The placeholder in the form of this type, or `None` if the type cannot hold it.
+    /// The placeholder in the form of this type. `None` for types of a fixed size, among which only
+    /// a `numeric` as a double can be a TOAST value.
     pub(crate) fn unavailable_value(&self, placeholder: &Bytes) -> Option<Value> {
         let text = Text::from(&*String::from_utf8_lossy(placeholder));
-        let numbers =
-            |value: fn(i8) -> Value| placeholder.iter().map(|it| value(it.cast_signed())).collect();
         Some(match (&self.parser, &self.schema.kind) {
             (Parser::Hstore, _) => {
                 collections::hstore_value(vec![(text.clone(), Some(text))], &self.schema)
             }
-            (Parser::Array(items), _) => Value::Array(match (&items.parser, &items.schema.kind) {
-                (Parser::Primitive, Type::Int16) => numbers(|byte| i16::from(byte).into()),
-                (Parser::Primitive, Type::Int32) => numbers(|byte| i32::from(byte).into()),
-                (Parser::Primitive, Type::Int64) => numbers(|byte| i64::from(byte).into()),
-                (Parser::Primitive, Type::Float32) => numbers(|byte| f32::from(byte).into()),
-                (Parser::Primitive, Type::Float64) => numbers(|byte| f64::from(byte).into()),
-                _ => vec![items.unavailable_value(placeholder)?],
-            }),
+            (Parser::Array(items), _) => Value::Array(items.unavailable_items(placeholder)?),
             _ if self.schema.name.as_deref() == Some("io.debezium.data.Uuid") => {
                 uuid_text(Md5::digest(placeholder).into(), 3).into()
             }
             (_, Type::String) => text.into(),
-            (Parser::Bytea(_) | Parser::Unknown(_) | Parser::Bits, _) => placeholder.clone().into(),
+            (Parser::Decimal(decimal), Type::Bytes) => {
+                logical::decimal_from_bytes(placeholder, decimal.scale?).into()
+            }
+            (Parser::Decimal(_), Type::Struct(_)) => {
+                structure(&self.schema, vec![Value::Int32(0), placeholder.clone().into()])
+            }
+            (Parser::Shape(_), _) if self.schema.field_index("wkb") == Some(0) => {
+                structure(&self.schema, vec![placeholder.clone().into()])
+            }
+            (_, Type::Bytes) => placeholder.clone().into(),
             _ => return None,
+        })
+    }
+
+    /// The elements of an array's placeholder: a number per byte, a boolean per bit, or else one.
+    fn unavailable_items(&self, placeholder: &Bytes) -> Option<Vec<Value>> {
+        let numbers =
+            |value: fn(i8) -> Value| placeholder.iter().map(|it| value(it.cast_signed())).collect();
+        let dates = |unit_ms: i64| {
+            placeholder.iter().map(|&it| Value::Date(i64::from(it) * unit_ms)).collect()
+        };
+        let bits = |&byte: &u8| (0..8).rev().map(move |bit| Value::Boolean((byte >> bit) & 1 == 1));
+        Some(match (&self.parser, &self.schema.kind) {
+            (Parser::Temporal(Temporal::Date(Unit::Connect)), _) => dates(MS_PER_DAY),
+            (
+                Parser::Temporal(
+                    Temporal::Time(Unit::Connect) | Temporal::Timestamp(Unit::Connect),
+                ),
+                _,
+            ) => dates(1),
+            (_, Type::Boolean) => placeholder.iter().flat_map(bits).collect(),
+            (_, Type::Int16) => numbers(|byte| i16::from(byte).into()),
+            (_, Type::Int32) => numbers(|byte| i32::from(byte).into()),
+            (_, Type::Int64) => numbers(|byte| i64::from(byte).into()),
+            (_, Type::Float32) => numbers(|byte| f32::from(byte).into()),
+            (_, Type::Float64) => numbers(|byte| f64::from(byte).into()),
+            _ => vec![self.unavailable_value(placeholder)?],
         })
     }
 

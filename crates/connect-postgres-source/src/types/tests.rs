@@ -54,6 +54,17 @@ fn substitutes_fit_their_schemas() {
 }
 
 #[test]
+fn each_type_of_variable_size_has_a_placeholder() {
+    let names = "numeric path polygon geometry geography _bool _numeric _date _time _timestamp";
+    for (keys, modifier) in [("", -1), ("time.precision.mode=connect", 6)] {
+        for name in names.split(' ') {
+            let codec = codec(keys, name, modifier);
+            codec.schema.validate(&codec.unavailable_value(&"?".into()).expect(name)).expect(name);
+        }
+    }
+}
+
+#[test]
 fn no_text_causes_a_panic() {
     let codecs: Vec<_> = TYPES.split(' ').map(|name| codec("", name, -1)).collect();
     proptest!(|(text in r#"[P{"]?([0-9]{0,19}[-+:., TYMS"\\{}é]){0,6}[0-9]{0,2}"#)| {
