@@ -19,7 +19,6 @@ const RESTRICTED: &[(&str, &[&str])] = &[
     ("signal.data.collection", &[]),
     ("signal.enabled.channels", &["source"]),
     ("slot.stream.params", &[]),
-    ("snapshot.delay.ms", &["0"]),
     ("snapshot.query.mode", &["select_all"]),
     ("snapshot.tables.order.by.row.count", &["disabled"]),
     (
@@ -35,18 +34,21 @@ const RESTRICTED: &[(&str, &[&str])] = &[
     ("xmin.fetch.interval.ms", &["0"]),
 ];
 
-/// Keys without an effect on records, including those that users copy from Debezium's other
+/// Keys without an effect on records, including those that users copy from workers, other
 /// connectors and older releases. A trailing dot makes a prefix.
-const IGNORED: &str = "connection.validation.timeout.ms custom.metric.tags custom.sanitize.pattern \
-    database.exclude.list database.history database.history. database.include.list \
+const IGNORED: &str = "acks auto.create.topics.enable behavior.on.null.values bootstrap.servers \
+    connection.validation.timeout.ms custom.metric.tags custom.sanitize.pattern \
+    database.ApplicationName database.allowPublicKeyRetrieval database.connectTimeout \
+    database.exclude.list database.history database.history. database.include.list database.schema \
     database.server.id database.server.name database.tcpKeepAlive errors.max.retries \
-    event.processing.failure.handling.mode executor.shutdown.timeout.ms \
-    guardrail.collections.limit.action include.schema.changes incremental.snapshot. \
-    internal.key.converter internal.key.converter. internal.value.converter \
-    internal.value.converter. legacy.snapshot.max.threads lsn.flush.timeout. max.queue.size \
-    max.queue.size.in.bytes memory.management. notification. openlineage. poll.interval.ms \
-    query.fetch.size read.only retriable.restart.connector.wait.ms schema.history.internal \
-    schema.history.internal. schema.refresh.mode signal. slot.max.retries slot.retry.delay.ms \
+    errors.retry.delay.initial.ms errors.retry.delay.max.ms event.processing.failure.handling.mode \
+    executor.shutdown.timeout.ms guardrail.collections.limit.action include.query \
+    include.schema.changes incremental.snapshot. internal.advanced.metrics.enable \
+    legacy.snapshot.max.threads lsn.flush.timeout. max.queue.size max.queue.size.in.bytes \
+    memory.management. notification. offset.flush. offset.storage offset.storage. openlineage. \
+    poll.interval.ms query.fetch.size read.only retriable.restart.connector.wait.ms \
+    schema.history.internal schema.history.internal. schema.refresh.mode schema.registry.url \
+    schemas.enable signal. slot.max.retries slot.retry.delay.ms snapshot.delay.ms \
     snapshot.fetch.size snapshot.isolation.mode snapshot.lock.timeout.ms snapshot.locking.mode \
     snapshot.max.threads snapshot.max.threads.multiplier snapshot.mode.configuration.based. \
     statistics.metrics.enabled streaming.delay.ms topic.cache.size";
@@ -73,7 +75,8 @@ pub(super) fn check_restricted(config: &ConfigMap) -> Result<(), KeyError> {
     for (key, accepted) in RESTRICTED {
         let value = config.get(key).unwrap_or_default().trim();
         if !value.is_empty() && !accepted.iter().any(|it| it.eq_ignore_ascii_case(value)) {
-            let reason = "The built-in PostgreSQL connector does not support this; remove the key";
+            let reason = "The built-in PostgreSQL connector does not support this; remove the \
+                key, or install the Java plugin in plugin.path";
             return Err(KeyError::invalid(key, value, reason));
         }
     }
