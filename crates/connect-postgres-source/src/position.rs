@@ -7,6 +7,9 @@
 //! ... COMMIT | BEGIN 7   INSERT@90  INSERT@120  INSERT@120 | INSERT@120  COMMIT
 //!            commit = 100                                  partial = (xid 7, lsn 120, events 2)
 //! ```
+//!
+//! `BEGIN`, a logical message and the following changes can share an LSN too, in that order. As in
+//! Debezium, only the changes are counted.
 
 use std::fmt;
 
@@ -73,7 +76,8 @@ impl Position {
         let stored_type = field("messageType").and_then(Value::as_str);
         let message_type = MESSAGE_TYPES.into_iter().find(|&it| Some(it) == stored_type);
         let partial = message_type.zip(number("txId")?).map(|(message_type, xid)| {
-            let events = if message_type == "BEGIN" { 0 } else { events };
+            // Debezium leaves the count of an earlier LSN in these offsets.
+            let events = if matches!(message_type, "BEGIN" | "MESSAGE") { 0 } else { events };
             Partial { xid: xid as u32, lsn, events, message_type }
         });
         let commit = number("lsn_commit")?.map(Lsn).or(partial.is_none().then_some(lsn));
@@ -90,9 +94,9 @@ impl Position {
     pub(crate) fn offset_entries(&self, time_us: i64) -> Vec<(Text, Value)> {
         let mut entries = Vec::with_capacity(8);
         let mut add = |name, value| entries.push((Text::from_static(name), value));
-        let changed = self.partial.filter(|partial| partial.events > 0);
-        add("lsn_proc", changed.map_or(self.commit, |partial| partial.lsn).into());
-        if let Some(partial) = changed {
+        let processed = self.partial.filter(|it| it.events > 0 || it.message_type == "MESSAGE");
+        add("lsn_proc", processed.map_or(self.commit, |partial| partial.lsn).into());
+        if let Some(partial) = self.partial.filter(|partial| partial.events > 0) {
             add("lsn_events_processed", partial.events.cast_signed().into());
         }
         let message_type = self.partial.map_or("COMMIT", |partial| partial.message_type);
@@ -113,9 +117,8 @@ impl Position {
 
     /// Whether `event` belongs to the processed part of the partial transaction.
     pub(crate) fn includes(&self, event: &Partial) -> bool {
-        self.partial.is_some_and(|last| {
-            last.xid == event.xid && (event.lsn, event.events) <= (last.lsn, last.events)
-        })
+        let order = |it: &Partial| (it.lsn, it.events, it.message_type != "BEGIN");
+        self.partial.is_some_and(|last| last.xid == event.xid && order(event) <= order(&last))
     }
 }
 

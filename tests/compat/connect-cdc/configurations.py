@@ -21,7 +21,8 @@ NULLS = {"value.converter": JSON_CONVERTER, "value.converter.replace.null.with.d
 DELETES = "delete.tombstone.handling.mode"
 
 CONFIGURATIONS: dict[str, Config] = {
-    "plain": {},
+    # Debezium reads the rows of partitions again as rows of their root.
+    "plain": {"table.exclude.list": "public.parts"},
     "strings": TYPES
     | {
         "decimal.handling.mode": "string",
@@ -30,6 +31,8 @@ CONFIGURATIONS: dict[str, Config] = {
         "interval.handling.mode": "string",
         "include.unknown.datatypes": "true",
         "unavailable.value.placeholder": "n/a",
+        # Debezium has no placeholder for dates as strings.
+        "column.exclude.list": "public.toasted.days",
     },
     "connect": TYPES
     | {
@@ -38,7 +41,7 @@ CONFIGURATIONS: dict[str, Config] = {
         "binary.handling.mode": "base64",
         "hstore.handling.mode": "map",
         # Debezium sends null in place of the placeholder.
-        "column.exclude.list": "public.toasted.data",
+        "column.exclude.list": "public.toasted.data,public.toasted.days",
     },
     "adaptive_micros": TIMES
     | {"time.precision.mode": "adaptive_time_microseconds", "binary.handling.mode": "base64-url-safe"},

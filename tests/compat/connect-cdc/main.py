@@ -1,7 +1,7 @@
 """Change data capture from PostgreSQL: run connect-cdc KLAMM SCRATCH [long | debezium | CHECK]...
 
 Without an argument: the records against the digests of Debezium's, and bad input.
-`long`: failures of the server, and exactly-once delivery under kills.
+`long`: the deliberate differences from Debezium, failures of the server, and exactly-once delivery under kills.
 `debezium`: the records against a running Debezium, and the takeover in both directions.
 """
 
@@ -9,6 +9,7 @@ import sys
 from pathlib import Path
 
 import bad_input
+import differences
 import kills
 import outages
 import records
@@ -21,12 +22,13 @@ from waiting import Failure
 CHECKS = {
     "records": records.check_digests,
     "bad-input": bad_input.check,
+    "differences": differences.check,
     "outages": outages.check,
     "kills": kills.check,
     "comparison": records.compare,
     "takeover": takeover.check,
 }
-GROUPS = {"long": ["outages", "kills"], "debezium": ["comparison", "takeover"]}
+GROUPS = {"long": ["differences", "outages", "kills"], "debezium": ["comparison", "takeover"]}
 
 
 def main(klamm: str, folder: str, *arguments: str) -> None:

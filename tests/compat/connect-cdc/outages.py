@@ -22,7 +22,7 @@ def check(servers: Servers) -> None:
         servers = dataclasses.replace(servers, postgres=postgres)
         with servers.worker("outages", False, properties) as worker:
             worker.wait_until_healthy()
-            for case in (restarted_server, busy_server, silent_server, paused_task, lost_slot):
+            for case in (restarted_server, busy_server, silent_server, paused_task, late_publication, lost_slot):
                 run_case(servers, worker, case)
 
 
@@ -88,6 +88,12 @@ def paused_task(capture: Capture) -> None:
     capture.resume()
     expect("records", len(capture.records(10000)), 10000)
     expect("the server process", capture.slot("active_pid"), sender)
+
+
+def late_publication(capture: Capture) -> None:
+    capture.sql("SELECT pg_create_logical_replication_slot('late_publication', 'pgoutput'); INSERT INTO t VALUES (2)")
+    capture.put({"snapshot.mode": "no_data"})
+    capture.expect_log('publication "late_publication" does not exist')
 
 
 def lost_slot(capture: Capture) -> None:

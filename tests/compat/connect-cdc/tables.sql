@@ -114,10 +114,12 @@ CREATE TABLE only_unique (a int UNIQUE, b text);
 INSERT INTO indexed VALUES (0, 'zero');
 INSERT INTO only_unique VALUES (0, 'zero');
 CREATE TABLE toasted (
-    id int PRIMARY KEY, n int, t text, data bytea, j jsonb, texts text[], ints int[], longs bigint[], ids uuid[], h hstore);
+    id int PRIMARY KEY, n int, t text, data bytea, j jsonb, texts text[], ints int[], longs bigint[], ids uuid[], h hstore,
+    days date[]);
 ALTER TABLE toasted SET (toast_tuple_target = 128), ALTER t SET STORAGE EXTERNAL, ALTER data SET STORAGE EXTERNAL,
     ALTER j SET STORAGE EXTERNAL, ALTER texts SET STORAGE EXTERNAL, ALTER ints SET STORAGE EXTERNAL,
-    ALTER longs SET STORAGE EXTERNAL, ALTER ids SET STORAGE EXTERNAL, ALTER h SET STORAGE EXTERNAL;
+    ALTER longs SET STORAGE EXTERNAL, ALTER ids SET STORAGE EXTERNAL, ALTER h SET STORAGE EXTERNAL,
+    ALTER days SET STORAGE EXTERNAL;
 CREATE TABLE parts (id int PRIMARY KEY, v text) PARTITION BY RANGE (id);
 CREATE TABLE parts_low PARTITION OF parts FOR VALUES FROM (0) TO (10);
 CREATE TABLE parts_high PARTITION OF parts FOR VALUES FROM (10) TO (20);

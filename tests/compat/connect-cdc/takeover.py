@@ -1,7 +1,7 @@
 """Debezium takes over Klamm's slots and offsets, and Klamm takes them back.
 
 A row above a worker's request size stops the connector `middle` among the rows of a COPY, which share an
-LSN. The connector `boundary` changes hands while a transaction is open in the database.
+LSN with a logical message. The connector `boundary` changes hands while a transaction is open in the database.
 """
 
 from contextlib import ExitStack
@@ -32,7 +32,8 @@ def check(servers: Servers) -> None:
         boundary.start()
         middle.sql("SELECT pg_create_logical_replication_slot('reference', 'pgoutput')")
         rows = "".join(f"{row}\t{'x' * {5: 30_000, 8: 60_000}.get(row, 1)}\n" for row in range(3, 10))
-        with middle.transaction(f"COPY t FROM STDIN;\n{rows}\\.\nDELETE FROM t WHERE id = 1"):
+        message = "DO $$ BEGIN PERFORM pg_logical_emit_message(true, '', ''); END $$"
+        with middle.transaction(f"{message}; COPY t FROM STDIN;\n{rows}\\.\nDELETE FROM t WHERE id = 1"):
             middle.sql("INSERT INTO t VALUES (2)")
         with boundary.transaction("INSERT INTO t VALUES (3)"):
             boundary.sql("INSERT INTO t VALUES (2)")

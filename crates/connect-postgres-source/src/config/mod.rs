@@ -11,5 +11,6 @@ pub(crate) mod tests;
 
 pub(crate) use masks::Mask;
 pub(crate) use names::TableName;
+pub(crate) use patterns::{MatchResult, Patterns};
 pub(crate) use replication::{PublicationMode, Replication, SnapshotMode};
 pub(crate) use settings::{ConversionFailure, Settings};

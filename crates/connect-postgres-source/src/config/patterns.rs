@@ -1,10 +1,20 @@
 //! Lists of regular expressions, which match whole names in any case.
+//!
+//! Invariant: a pattern that reaches its backtracking limit is an error. As a mismatch, it would
+//! reveal an excluded column or lose an included table.
 
-use connect_api::ConfigMap;
 use connect_api::config::KeyError;
+use connect_api::{ConfigMap, Error};
+use connect_postgres::{Cause, DatabaseError};
 use java::Pattern;
 
 pub(crate) struct Patterns(Vec<Pattern>);
+
+/// The message about a pattern that cannot decide whether a name matches.
+#[derive(Debug)]
+pub(crate) struct MatchError(String);
+
+pub(crate) type MatchResult<T> = Result<T, MatchError>;
 
 /// An include list or an exclude list.
 pub(crate) struct Filter {
@@ -35,17 +45,34 @@ impl Patterns {
         patterns.map(Self).map_err(|error| KeyError::invalid(key, list, &error.to_string()))
     }
 
+    /// The value of the first rule that matches.
+    pub(crate) fn find<'a, T>(rules: &'a [(Self, T)], name: &str) -> MatchResult<Option<&'a T>> {
+        for (patterns, value) in rules {
+            if patterns.matches(name)? {
+                return Ok(Some(value));
+            }
+        }
+        Ok(None)
+    }
+
     /// The index of the first pattern that matches.
-    pub(crate) fn position(&self, name: &str) -> Option<usize> {
-        self.0.iter().position(|pattern| pattern.matches(name))
+    pub(crate) fn position(&self, name: &str) -> MatchResult<Option<usize>> {
+        for (index, pattern) in self.0.iter().enumerate() {
+            let source = pattern.as_str();
+            let failed = |error| MatchError(format!("match {name} against {source}: {error}"));
+            if pattern.try_matches(name).map_err(failed)? {
+                return Ok(Some(index));
+            }
+        }
+        Ok(None)
     }
 
-    pub(crate) fn matches(&self, name: &str) -> bool {
-        self.position(name).is_some()
+    pub(crate) fn matches(&self, name: &str) -> MatchResult<bool> {
+        Ok(self.position(name)?.is_some())
     }
 
-    pub(crate) fn is_empty_or_matches(&self, name: &str) -> bool {
-        self.0.is_empty() || self.matches(name)
+    pub(crate) fn is_empty_or_matches(&self, name: &str) -> MatchResult<bool> {
+        Ok(self.0.is_empty() || self.matches(name)?)
     }
 }
 
@@ -61,7 +88,19 @@ impl Filter {
         Ok(Self { included, excluded })
     }
 
-    pub(crate) fn includes(&self, name: &str) -> bool {
-        self.included.is_empty_or_matches(name) && !self.excluded.matches(name)
+    pub(crate) fn includes(&self, name: &str) -> MatchResult<bool> {
+        Ok(self.included.is_empty_or_matches(name)? && !self.excluded.matches(name)?)
+    }
+}
+
+impl From<MatchError> for Error {
+    fn from(error: MatchError) -> Self {
+        Self::config(error.0)
+    }
+}
+
+impl From<MatchError> for DatabaseError {
+    fn from(error: MatchError) -> Self {
+        Self::new(Cause::Other, error.0)
     }
 }

@@ -78,6 +78,11 @@ impl Replication {
             wal_check_interval: duration("klamm.wal.check.interval.ms"),
         })
     }
+
+    /// The publication, unless nothing is streamed.
+    pub(crate) fn streamed_publication(&self) -> Option<&str> {
+        (self.snapshot_mode != SnapshotMode::InitialOnly).then_some(&self.publication)
+    }
 }
 
 fn replica_identities(parsed: &ParsedConfig) -> Result<Vec<(Patterns, String)>, KeyError> {

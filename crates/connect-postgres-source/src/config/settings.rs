@@ -11,7 +11,7 @@ use connect_postgres::{ConnectionSettings, SslMode, TlsSettings};
 use super::keys;
 use super::masks::Mask;
 use super::names::{Naming, TableName};
-use super::patterns::{Filter, Patterns};
+use super::patterns::{Filter, MatchResult, Patterns};
 use super::replication::Replication;
 use crate::types::{BinaryMode, DecimalMode, Modes, TimeMode};
 
@@ -92,11 +92,11 @@ impl Settings {
         })
     }
 
-    pub(crate) fn is_captured(&self, name: &TableName) -> bool {
+    pub(crate) fn is_captured(&self, name: &TableName) -> MatchResult<bool> {
         // Debezium treats this table of PostGIS as a system table.
-        name.table != "spatial_ref_sys"
-            && self.schemas.includes(&name.schema)
-            && self.tables.includes(&name.to_string())
+        Ok(name.table != "spatial_ref_sys"
+            && self.schemas.includes(&name.schema)?
+            && self.tables.includes(&name.to_string())?)
     }
 
     pub(crate) fn is_skipped(&self, operation: &str) -> bool {

@@ -45,8 +45,12 @@ fn an_invalid_or_unsupported_value_is_rejected_by_its_key() {
 #[test]
 fn harmless_keys_are_accepted_but_not_filters_that_would_be_ignored() {
     let is_accepted = keys::definition().other_keys.unwrap();
-    let harmless =
-        ["database.server.name", "schema.history.internal.kafka.topic", "max.queue.size"];
+    let harmless = [
+        "database.server.name",
+        "schema.history.internal.kafka.topic",
+        "max.queue.size",
+        "schemas.enable",
+    ];
     assert!(harmless.into_iter().all(is_accepted));
     assert!(
         !["table.whitelist", "column.blacklist", "max.queue.sizes", ""]
@@ -59,6 +63,7 @@ fn harmless_keys_are_accepted_but_not_filters_that_would_be_ignored() {
 #[test]
 fn patterns_match_whole_names_in_any_case_and_may_contain_commas() {
     let settings = settings(r"table.include.list=public.a{1,2},PUBLIC.b\,c,");
-    let captured = ["aa", "aaa", "b,c", "b"].map(|name| settings.is_captured(&table(name)));
+    let captured =
+        ["aa", "aaa", "b,c", "b"].map(|name| settings.is_captured(&table(name)).unwrap());
     assert_eq!(captured, [true, false, true, false]);
 }

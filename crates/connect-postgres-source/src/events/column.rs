@@ -4,7 +4,7 @@ use connect_api::data::{Field, SchemaBuilder, Type, Value};
 use connect_api::{Error, Result};
 use tracing::warn;
 
-use crate::config::{ConversionFailure, Mask, Settings, TableName};
+use crate::config::{ConversionFailure, Mask, Patterns, Settings, TableName};
 use crate::types::{Codec, SourceType};
 use crate::wire::Cell;
 
@@ -87,17 +87,17 @@ impl Column {
         index: usize,
         definition: &ColumnDefinition,
         settings: &Settings,
-    ) -> Option<Self> {
+    ) -> Result<Option<Self>> {
         let name = format!("{table}.{}", definition.name);
-        if !settings.columns.includes(&name) {
-            return None;
+        if !settings.columns.includes(&name)? {
+            return Ok(None);
         }
         let Some(mut column) = Self::new(table, index, definition, settings) else {
             let kind = &definition.source.name;
             warn!("column {name} of type {kind} is omitted: set include.unknown.datatypes=true");
-            return None;
+            return Ok(None);
         };
-        if let Some((_, mask)) = settings.masks.iter().find(|rule| rule.0.matches(&name)) {
+        if let Some(mask) = Patterns::find(&settings.masks, &name)? {
             if let (Type::String, _) | (Type::Bytes, Mask::Truncate(_)) =
                 (&column.codec.schema.kind, mask)
             {
@@ -107,13 +107,13 @@ impl Column {
                 warn!("column {name} is not masked or truncated, because it is not a string");
             }
         }
-        if settings.propagated_columns.matches(&name)
-            || settings.propagated_types.matches(&format!("{table}.{}", definition.type_name()))
+        if settings.propagated_columns.matches(&name)?
+            || settings.propagated_types.matches(&format!("{table}.{}", definition.type_name()))?
         {
             column.codec = column.codec.map_schema(|schema| definition.annotate(schema));
         }
         column.absent = column.codec.absent_value();
-        Some(column)
+        Ok(Some(column))
     }
 
     /// The column's value, or `None` if its schema had to become optional first. That happens for a
@@ -125,7 +125,13 @@ impl Column {
             (Some(Cell::Absent), _) => Some(self.absent.clone()),
             // Not masked, so that consumers recognize it.
             (Some(Cell::Unchanged), Some(placeholder)) => return Ok(Some(placeholder.clone())),
-            (Some(Cell::Unchanged), None) => None,
+            (Some(Cell::Unchanged), None) => {
+                return Err(Error::config(format!(
+                    "column {} has an unchanged TOAST value, and a number cannot hold the \
+                    placeholder: change decimal.handling.mode, or exclude the column",
+                    self.qualified_name
+                )));
+            }
             (None, _) => {
                 return Err(Error::failed(format!("a row lacks column {}", self.qualified_name)));
             }
@@ -146,8 +152,8 @@ impl Column {
     fn handle_failure(&mut self) -> Result<Value> {
         if self.on_failure != ConversionFailure::Skip {
             let message = format!(
-                "column {} has a value that its schema cannot represent, such as NaN, a nested \
-                array or an unchanged TOAST value (event.converting.failure.handling.mode)",
+                "column {} has a value that its schema cannot represent, such as NaN or a nested \
+                array (event.converting.failure.handling.mode)",
                 self.qualified_name
             );
             if self.on_failure == ConversionFailure::Fail {

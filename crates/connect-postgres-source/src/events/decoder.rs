@@ -90,7 +90,7 @@ impl Decoder {
                 if !is_transactional {
                     self.commit(lsn);
                 }
-                self.message(&prefix, content);
+                self.message(&prefix, content)?;
             }
             Message::Relation(_) | Message::Type => {}
         }
@@ -135,9 +135,9 @@ impl Decoder {
         Ok(())
     }
 
-    fn message(&mut self, prefix: &str, content: Bytes) {
+    fn message(&mut self, prefix: &str, content: Bytes) -> Result<()> {
         let first = self.records.len();
-        if self.envelopes.settings.message_prefixes.includes(prefix) {
+        if self.envelopes.settings.message_prefixes.includes(prefix)? {
             let block = match (&mut self.metadata, self.current) {
                 (Some(metadata), Some(_)) => {
                     metadata.count(&Text::from_static("message"), self.source.lsn)
@@ -147,12 +147,14 @@ impl Decoder {
             self.records.push(self.envelopes.message(prefix, content, &self.source, block));
         }
         self.count_event("MESSAGE", first);
+        Ok(())
     }
 
     fn count_event(&mut self, message_type: &'static str, first_record: usize) {
         if let Some(last) = self.current {
             let lsn = self.source.lsn.max(last.lsn);
-            let events = if lsn == last.lsn { last.events + 1 } else { 1 };
+            let earlier = if lsn == last.lsn { last.events } else { 0 };
+            let events = earlier + u64::from(message_type != "MESSAGE");
             self.reach(Partial { lsn, events, message_type, ..last }, first_record);
         }
     }

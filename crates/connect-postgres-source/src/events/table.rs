@@ -7,7 +7,7 @@ use connect_api::data::{Schema, SchemaAndValue, SchemaBuilder, Text, Type, Value
 use connect_api::{Error, Header, Result};
 
 use super::column::{Column, ColumnDefinition};
-use crate::config::{Settings, TableName};
+use crate::config::{MatchResult, Settings, TableName};
 use crate::schemas::structure;
 use crate::wire::Cell;
 
@@ -51,28 +51,37 @@ struct Projection {
 
 impl TableDefinition {
     /// The columns that records contain. A user may have no privilege for the others.
-    pub(crate) fn needed_columns(&self, settings: &Settings) -> Vec<&str> {
-        let key = self.configured_key(settings);
-        let is_needed = |(index, name): &(usize, &str)| {
-            key.contains(index) || settings.columns.includes(&format!("{}.{name}", self.name))
-        };
-        let names = self.columns.iter().map(|column| column.name.as_str());
-        names.enumerate().filter(is_needed).map(|(_, name)| name).collect()
+    pub(crate) fn needed_columns(&self, settings: &Settings) -> MatchResult<Vec<&str>> {
+        let (key, mut needed) = (self.configured_key(settings)?, Vec::new());
+        for (index, ColumnDefinition { name, .. }) in self.columns.iter().enumerate() {
+            if key.contains(&index)
+                || settings.columns.includes(&format!("{}.{name}", self.name))?
+            {
+                needed.push(name.as_str());
+            }
+        }
+        Ok(needed)
     }
 
-    fn configured_key(&self, settings: &Settings) -> Vec<usize> {
-        let name = self.name.to_string();
-        let rules: Vec<_> = settings.custom_keys.iter().filter(|it| it.0.matches(&name)).collect();
-        let rank = |&index: &usize| {
-            let mut rules = rules.iter().enumerate();
-            rules.find_map(|(rank, rule)| Some((rank, rule.1.position(&self.columns[index].name)?)))
-        };
-        let mut key: Vec<_> = (0..self.columns.len()).filter(|it| rank(it).is_some()).collect();
-        key.sort_by_key(rank);
-        if key.is_empty() && !rules.is_empty() {
-            tracing::warn!("message.key.columns matches no column of table {name}");
+    /// The columns of `message.key.columns` in the order of its patterns, or else the table's key.
+    fn configured_key(&self, settings: &Settings) -> MatchResult<Vec<usize>> {
+        let (name, mut key) = (self.name.to_string(), Vec::new());
+        for (tables, columns) in &settings.custom_keys {
+            if !tables.matches(&name)? {
+                continue;
+            }
+            let mut ranked = Vec::new();
+            for (index, column) in self.columns.iter().enumerate() {
+                ranked.extend(columns.position(&column.name)?.map(|rank| (rank, index)));
+            }
+            if ranked.is_empty() {
+                tracing::warn!("an entry of message.key.columns matches no column of table {name}");
+            }
+            ranked.retain(|(_, index)| !key.contains(index));
+            ranked.sort_unstable();
+            key.extend(ranked.into_iter().map(|(_, index)| index));
         }
-        if key.is_empty() { self.key.clone() } else { key }
+        Ok(if key.is_empty() { self.key.clone() } else { key })
     }
 }
 
@@ -87,9 +96,10 @@ impl Table {
                 ))
             })
         };
-        let key = definition.configured_key(settings).into_iter().map(key_column);
-        let value_column = |(index, column)| Column::of_value(name, index, column, settings);
-        let value = columns.iter().enumerate().filter_map(value_column).collect();
+        let key = definition.configured_key(settings)?.into_iter().map(key_column);
+        let value_column =
+            |(index, column)| Column::of_value(name, index, column, settings).transpose();
+        let value = columns.iter().enumerate().filter_map(value_column).collect::<Result<_>>()?;
         let topic = settings.naming.topic(name);
         let schema_name = |suffix| settings.naming.schema(&topic, suffix);
         let schema = |suffix| Schema::builder(Type::Struct(Vec::new())).name(schema_name(suffix));

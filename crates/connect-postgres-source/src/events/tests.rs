@@ -4,10 +4,11 @@ use std::sync::Arc;
 
 use connect_api::Record;
 use connect_api::data::Value;
+use connect_api::source::OffsetMap;
 use proptest::collection::vec;
 use proptest::prelude::*;
 
-use super::{ColumnDefinition, Decoder, Envelopes, TableDefinition};
+use super::{ColumnDefinition, Decoder, Envelopes, Table, TableDefinition};
 use crate::config::tests::{settings, table};
 use crate::position::{Lsn, Position};
 use crate::types::SourceType;
@@ -16,22 +17,24 @@ use crate::wire::pgoutput::{Change, Message};
 
 const CAPTURED: u32 = 1;
 const OTHER: u32 = 2;
+const MESSAGE: u8 = 5;
 
 fn decoder(keys: &str, position: Position) -> Decoder {
     let envelopes = Arc::new(Envelopes::new(settings(keys).into(), "run"));
     let mut decoder = Decoder::new(envelopes, position, Some(position.commit));
+    decoder.define(CAPTURED, Some(&definition("t"))).unwrap();
+    decoder.define(OTHER, None).unwrap();
+    decoder
+}
+
+fn definition(name: &str) -> TableDefinition {
     let column = |name: &str| ColumnDefinition {
         name: name.to_owned(),
         source: SourceType::new("int4", -1),
         is_required: true,
         default: Some("5".to_owned()),
     };
-    let columns = vec![column("id"), column("n")];
-    decoder
-        .define(CAPTURED, Some(&TableDefinition { name: table("t"), columns, key: vec![0] }))
-        .unwrap();
-    decoder.define(OTHER, None).unwrap();
-    decoder
+    TableDefinition { name: table(name), columns: vec![column("id"), column("n")], key: vec![0] }
 }
 
 fn cell(number: usize) -> Cell {
@@ -54,7 +57,8 @@ fn stream(transactions: &[Vec<(u8, u64)>], start: Lsn) -> Vec<(Lsn, Message)> {
         }
         messages.push((lsn, Message::Begin { xid, time_us: 1 }));
         for (index, (kind, distance)) in changes.iter().enumerate() {
-            lsn.0 += distance;
+            // The LSN of a logical message is the end of its WAL record.
+            lsn.0 += distance + u64::from(*kind == MESSAGE && index > 0);
             let row = vec![cell(index); 2];
             let captured = |change| Message::Change { table_id: CAPTURED, change };
             let message = match kind {
@@ -79,7 +83,7 @@ fn stream(transactions: &[Vec<(u8, u64)>], start: Lsn) -> Vec<(Lsn, Message)> {
 proptest! {
     #[test]
     fn restarts_at_any_message_neither_lose_nor_repeat_a_record(
-        transactions in vec(vec((0..6_u8, 0..2_u64), 0..6), 1..4),
+        transactions in vec(vec((0..=MESSAGE, 0..2_u64), 0..6), 1..4),
         kills in vec(0..10_usize, 1..5),
     ) {
         prop_assert_eq!(run(&transactions, &kills), run(&transactions, &[]));
@@ -99,6 +103,26 @@ fn run(transactions: &[Vec<(u8, u64)>], kills: &[usize]) -> Vec<Record> {
         records.append(&mut decoder.records);
     }
     records
+}
+
+#[test]
+fn offsets_of_debezium_do_not_count_a_message_at_the_lsn_of_a_change() {
+    let remaining = |message_type: &str, events: i64| {
+        let offset = OffsetMap::new([
+            ("lsn", 49_i64.into()),
+            ("txId", 1_i64.into()),
+            ("messageType", message_type.into()),
+            ("lsn_events_processed", events.into()),
+        ]);
+        let mut decoder = decoder("", Position::from_offset(&offset).unwrap());
+        for (lsn, message) in stream(&[vec![(MESSAGE, 0), (0, 0), (0, 0)]], Lsn(0)) {
+            decoder.decode(lsn, message).unwrap();
+        }
+        decoder.records.len()
+    };
+    assert_eq!(remaining("BEGIN", 0), 3);
+    assert_eq!([remaining("MESSAGE", 0), remaining("MESSAGE", 7)], [2, 2]);
+    assert_eq!(remaining("INSERT", 1), 1);
 }
 
 #[test]
@@ -131,7 +155,23 @@ fn a_key_outside_the_replica_identity_is_not_invented() {
 
 #[test]
 fn an_inconvertible_value_can_fail_the_task() {
-    let change = Change::Insert(vec![cell(1), Cell::Unchanged]);
+    let change = Change::Insert(vec![cell(1), Cell::Text("NaN".into())]);
     let error = records("event.converting.failure.handling.mode=fail", change).unwrap_err();
     assert!(error.message.contains("public.t.n"));
+}
+
+#[test]
+fn an_unchanged_value_without_a_placeholder_is_never_null() {
+    let change = Change::Update { old: None, new: vec![cell(1), Cell::Unchanged] };
+    assert!(records("", change).unwrap_err().message.contains("public.t.n"));
+}
+
+#[test]
+fn a_pattern_at_its_backtracking_limit_does_not_reveal_a_column() {
+    let definition = definition(&"a".repeat(60));
+    for key in ["column.exclude.list", "column.mask.with.3.chars"] {
+        let settings = settings(&format!("{key}=public.(?:(?=a)a+)+b|.*"));
+        let error = Table::new(&definition, &settings).err().expect(key);
+        assert!(error.message.contains("backtracking"));
+    }
 }

@@ -6,10 +6,11 @@
 
 use std::time::Duration;
 
+use connect_postgres::quote_literal;
 use serde::Deserialize;
 use serde::de::IgnoredAny;
 
-use crate::config::TableName;
+use crate::config::{Settings, TableName};
 use crate::events::{ColumnDefinition, TableDefinition};
 use crate::types::SourceType;
 use crate::wire::pgoutput::{Relation, RelationColumn, ReplicaIdentity};
@@ -24,9 +25,14 @@ pub(crate) struct ListedTable {
     pub(crate) id: u32,
     #[serde(flatten)]
     pub(crate) name: TableName,
+    #[serde(skip)]
+    pub(crate) is_captured: bool,
+    is_foreign: bool,
     pub(crate) is_logged: bool,
     pub(crate) is_partition: bool,
     pub(crate) is_partitioned: bool,
+    /// The tables that it inherits from or is a partition of, nearest first.
+    pub(crate) ancestors: Vec<u32>,
     /// The SQL that follows `REPLICA IDENTITY`.
     pub(crate) identity: String,
     pub(crate) has_identity: bool,
@@ -45,6 +51,8 @@ struct Attribute {
     modifier: i32,
     is_required: bool,
     is_generated: bool,
+    /// Whether the publication's column list omits it.
+    is_unpublished: bool,
     expression: Option<String>,
     /// The place in the primary key or, without one, in the first unique index.
     key_index: Option<usize>,
@@ -62,10 +70,16 @@ struct CatalogType {
 }
 
 /// All user tables, ordered by name.
-pub(crate) async fn tables(connection: &mut Connection) -> DatabaseResult<Vec<ListedTable>> {
+pub(crate) async fn tables(
+    connection: &mut Connection,
+    settings: &Settings,
+) -> DatabaseResult<Vec<ListedTable>> {
     let query = r#"SELECT c.oid::int8 AS id, nspname AS schema, c.relname AS table,
             c.relpersistence = 'p' AS is_logged, c.relispartition AS is_partition,
-            c.relkind = 'p' AS is_partitioned,
+            c.relkind = 'p' AS is_partitioned, c.relkind = 'f' AS is_foreign,
+            ARRAY(WITH RECURSIVE up(id, depth) AS (SELECT c.oid, 0 UNION
+                    SELECT inhparent, depth + 1 FROM up JOIN pg_inherits ON inhrelid = id)
+                SELECT id::int8 FROM up WHERE depth > 0 ORDER BY depth, id) AS ancestors,
             CASE c.relreplident WHEN 'd' THEN 'DEFAULT' WHEN 'f' THEN 'FULL' ELSE coalesce(
                 'USING INDEX "' || replace(i.relname, '"', '""') || '"', 'NOTHING') END AS identity,
             c.relreplident = 'f' OR i.oid IS NOT NULL AS has_identity
@@ -73,18 +87,25 @@ pub(crate) async fn tables(connection: &mut Connection) -> DatabaseResult<Vec<Li
         LEFT JOIN pg_index ON indrelid = c.oid AND indimmediate
             AND CASE c.relreplident WHEN 'd' THEN indisprimary WHEN 'i' THEN indisreplident END
         LEFT JOIN pg_class i ON i.oid = indexrelid
-        WHERE c.relkind IN ('r', 'p') AND nspname !~ '^pg_' AND nspname <> 'information_schema'
+        WHERE c.relkind IN ('r', 'p', 'f') AND nspname !~ '^pg_'
+            AND nspname <> 'information_schema'
         ORDER BY 2, 3"#;
-    connection.rows(query).await
+    let mut tables: Vec<ListedTable> = connection.rows(query).await?;
+    for table in &mut tables {
+        table.is_captured = !table.is_foreign && settings.is_captured(&table.name)?;
+    }
+    Ok(tables)
 }
 
-/// The definition of a table in the connection's snapshot.
+/// The definition of a table in the connection's snapshot, with the columns of `publication`.
 pub(crate) async fn current(
     connection: &mut Connection,
     table: &ListedTable,
+    publication: Option<&str>,
 ) -> DatabaseResult<TableDefinition> {
     let type_ids = format!("SELECT atttypid FROM pg_attribute WHERE attrelid = '{}'", table.id);
-    let Description { attributes, types } = describe(connection, table.id, &type_ids).await?;
+    let Description { attributes, types } =
+        describe(connection, table.id, &type_ids, publication).await?;
     let column = |it: &Attribute| RelationColumn {
         is_identity: false,
         name: it.name.clone(),
@@ -95,7 +116,7 @@ pub(crate) async fn current(
         id: table.id,
         name: table.name.clone(),
         identity: ReplicaIdentity::FullOrNothing,
-        columns: attributes.iter().map(column).collect(),
+        columns: attributes.iter().filter(|it| !it.is_unpublished).map(column).collect(),
     };
     Ok(define(&relation, &attributes, &types))
 }
@@ -119,10 +140,12 @@ pub(crate) async fn wait_until_visible(
 pub(crate) async fn streamed(
     connection: &mut Connection,
     relation: &Relation,
+    publication: &str,
 ) -> DatabaseResult<TableDefinition> {
     let ids: Vec<_> = relation.columns.iter().map(|column| column.type_id.to_string()).collect();
     let type_ids = format!("SELECT unnest('{{{}}}'::oid[])", ids.join(","));
-    let Description { attributes, types } = describe(connection, relation.id, &type_ids).await?;
+    let Description { attributes, types } =
+        describe(connection, relation.id, &type_ids, Some(publication)).await?;
     if attributes.is_empty() {
         tracing::warn!(
             "table {} was dropped: its remaining changes lack the constraints and defaults",
@@ -130,15 +153,21 @@ pub(crate) async fn streamed(
         );
     }
     let mut definition = define(relation, &attributes, &types);
-    for Attribute { name, is_generated, key_index, .. } in &attributes {
-        if *is_generated && relation.columns.iter().all(|column| column.name != *name) {
-            let table = &relation.name;
+    let table = &relation.name;
+    for Attribute { name, is_generated, is_unpublished, key_index, .. } in &attributes {
+        if relation.columns.iter().any(|column| column.name == *name) {
+            continue;
+        }
+        if *is_generated {
             tracing::warn!("PostgreSQL does not stream the generated column {table}.{name}");
-            if key_index.is_some() {
-                // The rest of the key is not unique.
-                tracing::warn!("changes of table {table} have no key without message.key.columns");
-                definition.key.clear();
-            }
+        }
+        if key_index.is_some() && (*is_generated || *is_unpublished || definition.key.is_empty()) {
+            // The rest of the key is not unique.
+            definition.key.clear();
+            tracing::warn!(
+                "changes of table {table} lack column {name}, so they have no key without \
+                message.key.columns"
+            );
         }
     }
     Ok(definition)
@@ -149,13 +178,16 @@ async fn describe(
     connection: &mut Connection,
     table_id: u32,
     type_ids: &str,
+    publication: Option<&str>,
 ) -> DatabaseResult<Description> {
-    let [attributes, types] = [attributes_query(table_id), types_query(type_ids)]
+    let [attributes, types] = [attributes_query(table_id, publication), types_query(type_ids)]
         .map(|query| format!("ARRAY(SELECT pg_catalog.to_json(part) FROM ({query}) part)"));
     connection.row(&format!("SELECT {attributes} AS attributes, {types} AS types")).await
 }
 
-fn attributes_query(table_id: u32) -> String {
+/// Reads the column list through JSON, because `prattrs` is absent before PostgreSQL 15.
+fn attributes_query(table_id: u32, publication: Option<&str>) -> String {
+    let publication = publication.map_or_else(|| "NULL".to_owned(), quote_literal);
     format!(
         "SELECT attname AS name, atttypid::int8 AS type_id, atttypmod AS modifier,
             attnotnull OR typnotnull AS is_required, pg_get_expr(adbin, adrelid) AS expression,
@@ -165,7 +197,11 @@ fn attributes_query(table_id: u32) -> String {
                 WHERE indrelid = '{table_id}' AND indisunique AND indisvalid
                     AND indpred IS NULL AND indexprs IS NULL
                 ORDER BY indisprimary DESC, indisreplident DESC, relname LIMIT 1
-            ), attnum) AS key_index
+            ), attnum) AS key_index, EXISTS (
+                SELECT FROM pg_publication_rel r JOIN pg_publication p ON p.oid = prpubid
+                WHERE prrelid = attrelid AND pubname = {publication}
+                    AND NOT nullif(to_jsonb(r) -> 'prattrs', 'null') @> to_jsonb(attnum)
+            ) AS is_unpublished
         FROM pg_attribute JOIN pg_type t ON t.oid = atttypid
         LEFT JOIN pg_attrdef ON adrelid = attrelid AND adnum = attnum AND attgenerated = ''
         WHERE attrelid = '{table_id}' AND attnum > 0 AND NOT attisdropped ORDER BY attnum"

@@ -2,14 +2,14 @@
 //!
 //! Unlike Debezium, the connector never removes a table from a publication, which others may share.
 
-use std::collections::HashSet;
+use std::collections::{HashMap, HashSet};
 
 use connect_postgres::{Cause, DatabaseError, quote_identifier, quote_literal};
 use serde::Deserialize;
 use tracing::warn;
 
 use super::catalog::{self, ListedTable};
-use crate::config::{PublicationMode, Settings};
+use crate::config::{Patterns, PublicationMode, Settings};
 use crate::wire::{Connection, DatabaseResult};
 
 /// Another connector has created the same publication concurrently.
@@ -30,13 +30,22 @@ struct Publication {
     published: HashSet<u32>,
 }
 
+#[derive(Deserialize)]
+struct PublishedTable {
+    id: u32,
+    row_filter: Option<String>,
+}
+
+/// The tables under whose names changes are sent, each with its SQL condition.
+pub(crate) type RowFilters = HashMap<u32, Option<String>>;
+
 /// Must precede the creation of the slot, which cannot decode changes older than the publication.
 pub(crate) async fn prepare(
     connection: &mut Connection,
     settings: &Settings,
 ) -> DatabaseResult<()> {
     let name = &settings.replication.publication;
-    let mut tables = catalog::tables(connection).await?;
+    let mut tables = catalog::tables(connection, settings).await?;
     set_replica_identities(connection, &mut tables, settings).await?;
     let existing = read(connection, name).await?;
     if let Some(statement) = statement(existing.as_ref(), &tables, settings) {
@@ -59,15 +68,30 @@ pub(crate) async fn prepare(
     Ok(())
 }
 
+pub(crate) async fn row_filters(
+    connection: &mut Connection,
+    name: &str,
+) -> DatabaseResult<RowFilters> {
+    // Through JSON, because `rowfilter` is absent before PostgreSQL 15.
+    let query = format!(
+        "SELECT c.oid::int8 AS id, to_json(t) ->> 'rowfilter' AS row_filter
+        FROM pg_publication_tables t JOIN pg_namespace n ON nspname = schemaname
+        JOIN pg_class c ON relnamespace = n.oid AND relname = tablename WHERE pubname = {}",
+        quote_literal(name)
+    );
+    let tables: Vec<PublishedTable> = connection.rows(&query).await?;
+    Ok(tables.into_iter().map(|table| (table.id, table.row_filter)).collect())
+}
+
 async fn set_replica_identities(
     connection: &mut Connection,
     tables: &mut [ListedTable],
     settings: &Settings,
 ) -> DatabaseResult<()> {
     for table in tables {
-        let mut rules = settings.replication.replica_identities.iter();
-        if let Some((_, identity)) = rules.find(|rule| rule.0.matches(&table.name.to_string()))
-            && settings.is_captured(&table.name)
+        let rules = &settings.replication.replica_identities;
+        if table.is_captured
+            && let Some(identity) = Patterns::find(rules, &table.name.to_string())?
             && *identity != table.identity
         {
             let statement =
@@ -103,7 +127,7 @@ fn statement(
         let is_present = existing.is_some_and(|it| {
             it.has_all_tables || it.members.contains(&table.id) || it.published.contains(&table.id)
         });
-        !is_present && table.is_logged && settings.is_captured(&table.name)
+        !is_present && table.is_logged && table.is_captured
     };
     let missing = tables.iter().filter(is_missing).map(|it| format!("ONLY {}", it.name.quoted()));
     let missing = missing.collect::<Vec<_>>().join(", ");
@@ -126,7 +150,8 @@ fn statement(
 
 fn report_gaps(publication: &Publication, tables: &[ListedTable], settings: &Settings) {
     let name = &settings.replication.publication;
-    if !tables.iter().any(|table| settings.is_captured(&table.name)) {
+    let captured: HashSet<_> = tables.iter().filter(|it| it.is_captured).map(|it| it.id).collect();
+    if captured.is_empty() {
         warn!("no table matches the include and exclude lists; they must match schema.table");
     }
     for ((code, operation), is_published) in OPERATIONS.into_iter().zip(publication.operations) {
@@ -143,12 +168,22 @@ fn report_gaps(publication: &Publication, tables: &[ListedTable], settings: &Set
                     IDENTITY FULL"
                 );
             }
-        } else if listed.is_partitioned && !publication.is_via_root && settings.is_captured(table) {
+        } else if listed.is_partitioned && !publication.is_via_root && listed.is_captured {
             warn!(
                 "changes of table {table} are streamed only for captured partitions, under their \
                 names, because publication {name} does not have publish_via_partition_root"
             );
-        } else if !(listed.is_partition && publication.is_via_root) && settings.is_captured(table) {
+        } else if listed.is_partition
+            && let Some(root) =
+                listed.ancestors.iter().find(|it| publication.published.contains(it))
+        {
+            if listed.is_captured && !captured.contains(root) {
+                warn!(
+                    "changes of table {table} are not streamed, because publication {name} sends \
+                    them under the name of its root table, which is not captured"
+                );
+            }
+        } else if listed.is_captured {
             warn!("table {table} is not in publication {name}, so its changes are not streamed");
         }
     }

@@ -7,6 +7,7 @@
 //! - Every error fails the task, which the worker restarts from the stored offset.
 
 mod plan;
+mod selection;
 mod snapshot;
 mod streaming;
 

@@ -12,12 +12,13 @@ use connect_api::{Error, Record, Result};
 use connect_postgres::{Cause, DatabaseError, quote_identifier};
 use tokio::time::{Instant, timeout_at};
 
+use super::selection::{self, Selection};
 use crate::clock;
 use crate::config::TableName;
 use crate::events::{Envelopes, Source, Table, TableDefinition};
 use crate::position::Position;
-use crate::server::catalog::{self, ListedTable};
-use crate::server::failure;
+use crate::server::publication::{self, RowFilters};
+use crate::server::{catalog, failure};
 use crate::wire::{Cell, Connection, DatabaseResult, Response};
 
 const BATCH_BYTES: usize = 1024 * 1024;
@@ -34,7 +35,7 @@ pub(super) struct Snapshot {
     pub(super) position: Position,
     envelopes: Arc<Envelopes>,
     source: Source,
-    remaining: VecDeque<ListedTable>,
+    remaining: VecDeque<Selection>,
     scan: Option<Scan>,
     held: Option<HeldRow>,
     record_count: u64,
@@ -63,12 +64,12 @@ impl Snapshot {
         xid: i64,
     ) -> DatabaseResult<Self> {
         let settings = &envelopes.settings;
-        let mut tables = catalog::tables(&mut connection).await?;
-        tables.retain(|it| {
-            settings.is_captured(&it.name)
-                && settings.snapshot_tables.is_empty_or_matches(&it.name.to_string())
-        });
-        tables.sort_by_cached_key(|it| settings.tables.included.position(&it.name.to_string()));
+        let published = match settings.replication.streamed_publication() {
+            Some(name) => publication::row_filters(&mut connection, name).await?,
+            None => RowFilters::new(),
+        };
+        let tables = catalog::tables(&mut connection, settings).await?;
+        let tables = selection::select(tables, &published, settings)?;
         lock_tables(&mut connection, &tables).await?;
         if let Some(name) = connection.rows::<TableName>(REWRITTEN_TABLES).await?.first() {
             let reason = "it was rewritten or truncated while the snapshot started";
@@ -100,13 +101,15 @@ impl Snapshot {
         while records.len() < self.envelopes.settings.batch_records_max && batch_bytes < BATCH_BYTES
         {
             let Some(scan) = &mut self.scan else {
-                let Some(table) = self.remaining.pop_front() else {
+                let Some(next) = self.remaining.pop_front() else {
                     self.release(Some("last"), &mut records)?;
                     self.position.is_in_snapshot = false;
                     tracing::info!("the snapshot has read {} row(s)", self.record_count);
                     break;
                 };
-                self.start_scan(&table).await.map_err(|it| failure(in_table(it, &table.name)))?;
+                self.start_scan(&next)
+                    .await
+                    .map_err(|it| failure(in_table(it, &next.table.name)))?;
                 continue;
             };
             let Ok(response) = timeout_at(deadline, self.connection.next_response()).await else {
@@ -129,18 +132,14 @@ impl Snapshot {
         Ok(records)
     }
 
-    async fn start_scan(&mut self, table: &ListedTable) -> DatabaseResult<()> {
+    async fn start_scan(&mut self, Selection { table, rows }: &Selection) -> DatabaseResult<()> {
         let settings = &self.envelopes.settings;
-        let definition = catalog::current(&mut self.connection, table).await?;
-        let query = settings.snapshot_queries.get(&table.name.to_string()).cloned();
-        let query = query.unwrap_or_else(|| {
-            let columns = definition.needed_columns(settings).into_iter().map(quote_identifier);
-            format!(
-                "SELECT {} FROM {}",
-                columns.collect::<Vec<_>>().join(", "),
-                table.name.quoted()
-            )
-        });
+        let custom = settings.snapshot_queries.get(&table.name.to_string()).cloned();
+        let publication = settings.replication.streamed_publication().filter(|_| custom.is_none());
+        let definition = catalog::current(&mut self.connection, table, publication).await?;
+        let columns = definition.needed_columns(settings)?.into_iter().map(quote_identifier);
+        let columns = columns.collect::<Vec<_>>().join(", ");
+        let query = custom.unwrap_or_else(|| format!("SELECT {columns} FROM {rows}"));
         self.scan = Some(Scan { definition, positions: Vec::new(), has_rows: false });
         self.connection.start_query(&query).await
     }
@@ -197,12 +196,12 @@ impl Scan {
 }
 
 /// Takes one round trip. Unlike `LOCK TABLE`, a query needs a privilege for only one column.
-async fn lock_tables(connection: &mut Connection, tables: &[ListedTable]) -> DatabaseResult<()> {
-    let queries = tables.iter().map(|it| format!("SELECT FROM {} LIMIT 0", it.name.quoted()));
+async fn lock_tables(connection: &mut Connection, tables: &[Selection]) -> DatabaseResult<()> {
+    let queries = tables.iter().map(|it| format!("SELECT FROM {} LIMIT 0", it.table.name.quoted()));
     connection.start_query(&Vec::from_iter(queries).join(";")).await?;
-    for ListedTable { name, .. } in tables {
+    for Selection { table, .. } in tables {
         // Each query responds with its columns only.
-        connection.next_response().await.map_err(|error| in_table(error, name))?;
+        connection.next_response().await.map_err(|error| in_table(error, &table.name))?;
     }
     Ok(())
 }

@@ -102,18 +102,20 @@ impl Streaming {
     }
 
     async fn look_up(&mut self, relation: &Relation) -> DatabaseResult<Option<TableDefinition>> {
-        if !self.envelopes.settings.is_captured(&relation.name) {
+        let settings = Arc::clone(&self.envelopes.settings);
+        if !settings.is_captured(&relation.name)? {
             return Ok(None);
         }
+        let publication = &settings.replication.publication;
         let xid = self.decoder.xid();
         if self.visible_xid.replace(xid) == Some(xid)
             && let Some(connection) = &mut self.queries
         {
-            return catalog::streamed(connection, relation).await.map(Some);
+            return catalog::streamed(connection, relation, publication).await.map(Some);
         }
         let connection = self.queries().await?;
         catalog::wait_until_visible(connection, xid).await?;
-        catalog::streamed(connection, relation).await.map(Some)
+        catalog::streamed(connection, relation, publication).await.map(Some)
     }
 
     async fn add_heartbeat(&mut self, interval: Duration) {

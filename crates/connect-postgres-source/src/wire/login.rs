@@ -25,7 +25,7 @@ const SASL: u32 = 0x0a;
 
 /// Overrides the defaults of the server, database and role, so that text forms are predictable and
 /// a snapshot is neither cancelled nor silently filtered.
-const SESSION: [(&str, &str); 11] = [
+const SESSION: [(&str, &str); 12] = [
     ("client_encoding", "UTF8"),
     ("client_min_messages", "warning"),
     ("DateStyle", "ISO"),
@@ -37,6 +37,8 @@ const SESSION: [(&str, &str); 11] = [
     ("statement_timeout", "0"),
     ("idle_in_transaction_session_timeout", "0"),
     ("row_security", "off"),
+    // The planner overestimates the recursive catalog queries, and would compile them.
+    ("jit", "off"),
 ];
 
 #[derive(Clone, Copy, PartialEq, Eq)]
