@@ -54,6 +54,9 @@ LARGE = {
     "text[]": "array_agg(md5(n::text))",
     "int[]": "array_agg(hashint4(n))",
     "uuid[]": "array_agg(md5(n::text)::uuid)",
+    "numeric(12,2)[]": "array_agg(hashint4(n)::numeric)",
+    "numeric[]": "array_agg(hashint4(n)::numeric)",
+    "timestamp[]": "array_agg(to_timestamp(hashint4(n))::timestamp)",
     "hstore": "hstore('a', string_agg(md5(n::text), ''))",
 }
 
