@@ -75,7 +75,8 @@ impl TopicLog {
         let name = &topic.name;
         let failed = |verb| kafka_error(format!("{verb} topic '{name}' of {topic_key}"));
         let admin = Admin::new(&connect(&admin)?).map_err(failed("open"))?;
-        if !ensure_topic(&admin, &topic).await.map_err(failed("create"))? {
+        let is_created = ensure_topic(&admin, &topic).await.map_err(|it| add_hint(it, &topic_key));
+        if !is_created.map_err(failed("create"))? {
             verify_compaction(&admin, name, &topic_key).await?;
         }
         // A broker would create the topic without compaction.
@@ -137,6 +138,17 @@ impl TopicLog {
     pub async fn write(&self, entries: Vec<(Bytes, Option<Bytes>)>) -> Result<()> {
         self.writer.write(entries).await
     }
+}
+
+/// Kafka's default of three replicas is too many for a single broker.
+fn add_hint(error: client::Error, topic_key: &str) -> client::Error {
+    if error.code() != Some(ErrorCode::INVALID_REPLICATION_FACTOR) {
+        return error;
+    }
+    // A connector's `offsets.storage.topic` has the factor of the worker's offsets topic.
+    let key = topic_key.replace("offsets.", "offset.").replace(".topic", ".replication.factor");
+    let message = format!("{error} Start more brokers, or lower {key}.");
+    error.with_message(message)
 }
 
 /// Rejects a topic from which retention would delete records.

@@ -76,7 +76,8 @@ impl Source {
         if is_exactly_once {
             context.control.supervisor()?.fence_zombies().await?;
             let initialized = retry(|| writer.producer.init_transactions()).await;
-            initialized.map_err(kafka_error("initialize transactions"))?;
+            let id = context.connector.transactional_id(context.id.task);
+            initialized.map_err(kafka_error(format!("initialize transactional id '{id}'")))?;
             context.control.supervisor()?.verify_ownership().await?;
         }
         let offsets =
