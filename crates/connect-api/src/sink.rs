@@ -83,7 +83,7 @@ pub trait SinkContext: Send + Sync {
     /// is stored before its offset is committed.
     ///
     /// # Errors
-    /// Unless `errors.tolerance` is `all`. The error names the record, and `put` should return it.
+    /// Unless `errors.tolerance` is `all`. The error names the record, and fails the task.
     fn report(&self, record: &SinkRecord, error: Error) -> Result<()>;
 
     /// Requests a commit after the current call, before `offset.flush.interval.ms` has passed.

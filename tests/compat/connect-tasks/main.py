@@ -103,6 +103,8 @@ def offsets_file(programs: Sequence[str | None], cluster: Cluster, folder: Path)
                 case.append(lines[-1] + "\n")
                 case.source({})
                 case.wait("values", lambda case=case: [record.value for record in case.read()], lines)
+            if len(lines) == 1:
+                sinks.commit_at_pause(Case("paused", cluster, worker, folder))
             worker.stop()
 
 

@@ -110,6 +110,16 @@ def rejected_dead_letter(case: Case) -> None:
     case.worker.delete(case.name)
 
 
+def commit_at_pause(case: Case) -> None:
+    """Needs a worker with a long commit interval."""
+    case.create_topic()
+    case.produce(["a"])
+    case.sink({})
+    case.wait("lines", case.lines, ["a"])
+    case.pause()
+    case.wait_for_offsets(1)
+
+
 def incomplete_line(case: Case) -> None:
     """A record is not joined to the fragment that a full disk or a crash has left."""
     case.create_topic()

@@ -10,6 +10,8 @@ mod ledger;
 mod member;
 mod services;
 mod subscription;
+#[cfg(test)]
+mod tests;
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -41,7 +43,8 @@ struct Sink {
     progress: Progress,
     /// The member's batch after conversion and transforms.
     records: Vec<SinkRecord>,
-    /// Fails the task once the records before the invalid one are delivered.
+    /// Fails the task once the records before the invalid one are delivered. It outlives a
+    /// revocation, because the consumer has passed the rest of the batch in the other partitions.
     invalid_record: Option<Error>,
     /// False after a failure that leaves the task's offsets or the assignment in doubt.
     may_commit: bool,
@@ -111,7 +114,11 @@ impl Sink {
             let wake_at = if is_paused { self.commit_at } else { self.commit_at.min(self.put_at) };
             tokio::select! {
                 biased;
-                () = self.context.control.changed_from(state) => continue,
+                () = self.context.control.changed_from(state) => {
+                    // A paused task commits at once.
+                    self.commit_at = Instant::now();
+                    continue;
+                }
                 Some(change) = self.changes.recv() => {
                     self.rebalance(&change).await.inspect_err(|_| self.may_commit = false)?;
                 }
@@ -179,6 +186,7 @@ impl Sink {
         let result = self.member.attend(self.task.put(&self.records)).await;
         self.member.queue_dead_letters().inspect_err(|_| self.may_commit = false)?;
         self.member.store_dead_letters().await?;
+        self.member.services.check_reports()?;
         match result {
             Err(error) if error.kind == ErrorKind::Retriable => {
                 self.put_at = Instant::now() + self.backoff.after(&self.context, "put", &error);

@@ -5,7 +5,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::{Arc, Mutex};
+use std::sync::{Arc, Mutex, OnceLock};
 
 use client::ConsumerRecord;
 use connect_api::sink::{Commits, SinkContext, SinkRecord};
@@ -28,6 +28,8 @@ pub(super) struct Services {
     skipped: Mutex<BTreeSet<Location>>,
     /// The failures that have no dead letter yet.
     failures: Mutex<BTreeMap<Location, Failure>>,
+    /// The first report that was not tolerated.
+    fatal_report: OnceLock<Error>,
 }
 
 /// The topic, partition and offset of a record.
@@ -40,8 +42,8 @@ pub(super) struct Location {
 
 impl Services {
     pub(super) fn new(errors: ErrorHandler, commits: mpsc::UnboundedSender<CommitRequest>) -> Self {
-        let (is_commit_requested, skipped, failures) = Default::default();
-        Self { errors, commits, is_commit_requested, skipped, failures }
+        let (is_commit_requested, skipped, failures, fatal_report) = Default::default();
+        Self { errors, commits, is_commit_requested, skipped, failures, fatal_report }
     }
 
     pub(super) fn begin_batch(&self) {
@@ -61,6 +63,11 @@ impl Services {
         })?;
         lock(&self.skipped).insert(location);
         Ok(())
+    }
+
+    /// Fails after a report that was not tolerated, even if the task has ignored that error.
+    pub(super) fn check_reports(&self) -> Result<()> {
+        self.fatal_report.get().cloned().map_or(Ok(()), Err)
     }
 
     pub(super) fn take_failures(&self) -> BTreeMap<Location, Failure> {
@@ -88,6 +95,7 @@ impl SinkContext for Services {
     fn report(&self, record: &SinkRecord, error: Error) -> Result<()> {
         let Origin { topic, partition, offset, .. } = record.origin.clone();
         self.reject(Location { topic, partition, offset }, Stage::PUT.failure(error))
+            .inspect_err(|error| _ = self.fatal_report.set(error.clone()))
     }
 
     fn request_commit(&self) {
@@ -95,6 +103,7 @@ impl SinkContext for Services {
     }
 
     async fn commit_with_metadata(&self, commits: Commits) -> Result<()> {
+        self.check_reports()?;
         self.call(|result| CommitRequest::Store(commits, result)).await
     }
 
