@@ -22,7 +22,9 @@ def check(servers: Servers) -> None:
         servers = dataclasses.replace(servers, postgres=postgres)
         with servers.worker("outages", False, properties) as worker:
             worker.wait_until_healthy()
-            for case in (restarted_server, busy_server, silent_server, paused_task, late_publication, lost_slot):
+            cases = [restarted_server, busy_server, silent_server, paused_task]
+            cases += [altered_before_snapshot, late_publication, lost_slot]
+            for case in cases:
                 run_case(servers, worker, case)
 
 
@@ -88,6 +90,16 @@ def paused_task(capture: Capture) -> None:
     capture.resume()
     expect("records", len(capture.records(10000)), 10000)
     expect("the server process", capture.slot("active_pid"), sender)
+
+
+def altered_before_snapshot(capture: Capture) -> None:
+    """A change that is older than the snapshot is decoded with the table's definition at its time."""
+    capture.put({"snapshot.mode": "always"})
+    capture.expect_events("r1")
+    capture.stop()
+    capture.sql("INSERT INTO t VALUES (2, 'abc'); ALTER TABLE t ALTER v TYPE int USING length(v)")
+    capture.resume()
+    expect("the streamed row", capture.records(4)[3]["value"]["after"], {"id": 2, "v": "abc"})
 
 
 def late_publication(capture: Capture) -> None:

@@ -73,13 +73,16 @@ pub(crate) async fn remove(
 }
 
 /// Streams the transactions whose commit record starts at or after `start`.
+///
+/// The connection must be new. A session that has read a table or a publication has cached its
+/// current definition, and the server would decode older changes with it.
 pub(crate) async fn stream(
-    mut connection: Connection,
     settings: &Settings,
     server: &ServerStatus,
     start: Lsn,
 ) -> DatabaseResult<ReplicationStream> {
     let replication @ Replication { slot, publication, .. } = &settings.replication;
+    let mut connection = wire::connect(settings, Purpose::Replication).await?;
     // Nothing holds the slot during a snapshot, and the server would silently skip ahead.
     if read(&mut connection, replication).await?.is_none_or(|slot| slot.confirmed > start) {
         return Err(changed(slot));

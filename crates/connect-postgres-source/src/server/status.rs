@@ -22,7 +22,7 @@ pub(crate) struct ServerStatus {
 }
 
 impl ServerStatus {
-    /// Opens the main connection of a task, and checks that the server can serve it.
+    /// Opens the first connection of a task, and checks that the server can serve it.
     pub(crate) async fn connect(settings: &Settings) -> DatabaseResult<(Connection, Self)> {
         let streams = settings.replication.snapshot_mode != SnapshotMode::InitialOnly;
         let purpose = if streams { Purpose::Replication } else { Purpose::Queries };

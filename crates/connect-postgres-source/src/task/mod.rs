@@ -131,12 +131,11 @@ impl PostgresTask {
         position: Position,
     ) -> DatabaseResult<Phase> {
         connection.execute("COMMIT").await?;
+        connection.close().await;
         if self.settings.replication.snapshot_mode == SnapshotMode::InitialOnly {
-            connection.close().await;
             return Ok(Phase::Ended);
         }
-        let stream =
-            slot::stream(connection, &self.settings, &self.server, position.commit).await?;
+        let stream = slot::stream(&self.settings, &self.server, position.commit).await?;
         let previous_commit = self.is_resumed.then_some(position.commit);
         let decoder = Decoder::new(Arc::clone(&self.envelopes), position, previous_commit);
         Ok(Phase::Streaming(Streaming::new(stream, Arc::clone(&self.envelopes), decoder).into()))
