@@ -82,6 +82,9 @@ def fail_over(workers: Workers, victim: Worker) -> None:
         workers.kill(victim)
         killed_at = time.monotonic()
         until("no job is RUNNING on the killed worker", lambda: "RUNNING" not in states_on(workers, victim))
+        for name in workers.connectors:
+            task = workers.members[0].call("GET", f"/connectors/{name}/tasks/0/status")
+            expect(f"{name} runs there", (task["state"], task["worker_id"]) == ("RUNNING", victim.address), False)
         print(f"the jobs of the killed leader are no longer RUNNING after {time.monotonic() - killed_at:.1f} s")
         workers.settle()
         print(f"they run elsewhere after {time.monotonic() - killed_at:.1f} s")

@@ -41,13 +41,17 @@ class Workers(ExitStack):
         # `scratch` has no jars, so Klamm's workers have only their built-in plugins.
         self.properties = {"bootstrap.servers": cluster.bootstrap, "group.id": group, "klamm.java.kafka.home": scratch}
         self.properties |= properties
+        self.scheme = "http"
+        self.headers: dict[str, str] = {}
         self.members: list[Worker] = []
         self.connectors: set[str] = set()
 
     def start(self, name: str, properties: Properties | None = None) -> Worker:
         """Starts Kafka's worker if the name starts with `java`."""
         program = None if name.startswith("java") else self.cluster.klamm
-        worker = self.enter_context(Worker(program, self.scratch, name, {**self.properties, **(properties or {})}))
+        properties = {**self.properties, **(properties or {})}
+        worker = self.enter_context(Worker(program, self.scratch, name, properties, scheme=self.scheme))
+        worker.headers |= self.headers
         worker.wait_until_healthy()
         self.members.append(worker)
         return worker

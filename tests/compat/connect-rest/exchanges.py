@@ -226,7 +226,7 @@ def loggers() -> Iterator[Request]:
     yield Request("GET /admin/loggers", difference=modules)
     yield Request("GET /admin/loggers/root")
     yield Request("PUT /admin/loggers/org.apache.kafka.connect", {"level": "DEBUG"}, modules)
-    yield Request("PUT /admin/loggers/org.apache.kafka.connect?scope=cluster", {"level": "INFO"})
+    yield Request("PUT /admin/loggers/org.apache.kafka.connect?scope=cluster", {"level": "info"})
     yield Request("PUT /admin/loggers/root", {"level": "NOPE"})
     yield Request("PUT /admin/loggers/root", {})
     yield Request("GET /admin/loggers/no.such.logger")

@@ -50,6 +50,7 @@ def main() -> None:
             actual = comparison.record(worker, ours)
             commands.check(klamm, worker, ours, ODD_NAME)
         startup.quickstart(klamm, cluster, folder("quickstart"))
+        startup.standalone_deletion(klamm, cluster, folder("deletion"))
         startup.daemon(klamm, cluster, folder("daemon"))
         startup.without_broker(klamm, folder("without-broker"))
         secured.forwarding(klamm, cluster, folder("forwarding"), with_java=False)

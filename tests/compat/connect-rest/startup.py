@@ -42,6 +42,17 @@ def quickstart(klamm: Path, cluster: Cluster, folder: Path) -> None:
     expect_text(run(klamm, "connect-standalone", files[0], "bad.json", cwd=folder, code=1), "FileStreamSource")
 
 
+def standalone_deletion(klamm: Path, cluster: Cluster, folder: Path) -> None:
+    """A standalone worker responds to a deletion after the last commit of the tasks."""
+    (folder / "lines").write_text("one\n")
+    properties = cluster.application_properties() | {"offset.flush.interval.ms": 600_000}
+    with Worker(klamm, folder, "worker", properties, standalone=[]) as worker:
+        worker.put("brief", {"connector.class": "FileStreamSource", "file": folder / "lines", "topic": "brief"})
+        until("the source has written", lambda: read(cluster.bootstrap, "brief"))
+        worker.delete("brief")
+        expect(b'{"position":4}' in (folder / "worker.offsets").read_bytes(), True)
+
+
 def daemon(klamm: Path, cluster: Cluster, folder: Path) -> None:
     """A worker without a file runs in the background on a single broker, and serves metrics."""
     metrics = f"127.0.0.1:{free_ports(1)}"

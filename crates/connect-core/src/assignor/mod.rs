@@ -133,11 +133,6 @@ impl Assignor {
         &self.owners
     }
 
-    /// The jobs that the latest rebalance has revoked, and the next one will assign.
-    pub fn moving_jobs(&self) -> impl Iterator<Item = &Job> {
-        self.planned.keys()
-    }
-
     /// The index of the member on which each job should run. Connector instances do little work,
     /// so they are balanced separately from tasks.
     fn targets(

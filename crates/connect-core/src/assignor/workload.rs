@@ -32,6 +32,16 @@ impl Workload {
     pub fn jobs(&self) -> impl Iterator<Item = Job> {
         self.connectors.iter().flat_map(|(name, connector)| connector.jobs(name))
     }
+
+    /// Whether a change of a worker's plugins matters. Unknown plugins count as all plugins.
+    pub(crate) fn is_affected_by(
+        &self,
+        old: Option<&BTreeSet<String>>,
+        new: &BTreeSet<String>,
+    ) -> bool {
+        let mut connectors = self.connectors.values();
+        connectors.any(|it| it.missing_count(new) != old.map_or(0, |old| it.missing_count(old)))
+    }
 }
 
 impl ConnectorJobs {

@@ -1,5 +1,7 @@
 //! The inputs and effects of the herder's state machine.
 
+use std::collections::BTreeSet;
+
 use security::ConfigMap;
 
 use crate::config_log::ConfigRecord;
@@ -88,6 +90,8 @@ pub enum Effect {
         tasks: Vec<ConfigMap>,
     },
     WriteStatus(StatusRecord),
+    /// Discards the unwritten statuses of all other jobs, which would replace the next owner's.
+    RetainStatuses(BTreeSet<Job>),
     /// The worker must not join a rebalance until the job is released.
     Hold(Job),
     /// A held, revoked or lost job has stopped.

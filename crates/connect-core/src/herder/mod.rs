@@ -112,6 +112,7 @@ impl HerderCore {
             Input::Group(GroupEvent::Rebalancing) => self.begin_rebalance(),
             Input::Group(GroupEvent::Assigned(generation)) => self.assign(generation),
             Input::Group(GroupEvent::Lost(jobs)) => {
+                self.effects.push(Effect::RetainStatuses(BTreeSet::new()));
                 self.release_idle(&jobs);
                 self.generation = None;
                 self.begin_rebalance();
@@ -165,6 +166,7 @@ impl HerderCore {
         if generation.leadership.is_some() && !self.is_leader() {
             self.effects.push(Effect::ClaimLeadership);
         }
+        self.effects.push(Effect::RetainStatuses(generation.jobs.clone()));
         self.release_idle(&generation.revoked);
         self.generation_id = generation.id;
         self.generation = Some(generation);

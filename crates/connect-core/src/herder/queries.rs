@@ -80,13 +80,18 @@ impl HerderCore {
             config_offset: self.config.offset(),
             jobs,
             revoked: BTreeSet::new(),
-            leadership: Some(Leadership { moving_jobs: BTreeSet::new(), owner_urls }),
+            leadership: Some(Leadership { revoked_jobs: BTreeSet::new(), owner_urls }),
         })
     }
 
     /// Whether all jobs that this worker gives up have stopped.
     pub fn has_released_jobs(&self) -> bool {
         self.releasing.is_empty()
+    }
+
+    /// The same for the jobs of one connector.
+    pub fn has_released_jobs_of(&self, connector: &str) -> bool {
+        self.releasing.iter().all(|job| job.connector() != connector)
     }
 
     pub fn has_joined(&self) -> bool {
@@ -145,6 +150,8 @@ impl HerderCore {
         };
         self.config.tasks_offset(connector) <= *config_offset
             && leadership.owner_urls.range(Job::tasks_of(connector)).next().is_none()
+            // A Java worker stops the tasks of a stopped connector only when they are revoked.
+            && leadership.revoked_jobs.range(Job::tasks_of(connector)).next().is_none()
             && self.slots.range(Job::tasks_of(connector)).next().is_none()
     }
 

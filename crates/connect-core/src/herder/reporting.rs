@@ -65,7 +65,7 @@ impl HerderCore {
                 self.effects.push(write(job, None));
             } else if status.state != State::Unassigned
                 && !leadership.owner_urls.contains_key(job)
-                && !leadership.moving_jobs.contains(job)
+                && !leadership.revoked_jobs.contains(job)
             {
                 let (state, generation) = (State::Unassigned, self.generation_id);
                 let status = Status { state, trace: None, generation, ..status.clone() };
@@ -84,7 +84,8 @@ impl HerderCore {
     /// owner. Of two workers that claim a job, only the one in the later generation rewrites.
     fn is_delayed(&self, read: &Status, own: &Status) -> bool {
         if read.worker_id == own.worker_id {
-            read.generation < own.generation && read.state != own.state
+            // A batch that a rebalance has cancelled may arrive after the next batch.
+            read.generation < self.generation_id && read.state != own.state
         } else {
             let is_stop = read.state == State::Unassigned && own.state != State::Unassigned;
             read.generation < self.generation_id || read.generation == self.generation_id && is_stop

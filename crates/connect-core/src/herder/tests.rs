@@ -63,6 +63,7 @@ impl Worker {
             Effect::GenerateTasks { .. } => "generate;".into(),
             Effect::PublishTasks { .. } => "publish;".into(),
             Effect::WriteStatus(record) => self.input(Input::Status(record)),
+            Effect::RetainStatuses(_) => String::new(),
             Effect::Hold(_) => "hold;".into(),
             Effect::Release(_) => "release;".into(),
             other => format!("{other:?};"),
@@ -85,7 +86,7 @@ impl Worker {
 
     fn lead(&mut self, protocol: ConnectProtocol) -> String {
         let owner_urls = BTreeMap::from([(task(1), "there".into())]);
-        let leadership = Some(Leadership { moving_jobs: BTreeSet::new(), owner_urls });
+        let leadership = Some(Leadership { revoked_jobs: BTreeSet::new(), owner_urls });
         self.join(Generation { leadership, protocol, ..self.next_generation(&[]) })
     }
 
@@ -306,7 +307,28 @@ fn leader_rotates_a_missing_or_expired_session_key() {
 fn leader_leaves_the_status_of_a_moving_job_to_its_owner() {
     let mut worker = Worker::running(BACKOFF, &[]);
     worker.read_status(task(0), State::Running, 0);
-    let leadership = Some(Leadership { moving_jobs: [task(0)].into(), ..Leadership::default() });
+    let leadership = Some(Leadership { revoked_jobs: [task(0)].into(), ..Leadership::default() });
     worker.join(Generation { leadership, ..worker.next_generation(&[]) });
+    assert_eq!(worker.state(&task(0)), Some(State::Running));
+}
+
+#[test]
+fn offsets_cannot_be_modified_while_a_revoked_task_may_commit() {
+    let mut worker = Worker::running(BACKOFF, &[]);
+    worker.append(worker.core.config.plan_target_state("c", TargetState::Stopped).unwrap());
+    for (revoked_jobs, has_stopped) in [([task(0)].into(), false), (BTreeSet::new(), true)] {
+        let leadership = Some(Leadership { revoked_jobs, ..Leadership::default() });
+        worker.join(Generation { leadership, ..worker.next_generation(&[]) });
+        assert_eq!(worker.core.has_stopped_tasks("c"), has_stopped);
+    }
+}
+
+#[test]
+fn owner_rewrites_its_own_status_that_arrives_after_a_rebalance() {
+    let mut worker = Worker::running(BACKOFF, &[task(0)]);
+    let running = worker.core.status(&task(0)).unwrap().clone();
+    worker.assign(&[task(0)]);
+    let status = Some(Status { state: State::Unassigned, ..running });
+    worker.input(Input::Status(StatusRecord::Job { job: task(0), status }));
     assert_eq!(worker.state(&task(0)), Some(State::Running));
 }

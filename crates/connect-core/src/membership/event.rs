@@ -35,8 +35,9 @@ pub struct Generation {
 /// The owners of the jobs in a generation, which only its leader knows.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Leadership {
-    /// Revoked in order to move. A worker that misses the revocation may keep its job instead.
-    pub moving_jobs: BTreeSet<Job>,
+    /// Moving or deleted, and possibly running until the next rebalance. A worker that misses the
+    /// revocation may keep its job instead.
+    pub revoked_jobs: BTreeSet<Job>,
     /// Lacks the jobs that are moving or wait for a scheduled rebalance.
     pub owner_urls: BTreeMap<Job, String>,
 }

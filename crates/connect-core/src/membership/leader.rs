@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::event::Leadership;
 use crate::assignor::{Assignor, Member, Workload};
+use crate::job::Job;
 use crate::protocol::{Assignment, Subscription};
 
 /// One term of a leader. All maps are by member id, which changes when a worker restarts.
@@ -12,6 +13,7 @@ pub(super) struct Leader {
     pub(super) member_id: String,
     assignor: Assignor,
     urls: BTreeMap<String, String>,
+    revoked_jobs: BTreeSet<Job>,
     /// The plugins of members that advertise none.
     discovered: BTreeMap<String, BTreeSet<String>>,
 }
@@ -19,7 +21,13 @@ pub(super) struct Leader {
 impl Leader {
     pub(super) const fn new(member_id: String, delay_ms_max: u64) -> Self {
         let assignor = Assignor::new(delay_ms_max);
-        Self { member_id, assignor, urls: BTreeMap::new(), discovered: BTreeMap::new() }
+        Self {
+            member_id,
+            assignor,
+            urls: BTreeMap::new(),
+            revoked_jobs: BTreeSet::new(),
+            discovered: BTreeMap::new(),
+        }
     }
 
     pub(super) fn assign(
@@ -37,6 +45,7 @@ impl Leader {
         let leader = members.iter().find(|member| member.id == self.member_id);
         let leader = *leader.expect("the leader's id is taken from the subscriptions");
         let assignments = self.assignor.assign(now_ms, workload, leader, &members);
+        self.revoked_jobs = assignments.iter().flat_map(|it| &it.revoked).cloned().collect();
         subscriptions.keys().cloned().zip(assignments).collect()
     }
 
@@ -47,9 +56,6 @@ impl Leader {
     pub(super) fn leadership(&self) -> Leadership {
         let owners = self.assignor.owners().iter();
         let owners = owners.filter_map(|(job, id)| Some((job.clone(), self.urls.get(id)?.clone())));
-        Leadership {
-            moving_jobs: self.assignor.moving_jobs().cloned().collect(),
-            owner_urls: owners.collect(),
-        }
+        Leadership { revoked_jobs: self.revoked_jobs.clone(), owner_urls: owners.collect() }
     }
 }

@@ -4,6 +4,7 @@
 //! - The worker joins only when every job that it no longer claims has stopped.
 //! - Jobs run only while the [`Lease`] lasts. When it ends they stop but stay claimed, so they
 //!   resume without a rebalance if the coordinator turns out to have kept the member.
+//! - A worker that cannot read the config topic leaves the group, so that others take its jobs.
 //!
 //! Difference from Kafka, whose workers stop their jobs only after the session has expired: a
 //! partitioned worker stops before any other worker starts its jobs.
@@ -24,9 +25,6 @@ use crate::protocol::{Assignment, ConnectProtocol, Extension, Subscription};
 /// The backoff after a rebalance that has failed.
 const REJOIN_BACKOFF_MS: u64 = 250;
 
-/// The number of rebalances in a row that may fail before their leader abdicates.
-const FAILED_REBALANCES_MAX: u32 = 3;
-
 /// The configuration of a [`Membership`].
 #[derive(Debug, Clone)]
 pub struct MembershipSettings {
@@ -34,6 +32,10 @@ pub struct MembershipSettings {
     pub plugins: Option<BTreeSet<String>>,
     pub session_timeout_ms: u64,
     pub rebalance_timeout_ms: u64,
+    /// The time for which a worker may be behind its group without reading a config record.
+    pub sync_timeout_ms: u64,
+    /// The time after which a worker that has left joins again, even if it is still behind.
+    pub unsync_backoff_ms: u64,
     /// The time for which the jobs of a departed worker stay unassigned.
     pub rebalance_delay_ms: u64,
     /// Random, so that no two workers use the same join id.
@@ -45,8 +47,8 @@ pub struct MembershipSettings {
 pub enum MembershipEffect {
     Notify(GroupEvent),
     Rejoin,
-    /// Leave and join as a new member, so that a worker that can read the config topic leads.
-    Abdicate,
+    /// Leave the group, and join as a new member at the next [`Self::Rejoin`].
+    Leave,
 }
 
 /// The state machine. Call [`Self::poll`] after each input, and at [`Self::deadline_ms`].
@@ -69,7 +71,10 @@ pub struct Membership {
     rejoin_at_ms: Option<u64>,
     join_id: i64,
     leader: Option<Leader>,
-    failed_rebalances: u32,
+    /// The config offset of the latest rebalance.
+    group_offset: i64,
+    /// The time at which a worker that is behind `group_offset` leaves, unless it reads a record.
+    leave_at_ms: Option<u64>,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -81,7 +86,10 @@ enum Phase {
     },
     /// The rebalance has completed without an assignment.
     Failed,
-    Abdicating,
+    /// The jobs are stopping.
+    Leaving,
+    /// Outside the group until the worker has caught up, or until `rejoin_at_ms`.
+    Left,
 }
 
 impl Membership {
@@ -97,7 +105,8 @@ impl Membership {
             rejoin_at_ms: None,
             join_id: settings.first_join_id,
             leader: None,
-            failed_rebalances: 0,
+            group_offset: -1,
+            leave_at_ms: None,
             settings,
             workload,
         }
@@ -108,7 +117,16 @@ impl Membership {
         if workload.connectors != self.workload.connectors {
             self.changed_at_offset = workload.config_offset;
         }
+        self.leave_at_ms.take_if(|_| workload.config_offset > self.workload.config_offset);
         self.workload = workload;
+    }
+
+    /// Takes the result of a plugin scan. Starts a rebalance if it can change the assignment.
+    pub fn set_plugins(&mut self, plugins: BTreeSet<String>) {
+        if self.workload.is_affected_by(self.settings.plugins.as_ref(), &plugins) {
+            self.request_rejoin();
+        }
+        self.settings.plugins = Some(plugins);
     }
 
     /// Starts a rebalance unless the assignment is based on this config offset or a later one.
@@ -136,7 +154,7 @@ impl Membership {
 
     /// The coordinator has started a rebalance.
     pub fn record_rebalance(&mut self) {
-        if self.phase != Phase::Abdicating {
+        if self.phase != Phase::Leaving {
             self.phase = Phase::Joining;
         }
     }
@@ -144,7 +162,7 @@ impl Membership {
     /// The coordinator has formed a generation without this worker.
     pub fn record_removal(&mut self) {
         self.lease.cancel();
-        (self.claim, self.leader, self.failed_rebalances) = (None, None, 0);
+        (self.claim, self.leader, self.leave_at_ms) = (None, None, None);
         self.phase = Phase::Joining;
     }
 
@@ -180,7 +198,7 @@ impl Membership {
     /// Takes the plugins of a member that advertises none, and was assumed to have all.
     pub fn record_plugins(&mut self, member_id: &str, plugins: BTreeSet<String>) {
         let Some(leader) = &mut self.leader else { return };
-        let lacks_any = self.workload.connectors.values().any(|it| it.missing_count(&plugins) > 0);
+        let lacks_any = self.workload.is_affected_by(None, &plugins);
         leader.record_plugins(member_id, plugins);
         if lacks_any {
             self.request_rejoin();
@@ -196,6 +214,7 @@ impl Membership {
         mut assignment: Assignment,
     ) {
         self.leader.take_if(|leader| leader.member_id != assignment.leader_id);
+        self.group_offset = assignment.config_offset;
         if assignment.is_config_mismatch {
             return self.record_failed_rebalance(now_ms);
         }
@@ -207,7 +226,7 @@ impl Membership {
         } else if let Ok(delay_ms @ 1..) = u64::try_from(assignment.delay_ms) {
             self.rejoin_at_ms.get_or_insert(now_ms + delay_ms);
         }
-        (self.claim, self.announced_id, self.failed_rebalances) = (Some(assignment), None, 0);
+        (self.claim, self.announced_id) = (Some(assignment), None);
         self.phase = Phase::Stable { id, protocol };
     }
 
@@ -215,34 +234,45 @@ impl Membership {
     pub fn record_failed_rebalance(&mut self, now_ms: u64) {
         self.phase = Phase::Failed;
         self.rejoin_at_ms = Some(now_ms + REJOIN_BACKOFF_MS);
-        self.failed_rebalances += u32::from(self.leader.is_some());
-        if self.failed_rebalances >= FAILED_REBALANCES_MAX {
-            self.record_removal();
-            self.phase = Phase::Abdicating;
-        }
     }
 
     /// Returns the next effect.
     pub fn poll(&mut self, now_ms: u64) -> Option<MembershipEffect> {
+        self.leave_if_stalled(now_ms);
         if let Some(event) = self.next_event(now_ms) {
             return Some(MembershipEffect::Notify(event));
         }
         let is_due = self.rejoin_at_ms.is_some_and(|at_ms| at_ms <= now_ms);
         let is_outdated = |claim: &Assignment| claim.config_offset < self.changed_at_offset;
-        let effect = match self.phase {
-            _ if !self.may_join() => return None,
-            Phase::Abdicating => {
+        let must_rejoin = match self.phase {
+            _ if !self.stopping.is_empty() => false,
+            Phase::Joining => false,
+            Phase::Stable { .. } => is_due || self.claim.as_ref().is_some_and(is_outdated),
+            Phase::Failed => is_due,
+            Phase::Left => is_due || !self.is_behind(),
+            Phase::Leaving => {
                 self.lease.cancel();
-                MembershipEffect::Abdicate
+                self.rejoin_at_ms = Some(now_ms.saturating_add(self.settings.unsync_backoff_ms));
+                self.phase = Phase::Left;
+                return Some(MembershipEffect::Leave);
             }
-            Phase::Stable { .. } | Phase::Failed if is_due => MembershipEffect::Rejoin,
-            Phase::Stable { .. } if self.claim.as_ref().is_some_and(is_outdated) => {
-                MembershipEffect::Rejoin
-            }
-            _ => return None,
         };
-        self.phase = Phase::Joining;
-        Some(effect)
+        must_rejoin.then(|| {
+            self.phase = Phase::Joining;
+            MembershipEffect::Rejoin
+        })
+    }
+
+    fn leave_if_stalled(&mut self, now_ms: u64) {
+        let deadline_ms = now_ms.saturating_add(self.settings.sync_timeout_ms);
+        if !self.is_behind() {
+            self.leave_at_ms = None;
+        } else if matches!(self.phase, Phase::Stable { .. } | Phase::Failed)
+            && *self.leave_at_ms.get_or_insert(deadline_ms) <= now_ms
+        {
+            self.record_removal();
+            self.phase = Phase::Leaving;
+        }
     }
 
     fn next_event(&mut self, now_ms: u64) -> Option<GroupEvent> {
@@ -274,13 +304,15 @@ impl Membership {
 
     /// The time of the next effect, unless an input arrives first.
     pub fn deadline_ms(&self) -> Option<u64> {
-        let rejoin = self.rejoin_at_ms.filter(|_| self.phase != Phase::Joining && self.may_join());
-        rejoin.into_iter().chain(self.granted.as_ref().map(|_| self.lease.end_ms())).min()
+        let rejoin = self.rejoin_at_ms.filter(|_| self.stopping.is_empty());
+        let timers = rejoin.into_iter().chain(self.leave_at_ms);
+        let timers = timers.filter(|_| self.phase != Phase::Joining);
+        timers.chain(self.granted.as_ref().map(|_| self.lease.end_ms())).min()
     }
 
     /// Whether the worker may send a JoinGroup request, once [`Self::poll`] has no more effects.
     pub fn may_join(&self) -> bool {
-        self.stopping.is_empty()
+        self.stopping.is_empty() && self.phase != Phase::Left
     }
 
     /// Whether the worker is certainly a member of the group.
@@ -298,6 +330,10 @@ impl Membership {
     /// The offset up to which this worker has read the config topic.
     pub const fn config_offset(&self) -> i64 {
         self.workload.config_offset
+    }
+
+    const fn is_behind(&self) -> bool {
+        self.workload.config_offset < self.group_offset
     }
 }
 

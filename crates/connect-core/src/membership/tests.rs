@@ -1,6 +1,6 @@
 //! A worker that leads its group. The simulation covers whole clusters.
 
-use super::MembershipEffect::{Abdicate, Notify, Rejoin};
+use super::MembershipEffect::{Leave, Notify, Rejoin};
 use super::*;
 use crate::assignor::ConnectorJobs;
 
@@ -21,6 +21,8 @@ fn leader() -> Membership {
         plugins: None,
         session_timeout_ms: 10_000,
         rebalance_timeout_ms: 60_000,
+        sync_timeout_ms: 3000,
+        unsync_backoff_ms: 300_000,
         rebalance_delay_ms: 0,
         first_join_id: 0,
     };
@@ -97,14 +99,51 @@ fn discovered_plugins_start_a_rebalance_only_if_one_is_missing() {
 }
 
 #[test]
-fn a_leader_that_stays_behind_stops_its_jobs_and_abdicates() {
+fn a_late_plugin_scan_is_advertised() {
     let mut membership = leader();
-    for id in [2, 3] {
-        rebalance(&mut membership, id, 9);
-        assert_eq!(effects(&mut membership, REJOIN_BACKOFF_MS).last(), Some(&Rejoin));
-    }
-    rebalance(&mut membership, 4, 9);
-    assert_eq!(effects(&mut membership, 500), [Notify(GroupEvent::Lost([job()].into()))]);
+    membership.set_plugins(["A".into()].into());
+    assert_eq!(membership.poll(0), None);
+    membership.set_plugins(["B".into()].into());
+    assert_eq!(membership.poll(0), Some(Rejoin));
+    assert_eq!(membership.subscribe().plugins(), Some(&["B".into()].into()));
+}
+
+#[test]
+fn a_leader_knows_the_deleted_jobs_that_may_still_run() {
+    let mut membership = leader();
+    membership.set_workload(workload(2, &[]));
+    rebalance(&mut membership, 2, 1);
+    assert_eq!(generation(&mut membership, 0).leadership.unwrap().revoked_jobs, [job()].into());
+}
+
+#[test]
+fn a_leader_that_stays_behind_leaves_for_the_backoff() {
+    let mut membership = leader();
+    rebalance(&mut membership, 2, 9);
+    assert_eq!(effects(&mut membership, 500).last(), Some(&Rejoin));
+    rebalance(&mut membership, 3, 9);
+    expect_departure(&mut membership, 3500);
+    assert_eq!(membership.deadline_ms(), Some(303_500));
+    assert_eq!(effects(&mut membership, 303_500), [Rejoin]);
+}
+
+#[test]
+fn a_follower_that_stops_reading_leaves_until_it_has_caught_up() {
+    let mut membership = leader();
+    let assignment = Assignment { config_offset: 9, ..Assignment::default() };
+    membership.record_assignment(0, 2, ConnectProtocol::Sessioned, assignment);
+    assert_eq!(generation(&mut membership, 0).leadership, None);
+    membership.set_workload(workload(2, &["a"]));
+    assert_eq!(effects(&mut membership, 2000), []);
+    assert_eq!(membership.deadline_ms(), Some(5000));
+    expect_departure(&mut membership, 5000);
+    membership.set_workload(workload(9, &["a"]));
+    assert_eq!(effects(&mut membership, 5000), [Rejoin]);
+}
+
+fn expect_departure(membership: &mut Membership, now_ms: u64) {
+    assert_eq!(effects(membership, now_ms), [Notify(GroupEvent::Lost([job()].into()))]);
     membership.release(&job());
-    assert_eq!(effects(&mut membership, 500), [Abdicate]);
+    assert_eq!(effects(membership, now_ms), [Leave]);
+    assert!(!membership.may_join());
 }

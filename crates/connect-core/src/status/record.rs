@@ -50,6 +50,11 @@ impl StatusRecord {
         Some(Self::Job { job, status })
     }
 
+    /// The job, unless the record is about a topic.
+    pub fn job(&self) -> Option<&Job> {
+        if let Self::Job { job, .. } = self { Some(job) } else { None }
+    }
+
     pub fn encode(&self) -> EncodedRecord {
         match self {
             Self::Job { job, status } => EncodedRecord {

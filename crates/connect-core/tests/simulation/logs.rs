@@ -116,6 +116,7 @@ impl World {
         }
         self.send(pid, move |world| {
             for (key, record) in batch {
+                let record = record.encode();
                 let value = record.value.as_deref();
                 world.note(pid, format!("writes {key}={}", value.unwrap_or("null")));
                 let record = StatusRecord::decode(key.as_bytes(), value.map(str::as_bytes));

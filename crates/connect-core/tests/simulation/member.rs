@@ -26,7 +26,7 @@ impl World {
                 Some(MembershipEffect::Rejoin) => {
                     self.workers[pid].member.end.get_or_insert(RebalanceInProgress);
                 }
-                Some(MembershipEffect::Abdicate) => self.leave(pid),
+                Some(MembershipEffect::Leave) => self.leave(pid),
                 None if self.workers[pid].membership.may_join() && self.step_member(pid) => {}
                 None => break,
             }

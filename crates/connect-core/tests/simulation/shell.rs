@@ -52,8 +52,11 @@ impl World {
                 self.on(pid, delay_ms, move |world| world.publish_tasks(pid, run, tasks));
             }
             Effect::WriteStatus(record) => {
-                let record = record.encode();
-                self.workers[pid].logs.unwritten_statuses.insert(record.key.clone(), record);
+                self.workers[pid].logs.unwritten_statuses.insert(record.encode().key, record);
+            }
+            Effect::RetainStatuses(jobs) => {
+                let unwritten = &mut self.workers[pid].logs.unwritten_statuses;
+                unwritten.retain(|_, record| record.job().is_none_or(|job| jobs.contains(job)));
             }
             Effect::Hold(job) => self.workers[pid].membership.hold(job),
             Effect::Release(job) => self.workers[pid].membership.release(&job),

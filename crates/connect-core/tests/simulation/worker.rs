@@ -2,9 +2,10 @@
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
+use connect_core::TargetState;
 use connect_core::herder::{Backoff, HerderCore, HerderSettings, RunId, SessionKeySettings};
 use connect_core::membership::{GroupEvent, Membership, MembershipSettings};
-use connect_core::{EncodedRecord, TargetState};
+use connect_core::status::StatusRecord;
 use protocol::time::Now;
 use security::ConfigMap;
 
@@ -64,7 +65,7 @@ pub(crate) struct Logs {
     pub config_stalled_until_ms: u64,
     pub is_writing_configs: bool,
     pub is_writing_statuses: bool,
-    pub unwritten_statuses: BTreeMap<String, EncodedRecord>,
+    pub unwritten_statuses: BTreeMap<String, StatusRecord>,
 }
 
 /// A connector instance or a source task.
@@ -93,6 +94,8 @@ impl Worker {
             plugins: Some(plugins.clone()),
             session_timeout_ms: SESSION_TIMEOUT_MS,
             rebalance_timeout_ms: REBALANCE_TIMEOUT_MS,
+            sync_timeout_ms: 3000,
+            unsync_backoff_ms: 300_000,
             rebalance_delay_ms: delay_ms,
             first_join_id: join_id,
         };

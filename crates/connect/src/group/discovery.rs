@@ -1,4 +1,4 @@
-//! Finds the plugins of members that advertise none, such as Java's workers.
+//! Finds the plugins of Java's workers, which do not advertise them.
 //!
 //! Invariant: no rebalance waits for a request. A member is assumed to have all plugins until then.
 
@@ -43,7 +43,7 @@ impl Discovery {
     pub(super) fn set_members(&mut self, members: &BTreeMap<String, Subscription>) {
         self.requests.retain(|id, _| members.contains_key(id));
         for (id, member) in members {
-            if member.plugins().is_some() || self.requests.contains_key(id) {
+            if member.extension.is_some() || self.requests.contains_key(id) {
                 continue;
             }
             let token = CancellationToken::new();

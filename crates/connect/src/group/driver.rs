@@ -6,9 +6,10 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use client::group::{Member, MemberEvent};
-use client::{Cluster, Error, ErrorCode, Result};
+use client::{Cluster, Error, ErrorCode, ErrorKind, Result};
 use connect_core::membership::{GroupEvent, MembershipEffect};
 use connect_core::protocol::Assignment;
+use futures_util::future::OptionFuture;
 use tokio::sync::mpsc;
 use tokio::time::{Instant, sleep_until};
 use tokio_util::sync::CancellationToken;
@@ -40,25 +41,19 @@ impl Driver {
         Member::join(&self.cluster, &self.settings.member_properties(), protocol)
     }
 
-    pub(super) async fn run(&self, mut member: Member, leaving: &CancellationToken) {
-        loop {
-            let is_abdicating = tokio::select! {
-                () = leaving.cancelled() => false,
-                () = self.events.closed() => false,
-                () = self.serve(&mut member) => true,
-            };
-            self.shared.with(|membership, _| membership.record_removal());
-            member.leave().await;
-            if !is_abdicating {
-                return;
-            }
-            tracing::warn!("abdicated as the leader: other workers are ahead in the config topic");
-            member = self.join().expect("the first join has accepted the same settings");
+    pub(super) async fn run(&self, member: Member, leaving: &CancellationToken) {
+        let mut member = Some(member);
+        tokio::select! {
+            () = leaving.cancelled() => {}
+            () = self.events.closed() => {}
+            () = self.serve(&mut member) => {}
         }
+        self.shared.with(|membership, _| membership.record_removal());
+        OptionFuture::from(member.map(Member::leave)).await;
     }
 
-    /// Returns when the worker abdicates.
-    async fn serve(&self, member: &mut Member) {
+    /// Never returns. There is no member while the worker cannot read the config topic.
+    async fn serve(&self, member: &mut Option<Member>) {
         let mut changes = self.shared.changes();
         let mut retry_at = None;
         loop {
@@ -67,10 +62,18 @@ impl Driver {
             let deadline = deadline_ms.map(|deadline_ms| self.shared.instant(deadline_ms));
             match effect {
                 Some(MembershipEffect::Notify(event)) => self.notify(event),
-                Some(MembershipEffect::Rejoin) => member.request_rebalance(),
-                Some(MembershipEffect::Abdicate) => return,
+                Some(MembershipEffect::Rejoin) => match member {
+                    Some(member) => member.request_rebalance(),
+                    None => *member = Some(self.join().expect("the settings were accepted before")),
+                },
+                Some(MembershipEffect::Leave) => {
+                    let reason = "the config topic was not read within worker.sync.timeout.ms";
+                    self.record_rejection(Error::new(ErrorKind::Timeout, reason));
+                    OptionFuture::from(member.take().map(Member::leave)).await;
+                }
                 None => tokio::select! {
-                    event = member.next_event(), if may_join && retry_at.is_none() => match event {
+                    Some(event) = OptionFuture::from(member.as_mut().map(Member::next_event)),
+                        if may_join && retry_at.is_none() => match event {
                         Ok(event) => self.record_event(event),
                         Err(error) => {
                             self.record_rejection(error);

@@ -9,6 +9,7 @@ mod settings;
 mod shared;
 mod worker_protocol;
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use client::Cluster;
@@ -58,6 +59,11 @@ impl Group {
         self.shared.update(|membership, _| membership.set_workload(workload));
     }
 
+    /// Advertises the result of a plugin scan.
+    pub fn set_plugins(&self, plugins: BTreeSet<String>) {
+        self.shared.update(|membership, _| membership.set_plugins(plugins));
+    }
+
     /// Starts a rebalance unless the assignment is based on this config offset or a later one.
     pub fn require_assignment_at(&self, offset: i64) {
         self.shared.update(|membership, _| membership.require_assignment_at(offset));
@@ -83,7 +89,7 @@ impl Group {
         self.shared.with(|membership, now_ms| membership.is_certain(now_ms))
     }
 
-    /// The reason why the coordinator rejects this worker, which keeps trying to join.
+    /// The reason why this worker is outside the group, which it keeps trying to join.
     pub fn last_error(&self) -> Option<client::Error> {
         self.shared.last_error.borrow().clone()
     }

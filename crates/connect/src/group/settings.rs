@@ -23,9 +23,11 @@ pub struct GroupSettings {
     pub rebalance_timeout: Duration,
     /// `worker.sync.timeout.ms`.
     pub sync_timeout: Duration,
+    /// `worker.unsync.backoff.ms`.
+    pub unsync_backoff: Duration,
     /// `scheduled.rebalance.max.delay.ms`, or zero if it is not set.
     pub rebalance_delay: Duration,
-    /// The classes of the installed plugins. Without them, the leader requests them from `url`.
+    /// The classes of the installed plugins, unless their scan is still in progress.
     pub plugins: Option<BTreeSet<String>>,
 }
 
@@ -42,6 +44,8 @@ impl GroupSettings {
             plugins: self.plugins.clone(),
             session_timeout_ms: milliseconds(self.session_timeout),
             rebalance_timeout_ms: milliseconds(self.rebalance_timeout),
+            sync_timeout_ms: milliseconds(self.sync_timeout),
+            unsync_backoff_ms: milliseconds(self.unsync_backoff),
             rebalance_delay_ms: milliseconds(self.rebalance_delay),
             first_join_id: RandomState::new().hash_one(&self.url).cast_signed(),
         })

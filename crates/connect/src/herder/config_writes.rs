@@ -1,6 +1,8 @@
 //! Writes to the config log.
 //!
-//! Invariant: a write is planned on the log's end, and is read back before the next is planned.
+//! Invariants:
+//! - A write is planned on the log's end, and is read back before the next is planned.
+//! - A write is not retried after its timeout, or after the leadership that it needs has ended.
 
 use std::time::Duration;
 
@@ -9,6 +11,7 @@ use connect_core::herder::{HerderCore, Route};
 
 use super::Herder;
 use super::error::{HerderError, HerderResult};
+use crate::storage::FencableProducer;
 
 const WRITE_TIMEOUT: Duration = Duration::from_secs(30);
 
@@ -35,30 +38,44 @@ impl Herder {
         }
         let mut guard = self.0.writer.clone().lock_owned().await;
         self.complete("write to the config topic", WRITE_TIMEOUT, async move |herder| {
-            let log = &herder.0.config_log;
-            let mut producer = guard.as_mut().filter(|_| writer == Writer::Leader);
-            if let Some(producer) = &mut producer {
-                herder.verify_writer(writer)?;
-                producer.claim().await?;
+            let producer = guard.as_mut().filter(|_| writer == Writer::Leader);
+            let deposed = herder.machine().wait_until(|core| !core.is_leader());
+            tokio::select! {
+                biased;
+                () = deposed, if writer == Writer::Leader => Err(HerderError::RebalanceNeeded(
+                    "The worker has lost its leadership; the change may have taken effect".into(),
+                )),
+                result = herder.plan_and_write(writer, producer, plan) => result,
             }
-            log.read_to_end().await?;
-            herder.verify_writer(writer)?;
-            let records: Vec<_> =
-                herder.machine().read(plan)?.iter().map(ConfigRecord::encode).collect();
-            match producer {
-                _ if records.is_empty() => return Ok(()),
-                Some(producer) => producer.write(records).await?,
-                None => {
-                    // The last record commits the others, so it must not be written if one fails.
-                    let mut records = records;
-                    let last = records.split_off(records.len() - 1);
-                    log.write(records).await?;
-                    log.write(last).await?;
-                }
-            }
-            Ok(log.read_to_end().await?)
         })
         .await
+    }
+
+    async fn plan_and_write(
+        &self,
+        writer: Writer,
+        mut producer: Option<&mut FencableProducer>,
+        plan: impl FnOnce(&HerderCore) -> Result<Vec<ConfigRecord>, Rejection>,
+    ) -> HerderResult<()> {
+        let log = &self.0.config_log;
+        if let Some(producer) = &mut producer {
+            self.verify_writer(writer)?;
+            producer.claim().await?;
+        }
+        log.read_to_end().await?;
+        self.verify_writer(writer)?;
+        let mut records =
+            Vec::from_iter(self.machine().read(plan)?.iter().map(ConfigRecord::encode));
+        // The last record commits the others, so it is sent only when they are acknowledged.
+        let Some(last) = records.pop() else { return Ok(()) };
+        match producer {
+            Some(producer) => producer.write([records, vec![last]]).await?,
+            None => {
+                log.write(records).await?;
+                log.write(vec![last]).await?;
+            }
+        }
+        Ok(log.read_to_end().await?)
     }
 
     fn verify_writer(&self, writer: Writer) -> HerderResult<()> {

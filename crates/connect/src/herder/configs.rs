@@ -6,6 +6,7 @@ use std::time::Duration;
 use connect_api::ConfigMap;
 use connect_core::TargetState;
 use connect_core::herder::HerderCore;
+use connect_tasks::WorkerMode;
 use tokio::time::timeout;
 
 use super::Herder;
@@ -87,8 +88,10 @@ impl Herder {
     }
 
     pub(crate) async fn delete_connector(&self, name: &str) -> HerderResult<()> {
-        let name = name.to_owned();
-        self.write_config(Writer::Leader, move |core| core.config().plan_delete(&name)).await
+        let owned = name.to_owned();
+        self.write_config(Writer::Leader, move |core| core.config().plan_delete(&owned)).await?;
+        self.wait_for_standalone_stop(name).await;
+        Ok(())
     }
 
     /// Pauses, resumes or stops a connector.
@@ -102,8 +105,17 @@ impl Herder {
             TargetState::Paused => (Writer::AnyWorker, None),
             TargetState::Stopped => (Writer::Leader, None),
         };
-        let name = name.to_owned();
-        self.write_config(writer, move |core| core.config().plan_target_state(&name, state)).await
+        let owned = name.to_owned();
+        self.write_config(writer, move |it| it.config().plan_target_state(&owned, state)).await?;
+        self.wait_for_standalone_stop(name).await;
+        Ok(())
+    }
+
+    /// As in Kafka, a standalone worker responds only when the removed tasks have stopped.
+    async fn wait_for_standalone_stop(&self, name: &str) {
+        if self.config().mode() == WorkerMode::Standalone {
+            self.machine().wait_until(|core| core.has_released_jobs_of(name)).await;
+        }
     }
 
     pub(super) async fn connector_config(&self, name: &str) -> HerderResult<ConfigMap> {

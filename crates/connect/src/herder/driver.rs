@@ -81,7 +81,10 @@ impl Driver {
                 (herder.0.parts.set_logger_level)(&namespace, &level);
             }
             // The machine dispatches these itself.
-            Effect::Hold(_) | Effect::Release(_) | Effect::WriteStatus(_) => {}
+            Effect::Hold(_)
+            | Effect::Release(_)
+            | Effect::WriteStatus(_)
+            | Effect::RetainStatuses(_) => {}
         }
     }
 

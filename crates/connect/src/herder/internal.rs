@@ -1,6 +1,6 @@
 //! Both sides of the signed requests to the leader: task configurations and zombie fencing.
 
-use connect_api::{ConfigMap, async_trait};
+use connect_api::{ConfigMap, ErrorKind, async_trait};
 use connect_core::config_from_json;
 use serde_json::{Value, json};
 
@@ -105,7 +105,13 @@ impl Herder {
         };
         if round.producer_count > 0 {
             let config = self.connector_config(name).await?;
-            self.host().fence_producers(&config, round.producer_count).await?;
+            match self.host().fence_producers(&config, round.producer_count).await {
+                Err(error) if error.kind == ErrorKind::Config => {
+                    let config = without_plugins(&config);
+                    self.host().fence_producers(&config, round.producer_count).await?;
+                }
+                result => result?,
+            }
         }
         self.write_config(Writer::Leader, |core| core.config().plan_fenced(round)).await
     }
@@ -129,4 +135,12 @@ impl Herder {
             self.machine().read(|core| (core.is_sessioned(), core.config().session_key().cloned()));
         if is_sessioned { self.0.signer.verify(key.as_ref(), body, signature) } else { Ok(()) }
     }
+}
+
+/// A built-in source with the transactional ids and the admin client of a connector. The leader
+/// fences through it if the connector's plugins are installed only on other workers.
+fn without_plugins(config: &ConfigMap) -> ConfigMap {
+    let entries = config.iter().map(|(key, value)| (key.as_str(), value.as_str()));
+    let kept = entries.filter(|(key, _)| *key == "name" || key.starts_with("admin.override."));
+    kept.chain([("connector.class", "FileStreamSource"), ("topic", "unused")]).collect()
 }

@@ -46,7 +46,8 @@ impl Machine {
             match (effect, self.group.get()) {
                 (Effect::Hold(job), Some(group)) => group.hold(job),
                 (Effect::Release(job), Some(group)) => group.release(&job),
-                (Effect::WriteStatus(record), _) => self.status_writer.enqueue(&record),
+                (Effect::WriteStatus(record), _) => self.status_writer.enqueue(record),
+                (Effect::RetainStatuses(jobs), _) => self.status_writer.retain(&jobs),
                 (effect, _) => drop(self.effects.send(effect)),
             }
         }

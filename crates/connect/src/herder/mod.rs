@@ -139,7 +139,8 @@ impl Herder {
         let workload = self.machine().read(|core| core.config().workload());
         let (group, events) = Group::join(&cluster, settings, workload, plugin_directory.clone())
             .map_err(kafka_error("join the group"))?;
-        self.machine().group.get_or_init(|| group);
+        self.machine().group.get_or_init(|| group.clone());
+        self.spawn(async move |herder| herder.0.plugins.advertise(group).await);
         Ok(events)
     }
 

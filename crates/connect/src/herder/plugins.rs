@@ -11,6 +11,7 @@ use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep, timeout_at};
 
 use super::entities::ConnectorType;
+use crate::group::Group;
 
 /// The time after the start for which the first join waits for the list.
 const JOIN_TIMEOUT: Duration = Duration::from_millis(500);
@@ -48,6 +49,14 @@ impl InstalledPlugins {
 
     pub(super) async fn classes(&self) -> Option<BTreeSet<String>> {
         Some(self.wait(JOIN_TIMEOUT).await?.iter().map(|plugin| plugin.class.clone()).collect())
+    }
+
+    /// Passes the result of each scan to the group, which the worker may have joined without it.
+    pub(super) async fn advertise(&self, group: Group) {
+        let mut list = self.list.clone();
+        while list.changed().await.is_ok() {
+            group.set_plugins(self.classes().await.unwrap_or_default());
+        }
     }
 
     pub(super) async fn connector_type(&self, class: Option<&str>) -> ConnectorType {

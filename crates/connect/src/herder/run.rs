@@ -146,6 +146,7 @@ impl RunSupervisor {
     async fn publish_tasks(&self, tasks: Vec<ConfigMap>) {
         let report = match self.herder.publish_tasks(self.id.job.connector(), tasks).await {
             Ok(()) => Report::TasksPublished,
+            Err(_) if self.target_state() == TargetState::Stopped => Report::ReconfigurationFailed,
             Err(error) => {
                 tracing::warn!("publish the tasks of {}: {error}", self.id.job);
                 Report::ReconfigurationFailed

@@ -9,6 +9,9 @@ use connect_tasks::WorkerConfig;
 
 use crate::group::GroupSettings;
 
+/// Kafka's 3 s, a session timeout and the first rebalance of a sink's group would exceed 15 s.
+const HEARTBEAT_INTERVAL: Duration = Duration::from_secs(1);
+
 pub(super) fn herder_settings(
     config: &WorkerConfig,
     worker_id: String,
@@ -32,16 +35,17 @@ pub(super) fn group_settings(
     plugins: Option<BTreeSet<String>>,
 ) -> Result<GroupSettings> {
     let protocol = config.string("connect.protocol").parse();
-    let delay = "scheduled.rebalance.max.delay.ms";
+    let explicit = |key| config.is_set(key).then(|| config.duration(key));
     Ok(GroupSettings {
         group_id: config.string("group.id").into(),
         url,
         protocol: protocol.map_err(|error| Error::config(format!("{error}")))?,
         session_timeout: config.duration("session.timeout.ms"),
-        heartbeat_interval: config.duration("heartbeat.interval.ms"),
+        heartbeat_interval: explicit("heartbeat.interval.ms").unwrap_or(HEARTBEAT_INTERVAL),
         rebalance_timeout: config.duration("rebalance.timeout.ms"),
         sync_timeout: config.duration("worker.sync.timeout.ms"),
-        rebalance_delay: if config.is_set(delay) { config.duration(delay) } else { Duration::ZERO },
+        unsync_backoff: config.duration("worker.unsync.backoff.ms"),
+        rebalance_delay: explicit("scheduled.rebalance.max.delay.ms").unwrap_or_default(),
         plugins,
     })
 }

@@ -26,7 +26,7 @@ impl Herder {
 
     pub(crate) async fn task_status(&self, id: &TaskId) -> HerderResult<JobState> {
         let job = Job::Task(id.clone());
-        let status = self.machine().read(|core| core.status(&job).cloned());
+        let status = self.machine().read(|core| self.live_status(core, &job));
         let state = status.map(|status| JobState::new(&job, status));
         state.ok_or_else(|| HerderError::NotFound(format!("No status found for task {id}")))
     }
@@ -79,7 +79,7 @@ impl Herder {
         self.require_enabled("topic.tracking.allow.reset", "Topic tracking reset")?;
         self.machine().read(|core| {
             for record in core.statuses().topic_tombstones(name) {
-                self.machine().status_writer.enqueue(&record);
+                self.machine().status_writer.enqueue(record);
             }
         });
         self.read_own_statuses().await
@@ -110,10 +110,7 @@ impl Herder {
         restart: Option<&RestartRequest>,
     ) -> Option<ConnectorStateInfo> {
         let job_state = |core: &HerderCore, job: &Job| {
-            let mut status = core.status(job)?.clone();
-            if self.0.liveness.is_dead(&status.worker_id) {
-                (status.state, status.trace) = (State::Unassigned, None);
-            }
+            let status = self.live_status(core, job)?;
             let is_restarting = restart.is_some_and(|it| it.is_restarting(job, status.state));
             let state = if is_restarting { State::Restarting } else { status.state };
             Some(JobState::new(job, Status { state, ..status }))
@@ -126,6 +123,15 @@ impl Herder {
         })?;
         let kind = self.0.plugins.connector_type(class.as_deref()).await;
         Some(ConnectorStateInfo { name: name.into(), connector, tasks, kind })
+    }
+
+    /// The status of a job, which is UNASSIGNED if its worker has died.
+    fn live_status(&self, core: &HerderCore, job: &Job) -> Option<Status> {
+        let mut status = core.status(job)?.clone();
+        if self.0.liveness.is_dead(&status.worker_id) {
+            (status.state, status.trace) = (State::Unassigned, None);
+        }
+        Some(status)
     }
 
     async fn read_own_statuses(&self) -> HerderResult<()> {

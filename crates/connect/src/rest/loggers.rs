@@ -42,7 +42,8 @@ pub(super) struct LoggerLevel {
 
 /// Parses a level of Log4j.
 pub(super) fn parse_level(name: &str) -> Option<LevelFilter> {
-    match name {
+    let name = name.trim().to_ascii_uppercase();
+    match name.as_str() {
         "FATAL" => Some(LevelFilter::OFF),
         "ALL" => Some(LevelFilter::TRACE),
         "OFF" | "ERROR" | "WARN" | "INFO" | "DEBUG" | "TRACE" => name.parse().ok(),

@@ -13,6 +13,7 @@ mod listeners;
 mod loggers;
 mod peers;
 mod request;
+mod reserve;
 mod response;
 mod routes;
 mod server;

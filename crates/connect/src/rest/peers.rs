@@ -7,6 +7,7 @@ use std::collections::BTreeSet;
 use axum::http::request::Parts;
 use axum::response::IntoResponse;
 use connect_api::{Bytes, Error, async_trait};
+use connect_tasks::WorkerConfig;
 use connect_tasks::host::PluginInfo;
 use hyper::header::{AUTHORIZATION, CONTENT_TYPE, HeaderName, HeaderValue, LOCATION};
 use hyper::{HeaderMap, Method, StatusCode, Uri};
@@ -57,6 +58,16 @@ pub(super) async fn forward(client: &RestClient, url: &str, request: RestRequest
 
 fn select(headers: &HeaderMap, names: impl IntoIterator<Item = HeaderName>) -> HeaderMap {
     names.into_iter().filter_map(|name| headers.get(&name).map(|it| (name, it.clone()))).collect()
+}
+
+impl RestClient {
+    /// The client that lists plugins. It is separate, so that no forwarded request gains its login.
+    pub(crate) fn plugin_directory(&self, config: &WorkerConfig) -> Self {
+        match config.password("klamm.rest.peer.credentials") {
+            Some(credentials) => self.clone().with_credentials(credentials),
+            None => self.clone(),
+        }
+    }
 }
 
 #[async_trait]

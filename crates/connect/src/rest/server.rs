@@ -20,13 +20,14 @@ use net::tls::TlsAcceptor;
 use net::transport::{Connection, Transport};
 use tokio::sync::watch;
 use tokio::task::JoinSet;
-use tokio::time::{sleep, timeout};
+use tokio::time::timeout;
 use tokio_util::sync::CancellationToken;
-use tracing::{debug, warn};
+use tracing::debug;
 
 use super::api::Api;
 use super::client::RestClient;
 use super::listeners::{self, Listener};
+use super::reserve::Reserve;
 use super::routes;
 use super::service::{Policy, Service};
 
@@ -35,7 +36,6 @@ const HEAD_BYTES_MAX: usize = 64 << 10;
 const IDLE_TIMEOUT: Duration = Duration::from_secs(90);
 const LINGER_TIMEOUT: Duration = Duration::from_secs(2);
 const SHUTDOWN_TIMEOUT: Duration = Duration::from_secs(2);
-const ACCEPT_BACKOFF: Duration = Duration::from_millis(100);
 
 /// Serves until it is stopped or dropped.
 pub(crate) struct RestServer {
@@ -104,21 +104,15 @@ impl RestServer {
 
 impl Endpoint {
     async fn accept(self: Arc<Self>, listener: Listener) {
-        let mut connections = JoinSet::new();
+        let (mut connections, mut reserve) = (JoinSet::new(), Reserve::default());
         loop {
             let has_room = connections.len() < CONNECTION_COUNT_MAX;
             tokio::select! {
                 () = self.stopping.cancelled() => break,
                 Some(_) = connections.join_next() => {}
-                accepted = listener.acceptor.accept(), if has_room => match accepted {
-                    Ok(connection) => {
-                        connections.spawn(Arc::clone(&self).serve_until_idle(connection));
-                    }
-                    Err(error) => {
-                        warn!("accept REST connection: {error}");
-                        sleep(ACCEPT_BACKOFF).await;
-                    }
-                },
+                connection = reserve.accept(&*listener.acceptor), if has_room => {
+                    connections.spawn(Arc::clone(&self).serve_until_idle(connection));
+                }
             }
         }
         drop(listener);

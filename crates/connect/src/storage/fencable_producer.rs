@@ -6,6 +6,7 @@ use client::{Producer, Properties, Record};
 use connect_api::{Bytes, Result};
 use connect_core::EncodedRecord;
 use connect_tasks::{WorkerConfig, WorkerMode, connect, kafka_error};
+use futures_util::future::try_join_all;
 
 /// Readers of the config topic wait this long for the open transaction of a leader that has died.
 const TRANSACTION_TIMEOUT_MS: &str = "10000";
@@ -47,20 +48,29 @@ impl FencableProducer {
         Ok(())
     }
 
-    /// Writes the records in one transaction.
-    pub(crate) async fn write(&mut self, records: Vec<EncodedRecord>) -> Result<()> {
+    /// Writes the batches in one transaction, the second after the acknowledgement of the first:
+    /// while exactly-once support is preparing, workers also read aborted records.
+    pub(crate) async fn write(&mut self, batches: [Vec<EncodedRecord>; 2]) -> Result<()> {
         let producer = self.take_producer().await?;
         let transaction = async {
             producer.begin_transaction()?;
-            for EncodedRecord { key, value } in records {
-                let value = value.map(Bytes::from);
-                let record = Record { value, ..Record::tombstone(self.topic.as_str(), key) };
-                // The commit reports a failed delivery.
-                drop(producer.send(record).await?);
+            for batch in batches {
+                let mut deliveries = Vec::new();
+                for EncodedRecord { key, value } in batch {
+                    let value = value.map(Bytes::from);
+                    let record = Record { value, ..Record::tombstone(self.topic.as_str(), key) };
+                    deliveries.push(producer.send(record).await?);
+                }
+                producer.begin_flush();
+                try_join_all(deliveries).await?;
             }
             producer.commit_transaction().await
         };
-        transaction.await.map_err(kafka_error(format!("write topic '{}'", self.topic)))?;
+        if let Err(error) = transaction.await {
+            // An open transaction blocks all readers. If the abort fails, it times out.
+            let _ = producer.abort_transaction().await;
+            return Err(kafka_error(format!("write topic '{}'", self.topic))(error));
+        }
         self.producer = Some(producer);
         Ok(())
     }
@@ -69,7 +79,8 @@ impl FencableProducer {
         if let Some(producer) = self.producer.take() {
             return Ok(producer);
         }
-        let failed = || kafka_error("initialize the leader's producer");
+        let id = self.properties.get("transactional.id").unwrap_or_default();
+        let failed = || kafka_error(format!("initialize the leader's transactional id {id}"));
         let cluster = connect(&self.properties)?;
         cluster.disable_auto_creation([self.topic.clone()]);
         let producer = Producer::new(&cluster, &self.properties).map_err(failed())?;

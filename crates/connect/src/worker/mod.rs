@@ -162,7 +162,7 @@ impl Worker {
             url: self.server.url.clone(),
             host: host.clone(),
             leader_client: Arc::new(self.client.clone()),
-            plugin_directory: Arc::new(self.client.clone()),
+            plugin_directory: Arc::new(self.client.plugin_directory(&self.config)),
             set_logger_level: Box::new(move |name, level| _ = loggers.set_level(name, level)),
         });
         let herder = herder.await.map_err(|error| Error::failed(error.to_string()))?;
