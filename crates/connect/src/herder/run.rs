@@ -6,7 +6,7 @@ use std::future::pending;
 use std::sync::Arc;
 use std::time::Duration;
 
-use connect_api::{ConfigMap, Error, ErrorKind, Result, async_trait};
+use connect_api::{ConfigMap, Error, Result, async_trait};
 use connect_core::TargetState;
 use connect_core::herder::{Failure, Report, RunId};
 use connect_tasks::host::{Run, RunEvent, StopReason, Supervisor};
@@ -134,7 +134,7 @@ impl RunSupervisor {
     async fn generate_tasks(&self, config: ConfigMap) {
         let report = match self.herder.host().task_configs(&config).await {
             Ok(tasks) => Report::TasksGenerated(tasks),
-            Err(error) if error.kind == ErrorKind::Config => self.failure(&error),
+            Err(error) if error.is_permanent() => self.failure(&error),
             Err(error) => {
                 tracing::warn!("generate the tasks of {}: {error}", self.id.job);
                 Report::ReconfigurationFailed
@@ -157,7 +157,7 @@ impl RunSupervisor {
 
     fn failure(&self, error: &Error) -> Report {
         tracing::error!("{} has failed: {error}", self.id.job);
-        let is_permanent = error.kind == ErrorKind::Config;
+        let is_permanent = error.is_permanent();
         Report::Failed(Failure { trace: error.trace(), is_permanent })
     }
 
