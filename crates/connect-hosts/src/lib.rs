@@ -16,10 +16,10 @@
 
 mod child;
 mod jvm;
-mod locking;
 mod parent;
 mod routing;
 mod wire;
 
 pub use child::run_if_child;
+pub use parent::WorkerLogLevels;
 pub use routing::{HostSetup, RoutingHost};

@@ -3,13 +3,19 @@
 //! Invariant: only plugins and clients see a provided value. Text that leaves the host passes
 //! through [`Resolved::redact`], which puts the variable back in place of its value.
 
-use std::cmp::Reverse;
+use std::sync::OnceLock;
 
 use connect_api::{ConfigMap, Error, Result, Secret};
 use providers::Providers;
 
 /// A shorter value, such as a port or a user name, is redacted only where it is a whole word.
 const DISTINCTIVE_BYTES_MIN: usize = 12;
+
+/// Receives each provided value of this process and its variable, before a plugin does. A child
+/// process passes them to its worker, which redacts the child's output.
+pub static OBSERVER: OnceLock<Box<Observer>> = OnceLock::new();
+
+type Observer = dyn Fn(&str, &str) + Send + Sync;
 
 /// A configuration whose variables have been replaced.
 #[derive(Debug, Clone, Default)]
@@ -37,15 +43,21 @@ impl Resolved {
             }
             resolved.config.set(key, value);
         }
-        resolved.provided.sort_by_key(|(value, _)| Reverse(value.reveal().len()));
-        resolved.provided.dedup();
+        if let Some(observe) = OBSERVER.get() {
+            for (value, variable) in &resolved.provided {
+                observe(value.reveal(), variable.reveal());
+            }
+        }
         Ok(resolved)
     }
 
-    /// Plugins see values trimmed, such as a file's content without its final newline.
-    fn remember(&mut self, value: &str, variable: &str) {
-        if !value.trim().is_empty() {
-            self.provided.push((Secret::new(value.trim()), Secret::new(variable)));
+    /// Adds a value to redact. Plugins see values trimmed, such as a file's content without its
+    /// final newline.
+    pub fn remember(&mut self, value: &str, variable: &str) {
+        let value = value.trim();
+        if !value.is_empty() && self.provided.iter().all(|(known, _)| known.reveal() != value) {
+            let index = self.provided.partition_point(|(it, _)| it.reveal().len() >= value.len());
+            self.provided.insert(index, (Secret::new(value), Secret::new(variable)));
         }
     }
 

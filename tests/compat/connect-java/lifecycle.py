@@ -1,9 +1,13 @@
 """How JVMs end: killed, stuck, idle, or with a worker that stops, pauses or crashes."""
 
 import os
+import re
 import signal
 
-from stage import Stage, arguments, expect, expect_in, hosts
+from confluent_kafka import Producer
+
+from cluster import Cluster
+from stage import Stage, arguments, expect, expect_in, hosts, time_kill
 from waiting import until
 
 
@@ -44,9 +48,47 @@ def check_stuck_tasks(stage: Stage) -> None:
         worker.delete("stuck")
         until("the JVM is killed", lambda: "killed because task stuck-0 did not stop" in worker.log())
         stage.wait_for_progress("healthy")
+        stage.start_counter(worker, "direct", {"mode": "direct"})
+        until("the JVM exits", lambda: "its last output:\njava.lang.OutOfMemoryError" in worker.log())
+        worker.delete("direct")
         worker.delete("sleep")
         worker.delete("healthy")
         until("the idle JVM ends", lambda: not hosts(worker))
+
+
+def check_sink_group(stage: Stage) -> None:
+    """The consumers of a killed JVM are replaced before their sessions expire, and no classic group becomes empty."""
+    scratch = stage.scratch / "sink-group"
+    scratch.mkdir()
+    session = {f"group.consumer.{key}session.timeout.ms": 1_200_000 for key in ("", "max.")}
+    protocols = {"classic": {"consumer.override.session.timeout.ms": 1_200_000}, "consumer": {}}
+    with (
+        Cluster(stage.klamm, scratch, 1, {"group.initial.rebalance.delay.ms": 3000, **session}) as cluster,
+        stage.worker("sink-group", {"bootstrap.servers": cluster.bootstrap}) as worker,
+    ):
+
+        def deliver(value: str) -> None:
+            producer = Producer({"bootstrap.servers": cluster.bootstrap})
+            for partition in (0, 1):
+                producer.produce("lines", value, partition=partition)
+            producer.flush()
+            until("all tasks write", lambda: all((scratch / it).read_text().count(value) > 1 for it in protocols))
+
+        def generation() -> int:
+            return max(map(int, re.findall(r"Successfully synced group.*generationId=(\d+)", worker.log())))
+
+        cluster.create_topic("lines", 2)
+        sink = {"connector.class": "FileStreamSink", "klamm.runtime": "java", "topics": "lines", "tasks.max": 2}
+        for name, config in protocols.items():
+            worker.put(name, {**sink, **config, "file": scratch / name, "consumer.override.group.protocol": name})
+            worker.wait_for(name, tasks=2)
+        deliver("before")
+        before = generation()
+        time_kill(worker, "connect.file", "file sinks", lambda: deliver("after"))
+        expect(generation(), before + 1)
+        for name in protocols:
+            worker.stop_connector(name)
+            worker.call("DELETE", f"/connectors/{name}/offsets")
 
 
 def check_standalone(stage: Stage) -> None:

@@ -1,7 +1,8 @@
 """Java plugins in Klamm's Connect worker: main.py KLAMM SCRATCH [long | CHECK...]
 
 Without arguments: the REST API with a Java connector, a built-in sink with a Java transform, and a JVM
-that is out of memory. `long` runs all checks. KAFKA_VERSION selects the release of Kafka's libraries.
+that is out of memory. `long` runs all checks, and prints the time from the kill of each plugin's JVM to
+its next record. KAFKA_VERSION selects the release of Kafka's libraries.
 """
 
 import os
@@ -9,16 +10,18 @@ import subprocess
 import sys
 from pathlib import Path
 
+import late_writes
+import layouts
 import lifecycle
 import operations
 import third_party
 from cluster import Cluster
-from stage import HERE, Stage
+from stage import HERE, HOST, Stage
 from waiting import Failure
 
 
 def check_jar(_: Stage) -> None:
-    subprocess.run([HERE.parents[2] / "crates/connect-hosts/java/build", "--check"], check=True)
+    subprocess.run([HOST / "build", "--check"], check=True)
 
 
 CHECKS = {
@@ -27,6 +30,10 @@ CHECKS = {
     "exactly-once": lifecycle.check_exactly_once,
     "stuck": lifecycle.check_stuck_tasks,
     "standalone": lifecycle.check_standalone,
+    "sink-group": lifecycle.check_sink_group,
+    "late-writes": late_writes.check,
+    "plugin-path": layouts.check_plugin_path,
+    "libs": layouts.check_libs,
     "no-java": lifecycle.check_missing_installation,
     "debezium": third_party.check_debezium,
     "mirror": third_party.check_mirror_maker,

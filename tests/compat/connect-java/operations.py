@@ -30,7 +30,11 @@ def check(stage: Stage) -> None:
         until("the topic is tracked", lambda: worker.call("GET", "/connectors/count/topics")["count"]["topics"])
         with urllib.request.urlopen(f"http://{metrics}/metrics") as response:
             expect_in('source_record_poll_total{connector="count"', response.read().decode())
+        expect("counted" in worker.log(), False)
+        worker.call("PUT", "/admin/loggers/probe", {"level": "DEBUG"})
         check_out_of_memory(stage, worker)
+        until("the plugin's logger has its level", lambda: "counted" in worker.log())
+        worker.call("PUT", "/admin/loggers/probe", {"level": "INFO"})
         check_offsets(stage, worker)
         check_reconfiguration(stage, worker)
         check_secrets(stage, worker)

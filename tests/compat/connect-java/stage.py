@@ -1,8 +1,10 @@
 """What the checks share: workers with Java plugins, their JVMs, and the probe plugin of `src`."""
 
 import os
+import signal
 import subprocess
 import time
+from collections.abc import Callable
 from contextlib import suppress
 from dataclasses import dataclass
 from pathlib import Path
@@ -16,6 +18,7 @@ from topics import read
 from waiting import Failure, until
 
 HERE = Path(__file__).resolve().parent
+HOST = HERE.parents[2] / "crates/connect-hosts/java"
 SERVICES = {
     "org.apache.kafka.connect.source.SourceConnector": "probe.Counter",
     "org.apache.kafka.connect.transforms.Transformation": "probe.Shout",
@@ -73,11 +76,23 @@ def hosts(worker: Worker, label: str = "") -> list[int]:
     return [pid for pid in children(worker.process.child.pid) if any(label in it for it in arguments(pid)[-1:])]
 
 
+def time_kill(worker: Worker, label: str, plugin: str, deliver_record: Callable[[], object]) -> None:
+    """Kills one JVM, which must not affect the others."""
+    [jvm] = hosts(worker, label)
+    others = set(hosts(worker)) - {jvm}
+    os.kill(jvm, signal.SIGKILL)
+    started = time.monotonic()
+    deliver_record()
+    [jvm] = hosts(worker, label)
+    print_recovery(f"{plugin} killed", started, jvm)
+    expect(set(hosts(worker)) - {jvm}, others)
+
+
 def print_recovery(event: str, started: float, jvm: int) -> None:
     """The CPU time of the new JVM is meaningful also on a busy machine."""
     ticks = Path(f"/proc/{jvm}/stat").read_text().rpartition(")")[2].split()[11:13]
     cpu = sum(map(int, ticks)) / os.sysconf("SC_CLK_TCK")
-    print(f"{event}: records flow again after {time.monotonic() - started:.1f} s ({cpu:.1f} s of CPU)", flush=True)
+    print(f"{event}: next record after {time.monotonic() - started:.1f} s ({cpu:.1f} s of CPU)", flush=True)
 
 
 def arguments(pid: int) -> list[str]:

@@ -2,7 +2,6 @@
 
 import os
 import signal
-import time
 
 from confluent_kafka import Consumer, Producer, TopicPartition
 
@@ -10,7 +9,7 @@ import java_plugins
 from cluster import Cluster
 from connect_worker import JSON_CONVERTER
 from postgres import Postgres
-from stage import Stage, expect, hosts, print_recovery
+from stage import Stage, expect, hosts, time_kill
 from topics import read
 from waiting import until
 
@@ -48,13 +47,8 @@ def check_debezium(stage: Stage) -> None:
         change("INSERT INTO items (name) VALUES ('b'), ('c')")
         change("UPDATE items SET name = 'ä' WHERE id = 1; DELETE FROM items WHERE id = 2")
         until("the source commits", lambda: worker.offsets("source"))
-        for killed, other in (("source", "sink"), ("sink", "source")):
-            [jvm], others = hosts(worker, f"plugins/{killed}"), hosts(worker, f"plugins/{other}")
-            os.kill(jvm, signal.SIGKILL)
-            started = time.monotonic()
-            change(f"INSERT INTO items (name) VALUES ('{killed}')")
-            print_recovery(f"Debezium's {killed} killed", started, *hosts(worker, f"plugins/{killed}"))
-            expect(hosts(worker, f"plugins/{other}"), others)
+        for end in ("source", "sink"):
+            time_kill(worker, f"plugins/{end}", f"Debezium's {end}", lambda: change("INSERT INTO items DEFAULT VALUES"))
         worker.put("source", {**source_config(database), "klamm.runtime": "native"})
         until("Debezium's task stops", lambda: "Stopping task source-0" in worker.log())
         change("INSERT INTO items (name) VALUES ('built in')")
@@ -95,7 +89,7 @@ def check_mirror_maker(stage: Stage) -> None:
     (stage.scratch / "east").mkdir()
     west = stage.cluster.bootstrap
     with (
-        stage.worker("mirror", {"plugin.path": None}) as worker,
+        stage.worker("mirror", {"plugin.path": None}, KAFKA_OPTS="") as worker,
         Cluster(stage.klamm, stage.scratch / "east", 1) as east,
     ):
         fill_topic(east, "orders")
@@ -111,6 +105,14 @@ def check_mirror_maker(stage: Stage) -> None:
         until("a new topic is mirrored", lambda: read(west, "east.later") == read(east.bootstrap, "later"))
         expect(read(west, "east.orders"), read(east.bootstrap, "orders"))
         expect(hosts(worker), [jvm])
+
+        def mirror_record() -> None:
+            producer = Producer({"bootstrap.servers": east.bootstrap})
+            producer.produce("later", "last")
+            producer.flush()
+            until("the record is mirrored", lambda: read(west, "east.later")[-1].value == "last")
+
+        time_kill(worker, "mirror", "MirrorMaker", mirror_record)
 
 
 def fill_topic(cluster: Cluster, topic: str) -> None:

@@ -30,28 +30,35 @@ import org.apache.kafka.connect.util.ConnectorTaskId;
  * and reads no topic: it validates configurations, and passes the worker's requests to the runs.
  */
 final class Embedded extends DistributedHerder {
+    private final PluginIndex index;
+    private final Secrets secrets;
     private final Runs runs;
     private final ScheduledThreadPoolExecutor timer = new ScheduledThreadPoolExecutor(1);
 
-    private Embedded(DistributedConfig config, Worker worker, ConnectorClientConfigOverridePolicy policy, Runs runs) {
+    private Embedded(DistributedConfig config, Worker worker, ConnectorClientConfigOverridePolicy policy, PluginIndex index,
+            Secrets secrets, Runs runs) {
         super(config, Time.SYSTEM, worker, config.kafkaClusterId(), new TopicTracker(runs), new MemoryConfigBackingStore(),
             worker.workerId(), null, policy, List.of());
+        this.index = index;
+        this.secrets = secrets;
         this.runs = runs;
         timer.setRemoveOnCancelPolicy(true);
     }
 
     /** Sets the class loader of the calling thread, which the threads that it starts inherit. */
     static Embedded create(Setup setup, Channel channel, Secrets secrets, Runs runs) {
-        Plugins plugins = PluginIndex.load(setup.properties(), setup.javaPlugins());
+        var index = new PluginIndex(setup.properties(), setup.javaPlugins());
+        Plugins plugins = index.plugins;
         plugins.compareAndSwapWithDelegatingLoader();
         Map<String, String> properties = secrets.resolve(setup.properties(), Embedded::resolveWorkerVariables).config();
+        index.registerDrivers(properties);
         var herderConfig = new DistributedConfig(setup.isStandalone() ? withUnusedGroup(properties) : properties);
         WorkerConfig config = setup.isStandalone() ? new StandaloneConfig(properties) : herderConfig;
         String policyName = config.getString(WorkerConfig.CONNECTOR_CLIENT_POLICY_CLASS_CONFIG);
         var policy = plugins.newPlugin(policyName, config, ConnectorClientConfigOverridePolicy.class);
-        var offsets = new RemoteOffsets(channel, runs);
+        var offsets = new RemoteOffsets(channel, runs, config.exactlyOnceSourceEnabled());
         var worker = new Worker(setup.workerId(), Time.SYSTEM, plugins, config, offsets, new StaticMember.Exemption(policy));
-        var embedded = new Embedded(herderConfig, worker, policy, runs);
+        var embedded = new Embedded(herderConfig, worker, policy, index, secrets, runs);
         worker.start();
         return embedded;
     }
@@ -72,6 +79,13 @@ final class Embedded extends DistributedHerder {
 
     Worker worker() {
         return worker;
+    }
+
+    /** Prepares a configuration for its plugins. With {@code connector}, a value that expires restarts that connector. */
+    Secrets.Resolved resolve(String connector, Map<String, String> config) {
+        Secrets.Resolved resolved = secrets.resolve(config, original -> worker.configTransformer().transform(connector, original));
+        index.registerDrivers(resolved.config());
+        return resolved;
     }
 
     @Override

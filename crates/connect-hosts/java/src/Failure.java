@@ -35,8 +35,12 @@ record Failure(String kind, @JsonProperty("class") String className, String mess
 
     /** The exception and its causes on one line. */
     static String summary(Throwable error) {
-        Stream<Throwable> causes = Stream.iterate(error, Objects::nonNull, Throwable::getCause).limit(CAUSES_MAX);
-        return causes.map(Throwable::toString).collect(Collectors.joining("; caused by ")) + releaseHint(error);
+        return causes(error).map(Throwable::toString).collect(Collectors.joining("; caused by ")) + releaseHint(error);
+    }
+
+    /** The exception and its causes. */
+    static Stream<Throwable> causes(Throwable error) {
+        return Stream.iterate(error, Objects::nonNull, Throwable::getCause).limit(CAUSES_MAX);
     }
 
     /** Kafka's runtime is not a public API, so a future release may lack what this host calls. */

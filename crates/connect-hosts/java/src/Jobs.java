@@ -24,6 +24,7 @@ import org.apache.kafka.connect.storage.ClusterConfigState;
  */
 final class Jobs {
     private static final long INTERRUPT_TIMEOUT_MS = 2000;
+    private static final long WRITE_TIMEOUT_MS = 2500;
     private static final long CHECK_INTERVAL_MS = 100;
 
     private final Embedded herder;
@@ -46,8 +47,8 @@ final class Jobs {
         runs.byId.put(run.id, run);
         run.enqueue(() -> {
             try {
-                run.resolved = resolve(run, run.connectorConfig);
-                var listener = new StatusListener(run, worker, secrets);
+                run.resolved = herder.resolve(run.connector, run.connectorConfig);
+                var listener = new StatusListener(run, herder, secrets);
                 if (run.task == null) {
                     startConnector(run, listener);
                 } else {
@@ -79,10 +80,6 @@ final class Jobs {
             .orTimeout(timeoutMs, TimeUnit.MILLISECONDS).exceptionally(error -> null).join();
     }
 
-    private Secrets.Resolved resolve(Run run, Map<String, String> config) {
-        return secrets.resolve(config, original -> worker.configTransformer().transform(run.connector, original));
-    }
-
     private void startConnector(Run run, StatusListener listener) {
         var context = new HerderConnectorContext(herder, run.connector, worker.metrics().connectorPluginMetrics(run.connector));
         worker.startConnector(run.connector, run.resolved.config(), context, listener, run.targetState, (error, state) -> {});
@@ -90,13 +87,14 @@ final class Jobs {
 
     private void startTask(Run run, StatusListener listener) {
         Map<String, String> config = run.resolved.config();
-        Map<String, String> taskConfig = resolve(run, run.taskConfig).config();
+        Map<String, String> taskConfig = herder.resolve(run.connector, run.taskConfig).config();
         // The worker reads only the task's configuration, and a count to compare with tasks.max.
         var state = new ClusterConfigState(0, null, Map.of(run.connector, run.task.task() + 1), Map.of(), Map.of(),
             Map.of(run.task, taskConfig), Map.of(), Map.of(), Map.of(), Set.of(), Set.of());
+        herder.onRestart(run.task);
         if (herder.connectorType(config) == ConnectorType.SINK) {
-            run.member = StaticMember.of(taskNamespace, run.task, worker.config(), config);
-            Map<String, String> sinkConfig = run.member == null ? config : run.member.replacePredecessor(config);
+            run.member = StaticMember.of(taskNamespace, run.task, worker, config);
+            Map<String, String> sinkConfig = run.member == null ? config : run.member.prepare(config);
             worker.startSinkTask(run.task, state, sinkConfig, taskConfig, listener, run.targetState);
         } else if (worker.config().exactlyOnceSourceEnabled()) {
             worker.startExactlyOnceSourceTask(run.task, state, config, taskConfig, listener, run.targetState,
@@ -118,11 +116,13 @@ final class Jobs {
         } else {
             worker.stopAndAwaitTask(run.task);
             interruptIfRunning("task-thread-" + run.task);
+            herder.onDeletion(run.task);
         }
         if (run.member != null) {
             run.member.leave();
         }
-        runs.byId.remove(run.id);
+        // The worker confirms the ownership for these writes only until the stop returns.
+        runs.remove(run).orTimeout(WRITE_TIMEOUT_MS, TimeUnit.MILLISECONDS).exceptionally(error -> null).join();
     }
 
     /**

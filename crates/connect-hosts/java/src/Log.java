@@ -3,12 +3,14 @@ package klamm.connect;
 import java.io.ByteArrayOutputStream;
 import java.io.PrintStream;
 import java.nio.charset.StandardCharsets;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import org.apache.kafka.common.utils.Utils;
 import org.apache.kafka.connect.util.LoggingContext;
 import org.apache.logging.log4j.Level;
+import org.apache.logging.log4j.LogManager;
 import org.apache.logging.log4j.core.LogEvent;
 import org.apache.logging.log4j.core.appender.AbstractAppender;
 import org.apache.logging.log4j.core.config.Configurator;
@@ -28,13 +30,12 @@ final class Log extends AbstractAppender {
 
     private final Channel channel;
     private final Secrets secrets;
+    private Map<String, String> levels = Map.of();
 
     Log(Channel channel, Secrets secrets) {
         super("worker", null, null, true, Property.EMPTY_ARRAY);
         this.channel = channel;
         this.secrets = secrets;
-        System.setOut(printStream("INFO", "stdout"));
-        System.setErr(printStream("WARN", "stderr"));
         // Tasks still log while the JVM stops them.
         System.setProperty("log4j2.shutdownHookEnabled", "false");
         start();
@@ -43,12 +44,21 @@ final class Log extends AbstractAppender {
         LoggerConfig root = configuration.getRootLogger();
         root.getAppenders().keySet().forEach(root::removeAppender);
         root.addAppender(this, null, null);
-        QUIET_LOGGERS.forEach(logger -> Configurator.setLevel(logger, Level.WARN));
-        setLevel("INFO");
+        setLevels(Map.of(LogManager.ROOT_LOGGER_NAME, "WARN"));
+        System.setOut(printStream("INFO", "stdout"));
+        System.setErr(printStream("WARN", "stderr"));
     }
 
-    void setLevel(String level) {
-        Configurator.setRootLevel(Level.valueOf(level));
+    /** Replaces the levels of all loggers. */
+    void setLevels(Map<String, String> wanted) {
+        if (!wanted.equals(levels)) {
+            Map<String, Level> changes = new HashMap<>();
+            levels.keySet().forEach(logger -> changes.put(logger, null));
+            wanted.forEach((logger, level) -> changes.put(logger, Level.valueOf(level)));
+            QUIET_LOGGERS.forEach(logger -> changes.put(logger, Level.WARN));
+            Configurator.setLevel(changes);
+            levels = wanted;
+        }
     }
 
     @Override
@@ -75,7 +85,9 @@ final class Log extends AbstractAppender {
             @Override
             public synchronized void flush() {
                 if (count >= LINE_BYTES_MAX || count > 0 && buf[count - 1] == '\n') {
-                    send(level, logger, toString(StandardCharsets.UTF_8));
+                    if (LogManager.getLogger(logger).isEnabled(Level.valueOf(level))) {
+                        send(level, logger, toString(StandardCharsets.UTF_8));
+                    }
                     reset();
                 }
             }

@@ -5,6 +5,7 @@ import java.io.FileOutputStream;
 import java.io.PrintStream;
 import java.nio.charset.StandardCharsets;
 import java.util.Map;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
 import java.util.concurrent.Executors;
 import java.util.concurrent.TimeUnit;
@@ -15,10 +16,11 @@ import java.util.concurrent.atomic.AtomicInteger;
  * {@code wire} defines the protocol.
  *
  * <p>Invariant: the JVM halts, without committing, when its worker has exited or has been silent for
- * the session timeout, because another worker takes over the tasks then.
+ * most of its session, because another worker takes over the tasks then.
  */
 public final class Main {
     private static final int CHECKS_PER_SESSION = 20;
+    private static final long PRINT_TIMEOUT_MS = 500;
 
     private final Channel channel = new Channel();
     private final Secrets secrets = new Secrets();
@@ -43,7 +45,7 @@ public final class Main {
         switch (request.name()) {
             case "setup" -> setUp(Json.convert(request.arguments(), Setup.class));
             case "heartbeat" -> heartbeats.execute(() -> {
-                log.setLevel(request.text("log_level"));
+                log.setLevels(Json.config(request.arguments().get("log_levels")));
                 channel.send("heartbeat", Map.of());
             });
             default -> dispatcher.execute(() -> haltOnFailure(() -> requests.handle(request)));
@@ -61,7 +63,7 @@ public final class Main {
 
     private void checkSession() {
         if (silentChecks.incrementAndGet() >= CHECKS_PER_SESSION) {
-            halt("the worker did not respond within session.timeout.ms");
+            halt("the worker did not respond, and its session is about to expire");
         }
     }
 
@@ -74,9 +76,13 @@ public final class Main {
         }
     }
 
-    /** The worker puts {@code cause} into the statuses of the runs. */
-    private static void halt(String cause) {
-        new PrintStream(new FileOutputStream(FileDescriptor.err), true, StandardCharsets.UTF_8).println(cause);
-        Runtime.getRuntime().halt(1);
+    /** The worker puts {@code cause} into the statuses of the runs. A paused worker may block the print. */
+    static void halt(String cause) {
+        try {
+            var output = new PrintStream(new FileOutputStream(FileDescriptor.err), true, StandardCharsets.UTF_8);
+            CompletableFuture.runAsync(() -> output.println(cause)).orTimeout(PRINT_TIMEOUT_MS, TimeUnit.MILLISECONDS).join();
+        } finally {
+            Runtime.getRuntime().halt(1);
+        }
     }
 }

@@ -71,6 +71,7 @@ final class Queries {
         String name = original.get(NAME);
         // The instance has the values from its start, which may have been rotated since.
         Secrets.Resolved resolved = runs.of(name).stream().filter(run -> run.task == null).findFirst().map(run -> run.resolved)
+            .filter(found -> worker.isRunning(name))
             .orElseThrow(() -> new ConnectException("Connector " + name + " is not running in this worker"));
         ConnectorConfig config = worker.isSinkConnector(name)
             ? new SinkConnectorConfig(herder.plugins(), resolved.config())
@@ -119,7 +120,7 @@ final class Queries {
     }
 
     private Secrets.Resolved resolve(Map<String, String> config) {
-        return secrets.resolve(config, worker.configTransformer()::transform);
+        return herder.resolve(null, config);
     }
 
     private static void normalizeDefinition(JsonNode definition) {

@@ -23,19 +23,21 @@ import org.apache.kafka.connect.util.Callback;
  * worker's file has one writer.
  *
  * <p>Invariants: the calls for a connector execute in order, and offsets are written only while the worker
- * owns the connector's tasks. Kafka passes the keys of one connector to each call.
+ * owns every task that they may come from. Kafka passes the keys of one connector to each call.
  */
 final class RemoteOffsets implements OffsetBackingStore {
     private static final CompletableFuture<JsonNode> DONE = CompletableFuture.completedFuture(null);
 
     private final Channel channel;
     private final Runs runs;
+    private final boolean isExactlyOnce;
     private final Map<String, CompletableFuture<JsonNode>> lastWrites = new ConcurrentHashMap<>();
     private final JsonConverter keyConverter = new JsonConverter();
 
-    RemoteOffsets(Channel channel, Runs runs) {
+    RemoteOffsets(Channel channel, Runs runs, boolean isExactlyOnce) {
         this.channel = channel;
         this.runs = runs;
+        this.isExactlyOnce = isExactlyOnce;
         keyConverter.configure(Map.of("schemas.enable", "false"), true);
     }
 
@@ -58,10 +60,9 @@ final class RemoteOffsets implements OffsetBackingStore {
         String connector = connectorOf(values.keySet());
         List<byte[][]> entries = new ArrayList<>();
         values.forEach((key, value) -> entries.add(new byte[][] {Utils.toArray(key), Utils.toNullableArray(value)}));
-        List<Run> tasks = runs.of(connector).stream().filter(run -> run.task != null).toList();
-        CompletableFuture<JsonNode> write = afterWrites(connector)
-            .thenCompose(done -> verifyAny(tasks))
-            .thenCompose(done -> channel.call("write_offsets", Map.of("entries", entries)));
+        CompletableFuture<JsonNode> write = runs.writeOffsets(connector, tasks -> afterWrites(connector)
+            .thenCompose(done -> verifyOwnership(tasks))
+            .thenCompose(done -> channel.call("write_offsets", Map.of("entries", entries))));
         lastWrites.put(connector, write);
         return write.thenRun(() -> {}).whenCompleteAsync((done, error) -> {
             lastWrites.remove(connector, write);
@@ -93,16 +94,12 @@ final class RemoteOffsets implements OffsetBackingStore {
         return lastWrites.getOrDefault(connector, DONE).exceptionally(error -> null);
     }
 
-    /** A key does not name its task, but a worker loses all tasks together. Without tasks, an operator is altering offsets. */
-    private static CompletableFuture<JsonNode> verifyAny(List<Run> tasks) {
-        if (tasks.isEmpty()) {
-            return DONE;
-        }
-        CompletableFuture<JsonNode> verified = tasks.get(0).verifyOwnership();
-        for (Run next : tasks.subList(1, tasks.size())) {
-            verified = verified.exceptionallyCompose(error -> next.verifyOwnership());
-        }
-        return verified;
+    /**
+     * Without tasks, an operator is altering offsets. An exactly-once task is fenced through its producer, and
+     * writes only a copy here.
+     */
+    private CompletableFuture<?> verifyOwnership(List<Run> tasks) {
+        return isExactlyOnce ? DONE : CompletableFuture.allOf(tasks.stream().map(Run::verifyOwnership).toArray(CompletableFuture<?>[]::new));
     }
 
     /** A key is {@code ["connector",{partition}]}. */

@@ -20,6 +20,8 @@ final class Run {
     volatile Secrets.Resolved resolved;
     /** Set for a sink task, unless its consumer has an instance id from the user. */
     volatile StaticMember member;
+    /** Guarded by {@link Runs}. */
+    CompletableFuture<?> lastWrite = CompletableFuture.completedFuture(null);
 
     private final Channel channel;
     private CompletableFuture<Void> lastStep = CompletableFuture.completedFuture(null);

@@ -9,16 +9,18 @@ import org.apache.kafka.connect.runtime.TooManyTasksException;
 import org.apache.kafka.connect.runtime.Worker;
 import org.apache.kafka.connect.util.ConnectorTaskId;
 
-/** Reports the state changes of one run. */
+/** Reports the state changes of one run. The herder also gets those of a task, because Kafka's metrics query it. */
 final class StatusListener implements ConnectorStatus.Listener, TaskStatus.Listener {
     private final Run run;
+    private final Embedded herder;
     private final Worker worker;
     private final Secrets secrets;
     private volatile boolean hasStarted;
 
-    StatusListener(Run run, Worker worker, Secrets secrets) {
+    StatusListener(Run run, Embedded herder, Secrets secrets) {
         this.run = run;
-        this.worker = worker;
+        this.herder = herder;
+        this.worker = herder.worker();
         this.secrets = secrets;
     }
 
@@ -31,10 +33,17 @@ final class StatusListener implements ConnectorStatus.Listener, TaskStatus.Liste
     @Override public void onDeletion(String connector) {}
     @Override public void onRestart(String connector) {}
 
-    @Override public void onStartup(ConnectorTaskId task) { reach(TargetState.STARTED); }
-    @Override public void onResume(ConnectorTaskId task) { reach(TargetState.STARTED); }
-    @Override public void onPause(ConnectorTaskId task) { reach(TargetState.PAUSED); }
-    @Override public void onFailure(ConnectorTaskId task, Throwable error) { fail(error); }
+    @Override
+    public void onStartup(ConnectorTaskId task) {
+        if (run.member != null) {
+            run.member.replacePredecessors();
+        }
+        onResume(task);
+    }
+
+    @Override public void onResume(ConnectorTaskId task) { herder.onResume(task); reach(TargetState.STARTED); }
+    @Override public void onPause(ConnectorTaskId task) { herder.onPause(task); reach(TargetState.PAUSED); }
+    @Override public void onFailure(ConnectorTaskId task, Throwable error) { herder.onFailure(task, error); fail(error); }
     @Override public void onShutdown(ConnectorTaskId task) {}
     @Override public void onDeletion(ConnectorTaskId task) {}
     @Override public void onRestart(ConnectorTaskId task) {}
@@ -47,6 +56,10 @@ final class StatusListener implements ConnectorStatus.Listener, TaskStatus.Liste
 
     /** A ConfigException that is only the cause of a failure may be transient: Kafka's clients throw one when DNS fails. */
     private void fail(Throwable error) {
+        // The JVM exits by itself for a full heap, but not for a lack of direct memory or threads.
+        if (Failure.causes(error).anyMatch(OutOfMemoryError.class::isInstance)) {
+            Main.halt(secrets.redact(Failure.summary(error)));
+        }
         boolean isMisconfigured = !hasStarted && error instanceof ConfigException || error instanceof TooManyTasksException;
         run.report(Map.of("failed", Failure.ofJob(error, isMisconfigured, secrets)));
     }

@@ -1,17 +1,18 @@
-//! Sends a child's log events to its worker, at the level that the last heartbeat has set.
+//! Sends a child's log events to its worker, at the levels that the last heartbeat has set.
 
-use std::io;
-use std::sync::Arc;
-use std::sync::atomic::{AtomicU8, Ordering};
+use std::sync::{Arc, Mutex};
+use std::{io, thread};
 
-use tracing::{Level, Metadata};
+use connect_tasks::{lock, variables};
+use tokio::runtime::Handle;
+use tracing::Metadata;
 use tracing_subscriber::filter::filter_fn;
 use tracing_subscriber::fmt::{self, MakeWriter};
 use tracing_subscriber::layer::SubscriberExt;
 
-use crate::wire::{Channel, LogLevel, ToWorker};
+use crate::wire::{Channel, LogLevel, LogLevels, ToWorker};
 
-static LEVEL: AtomicU8 = AtomicU8::new(LogLevel::Info as u8);
+static LEVELS: Mutex<LogLevels> = Mutex::new(LogLevels::new());
 
 struct Events(Arc<Channel<ToWorker>>);
 
@@ -24,16 +25,33 @@ struct EventWriter<'a> {
 
 /// If the program has a subscriber already, its lines reach the worker as raw output.
 pub(super) fn install(channel: Arc<Channel<ToWorker>>) {
-    let filter = filter_fn(|metadata| level_of(metadata) as u8 <= LEVEL.load(Ordering::Relaxed));
+    let filter = filter_fn(is_enabled);
     let format = fmt::layer().without_time().with_level(false).with_target(false).with_ansi(false);
     let subscriber = tracing_subscriber::registry().with(format.with_writer(Events(channel)));
     _ = tracing::subscriber::set_global_default(subscriber.with(filter));
 }
 
-pub(super) fn set_level(level: LogLevel) {
-    if LEVEL.swap(level as u8, Ordering::Relaxed) != level as u8 {
+pub(super) fn set_levels(levels: &LogLevels) {
+    let previous = std::mem::replace(&mut *lock(&LEVELS), levels.clone());
+    if previous != *levels {
         tracing::callsite::rebuild_interest_cache();
     }
+}
+
+/// Makes each provided value known to the worker before a plugin can print it.
+pub(super) fn report_provided_values(channel: Arc<Channel<ToWorker>>, runtime: Handle) {
+    _ = variables::OBSERVER.set(Box::new(move |value, variable| {
+        let request = ToWorker::Provided { value: value.into(), variable: variable.into() };
+        // The calling thread may be inside a runtime.
+        thread::scope(|scope| _ = scope.spawn(|| runtime.block_on(channel.call::<()>(request))));
+    }));
+}
+
+/// The longest matching logger decides. The result is cached for each place that logs.
+fn is_enabled(metadata: &Metadata<'_>) -> bool {
+    let levels = lock(&LEVELS);
+    let found = levels.iter().rfind(|(logger, _)| metadata.target().starts_with(*logger));
+    LogLevel::from(*metadata.level()) <= found.map_or(LogLevel::Info, |(_, level)| *level)
 }
 
 impl<'a> MakeWriter<'a> for Events {
@@ -46,7 +64,7 @@ impl<'a> MakeWriter<'a> for Events {
     fn make_writer_for(&'a self, metadata: &Metadata<'_>) -> EventWriter<'a> {
         EventWriter {
             channel: &self.0,
-            level: level_of(metadata),
+            level: LogLevel::from(*metadata.level()),
             logger: metadata.target().into(),
         }
     }
@@ -62,15 +80,5 @@ impl io::Write for EventWriter<'_> {
 
     fn flush(&mut self) -> io::Result<()> {
         Ok(())
-    }
-}
-
-fn level_of(metadata: &Metadata<'_>) -> LogLevel {
-    match *metadata.level() {
-        Level::ERROR => LogLevel::Error,
-        Level::WARN => LogLevel::Warn,
-        Level::INFO => LogLevel::Info,
-        Level::DEBUG => LogLevel::Debug,
-        Level::TRACE => LogLevel::Trace,
     }
 }

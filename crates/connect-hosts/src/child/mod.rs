@@ -1,7 +1,7 @@
 //! The child process for isolated Rust plugins, which serves a `LocalHost` to its worker.
 //!
 //! Invariant: the process exits at once, without committing, when its worker has exited or has been
-//! silent for the session timeout, because another worker takes over the tasks then.
+//! silent for most of its session, because another worker takes over the tasks then.
 
 mod log;
 mod proxies;
@@ -18,13 +18,17 @@ use std::time::Duration;
 
 use connect_api::{Plugins, Result};
 use connect_tasks::host::{Host, OffsetStore};
+use connect_tasks::variables::Resolved;
 use connect_tasks::{LocalHost, WorkerConfig, WorkerMode};
+use rustix::process::{Signal, getpid, kill_process};
 use tokio::process::Command;
 use tokio::sync::mpsc;
 
 use crate::wire::{Channel, Reply, Setup, ToChild, ToWorker};
 
 const ARGUMENT: &str = "--connect-host";
+/// A paused worker does not read its children's output, which blocks a print.
+const PRINT_TIMEOUT: Duration = Duration::from_millis(500);
 
 /// In a child of a worker, runs `plugins` and never returns. Otherwise does nothing.
 ///
@@ -68,7 +72,7 @@ pub(crate) fn run(new_host: impl NewHost) -> ! {
     match serve(new_host) {
         Ok(()) => exit("the worker has exited"),
         Err(error) if error.kind() == io::ErrorKind::WouldBlock => {
-            exit("the worker did not respond within session.timeout.ms")
+            exit("the worker did not respond, and its session is about to expire")
         }
         Err(error) => exit(&format!("communicate with the worker: {error}")),
     }
@@ -99,6 +103,7 @@ fn spawn_server(
     let (sender, mut requests) = mpsc::unbounded_channel();
     let mut builder = tokio::runtime::Builder::new_multi_thread();
     let runtime = builder.worker_threads(2).enable_all().build()?;
+    log::report_provided_values(Arc::clone(&channel), runtime.handle().clone());
     let server = async move {
         let Some((ToChild::Setup(setup), _)) = requests.recv().await else { return };
         let offsets = Arc::new(proxies::RemoteOffsets(Arc::clone(&channel)));
@@ -123,11 +128,17 @@ fn local_host(
     };
     let environment: Vec<_> = environment().collect();
     let config = WorkerConfig::new(mode, setup.properties.0, &environment)?;
+    // Reports the provided values of the worker's own keys.
+    Resolved::new(config.unresolved(), config.providers())?;
     Ok(Arc::new(LocalHost::new(config, plugins, offsets)?))
 }
 
 /// The worker puts `cause` into the statuses of the runs.
 fn exit(cause: &str) -> ! {
+    _ = thread::Builder::new().spawn(|| {
+        thread::sleep(PRINT_TIMEOUT);
+        kill_process(getpid(), Signal::KILL)
+    });
     _ = writeln!(io::stderr(), "{cause}");
     std::process::exit(1)
 }

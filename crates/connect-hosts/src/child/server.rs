@@ -55,8 +55,8 @@ impl Server {
             ToChild::Setup(_) | ToChild::Scan {} => {
                 reply.send(Err::<(), _>(Error::failed("unexpected request for a Rust host")));
             }
-            ToChild::Heartbeat { log_level } => {
-                log::set_level(log_level);
+            ToChild::Heartbeat { log_levels } => {
+                log::set_levels(&log_levels);
                 self.channel.notify(ToWorker::Heartbeat {});
             }
             ToChild::Start { run, details } => {

@@ -11,10 +11,10 @@ use std::time::Duration;
 
 use connect_api::{ConfigMap, Error, Result};
 use connect_tasks::host::PluginInfo;
+use connect_tasks::lock;
 use futures_util::future::{BoxFuture, FutureExt, Shared};
 use tokio::time::{Instant, timeout};
 
-use crate::locking::lock;
 use crate::parent::{ChildHost, Pool};
 use crate::wire::{JavaPlugin, Setup};
 use command::JavaCommand;
@@ -26,7 +26,7 @@ const SCAN_TIMEOUT: Duration = Duration::from_secs(600);
 const SCAN_BACKOFF: Duration = Duration::from_secs(10);
 
 pub(crate) struct Jvms {
-    command: JavaCommand,
+    command: Arc<JavaCommand>,
     pool: Arc<Pool>,
     setup: Setup,
     /// The latest scan. It yields its result and the time of its end.
@@ -50,7 +50,7 @@ impl Jvms {
         setup: Setup,
     ) -> Result<Self, JavaUnavailable> {
         let installation = Installation::find(worker, environment)?;
-        let command = JavaCommand::new(installation, worker, environment);
+        let command = Arc::new(JavaCommand::new(installation, worker, environment));
         Ok(Self { command, pool, setup, scan: Mutex::default() })
     }
 
@@ -67,16 +67,26 @@ impl Jvms {
     }
 
     /// The JVM of the plugin or connector that `label` names.
-    pub(crate) fn host(&self, label: &str, plugins: &JavaPlugins) -> Result<Arc<ChildHost>> {
-        self.pool.child(&format!("JVM of {label}"), || {
-            let setup = Setup { java_plugins: Some(plugins.all.clone()), ..self.setup.clone() };
-            self.command.launch(label, setup)
+    pub(crate) fn host(&self, label: &str, plugins: Arc<JavaPlugins>) -> Result<Arc<ChildHost>> {
+        self.child(&format!("JVM of {label}"), label, Some(plugins))
+    }
+
+    fn child(
+        &self,
+        name: &str,
+        label: &str,
+        plugins: Option<Arc<JavaPlugins>>,
+    ) -> Result<Arc<ChildHost>> {
+        let (command, label) = (Arc::clone(&self.command), label.to_owned());
+        let setup = self.setup.clone();
+        self.pool.child(name, move || {
+            let java_plugins = plugins.as_ref().map(|plugins| plugins.all.clone());
+            command.launch(&label, Setup { java_plugins, ..setup.clone() })
         })
     }
 
     fn start_scan(&self) -> Scan {
-        let launch = || self.command.launch("scan", self.setup.clone());
-        let jvm = self.pool.child("JVM that scans for plugins", launch);
+        let jvm = self.child("JVM that scans for plugins", "scan", None);
         let result = async { (async { scan(&*jvm?).await }.await, Instant::now()) };
         let result = result.boxed().shared();
         // Completes the scan even if its callers time out.

@@ -10,14 +10,15 @@ use std::sync::{Arc, Mutex};
 use connect_api::{Error, Result};
 use connect_core::Job;
 use connect_tasks::host::{OffsetStore, Run, RunEvent, Supervisor};
+use connect_tasks::lock;
 use tokio::sync::SetOnce;
 
-use super::log;
-use crate::locking::lock;
+use super::log::ChildLog;
 use crate::wire::{Base64, Channel, Reply, RunId, ToChild, ToWorker};
 
 pub(super) struct Link {
     pub(super) pid: u32,
+    pub(super) log: ChildLog,
     pub(super) channel: Channel<ToChild>,
     /// The number of heartbeats that the child has sent since the last check.
     pub(super) heartbeat_count: AtomicU64,
@@ -41,6 +42,7 @@ impl Link {
     pub(super) fn new(pid: u32, channel: Channel<ToChild>, offsets: Arc<dyn OffsetStore>) -> Self {
         Self {
             pid,
+            log: ChildLog::new(pid),
             channel,
             heartbeat_count: AtomicU64::new(0),
             kill_reason: SetOnce::new(),
@@ -66,6 +68,10 @@ impl Link {
     pub(super) fn begin_stop(&self, job: &Job) -> Option<RunId> {
         let mut runs = lock(&self.runs);
         runs.ids.remove(job).inspect(|_| _ = runs.stopping.insert(job.clone()))
+    }
+
+    pub(super) fn has_runs(&self) -> bool {
+        !lock(&self.runs).ids.is_empty()
     }
 
     pub(super) fn is_stopping(&self, job: &Job) -> bool {
@@ -100,7 +106,11 @@ impl Link {
         match request {
             ToWorker::Heartbeat {} => _ = self.heartbeat_count.fetch_add(1, Ordering::Relaxed),
             ToWorker::Log { level, logger, message } => {
-                log::write(self.pid, level, &logger, &message);
+                self.log.write(level, &logger, &message);
+            }
+            ToWorker::Provided { value, variable } => {
+                self.log.hide(&value, &variable);
+                reply.send(Ok(()));
             }
             ToWorker::Report { run, event } => {
                 if let Some(supervisor) = lock(&self.runs).supervisors.get(&run) {

@@ -9,5 +9,6 @@ mod process;
 mod tests;
 
 pub(crate) use host::ChildHost;
+pub use log::WorkerLogLevels;
 pub(crate) use pool::{Pool, Timeouts};
 pub(crate) use process::Launch;

@@ -13,17 +13,18 @@ use std::time::Duration;
 
 use connect_api::{Error, Result};
 use connect_tasks::host::OffsetStore;
+use connect_tasks::lock;
 use futures_util::future::join_all;
 
 use super::host::ChildHost;
-use super::log;
+use super::log::{self, WorkerLogLevels};
 use super::process::{Launch, Process};
-use crate::locking::lock;
 use crate::wire::ToChild;
 
 pub(crate) struct Pool {
     offsets: Arc<dyn OffsetStore>,
     timeouts: Timeouts,
+    log_levels: WorkerLogLevels,
     children: Mutex<HashMap<String, Member>>,
 }
 
@@ -44,15 +45,19 @@ struct Member {
 }
 
 impl Pool {
-    pub(crate) fn new(offsets: Arc<dyn OffsetStore>, timeouts: Timeouts) -> Arc<Self> {
-        Arc::new(Self { offsets, timeouts, children: Mutex::default() })
+    pub(crate) fn new(
+        offsets: Arc<dyn OffsetStore>,
+        timeouts: Timeouts,
+        log_levels: WorkerLogLevels,
+    ) -> Arc<Self> {
+        Arc::new(Self { offsets, timeouts, log_levels, children: Mutex::default() })
     }
 
     /// The child that messages call `name`, which is started unless it is running.
     pub(crate) fn child(
         self: &Arc<Self>,
         name: &str,
-        launch: impl FnOnce() -> io::Result<Launch>,
+        prepare: impl Fn() -> io::Result<Launch> + Send + 'static,
     ) -> Result<Arc<ChildHost>> {
         let mut children = lock(&self.children);
         if let Some(member) = children.get_mut(name)
@@ -62,7 +67,7 @@ impl Pool {
             return Ok(Arc::clone(&member.host));
         }
         let failed = |error| Error::failed(format!("start the {name}: {error}"));
-        let launch = launch().map_err(failed)?;
+        let launch = prepare().map_err(failed)?;
         let is_jvm = launch.setup.java_plugins.is_some();
         let process = Process::spawn(launch, Arc::clone(&self.offsets)).map_err(failed)?;
         let link = Arc::clone(&process.link);
@@ -70,7 +75,13 @@ impl Pool {
         let host = Arc::new(ChildHost { link, stop_timeout: self.timeouts.stop, is_jvm });
         let member = Member { host: Arc::clone(&host), idle_for: Duration::ZERO };
         children.insert(name.to_owned(), member);
-        tokio::spawn(Arc::clone(self).supervise(name.to_owned(), process));
+        let (pool, name) = (Arc::clone(self), name.to_owned());
+        tokio::spawn(async move {
+            // The next JVM starts during the backoff of the runs, whose starts report any failure.
+            if pool.supervise(&name, process).await && is_jvm {
+                _ = pool.child(&name, prepare);
+            }
+        });
         Ok(host)
     }
 
@@ -80,9 +91,10 @@ impl Pool {
         join_all(children.values().map(|member| member.host.kill("the worker stops"))).await;
     }
 
-    async fn supervise(self: Arc<Self>, name: String, mut process: Process) {
+    /// Returns whether the child has crashed while it had runs.
+    async fn supervise(&self, name: &str, mut process: Process) -> bool {
         let link = Arc::clone(&process.link);
-        self.exchange_heartbeats(&name, &mut process).await;
+        self.exchange_heartbeats(name, &mut process).await;
         lock(&self.children).retain(|_, member| !Arc::ptr_eq(&member.host.link, &link));
         let cause = Error::failed(format!("the {name} {}", process.end().await));
         if link.kill_reason.initialized() {
@@ -90,7 +102,9 @@ impl Pool {
         } else {
             tracing::error!(pid = link.pid, "{cause}");
         }
+        let has_crashed = link.has_runs() && !link.kill_reason.initialized();
         link.report_exit(&cause);
+        has_crashed
     }
 
     /// Returns when the child has exited or must be killed.
@@ -99,7 +113,8 @@ impl Pool {
         let link = &process.link;
         let mut silent_for = Duration::ZERO;
         loop {
-            link.channel.notify(ToChild::Heartbeat { log_level: log::enabled_level() });
+            let log_levels = log::child_levels((self.log_levels)());
+            link.channel.notify(ToChild::Heartbeat { log_levels });
             tokio::select! {
                 _ = process.child.wait() => return,
                 _ = link.kill_reason.wait() => return,

@@ -19,7 +19,6 @@ use tokio::runtime::Handle;
 use tokio::task::JoinHandle;
 
 use super::link::Link;
-use super::log;
 use crate::wire::{Channel, Setup, ToChild};
 
 /// A process that a plugin has started may keep the output open after the child's exit.
@@ -54,7 +53,8 @@ impl Process {
         let link = Arc::new(Link::new(pid, Channel::new(&socket)?, offsets));
         link.channel.notify(ToChild::Setup(setup));
         spawn_reader(Arc::clone(&link), socket)?;
-        let last_output = tokio::spawn(log::copy_output(pid, output));
+        let logged = Arc::clone(&link);
+        let last_output = tokio::spawn(async move { logged.log.copy_output(output).await });
         Ok(Self { link, child, startup_files, last_output })
     }
 

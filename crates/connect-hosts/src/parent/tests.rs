@@ -7,9 +7,12 @@ use std::time::Duration;
 use connect_api::{Bytes, ConfigMap, Error, Result, async_trait};
 use connect_core::{Job, TargetState};
 use connect_tasks::host::*;
+use connect_tasks::variables::Resolved;
+use connect_tasks::{WorkerConfig, WorkerMode};
 use rustix::process::{Pid, Signal, getpgid, kill_process};
 use tokio::process::Command;
 use tokio::sync::mpsc;
+use tracing::level_filters::LevelFilter;
 
 use super::{ChildHost, Launch, Pool, Timeouts};
 use crate::wire::{Setup, ToChild};
@@ -28,6 +31,16 @@ impl Host for Scripted {
         writeln!(std::io::stdout(), "{{\"request\": printed by a plugin").unwrap();
         let event = match run.job.connector() {
             "exit" => std::process::exit(7),
+            "leak" => print_provided_value(),
+            "block" => {
+                // As a print into a full pipe.
+                std::mem::forget(std::io::stderr().lock());
+                RunEvent::ReconfigurationRequested
+            }
+            "levels" => {
+                let own = tracing::enabled!(target: "driver::part", tracing::Level::DEBUG);
+                RunEvent::TopicUsed(format!("{own} {}", tracing::enabled!(tracing::Level::DEBUG)))
+            }
             "verify" => RunEvent::Failed(supervisor.verify_ownership().await.unwrap_err()),
             "store" => {
                 let entry = (Bytes::from_static(b"\xff\n"), Some(Bytes::new()));
@@ -85,6 +98,20 @@ impl Host for Scripted {
     }
 }
 
+fn print_provided_value() -> ! {
+    let class = "org.apache.kafka.common.config.provider.EnvVarConfigProvider";
+    let keys = "bootstrap.servers key.converter value.converter offset.storage.file.filename";
+    let providers = [("config.providers", "env"), ("config.providers.env.class", class)];
+    let worker = keys.split(' ').map(|key| (key, key)).chain(providers).collect();
+    let environment = [("KEY".to_owned(), "first\nsec\"ond".to_owned())];
+    let worker = WorkerConfig::new(WorkerMode::Standalone, worker, &environment).unwrap();
+    let config = ConfigMap::from_iter([("key", "${env:KEY}")]);
+    let config = Resolved::new(&config, worker.providers()).unwrap().config;
+    let value = config.get("key").unwrap();
+    writeln!(std::io::stderr(), "{value} {value:?}\n{:16380}{value:?}", "").unwrap();
+    std::process::exit(1)
+}
+
 #[derive(Default)]
 struct Offsets(Mutex<Vec<(Bytes, Bytes)>>);
 
@@ -118,7 +145,8 @@ impl Supervisor for Events {
 }
 
 fn pool(timeouts: Timeouts) -> Arc<Pool> {
-    Pool::new(Arc::new(Offsets::default()), timeouts)
+    let levels = || [("driver".to_owned(), LevelFilter::DEBUG)].into();
+    Pool::new(Arc::new(Offsets::default()), timeouts, Box::new(levels))
 }
 
 /// The child runs the calling test again, which becomes the host here.
@@ -126,8 +154,6 @@ fn child(pool: &Arc<Pool>, session_timeout_ms: Option<u64>) -> Arc<ChildHost> {
     if std::env::var_os(CHILD_VARIABLE).is_some() {
         crate::child::run(|_, offsets| Ok(Arc::new(Scripted(offsets)) as Arc<dyn Host>));
     }
-    let mut command = Command::new(std::env::current_exe().unwrap());
-    command.args(["--exact", std::thread::current().name().unwrap()]).env(CHILD_VARIABLE, "");
     let setup = Setup {
         properties: (&ConfigMap::default()).into(),
         worker_id: String::new(),
@@ -135,7 +161,12 @@ fn child(pool: &Arc<Pool>, session_timeout_ms: Option<u64>) -> Arc<ChildHost> {
         task_namespace: String::new(),
         java_plugins: None,
     };
-    pool.child("child", || Ok(Launch { command, setup, startup_files: Vec::new() })).unwrap()
+    let launch = move || {
+        let mut command = Command::new(std::env::current_exe()?);
+        command.args(["--exact", std::thread::current().name().unwrap()]).env(CHILD_VARIABLE, "");
+        Ok(Launch { command, setup: setup.clone(), startup_files: Vec::new() })
+    };
+    pool.child("child", launch).unwrap()
 }
 
 fn pid(host: &ChildHost) -> Pid {
@@ -221,7 +252,27 @@ async fn a_child_without_heartbeats_is_killed() {
 #[tokio::test]
 async fn a_child_exits_when_its_worker_is_silent() {
     let host = child(&pool(Timeouts { heartbeat_interval: NEVER, ..TIMEOUTS }), Some(10));
-    expect_failure(start(&host, "any").await, "did not respond within session.timeout.ms").await;
+    expect_failure(start(&host, "any").await, "its session is about to expire").await;
+}
+
+#[tokio::test]
+async fn a_child_that_cannot_print_still_exits() {
+    let host = child(&pool(Timeouts { heartbeat_interval: NEVER, ..TIMEOUTS }), Some(200));
+    expect_failure(start(&host, "block").await, "exited with").await;
+}
+
+#[tokio::test]
+async fn prints_show_variables_in_place_of_provided_values() {
+    let host = child(&pool(TIMEOUTS), None);
+    let expected = "${env:KEY}\n${env:KEY} \"${env:KEY}\"\n(a line of 16398 bytes)";
+    expect_failure(start(&host, "leak").await, expected).await;
+}
+
+#[tokio::test]
+async fn a_child_follows_the_levels_of_the_workers_loggers() {
+    let host = child(&pool(TIMEOUTS), None);
+    let expected = Some(RunEvent::TopicUsed("true false".into()));
+    while start(&host, "levels").await.recv().await != expected {}
 }
 
 #[tokio::test]

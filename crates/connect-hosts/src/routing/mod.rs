@@ -19,11 +19,11 @@ use connect_tasks::host::{
     ConfigInfos, ConfigKeyInfo, ConnectorOffset, Host, Metric, OffsetStore, PluginInfo, Run,
     RunEvent, StopReason, Supervisor,
 };
+use connect_tasks::lock;
 use futures_util::future::join_all;
 use tokio::time::Instant;
 
 use crate::child;
-use crate::locking::lock;
 pub use router::HostSetup;
 use router::Router;
 

@@ -13,7 +13,7 @@ use connect_tasks::{LocalHost, WorkerConfig, WorkerMode};
 use super::rules::{Installed, Route, Rules};
 use crate::child;
 use crate::jvm::{JavaUnavailable, Jvms};
-use crate::parent::{Launch, Pool, Timeouts};
+use crate::parent::{Launch, Pool, Timeouts, WorkerLogLevels};
 use crate::wire::Setup;
 
 const HEARTBEAT_INTERVAL_MAX: Duration = Duration::from_secs(1);
@@ -30,6 +30,8 @@ pub struct HostSetup {
     pub offsets: Arc<dyn OffsetStore>,
     /// The advertised host and port.
     pub worker_id: String,
+    /// The levels that children follow.
+    pub log_levels: WorkerLogLevels,
 }
 
 pub(super) struct Router {
@@ -43,11 +45,11 @@ pub(super) struct Router {
 
 impl Router {
     pub(super) fn new(setup: HostSetup) -> Result<Self> {
-        let HostSetup { config, plugins, offsets, worker_id } = setup;
+        let HostSetup { config, plugins, offsets, worker_id, log_levels } = setup;
         let environment = child::environment().collect();
         let worker = config.originals().clone();
         let setup = child_setup(&config, worker_id);
-        let pool = Pool::new(Arc::clone(&offsets), timeouts(&config));
+        let pool = Pool::new(Arc::clone(&offsets), timeouts(&config), log_levels);
         let jvms = Jvms::new(&worker, &environment, Arc::clone(&pool), setup.clone());
         let has_plugin_path = !config.list("plugin.path").is_empty();
         if has_plugin_path && let Err(JavaUnavailable(why)) = &jvms {
@@ -128,16 +130,16 @@ impl Router {
         Ok(match route {
             Route::Local => Arc::clone(&self.local),
             Route::Child(class) => {
-                let label = label(class);
-                self.pool.child(&format!("process of {label}"), || {
-                    let (command, setup) = (child::command(&label), self.setup.clone());
+                let (label, setup) = (label(class), self.setup.clone());
+                self.pool.child(&format!("process of {label}"), move || {
+                    let (command, setup) = (child::command(&label), setup.clone());
                     Ok(Launch { command, setup, startup_files: Vec::new() })
                 })?
             }
             Route::Jvm(class) => {
                 let jvms = self.jvms.as_ref().expect("a JVM has found the class");
                 let plugins = jvms.plugins().await?;
-                jvms.host(&label(plugins.plugin_name(&class)), &plugins)?
+                jvms.host(&label(plugins.plugin_name(&class)), plugins)?
             }
         })
     }
@@ -163,6 +165,24 @@ fn timeouts(config: &WorkerConfig) -> Timeouts {
     }
 }
 
+/// The time after which the children of a paused worker must have exited. The worker's session runs
+/// from its last heartbeat to the coordinator, of which it sends at least three per session.
 fn session_timeout(config: &WorkerConfig) -> Duration {
-    config.duration("session.timeout.ms").max(HEARTBEAT_INTERVAL_MAX)
+    let session = config.duration("session.timeout.ms");
+    let heartbeat = config.duration("heartbeat.interval.ms").min(session / 3);
+    (session * 9 / 10).saturating_sub(heartbeat).max(HEARTBEAT_INTERVAL_MAX)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_children_of_a_paused_worker_exit_before_its_session_can_expire() {
+        let keys = "bootstrap.servers key.converter value.converter group.id config.storage.topic \
+                    offset.storage.topic status.storage.topic";
+        let properties = keys.split(' ').map(|key| (key, key)).collect();
+        let config = WorkerConfig::new(WorkerMode::Distributed, properties, &[]).unwrap();
+        assert_eq!(child_setup(&config, String::new()).session_timeout_ms, Some(6000));
+    }
 }

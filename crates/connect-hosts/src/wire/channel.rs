@@ -14,12 +14,11 @@ use std::sync::{Mutex, mpsc};
 use std::thread;
 
 use connect_api::{Error, Result};
+use connect_tasks::lock;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use serde_json::value::RawValue;
 use tokio::sync::oneshot;
-
-use crate::locking::lock;
 
 /// Sends requests of the type `Out`.
 pub(crate) struct Channel<Out> {

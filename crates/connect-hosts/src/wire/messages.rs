@@ -1,10 +1,11 @@
 //! The requests of both sides. Most are the methods of `Host`, `Supervisor` and `OffsetStore`.
 
-use std::collections::HashSet;
+use std::collections::{BTreeMap, HashSet};
 
 use connect_core::TargetState;
 use connect_tasks::host::{ConnectorOffset, PluginInfo, Run, RunEvent, StopReason};
 use serde::{Deserialize, Serialize};
+use tracing::Level;
 
 use super::mirrors::{Base64, Config, RunEventJson, RunJson, StopReasonJson, TargetStateJson};
 
@@ -16,7 +17,7 @@ pub(crate) enum ToChild {
     Setup(Setup),
     /// The child responds with its own heartbeat.
     Heartbeat {
-        log_level: LogLevel,
+        log_levels: LogLevels,
     },
     /// Returns the [`JavaPlugin`]s.
     Scan {},
@@ -70,6 +71,11 @@ pub(crate) enum ToWorker {
         logger: String,
         message: String,
     },
+    /// A value that the worker redacts in all output after its response.
+    Provided {
+        value: String,
+        variable: String,
+    },
     Report {
         run: RunId,
         #[serde(with = "RunEventJson")]
@@ -121,7 +127,10 @@ pub(crate) struct JavaPlugin {
     pub(crate) location: String,
 }
 
-#[derive(Clone, Copy, Serialize, Deserialize)]
+/// Levels by logger, which is a Rust module or a Java package. The root has the empty name.
+pub(crate) type LogLevels = BTreeMap<String, LogLevel>;
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "UPPERCASE")]
 pub(crate) enum LogLevel {
     Error,
@@ -129,6 +138,18 @@ pub(crate) enum LogLevel {
     Info,
     Debug,
     Trace,
+}
+
+impl From<Level> for LogLevel {
+    fn from(level: Level) -> Self {
+        match level {
+            Level::ERROR => Self::Error,
+            Level::WARN => Self::Warn,
+            Level::INFO => Self::Info,
+            Level::DEBUG => Self::Debug,
+            Level::TRACE => Self::Trace,
+        }
+    }
 }
 
 impl JavaPlugin {

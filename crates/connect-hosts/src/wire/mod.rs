@@ -16,5 +16,5 @@ mod messages;
 mod mirrors;
 
 pub(crate) use channel::{Channel, Reply};
-pub(crate) use messages::{JavaPlugin, LogLevel, RunId, Setup, ToChild, ToWorker};
+pub(crate) use messages::{JavaPlugin, LogLevel, LogLevels, RunId, Setup, ToChild, ToWorker};
 pub(crate) use mirrors::{Base64, Config};

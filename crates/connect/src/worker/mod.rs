@@ -54,6 +54,7 @@ pub struct Worker {
     plugins: Plugins,
     connectors: Vec<ConnectorDefinition>,
     loggers: Arc<Loggers>,
+    log_filter: Arc<dyn LogFilter>,
     client: RestClient,
     server: RestServer,
     startup: watch::Sender<Startup>,
@@ -77,7 +78,7 @@ impl Worker {
         descriptors::raise_limit();
         let transport = TcpTransport::new(TcpOptions::default());
         let startup = watch::Sender::new(Startup::default());
-        let loggers = Arc::new(Loggers::new(setup.log_filter));
+        let loggers = Arc::new(Loggers::new(Arc::clone(&setup.log_filter)));
         let api = Api { startup: startup.subscribe(), loggers: Arc::clone(&loggers) };
         let client = RestClient::new(listener_settings(config.originals(), "listeners"));
         let worker = Self {
@@ -88,6 +89,7 @@ impl Worker {
             plugins,
             connectors,
             loggers,
+            log_filter: setup.log_filter,
             client,
             startup,
             host: None,
@@ -147,11 +149,13 @@ impl Worker {
             defaults::add_replication_factors(&mut properties, cluster.nodes.len());
             self.config = parse_config(self.config.mode(), properties)?;
         }
+        let log_filter = Arc::clone(&self.log_filter);
         let host = Arc::new(RoutingHost::new(HostSetup {
             config: self.config.clone(),
             plugins: self.plugins.clone(),
             offsets: open_offset_store(&self.config).await?,
             worker_id: self.server.worker_id.clone(),
+            log_levels: Box::new(move || log_filter.levels()),
         })?);
         self.host = Some(Arc::clone(&host));
         converters::check(&self.config, &self.plugins, &*host).await?;
