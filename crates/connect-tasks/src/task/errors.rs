@@ -1,6 +1,6 @@
 //! The `errors.*` keys (KIP-298): a failed record is retried, logged, and skipped or fatal.
 
-use std::sync::Arc;
+use std::sync::{Arc, Once};
 use std::time::{Duration, UNIX_EPOCH};
 
 use connect_api::{Error, ErrorKind, Record, Result};
@@ -33,6 +33,7 @@ pub(crate) struct ErrorHandler {
     logs_records: bool,
     retry_timeout: Duration,
     retry_delay_max: Duration,
+    first_skip: Once,
 }
 
 /// The deadline and the next delay of one record, from its first failure on.
@@ -62,6 +63,7 @@ impl ErrorHandler {
             logs_records: logs_errors && values.boolean("errors.log.include.messages"),
             retry_timeout: milliseconds(if timeout_ms < 0 { i64::MAX } else { timeout_ms }),
             retry_delay_max: milliseconds(values.integer("errors.retry.delay.max.ms")),
+            first_skip: Once::new(),
         }
     }
 
@@ -92,7 +94,7 @@ impl ErrorHandler {
             "{error}\nThe task is not restarted automatically, because that would duplicate \
              {output}."
         );
-        Error { kind: ErrorKind::Config, message, ..error }
+        Error { kind: ErrorKind::Permanent, message, ..error }
     }
 
     pub(crate) fn has_dead_letter_topic(&self) -> bool {
@@ -129,6 +131,11 @@ impl ErrorHandler {
             let message =
                 format!("Tolerance exceeded in error handler. {what}\nCaused by: {cause}");
             return Err(Error::failed(message));
+        }
+        if !self.logs_errors {
+            let action =
+                "skipping invalid records; errors.log.enable=true logs each with its cause";
+            self.first_skip.call_once(|| self.context.warn(action, &what));
         }
         metrics.count(Measure::Skipped, 1);
         Ok(())
