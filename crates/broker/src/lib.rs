@@ -20,7 +20,6 @@ mod effective_config;
 pub mod environment;
 mod fatal;
 mod fetch_sessions;
-mod file_slices;
 mod lifecycle;
 mod listener_security;
 pub mod loggers;

@@ -2,12 +2,12 @@
 //!
 //! Not the job of this module: what becomes of the records.
 
-use metadata::image::{MetadataReader, Provenance, ReplayError};
+use metadata::image::{MetadataImage, MetadataReader, Provenance, ReplayError};
 use protocol::generated::metadata::MetadataRecord;
 use protocol::ids::Offset;
-use protocol::wire::DecodeError;
-use quorum::QuorumError;
-use raft::{BatchContent, LogBatch, Snapshot};
+use protocol::wire::{DecodeError, EncodeError};
+use quorum::{BootstrapError, QuorumError};
+use raft::{BatchContent, LogBatch, OffsetAndEpoch, Snapshot, SnapshotHeader};
 use thiserror::Error;
 
 /// An error for which the metadata log cannot be followed.
@@ -16,6 +16,10 @@ pub enum MetadataLogError {
     /// The quorum does not hand it out.
     #[error(transparent)]
     Quorum(#[from] QuorumError),
+    #[error(transparent)]
+    Bootstrap(#[from] BootstrapError),
+    #[error("write snapshot: {0}")]
+    Encode(EncodeError),
     /// A record cannot be read.
     #[error("read metadata record at offset {offset}: {source}")]
     Malformed {
@@ -42,24 +46,40 @@ pub enum MetadataLogError {
     },
 }
 
+/// Builds an image from the records of a snapshot as they are read.
+pub(crate) struct SnapshotLoader {
+    end_offset: Offset,
+    image: MetadataImage,
+}
+
 /// A reader that goes on behind a snapshot.
 ///
 /// # Errors
 /// When a record is malformed or contradicts another.
 pub fn read_snapshot(snapshot: &Snapshot) -> Result<MetadataReader, MetadataLogError> {
-    let offset = snapshot.id.offset;
-    let records = snapshot
-        .records
-        .iter()
-        .map(|frame| decode(frame, offset))
-        .collect::<Result<Vec<_>, _>>()?;
-    let provenance = Provenance {
-        offset: offset.0 - 1,
-        epoch: snapshot.id.epoch.0,
-        appended_wall_ms: snapshot.last_contained_log_timestamp_ms,
-    };
-    MetadataReader::from_snapshot(&records, provenance)
-        .map_err(|source| contradiction(offset, source))
+    let mut loader = SnapshotLoader::new(snapshot.header.id);
+    snapshot.records.iter().try_for_each(|frame| loader.replay(frame))?;
+    Ok(loader.finish(&snapshot.header))
+}
+
+impl SnapshotLoader {
+    pub(crate) fn new(id: OffsetAndEpoch) -> Self {
+        Self { end_offset: id.offset, image: MetadataImage::default() }
+    }
+
+    pub(crate) fn replay(&mut self, frame: &[u8]) -> Result<(), MetadataLogError> {
+        let replayed = self.image.replay(&decode(frame, self.end_offset)?);
+        replayed.map_err(|source| contradiction(self.end_offset, source))
+    }
+
+    pub(crate) fn finish(self, header: &SnapshotHeader) -> MetadataReader {
+        let provenance = Provenance {
+            offset: self.end_offset.0 - 1,
+            epoch: header.id.epoch.0,
+            appended_wall_ms: header.last_contained_log_timestamp_ms,
+        };
+        MetadataReader::from_image(self.image, provenance)
+    }
 }
 
 /// Replays the metadata records of a batch in their order; those of the quorum itself are passed

@@ -1,4 +1,4 @@
-//! Offsets of the metadata log that are written down, so that a start knows what it may not lose:
+//! Offsets of the log that are written down, so that a start knows what it may not lose:
 //! - The *recovery point*: up to there the log was on the disk. A damaged batch below it is not the
 //!   end of a write that a crash has cut off: the log keeps it, and everything behind it.
 //! - The *high watermark*: up to there records were committed. A leader that lacks them has lost
@@ -11,10 +11,10 @@
 use std::path::Path;
 
 use protocol::ids::Offset;
-use protocol::topic::METADATA_TOPIC;
 use storage::checkpoint::{self, CheckpointError, OffsetCheckpoint};
 use storage::disk::{self, Disk, DiskError, DiskErrorKind};
-use storage::names::TopicPartition;
+
+use crate::identity::LogIdentity;
 
 /// The offsets that are written down.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -25,10 +25,16 @@ pub(crate) struct Checkpoints {
 
 impl Checkpoints {
     /// Loads them; 0 where there is none.
-    pub(crate) async fn load(disk: &dyn Disk, directory: &Path) -> Result<Self, CheckpointError> {
+    pub(crate) async fn load(
+        disk: &dyn Disk,
+        identity: &LogIdentity,
+        directory: &Path,
+    ) -> Result<Self, CheckpointError> {
         Ok(Self {
-            recovery_point: load(disk, directory, OffsetCheckpoint::RECOVERY_POINTS).await?,
-            high_watermark: load(disk, directory, OffsetCheckpoint::HIGH_WATERMARKS).await?,
+            recovery_point: load(disk, identity, directory, OffsetCheckpoint::RECOVERY_POINTS)
+                .await?,
+            high_watermark: load(disk, identity, directory, OffsetCheckpoint::HIGH_WATERMARKS)
+                .await?,
         })
     }
 
@@ -37,25 +43,33 @@ impl Checkpoints {
     pub(crate) async fn save(
         self,
         disk: &dyn Disk,
+        identity: &LogIdentity,
         directory: &Path,
         saved: Self,
     ) -> Result<(), DiskError> {
         if self.recovery_point != saved.recovery_point {
             let name = OffsetCheckpoint::RECOVERY_POINTS;
-            save(disk, directory, name, self.recovery_point, saved.recovery_point).await?;
+            save(disk, identity, directory, name, self.recovery_point, saved.recovery_point)
+                .await?;
         }
         if self.high_watermark != saved.high_watermark {
             let name = OffsetCheckpoint::HIGH_WATERMARKS;
-            save(disk, directory, name, self.high_watermark, saved.high_watermark).await?;
+            save(disk, identity, directory, name, self.high_watermark, saved.high_watermark)
+                .await?;
         }
         Ok(())
     }
 }
 
-async fn load(disk: &dyn Disk, directory: &Path, name: &str) -> Result<Offset, CheckpointError> {
+async fn load(
+    disk: &dyn Disk,
+    identity: &LogIdentity,
+    directory: &Path,
+    name: &str,
+) -> Result<Offset, CheckpointError> {
     match checkpoint::load::<OffsetCheckpoint>(disk, &directory.join(name)).await {
         Ok(saved) => Ok(saved
-            .and_then(|saved| saved.offsets.get(&partition()).copied())
+            .and_then(|saved| saved.offsets.get(&identity.partition()).copied())
             .unwrap_or(Offset::ZERO)),
         // Without it the log is as one of Apache Kafka.
         Err(CheckpointError::Malformed { .. }) => Ok(Offset::ZERO),
@@ -65,12 +79,13 @@ async fn load(disk: &dyn Disk, directory: &Path, name: &str) -> Result<Offset, C
 
 async fn save(
     disk: &dyn Disk,
+    identity: &LogIdentity,
     directory: &Path,
     name: &str,
     offset: Offset,
     saved: Offset,
 ) -> Result<(), DiskError> {
-    let content = OffsetCheckpoint { offsets: [(partition(), offset)].into() };
+    let content = OffsetCheckpoint { offsets: [(identity.partition(), offset)].into() };
     let path = directory.join(name);
     match checkpoint::save(disk, &path, &content).await {
         Err(full) if full.kind() == DiskErrorKind::NoSpace && offset < saved => {
@@ -81,15 +96,12 @@ async fn save(
     }
 }
 
-fn partition() -> TopicPartition {
-    TopicPartition { topic: METADATA_TOPIC.parse().expect("a topic name"), partition: 0 }
-}
-
 #[cfg(test)]
 mod tests {
     use storage::disk::simulated::SimulatedDisk;
 
     use super::*;
+    use crate::CLUSTER_METADATA;
 
     #[tokio::test]
     async fn a_full_disk_keeps_no_offset_that_is_too_high() {
@@ -97,11 +109,11 @@ mod tests {
         let directory = Path::new("log");
         disk.create_directories(directory).await.unwrap();
         let at = |offset| Checkpoints { recovery_point: Offset(offset), high_watermark: Offset(0) };
-        at(100).save(&disk, directory, at(0)).await.unwrap();
+        at(100).save(&disk, CLUSTER_METADATA, directory, at(0)).await.unwrap();
         disk.set_capacity(Some(0));
-        at(120).save(&disk, directory, at(100)).await.unwrap();
-        assert_eq!(Checkpoints::load(&disk, directory).await.unwrap(), at(100));
-        at(50).save(&disk, directory, at(100)).await.unwrap();
-        assert_eq!(Checkpoints::load(&disk, directory).await.unwrap(), at(0));
+        at(120).save(&disk, CLUSTER_METADATA, directory, at(100)).await.unwrap();
+        assert_eq!(Checkpoints::load(&disk, CLUSTER_METADATA, directory).await.unwrap(), at(100));
+        at(50).save(&disk, CLUSTER_METADATA, directory, at(100)).await.unwrap();
+        assert_eq!(Checkpoints::load(&disk, CLUSTER_METADATA, directory).await.unwrap(), at(0));
     }
 }

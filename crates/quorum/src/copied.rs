@@ -19,8 +19,9 @@ use storage::log::AppendError;
 
 use crate::copying::{Copied, CopyError, Fetcher, LogAnswer};
 use crate::error::QuorumError;
-use crate::metadata_log::whole_batches;
+use crate::log::whole_batches;
 use crate::snapshot_files::{self, SnapshotFileError};
+use crate::snapshot_reader;
 use crate::task::{Fetched, QuorumTask};
 
 impl QuorumTask {
@@ -116,7 +117,9 @@ impl QuorumTask {
                 self.fetcher().begin_snapshot(fetched.epoch, id);
                 return Ok(());
             }
-            Effect::ReportLoss { offset } => Err(QuorumError::LeaderLacksRecords { offset }),
+            Effect::ReportLoss { offset } => {
+                Err(QuorumError::LeaderLacksRecords { identity: self.replica.identity, offset })
+            }
             _ => self.append_copied(&fetched, now).await,
         };
         let is_appended = self.note_copied(fetched.address, copied)?;
@@ -204,7 +207,7 @@ impl QuorumTask {
             disk::remove_if_there(disk, &path).await?;
             return Ok(None);
         }
-        let snapshot = match snapshot_files::read(disk, &path, id).await {
+        let snapshot = match snapshot_reader::verify(disk, &path, id).await {
             Err(SnapshotFileError::Malformed { .. }) => {
                 disk::remove_if_there(disk, &path).await?;
                 return Ok(Some(CopyError::DamagedSnapshot));

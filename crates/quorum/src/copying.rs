@@ -26,7 +26,6 @@ use protocol::generated::fetch_response::PartitionData;
 use protocol::generated::fetch_snapshot_request::{PartitionSnapshot, SnapshotId, TopicSnapshot};
 use protocol::generated::{FetchRequest, FetchSnapshotRequest};
 use protocol::ids::{LeaderEpoch, Offset};
-use protocol::topic::METADATA_TOPIC;
 use protocol::wire::Records;
 use protocol::{ErrorCode, Uuid};
 use raft::{
@@ -38,6 +37,7 @@ use tokio::select;
 use tokio::sync::{Notify, watch};
 use tokio::task::JoinSet;
 
+use crate::identity::LogIdentity;
 use crate::local_replica::LocalReplica;
 use crate::snapshot_files::{self, SnapshotFile};
 
@@ -75,6 +75,7 @@ pub struct ObserverOptions {
 /// The reason why an observer does not get on. It tries again.
 #[derive(Debug, Clone)]
 pub struct FetchFailure {
+    identity: &'static LogIdentity,
     /// The node that was asked.
     pub address: Address,
     pub reason: CopyError,
@@ -86,14 +87,13 @@ pub enum CopyError {
     Peer(#[from] PeerError),
     #[error("it returned {0:?}")]
     Refused(ErrorCode),
-    /// It has no metadata log, as the listeners of brokers have none.
-    #[error("it does not serve the metadata log; is it a controller listener?")]
-    NoMetadataLog,
-    #[error("it sent a corrupt metadata snapshot")]
+    #[error("it does not serve this log")]
+    OtherLog,
+    #[error("it sent a corrupt snapshot")]
     DamagedSnapshot,
-    #[error("it sent corrupt metadata records")]
+    #[error("it sent corrupt records")]
     DamagedRecords,
-    #[error("the disk of the metadata log is full")]
+    #[error("this node's disk is full")]
     NoSpace,
     #[error(transparent)]
     Disk(#[from] DiskError),
@@ -231,8 +231,11 @@ impl Fetcher {
     pub(crate) fn begin(&mut self, next: NextFetch) {
         if self.is_idle() {
             let (options, local) = (Arc::clone(&self.options), self.replica.fetching_key());
+            let identity = self.replica.identity;
             self.ask(move |peer| {
-                Box::pin(async move { Copied::Log(fetch(&peer, &options, local, &next).await) })
+                Box::pin(async move {
+                    Copied::Log(fetch(&peer, &options, identity, local, &next).await)
+                })
             });
         }
     }
@@ -256,7 +259,8 @@ impl Fetcher {
         let part = Arc::clone(&self.part);
         self.ask(move |peer| {
             Box::pin(async move {
-                let asked = SnapshotRequest { options: &options, epoch, id };
+                let topic = replica.identity.topic;
+                let asked = SnapshotRequest { options: &options, topic, epoch, id };
                 Copied::Snapshot(id, fetch_snapshot(&peer, &asked, &replica, &part).await)
             })
         });
@@ -358,7 +362,8 @@ impl Fetcher {
         }
         // The name may stand for several controllers, or may have moved.
         self.peer.disconnect();
-        self.fetch_failure.send_replace(Some(FetchFailure { address, reason }));
+        let identity = self.replica.identity;
+        self.fetch_failure.send_replace(Some(FetchFailure { identity, address, reason }));
     }
 
     /// The address of a leader that an answer names without one: the voters have it.
@@ -372,6 +377,7 @@ impl Fetcher {
 async fn fetch(
     peer: &Peer,
     options: &ObserverOptions,
+    identity: &LogIdentity,
     local: ReplicaKey,
     next: &NextFetch,
 ) -> Result<LogAnswer, CopyError> {
@@ -395,8 +401,8 @@ async fn fetch(
         max_wait_ms: WAIT_MS,
         max_bytes: options.fetch_bytes_max,
         topics: vec![FetchTopic {
-            topic: METADATA_TOPIC.into(),
-            topic_id: Uuid::METADATA_TOPIC,
+            topic: identity.topic.into(),
+            topic_id: identity.topic_id,
             partitions: vec![partition.clone()],
         }],
         ..FetchRequest::default()
@@ -407,11 +413,11 @@ async fn fetch(
         return Err(CopyError::Refused(response.error_code));
     }
     let partition = response.responses.first().and_then(|topic| topic.partitions.first());
-    let partition = partition.ok_or(CopyError::NoMetadataLog)?;
+    let partition = partition.ok_or(CopyError::OtherLog)?;
     let leader_id = Some(partition.current_leader.leader_id).filter(|id| *id >= 0);
     if partition.current_leader.leader_epoch < 0 {
         // Only quorums name the leader in every answer.
-        return Err(CopyError::NoMetadataLog);
+        return Err(CopyError::OtherLog);
     }
     let leader = response.node_endpoints.iter().find(|node| Some(node.node_id) == leader_id);
     let answer = FetchAnswer {
@@ -452,6 +458,7 @@ fn content(partition: &PartitionData<'_>) -> FetchContent {
 /// A snapshot that is wanted.
 struct SnapshotRequest<'a> {
     options: &'a ObserverOptions,
+    topic: &'static str,
     /// The epoch of the leader that is asked.
     epoch: LeaderEpoch,
     id: OffsetAndEpoch,
@@ -477,7 +484,7 @@ async fn fetch_snapshot(
             return Err(CopyError::Refused(response.error_code));
         }
         let part = response.topics.first().and_then(|topic| topic.partitions.first());
-        let part = part.ok_or(CopyError::NoMetadataLog)?;
+        let part = part.ok_or(CopyError::OtherLog)?;
         let bytes = match part.unaligned_records {
             Records::Inline(bytes) => bytes,
             Records::External { .. } => &[],
@@ -505,7 +512,7 @@ impl SnapshotRequest<'_> {
             replica_id: local.id,
             max_bytes: self.options.snapshot_bytes_max,
             topics: vec![TopicSnapshot {
-                name: METADATA_TOPIC.into(),
+                name: self.topic.into(),
                 partitions: vec![PartitionSnapshot {
                     partition: 0,
                     current_leader_epoch: self.epoch.0,
@@ -529,18 +536,17 @@ impl fmt::Debug for Fetcher {
 
 impl fmt::Display for FetchFailure {
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(formatter, "fetch metadata from {}: {}", self.address, self.reason)?;
-        if matches!(self.reason, CopyError::Refused(ErrorCode::CLUSTER_AUTHORIZATION_FAILED)) {
-            formatter.write_str(
-                "; this node must authenticate as one of the super.users of all nodes",
-            )?;
+        let LogIdentity { content, advice, .. } = self.identity;
+        write!(formatter, "fetch {content} from {}: {}", self.address, self.reason)?;
+        match self.reason {
+            CopyError::OtherLog => write!(formatter, "; {}", advice.other_log),
+            CopyError::Refused(ErrorCode::CLUSTER_AUTHORIZATION_FAILED) => {
+                write!(formatter, "; {}", advice.unauthorised)
+            }
+            CopyError::Refused(ErrorCode::INCONSISTENT_CLUSTER_ID) => {
+                write!(formatter, " ({})", advice.other_cluster)
+            }
+            _ => Ok(()),
         }
-        if matches!(self.reason, CopyError::Refused(ErrorCode::INCONSISTENT_CLUSTER_ID)) {
-            formatter.write_str(
-                " (compare cluster.id in the meta.properties of both nodes; a new node with a \
-                 wrong id must be emptied and formatted again)",
-            )?;
-        }
-        Ok(())
     }
 }

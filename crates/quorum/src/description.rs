@@ -19,7 +19,7 @@ pub struct QuorumDescription {
     pub observers: Vec<ReplicaDescription>,
 }
 
-/// A replica of the metadata log.
+/// A replica of the log.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct ReplicaDescription {
     pub key: ReplicaKey,

@@ -6,7 +6,8 @@ use storage::disk::{DiskError, DiskErrorKind};
 use storage::log::{AppendError, LogError};
 use thiserror::Error;
 
-use crate::metadata_log::{METADATA_DIRECTORY, ReadLogError};
+use crate::identity::LogIdentity;
+use crate::log::ReadLogError;
 use crate::snapshot_files::SnapshotFileError;
 
 /// Reasons why an operation of the quorum failed.
@@ -26,10 +27,10 @@ pub enum QuorumError {
     #[error(transparent)]
     Build(#[from] BuildError),
     /// This node does not lead the epoch any more, or not yet.
-    #[error("write metadata: this node is not the leader in epoch {epoch}")]
+    #[error("append records: this node is not the leader in epoch {epoch}")]
     NotLeader { epoch: LeaderEpoch },
     /// The log has grown since the records were made: the quorum writes records of its own.
-    #[error("write metadata at offset {expected}: the log ends at {log_end_offset}")]
+    #[error("append records at offset {expected}: the log ends at {log_end_offset}")]
     LogHasGrown { expected: Offset, log_end_offset: Offset },
     /// A snapshot can only end at the end of a batch that is committed and in the log.
     #[error("take snapshot at offset {offset}: no committed batch ends there")]
@@ -39,13 +40,11 @@ pub enum QuorumError {
     UnknownDirectory { voter_id: i32 },
     /// The leader of the quorum has lost records that were committed.
     #[error(
-        "replicate metadata log: records from offset {offset} on were committed, and the active \
-         controller does not have them. If this node was formatted as a new cluster by mistake, \
-         empty its metadata directory and let it join. Otherwise the controller started with an \
-         empty directory or an old copy: stop all nodes, and run `klamm storage restore-metadata` \
-         on it with a copy of the `{METADATA_DIRECTORY}` of this node"
+        "replicate {} log: records from offset {offset} on were committed, and {}",
+        identity.content,
+        identity.advice.leader_lacks_records
     )]
-    LeaderLacksRecords { offset: Offset },
+    LeaderLacksRecords { identity: &'static LogIdentity, offset: Offset },
     /// The quorum was closed, or has failed and said why.
     #[error("use quorum: it has shut down")]
     Ended,

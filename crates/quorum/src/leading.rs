@@ -1,7 +1,7 @@
 //! The leader's part in copying: what other nodes get of the log and of snapshots (KIP-595,
 //! KIP-630).
 //!
-//! Not the job of this module: the messages, and the time that a fetch may wait.
+//! Not the job of this module: the messages.
 //!
 //! Invariants:
 //! - Observers get only what is committed. They never have to drop a record, and learn with the
@@ -9,7 +9,9 @@
 //! - A fetch that brings nothing new waits, and is woken by the next commit or the loss of the
 //!   lead, that of a voter by the next append as well. It counts when it comes, and not again.
 
+use std::pin::pin;
 use std::sync::Arc;
+use std::time::Duration;
 
 use net::transport::Address;
 use protocol::ErrorCode;
@@ -20,6 +22,7 @@ use storage::disk::{DiskErrorKind, DiskFile, OpenMode};
 use storage::log::{LogSlice, ReadOutcome, ReadRequest};
 use tokio::select;
 use tokio::sync::oneshot;
+use tokio::time::sleep;
 
 use crate::local_replica::State;
 use crate::quorum::Quorum;
@@ -28,30 +31,32 @@ use crate::task::Request;
 
 /// The question of an observer, or of a voter that follows.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct ObserverFetch {
+pub(crate) struct ObserverFetch {
     /// Its id, if it has one: tools have none.
-    pub observer: Option<ReplicaKey>,
+    pub(crate) observer: Option<ReplicaKey>,
     /// The epoch in which it takes this node for the leader.
-    pub leader_epoch: LeaderEpoch,
+    pub(crate) leader_epoch: LeaderEpoch,
     /// The end of its log.
-    pub offset: Offset,
+    pub(crate) offset: Offset,
     /// The epoch of its last record.
-    pub last_epoch: LeaderEpoch,
+    pub(crate) last_epoch: LeaderEpoch,
     /// Up to where it knows the log to be committed, if it says so (KIP-1166).
-    pub high_watermark: Option<Offset>,
-    pub size_max: usize,
+    pub(crate) high_watermark: Option<Offset>,
+    pub(crate) size_max: usize,
+    /// The longest wait for new data.
+    pub(crate) wait: Duration,
 }
 
 /// The answer.
 #[derive(Debug)]
-pub struct LogPart {
+pub(crate) struct LogPart {
     /// None before the leader knows it.
-    pub high_watermark: Option<Offset>,
-    pub content: LogContent,
+    pub(crate) high_watermark: Option<Offset>,
+    pub(crate) content: LogContent,
 }
 
 #[derive(Debug)]
-pub enum LogContent {
+pub(crate) enum LogContent {
     /// Nothing that the observer lacks.
     Nothing,
     Records(LogSlice),
@@ -64,45 +69,43 @@ pub enum LogContent {
 
 /// Bytes of a snapshot file.
 #[derive(Debug)]
-pub struct SnapshotPart {
+pub(crate) struct SnapshotPart {
     /// Size of the whole file.
-    pub file_size: u64,
-    pub file: Arc<dyn DiskFile>,
-    pub position: u64,
-    pub size: usize,
+    pub(crate) file_size: u64,
+    pub(crate) file: Arc<dyn DiskFile>,
+    pub(crate) position: u64,
+    pub(crate) size: usize,
 }
 
 /// The leader as this node knows it, for those who ask the wrong node.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct KnownLeader {
-    pub epoch: LeaderEpoch,
+pub(crate) struct KnownLeader {
+    pub(crate) epoch: LeaderEpoch,
     /// None during an election.
-    pub id: Option<i32>,
+    pub(crate) id: Option<i32>,
     /// Its addresses on the listeners of controllers.
-    pub endpoints: Vec<Endpoint>,
+    pub(crate) endpoints: Vec<Endpoint>,
 }
 
 impl KnownLeader {
     /// The id of the leader and its address on a listener, if both are known.
-    pub fn endpoint(&self, listener: &str) -> Option<(i32, &Endpoint)> {
+    pub(crate) fn endpoint(&self, listener: &str) -> Option<(i32, &Endpoint)> {
         let endpoint = self.endpoints.iter().find(|endpoint| endpoint.name == listener);
         self.id.zip(endpoint)
     }
 }
 
 impl Quorum {
-    /// The part of the log that another node lacks. Without news, the answer waits until
-    /// `deadline`.
+    /// The part of the log that another node lacks. Waits if there is none.
     ///
     /// # Errors
     /// The code for the node: this one does not lead the epoch, or cannot read its log.
-    pub async fn fetch(
+    pub(crate) async fn log_part(
         &self,
         fetch: &ObserverFetch,
         now: Now,
-        deadline: impl Future<Output = ()>,
     ) -> Result<LogPart, ErrorCode> {
-        tokio::pin!(deadline);
+        let mut deadline = pin!(sleep(fetch.wait));
         let (mut status, mut log_end) = (self.status(), self.log_end.clone());
         let is_voter = self.note_fetch(fetch, now).await?;
         loop {
@@ -149,28 +152,16 @@ impl Quorum {
         Ok(is_voter)
     }
 
-    /// Notes that a replica fetches a snapshot. A voter that does follows, though it does not fetch
-    /// from the log meanwhile. To be called with each [`Self::fetch_snapshot`].
-    pub fn note_fetch_snapshot(&self, replica: ReplicaKey, leader_epoch: LeaderEpoch, now: Now) {
-        // The answer to the fetch itself says what is wrong.
-        let _ = self.replica.call(now, |raft, context| {
-            raft.on_fetch_snapshot(context, Some(replica), leader_epoch)
-        });
-    }
-
-    /// Bytes of a snapshot from `position` on, for a node that takes this one for the leader of the
-    /// epoch.
+    /// Bytes of a snapshot from `position` on.
     ///
     /// # Errors
-    /// The code for that node.
-    pub async fn fetch_snapshot(
+    /// The code for the response.
+    pub(crate) async fn snapshot_part(
         &self,
-        leader_epoch: LeaderEpoch,
         id: OffsetAndEpoch,
         position: u64,
         size_max: usize,
     ) -> Result<SnapshotPart, ErrorCode> {
-        self.raft(|raft| raft.check_leads(leader_epoch))?;
         let is_retained = {
             let state = self.replica.lock();
             state.snapshots.retained.iter().any(|snapshot| snapshot.id == id)
@@ -201,7 +192,7 @@ impl Quorum {
     }
 
     /// The leader that this node knows of.
-    pub fn known_leader(&self) -> KnownLeader {
+    pub(crate) fn known_leader(&self) -> KnownLeader {
         let state = self.replica.lock();
         let raft = &state.raft;
         let epoch = raft.role().epoch();

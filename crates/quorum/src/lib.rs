@@ -1,5 +1,6 @@
-//! The metadata quorum of a node: its log `__cluster_metadata-0`, snapshots and election state, in
-//! Kafka's files, driven by the state machine of the crate `raft`.
+//! A replicated log with its snapshots and election state, in Kafka's files and protocol, driven by
+//! the state machine of the crate `raft`. A [`LogIdentity`] names the log, such as
+//! [`CLUSTER_METADATA`].
 //!
 //! A node takes part as one of these:
 //!
@@ -13,8 +14,8 @@
 //! checked who asks and of which cluster:
 //!
 //! ```text
-//! Fetch             Quorum::fetch, and Quorum::known_leader for the rest of the answer
-//! FetchSnapshot     Quorum::note_fetch_snapshot, then Quorum::fetch_snapshot
+//! Fetch             Quorum::fetch
+//! FetchSnapshot     Quorum::fetch_snapshot
 //! Vote              Quorum::vote
 //! BeginQuorumEpoch  Quorum::begin_epoch
 //! EndQuorumEpoch    Quorum::end_epoch
@@ -25,7 +26,7 @@
 //!
 //! A controller that stops closes its quorum before its listener: whoever leads tells the others.
 //!
-//! Not the job of this crate: the meaning of metadata records, and claiming the log directory.
+//! Not the job of this crate: the meaning of records, and claiming the log directory.
 //!
 //! Invariants:
 //! - One task ([`QuorumTask`]) changes roles and appends to the log.
@@ -38,48 +39,47 @@
 
 #![forbid(unsafe_code)]
 
-mod answering;
-mod bootstrap;
 mod checkpoints;
+mod cluster_metadata;
 mod copied;
 mod copying;
 mod description;
 mod error;
-mod format;
+mod file_slices;
+mod identity;
 mod leading;
 mod listener;
 mod local_replica;
-mod location;
+mod log;
 mod log_view;
-mod metadata_log;
 mod open;
 mod quorum;
 mod quorum_state;
-mod restore;
+mod serving;
 mod snapshot_files;
+mod snapshot_reader;
 mod snapshots;
+mod snapshotter;
 mod status;
-mod stored_log;
 mod task;
 mod voter_messages;
 mod voter_probe;
 mod voter_requests;
 
-pub use answering::Via;
-pub use bootstrap::{BOOTSTRAP_FILE, read_bootstrap};
+pub use cluster_metadata::*;
 pub use copying::{CopyError, FetchFailure, ObserverOptions};
 pub use description::{QuorumDescription, ReplicaDescription};
 pub use error::QuorumError;
-pub use format::{FormatError, FormatOptions, Formatted, InitialVoters, Restored, format};
-pub use leading::{KnownLeader, LogContent, LogPart, ObserverFetch, SnapshotPart};
+pub use file_slices::slice_of;
+pub use identity::{Advice, LogIdentity};
 pub use listener::{Committed, Listener};
-pub use location::{LocationError, check_metadata_location, is_metadata_log_lost};
-pub use metadata_log::{METADATA_DIRECTORY, MetadataLogConfig, ReadLogError};
+pub use log::{QuorumLogConfig, ReadLogError};
 pub use open::{OpenError, QuorumOptions, VoterOptions};
 pub use quorum::Quorum;
 pub use quorum_state::{MalformedQuorumState, QuorumState};
-pub use restore::{Backup, BackupError, RestoredLog, write_restored_log};
+pub use serving::Via;
 pub use snapshot_files::SnapshotFileError;
+pub use snapshotter::SnapshotSource;
 pub use status::{QuorumLeader, QuorumStatus};
 pub use task::QuorumTask;
 pub use voter_probe::ProbeError;

@@ -1,23 +1,30 @@
-//! Delivers committed records, in order, to those that follow the metadata.
+//! Delivers committed records, in order, to a state machine.
+//!
+//! Invariant: the position advances past a snapshot only with its end.
 
 use std::future::pending;
 use std::sync::Arc;
 
 use protocol::ids::Offset;
-use raft::{LogBatch, Snapshot};
+use raft::{LogBatch, OffsetAndEpoch, SnapshotHeader, SnapshotRecords};
 use tokio::sync::watch;
 
 use crate::error::QuorumError;
-use crate::metadata_log;
+use crate::log;
 use crate::quorum::Quorum;
 use crate::snapshot_files::{self, SnapshotFileError};
+use crate::snapshot_reader::SnapshotReader;
 use crate::status::QuorumStatus;
 
-/// A piece of the committed metadata.
+/// A piece of the committed log.
 #[derive(Debug, Clone, PartialEq)]
 pub enum Committed {
-    /// Replaces everything that came before.
-    Snapshot(Snapshot),
+    /// A snapshot begins. It supersedes an unfinished snapshot, which retention has deleted.
+    SnapshotBegin(OffsetAndEpoch),
+    /// The next records of the snapshot.
+    SnapshotRecords(SnapshotRecords),
+    /// The snapshot is complete and intact, and replaces everything before it.
+    SnapshotEnd(SnapshotHeader),
     /// Batches that continue what came before; never empty.
     Batches(Vec<LogBatch>),
 }
@@ -27,6 +34,8 @@ pub enum Committed {
 pub struct Listener {
     quorum: Arc<Quorum>,
     position: Offset,
+    /// The snapshot that has begun and not ended.
+    snapshot: Option<(OffsetAndEpoch, SnapshotReader)>,
     status: watch::Receiver<QuorumStatus>,
 }
 
@@ -34,7 +43,7 @@ impl Quorum {
     /// A listener for everything from `position` on. It begins with the latest snapshot if
     /// `position` is 0, or before the start of the log.
     pub fn listen(self: &Arc<Self>, position: Offset) -> Listener {
-        Listener { quorum: self.clone(), position, status: self.status() }
+        Listener { quorum: self.clone(), position, snapshot: None, status: self.status() }
     }
 }
 
@@ -67,26 +76,26 @@ impl Listener {
         let replica = Arc::clone(&self.quorum.replica);
         let log = &replica.log;
         loop {
-            let latest = replica.latest_snapshot();
-            let is_behind = self.position < log.log_start_offset();
-            if let Some(id) = latest.filter(|_| is_behind || self.position == Offset::ZERO) {
-                let path = snapshot_files::path(&log.directory(), id);
-                match snapshot_files::read(replica.disk.as_ref(), &path, id).await {
-                    // A later one has taken its place.
+            let needs_snapshot =
+                self.position < log.log_start_offset() || self.position == Offset::ZERO;
+            let begun = self.snapshot.as_ref().map(|(id, _)| *id);
+            if let Some(id) = begun.or_else(|| replica.latest_snapshot().filter(|_| needs_snapshot))
+            {
+                match self.read_snapshot(id).await {
+                    // Retention has deleted it in favour of a later snapshot.
                     Err(SnapshotFileError::NotFound { .. })
-                        if replica.latest_snapshot() != Some(id) => {}
-                    snapshot => {
-                        let snapshot = snapshot?;
-                        self.position = id.offset;
-                        return Ok(Some(Committed::Snapshot(snapshot)));
+                        if begun.is_some() || replica.latest_snapshot() != Some(id) =>
+                    {
+                        self.snapshot = None
                     }
+                    committed => return Ok(Some(committed?)),
                 }
                 continue;
             }
             if self.position >= high_watermark {
                 return Ok(None);
             }
-            let batches = match metadata_log::read(log, self.position, high_watermark).await {
+            let batches = match log::read(log, self.position, high_watermark).await {
                 // The log begins behind a snapshot by now.
                 Err(_) if self.position < log.log_start_offset() => continue,
                 batches => batches?,
@@ -97,5 +106,21 @@ impl Listener {
             self.position = last.end_offset;
             return Ok(Some(Committed::Batches(batches)));
         }
+    }
+
+    async fn read_snapshot(&mut self, id: OffsetAndEpoch) -> Result<Committed, SnapshotFileError> {
+        let Some((_, reader)) = &mut self.snapshot else {
+            let replica = &self.quorum.replica;
+            let path = snapshot_files::path(&replica.log.directory(), id);
+            self.snapshot =
+                Some((id, SnapshotReader::open(replica.disk.as_ref(), &path, id).await?));
+            return Ok(Committed::SnapshotBegin(id));
+        };
+        if let Some(records) = reader.next().await? {
+            return Ok(Committed::SnapshotRecords(records));
+        }
+        let header = reader.finish()?;
+        (self.snapshot, self.position) = (None, id.offset);
+        Ok(Committed::SnapshotEnd(header))
     }
 }

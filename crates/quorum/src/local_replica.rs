@@ -1,4 +1,4 @@
-//! The replica of the metadata log on this node: its log and snapshots, and the state machine that
+//! The replica on this node: its log and snapshots, and the state machine that
 //! says what may be written to them.
 //!
 //! Shared by the task of the quorum, which alone changes roles and writes to the log, and by those
@@ -18,11 +18,13 @@ use storage::disk::{Disk, DiskError};
 use storage::log::Log;
 
 use crate::checkpoints::Checkpoints;
+use crate::identity::LogIdentity;
 use crate::log_view::StoredLogView;
 use crate::snapshots::Snapshots;
 
 #[derive(Debug)]
 pub(crate) struct LocalReplica {
+    pub(crate) identity: &'static LogIdentity,
     pub(crate) disk: Arc<dyn Disk>,
     pub(crate) log: Log,
     state: Mutex<State>,
@@ -48,16 +50,14 @@ pub(crate) struct State {
     saved: Checkpoints,
 }
 
-impl LocalReplica {
-    pub(crate) fn new(
-        disk: Arc<dyn Disk>,
-        log: Log,
+impl State {
+    pub(crate) const fn new(
         raft: Raft,
         schedule: SnapshotSchedule,
         snapshots: Snapshots,
         saved: Checkpoints,
     ) -> Self {
-        let state = State {
+        Self {
             raft,
             schedule,
             snapshots,
@@ -65,8 +65,19 @@ impl LocalReplica {
             is_held_up: false,
             is_anonymous: false,
             saved,
-        };
+        }
+    }
+}
+
+impl LocalReplica {
+    pub(crate) fn new(
+        identity: &'static LogIdentity,
+        disk: Arc<dyn Disk>,
+        log: Log,
+        state: State,
+    ) -> Self {
         Self {
+            identity,
             disk,
             log,
             state: Mutex::new(state),
@@ -111,7 +122,7 @@ impl LocalReplica {
         let high_watermark = self.committed_offset();
         let checkpoints = Checkpoints { recovery_point: self.log.recovery_point(), high_watermark };
         let saved = self.lock().saved;
-        checkpoints.save(self.disk.as_ref(), &self.log.directory(), saved).await?;
+        checkpoints.save(self.disk.as_ref(), self.identity, &self.log.directory(), saved).await?;
         self.lock().saved = checkpoints;
         Ok(())
     }

@@ -18,19 +18,21 @@ use thiserror::Error;
 
 use crate::checkpoints::Checkpoints;
 use crate::copying::ObserverOptions;
-use crate::local_replica::LocalReplica;
-use crate::metadata_log::{self, METADATA_DIRECTORY, MetadataLogConfig, ReadLogError};
+use crate::identity::LogIdentity;
+use crate::local_replica::{LocalReplica, State};
+use crate::log::{self, QuorumLogConfig, ReadLogError};
 use crate::quorum::Quorum;
 use crate::quorum_state::{MalformedQuorumState, QuorumState};
-use crate::snapshot_files::{self, ReadableSnapshots, SnapshotFileError};
+use crate::snapshot_files::{self, SnapshotFileError};
+use crate::snapshot_reader::{self, ReadableSnapshots};
 use crate::snapshots::Snapshots;
-use crate::stored_log::StoredLog;
 use crate::task::QuorumTask;
 
 /// The settings for opening the quorum of a node.
 #[derive(Debug, Clone)]
 pub struct QuorumOptions {
-    /// `metadata.log.dir`: formatted, and claimed by this process.
+    pub identity: &'static LogIdentity,
+    /// The parent of the log's directory, claimed by this process.
     pub log_dir: PathBuf,
     /// `node.id`.
     pub node_id: i32,
@@ -40,15 +42,10 @@ pub struct QuorumOptions {
     pub endpoints: Vec<Endpoint>,
     /// `controller.quorum.voters`; used while `kraft.version` is 0.
     pub configured_voters: VoterSet,
-    pub config: MetadataLogConfig,
+    pub config: QuorumLogConfig,
     /// The way to the leader for a node that is no controller; none for a controller.
     pub observer: Option<ObserverOptions>,
 }
-
-/// The advice for a metadata log that lacks records.
-const REPAIR: &str = "on a node that is only a broker, remove the directory, and it is fetched \
-                      again; on a controller, replace it with a copy of the active controller's, \
-                      or, if no other node has the metadata, run `klamm storage restore-metadata`";
 
 /// Reasons why a quorum cannot be opened.
 #[derive(Debug, Clone, Error)]
@@ -63,35 +60,38 @@ pub enum OpenError {
     Read(#[from] ReadLogError),
     /// A record behind the latest snapshot is damaged, and nothing replaces it.
     #[error(
-        "{source}; no snapshot has these records (`klamm dump-log --cluster-metadata-decoder \
-         --files {log}/*.log` shows what can be read): {REPAIR}",
-        log = directory.display()
+        "{source}; no snapshot has these records (`{} {}/*.log` shows what can be read): {}",
+        identity.advice.dump_command,
+        directory.display(),
+        identity.advice.repair
     )]
-    Damaged { directory: PathBuf, source: ReadLogError },
+    Damaged { identity: &'static LogIdentity, directory: PathBuf, source: ReadLogError },
     #[error(transparent)]
     Snapshot(#[from] SnapshotFileError),
     /// `quorum-state` is malformed, and this node is the only voter or never votes.
     #[error(
-        "read {}: {source}; the file can be removed: this node is the only voter, and the metadata \
-         log has the last epoch",
+        "read {}: {source}; the file can be removed: this node is the only voter, and the log \
+         has the last epoch",
         path.display()
     )]
     QuorumState { path: PathBuf, source: MalformedQuorumState },
     /// `quorum-state` is malformed, and there are other voters.
     #[error(
         "read {}: {source}; the vote of this node is lost, and a second vote in the same epoch \
-         could elect two leaders: remove the file only while the other controllers have a leader",
+         could elect two leaders: remove the file only while the other voters have a leader",
         path.display()
     )]
     LostVote { path: PathBuf, source: MalformedQuorumState },
     /// The log begins behind records that no snapshot has.
     #[error(
-        "open metadata log {log}: it begins at offset {start}, and no snapshot covers the earlier \
-         records: {REPAIR}",
-        log = directory.display()
+        "open {} log {}: it begins at offset {start}, and no snapshot covers the earlier \
+         records: {}",
+        identity.content,
+        directory.display(),
+        identity.advice.repair
     )]
-    NoSnapshot { directory: PathBuf, start: Offset },
-    /// `partition.metadata` is malformed. What it says is the same for every metadata log.
+    NoSnapshot { identity: &'static LogIdentity, directory: PathBuf, start: Offset },
+    /// `partition.metadata` is malformed. It has only the identity's topic id.
     #[error("{0}; the file can be removed: the next start writes it again")]
     PartitionMetadata(CheckpointError),
     #[error(transparent)]
@@ -146,19 +146,15 @@ impl Quorum {
         voter: Option<VoterOptions>,
         now: Now,
     ) -> Result<(Self, QuorumTask), OpenError> {
-        create_directory(disk.as_ref(), &options.log_dir).await?;
-        let directory = options.log_dir.join(METADATA_DIRECTORY);
+        let identity = options.identity;
+        create_directory(disk.as_ref(), &options).await?;
+        let directory = options.identity.directory(&options.log_dir);
         let election = load_election(disk.as_ref(), &directory).await;
         let mut snapshots = snapshot_files::tidy(disk.as_ref(), &directory).await?;
-        for snapshot in &mut snapshots {
-            let path = snapshot_files::path(&directory, snapshot.id);
-            let timestamp_ms = snapshot_files::read_timestamp(disk.as_ref(), &path).await?;
-            snapshot.last_contained_log_timestamp_ms = timestamp_ms.unwrap_or_default();
-        }
         let readable =
-            snapshot_files::read_latest(disk.as_ref(), &directory, &mut snapshots).await?;
+            snapshot_reader::verify_latest(disk.as_ref(), &directory, &mut snapshots).await?;
         let latest = readable.snapshot.as_ref().map(|snapshot| snapshot.id);
-        let mut checkpoints = Checkpoints::load(disk.as_ref(), &directory).await?;
+        let mut checkpoints = Checkpoints::load(disk.as_ref(), identity, &directory).await?;
         let durable = checkpoints.recovery_point;
         let log = open_log(&disk, &health, &options, &readable, durable, now).await?;
         if log.recovery_point() < durable {
@@ -166,10 +162,10 @@ impl Quorum {
             // the log. The next recovery must not trust what is appended from here on.
             let saved = checkpoints;
             checkpoints.recovery_point = log.recovery_point();
-            checkpoints.save(disk.as_ref(), &directory, saved).await?;
+            checkpoints.save(disk.as_ref(), identity, &directory, saved).await?;
         }
         forget_unreachable(disk.as_ref(), &directory, &log, &mut snapshots).await?;
-        let history = read_history(disk.as_ref(), &directory, &log, &snapshots, &readable).await?;
+        let history = read_history(disk.as_ref(), identity, &log, &snapshots, &readable).await?;
         let (election, malformed) = match election {
             Err(OpenError::QuorumState { path, source }) => {
                 (ElectionState::NONE, Some((path, source)))
@@ -213,38 +209,10 @@ impl Quorum {
             SnapshotSchedule::new(config.snapshot_bytes_max, config.snapshot_interval_ms, now);
         let snapshots =
             Snapshots { retained: snapshots, damaged: readable.damaged.map(|(_, error)| error) };
-        let replica = LocalReplica::new(disk, log, raft, schedule, snapshots, checkpoints);
+        let state = State::new(raft, schedule, snapshots, checkpoints);
+        let replica = LocalReplica::new(identity, disk, log, state);
         let others = voter.map(|voter| voter.others).or(options.observer);
         Ok(Self::new(replica, config, others.map(Arc::new)))
-    }
-
-    /// Checks that this node could open the log in `log_dir` as the voter or the observer that it
-    /// is configured as. Changes nothing, so the node may be at work on the log.
-    ///
-    /// # Errors
-    /// When it could not.
-    pub async fn check(
-        disk: &dyn Disk,
-        log_dir: &Path,
-        local: ReplicaKey,
-        configured_voters: VoterSet,
-        is_observer: bool,
-    ) -> Result<(), OpenError> {
-        let stored = StoredLog::read(disk, log_dir).await?;
-        let kraft_versions = KraftVersionRange::SUPPORTED;
-        let raft = Raft::new(Replica {
-            local: Voter { key: local, endpoints: Vec::new(), kraft_versions },
-            election: ElectionState::NONE,
-            last_epoch: None,
-            committed: Offset::ZERO,
-            history: stored.voters,
-            configured_voters,
-            is_observer,
-            joins: false,
-            timeouts: Timeouts::DEFAULT,
-            seed: 0,
-        });
-        Ok(check_voters(&raft, true)?)
     }
 
     /// Damage that was found in the log when it was opened. Snapshots have what was there.
@@ -258,8 +226,8 @@ impl Quorum {
     }
 }
 
-async fn create_directory(disk: &dyn Disk, log_dir: &Path) -> Result<(), OpenError> {
-    let created = metadata_log::create_directory(disk, log_dir).await;
+async fn create_directory(disk: &dyn Disk, options: &QuorumOptions) -> Result<(), OpenError> {
+    let created = log::create_directory(disk, options.identity, &options.log_dir).await;
     created.map_err(|error| match error {
         CheckpointError::Malformed { .. } => OpenError::PartitionMetadata(error),
         error @ CheckpointError::Disk(_) => error.into(),
@@ -274,7 +242,7 @@ fn count_others(raft: &Raft) -> usize {
 
 /// Checks that there can be a leader. A controller that knows the way to other voters, or to nodes
 /// that know them, finds out.
-fn check_voters(raft: &Raft, knows_others: bool) -> Result<(), SoleVoterError> {
+pub(crate) fn check_voters(raft: &Raft, knows_others: bool) -> Result<(), SoleVoterError> {
     let is_alone = count_others(raft) == 0 && raft.voters().count() > 0;
     match raft.is_observer() || !knows_others || is_alone {
         true => raft.check_sole_voter(),
@@ -285,7 +253,7 @@ fn check_voters(raft: &Raft, knows_others: bool) -> Result<(), SoleVoterError> {
 /// The voters by the snapshots and the log.
 async fn read_history(
     disk: &dyn Disk,
-    directory: &Path,
+    identity: &'static LogIdentity,
     log: &Log,
     snapshots: &[RetainedSnapshot],
     readable: &ReadableSnapshots,
@@ -293,8 +261,8 @@ async fn read_history(
     let latest = readable.snapshot.as_ref().map(|snapshot| snapshot.id);
     let mut history = VoterHistory::default();
     if let Some(first) = snapshots.first().filter(|first| Some(first.id) != latest) {
-        let path = snapshot_files::path(directory, first.id);
-        match snapshot_files::read(disk, &path, first.id).await {
+        let path = snapshot_files::path(&log.directory(), first.id);
+        match snapshot_reader::verify(disk, &path, first.id).await {
             Ok(snapshot) => history.load_snapshot(&snapshot),
             // It says only who the voters were before the latest one.
             Err(SnapshotFileError::Malformed { .. }) => {}
@@ -304,7 +272,7 @@ async fn read_history(
     readable.snapshot.iter().for_each(|snapshot| history.load_snapshot(snapshot));
     let replayed = replay_log(log, latest, &mut history).await;
     replayed.map_err(|source| match source.is_damage() {
-        true => OpenError::Damaged { directory: directory.to_owned(), source },
+        true => OpenError::Damaged { identity, directory: log.directory(), source },
         false => source.into(),
     })?;
     Ok(history)
@@ -332,7 +300,7 @@ async fn open_log(
     durable: Offset,
     now: Now,
 ) -> Result<Log, OpenError> {
-    let directory = options.log_dir.join(METADATA_DIRECTORY);
+    let directory = options.identity.directory(&options.log_dir);
     let latest = snapshots.snapshot.as_ref().map(|snapshot| snapshot.id);
     let damaged = snapshots.damaged.as_ref().map(|(id, _)| *id);
     let committed = [latest, damaged].into_iter().flatten().map(|id| id.offset).max();
@@ -356,8 +324,11 @@ async fn open_log(
     }
     let start = log.log_start_offset();
     if start > latest.map_or(Offset::ZERO, |latest| latest.offset) {
-        let directory = options.log_dir.join(METADATA_DIRECTORY);
-        return Err(OpenError::NoSnapshot { directory, start });
+        return Err(OpenError::NoSnapshot {
+            identity: options.identity,
+            directory: log.directory(),
+            start,
+        });
     }
     if let Some(latest) = latest {
         let last_epoch = log.latest_epoch().map_or(LeaderEpoch::NONE, |(epoch, _)| epoch);
@@ -398,7 +369,7 @@ async fn replay_log(
 ) -> Result<(), ReadLogError> {
     let mut position = log.log_start_offset();
     loop {
-        let batches = metadata_log::read(log, position, log.log_end_offset()).await;
+        let batches = log::read(log, position, log.log_end_offset()).await;
         if let Err(error) = &batches
             && error.is_damage()
             && let Some(latest) = latest.filter(|latest| position < latest.offset)

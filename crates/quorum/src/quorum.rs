@@ -1,4 +1,4 @@
-//! The metadata quorum as the other parts of its node use it: what is committed and who leads, the
+//! The quorum as the other parts of its node use it: what is committed and who leads, the
 //! requests to its task, snapshots, and the removal of what they make superfluous.
 
 use std::sync::Arc;
@@ -17,7 +17,7 @@ use tokio::sync::{mpsc, oneshot, watch};
 use crate::copying::{FetchFailure, Fetcher, ObserverOptions};
 use crate::error::QuorumError;
 use crate::local_replica::LocalReplica;
-use crate::metadata_log::{self, MetadataLogConfig};
+use crate::log::{self, QuorumLogConfig};
 use crate::snapshot_files::{self, SnapshotFileError};
 use crate::status::{QuorumLeader, QuorumStatus};
 use crate::task::{Append, QuorumTask, Request, TaskChannels};
@@ -26,7 +26,7 @@ use crate::voter_requests::VoterRequests;
 /// The number of requests that wait for the task at which others wait to send theirs.
 const REQUESTS_WAITING_MAX: usize = 16;
 
-/// The metadata quorum of a node.
+/// A node's part in a quorum.
 #[derive(Debug)]
 pub struct Quorum {
     pub(crate) replica: Arc<LocalReplica>,
@@ -44,7 +44,7 @@ pub struct Quorum {
 impl Quorum {
     pub(crate) fn new(
         replica: LocalReplica,
-        config: &MetadataLogConfig,
+        config: &QuorumLogConfig,
         others: Option<Arc<ObserverOptions>>,
     ) -> (Self, QuorumTask) {
         let replica = Arc::new(replica);
@@ -52,10 +52,13 @@ impl Quorum {
         let (sender, status) = watch::channel(QuorumStatus::default());
         let (log_end_sender, log_end) = watch::channel(replica.log.log_end_offset());
         let (told, fetch_failure) = watch::channel(None);
-        let voters = others
-            .as_ref()
-            .filter(|_| !replica.lock().raft.is_observer())
-            .map(|others| VoterRequests::new(Arc::clone(others), replica.lock().raft.local()));
+        let voters = others.as_ref().filter(|_| !replica.lock().raft.is_observer()).map(|others| {
+            VoterRequests::new(
+                Arc::clone(others),
+                replica.identity.topic,
+                replica.lock().raft.local(),
+            )
+        });
         let fetcher =
             others.clone().map(|options| Fetcher::new(options, Arc::clone(&replica), told));
         let channels = TaskChannels { requests: received, status: sender, log_end: log_end_sender };
@@ -209,7 +212,7 @@ impl Quorum {
         if !is_committed || end_offset <= log.log_start_offset() {
             return Err(refused());
         }
-        let batches = metadata_log::read(log, end_offset.plus(-1), end_offset).await?;
+        let batches = log::read(log, end_offset.plus(-1), end_offset).await?;
         let last = batches.first().filter(|batch| batch.end_offset == end_offset);
         let last = last.ok_or_else(refused)?;
         let id = OffsetAndEpoch { offset: end_offset, epoch: last.epoch };

@@ -1,4 +1,4 @@
-//! The files of snapshots, in the directory of the metadata log: written under another name,
+//! The files of snapshots, in the directory of the log: written under another name,
 //! synced, made read-only, renamed; removed after they were renamed to `.deleted`.
 
 use std::path::{Path, PathBuf};
@@ -6,14 +6,12 @@ use std::sync::Arc;
 
 use protocol::records::{BatchView, BuildError};
 use raft::{
-    BatchContent, ControlRecord, OffsetAndEpoch, RetainedSnapshot, Snapshot, SnapshotBuilder,
-    SnapshotError, SnapshotFileKind, SnapshotFileName, SnapshotStart, read_batches,
+    BatchContent, ControlRecord, OffsetAndEpoch, RetainedSnapshot, SnapshotBuilder, SnapshotError,
+    SnapshotFileKind, SnapshotFileName, SnapshotStart, read_batches,
 };
 use storage::disk::{self, Disk, DiskError, DiskFile, OpenMode, remove_if_there};
 use thiserror::Error;
 
-/// Far above the metadata of a large cluster.
-const SIZE_MAX: usize = 2 << 30;
 /// The first batch holds the voters, of which there are few.
 const HEADER_BATCH_SIZE_MAX: usize = 64 << 10;
 
@@ -24,20 +22,6 @@ pub enum SnapshotFileError {
     Disk(#[from] DiskError),
     #[error("read {}: {source}", path.display())]
     Malformed { path: PathBuf, source: SnapshotError },
-    /// `bootstrap.checkpoint` of a cluster that has metadata.
-    #[error(
-        "read {}: {source}; the cluster is already bootstrapped and does not need the file any \
-         more: remove it",
-        path.display()
-    )]
-    SpentBootstrap { path: PathBuf, source: SnapshotError },
-    /// `bootstrap.checkpoint` of a cluster that is still to begin.
-    #[error(
-        "read {}: {source}; the cluster has no metadata yet and is bootstrapped from this file: \
-         remove meta.properties beside it and format the log directory again, which writes both",
-        path.display()
-    )]
-    Bootstrap { path: PathBuf, source: SnapshotError },
     #[error(transparent)]
     Build(#[from] BuildError),
     #[error("read {}: not found", path.display())]
@@ -109,51 +93,7 @@ pub(crate) async fn write(
     Ok(file.complete(disk).await?)
 }
 
-/// Reads a whole snapshot.
-pub(crate) async fn read(
-    disk: &dyn Disk,
-    path: &Path,
-    id: OffsetAndEpoch,
-) -> Result<Snapshot, SnapshotFileError> {
-    let bytes = disk::read_whole(disk, path, SIZE_MAX).await?;
-    let path = || path.to_owned();
-    let bytes = bytes.ok_or_else(|| SnapshotFileError::NotFound { path: path() })?;
-    Snapshot::decode(id, &bytes)
-        .map_err(|source| SnapshotFileError::Malformed { path: path(), source })
-}
-
-/// The latest snapshot that can be read.
-#[derive(Debug)]
-pub(crate) struct ReadableSnapshots {
-    pub(crate) snapshot: Option<Snapshot>,
-    /// The latest of all, if it is damaged.
-    pub(crate) damaged: Option<(OffsetAndEpoch, SnapshotFileError)>,
-}
-
-/// Reads the latest snapshot that can be read, and takes the damaged ones after it from the list.
-/// Their files stay. The first snapshot of all is necessary: no log holds the voters that a
-/// directory was formatted with.
-pub(crate) async fn read_latest(
-    disk: &dyn Disk,
-    directory: &Path,
-    snapshots: &mut Vec<RetainedSnapshot>,
-) -> Result<ReadableSnapshots, SnapshotFileError> {
-    let mut damaged = None;
-    while let Some(id) = snapshots.last().map(|latest| latest.id) {
-        match read(disk, &path(directory, id), id).await {
-            Ok(snapshot) => return Ok(ReadableSnapshots { snapshot: Some(snapshot), damaged }),
-            Err(error @ SnapshotFileError::Malformed { .. }) if id != OffsetAndEpoch::BOOTSTRAP => {
-                damaged.get_or_insert((id, error));
-                snapshots.pop();
-            }
-            Err(error) => return Err(error),
-        }
-    }
-    Ok(ReadableSnapshots { snapshot: None, damaged })
-}
-
-/// Removes partly written and partly removed snapshots; returns the others in ascending order,
-/// without their timestamps.
+/// Removes partly written and partly removed snapshots; returns the others in ascending order.
 pub(crate) async fn tidy(
     disk: &dyn Disk,
     directory: &Path,
@@ -163,14 +103,15 @@ pub(crate) async fn tidy(
         let Ok(name) = entry.name.parse::<SnapshotFileName>() else {
             continue;
         };
+        let path = directory.join(entry.name);
         match name.kind {
             SnapshotFileKind::Complete => snapshots.push(RetainedSnapshot {
                 id: name.id,
                 size_bytes: entry.size,
-                last_contained_log_timestamp_ms: 0,
+                last_contained_log_timestamp_ms: read_timestamp(disk, &path).await?.unwrap_or(0),
             }),
             SnapshotFileKind::Partial | SnapshotFileKind::Deleted => {
-                remove_if_there(disk, &directory.join(entry.name)).await?;
+                remove_if_there(disk, &path).await?;
             }
         }
     }
@@ -196,7 +137,7 @@ pub(crate) fn path(directory: &Path, id: OffsetAndEpoch) -> PathBuf {
 }
 
 /// Reads the timestamp in the header of a snapshot; `None` if the header is damaged.
-pub(crate) async fn read_timestamp(disk: &dyn Disk, path: &Path) -> Result<Option<i64>, DiskError> {
+async fn read_timestamp(disk: &dyn Disk, path: &Path) -> Result<Option<i64>, DiskError> {
     let file = disk.open(path, OpenMode::Read).await?;
     let mut start = vec![0; HEADER_BATCH_SIZE_MAX];
     let read = file.read_at(&mut start, 0).await?;

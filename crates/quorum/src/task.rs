@@ -1,5 +1,5 @@
 //! The task that owns the quorum: it tells the state machine what happens, carries out the effects,
-//! and is the only one that writes to the metadata log.
+//! and is the only one that writes to the log.
 //!
 //! ```text
 //! append, resign, close ──> task ──> log ──> flush ──> high watermark ──> who waits for a commit
@@ -35,7 +35,7 @@ use tokio::time::{Instant, sleep, sleep_until, timeout_at};
 use crate::copying::{Copied, Fetcher};
 use crate::error::QuorumError;
 use crate::local_replica::LocalReplica;
-use crate::metadata_log::ReadLogError;
+use crate::log::ReadLogError;
 use crate::quorum_state::QuorumState;
 use crate::status::{QuorumLeader, QuorumStatus};
 use crate::voter_requests::{Ended, VoterRequests};
@@ -599,7 +599,11 @@ impl QuorumTask {
 
     pub(crate) fn replay(&self, batch: &[u8], offset: Offset) -> Result<(), QuorumError> {
         let batches = raft::read_batches(batch);
-        let batches = batches.map_err(|source| ReadLogError::Batch { offset, source })?;
+        let batches = batches.map_err(|source| ReadLogError::Batch {
+            directory: self.replica.log.directory(),
+            offset,
+            source,
+        })?;
         let raft = &mut self.replica.lock().raft;
         for batch in &batches {
             raft.replay(batch);

@@ -18,7 +18,6 @@ use protocol::generated::{
     UpdateRaftVoterRequest, VoteRequest,
 };
 use protocol::ids::LeaderEpoch;
-use protocol::topic::METADATA_TOPIC;
 use protocol::wire::EncodeError;
 use protocol::{ErrorCode, Uuid};
 use raft::{
@@ -51,6 +50,7 @@ macro_rules! read_response {
 pub(crate) async fn ask(
     peer: &Peer,
     options: &ObserverOptions,
+    topic: &str,
     request: &VoterRequest,
     endpoints: &[Endpoint],
 ) -> Result<Answered, PeerError> {
@@ -58,7 +58,7 @@ pub(crate) async fn ask(
     let timeout = options.request_timeout;
     let answered = match request {
         VoterRequest::Vote(vote) => {
-            let message = |version| vote_message(cluster_id, vote, version);
+            let message = |version| vote_message(cluster_id, topic, vote, version);
             send(peer, timeout, message, |answer| {
                 let partition = answer.topics.first().and_then(|topic| topic.partitions.first());
                 let is_granted = partition.is_some_and(|it| it.vote_granted);
@@ -68,11 +68,11 @@ pub(crate) async fn ask(
             .await
         }
         VoterRequest::BeginEpoch(begin) => {
-            let message = |version| begin_message(cluster_id, begin, endpoints, version);
+            let message = |version| begin_message(cluster_id, topic, begin, endpoints, version);
             send(peer, timeout, message, |answer| read_response!(answer)).await
         }
         VoterRequest::EndEpoch(end) => {
-            let message = end_message(cluster_id, end, endpoints);
+            let message = end_message(cluster_id, topic, end, endpoints);
             send(peer, timeout, |_| message, |answer| read_response!(answer)).await
         }
         VoterRequest::UpdateVoter(update) => {
@@ -157,6 +157,7 @@ fn names_voter(voter: Option<ReplicaKey>, version: i16) -> bool {
 
 fn vote_message<'a>(
     cluster_id: Option<Cow<'a, str>>,
+    topic: &'a str,
     vote: &Vote,
     version: i16,
 ) -> VoteRequest<'a> {
@@ -168,7 +169,7 @@ fn vote_message<'a>(
         cluster_id,
         voter_id,
         topics: vec![vote_request::TopicData {
-            topic_name: METADATA_TOPIC.into(),
+            topic_name: topic.into(),
             partitions: vec![vote_request::PartitionData {
                 partition_index: 0,
                 replica_epoch: vote.epoch.0,
@@ -185,6 +186,7 @@ fn vote_message<'a>(
 
 fn begin_message<'a>(
     cluster_id: Option<Cow<'a, str>>,
+    topic: &'a str,
     begin: &BeginEpoch,
     endpoints: &'a [Endpoint],
     version: i16,
@@ -197,7 +199,7 @@ fn begin_message<'a>(
         cluster_id,
         voter_id,
         topics: vec![begin_request::TopicData {
-            topic_name: METADATA_TOPIC.into(),
+            topic_name: topic.into(),
             partitions: vec![begin_request::PartitionData {
                 partition_index: 0,
                 voter_directory_id,
@@ -218,6 +220,7 @@ fn begin_message<'a>(
 
 fn end_message<'a>(
     cluster_id: Option<Cow<'a, str>>,
+    topic: &'a str,
     end: &EndEpoch,
     endpoints: &'a [Endpoint],
 ) -> EndQuorumEpochRequest<'a> {
@@ -228,7 +231,7 @@ fn end_message<'a>(
     EndQuorumEpochRequest {
         cluster_id,
         topics: vec![end_request::TopicData {
-            topic_name: METADATA_TOPIC.into(),
+            topic_name: topic.into(),
             partitions: vec![end_request::PartitionData {
                 partition_index: 0,
                 leader_id: end.leader_id,

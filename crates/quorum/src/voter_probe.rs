@@ -37,7 +37,8 @@ impl Quorum {
         let begin = BeginEpoch { epoch, leader_id: local.key.id, voter: Some(voter.key) };
         let request = VoterRequest::BeginEpoch(begin);
         let peer = options.peer(local.key.id, 1).at(&address);
-        match voter_messages::ask(&peer, options, &request, &local.endpoints).await {
+        let topic = self.replica.identity.topic;
+        match voter_messages::ask(&peer, options, topic, &request, &local.endpoints).await {
             Ok((response, _)) if response.error == ErrorCode::NONE => Ok(()),
             Ok((response, _)) => Err(ProbeError::OtherNode { address, error: response.error }),
             Err(source) => Err(ProbeError::Unreachable { address, source }),

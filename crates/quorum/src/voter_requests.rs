@@ -39,6 +39,7 @@ pub(crate) struct Ended {
 
 pub(crate) struct VoterRequests {
     options: Arc<ObserverOptions>,
+    topic: &'static str,
     local_id: i32,
     /// The addresses of this node for other ones.
     endpoints: Arc<[Endpoint]>,
@@ -74,9 +75,10 @@ impl Way {
 }
 
 impl VoterRequests {
-    pub(crate) fn new(options: Arc<ObserverOptions>, local: &Voter) -> Self {
+    pub(crate) fn new(options: Arc<ObserverOptions>, topic: &'static str, local: &Voter) -> Self {
         Self {
             options,
+            topic,
             local_id: local.key.id,
             endpoints: local.endpoints.as_slice().into(),
             ways: BTreeMap::new(),
@@ -109,13 +111,13 @@ impl VoterRequests {
         let address = way.address(&request, &options.bootstrap);
         let peer = way.peer.node_at(&address, Some(options.expected_node(voter_id)));
         let pause = options.pause(way.failure_count, PAUSE_MAX);
-        let endpoints = Arc::clone(&self.endpoints);
+        let (topic, endpoints) = (self.topic, Arc::clone(&self.endpoints));
         self.under_way.push((voter_id, request.clone()));
         self.ends.spawn(async move {
             if pause > Duration::ZERO {
                 options.connector.timers().sleep(pause).await;
             }
-            let answer = voter_messages::ask(&peer, &options, &request, &endpoints).await;
+            let answer = voter_messages::ask(&peer, &options, topic, &request, &endpoints).await;
             Ended { voter_id, request, address, answer }
         });
     }

@@ -166,7 +166,7 @@ fn read_batch(
 }
 
 impl ControlRecord {
-    fn decode(record: &RecordView<'_>) -> Result<Self, ReadBatchError> {
+    pub(crate) fn decode(record: &RecordView<'_>) -> Result<Self, ReadBatchError> {
         let offset = Offset(record.offset);
         let value = record.value.unwrap_or_default();
         Ok(match ControlRecordKey::decode(record.key)?.record_type {

@@ -39,6 +39,7 @@ mod messages;
 mod replicas;
 mod role;
 mod snapshot;
+mod snapshot_decoder;
 mod snapshot_id;
 mod snapshot_rules;
 mod start_of_epoch;
@@ -64,7 +65,10 @@ pub use messages::{
 };
 pub use replicas::{Progress, Replicas};
 pub use role::{Candidate, Follower, Leader, Role, Unattached};
-pub use snapshot::{Snapshot, SnapshotBuilder, SnapshotError, SnapshotStart};
+pub use snapshot::{SnapshotBuilder, SnapshotStart};
+pub use snapshot_decoder::{
+    Snapshot, SnapshotDecoder, SnapshotError, SnapshotHeader, SnapshotRecords,
+};
 pub use snapshot_id::{OffsetAndEpoch, SnapshotFileKind, SnapshotFileName};
 pub use snapshot_rules::{RetainedSnapshot, SnapshotRetention, SnapshotSchedule, first_to_keep};
 pub use timeouts::Timeouts;

@@ -5,42 +5,11 @@
 use protocol::compression::Compressor;
 use protocol::ids::Offset;
 use protocol::records::{BatchBuilder, BuildError};
-use thiserror::Error;
 
 use crate::BATCH_BYTES_MAX;
-use crate::batch::{
-    BatchContent, ControlRecord, ReadBatchError, build_control_batch, data_record, read_batches,
-    template,
-};
+use crate::batch::{ControlRecord, build_control_batch, data_record, template};
 use crate::snapshot_id::OffsetAndEpoch;
 use crate::voters::{KraftVersion, VoterSet};
-
-/// A decoded snapshot.
-#[derive(Debug, Clone, PartialEq)]
-pub struct Snapshot {
-    pub id: OffsetAndEpoch,
-    /// Timestamp of the last record that it covers, in milliseconds since 1970.
-    pub last_contained_log_timestamp_ms: i64,
-    /// `kraft.version`, if it is in the snapshot.
-    pub kraft_version: Option<KraftVersion>,
-    /// The voters, if they are in the snapshot.
-    pub voters: Option<VoterSet>,
-    /// The metadata records, each in its frame.
-    pub records: Vec<Vec<u8>>,
-}
-
-/// Reasons why a snapshot cannot be read.
-#[derive(Debug, Clone, PartialEq, Eq, Error)]
-pub enum SnapshotError {
-    #[error(transparent)]
-    Batch(#[from] ReadBatchError),
-    /// It does not start with a header.
-    #[error("read snapshot: it does not start with a header")]
-    NoHeader,
-    /// There is no footer at the end: the snapshot was not written completely.
-    #[error("read snapshot: it does not end with a footer")]
-    NoFooter,
-}
 
 /// The contents of a snapshot's header.
 #[derive(Debug, Clone, PartialEq)]
@@ -58,53 +27,6 @@ pub struct SnapshotBuilder {
     id: OffsetAndEpoch,
     next_offset: Offset,
     pending: Option<BatchBuilder>,
-}
-
-impl Snapshot {
-    /// Reads a whole snapshot.
-    ///
-    /// # Errors
-    /// When it is damaged or not complete.
-    pub fn decode(id: OffsetAndEpoch, bytes: &[u8]) -> Result<Self, SnapshotError> {
-        let mut batches = read_batches(bytes)?.into_iter();
-        let (header, mut control) = match batches.next().map(|batch| batch.content) {
-            Some(BatchContent::Control(records)) => match records.first() {
-                Some(ControlRecord::SnapshotHeader { last_contained_log_timestamp_ms }) => {
-                    (*last_contained_log_timestamp_ms, records)
-                }
-                _ => return Err(SnapshotError::NoHeader),
-            },
-            _ => return Err(SnapshotError::NoHeader),
-        };
-        let mut data = Vec::new();
-        for batch in batches {
-            match batch.content {
-                BatchContent::Data(records) => data.extend(records),
-                BatchContent::Control(records) => control.extend(records),
-            }
-        }
-        if control.last() != Some(&ControlRecord::SnapshotFooter) {
-            return Err(SnapshotError::NoFooter);
-        }
-        let mut snapshot = Self {
-            id,
-            last_contained_log_timestamp_ms: header,
-            kraft_version: None,
-            voters: None,
-            records: data,
-        };
-        for record in control {
-            match record {
-                ControlRecord::KraftVersion(version) => snapshot.kraft_version = Some(version),
-                ControlRecord::Voters(voters) => snapshot.voters = Some(voters),
-                ControlRecord::LeaderChange(_)
-                | ControlRecord::SnapshotHeader { .. }
-                | ControlRecord::SnapshotFooter
-                | ControlRecord::Other(_) => {}
-            }
-        }
-        Ok(snapshot)
-    }
 }
 
 impl SnapshotBuilder {

@@ -6,7 +6,7 @@ use std::collections::BTreeMap;
 use protocol::ids::Offset;
 
 use crate::batch::{BatchContent, ControlRecord, LogBatch};
-use crate::snapshot::Snapshot;
+use crate::snapshot_decoder::SnapshotHeader;
 use crate::voters::{KraftVersion, VoterSet};
 
 /// The voters and versions by the offset of their records.
@@ -18,7 +18,7 @@ pub struct VoterHistory {
 
 impl VoterHistory {
     /// Applies a snapshot; its records count as those before its end offset.
-    pub fn load_snapshot(&mut self, snapshot: &Snapshot) {
+    pub fn load_snapshot(&mut self, snapshot: &SnapshotHeader) {
         let offset = snapshot.id.offset.plus(-1);
         if let Some(kraft_version) = snapshot.kraft_version {
             self.kraft_versions.insert(offset, kraft_version);

@@ -30,9 +30,7 @@ macro_rules! of_voters {
             if let Err(error_code) = node.check_node(&call.context, cluster_id) {
                 return call.answer(&$response { error_code, ..$response::default() });
             }
-            let listener = call.context.connection.listener.as_str();
-            let via = Via { listener, version: call.context.api_version };
-            call.answer(&node.quorum.$answer(&request, via).await)
+            call.answer(&node.quorum.$answer(&request, Via::of(&call.context)).await)
         }
     )*};
 }

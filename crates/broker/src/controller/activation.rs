@@ -24,8 +24,7 @@ pub(crate) async fn read_bootstrap_records(
     disk: &dyn Disk,
     log_dir: &Path,
 ) -> Result<Vec<VersionedRecord>, MetadataLogError> {
-    let frames = read_bootstrap(disk, log_dir).await;
-    let frames = frames.map_err(QuorumError::Snapshot)?.unwrap_or_default();
+    let frames = read_bootstrap(disk, log_dir).await?.unwrap_or_default();
     let records = frames.iter().map(|frame| {
         let (record, version) = MetadataRecord::decode_frame(frame).map_err(|source| {
             let offset = Offset::ZERO;

@@ -20,7 +20,7 @@ use protocol::generated::metadata::{ConfigRecord, MetadataRecord};
 use protocol::generated::{CreateTopicsRequest, CreateTopicsResponse, EnvelopeRequest};
 use protocol::ids::Offset;
 use protocol::{ApiKey, ErrorCode};
-use quorum::MetadataLogConfig;
+use quorum::QuorumLogConfig;
 use std::sync::{Arc, Mutex, OnceLock};
 use std::time::Duration;
 use storage::disk::DiskErrorKind;
@@ -263,7 +263,7 @@ async fn decisions_that_are_taken_together_share_a_flush() {
 #[test]
 fn a_snapshot_is_taken_when_it_is_due_and_read_after_a_restart() {
     let options = Options {
-        log: MetadataLogConfig { snapshot_bytes_max: 2000, ..MetadataLogConfig::default() },
+        log: QuorumLogConfig { snapshot_bytes_max: 2000, ..QuorumLogConfig::default() },
         ..Options::default()
     };
     let disk = in_one_process(formatted_disk());

@@ -12,16 +12,16 @@
 //!   time elsewhere.
 
 mod fetch_failures;
-mod snapshots;
 
 use crate::clock::Clock;
 use crate::fatal::Fatal;
-use crate::metadata_records::{MetadataLogError, read_snapshot, replay_batch};
+use crate::metadata_records::{MetadataLogError, SnapshotLoader, replay_batch};
+use metadata::VersionedRecord;
 use metadata::controller::ControllerState;
+use metadata::features::MetadataVersion;
 use metadata::image::{AclsImage, MetadataImage};
 use protocol::ids::Offset;
-use quorum::{Committed, Quorum, QuorumError, QuorumTask};
-use snapshots::SnapshotTask;
+use quorum::{Committed, Quorum, QuorumError, QuorumTask, SnapshotSource};
 use std::future::pending;
 use std::sync::Arc;
 use tokio::runtime::Handle;
@@ -108,8 +108,15 @@ impl MetadataLog {
                 }
             }
         });
-        let snapshots = SnapshotTask::new(Arc::clone(&quorum), clock.clone(), committed.clone());
-        let taking_snapshots = tokio::spawn(snapshots.run(fatal.clone()));
+        let taking_snapshots = tokio::spawn({
+            let (quorum, latest) = (Arc::clone(&quorum), committed.clone());
+            let (clock, fatal) = (clock.clone(), fatal.clone());
+            async move {
+                if let Err(error) = quorum.take_snapshots(latest, move || clock.now()).await {
+                    fatal.report("metadata snapshots", error);
+                }
+            }
+        });
         let committed = CommittedMetadata { latest: committed };
         Self { quorum, committed, acls: committed_acls, stop, reading, taking_snapshots }
     }
@@ -145,16 +152,17 @@ impl Reader {
     async fn run(mut self, mut stopped: oneshot::Receiver<()>) -> Result<(), MetadataLogError> {
         let mut listener = self.quorum.listen(Offset::ZERO);
         let mut state = ControllerState::default();
+        let mut snapshot = None;
         loop {
             let committed = select! {
                 biased;
                 _ = &mut stopped => return Ok(()),
                 committed = listener.next() => committed?,
             };
-            replay(&mut state, &committed)?;
+            replay(&mut state, &mut snapshot, &committed)?;
             let target = self.quorum.high_watermark();
-            while Some(listener.position()) < target {
-                replay(&mut state, &listener.next().await?)?;
+            while snapshot.is_some() || Some(listener.position()) < target {
+                replay(&mut state, &mut snapshot, &listener.next().await?)?;
             }
             if !self.has_warned && state.reader().image().unknown().count() > 0 {
                 warn!(
@@ -177,10 +185,20 @@ impl Reader {
     }
 }
 
-fn replay(state: &mut ControllerState, committed: &Committed) -> Result<(), MetadataLogError> {
+fn replay(
+    state: &mut ControllerState,
+    snapshot: &mut Option<SnapshotLoader>,
+    committed: &Committed,
+) -> Result<(), MetadataLogError> {
     match committed {
-        Committed::Snapshot(snapshot) => {
-            *state = ControllerState::from_snapshot(read_snapshot(snapshot)?);
+        Committed::SnapshotBegin(id) => *snapshot = Some(SnapshotLoader::new(*id)),
+        Committed::SnapshotRecords(records) => {
+            let loader = snapshot.as_mut().expect("the snapshot has begun");
+            records.iter().try_for_each(|frame| loader.replay(frame))?;
+        }
+        Committed::SnapshotEnd(header) => {
+            let loader = snapshot.take().expect("the snapshot has begun");
+            *state = ControllerState::from_snapshot(loader.finish(header));
         }
         Committed::Batches(batches) => {
             for batch in batches {
@@ -195,6 +213,22 @@ impl CommittedState {
     /// The metadata in effect.
     pub(crate) fn image(&self) -> &MetadataImage {
         self.state.reader().image()
+    }
+}
+
+impl SnapshotSource for CommittedState {
+    type Error = MetadataLogError;
+
+    /// A snapshot inside a transaction would lose the transaction's first records.
+    fn snapshot_offset(&self) -> Option<Offset> {
+        self.state.reader().transaction_start_offset().is_none().then_some(self.end_offset)
+    }
+
+    fn snapshot_records(&self) -> Result<impl Iterator<Item = Vec<u8>> + Send, Self::Error> {
+        let version = self.image().features().metadata_version();
+        let records = self.image().to_records(version.unwrap_or(MetadataVersion::MIN)).records;
+        let frames: Result<Vec<_>, _> = records.iter().map(VersionedRecord::to_frame).collect();
+        Ok(frames.map_err(MetadataLogError::Encode)?.into_iter())
     }
 }
 

@@ -117,7 +117,7 @@ impl Node {
         let local = ReplicaKey { id: config.node.id.0, directory_id };
         let (voters, is_observer) =
             (settings::configured_voters(config), !config.node.roles.controller);
-        Ok(Quorum::check(disk, log_dir, local, voters, is_observer).await?)
+        Ok(quorum::check_metadata_voters(disk, log_dir, local, voters, is_observer).await?)
     }
 
     pub fn listeners(&self) -> &[BoundListener] {

@@ -117,7 +117,7 @@ async fn last_offset(disk: &dyn Disk, directory: &Path) -> Option<i64> {
 
 fn replay(backup: &Backup) -> Result<MetadataReader, MetadataLogError> {
     // The snapshot of a format has only what the cluster is to begin with, which the log repeats.
-    let snapshot = backup.snapshot.as_ref().filter(|it| it.id != OffsetAndEpoch::BOOTSTRAP);
+    let snapshot = backup.snapshot.as_ref().filter(|it| it.header.id != OffsetAndEpoch::BOOTSTRAP);
     let mut reader = snapshot.map(read_snapshot).transpose()?.unwrap_or_default();
     for batch in &backup.batches {
         replay_batch(batch, |record, provenance| reader.replay(record, provenance))?;

@@ -10,7 +10,7 @@ use metadata::controller::SessionRules;
 use net::connector::Connector;
 use net::transport::Address;
 use protocol::Uuid;
-use quorum::{MetadataLogConfig, ObserverOptions, QuorumOptions, VoterOptions};
+use quorum::{ObserverOptions, QuorumLogConfig, QuorumOptions, VoterOptions};
 use raft::{Endpoint, KraftVersionRange, ReplicaKey, SnapshotRetention, Timeouts, Voter, VoterSet};
 use std::num::NonZeroUsize;
 use std::time::Duration;
@@ -33,6 +33,7 @@ pub(super) fn quorum_options(
 ) -> QuorumOptions {
     let log = &config.metadata_log;
     QuorumOptions {
+        identity: quorum::CLUSTER_METADATA,
         log_dir: config.node.metadata_log_dir.clone(),
         node_id: config.node.id.0,
         directory_id: directory.id(),
@@ -45,7 +46,7 @@ pub(super) fn quorum_options(
             })
             .collect(),
         configured_voters: configured_voters(config),
-        config: MetadataLogConfig {
+        config: QuorumLogConfig {
             segment_bytes: log.segment_bytes,
             segment_ms: log.segment_ms,
             snapshot_bytes_max: log.snapshot_bytes,

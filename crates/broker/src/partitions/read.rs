@@ -11,7 +11,7 @@ use storage::log::{LogError, ReadOutcome, ReadRequest};
 use storage::transaction_index::AbortedTransaction;
 
 use super::LocalPartition;
-use crate::file_slices::slice_of;
+use quorum::slice_of;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) struct ReadLimits {

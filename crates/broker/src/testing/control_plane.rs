@@ -21,7 +21,7 @@ use protocol::generated::create_topics_request::{CreatableTopic, CreatableTopicC
 use protocol::generated::{CreateTopicsRequest, CreateTopicsResponse};
 use protocol::time::Now;
 use protocol::{ErrorCode, Uuid};
-use quorum::{FormatOptions, InitialVoters, MetadataLogConfig, Quorum, QuorumOptions, format};
+use quorum::{FormatOptions, InitialVoters, Quorum, QuorumLogConfig, QuorumOptions, format};
 use raft::{KraftVersionRange, ReplicaKey, Voter, VoterSet};
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
@@ -39,7 +39,7 @@ const LOG_DIR: &str = "/data";
 
 #[derive(Clone)]
 pub(crate) struct Options {
-    pub(crate) log: MetadataLogConfig,
+    pub(crate) log: QuorumLogConfig,
     pub(crate) authorizer: Arc<Authorizer>,
     pub(crate) quotas: Arc<dyn Quotas>,
     pub(crate) publishers: Vec<Arc<dyn MetadataPublisher>>,
@@ -51,7 +51,7 @@ pub(crate) struct Options {
 impl Default for Options {
     fn default() -> Self {
         Self {
-            log: MetadataLogConfig::default(),
+            log: QuorumLogConfig::default(),
             authorizer: Rights::unloaded(None).authorizer,
             quotas: Arc::new(Unlimited),
             publishers: Vec::new(),
@@ -145,8 +145,9 @@ pub(crate) async fn formatted_node(
     disk
 }
 
-fn quorum_options(config: MetadataLogConfig, configured_voters: VoterSet) -> QuorumOptions {
+fn quorum_options(config: QuorumLogConfig, configured_voters: VoterSet) -> QuorumOptions {
     QuorumOptions {
+        identity: quorum::CLUSTER_METADATA,
         log_dir: PathBuf::from(LOG_DIR),
         node_id: NODE,
         directory_id: Some(directory_id(0)),
@@ -160,7 +161,7 @@ fn quorum_options(config: MetadataLogConfig, configured_voters: VoterSet) -> Quo
 /// A quorum that does not run: there is no leader.
 pub(crate) async fn idle_quorum() -> Arc<Quorum> {
     let disk: Arc<dyn Disk> = formatted_disk().await;
-    let options = quorum_options(MetadataLogConfig::default(), VoterSet::default());
+    let options = quorum_options(QuorumLogConfig::default(), VoterSet::default());
     let now = Now { monotonic_ms: 0, wall_ms: 0 };
     let (quorum, _) = Quorum::open(disk, Arc::default(), options, now).await.unwrap();
     Arc::new(quorum)

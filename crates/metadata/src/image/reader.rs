@@ -53,7 +53,12 @@ impl MetadataReader {
         for record in records {
             image.replay(record)?;
         }
-        Ok(Self { image, provenance: Some(provenance), open: None })
+        Ok(Self::from_image(image, provenance))
+    }
+
+    /// A reader that continues after the snapshot that `image` was built from.
+    pub const fn from_image(image: MetadataImage, provenance: Provenance) -> Self {
+        Self { image, provenance: Some(provenance), open: None }
     }
 
     /// Applies the next record of the log.

@@ -23,22 +23,19 @@ use net::transport::{Address, Transport};
 use protocol::generated::api_versions_response::ApiVersion;
 use protocol::generated::{
     AddRaftVoterRequest, AddRaftVoterResponse, ApiVersionsResponse, BeginQuorumEpochRequest,
-    EndQuorumEpochRequest, FetchRequest, FetchResponse, FetchSnapshotRequest,
-    FetchSnapshotResponse, UpdateRaftVoterRequest, VoteRequest, fetch_response,
-    fetch_snapshot_response,
+    EndQuorumEpochRequest, FetchRequest, FetchSnapshotRequest, UpdateRaftVoterRequest, VoteRequest,
 };
-use protocol::ids::{LeaderEpoch, Offset};
+use protocol::ids::LeaderEpoch;
 use protocol::time::Now;
-use protocol::topic::METADATA_TOPIC;
-use protocol::wire::{Message, Reader, Records};
+use protocol::wire::{Message, Reader};
 use protocol::{ApiKey, ErrorCode, Uuid};
 use quorum::{
-    FormatOptions, InitialVoters, LogContent, MetadataLogConfig, ObserverFetch, ObserverOptions,
-    Quorum, QuorumOptions, Via, VoterOptions, format,
+    CLUSTER_METADATA, FormatOptions, InitialVoters, LogIdentity, ObserverOptions, Quorum,
+    QuorumLogConfig, QuorumOptions, Via, VoterOptions, format,
 };
 use raft::{
-    Endpoint, KraftVersionRange, OffsetAndEpoch, ReplicaKey, SnapshotRetention, Timeouts, Voter,
-    VoterChange, VoterSet,
+    Endpoint, KraftVersionRange, ReplicaKey, SnapshotRetention, Timeouts, Voter, VoterChange,
+    VoterSet,
 };
 use storage::directories::NodeIdentity;
 use storage::disk::Disk;
@@ -61,6 +58,14 @@ const KEYS: [ApiKey; 8] = [
     ApiKey::AddRaftVoter,
 ];
 
+/// A log other than the cluster metadata.
+pub(crate) const EVENTS: &LogIdentity = &LogIdentity {
+    topic: "events",
+    topic_id: Uuid::from_u128(7),
+    content: "event",
+    ..*CLUSTER_METADATA
+};
+
 /// The kind of a quorum.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Kind {
@@ -72,6 +77,8 @@ pub(crate) enum Kind {
     Joining,
     /// As [`Self::Listed`], and the controllers know no pre-votes, as those of Apache Kafka 3.9.
     Old,
+    /// As [`Self::Configured`], with the log [`EVENTS`] and without formatting.
+    Events,
 }
 
 pub(crate) struct Controllers {
@@ -98,7 +105,6 @@ struct Running {
 struct ControllerService {
     kind: Kind,
     quorum: Arc<Quorum>,
-    timers: Timers,
     begun_at: Instant,
 }
 
@@ -161,7 +167,9 @@ impl Controllers {
                 ignore_formatted: false,
                 now_ms: 1000,
             };
-            format(disk.as_ref(), &options).await.unwrap();
+            if kind != Kind::Events {
+                format(disk.as_ref(), &options).await.unwrap();
+            }
             controllers.disks.insert(*id, disk);
             controllers.start_one(*id).await;
         }
@@ -172,6 +180,7 @@ impl Controllers {
         let transport: Arc<dyn Transport> =
             Arc::new(self.network.node(&format!("node-{id}"), self.ip(id)));
         let options = QuorumOptions {
+            identity: if self.kind == Kind::Events { EVENTS } else { CLUSTER_METADATA },
             log_dir: PathBuf::from("/data"),
             node_id: id,
             directory_id: voter(id).key.directory_id,
@@ -181,15 +190,14 @@ impl Controllers {
                 port: PORT,
             }],
             configured_voters: match self.kind {
-                Kind::Configured => VoterSet::new(self.voters.iter().map(|voter| Voter {
-                    key: ReplicaKey { directory_id: None, ..voter.key },
-                    ..voter.clone()
+                Kind::Configured | Kind::Events => VoterSet::new(self.voters.iter().map(|voter| {
+                    Voter { key: ReplicaKey { directory_id: None, ..voter.key }, ..voter.clone() }
                 })),
                 Kind::Listed | Kind::Joining | Kind::Old => VoterSet::default(),
             },
-            config: MetadataLogConfig {
+            config: QuorumLogConfig {
                 retention: SnapshotRetention { bytes_max: Some(0), ms_max: None },
-                ..MetadataLogConfig::default()
+                ..QuorumLogConfig::default()
             },
             observer: None,
         };
@@ -247,7 +255,6 @@ impl Controllers {
             service: Arc::new(ControllerService {
                 kind: self.kind,
                 quorum: Arc::clone(quorum),
-                timers: self.timers.clone(),
                 begun_at: self.begun_at,
             }),
             observer: Arc::new(Silent),
@@ -344,12 +351,10 @@ impl Controllers {
 
 impl Service for ControllerService {
     fn call(self: Arc<Self>, request: Request) -> BoxFuture<'static, Handled> {
+        let is_fetch = request.context.api_key == ApiKey::Fetch;
+        let answer = async move { self.answer(&request.context, request.body()).await };
         Box::pin(async move {
-            let context = request.context.clone();
-            if context.api_key == ApiKey::Fetch {
-                return Handled::Later(Box::pin(async move { self.fetch(&request).await }));
-            }
-            Handled::Done(self.answer(&context, request.body()).await)
+            if is_fetch { Handled::Later(Box::pin(answer)) } else { Handled::Done(answer.await) }
         })
     }
 }
@@ -400,118 +405,18 @@ impl ControllerService {
             }
             ApiKey::FetchSnapshot => {
                 let request = FetchSnapshotRequest::decode(body, version).unwrap();
-                return self.fetch_snapshot(context, &request).await;
+                let (response, slices) =
+                    quorum.fetch_snapshot(&request, via, now(self.begun_at)).await;
+                Reply::new(context, &response, slices)
+            }
+            ApiKey::Fetch => {
+                let request = FetchRequest::decode(body, version).unwrap();
+                let (response, slices) = quorum.fetch(&request, via, now(self.begun_at)).await;
+                Reply::new(context, &response, slices)
             }
             key => panic!("{key:?}"),
         };
         reply.unwrap().into()
-    }
-
-    async fn fetch(&self, request: &Request) -> Answer {
-        let context = &request.context;
-        let body = &mut Reader::new(request.body());
-        let asked = FetchRequest::decode(body, context.api_version).unwrap();
-        let partition = &asked.topics[0].partitions[0];
-        let fetch = ObserverFetch {
-            observer: Some(ReplicaKey {
-                id: asked.replica_state.replica_id,
-                directory_id: Some(partition.replica_directory_id),
-            }),
-            leader_epoch: LeaderEpoch(partition.current_leader_epoch),
-            offset: Offset(partition.fetch_offset),
-            last_epoch: LeaderEpoch(partition.last_fetched_epoch),
-            high_watermark: Some(Offset(partition.high_watermark)),
-            size_max: usize::try_from(asked.max_bytes).unwrap(),
-        };
-        let wait = self.timers.sleep(Duration::from_millis(500));
-        let part = self.quorum.fetch(&fetch, now(self.begun_at), wait).await;
-        let leader = self.quorum.known_leader();
-        let mut bytes = Vec::new();
-        let mut data = fetch_response::PartitionData {
-            high_watermark: -1,
-            current_leader: fetch_response::LeaderIdAndEpoch {
-                leader_id: leader.id.unwrap_or(-1),
-                leader_epoch: leader.epoch.0,
-            },
-            ..Default::default()
-        };
-        match part {
-            Err(error) => data.error_code = error,
-            Ok(part) => {
-                data.high_watermark = part.high_watermark.map_or(-1, |offset| offset.0);
-                match part.content {
-                    LogContent::Nothing => {}
-                    LogContent::Records(slice) => {
-                        bytes = vec![0; slice.size];
-                        slice.file.read_at(&mut bytes, slice.position).await.unwrap();
-                    }
-                    LogContent::Parted(end) => {
-                        data.diverging_epoch = fetch_response::EpochEndOffset {
-                            epoch: end.epoch.0,
-                            end_offset: end.offset.0,
-                        };
-                    }
-                    LogContent::Snapshot(id) => {
-                        data.snapshot_id = fetch_response::SnapshotId {
-                            end_offset: id.offset.0,
-                            epoch: id.epoch.0,
-                        };
-                    }
-                }
-            }
-        }
-        data.records = Some(Records::Inline(&bytes));
-        let response = FetchResponse {
-            responses: vec![fetch_response::FetchableTopicResponse {
-                topic: METADATA_TOPIC.into(),
-                topic_id: Uuid::METADATA_TOPIC,
-                partitions: vec![data],
-            }],
-            ..Default::default()
-        };
-        Reply::new(context, &response, Vec::new()).unwrap().into()
-    }
-
-    async fn fetch_snapshot(
-        &self,
-        context: &RequestContext,
-        asked: &FetchSnapshotRequest<'_>,
-    ) -> Answer {
-        let partition = &asked.topics[0].partitions[0];
-        let id = OffsetAndEpoch {
-            offset: Offset(partition.snapshot_id.end_offset),
-            epoch: LeaderEpoch(partition.snapshot_id.epoch),
-        };
-        let directory_id = Some(partition.replica_directory_id);
-        let replica = ReplicaKey { id: asked.replica_id, directory_id };
-        let epoch = LeaderEpoch(partition.current_leader_epoch);
-        self.quorum.note_fetch_snapshot(replica, epoch, now(self.begun_at));
-        let position = u64::try_from(partition.position).unwrap();
-        let size_max = usize::try_from(asked.max_bytes).unwrap();
-        let part = self.quorum.fetch_snapshot(epoch, id, position, size_max).await;
-        let mut data = fetch_snapshot_response::PartitionSnapshot {
-            position: partition.position,
-            ..Default::default()
-        };
-        let mut bytes = Vec::new();
-        match part {
-            Err(error) => data.error_code = error,
-            Ok(part) => {
-                bytes = vec![0; part.size];
-                part.file.read_at(&mut bytes, part.position).await.unwrap();
-                data.size = i64::try_from(part.file_size).unwrap();
-            }
-        }
-        data.unaligned_records = Records::Inline(&bytes);
-        let response = FetchSnapshotResponse {
-            error_code: ErrorCode::NONE,
-            topics: vec![fetch_snapshot_response::TopicSnapshot {
-                name: METADATA_TOPIC.into(),
-                partitions: vec![data],
-            }],
-            ..Default::default()
-        };
-        Reply::new(context, &response, Vec::new()).unwrap().into()
     }
 }
 

@@ -5,7 +5,7 @@ use std::path::PathBuf;
 use std::sync::{Arc, Mutex};
 
 use protocol::ids::{LeaderEpoch, Offset};
-use quorum::{MetadataLogConfig, QuorumState};
+use quorum::{QuorumLogConfig, QuorumState};
 use raft::SnapshotRetention;
 use storage::disk::simulated::{HaltingDisk, SimulatedDisk};
 use storage::disk::{self, Disk};
@@ -24,12 +24,12 @@ struct Journal {
     appended: Vec<String>,
 }
 
-fn config() -> MetadataLogConfig {
-    MetadataLogConfig {
+fn config() -> QuorumLogConfig {
+    QuorumLogConfig {
         segment_bytes: 200,
         retention: SnapshotRetention { bytes_max: Some(0), ms_max: None },
         file_delete_delay_ms: 0,
-        ..MetadataLogConfig::default()
+        ..QuorumLogConfig::default()
     }
 }
 

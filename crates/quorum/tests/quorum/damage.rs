@@ -4,7 +4,7 @@ use std::path::Path;
 use std::sync::Arc;
 
 use protocol::ids::Offset;
-use quorum::MetadataLogConfig;
+use quorum::QuorumLogConfig;
 use raft::SnapshotRetention;
 use storage::disk::Disk;
 use storage::disk::simulated::SimulatedDisk;
@@ -42,9 +42,9 @@ fn a_damaged_record_is_reported_and_nothing_behind_it_is_cut() {
         let disk = damaged(&simulated, None).await;
         let segment = format!("{LOG}/00000000000000000000.log");
         let before = read(disk.as_ref(), &segment).await;
-        let error = start_with(&disk, MetadataLogConfig::default()).await.unwrap_err();
+        let error = start_with(&disk, QuorumLogConfig::default()).await.unwrap_err();
         // After three records of the quorum's own and the first one.
-        assert!(error.to_string().contains("metadata log at offset 4"), "{error}");
+        assert!(error.to_string().contains("__cluster_metadata-0 at offset 4"), "{error}");
         assert!(error.to_string().contains("klamm dump-log"), "{error}");
         assert_eq!(read(disk.as_ref(), &segment).await, before);
     });
@@ -106,10 +106,10 @@ fn a_damaged_snapshot_that_nothing_replaces_is_reported() {
     run(async {
         let disk: Arc<dyn Disk> = simulated.clone();
         format_standalone(disk.as_ref()).await.unwrap();
-        let config = MetadataLogConfig {
+        let config = QuorumLogConfig {
             segment_bytes: 200,
             retention: SnapshotRetention { bytes_max: Some(0), ms_max: None },
-            ..MetadataLogConfig::default()
+            ..QuorumLogConfig::default()
         };
         let (quorum, epoch) = start_with(&disk, config.clone()).await.unwrap();
         commit(&quorum, epoch, &["first"]).await;

@@ -81,9 +81,9 @@ fn check_rebuilt(kafkas: &str, times: &Times) -> Snapshot {
     let kafkas = hex(kafkas);
     let snapshot = Snapshot::decode(OffsetAndEpoch::BOOTSTRAP, &kafkas).unwrap();
     let start = SnapshotStart {
-        id: snapshot.id,
-        last_contained_log_timestamp_ms: snapshot.last_contained_log_timestamp_ms,
-        voters: snapshot.voters.clone(),
+        id: snapshot.header.id,
+        last_contained_log_timestamp_ms: snapshot.header.last_contained_log_timestamp_ms,
+        voters: snapshot.header.voters.clone(),
     };
     let (mut builder, mut bytes) = SnapshotBuilder::begin(start, times.header_ms).unwrap();
     for record in &snapshot.records {
@@ -99,7 +99,7 @@ fn kafkas_first_snapshot_is_read_and_built_again_byte_for_byte() {
     let times = Times { header_ms: 0x01a1_f9af_dffc, records_ms: 0, footer_ms: 0x01a1_f9af_e015 };
     let snapshot = check_rebuilt(VOTERS, &times);
     assert!(snapshot.records.is_empty());
-    let voters = snapshot.voters.unwrap();
+    let voters = snapshot.header.voters.unwrap();
     let key = voters.voter(1).unwrap().key;
     assert_eq!(key.directory_id, Some(node::directory_id()));
 }

@@ -5,7 +5,9 @@ use std::time::Duration;
 
 use protocol::ErrorCode;
 use protocol::ids::{LeaderEpoch, Offset};
-use quorum::{FormatOptions, InitialVoters, MetadataLogConfig, QuorumError, format};
+use quorum::{
+    CLUSTER_METADATA, FormatOptions, InitialVoters, QuorumError, QuorumLogConfig, format,
+};
 use raft::{KraftVersion, KraftVersionRange, ReplicaKey, SnapshotRetention, Voter, VoterSet};
 use storage::disk::simulated::{Fault, Operation, SimulatedDisk, poll_once};
 use storage::disk::{Disk, DiskErrorKind};
@@ -13,8 +15,8 @@ use tokio::task::JoinSet;
 use tokio::time::{sleep, timeout};
 
 use crate::node::{
-    LOG, append, at, commit, committed, directory_id, endpoint, format_options, format_standalone,
-    open, resign, start, start_with,
+    LOG, append, at, commit, committed, directory_id, endpoint, fetch_snapshot, format_options,
+    format_standalone, open, resign, start, start_with,
 };
 
 async fn formatted() -> (Arc<SimulatedDisk>, Arc<dyn Disk>) {
@@ -54,7 +56,7 @@ async fn voters_of_the_configuration_stand_in_the_log_when_the_version_is_raised
         endpoints: vec![endpoint(29093)],
         kraft_versions: KraftVersionRange::SUPPORTED,
     }]);
-    let (quorum, task) = open(&disk, MetadataLogConfig::default(), configured).await.unwrap();
+    let (quorum, task) = open(&disk, QuorumLogConfig::default(), configured).await.unwrap();
     assert_eq!(quorum.describe(at(4)), None, "it leads nothing yet");
     tokio::spawn(task.run(|| at(5)));
     let epoch = quorum.lead().await.unwrap();
@@ -161,7 +163,7 @@ async fn a_flush_that_finds_no_space_is_tried_again() {
 async fn listeners_wait_for_what_is_committed_only() {
     let (simulated, disk) = formatted().await;
     let (quorum, task) =
-        open(&disk, MetadataLogConfig::default(), VoterSet::default()).await.unwrap();
+        open(&disk, QuorumLogConfig::default(), VoterSet::default()).await.unwrap();
     let mut listener = quorum.listen(Offset(3));
     assert!(poll_once(listener.next()).is_none(), "nothing is committed before the start");
     tokio::spawn(task.run(|| at(5)));
@@ -199,11 +201,11 @@ async fn appends_that_come_together_share_a_flush() {
 #[tokio::test(start_paused = true)]
 async fn a_snapshot_stands_for_the_log_before_it_which_retention_removes() {
     let (_, disk) = formatted().await;
-    let config = MetadataLogConfig {
+    let config = QuorumLogConfig {
         segment_bytes: 200,
         retention: SnapshotRetention { bytes_max: Some(0), ms_max: None },
         file_delete_delay_ms: 10,
-        ..MetadataLogConfig::default()
+        ..QuorumLogConfig::default()
     };
     let (quorum, epoch) = start_with(&disk, config.clone()).await.unwrap();
     for record in ["a", "b", "c", "d"] {
@@ -235,7 +237,7 @@ async fn a_snapshot_stands_for_the_log_before_it_which_retention_removes() {
 #[tokio::test(start_paused = true)]
 async fn a_snapshot_is_due_when_enough_was_committed() {
     let (_, disk) = formatted().await;
-    let config = MetadataLogConfig { snapshot_bytes_max: 300, ..MetadataLogConfig::default() };
+    let config = QuorumLogConfig { snapshot_bytes_max: 300, ..QuorumLogConfig::default() };
     let (quorum, epoch) = start_with(&disk, config).await.unwrap();
     assert!(!quorum.is_snapshot_due(at(5)));
     let high_watermark = commit(&quorum, epoch, &[&"x".repeat(200)]).await;
@@ -257,7 +259,7 @@ async fn a_snapshot_that_cannot_be_read_is_to_be_asked_for_again() {
         successes_before: 0,
         kind: DiskErrorKind::NoSpace,
     });
-    let refused = quorum.fetch_snapshot(epoch, id, 0, 100).await;
-    assert_eq!(refused.map(drop), Err(ErrorCode::BROKER_NOT_AVAILABLE));
-    assert!(quorum.fetch_snapshot(epoch, id, 0, 100).await.is_ok());
+    for expected in [ErrorCode::BROKER_NOT_AVAILABLE, ErrorCode::NONE] {
+        assert_eq!(fetch_snapshot(&quorum, epoch, CLUSTER_METADATA, id).await, expected);
+    }
 }

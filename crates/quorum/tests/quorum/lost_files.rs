@@ -5,7 +5,7 @@ use std::path::Path;
 use std::sync::Arc;
 
 use protocol::Uuid;
-use quorum::{Formatted, MetadataLogConfig, Quorum, Restored, format, read_bootstrap};
+use quorum::{Formatted, QuorumLogConfig, Restored, format, read_bootstrap};
 use raft::SnapshotRetention;
 use storage::disk::simulated::SimulatedDisk;
 use storage::disk::{self, Disk};
@@ -113,7 +113,7 @@ fn an_empty_quorum_state_or_partition_metadata_can_be_removed() {
             let disk = used().await;
             let path = format!("{LOG}/{name}");
             empty(disk.as_ref(), &path).await;
-            let error = start_with(&disk, MetadataLogConfig::default()).await.unwrap_err();
+            let error = start_with(&disk, QuorumLogConfig::default()).await.unwrap_err();
             let text = error.to_string();
             assert!(text.starts_with(&format!("read {path}: ")), "{text}");
             assert!(text.contains("the file can be removed"), "{text}");
@@ -133,7 +133,7 @@ fn a_log_is_checked_for_its_node_without_a_change() {
         let before = content(disk.as_ref()).await;
         let check = async |directory_id, is_observer| {
             let local = raft::ReplicaKey { id: 1, directory_id: Some(directory_id) };
-            let checked = Quorum::check(
+            let checked = quorum::check_metadata_voters(
                 disk.as_ref(),
                 Path::new("/data"),
                 local,
@@ -157,10 +157,10 @@ fn a_log_without_the_snapshot_that_it_begins_behind_is_not_opened() {
     run(async {
         let disk: Arc<dyn Disk> = Arc::new(SimulatedDisk::new(1));
         format_standalone(disk.as_ref()).await.unwrap();
-        let config = MetadataLogConfig {
+        let config = QuorumLogConfig {
             segment_bytes: 200,
             retention: SnapshotRetention { bytes_max: Some(0), ms_max: None },
-            ..MetadataLogConfig::default()
+            ..QuorumLogConfig::default()
         };
         let (quorum, epoch) = start_with(&disk, config.clone()).await.unwrap();
         let mut end_offset = commit(&quorum, epoch, &["first"]).await;

@@ -12,6 +12,8 @@ mod life;
 mod location;
 mod lost_files;
 mod node;
+mod other_log;
+mod snapshots;
 mod storms;
 mod voters;
 

@@ -3,19 +3,22 @@
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-use protocol::Uuid;
+use protocol::generated::FetchSnapshotRequest;
+use protocol::generated::fetch_snapshot_request::{PartitionSnapshot, SnapshotId, TopicSnapshot};
 use protocol::ids::{LeaderEpoch, Offset};
 use protocol::time::Now;
+use protocol::{ErrorCode, Uuid};
 use quorum::{
-    Committed, FormatError, FormatOptions, Formatted, InitialVoters, MetadataLogConfig, OpenError,
-    Quorum, QuorumOptions, QuorumTask, format,
+    Committed, FormatError, FormatOptions, Formatted, InitialVoters, LogIdentity, OpenError,
+    Quorum, QuorumLogConfig, QuorumOptions, QuorumTask, Via, format,
 };
-use raft::{BatchContent, Endpoint, VoterSet};
+use raft::{BatchContent, Endpoint, OffsetAndEpoch, VoterSet};
 use storage::directories::NodeIdentity;
 use storage::directory_health::DirectoryHealth;
 use storage::disk::{self, Disk};
 
 pub(crate) const LOG: &str = "/data/__cluster_metadata-0";
+pub(crate) const VIA: Via<'_> = Via { listener: "CONTROLLER", version: 1 };
 pub(crate) const CLUSTER: &str = "iykqZaBdSNekMPfftoQUpg";
 
 /// The feature records of the `bootstrap.checkpoint` that Kafka writes, in their frames.
@@ -60,10 +63,11 @@ pub(crate) async fn format_standalone(disk: &dyn Disk) -> Result<Formatted, Form
 /// Opens the quorum; it begins when its task is run.
 pub(crate) async fn open(
     disk: &Arc<dyn Disk>,
-    config: MetadataLogConfig,
+    config: QuorumLogConfig,
     configured_voters: VoterSet,
 ) -> Result<(Arc<Quorum>, QuorumTask), OpenError> {
     let options = QuorumOptions {
+        identity: quorum::CLUSTER_METADATA,
         log_dir: PathBuf::from("/data"),
         node_id: 1,
         directory_id: Some(directory_id()),
@@ -80,7 +84,7 @@ pub(crate) async fn open(
 /// Opens the quorum and waits until it has a leader, which is this node; returns the epoch too.
 pub(crate) async fn start_with(
     disk: &Arc<dyn Disk>,
-    config: MetadataLogConfig,
+    config: QuorumLogConfig,
 ) -> Result<(Arc<Quorum>, LeaderEpoch), OpenError> {
     let (quorum, task) = open(disk, config, VoterSet::default()).await?;
     tokio::spawn(task.run(|| at(2000)));
@@ -89,7 +93,7 @@ pub(crate) async fn start_with(
 }
 
 pub(crate) async fn start(disk: &Arc<dyn Disk>) -> (Arc<Quorum>, LeaderEpoch) {
-    start_with(disk, MetadataLogConfig::default()).await.unwrap()
+    start_with(disk, QuorumLogConfig::default()).await.unwrap()
 }
 
 /// Has the leader resign; returns the epoch in which it leads again.
@@ -117,7 +121,9 @@ pub(crate) async fn committed(quorum: &Arc<Quorum>) -> Vec<String> {
     let mut records = Vec::new();
     while Some(listener.position()) < quorum.high_watermark() {
         match listener.next().await.unwrap() {
-            Committed::Snapshot(snapshot) => records = snapshot.records,
+            Committed::SnapshotBegin(_) => records.clear(),
+            Committed::SnapshotRecords(values) => records.extend(values.iter().map(<[u8]>::to_vec)),
+            Committed::SnapshotEnd(_) => {}
             Committed::Batches(batches) => {
                 for batch in batches {
                     if let BatchContent::Data(values) = batch.content {
@@ -129,6 +135,24 @@ pub(crate) async fn committed(quorum: &Arc<Quorum>) -> Vec<String> {
     }
     let texts = records.into_iter().map(|record| String::from_utf8(record).unwrap());
     texts.collect()
+}
+
+/// Requests the start of a snapshot of `log`; returns the error code.
+pub(crate) async fn fetch_snapshot(
+    quorum: &Quorum,
+    epoch: LeaderEpoch,
+    log: &LogIdentity,
+    id: OffsetAndEpoch,
+) -> ErrorCode {
+    let partition = PartitionSnapshot {
+        current_leader_epoch: epoch.0,
+        snapshot_id: SnapshotId { end_offset: id.offset.0, epoch: id.epoch.0 },
+        ..Default::default()
+    };
+    let topics = vec![TopicSnapshot { name: log.topic.into(), partitions: vec![partition] }];
+    let request = FetchSnapshotRequest { topics, ..Default::default() };
+    let (response, _) = quorum.fetch_snapshot(&request, VIA, at(3000)).await;
+    response.topics[0].partitions[0].error_code
 }
 
 pub(crate) async fn read(disk: &dyn Disk, path: &str) -> Vec<u8> {

@@ -13,7 +13,11 @@ use crate::controllers::{Controllers, Kind};
 use crate::node::{LOG, committed, read};
 
 /// Appends a record at the leader; returns where it ends.
-async fn append(controllers: &Controllers, id: i32, record: &str) -> Result<Offset, QuorumError> {
+pub(crate) async fn append(
+    controllers: &Controllers,
+    id: i32,
+    record: &str,
+) -> Result<Offset, QuorumError> {
     let quorum = controllers.quorum(id);
     let epoch = quorum.lead().await?;
     let end = quorum.log_end_offset();
@@ -34,7 +38,7 @@ fn fill_disk(controllers: &Controllers, id: i32, tries: usize) {
     }
 }
 
-async fn knows(controllers: &Controllers, id: i32, end_offset: Offset) {
+pub(crate) async fn knows(controllers: &Controllers, id: i32, end_offset: Offset) {
     let mut status = controllers.quorum(id).status();
     status.wait_for(|status| status.high_watermark >= Some(end_offset)).await.unwrap();
 }

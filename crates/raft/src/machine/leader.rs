@@ -83,7 +83,7 @@ impl Raft {
     ///
     /// # Errors
     /// The code for a node that takes it for the leader.
-    pub fn check_leads(&self, epoch: LeaderEpoch) -> Result<(), ErrorCode> {
+    pub(super) fn check_leads(&self, epoch: LeaderEpoch) -> Result<(), ErrorCode> {
         match epoch.cmp(&self.election.epoch) {
             Ordering::Less => Err(ErrorCode::FENCED_LEADER_EPOCH),
             Ordering::Greater => Err(ErrorCode::UNKNOWN_LEADER_EPOCH),

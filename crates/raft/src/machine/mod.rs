@@ -23,7 +23,7 @@ use crate::leadership::Leadership;
 use crate::messages::LeaderAndEpoch;
 use crate::replicas::Replicas;
 use crate::role::{Candidate, Follower, Following, Leader, Presence, Role, RoleState, Unattached};
-use crate::snapshot::Snapshot;
+use crate::snapshot_decoder::SnapshotHeader;
 use crate::timeouts::{Random, Timeouts};
 use crate::voter_history::VoterHistory;
 use crate::voters::{KraftVersion, Voter, VoterSet};
@@ -211,7 +211,7 @@ impl Raft {
     }
 
     /// Takes a snapshot that was fetched, which replaces the log.
-    pub fn load_snapshot(&mut self, snapshot: &Snapshot) -> Vec<Effect> {
+    pub fn load_snapshot(&mut self, snapshot: &SnapshotHeader) -> Vec<Effect> {
         self.history = VoterHistory::default();
         self.history.load_snapshot(snapshot);
         // Only what is committed gets into a snapshot.

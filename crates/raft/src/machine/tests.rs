@@ -62,12 +62,11 @@ fn voter(id: i32, port: u16) -> Voter {
 /// The voters of a formatted directory.
 fn formatted(voters: &[Voter]) -> VoterHistory {
     let mut history = VoterHistory::default();
-    history.load_snapshot(&Snapshot {
+    history.load_snapshot(&SnapshotHeader {
         id: OffsetAndEpoch::BOOTSTRAP,
         last_contained_log_timestamp_ms: 0,
         kraft_version: Some(KraftVersion::One),
         voters: Some(VoterSet::new(voters.iter().cloned())),
-        records: Vec::new(),
     });
     history
 }
@@ -153,12 +152,11 @@ fn what_is_not_a_quorum_of_this_one_voter_is_refused() {
     elsewhere.key.directory_id = Some(Uuid::from_u128(77));
     check(replica(formatted(&[elsewhere]), &[]), "the metadata log knows it as ");
     let mut no_voters = VoterHistory::default();
-    no_voters.load_snapshot(&Snapshot {
+    no_voters.load_snapshot(&SnapshotHeader {
         id: OffsetAndEpoch::BOOTSTRAP,
         last_contained_log_timestamp_ms: 0,
         kraft_version: Some(KraftVersion::One),
         voters: None,
-        records: Vec::new(),
     });
     check(replica(no_voters, &[]), "neither the log nor a snapshot");
 }

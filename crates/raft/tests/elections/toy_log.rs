@@ -1,7 +1,7 @@
 //! A log in memory with its snapshots. A crash takes from it what was not flushed.
 
 use protocol::ids::{LeaderEpoch, Offset};
-use raft::{BatchContent, ControlRecord, LogBatch, LogView, OffsetAndEpoch, Snapshot};
+use raft::{BatchContent, ControlRecord, LogBatch, LogView, OffsetAndEpoch, SnapshotHeader};
 
 /// A log of whole batches.
 #[derive(Debug, Clone)]
@@ -10,7 +10,7 @@ pub(crate) struct ToyLog {
     batches: Vec<LogBatch>,
     durable: Offset,
     /// By ascending id.
-    pub(crate) snapshots: Vec<Snapshot>,
+    pub(crate) snapshots: Vec<SnapshotHeader>,
     /// Counts what removes records, after which a flush that has begun before says nothing.
     pub(crate) cut_count: u64,
 }
@@ -48,7 +48,7 @@ impl ToyLog {
     }
 
     /// Has the log begin behind a snapshot.
-    pub(crate) fn begin_behind(&mut self, snapshot: Snapshot) {
+    pub(crate) fn begin_behind(&mut self, snapshot: SnapshotHeader) {
         self.start = snapshot.id.offset;
         self.batches.clear();
         self.durable = self.start;

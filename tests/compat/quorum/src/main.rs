@@ -23,7 +23,7 @@ use protocol::ids::Offset;
 use protocol::time::Now;
 use protocol::wire::Writer;
 use quorum::{
-    Committed, FormatOptions, InitialVoters, METADATA_DIRECTORY, MetadataLogConfig, Quorum,
+    Committed, FormatOptions, InitialVoters, METADATA_DIRECTORY, Quorum, QuorumLogConfig,
     QuorumOptions, format,
 };
 use raft::{BatchContent, Endpoint, VoterSet};
@@ -83,12 +83,13 @@ async fn take_over(log_dir: &str, port: u16) -> Result<()> {
     let clock = Instant::now();
     let now = move || Now { monotonic_ms: clock.elapsed().as_millis() as u64, wall_ms: wall_ms() };
     let options = QuorumOptions {
+        identity: quorum::CLUSTER_METADATA,
         log_dir: log_dir.to_owned(),
         node_id: NODE_ID,
         directory_id: meta.context("find meta.properties")?.directory_id,
         endpoints: vec![endpoint(port)],
         configured_voters: VoterSet::default(),
-        config: MetadataLogConfig::default(),
+        config: QuorumLogConfig::default(),
         observer: None,
     };
     let quorum = Quorum::open(disk.clone(), Arc::new(DirectoryHealth::default()), options, now());
@@ -115,7 +116,9 @@ async fn history(quorum: &Arc<Quorum>, high_watermark: Offset) -> Result<Vec<Vec
     let mut records = Vec::new();
     while listener.position() < high_watermark {
         match listener.next().await? {
-            Committed::Snapshot(snapshot) => records = snapshot.records,
+            Committed::SnapshotBegin(_) => records.clear(),
+            Committed::SnapshotRecords(values) => records.extend(values.iter().map(<[u8]>::to_vec)),
+            Committed::SnapshotEnd(_) => {}
             Committed::Batches(batches) => {
                 for batch in batches {
                     if let BatchContent::Data(values) = batch.content {

@@ -14,7 +14,7 @@ use protocol::ErrorCode;
 use protocol::ids::Offset;
 use raft::{
     BatchContent, Context, Effect, FetchAnswer, FetchContent, FetchPosition, KraftVersion, LogView,
-    OffsetAndEpoch, Raft, Snapshot, VoterChange, VoterChangeFailure,
+    OffsetAndEpoch, Raft, SnapshotHeader, VoterChange, VoterChangeFailure,
 };
 
 use crate::invariants::Invariants;
@@ -172,12 +172,11 @@ impl Cluster {
             return false;
         };
         let history = life.raft.history();
-        let snapshot = Snapshot {
+        let snapshot = SnapshotHeader {
             id: OffsetAndEpoch { offset: end, epoch: last.epoch },
             last_contained_log_timestamp_ms: 0,
             kraft_version: Some(history.kraft_version_before(end)),
             voters: history.voters_before(end).cloned(),
-            records: Vec::new(),
         };
         let is_new = !node.log.has_snapshot(snapshot.id);
         if is_new {

@@ -4,8 +4,8 @@ use std::collections::BTreeSet;
 
 use protocol::ids::{LeaderEpoch, Offset};
 use raft::{
-    FetchAnswer, FetchPosition, LeaderAndEpoch, LogBatch, OffsetAndEpoch, Snapshot, VoterAnswer,
-    VoterRequest,
+    FetchAnswer, FetchPosition, LeaderAndEpoch, LogBatch, OffsetAndEpoch, SnapshotHeader,
+    VoterAnswer, VoterRequest,
 };
 
 use super::random::Random;
@@ -36,7 +36,7 @@ pub(crate) enum Answer {
     Voter(VoterAnswer),
     Fetch(FetchAnswer, Vec<LogBatch>),
     /// None if this is not the leader of the epoch, or has the snapshot no more.
-    Snapshot(LeaderAndEpoch, Option<Snapshot>),
+    Snapshot(LeaderAndEpoch, Option<SnapshotHeader>),
 }
 
 pub(crate) struct Network {

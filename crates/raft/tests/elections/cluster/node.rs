@@ -5,7 +5,8 @@ use protocol::ids::Offset;
 use protocol::time::Now;
 use raft::{
     Context, ElectionState, Endpoint, FetchPosition, KraftVersion, KraftVersionRange, LogView,
-    OffsetAndEpoch, Raft, Replica, ReplicaKey, Snapshot, Timeouts, Voter, VoterHistory, VoterSet,
+    OffsetAndEpoch, Raft, Replica, ReplicaKey, SnapshotHeader, Timeouts, Voter, VoterHistory,
+    VoterSet,
 };
 
 use super::network::Request;
@@ -85,12 +86,11 @@ impl Node {
                 }));
             }
             KraftVersion::One if voters.is_empty() => {}
-            KraftVersion::One => log.snapshots.push(Snapshot {
+            KraftVersion::One => log.snapshots.push(SnapshotHeader {
                 id: OffsetAndEpoch::BOOTSTRAP,
                 last_contained_log_timestamp_ms: 0,
                 kraft_version: Some(version),
                 voters: Some(VoterSet::new(voters.iter().map(|id| voter(*id)))),
-                records: Vec::new(),
             }),
         }
         Self {

@@ -20,8 +20,9 @@ use storage::disk::{self, Disk, DiskError};
 use storage::names::{LogFileKind, LogFileName, LogFileStage};
 use thiserror::Error;
 
-use crate::metadata_log::{self, METADATA_DIRECTORY};
+use super::identity::{CLUSTER_METADATA, METADATA_DIRECTORY};
 use crate::snapshot_files::{self, SnapshotFileError};
+use crate::{log, snapshot_reader};
 
 /// The folders for replaced files, inside the directory of the log; a number is appended.
 const REPLACED_PREFIX: &str = "before-restore.";
@@ -74,7 +75,8 @@ impl Backup {
             snapshots.filter(|it| it.kind == SnapshotFileKind::Complete).map(|it| it.id).collect();
         let latest_offset = ids.last().map(|id| id.offset);
         while let Some(id) = ids.pop().filter(|_| backup.snapshot.is_none()) {
-            match snapshot_files::read(disk, &snapshot_files::path(&directory, id), id).await {
+            match snapshot_reader::read_whole(disk, &snapshot_files::path(&directory, id), id).await
+            {
                 Err(SnapshotFileError::Malformed { .. }) if id != OffsetAndEpoch::BOOTSTRAP => {}
                 read => backup.snapshot = Some(read?),
             }
@@ -123,14 +125,14 @@ impl Backup {
     /// The voters at the end of the backup; none for a static quorum.
     pub fn voters(&self) -> Option<VoterSet> {
         let mut history = VoterHistory::default();
-        self.snapshot.iter().for_each(|snapshot| history.load_snapshot(snapshot));
+        self.snapshot.iter().for_each(|snapshot| history.load_snapshot(&snapshot.header));
         self.batches.iter().for_each(|batch| history.replay(batch));
         let voters = history.voters().filter(|_| history.kraft_version() == KraftVersion::One);
         voters.map(|(_, voters)| voters.clone())
     }
 
     fn end_offset(&self) -> Offset {
-        let of_snapshot = self.snapshot.as_ref().map_or(Offset::ZERO, |it| it.id.offset);
+        let of_snapshot = self.snapshot.as_ref().map_or(Offset::ZERO, |it| it.header.id.offset);
         self.batches.last().map_or(of_snapshot, |batch| batch.end_offset)
     }
 }
@@ -166,6 +168,6 @@ pub async fn write_restored_log(
         disk.sync_directory(replaced).await?;
         disk.sync_directory(&directory).await?;
     }
-    metadata_log::create_directory(disk, log_dir).await?;
+    log::create_directory(disk, CLUSTER_METADATA, log_dir).await?;
     Ok(replaced)
 }

@@ -18,7 +18,7 @@ use storage::disk::Disk;
 use storage::names::{PartitionDirectoryName, PartitionDirectoryStage};
 use thiserror::Error;
 
-use crate::metadata_log::METADATA_DIRECTORY;
+use super::identity::METADATA_DIRECTORY;
 
 /// Reasons to neither use nor begin a metadata log where the configuration has it.
 #[derive(Debug, Clone, PartialEq, Eq, Error)]

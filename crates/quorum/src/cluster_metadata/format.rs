@@ -19,11 +19,11 @@ use storage::directories::{self, NodeIdentity};
 use storage::disk::{Disk, DiskError};
 use thiserror::Error;
 
-use crate::bootstrap::write_bootstrap;
-use crate::location::{LocationError, check_metadata_location};
-use crate::metadata_log::METADATA_DIRECTORY;
+use super::bootstrap::write_bootstrap;
+use super::identity::METADATA_DIRECTORY;
+use super::location::{LocationError, check_metadata_location};
+use super::stored_log::StoredLog;
 use crate::snapshot_files::{self, SnapshotFileError};
-use crate::stored_log::StoredLog;
 
 /// The directories of a node and their first contents.
 #[derive(Debug, Clone)]

@@ -15,7 +15,7 @@ use storage::disk::{DiskError, DiskErrorKind, DiskFile};
 struct SentFile(Arc<dyn DiskFile>);
 
 /// The part of a file as a connection can send it.
-pub(crate) fn slice_of(file: Arc<dyn DiskFile>, position: u64, size: usize) -> FileSlice {
+pub fn slice_of(file: Arc<dyn DiskFile>, position: u64, size: usize) -> FileSlice {
     FileSlice { source: Arc::new(SentFile(file)), position, size }
 }
 

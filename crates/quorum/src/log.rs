@@ -1,8 +1,7 @@
 //! The log of the quorum in the crate `storage`, and its settings.
 
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
-use protocol::Uuid;
 use protocol::ids::Offset;
 use protocol::records::Batches;
 use raft::{BATCH_BYTES_MAX, LogBatch, ReadBatchError, SnapshotRetention, SnapshotSchedule};
@@ -12,13 +11,14 @@ use storage::disk::{Disk, DiskError};
 use storage::log::{Log, LogError, ReadOutcome, ReadRequest};
 use thiserror::Error;
 
-/// The directory of the log, in `metadata.log.dir`.
-pub const METADATA_DIRECTORY: &str = "__cluster_metadata-0";
+use crate::identity::LogIdentity;
+
 /// Size of one read, in bytes.
 const READ_SIZE: usize = 1 << 20;
 
+/// The settings of the log and its snapshots, with the keys that set them for cluster metadata.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct MetadataLogConfig {
+pub struct QuorumLogConfig {
     /// `metadata.log.segment.bytes`; not below [`BATCH_BYTES_MAX`].
     pub segment_bytes: u32,
     /// `metadata.log.segment.ms`.
@@ -33,7 +33,7 @@ pub struct MetadataLogConfig {
     pub file_delete_delay_ms: i64,
 }
 
-impl Default for MetadataLogConfig {
+impl Default for QuorumLogConfig {
     fn default() -> Self {
         Self {
             segment_bytes: 1 << 30,
@@ -46,7 +46,7 @@ impl Default for MetadataLogConfig {
     }
 }
 
-impl MetadataLogConfig {
+impl QuorumLogConfig {
     /// The settings of the log itself, without retention: snapshots alone decide which segments are
     /// removed.
     pub(crate) fn log_config(&self) -> LogConfig {
@@ -69,8 +69,9 @@ pub enum ReadLogError {
     Log(#[from] LogError),
     #[error(transparent)]
     Disk(#[from] DiskError),
-    #[error("read metadata log at offset {offset}: {source}")]
+    #[error("read {} at offset {offset}: {source}", directory.display())]
     Batch {
+        directory: PathBuf,
         /// The offset at which reading began.
         offset: Offset,
         source: ReadBatchError,
@@ -87,14 +88,15 @@ impl ReadLogError {
 /// Creates the directory of the log with its `partition.metadata`, durably, unless it exists.
 pub(crate) async fn create_directory(
     disk: &dyn Disk,
+    identity: &LogIdentity,
     log_dir: &Path,
 ) -> Result<(), CheckpointError> {
-    let directory = log_dir.join(METADATA_DIRECTORY);
+    let directory = identity.directory(log_dir);
     storage::directories::create_directory(disk, &directory).await?;
     let path = directory.join(PartitionMetadata::FILE_NAME);
     let found = checkpoint::load::<PartitionMetadata>(disk, &path).await?;
     if found.is_none() {
-        let topic_id = Uuid::METADATA_TOPIC;
+        let topic_id = identity.topic_id;
         checkpoint::save(disk, &path, &PartitionMetadata { topic_id }).await?;
     }
     Ok(())
@@ -128,7 +130,7 @@ pub(crate) async fn read(
     let mut bytes = vec![0; slice.size];
     let filled = slice.file.read_at(&mut bytes, slice.position).await?;
     let whole = whole_batches(&bytes[..filled]);
-    let damage = |source| ReadLogError::Batch { offset: from, source };
+    let damage = |source| ReadLogError::Batch { directory: log.directory(), offset: from, source };
     match raft::read_batches(whole) {
         Err(source) => match sound_batches(whole) {
             [] => Err(damage(source)),

@@ -7,15 +7,18 @@
 use std::path::Path;
 
 use protocol::Uuid;
+use protocol::ids::Offset;
 use protocol::records::Batches;
 use raft::{
-    BatchContent, KraftVersion, OffsetAndEpoch, SnapshotFileKind, SnapshotFileName, VoterHistory,
+    BatchContent, ElectionState, KraftVersion, KraftVersionRange, OffsetAndEpoch, Raft, Replica,
+    ReplicaKey, SnapshotFileKind, SnapshotFileName, Timeouts, Voter, VoterHistory, VoterSet,
 };
 use storage::disk::{self, Disk, DiskError};
 use storage::names::{LogFileKind, LogFileName, LogFileStage};
 
-use crate::metadata_log::METADATA_DIRECTORY;
-use crate::snapshot_files;
+use super::identity::METADATA_DIRECTORY;
+use crate::open::{OpenError, check_voters};
+use crate::snapshot_reader;
 
 /// Content of the log in a log directory.
 #[derive(Debug, Default)]
@@ -25,6 +28,35 @@ pub(crate) struct StoredLog {
     pub(crate) is_begun: bool,
     /// Whether there are metadata records, so that the cluster has begun.
     pub(crate) has_metadata: bool,
+}
+
+/// Checks that this node could open the log in `log_dir` as the voter or the observer that it
+/// is configured as. Changes nothing, so the node may be at work on the log.
+///
+/// # Errors
+/// When it could not.
+pub async fn check_metadata_voters(
+    disk: &dyn Disk,
+    log_dir: &Path,
+    local: ReplicaKey,
+    configured_voters: VoterSet,
+    is_observer: bool,
+) -> Result<(), OpenError> {
+    let stored = StoredLog::read(disk, log_dir).await?;
+    let kraft_versions = KraftVersionRange::SUPPORTED;
+    let raft = Raft::new(Replica {
+        local: Voter { key: local, endpoints: Vec::new(), kraft_versions },
+        election: ElectionState::NONE,
+        last_epoch: None,
+        committed: Offset::ZERO,
+        history: stored.voters,
+        configured_voters,
+        is_observer,
+        joins: false,
+        timeouts: Timeouts::DEFAULT,
+        seed: 0,
+    });
+    Ok(check_voters(&raft, true)?)
 }
 
 impl StoredLog {
@@ -41,11 +73,11 @@ impl StoredLog {
             if let Ok(SnapshotFileName { id, kind: SnapshotFileKind::Complete }) =
                 entry.name.parse()
             {
-                if let Ok(snapshot) = snapshot_files::read(disk, &path, id).await {
+                if let Ok(snapshot) = snapshot_reader::read_whole(disk, &path, id).await {
                     // The first one may hold what the cluster is to begin with.
                     stored.has_metadata |=
                         id != OffsetAndEpoch::BOOTSTRAP && !snapshot.records.is_empty();
-                    stored.voters.load_snapshot(&snapshot);
+                    stored.voters.load_snapshot(&snapshot.header);
                 }
             } else if let Some(LogFileName {
                 kind: LogFileKind::Records,

@@ -1,7 +1,5 @@
 //! The answers of this node to other voters: Vote, BeginQuorumEpoch, EndQuorumEpoch and
 //! UpdateRaftVoter, and changes of the voters for administrators (KIP-595, KIP-853).
-//!
-//! Not the job of this module: who may ask, and of which cluster. The callers check that.
 
 use std::borrow::Cow;
 
@@ -17,7 +15,6 @@ use protocol::generated::{
 };
 use protocol::ids::{LeaderEpoch, Offset};
 use protocol::time::Now;
-use protocol::topic::METADATA_TOPIC;
 use protocol::{ErrorCode, Uuid};
 use raft::{
     BeginEpoch, EndEpoch, Endpoint, KraftVersionRange, OffsetAndEpoch, ReplicaKey, UpdateVoter,
@@ -25,20 +22,12 @@ use raft::{
 };
 use tokio::sync::oneshot;
 
+use super::request::{Via, known, only_partition, replica_key};
 use crate::quorum::Quorum;
 use crate::task::{AskedByVoter, Request};
 
 /// The first version of each of these APIs in which an answer has the address of the leader.
 const FIRST_WITH_ENDPOINTS: i16 = 1;
-
-/// The way that a request has come.
-#[derive(Debug, Clone, Copy)]
-pub struct Via<'a> {
-    /// The listener, on which the answer names the leader's address.
-    pub listener: &'a str,
-    /// The version of the request.
-    pub version: i16,
-}
 
 /// Builds a response with an answer in it. The types of these APIs differ only in their names, and
 /// in fields that only one of them has.
@@ -50,7 +39,7 @@ macro_rules! response {
         $response {
             error_code: ErrorCode::NONE,
             topics: vec![$parts::TopicData {
-                topic_name: METADATA_TOPIC.into(),
+                topic_name: $quorum.replica.identity.topic.into(),
                 partitions: vec![$parts::PartitionData {
                     partition_index: 0,
                     error_code: $answer.error,
@@ -71,8 +60,9 @@ macro_rules! response {
 impl Quorum {
     /// Answers a Vote. What it says is durable.
     pub async fn vote(&self, request: &VoteRequest<'_>, via: Via<'_>) -> VoteResponse<'static> {
-        let partition = only(&request.topics, |it| (&it.topic_name, &it.partitions));
-        let Some(partition) = partition.filter(|it| it.partition_index == 0) else {
+        let partition = only_partition(&request.topics, |it| &it.partitions)
+            .filter(|(topic, it)| self.is_own_log(&topic.topic_name, it.partition_index));
+        let Some((_, partition)) = partition else {
             let error_code = ErrorCode::INVALID_REQUEST;
             return VoteResponse { error_code, ..VoteResponse::default() };
         };
@@ -82,7 +72,7 @@ impl Quorum {
                 id: partition.replica_id,
                 directory_id: known(partition.replica_directory_id),
             },
-            voter: addressee(request.voter_id, partition.voter_directory_id),
+            voter: replica_key(request.voter_id, partition.voter_directory_id),
             log_end: OffsetAndEpoch {
                 offset: Offset(partition.last_offset),
                 epoch: LeaderEpoch(partition.last_offset_epoch),
@@ -106,14 +96,15 @@ impl Quorum {
             error_code,
             ..BeginQuorumEpochResponse::default()
         };
-        let partition = only(&request.topics, |it| (&it.topic_name, &it.partitions));
-        let Some(partition) = partition.filter(|it| it.partition_index == 0) else {
+        let partition = only_partition(&request.topics, |it| &it.partitions)
+            .filter(|(topic, it)| self.is_own_log(&topic.topic_name, it.partition_index));
+        let Some((_, partition)) = partition else {
             return refuse(ErrorCode::INVALID_REQUEST);
         };
         let begin = BeginEpoch {
             epoch: LeaderEpoch(partition.leader_epoch),
             leader_id: partition.leader_id,
-            voter: addressee(request.voter_id, partition.voter_directory_id),
+            voter: replica_key(request.voter_id, partition.voter_directory_id),
         };
         let endpoints = request.leader_endpoints.iter();
         let leader = endpoints.map(|it| (&*it.name, &*it.host, it.port));
@@ -133,8 +124,9 @@ impl Quorum {
     ) -> EndQuorumEpochResponse<'static> {
         let refuse =
             |error_code| EndQuorumEpochResponse { error_code, ..EndQuorumEpochResponse::default() };
-        let partition = only(&request.topics, |it| (&it.topic_name, &it.partitions));
-        let Some(partition) = partition.filter(|it| it.partition_index == 0) else {
+        let partition = only_partition(&request.topics, |it| &it.partitions)
+            .filter(|(topic, it)| self.is_own_log(&topic.topic_name, it.partition_index));
+        let Some((_, partition)) = partition else {
             return refuse(ErrorCode::INVALID_REQUEST);
         };
         let candidates = partition.preferred_candidates.iter();
@@ -240,6 +232,10 @@ impl Quorum {
         changed.await.unwrap_or(Err(VoterChangeFailure::Unsettled))
     }
 
+    fn is_own_log(&self, topic: &str, partition: i32) -> bool {
+        topic == self.replica.identity.topic && partition == 0
+    }
+
     async fn ask_task(
         &self,
         request: VoterRequest,
@@ -269,29 +265,4 @@ impl Quorum {
         let has_place = via.version >= FIRST_WITH_ENDPOINTS;
         has_place.then(|| (id, endpoint.host.clone().into(), endpoint.port))
     }
-}
-
-/// The only partition of a request, if it is one of the metadata log.
-fn only<'r, T, P>(
-    topics: &'r [T],
-    parts: impl Fn(&'r T) -> (&'r Cow<'r, str>, &'r Vec<P>),
-) -> Option<&'r P> {
-    let [topic] = topics else {
-        return None;
-    };
-    match parts(topic) {
-        (name, partitions) if *name == METADATA_TOPIC && partitions.len() == 1 => {
-            partitions.first()
-        }
-        _ => None,
-    }
-}
-
-/// The replica that a request is meant for; early versions do not say.
-fn addressee(id: i32, directory_id: Uuid) -> Option<ReplicaKey> {
-    (id >= 0).then_some(ReplicaKey { id, directory_id: known(directory_id) })
-}
-
-fn known(directory_id: Uuid) -> Option<Uuid> {
-    (!directory_id.is_zero()).then_some(directory_id)
 }

@@ -4,16 +4,41 @@
 //! 4.4 writes them into the first snapshot of the metadata log instead, where earlier releases do
 //! not look for them, and reads both.
 
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
-use raft::{OffsetAndEpoch, SnapshotBuilder, SnapshotStart};
-use storage::disk::{self, Disk};
+use raft::{OffsetAndEpoch, SnapshotBuilder, SnapshotError, SnapshotStart};
+use storage::disk::{self, Disk, DiskError};
+use thiserror::Error;
 
-use crate::metadata_log::METADATA_DIRECTORY;
+use super::identity::METADATA_DIRECTORY;
+use super::stored_log::StoredLog;
 use crate::snapshot_files::{self, SnapshotFileError};
-use crate::stored_log::StoredLog;
+use crate::snapshot_reader;
 
 pub const BOOTSTRAP_FILE: &str = "bootstrap.checkpoint";
+
+/// Reasons why the bootstrap records were not read.
+#[derive(Debug, Clone, Error)]
+pub enum BootstrapError {
+    #[error(transparent)]
+    Disk(#[from] DiskError),
+    #[error(transparent)]
+    Snapshot(#[from] SnapshotFileError),
+    /// `bootstrap.checkpoint` of a cluster that has metadata.
+    #[error(
+        "read {}: {source}; the cluster is already bootstrapped and does not need the file any \
+         more: remove it",
+        path.display()
+    )]
+    Spent { path: PathBuf, source: SnapshotError },
+    /// `bootstrap.checkpoint` of a cluster that is still to begin.
+    #[error(
+        "read {}: {source}; the cluster has no metadata yet and is bootstrapped from this file: \
+         remove meta.properties beside it and format the log directory again, which writes both",
+        path.display()
+    )]
+    Needed { path: PathBuf, source: SnapshotError },
+}
 
 /// Reads the bootstrap records of a log directory, each in its frame; none if it has no file with
 /// them.
@@ -23,18 +48,18 @@ pub const BOOTSTRAP_FILE: &str = "bootstrap.checkpoint";
 pub async fn read_bootstrap(
     disk: &dyn Disk,
     log_dir: &Path,
-) -> Result<Option<Vec<Vec<u8>>>, SnapshotFileError> {
+) -> Result<Option<Vec<Vec<u8>>>, BootstrapError> {
     let path = log_dir.join(BOOTSTRAP_FILE);
-    match snapshot_files::read(disk, &path, OffsetAndEpoch::BOOTSTRAP).await {
+    match snapshot_reader::read_whole(disk, &path, OffsetAndEpoch::BOOTSTRAP).await {
         Ok(snapshot) => Ok(Some(snapshot.records)),
         Err(SnapshotFileError::NotFound { .. }) => read_first_snapshot(disk, log_dir).await,
         Err(SnapshotFileError::Malformed { path, source }) => {
             match StoredLog::read(disk, log_dir).await?.has_metadata {
-                true => Err(SnapshotFileError::SpentBootstrap { path, source }),
-                false => Err(SnapshotFileError::Bootstrap { path, source }),
+                true => Err(BootstrapError::Spent { path, source }),
+                false => Err(BootstrapError::Needed { path, source }),
             }
         }
-        Err(error) => Err(error),
+        Err(error) => Err(error.into()),
     }
 }
 
@@ -43,10 +68,10 @@ pub async fn read_bootstrap(
 async fn read_first_snapshot(
     disk: &dyn Disk,
     log_dir: &Path,
-) -> Result<Option<Vec<Vec<u8>>>, SnapshotFileError> {
+) -> Result<Option<Vec<Vec<u8>>>, BootstrapError> {
     let id = OffsetAndEpoch::BOOTSTRAP;
     let path = snapshot_files::path(&log_dir.join(METADATA_DIRECTORY), id);
-    match snapshot_files::read(disk, &path, id).await {
+    match snapshot_reader::read_whole(disk, &path, id).await {
         Ok(snapshot) => Ok(Some(snapshot.records).filter(|records| !records.is_empty())),
         Err(SnapshotFileError::NotFound { .. }) => Ok(None),
         Err(SnapshotFileError::Malformed { .. })
@@ -54,7 +79,7 @@ async fn read_first_snapshot(
         {
             Ok(None)
         }
-        Err(error) => Err(error),
+        Err(error) => Err(error.into()),
     }
 }
 

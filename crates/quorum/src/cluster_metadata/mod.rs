@@ -1,0 +1,17 @@
+//! Kafka's metadata log: its identity, and the formatting, checks and restore of its files.
+//!
+//! Invariant: no other module of this crate depends on this module.
+
+mod bootstrap;
+mod format;
+mod identity;
+mod location;
+mod restore;
+mod stored_log;
+
+pub use bootstrap::{BOOTSTRAP_FILE, BootstrapError, read_bootstrap};
+pub use format::{FormatError, FormatOptions, Formatted, InitialVoters, Restored, format};
+pub use identity::{CLUSTER_METADATA, METADATA_DIRECTORY};
+pub use location::{LocationError, check_metadata_location, is_metadata_log_lost};
+pub use restore::{Backup, BackupError, RestoredLog, write_restored_log};
+pub use stored_log::check_metadata_voters;
