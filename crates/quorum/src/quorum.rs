@@ -327,6 +327,16 @@ impl Quorum {
         while !self.raft(Raft::has_caught_up) && status.changed().await.is_ok() {}
     }
 
+    /// Waits until this node no longer abstains, and until the log that it has fetched is durable.
+    ///
+    /// # Errors
+    /// When the disk fails, or the quorum has ended.
+    pub async fn regained_vote(&self, clock: impl Fn() -> Now) -> Result<(), QuorumError> {
+        self.status().wait_for(|status| status.may_vote).await.map_err(|_| QuorumError::Ended)?;
+        let committed = self.high_watermark().unwrap_or(Offset::ZERO);
+        Ok(self.replica.log.flush(committed, clock().wall_ms).await?)
+    }
+
     /// See [`Raft::abstain_until_caught_up`]. To be called before the task runs.
     pub fn abstain_until_caught_up(&self) {
         self.replica.lock().raft.abstain_until_caught_up();

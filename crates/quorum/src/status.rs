@@ -9,6 +9,8 @@ pub struct QuorumStatus {
     pub leader: Option<QuorumLeader>,
     /// The offset below which everything is committed; none as long as it is not known.
     pub high_watermark: Option<Offset>,
+    /// False before the start, and while this node abstains because it has lost its log.
+    pub(crate) may_vote: bool,
     /// The last epoch that this node has led, and the offset below which it has committed
     /// everything then. It resigns with a commit that takes its vote, for instance.
     pub(crate) last_led: Option<(LeaderEpoch, Offset)>,

@@ -378,7 +378,8 @@ impl QuorumTask {
             };
             let high_watermark = raft.high_watermark();
             let last_led = led.zip(high_watermark).or(before.last_led);
-            (answer, role, QuorumStatus { leader, high_watermark, last_led })
+            let may_vote = !raft.abstains();
+            (answer, role, QuorumStatus { leader, high_watermark, may_vote, last_led })
         });
         if before.leader != status.leader {
             self.turn_to_leader(role);

@@ -63,6 +63,11 @@ impl Raft {
         self.abstains = !self.is_only_voter();
     }
 
+    /// Whether [`Self::abstain_until_caught_up`] still applies.
+    pub const fn abstains(&self) -> bool {
+        self.abstains
+    }
+
     /// Whether this replica follows a leader and has everything that the leader last reported as
     /// committed.
     pub fn has_caught_up(&self) -> bool {

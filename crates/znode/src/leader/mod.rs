@@ -1,0 +1,178 @@
+//! The leader of one epoch: it orders proposals, turns them into records, and expires sessions.
+//!
+//! Invariants:
+//! - One batch is in flight. Each batch is prepared on a private clone of the committed state,
+//!   after the previous batch was applied.
+//! - A new leader grants every session its full timeout.
+
+mod expiry;
+mod validation;
+
+use std::collections::VecDeque;
+use std::sync::Arc;
+
+use protocol::time::Now;
+
+use crate::acl::Caller;
+use crate::settings::Settings;
+use crate::state::State;
+use crate::wire::{Jute, LogRecord, OpCode, Proposal, SessionId, Submission, Txn, TxnHeader};
+use expiry::{Deadlines, is_expired};
+pub use validation::RECORD_BYTES_MAX;
+use validation::Validator;
+
+/// A batch ends with the record that exceeds this size.
+const BATCH_BYTES: usize = 256 << 10;
+
+#[derive(Debug)]
+pub struct Leader {
+    settings: Arc<Settings>,
+    proposals: VecDeque<Arc<Proposal>>,
+    deadlines: Deadlines,
+    /// The znodes that the last check has found expired.
+    expired_paths: Vec<Arc<str>>,
+    next_check_ms: u64,
+    last_session: SessionId,
+}
+
+/// Records for one batch of the log.
+#[derive(Debug, Default)]
+pub struct Batch {
+    pub records: Vec<Vec<u8>>,
+    pub expired_sessions: Vec<SessionId>,
+    /// A message about the last write that exceeded a quota or the size of a record.
+    pub warning: Option<String>,
+}
+
+impl Leader {
+    /// `state` must include all records of earlier epochs. New sessions are numbered from `random`.
+    pub fn new(settings: Arc<Settings>, state: &State, random: u64, now: Now) -> Self {
+        let mut deadlines = Deadlines::default();
+        for (id, session) in state.sessions() {
+            deadlines.start(*id, session.timeout_ms, now.monotonic_ms);
+        }
+        Self {
+            next_check_ms: now.monotonic_ms.saturating_add(settings.container_check_interval_ms),
+            settings,
+            proposals: VecDeque::new(),
+            deadlines,
+            expired_paths: Vec::new(),
+            // Positive, so that it is never taken for the owner of a container or a TTL.
+            last_session: SessionId((random >> 2) as i64),
+        }
+    }
+
+    pub fn submit(&mut self, submission: Submission, now: Now) {
+        for session in submission.active_sessions {
+            self.deadlines.touch(session, now.monotonic_ms);
+        }
+        self.proposals.extend(submission.proposals);
+    }
+
+    /// The next batch, which has no records if there is nothing to do. The caller must commit and
+    /// apply it before the next call, or else drop this leader.
+    pub fn next_batch(&mut self, mut state: State, now: Now) -> Batch {
+        self.check_containers(&state, now);
+        let (mut batch, mut size, mut events) = (Batch::default(), 0, Vec::new());
+        while size < BATCH_BYTES
+            && let Some((origin, txn)) = self.next_txn(&state, &mut batch, now)
+        {
+            let (connection, xid) = (origin.connection, origin.header.xid);
+            let is_new = matches!(txn, Txn::CreateSession(_));
+            let session = if is_new { self.unused_session(&state) } else { origin.session };
+            let (zxid, opcode) = (state.zxid_of(&txn), txn.opcode());
+            let header = TxnHeader { session, xid, zxid, time_ms: now.wall_ms, opcode };
+            let executed = state.execute(connection, &header, &txn, &mut events);
+            assert!(executed.is_ok(), "a validated transaction applies");
+            events.clear();
+            match state.sessions().get(&session) {
+                Some(it) => self.deadlines.start(session, it.timeout_ms, now.monotonic_ms),
+                None => self.deadlines.remove(session),
+            }
+            let record = LogRecord { connection, digest: state.tree().digest(), header, txn };
+            size += batch.records.push_mut(record.to_bytes()).len();
+        }
+        batch
+    }
+
+    /// The monotonic time at which [`Self::next_batch`] has work without a submission.
+    pub fn next_deadline_ms(&self) -> u64 {
+        let first = self.deadlines.iter().next();
+        first.map_or(u64::MAX, |(deadline_ms, _)| deadline_ms).min(self.next_check_ms)
+    }
+
+    /// The monotonic deadline of each session, the earliest first.
+    pub fn session_deadlines(&self) -> impl Iterator<Item = (u64, SessionId)> {
+        self.deadlines.iter()
+    }
+
+    /// The next transaction and its proposal, which is made up for an expiry.
+    fn next_txn(
+        &mut self,
+        state: &State,
+        batch: &mut Batch,
+        now: Now,
+    ) -> Option<(Arc<Proposal>, Txn)> {
+        let first = self.deadlines.iter().next();
+        if let Some((_, session)) = first.filter(|(at_ms, _)| *at_ms <= now.monotonic_ms) {
+            batch.expired_sessions.push(session);
+            return Some((
+                Proposal { session, ..Proposal::default() }.into(),
+                Txn::CloseSession(()),
+            ));
+        }
+        // Before any proposal, so these znodes have not changed since the check.
+        if let Some(path) = self.expired_paths.pop() {
+            return Some((Arc::default(), Txn::DeleteContainer(path.to_string())));
+        }
+        loop {
+            let proposal = self.proposals.pop_front()?;
+            if let Some(txn) = self.validate(&proposal, state, &mut batch.warning) {
+                return Some((proposal, txn));
+            }
+        }
+    }
+
+    /// `None` for a duplicate, and for a connection that an earlier record has closed.
+    fn validate(
+        &self,
+        proposal: &Proposal,
+        state: &State,
+        warning: &mut Option<String>,
+    ) -> Option<Txn> {
+        let Proposal { connection, sequence, identities, header, body, .. } = proposal;
+        let session = state.sessions().get(&proposal.session);
+        let owned = session.filter(|session| session.connection == *connection);
+        if matches!(header.opcode, OpCode::CREATE_SESSION | OpCode::RESUME_SESSION) {
+            return Txn::decode(header.opcode, &mut &body[..]).ok().filter(|_| owned.is_none());
+        }
+        owned.filter(|session| session.next_sequence == *sequence)?;
+        let caller = Caller { settings: &self.settings, identities };
+        let mut validator = Validator { caller, session: proposal.session, warning };
+        Some(validator.request(state, header.opcode, body).unwrap_or_else(Txn::Error))
+    }
+
+    fn unused_session(&mut self, state: &State) -> SessionId {
+        loop {
+            self.last_session.0 += 1;
+            if !state.sessions().contains_key(&self.last_session) {
+                return self.last_session;
+            }
+        }
+    }
+
+    fn check_containers(&mut self, state: &State, now: Now) {
+        if now.monotonic_ms < self.next_check_ms {
+            return;
+        }
+        let (settings, tree) = (&self.settings, state.tree());
+        let interval_ms = settings.container_check_interval_ms;
+        self.next_check_ms = now.monotonic_ms.saturating_add(interval_ms);
+        let count = settings.container_deletions_per_minute_max.saturating_mul(interval_ms);
+        let is_due = |path: &&Arc<str>| {
+            tree.get(path).is_ok_and(|znode| is_expired(znode, settings, now.wall_ms))
+        };
+        let expired = tree.expiring().filter(is_due).take(count.div_ceil(60_000) as usize);
+        self.expired_paths = expired.cloned().collect();
+    }
+}

@@ -1,0 +1,36 @@
+//! ZooKeeper's data model and client protocol, as a pure core.
+//!
+//! ```text
+//! client ──> Server ── reads ──────────────────────────────> replies
+//!              │ proposals                                      ^
+//!              v                                                │
+//!            Leader ── records ──> the log ── committed ──> Server::apply
+//! ```
+//!
+//! Not the job of this crate: sockets, files, and the replication of the log.
+//!
+//! Invariants:
+//! - A [`Server`] shows only committed state. Errors of writes, syncs and handshakes pass through
+//!   the log too, so no response depends on an uncommitted write.
+//! - A connection's requests take effect in order and at most once, also if their proposals are
+//!   submitted again.
+//! - A watch event precedes every response that shows its change.
+
+#![forbid(unsafe_code)]
+
+pub mod acl;
+pub mod founding;
+mod leader;
+pub mod path;
+mod response;
+mod server;
+mod settings;
+mod state;
+pub mod tree;
+pub mod wire;
+
+pub use leader::{Batch, Leader, RECORD_BYTES_MAX};
+pub use response::Reply;
+pub use server::{CloseReason, Connection, Server, Statistics, WatchKinds, Watches};
+pub use settings::Settings;
+pub use state::{Session, SnapshotLoader, SnapshotSchedule, State, StateError};

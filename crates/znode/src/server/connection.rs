@@ -1,0 +1,354 @@
+//! One client's connection: its handshake, and its requests in order.
+//!
+//! Writes are proposed as they arrive. A read waits for the writes before it, and runs before the
+//! next record is applied, so it sees none of the connection's later writes.
+
+use std::collections::{BTreeSet, VecDeque};
+use std::net::SocketAddr;
+use std::sync::Arc;
+
+use protocol::time::Now;
+use security::Secret;
+use thiserror::Error;
+
+use super::reads::Reader;
+use super::statistics::Statistics;
+use super::watches::Watches;
+use crate::acl::{Caller, is_same_secret};
+use crate::response::{Body, Reply, Response};
+use crate::settings::Settings;
+use crate::state::State;
+use crate::wire::{
+    AuthPacket, ConnectRequest, ConnectResponse, ConnectionId, DecodeError, ErrorCode, Id, Jute,
+    OpCode, Proposal, ReplyHeader, Request, RequestHeader, SessionId, Zxid,
+};
+
+/// The unanswered requests and unsent replies at which a connection is no longer read.
+const BACKLOG_COUNT_MAX: usize = 1000;
+const BACKLOG_BYTES_MAX: usize = 2 << 20;
+
+/// The parts of a server that its connections use.
+#[derive(Debug)]
+pub(super) struct Shared {
+    pub(super) settings: Arc<Settings>,
+    pub(super) state: State,
+    pub(super) watches: Watches,
+    pub(super) statistics: Statistics,
+    /// The proposals for the next submission.
+    pub(super) proposals: Vec<Arc<Proposal>>,
+    /// The sessions with a packet since the last submission.
+    pub(super) active_sessions: BTreeSet<SessionId>,
+}
+
+#[derive(Debug)]
+pub struct Connection {
+    pub id: ConnectionId,
+    pub peer: SocketAddr,
+    pub opened_at: Now,
+    /// None until the handshake is complete.
+    pub session: SessionId,
+    /// The negotiated session timeout; 0 before the first packet.
+    pub timeout_ms: i32,
+    pub statistics: Statistics,
+    pub(super) identities: Arc<Vec<Id>>,
+    pub(super) replies: VecDeque<Reply>,
+    phase: Phase,
+    pending: VecDeque<Pending>,
+    pending_bytes: usize,
+    next_sequence: i64,
+}
+
+#[derive(Debug)]
+enum Phase {
+    New,
+    /// The handshake is on its way through the log.
+    Connecting(ConnectRequest),
+    Established,
+    /// Only the queued replies are still sent.
+    Closed(CloseReason),
+}
+
+#[derive(Debug)]
+struct Pending {
+    /// A read has this form too, but is never submitted.
+    request: Arc<Proposal>,
+    is_proposed: bool,
+    received_ms: u64,
+}
+
+/// The reason why the server closes a connection.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Error)]
+pub enum CloseReason {
+    #[error("the client has closed its session")]
+    SessionClosed,
+    #[error("the session has expired")]
+    SessionExpired,
+    #[error("the session has moved to another connection")]
+    SessionMoved,
+    #[error("the session's password is wrong")]
+    WrongPassword,
+    #[error("authentication has failed")]
+    AuthFailed,
+    #[error("malformed packet: {0}")]
+    Malformed(#[from] DecodeError),
+    #[error(
+        "the client has seen zxid {seen}, but the last zxid is {last}; if the data was deleted or \
+         restored from a backup, restart the client"
+    )]
+    ClientAhead { seen: Zxid, last: Zxid },
+    #[error("a snapshot has replaced this server's state")]
+    StateReplaced,
+    #[error("this server has lost contact with the leader")]
+    NoLeader,
+}
+
+impl Connection {
+    pub(super) fn new(id: ConnectionId, peer: SocketAddr, now: Now) -> Self {
+        Self {
+            id,
+            peer,
+            opened_at: now,
+            session: SessionId::NONE,
+            timeout_ms: 0,
+            statistics: Statistics::default(),
+            identities: vec![Id::new("ip", peer.ip().to_canonical().to_string())].into(),
+            replies: VecDeque::new(),
+            phase: Phase::New,
+            pending: VecDeque::new(),
+            pending_bytes: 0,
+            next_sequence: 0,
+        }
+    }
+
+    pub(super) fn receive(
+        &mut self,
+        shared: &mut Shared,
+        mut packet: &[u8],
+        now: Now,
+    ) -> Result<(), CloseReason> {
+        self.statistics.received_count += 1;
+        shared.statistics.received_count += 1;
+        if let Phase::New = self.phase {
+            return self.begin_handshake(shared, Jute::decode(&mut packet)?, now);
+        }
+        shared.active_sessions.insert(self.session);
+        let header = RequestHeader::decode(&mut packet)?;
+        if header.opcode == OpCode::AUTH {
+            return self.authenticate(shared, header.xid, &Jute::decode(&mut packet)?);
+        }
+        let is_proposed = header.opcode.is_proposed();
+        if !is_proposed && self.pending.is_empty() {
+            return self.read(shared, header, packet, now.monotonic_ms, now);
+        }
+        let request = self.proposal(header, packet.to_vec());
+        self.queue(shared, request, is_proposed, now);
+        Ok(())
+    }
+
+    /// Responds to the oldest proposal, whose record for `session` was just applied.
+    pub(super) fn complete(
+        &mut self,
+        shared: &mut Shared,
+        session: SessionId,
+        response: Response,
+        now: Now,
+    ) -> Result<(), CloseReason> {
+        let Some(Pending { request, received_ms, .. }) = self.dequeue(true) else { return Ok(()) };
+        self.note_response(shared, request.header, received_ms, now);
+        if let Phase::Connecting(request) = &self.phase {
+            return self.end_handshake(&shared.state, &request.clone(), session);
+        }
+        let is_closed = request.header.opcode == OpCode::CLOSE_SESSION && response.is_ok();
+        self.replies.push_back(Reply::response(request.header.xid, shared.state.zxid(), response));
+        if is_closed {
+            return Err(CloseReason::SessionClosed);
+        }
+        while let Some(Pending { request, received_ms, .. }) = self.dequeue(false) {
+            self.read(shared, request.header, &request.body, received_ms, now)?;
+        }
+        Ok(())
+    }
+
+    pub(super) fn close(&mut self, shared: &mut Shared, reason: CloseReason) {
+        self.phase = Phase::Closed(self.close_reason().unwrap_or(reason));
+        self.pending.clear();
+        shared.watches.remove_connection(self.id);
+    }
+
+    /// Whether the server may pass the next packet to this connection.
+    pub fn can_receive(&self) -> bool {
+        matches!(self.phase, Phase::New | Phase::Established)
+            && self.pending.len() + self.replies.len() < BACKLOG_COUNT_MAX
+            && self.pending_bytes < BACKLOG_BYTES_MAX
+    }
+
+    /// Set when the socket is to be closed after the queued replies.
+    pub const fn close_reason(&self) -> Option<CloseReason> {
+        if let Phase::Closed(reason) = self.phase { Some(reason) } else { None }
+    }
+
+    /// The number of requests without a response.
+    pub fn pending_count(&self) -> usize {
+        self.pending.len()
+    }
+
+    pub(super) fn pending_proposals(&self) -> impl Iterator<Item = &Arc<Proposal>> {
+        self.pending.iter().filter(|it| it.is_proposed).map(|it| &it.request)
+    }
+
+    fn begin_handshake(
+        &mut self,
+        shared: &mut Shared,
+        request: ConnectRequest,
+        now: Now,
+    ) -> Result<(), CloseReason> {
+        let session = request.session;
+        let opcode = if session == SessionId::NONE {
+            OpCode::CREATE_SESSION
+        } else if is_same_secret(request.password.reveal(), password(session)) {
+            shared.active_sessions.insert(session);
+            OpCode::RESUME_SESSION
+        } else {
+            self.respond_to_handshake(&request, 0, vec![0; 16]);
+            return Err(CloseReason::WrongPassword);
+        };
+        let Settings { session_timeout_ms_min, session_timeout_ms_max, .. } = *shared.settings;
+        self.timeout_ms =
+            request.timeout_ms.max(session_timeout_ms_min).min(session_timeout_ms_max);
+        self.phase = Phase::Connecting(request);
+        let proposal = self.proposal(RequestHeader { xid: 0, opcode }, self.timeout_ms.to_bytes());
+        self.queue(shared, Proposal { session, ..proposal }, true, now);
+        Ok(())
+    }
+
+    /// The state has every write that was acknowledged before the handshake began.
+    fn end_handshake(
+        &mut self,
+        state: &State,
+        request: &ConnectRequest,
+        id: SessionId,
+    ) -> Result<(), CloseReason> {
+        let Some(session) = state.sessions().get(&id) else {
+            self.respond_to_handshake(request, 0, vec![0; 16]);
+            return Err(CloseReason::SessionExpired);
+        };
+        if request.last_zxid_seen > state.zxid() {
+            return Err(CloseReason::ClientAhead {
+                seen: request.last_zxid_seen,
+                last: state.zxid(),
+            });
+        }
+        (self.phase, self.session) = (Phase::Established, id);
+        self.next_sequence = session.next_sequence;
+        self.respond_to_handshake(request, self.timeout_ms, password(id));
+        Ok(())
+    }
+
+    fn respond_to_handshake(
+        &mut self,
+        request: &ConnectRequest,
+        timeout_ms: i32,
+        password: Vec<u8>,
+    ) {
+        let response = ConnectResponse {
+            protocol_version: 0,
+            timeout_ms,
+            session: self.session,
+            password: Secret::new(password),
+            is_read_only: request.is_read_only.map(|_| false),
+        };
+        self.replies.push_back(Reply { header: None, body: Body::Connect(response) });
+    }
+
+    /// As in ZooKeeper, the response overtakes pending requests.
+    fn authenticate(
+        &mut self,
+        shared: &Shared,
+        xid: i32,
+        packet: &AuthPacket,
+    ) -> Result<(), CloseReason> {
+        let caller = Caller { settings: &shared.settings, identities: &self.identities };
+        let identities = caller.authenticate(packet);
+        let response = identities.as_ref().map(|_| Body::Empty).ok_or(ErrorCode::AUTH_FAILED);
+        self.replies.push_back(Reply::response(xid, Zxid(0), response));
+        self.identities = identities.ok_or(CloseReason::AuthFailed)?.into();
+        Ok(())
+    }
+
+    fn read(
+        &mut self,
+        shared: &mut Shared,
+        header: RequestHeader,
+        mut body: &[u8],
+        received_ms: u64,
+        now: Now,
+    ) -> Result<(), CloseReason> {
+        let RequestHeader { xid, opcode } = header;
+        let mut reader = Reader {
+            tree: shared.state.tree(),
+            watches: &mut shared.watches,
+            caller: Caller { settings: &shared.settings, identities: &self.identities },
+            connection: self.id,
+            session: self.session,
+            replies: &mut self.replies,
+        };
+        let unsupported = DecodeError::OpCode(opcode.0);
+        let response = match Request::decode(opcode, &mut body) {
+            Ok(request) => reader.read(request),
+            Err(error) if error == unsupported => Err(ErrorCode::UNIMPLEMENTED),
+            Err(_) => Err(ErrorCode::MARSHALLING_ERROR),
+        };
+        if let Err(ErrorCode::UNIMPLEMENTED) = response {
+            self.replies.push_back(Reply::response(xid, Zxid::NONE, response));
+            return Err(unsupported.into());
+        }
+        let xid = if opcode == OpCode::PING { ReplyHeader::PING_XID } else { xid };
+        self.replies.push_back(Reply::response(xid, shared.state.zxid(), response));
+        self.note_response(shared, header, received_ms, now);
+        Ok(())
+    }
+
+    fn queue(&mut self, shared: &mut Shared, request: Proposal, is_proposed: bool, now: Now) {
+        let request = Arc::new(request);
+        if is_proposed {
+            self.next_sequence += 1;
+            shared.proposals.push(Arc::clone(&request));
+        }
+        self.pending_bytes += request.body.len();
+        self.pending.push_back(Pending { request, is_proposed, received_ms: now.monotonic_ms });
+    }
+
+    fn dequeue(&mut self, is_proposed: bool) -> Option<Pending> {
+        let first = self.pending.pop_front_if(|first| first.is_proposed == is_proposed);
+        first.inspect(|first| self.pending_bytes -= first.request.body.len())
+    }
+
+    fn note_response(
+        &mut self,
+        shared: &mut Shared,
+        header: RequestHeader,
+        received_ms: u64,
+        now: Now,
+    ) {
+        for statistics in [&mut self.statistics, &mut shared.statistics] {
+            statistics.note_response(header, shared.state.zxid(), received_ms, now.monotonic_ms);
+        }
+    }
+
+    fn proposal(&self, header: RequestHeader, body: Vec<u8>) -> Proposal {
+        let (sequence, identities) = (self.next_sequence, Arc::clone(&self.identities));
+        Proposal { connection: self.id, session: self.session, sequence, identities, header, body }
+    }
+}
+
+/// ZooKeeper's password of a session: 16 bytes from a `java.util.Random` that is seeded with its
+/// id. A session can therefore move between ZooKeeper and Klamm.
+fn password(session: SessionId) -> Vec<u8> {
+    const MULTIPLIER: i64 = 0x0005_deec_e66d;
+    let mut seed = session.0 ^ 0xb341_5c00 ^ MULTIPLIER;
+    let words = (0..4).map(|_| {
+        seed = seed.wrapping_mul(MULTIPLIER).wrapping_add(0xb);
+        (seed >> 16) as u32
+    });
+    words.flat_map(u32::to_le_bytes).collect()
+}

@@ -1,0 +1,224 @@
+//! One server: the committed state, and the connections that read and watch it.
+//!
+//! Invariants:
+//! - A record's events are queued before its response, and before any later read.
+//! - A session has one connection. The record that moves or ends the session closes it.
+
+mod connection;
+mod reads;
+mod statistics;
+mod watches;
+
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::mem;
+use std::net::SocketAddr;
+use std::sync::Arc;
+
+use protocol::time::Now;
+
+use crate::acl::{self, Caller};
+use crate::response::Reply;
+use crate::settings::Settings;
+use crate::state::{Event, State, StateError};
+use crate::wire::{ConnectionId, Jute, LogRecord, SessionId, Submission, Txn, Zxid};
+use connection::Shared;
+pub use connection::{CloseReason, Connection};
+pub use statistics::Statistics;
+pub use watches::{WatchKinds, Watches};
+
+/// As in ZooKeeper, the history has the digests of the last 1,024 zxids that 128 divides.
+const DIGEST_INTERVAL: i64 = 128;
+const DIGEST_COUNT_MAX: usize = 1024;
+
+#[derive(Debug)]
+pub struct Server {
+    shared: Shared,
+    connections: BTreeMap<ConnectionId, Connection>,
+    last_connection: ConnectionId,
+    changed: BTreeSet<ConnectionId>,
+    digests: VecDeque<(Zxid, i64)>,
+}
+
+impl Server {
+    /// A server with the initial state. Its connections are numbered from `random`.
+    pub fn new(settings: Arc<Settings>, random: u64) -> Self {
+        let shared = Shared {
+            settings,
+            state: State::default(),
+            watches: Watches::default(),
+            statistics: Statistics::default(),
+            proposals: Vec::new(),
+            active_sessions: BTreeSet::new(),
+        };
+        Self {
+            shared,
+            connections: BTreeMap::new(),
+            last_connection: ConnectionId((random >> 2) as i64),
+            changed: BTreeSet::new(),
+            digests: VecDeque::new(),
+        }
+    }
+
+    pub fn connect(&mut self, peer: SocketAddr, now: Now) -> ConnectionId {
+        self.last_connection.0 += 1;
+        let id = self.last_connection;
+        self.connections.insert(id, Connection::new(id, peer, now));
+        id
+    }
+
+    /// Forgets a connection and its watches. Its session continues.
+    pub fn disconnect(&mut self, id: ConnectionId) -> Option<Connection> {
+        self.shared.watches.remove_connection(id);
+        self.connections.remove(&id)
+    }
+
+    /// Handles a packet without its length. Returns false if the connection cannot receive now;
+    /// retry after taking its replies, or when it has changed.
+    #[must_use]
+    pub fn receive(&mut self, id: ConnectionId, packet: &[u8], now: Now) -> bool {
+        let Some(connection) = self.connections.get_mut(&id).filter(|it| it.can_receive()) else {
+            return false;
+        };
+        if let Err(reason) = connection.receive(&mut self.shared, packet, now) {
+            connection.close(&mut self.shared, reason);
+        }
+        true
+    }
+
+    /// Moves a connection's replies to the end of `replies`.
+    pub fn take_replies(&mut self, id: ConnectionId, replies: &mut VecDeque<Reply>) {
+        if let Some(connection) = self.connections.get_mut(&id) {
+            connection.statistics.sent_count += connection.replies.len() as u64;
+            self.shared.statistics.sent_count += connection.replies.len() as u64;
+            replies.append(&mut connection.replies);
+        }
+    }
+
+    /// The connections that got replies or were closed, other than by [`Self::receive`].
+    pub fn take_changed(&mut self) -> BTreeSet<ConnectionId> {
+        mem::take(&mut self.changed)
+    }
+
+    /// The new proposals and the active sessions, for the leader.
+    pub fn take_submission(&mut self) -> Submission {
+        Submission {
+            active_sessions: mem::take(&mut self.shared.active_sessions).into_iter().collect(),
+            proposals: mem::take(&mut self.shared.proposals),
+        }
+    }
+
+    /// Puts all pending proposals into the next submission. Call it when submissions may have been
+    /// lost: for a new leader, or a new connection to the leader.
+    pub fn resubmit(&mut self) {
+        let pending = self.connections.values().flat_map(Connection::pending_proposals);
+        self.shared.proposals = pending.cloned().collect();
+    }
+
+    /// Applies the next committed record.
+    ///
+    /// # Errors
+    /// When the log is corrupt. The server must stop.
+    pub fn apply(&mut self, mut record: &[u8], now: Now) -> Result<(), StateError> {
+        let state = &mut self.shared.state;
+        let record = LogRecord::decode(&mut record)
+            .map_err(|source| StateError::Malformed { zxid: state.zxid(), source })?;
+        let (session, zxid) = (record.header.session, record.header.zxid);
+        let previous = state.sessions().get(&session).map(|session| session.connection);
+        let mut events = Vec::new();
+        let response = state.apply(&record, &mut events)?;
+        match (previous.filter(|previous| *previous != record.connection), &record.txn) {
+            (Some(id), Txn::CloseSession(())) => self.close(id, CloseReason::SessionExpired),
+            (Some(id), _) => self.close(id, CloseReason::SessionMoved),
+            (None, _) => {}
+        }
+        events.into_iter().for_each(|event| self.notify(event, zxid));
+        // A resubmitted handshake can create a second session, which is never used and expires.
+        if let Some(connection) = self.connections.get_mut(&record.connection)
+            && [SessionId::NONE, session].contains(&connection.session)
+        {
+            self.changed.insert(connection.id);
+            if let Err(reason) = connection.complete(&mut self.shared, session, response, now) {
+                connection.close(&mut self.shared, reason);
+            }
+        }
+        if record.txn.takes_zxid() && zxid.0 % DIGEST_INTERVAL == 0 {
+            self.digests.push_back((zxid, record.digest));
+            self.digests.drain(..self.digests.len().saturating_sub(DIGEST_COUNT_MAX));
+        }
+        Ok(())
+    }
+
+    /// Installs a snapshot, and returns the old state. All connections are closed, because the
+    /// skipped records may have had their responses and events.
+    pub fn install(&mut self, state: State) -> State {
+        self.close_where(CloseReason::StateReplaced, |_| true);
+        mem::replace(&mut self.shared.state, state)
+    }
+
+    /// Closes the connections whose sessions are at risk after `silence_ms` without contact with a
+    /// leader. A client pings after a third of its timeout, so it is disconnected, and stops
+    /// relying on its locks, before its session can expire.
+    pub fn note_silent_leader(&mut self, silence_ms: u64) {
+        let is_at_risk = |it: &Connection| (1..=2 * silence_ms).contains(&(it.timeout_ms as u64));
+        self.close_where(CloseReason::NoLeader, is_at_risk);
+    }
+
+    pub fn reset_statistics(&mut self) {
+        self.shared.statistics = Statistics::default();
+    }
+
+    pub fn reset_connection_statistics(&mut self) {
+        self.connections.values_mut().for_each(|it| it.statistics = Statistics::default());
+    }
+
+    pub const fn has_proposals(&self) -> bool {
+        !self.shared.proposals.is_empty()
+    }
+
+    pub const fn state(&self) -> &State {
+        &self.shared.state
+    }
+
+    pub const fn connections(&self) -> &BTreeMap<ConnectionId, Connection> {
+        &self.connections
+    }
+
+    pub const fn watches(&self) -> &Watches {
+        &self.shared.watches
+    }
+
+    pub const fn statistics(&self) -> &Statistics {
+        &self.shared.statistics
+    }
+
+    /// Recent digests of the tree, which are the same on all servers.
+    pub const fn digests(&self) -> &VecDeque<(Zxid, i64)> {
+        &self.digests
+    }
+
+    fn notify(&mut self, event: Event, zxid: Zxid) {
+        let watchers = self.shared.watches.trigger(event.kind, &event.path);
+        let reply = Reply::event(zxid, event.kind, event.path);
+        for id in watchers {
+            let connection = self.connections.get_mut(&id).expect("a watch has a connection");
+            let caller =
+                Caller { settings: &self.shared.settings, identities: &connection.identities };
+            if caller.authorise(&event.acl, acl::READ).is_ok() {
+                connection.replies.push_back(reply.clone());
+                self.changed.insert(id);
+            }
+        }
+    }
+
+    fn close(&mut self, id: ConnectionId, reason: CloseReason) {
+        if let Some(connection) = self.connections.get_mut(&id) {
+            connection.close(&mut self.shared, reason);
+            self.changed.insert(id);
+        }
+    }
+
+    fn close_where(&mut self, reason: CloseReason, is_affected: impl Fn(&Connection) -> bool) {
+        let affected = self.connections.values().filter(|it| is_affected(it)).map(|it| it.id);
+        Vec::from_iter(affected).into_iter().for_each(|id| self.close(id, reason));
+    }
+}

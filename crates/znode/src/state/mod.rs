@@ -1,0 +1,133 @@
+//! The replicated state: the tree and the sessions. A clone takes constant time.
+//!
+//! Invariants:
+//! - The state depends only on the records that were applied, not on settings or clocks.
+//! - A record with a gap in its zxid or with a different digest is an error.
+
+mod changes;
+mod snapshot;
+
+use imbl::OrdMap;
+use thiserror::Error;
+
+use crate::response::{Body, Response};
+use crate::tree::Tree;
+use crate::wire::{
+    ConnectionId, DecodeError, ErrorCode, LogRecord, SessionId, Txn, TxnHeader, Zxid,
+};
+use changes::Changes;
+pub(crate) use changes::Event;
+pub use snapshot::{SnapshotLoader, SnapshotSchedule};
+
+#[derive(Debug, Clone)]
+pub struct State {
+    tree: Tree,
+    sessions: OrdMap<SessionId, Session>,
+    zxid: Zxid,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct Session {
+    pub timeout_ms: i32,
+    /// The only connection whose proposals the leader accepts.
+    pub connection: ConnectionId,
+    /// The number of the session's records in the log. The leader drops a proposal with any other
+    /// sequence, so a server can submit its proposals again after a failover.
+    pub next_sequence: i64,
+}
+
+/// A log or a snapshot that is corrupt. The state must not be used after this error.
+#[derive(Debug, Clone, PartialEq, Eq, Error)]
+pub enum StateError {
+    #[error("decode the record after zxid {zxid}: {source}")]
+    Malformed { zxid: Zxid, source: DecodeError },
+    #[error("apply zxid {found}: expected zxid {expected}")]
+    Gap { found: Zxid, expected: Zxid },
+    #[error("apply zxid {zxid}: it contradicts the tree (error {})", error.0)]
+    Contradiction { zxid: Zxid, error: ErrorCode },
+    #[error("verify zxid {zxid}: the tree has the digest {found} instead of {expected}")]
+    Digest { zxid: Zxid, found: i64, expected: i64 },
+    #[error("load the snapshot of zxid {zxid}: records are missing or invalid")]
+    Snapshot { zxid: Zxid },
+}
+
+impl Default for State {
+    fn default() -> Self {
+        Self { tree: Tree::initial(), sessions: OrdMap::new(), zxid: Zxid(0) }
+    }
+}
+
+impl State {
+    /// Applies and verifies a committed record.
+    pub(crate) fn apply(
+        &mut self,
+        record: &LogRecord,
+        events: &mut Vec<Event>,
+    ) -> Result<Response, StateError> {
+        let (zxid, expected) = (record.header.zxid, self.zxid_of(&record.txn));
+        if zxid != expected {
+            return Err(StateError::Gap { found: zxid, expected });
+        }
+        let executed = self.execute(record.connection, &record.header, &record.txn, events);
+        let response = executed.map_err(|error| StateError::Contradiction { zxid, error })?;
+        self.verify_digest(record.digest)?;
+        Ok(response)
+    }
+
+    /// Makes the changes of a transaction. The outer error means that it was not validated
+    /// against this state.
+    pub(crate) fn execute(
+        &mut self,
+        connection: ConnectionId,
+        header: &TxnHeader,
+        txn: &Txn,
+        events: &mut Vec<Event>,
+    ) -> Result<Response, ErrorCode> {
+        self.zxid = header.zxid;
+        if let Some(session) = self.sessions.get_mut(&header.session) {
+            session.next_sequence += 1;
+            if let Txn::ResumeSession(timeout_ms) = *txn {
+                (session.connection, session.timeout_ms) = (connection, timeout_ms);
+            }
+        }
+        let mut changes = Changes { tree: &mut self.tree, header, events };
+        match *txn {
+            Txn::CreateSession(timeout_ms) => {
+                let session = Session { timeout_ms, connection, next_sequence: 1 };
+                self.sessions.insert(header.session, session);
+            }
+            Txn::ResumeSession(_) => {}
+            Txn::CloseSession(()) => {
+                self.sessions.remove(&header.session);
+                changes.delete_ephemerals()?;
+            }
+            _ => return changes.apply(txn),
+        }
+        Ok(Ok(Body::Empty))
+    }
+
+    pub const fn tree(&self) -> &Tree {
+        &self.tree
+    }
+
+    pub const fn sessions(&self) -> &OrdMap<SessionId, Session> {
+        &self.sessions
+    }
+
+    /// The zxid of the last transaction.
+    pub const fn zxid(&self) -> Zxid {
+        self.zxid
+    }
+
+    /// The zxid that `txn` has as the next record.
+    pub(crate) fn zxid_of(&self, txn: &Txn) -> Zxid {
+        Zxid(self.zxid.0 + i64::from(txn.takes_zxid()))
+    }
+
+    const fn verify_digest(&self, expected: i64) -> Result<(), StateError> {
+        match self.tree.digest() {
+            found if found == expected => Ok(()),
+            found => Err(StateError::Digest { zxid: self.zxid, found, expected }),
+        }
+    }
+}

@@ -1,0 +1,126 @@
+//! The records of a snapshot: a summary, each session, and each znode after its parent.
+//!
+//! Invariant: a snapshot is one version of the state, so it never has a part of a transaction.
+
+use std::iter::once;
+use std::sync::Arc;
+
+use super::{Session, State, StateError};
+use crate::tree::{Attributes, Tree};
+use crate::wire::{
+    Acl, DecodeError, FORMAT_VERSION, Jute, NewZnode, SnapshotSession, SnapshotSummary,
+    SnapshotZnode, decode_version,
+};
+
+/// The log after which a small tree gets a snapshot, however few records it has.
+const LOG_BYTES_MAX: i64 = 256 << 20;
+
+/// The log since the last snapshot.
+#[derive(Debug, Default)]
+pub struct SnapshotSchedule {
+    record_count: u64,
+    size_bytes: i64,
+}
+
+/// Rebuilds a state from the records of a snapshot as they are read.
+#[derive(Debug)]
+pub struct SnapshotLoader {
+    summary: Option<SnapshotSummary>,
+    state: State,
+    previous_acl: Arc<Vec<Acl>>,
+}
+
+impl State {
+    /// Encodes each record on demand.
+    pub fn snapshot_records(&self) -> impl Iterator<Item = Vec<u8>> + Send {
+        let mut first = FORMAT_VERSION.to_bytes();
+        self.summary().encode(&mut first);
+        let sessions = self.sessions.iter().map(|(&id, session)| {
+            let Session { timeout_ms, connection, next_sequence } = *session;
+            SnapshotSession { id, timeout_ms, connection, next_sequence }.to_bytes()
+        });
+        let mut previous_acl = None;
+        let znodes = self.tree.iter().map(move |znode| {
+            let Attributes { stat, child_count, ref acl } = *znode.attributes();
+            let acl =
+                if previous_acl.replace(acl) == Some(acl) { Vec::new() } else { acl.to_vec() };
+            let znode = NewZnode { path: znode.path(), data: znode.data().map(Vec::from), acl };
+            SnapshotZnode { znode, stat, child_count }.to_bytes()
+        });
+        once(first).chain(sessions).chain(znodes)
+    }
+
+    fn summary(&self) -> SnapshotSummary {
+        SnapshotSummary {
+            zxid: self.zxid,
+            digest: self.tree.digest(),
+            session_count: self.sessions.len() as i64,
+            znode_count: self.tree.znode_count() as i64,
+        }
+    }
+}
+
+impl SnapshotSchedule {
+    pub const fn note(&mut self, record: &[u8]) {
+        self.record_count += 1;
+        self.size_bytes += record.len() as i64;
+    }
+
+    /// Whether a snapshot is due. It also waits for a log of half the tree's size, so that the
+    /// cost of snapshots grows with the writes and not with the tree.
+    pub const fn is_due(&self, state: &State, snap_count: u64) -> bool {
+        (self.record_count >= snap_count || self.size_bytes >= LOG_BYTES_MAX)
+            && self.size_bytes >= state.tree.size_bytes() / 2
+    }
+}
+
+impl Default for SnapshotLoader {
+    fn default() -> Self {
+        let state = State { tree: Tree::default(), ..State::default() };
+        Self { summary: None, state, previous_acl: Arc::default() }
+    }
+}
+
+impl SnapshotLoader {
+    /// Takes the next record.
+    ///
+    /// # Errors
+    /// When it is malformed or has an unknown version.
+    pub fn load(&mut self, mut record: &[u8]) -> Result<(), StateError> {
+        let loaded = self.decode(&mut record);
+        loaded.map_err(|source| StateError::Malformed { zxid: self.state.zxid, source })
+    }
+
+    /// # Errors
+    /// When the records do not match the summary.
+    pub fn finish(self) -> Result<State, StateError> {
+        let invalid = StateError::Snapshot { zxid: self.state.zxid };
+        let Some(summary) = self.summary else { return Err(invalid) };
+        self.state.verify_digest(summary.digest)?;
+        if summary == self.state.summary() { Ok(self.state) } else { Err(invalid) }
+    }
+
+    fn decode(&mut self, input: &mut &[u8]) -> Result<(), DecodeError> {
+        let Some(summary) = &self.summary else {
+            decode_version(input)?;
+            self.state.zxid = self.summary.insert(Jute::decode(input)?).zxid;
+            return Ok(());
+        };
+        if (self.state.sessions.len() as i64) < summary.session_count {
+            let SnapshotSession { id, timeout_ms, connection, next_sequence } =
+                Jute::decode(input)?;
+            self.state.sessions.insert(id, Session { timeout_ms, connection, next_sequence });
+            return Ok(());
+        }
+        let SnapshotZnode { znode, stat, child_count } = Jute::decode(input)?;
+        if !znode.acl.is_empty() {
+            self.previous_acl = znode.acl.into();
+        }
+        // A znode with any other path is reported as missing.
+        if znode.path.starts_with('/') {
+            let attributes = Attributes { stat, child_count, acl: Arc::clone(&self.previous_acl) };
+            self.state.tree.put(&znode.path, znode.data.as_deref(), attributes);
+        }
+        Ok(())
+    }
+}

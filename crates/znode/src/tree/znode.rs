@@ -1,0 +1,189 @@
+//! One immutable znode, which the versions of a tree share.
+//!
+//! Znodes are ordered by a key: the path with NUL in place of its last slash, and empty for the
+//! root. Siblings are therefore adjacent and sorted, and follow their parent.
+
+use std::borrow::Borrow;
+use std::cmp::Ordering;
+use std::sync::Arc;
+
+use crate::wire::{Acl, SessionId, Stat, StatPersisted};
+
+/// The upper bits of the owner of a znode with a TTL.
+const TTL_TAG: i64 = -1 << 56;
+
+#[derive(Debug, Clone)]
+pub struct Znode(Arc<Fields>);
+
+#[derive(Debug)]
+struct Fields {
+    attributes: Attributes,
+    /// The key and then the data, in one allocation.
+    bytes: Box<[u8]>,
+    key_size: u32,
+    has_data: bool,
+}
+
+/// Everything of a znode except for its path and its data.
+#[derive(Debug, Clone)]
+pub struct Attributes {
+    pub stat: StatPersisted,
+    pub child_count: i32,
+    pub acl: Arc<Vec<Acl>>,
+}
+
+/// The event that deletes a znode without a request.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Lifetime {
+    Persistent,
+    /// The end of this session.
+    Ephemeral(SessionId),
+    /// The deletion of its last child.
+    Container,
+    /// This many milliseconds without a change of its data, once it has no children.
+    Ttl(i64),
+}
+
+impl Znode {
+    /// The path must be valid.
+    pub(crate) fn new(path: &str, data: Option<&[u8]>, attributes: Attributes) -> Self {
+        let key = key(path).expect("a valid path has a key");
+        let bytes = [&key, data.unwrap_or_default()].concat().into();
+        let (key_size, has_data) = (key.len() as u32, data.is_some());
+        Self(Arc::new(Fields { attributes, bytes, key_size, has_data }))
+    }
+
+    pub fn path(&self) -> String {
+        match self.key() {
+            [] => "/".to_owned(),
+            key => String::from_utf8_lossy(key).replace('\0', "/"),
+        }
+    }
+
+    pub fn data(&self) -> Option<&[u8]> {
+        self.0.has_data.then(|| &self.0.bytes[self.0.key_size as usize..])
+    }
+
+    pub fn attributes(&self) -> &Attributes {
+        &self.0.attributes
+    }
+
+    pub fn acl(&self) -> &Arc<Vec<Acl>> {
+        &self.0.attributes.acl
+    }
+
+    pub fn lifetime(&self) -> Lifetime {
+        Lifetime::from_owner(self.0.attributes.stat.owner)
+    }
+
+    /// The stat that clients see.
+    pub fn stat(&self) -> Stat {
+        let Attributes { stat, child_count, .. } = *self.attributes();
+        Stat {
+            czxid: stat.czxid,
+            mzxid: stat.mzxid,
+            ctime: stat.ctime,
+            mtime: stat.mtime,
+            version: stat.version,
+            // The number of creations and deletions.
+            cversion: stat.creation_count.wrapping_mul(2).wrapping_sub(child_count),
+            aversion: stat.aversion,
+            ephemeral_owner: match self.lifetime() {
+                Lifetime::Ephemeral(session) => session,
+                _ => SessionId::NONE,
+            },
+            data_length: self.data_size() as i32,
+            child_count,
+            pzxid: stat.pzxid,
+        }
+    }
+
+    pub(crate) fn name(&self) -> &[u8] {
+        self.key().rsplit(|byte| *byte == 0).next().unwrap_or_default()
+    }
+
+    pub(crate) fn data_size(&self) -> i64 {
+        self.data().map_or(0, <[u8]>::len) as i64
+    }
+
+    /// The znode's term in ZooKeeper's digest of a tree, version 2.
+    pub(super) fn digest(&self, path: &str) -> i64 {
+        if path.starts_with("/zookeeper/") {
+            return 0;
+        }
+        let stat = &self.attributes().stat;
+        let longs = [stat.czxid.0, stat.mzxid.0, stat.pzxid.0, stat.ctime, stat.mtime];
+        let ints = [stat.version, stat.creation_count, stat.aversion];
+        let parts = [
+            path.trim_end_matches('/').as_bytes(),
+            self.data().unwrap_or_default(),
+            longs.map(i64::to_be_bytes).as_flattened(),
+            ints.map(i32::to_be_bytes).as_flattened(),
+            &stat.owner.to_be_bytes(),
+        ]
+        .concat();
+        crc32fast::hash(&parts).into()
+    }
+
+    fn key(&self) -> &[u8] {
+        &self.0.bytes[..self.0.key_size as usize]
+    }
+}
+
+impl Lifetime {
+    pub const TTL_MS_MAX: i64 = (1 << 40) - 1;
+
+    pub const fn from_owner(owner: i64) -> Self {
+        match owner {
+            0 => Self::Persistent,
+            i64::MIN => Self::Container,
+            _ if owner & !Self::TTL_MS_MAX == TTL_TAG => Self::Ttl(owner & Self::TTL_MS_MAX),
+            _ => Self::Ephemeral(SessionId(owner)),
+        }
+    }
+
+    pub const fn owner(self) -> i64 {
+        match self {
+            Self::Persistent => 0,
+            Self::Ephemeral(session) => session.0,
+            Self::Container => i64::MIN,
+            Self::Ttl(ttl_ms) => TTL_TAG | ttl_ms,
+        }
+    }
+}
+
+/// As in ZooKeeper, the empty path is another name of the root.
+pub(super) fn key(path: &str) -> Option<Vec<u8>> {
+    if matches!(path, "" | "/") {
+        return Some(Vec::new());
+    }
+    let mut key = path.as_bytes().to_vec();
+    key[path.rfind('/')?] = 0;
+    Some(key)
+}
+
+impl Borrow<[u8]> for Znode {
+    fn borrow(&self) -> &[u8] {
+        self.key()
+    }
+}
+
+impl Ord for Znode {
+    fn cmp(&self, other: &Self) -> Ordering {
+        self.key().cmp(other.key())
+    }
+}
+
+impl PartialOrd for Znode {
+    fn partial_cmp(&self, other: &Self) -> Option<Ordering> {
+        Some(self.cmp(other))
+    }
+}
+
+impl PartialEq for Znode {
+    fn eq(&self, other: &Self) -> bool {
+        self.key() == other.key()
+    }
+}
+
+impl Eq for Znode {}

@@ -1,0 +1,99 @@
+//! The second port of `server.N`. ZooKeeper elects over it; here it carries probes and forwarded
+//! submissions, as Jute packets after a [`Hello`].
+//!
+//! Invariant: submissions are accepted only from this ensemble, and only for the epoch that this
+//! server leads.
+
+use std::convert::Infallible;
+use std::io;
+use std::sync::Arc;
+use std::time::Duration;
+
+use net::transport::{Acceptor, Connection, WriteHalf};
+use protocol::ids::{LeaderEpoch, Offset};
+use tokio::time::timeout;
+use tracing::debug;
+use znode::wire::{FORMAT_VERSION, Hello, Jute, Purpose, ServerStatus, decode_version, frame};
+
+use crate::node::Node;
+use crate::sockets::{self, HANDSHAKE_BYTES_MAX, PACKET_BYTES_MAX, PacketReader, invalid, send};
+
+/// The silence after which either side closes a connection.
+pub(crate) const IDLE_TIMEOUT: Duration = Duration::from_secs(10);
+pub(super) const PROBE_TIMEOUT: Duration = Duration::from_secs(2);
+pub(super) const CONNECTIONS_MAX: usize = 64;
+
+pub(crate) async fn listen(node: Arc<Node>, acceptor: Box<dyn Acceptor>) -> Infallible {
+    let accept = |connection: Connection, open_count| {
+        let (node, peer) = (Arc::clone(&node), connection.peer);
+        (open_count < CONNECTIONS_MAX).then_some(async move {
+            if let Err(error) = serve(&node, connection).await {
+                debug!(%peer, "a connection to the election port has ended: {error}");
+            }
+        })
+    };
+    sockets::accept(acceptor, accept).await
+}
+
+pub(crate) async fn connect(
+    node: &Node,
+    id: i32,
+    purpose: Purpose,
+    epoch: LeaderEpoch,
+) -> io::Result<(PacketReader, Box<dyn WriteHalf>)> {
+    let member = node.config.members.get(&id).ok_or_else(|| invalid("it is not configured"))?;
+    let mut connection = node.environment.transport.connect(&member.election).await?;
+    let ServerStatus { server_id, ensemble, .. } = node.status.borrow().clone();
+    let mut out = Vec::new();
+    frame(&mut out, |out| {
+        FORMAT_VERSION.encode(out);
+        Hello { purpose, server_id, ensemble, leader_epoch: epoch.0 }.encode(out);
+    });
+    send(connection.writer.as_mut(), &out).await?;
+    Ok((PacketReader::new(connection.reader), connection.writer))
+}
+
+pub(super) async fn probe(node: &Node, id: i32, purpose: Purpose) -> io::Result<ServerStatus> {
+    let (mut input, _writer) = connect(node, id, purpose, LeaderEpoch::NONE).await?;
+    ServerStatus::decode(&mut input.next(HANDSHAKE_BYTES_MAX).await?).map_err(invalid)
+}
+
+async fn serve(node: &Node, Connection { reader, mut writer, .. }: Connection) -> io::Result<()> {
+    let mut input = PacketReader::new(reader);
+    let mut packet = timeout(IDLE_TIMEOUT, input.next(HANDSHAKE_BYTES_MAX)).await??;
+    let hello =
+        decode_version(&mut packet).and_then(|()| Hello::decode(&mut packet)).map_err(invalid)?;
+    if hello.purpose != Purpose::FORWARD {
+        let (status, mut out) = (status(node, &hello).await, Vec::new());
+        frame(&mut out, |out| status.encode(out));
+        return send(writer.as_mut(), &out).await;
+    }
+    let epoch = LeaderEpoch(hello.leader_epoch);
+    let leadership = timeout(IDLE_TIMEOUT, node.leadership_of(epoch)).await?;
+    if hello.ensemble != node.status.borrow().ensemble {
+        return Err(invalid("the peer belongs to another ensemble"));
+    }
+    loop {
+        let mut packet = timeout(IDLE_TIMEOUT, input.next(2 * PACKET_BYTES_MAX)).await??;
+        if node.leadership.borrow().as_ref().is_none_or(|current| current.epoch != epoch) {
+            return Ok(());
+        } else if packet.is_empty() {
+            send(writer.as_mut(), &[0; 4]).await?;
+        } else {
+            leadership.submit(Jute::decode(&mut packet).map_err(invalid)?, node.now());
+        }
+    }
+}
+
+async fn status(node: &Node, hello: &Hello) -> ServerStatus {
+    let mut caller_incarnation = 0;
+    if hello.purpose == Purpose::MUTUAL_PROBE
+        && let Ok(Ok(caller)) =
+            timeout(PROBE_TIMEOUT, probe(node, hello.server_id, Purpose::PROBE)).await
+    {
+        caller_incarnation = caller.incarnation;
+    }
+    let status = node.status.borrow().clone();
+    let has_log = node.quorum.get().is_some_and(|quorum| quorum.log_end_offset() > Offset::ZERO);
+    ServerStatus { caller_incarnation, has_begun: status.has_begun || has_log, ..status }
+}

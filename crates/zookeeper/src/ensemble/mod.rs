@@ -1,0 +1,5 @@
+//! The two ports of `server.N`, and the first contact of a new server with the other servers.
+
+pub(crate) mod election_port;
+pub(crate) mod joining;
+pub(crate) mod quorum_port;

@@ -1,0 +1,226 @@
+//! The first port of `server.N`, on which the quorum elects and replicates in Kafka's protocol.
+//!
+//! Invariant: a request reaches the quorum only with the id of this ensemble.
+
+use std::collections::BTreeMap;
+use std::error::Error;
+use std::io;
+use std::net::SocketAddr;
+use std::sync::Arc;
+use std::time::Duration;
+
+use net::BoxFuture;
+use net::connector::Connector;
+use net::frame_budget::FrameBudget;
+use net::request_context::{ConnectionContext, ListenerName, RequestContext};
+use net::server::{
+    Allowance, Answer, AnyRate, CloseReason, ConnectionLimits, Handled, ListenerSecurity, Observer,
+    Refusal, Reply, Request, RequestSizes, RequestTimes, Server, ServerConfig, ServerParts,
+    Service, TimeoutConfig,
+};
+use net::timers::Timers;
+use net::transport::Acceptor;
+use protocol::generated::api_versions_response::ApiVersion;
+use protocol::generated::{self as messages, ApiVersionsRequest, ApiVersionsResponse};
+use protocol::wire::{Message, Reader};
+use protocol::{ApiKey, ErrorCode};
+use quorum::{
+    ObserverOptions, OpenError, Quorum, QuorumLogConfig, QuorumOptions, QuorumTask, Via,
+    VoterOptions,
+};
+use raft::{Endpoint, KraftVersionRange, ReplicaKey, SnapshotRetention, Timeouts, Voter, VoterSet};
+use tokio::runtime::Handle;
+use tracing::warn;
+
+use super::election_port::{CONNECTIONS_MAX, IDLE_TIMEOUT};
+use crate::directory::{LOG, log_parent};
+use crate::node::Node;
+
+const LISTENER: &str = "QUORUM";
+const KEYS: [ApiKey; 6] = [
+    ApiKey::ApiVersions,
+    ApiKey::Fetch,
+    ApiKey::FetchSnapshot,
+    ApiKey::Vote,
+    ApiKey::BeginQuorumEpoch,
+    ApiKey::EndQuorumEpoch,
+];
+
+struct QuorumService {
+    node: Arc<Node>,
+    quorum: Arc<Quorum>,
+    ensemble: String,
+}
+
+/// Opens the log as one of the configured voters.
+pub(crate) async fn open(node: &Node, timers: &Timers) -> Result<(Quorum, QuorumTask), OpenError> {
+    let (config, environment) = (&node.config, &node.environment);
+    let voter = |id| {
+        let address = config.members.get(&id).map(|member| member.quorum.clone());
+        let endpoint =
+            address.map(|it| Endpoint { name: LISTENER.into(), host: it.host, port: it.port });
+        Voter {
+            key: ReplicaKey { id, directory_id: None },
+            endpoints: endpoint.into_iter().collect(),
+            kraft_versions: KraftVersionRange::SUPPORTED,
+        }
+    };
+    let options = QuorumOptions {
+        identity: LOG,
+        log_dir: log_parent(config),
+        node_id: config.server_id,
+        directory_id: None,
+        // Not advertised: a server's own address is often 0.0.0.0, and each peer has a better one.
+        endpoints: Vec::new(),
+        configured_voters: VoterSet::new(config.server_ids().into_iter().map(voter)),
+        config: QuorumLogConfig {
+            segment_bytes: 64 << 20,
+            // `applying` decides when a snapshot is due.
+            snapshot_bytes_max: 0,
+            retention: SnapshotRetention { bytes_max: Some(config.retention_bytes), ms_max: None },
+            ..QuorumLogConfig::default()
+        },
+        observer: None,
+    };
+    let others = ObserverOptions {
+        connector: Connector::new(Arc::clone(&environment.transport), timers),
+        cluster_id: node.status.borrow().ensemble.clone(),
+        listener: LISTENER.to_owned(),
+        bootstrap: config.peers().map(|(_, member)| member.quorum.clone()).collect(),
+        request_timeout: Duration::from_secs(2),
+        retry_pause: Duration::from_millis(20),
+        fetch_bytes_max: 1 << 20,
+        snapshot_bytes_max: 1 << 20,
+    };
+    let (timeouts, seed) = (Timeouts::DEFAULT, node.random.number());
+    let voter = VoterOptions { others, joins: false, timeouts, seed };
+    Quorum::open_voter(Arc::clone(&environment.disk), Arc::default(), options, voter, node.now())
+        .await
+}
+
+pub(crate) fn listen(
+    node: Arc<Node>,
+    quorum: Arc<Quorum>,
+    acceptor: Box<dyn Acceptor>,
+    timers: Timers,
+) -> Server {
+    let ensemble = node.status.borrow().ensemble.clone();
+    let service = Arc::new(QuorumService { node, quorum, ensemble });
+    let limits = ConnectionLimits::new(
+        Allowance::UNLIMITED,
+        CONNECTIONS_MAX,
+        BTreeMap::new(),
+        Arc::new(AnyRate),
+    );
+    let timeouts = TimeoutConfig {
+        first_byte: IDLE_TIMEOUT,
+        frame_window: IDLE_TIMEOUT,
+        frame_bytes_min: 1024,
+        idle: Duration::from_secs(600),
+    };
+    let listener = ListenerName::new(LISTENER);
+    let parts = ServerParts {
+        config: ServerConfig {
+            listener,
+            request_bytes_max: 64 << 10,
+            in_flight_count_max: 8,
+            timeouts,
+        },
+        security: ListenerSecurity::default().fixed(),
+        observer: service.clone(),
+        service,
+        budget: FrameBudget::new(32 << 20),
+        limits: limits.for_clients(Allowance::UNLIMITED),
+        connection_ids: Arc::default(),
+        timers,
+        tls_runtime: Handle::current(),
+    };
+    Server::start(acceptor, parts)
+}
+
+impl Service for QuorumService {
+    fn call(self: Arc<Self>, request: Request) -> BoxFuture<'static, Handled> {
+        let answer = async move {
+            let reply = self.respond(&request.context, request.body()).await;
+            reply.map_or_else(|error| Answer::close(error.to_string()), Answer::from)
+        };
+        Box::pin(async { Handled::Later(Box::pin(answer)) })
+    }
+}
+
+impl QuorumService {
+    async fn respond(
+        &self,
+        context: &RequestContext,
+        body: &[u8],
+    ) -> Result<Reply, Box<dyn Error + Send + Sync>> {
+        let (quorum, via, now) = (&self.quorum, Via::of(context), self.node.now());
+        let body = &mut Reader::new(body);
+        macro_rules! respond {
+            ($request:ident, $response:ident, |$it:ident| $handle:expr) => {{
+                let $it = &messages::$request::decode(body, via.version)?;
+                let (response, slices) = if $it.cluster_id.as_deref() == Some(&self.ensemble) {
+                    $handle
+                } else {
+                    let error_code = ErrorCode::INCONSISTENT_CLUSTER_ID;
+                    (messages::$response { error_code, ..Default::default() }, Vec::new())
+                };
+                Ok(Reply::new(context, &response, slices)?)
+            }};
+            ($request:ident, $response:ident, $method:ident) => {
+                respond!($request, $response, |it| (quorum.$method(it, via).await, Vec::new()))
+            };
+        }
+        match context.api_key {
+            ApiKey::ApiVersions => {
+                let request = ApiVersionsRequest::decode(body, via.version)?;
+                Ok(Reply::new(context, &self.api_versions(&request), Vec::new())?)
+            }
+            ApiKey::Fetch => {
+                respond!(FetchRequest, FetchResponse, |it| quorum.fetch(it, via, now).await)
+            }
+            ApiKey::FetchSnapshot => respond!(FetchSnapshotRequest, FetchSnapshotResponse, |it| {
+                quorum.fetch_snapshot(it, via, now).await
+            }),
+            ApiKey::Vote => respond!(VoteRequest, VoteResponse, vote),
+            ApiKey::BeginQuorumEpoch => {
+                respond!(BeginQuorumEpochRequest, BeginQuorumEpochResponse, begin_epoch)
+            }
+            ApiKey::EndQuorumEpoch => {
+                respond!(EndQuorumEpochRequest, EndQuorumEpochResponse, end_epoch)
+            }
+            key => Err(format!("{key:?} is not served on this port").into()),
+        }
+    }
+
+    /// A peer that expects another server must not count this server's vote for it.
+    fn api_versions(&self, request: &ApiVersionsRequest<'_>) -> ApiVersionsResponse<'static> {
+        if request.cluster_id.is_some() && request.node_id != self.node.config.server_id {
+            let error_code = ErrorCode::REBOOTSTRAP_REQUIRED;
+            return ApiVersionsResponse { error_code, ..ApiVersionsResponse::default() };
+        }
+        let api_keys = KEYS.map(|key| {
+            let (min_version, max_version) = key.stable_versions().into_inner();
+            ApiVersion { api_key: key.id(), min_version, max_version }
+        });
+        ApiVersionsResponse { api_keys: api_keys.to_vec(), ..ApiVersionsResponse::default() }
+    }
+}
+
+impl Observer for QuorumService {
+    fn connection_opened(&self, _: &ConnectionContext) {}
+
+    fn connection_closed(&self, _: &ConnectionContext, _: &CloseReason) {}
+
+    fn connection_refused(&self, _: &ListenerName, peer: SocketAddr, _: Refusal) {
+        warn!(%peer, "too many connections to the quorum port");
+    }
+
+    fn connection_waits(&self, _: &ListenerName, _: SocketAddr) {}
+
+    fn accept_failed(&self, _: &ListenerName, error: &io::Error) {
+        warn!("accept a connection on the quorum port: {error}");
+    }
+
+    fn request_answered(&self, _: &RequestContext, _: &RequestTimes, _: RequestSizes) {}
+}

@@ -1,0 +1,26 @@
+//! The errors that end a server.
+
+use std::io;
+use std::path::PathBuf;
+
+use net::transport::Address;
+use quorum::{OpenError, QuorumError};
+use storage::disk::DiskError;
+use znode::StateError;
+
+#[derive(Debug, thiserror::Error)]
+pub enum Error {
+    #[error("listen on {address}: {source}")]
+    Listen { address: Address, source: io::Error },
+    /// The files do not match the configuration. Nothing was changed.
+    #[error("open {}: {reason}", path.display())]
+    Directory { path: PathBuf, reason: String },
+    #[error("replay {}: {source}", directory.display())]
+    State { directory: PathBuf, source: StateError },
+    #[error(transparent)]
+    Disk(#[from] DiskError),
+    #[error(transparent)]
+    Open(#[from] OpenError),
+    #[error(transparent)]
+    Quorum(#[from] QuorumError),
+}

@@ -1,0 +1,30 @@
+//! A ZooKeeper server: the shell around the crate `znode`, with its own Raft group.
+//!
+//! ```text
+//! client port ──> clients ──> znode::Server ──> forwarding ──> the leader's election port
+//!                                  ^                                    │
+//!                               applying <── quorum (quorum port) <── leading
+//! ```
+//!
+//! Not the job of this crate: the meaning of requests, and the process (signals, runtimes, logs).
+//!
+//! Invariant: network, disk, time and randomness come from an [`Environment`], so whole ensembles
+//! run in simulation.
+
+#![forbid(unsafe_code)]
+
+mod clients;
+mod config;
+mod directory;
+mod ensemble;
+mod error;
+mod monitoring;
+mod node;
+mod replication;
+mod server;
+mod sockets;
+
+pub use config::{Config, Member};
+pub use error::Error;
+pub use node::Environment;
+pub use server::ZooKeeper;

@@ -1,0 +1,139 @@
+//! The state that the tasks of a server share.
+//!
+//! Invariant: no lock is held across an await, and no task holds two locks.
+
+use std::collections::BTreeMap;
+use std::sync::{Arc, Mutex, MutexGuard, OnceLock};
+use std::time::Duration;
+
+use net::random::Random;
+use net::transport::Transport;
+use protocol::ids::LeaderEpoch;
+use protocol::time::Now;
+use quorum::Quorum;
+use storage::disk::Disk;
+use tokio::runtime::Handle;
+use tokio::sync::{Notify, watch};
+use tokio::time::Instant;
+use znode::wire::{ConnectionId, ServerStatus, Submission};
+use znode::{Leader, Server};
+
+use crate::config::Config;
+
+/// The time without contact with a leader after which a server rejects handshakes. Until then,
+/// they wait for the failover.
+const SERVING_TIMEOUT: Duration = Duration::from_secs(2);
+
+/// The world outside a server.
+pub struct Environment {
+    pub transport: Arc<dyn Transport>,
+    pub disk: Arc<dyn Disk>,
+    /// Milliseconds since 1970.
+    pub wall_ms: Box<dyn Fn() -> i64 + Send + Sync>,
+    /// Must differ for each start of each server.
+    pub seed: u64,
+    /// The runtime that encodes snapshots, so that they delay no request.
+    pub background: Handle,
+}
+
+pub(crate) struct Node {
+    pub(crate) config: Config,
+    pub(crate) environment: Environment,
+    pub(crate) random: Random,
+    /// Zero of the monotonic clock.
+    pub(crate) started_at: Instant,
+    /// Notified when the server has new proposals.
+    pub(crate) proposed: Notify,
+    /// The response to probes.
+    pub(crate) status: watch::Sender<ServerStatus>,
+    /// Set when this server knows its ensemble.
+    pub(crate) quorum: OnceLock<Arc<Quorum>>,
+    pub(crate) leadership: watch::Sender<Option<Arc<Leadership>>>,
+    /// The last time at which a leader has taken this server's submissions.
+    pub(crate) contact: watch::Sender<Option<Instant>>,
+    core: Mutex<Core>,
+}
+
+pub(crate) struct Core {
+    pub(crate) server: Server,
+    pub(crate) wakers: BTreeMap<ConnectionId, Arc<Notify>>,
+}
+
+/// An epoch in which this server is the leader.
+pub(crate) struct Leadership {
+    pub(crate) epoch: LeaderEpoch,
+    pub(crate) submitted: Notify,
+    leader: Mutex<Leader>,
+}
+
+impl Node {
+    pub(crate) fn new(config: Config, environment: Environment) -> Self {
+        let random = Random::new(environment.seed);
+        let server = Server::new(Arc::new(config.settings.clone()), random.number());
+        let status = ServerStatus {
+            server_id: config.server_id,
+            incarnation: random.number().cast_signed(),
+            servers: config.server_ids(),
+            ..ServerStatus::default()
+        };
+        Self {
+            config,
+            environment,
+            random,
+            started_at: Instant::now(),
+            proposed: Notify::new(),
+            status: watch::Sender::new(status),
+            quorum: OnceLock::new(),
+            leadership: watch::Sender::new(None),
+            contact: watch::Sender::new(None),
+            core: Mutex::new(Core { server, wakers: BTreeMap::new() }),
+        }
+    }
+
+    pub(crate) fn now(&self) -> Now {
+        let monotonic_ms = self.started_at.elapsed().as_millis() as u64;
+        Now { monotonic_ms, wall_ms: (self.environment.wall_ms)() }
+    }
+
+    pub(crate) fn lock(&self) -> MutexGuard<'_, Core> {
+        self.core.lock().expect("a panic ends the server")
+    }
+
+    /// Calls the core, and wakes the connections that it has changed.
+    pub(crate) fn update<T>(&self, call: impl FnOnce(&mut Server) -> T) -> T {
+        let Core { server, wakers } = &mut *self.lock();
+        let result = call(server);
+        server.take_changed().iter().filter_map(|id| wakers.get(id)).for_each(|it| it.notify_one());
+        result
+    }
+
+    /// Whether this server accepts sessions.
+    pub(crate) fn is_serving(&self) -> bool {
+        self.contact.borrow().is_some_and(|at| at.elapsed() < SERVING_TIMEOUT)
+    }
+
+    /// Waits until this server is ready for the submissions of `epoch`.
+    pub(crate) async fn leadership_of(&self, epoch: LeaderEpoch) -> Arc<Leadership> {
+        let mut current = self.leadership.subscribe();
+        let found = current.wait_for(|it| it.as_ref().is_some_and(|it| it.epoch == epoch)).await;
+        found.ok().and_then(|found| found.clone()).expect("this node holds the sender")
+    }
+}
+
+impl Leadership {
+    pub(crate) fn new(epoch: LeaderEpoch, leader: Leader) -> Self {
+        Self { epoch, submitted: Notify::new(), leader: Mutex::new(leader) }
+    }
+
+    pub(crate) fn lock(&self) -> MutexGuard<'_, Leader> {
+        self.leader.lock().expect("a panic ends the server")
+    }
+
+    pub(crate) fn submit(&self, submission: Submission, now: Now) {
+        let has_proposals = !submission.proposals.is_empty();
+        self.lock().submit(submission, now);
+        if has_proposals {
+            self.submitted.notify_one();
+        }
+    }
+}

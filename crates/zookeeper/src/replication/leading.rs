@@ -1,0 +1,94 @@
+//! Runs the leader's core while this server leads the quorum.
+//!
+//! Invariant: a batch is prepared only when the whole log is applied. The proposals that arrive
+//! during one commit share the next commit.
+
+use std::convert::Infallible;
+use std::sync::Arc;
+use std::time::Duration;
+
+use protocol::ids::{LeaderEpoch, Offset};
+use quorum::{Quorum, QuorumError};
+use tokio::select;
+use tokio::sync::watch;
+use tokio::time::{Instant, sleep, timeout};
+use tracing::{info, warn};
+use znode::Leader;
+
+use crate::error::Error;
+use crate::node::{Leadership, Node};
+
+const DISK_FULL_BACKOFF: Duration = Duration::from_secs(1);
+const WARNING_INTERVAL: Duration = Duration::from_secs(1);
+
+pub(crate) async fn run(
+    node: Arc<Node>,
+    quorum: Arc<Quorum>,
+    mut applied: watch::Receiver<Offset>,
+) -> Result<Infallible, Error> {
+    loop {
+        let epoch = quorum.lead().await?;
+        select! {
+            biased;
+            () = quorum.lead_lost(epoch) => {}
+            Err(error) = lead(&node, &quorum, epoch, &mut applied) => match error {
+                QuorumError::NotLeader { .. } => quorum.lead_lost(epoch).await,
+                error => return Err(error.into()),
+            },
+        }
+        node.leadership.send_replace(None);
+    }
+}
+
+async fn lead(
+    node: &Node,
+    quorum: &Quorum,
+    epoch: LeaderEpoch,
+    applied: &mut watch::Receiver<Offset>,
+) -> Result<Infallible, QuorumError> {
+    let state = || node.lock().server.state().clone();
+    reach(applied, quorum.log_end_offset()).await?;
+    let settings = Arc::new(node.config.settings.clone());
+    let leader = Leader::new(settings, &state(), node.random.number(), node.now());
+    let leadership = Arc::new(Leadership::new(epoch, leader));
+    node.leadership.send_replace(Some(Arc::clone(&leadership)));
+    let mut may_warn_at = Instant::now();
+    loop {
+        let (state, now) = (state(), node.now());
+        let batch = leadership.lock().next_batch(state, now);
+        if batch.records.is_empty() {
+            let wait_ms = leadership.lock().next_deadline_ms().saturating_sub(now.monotonic_ms);
+            let _ = timeout(Duration::from_millis(wait_ms), leadership.submitted.notified()).await;
+            continue;
+        }
+        batch.expired_sessions.iter().for_each(|session| info!("Expiring session {session}"));
+        if let Some(warning) = batch.warning.filter(|_| may_warn_at <= Instant::now()) {
+            warn!("{warning}");
+            may_warn_at = Instant::now() + WARNING_INTERVAL;
+        }
+        reach(applied, append(node, quorum, epoch, &batch.records).await?).await?;
+    }
+}
+
+async fn append(
+    node: &Node,
+    quorum: &Quorum,
+    epoch: LeaderEpoch,
+    records: &[Vec<u8>],
+) -> Result<Offset, QuorumError> {
+    loop {
+        match quorum.append(epoch, quorum.log_end_offset(), records, node.now()).await {
+            // Only by the quorum's own records, which change no state.
+            Err(QuorumError::LogHasGrown { .. }) => {}
+            Err(error) if error.is_disk_full() => {
+                warn!("{error}; writes wait until there is space");
+                sleep(DISK_FULL_BACKOFF).await;
+            }
+            appended => return appended,
+        }
+    }
+}
+
+async fn reach(applied: &mut watch::Receiver<Offset>, offset: Offset) -> Result<(), QuorumError> {
+    applied.wait_for(|applied| *applied >= offset).await.map(drop).map_err(|_| QuorumError::Ended)
+}

@@ -1,0 +1,245 @@
+//! Assembles a server, runs its tasks, and stops it.
+//!
+//! Invariants:
+//! - Directories and ports are claimed before anything else starts.
+//! - A server responds to probes only with its stored membership and the end of its log.
+//! - The quorum closes before its port, so that a leader hands over its leadership.
+
+use std::collections::BTreeSet;
+use std::convert::Infallible;
+use std::future::pending;
+use std::net::SocketAddr;
+use std::pin::pin;
+use std::sync::Arc;
+use std::time::Duration;
+
+use net::timers::Timers;
+use net::transport::{Acceptor, Address, Binding};
+use protocol::ids::Offset;
+use quorum::{Quorum, QuorumError, QuorumTask};
+use tokio::select;
+use tokio::sync::watch;
+use tokio::task::JoinSet;
+use tokio::time::sleep;
+use tracing::{info, warn};
+
+use crate::clients;
+use crate::config::Config;
+use crate::directory::{Directories, Membership};
+use crate::ensemble::{election_port, joining, quorum_port};
+use crate::error::Error;
+use crate::node::{Environment, Node};
+use crate::replication::{applying, forwarding, leading};
+
+/// An election is over by then, and is no reason for a warning.
+const WARNING_DELAY: Duration = Duration::from_secs(3);
+
+/// A server that has its directories and ports. Dropping it, or [`Self::run`], is a crash.
+pub struct ZooKeeper {
+    node: Arc<Node>,
+    directories: Directories,
+    membership: Option<Membership>,
+    client_address: SocketAddr,
+    /// `None` for a standalone server, and once the port is served.
+    quorum_port: Option<Box<dyn Binding>>,
+    election_port: Option<Box<dyn Binding>>,
+    /// These tasks are aborted at a stop.
+    tasks: JoinSet<Result<Infallible, Error>>,
+    /// These tasks end by themselves at a stop: first the snapshots, then the quorum.
+    log_tasks: JoinSet<Result<(), QuorumError>>,
+}
+
+impl ZooKeeper {
+    /// # Errors
+    /// When a port or a directory is in use, or the files do not match the configuration.
+    pub async fn bind(config: Config, environment: Environment) -> Result<Self, Error> {
+        let (directories, membership) =
+            Directories::open(Arc::clone(&environment.disk), &config).await?;
+        let node = Arc::new(Node::new(config, environment));
+        let acceptor = listen(bind(&node, &node.config.client_address, false).await?)?;
+        let (mut quorum_port, mut election_port) = (None, None);
+        if let Some(member) = node.config.members.get(&node.config.server_id) {
+            let is_wildcard = node.config.listens_on_all_addresses;
+            quorum_port = Some(bind(&node, &member.quorum, is_wildcard).await?);
+            election_port = Some(bind(&node, &member.election, is_wildcard).await?);
+        }
+        let mut server = Self {
+            node: Arc::clone(&node),
+            directories,
+            membership,
+            client_address: acceptor.local_address(),
+            quorum_port,
+            election_port,
+            tasks: JoinSet::new(),
+            log_tasks: JoinSet::new(),
+        };
+        let serving = server.serving();
+        server.spawn(async move {
+            // Clients have no other server to try, so they wait in the backlog.
+            if node.config.peers().next().is_none() {
+                serving.await;
+            }
+            clients::listen(node, acceptor).await
+        });
+        Ok(server)
+    }
+
+    /// Serves until `stop` completes, and returns its output.
+    ///
+    /// # Errors
+    /// When the disk fails or the log is corrupt.
+    pub async fn run<T>(mut self, stop: impl Future<Output = T>) -> Result<T, Error> {
+        let mut stop = pin!(stop);
+        let membership = select! {
+            biased;
+            stopped = &mut stop => return Ok(stopped),
+            membership = self.join() => membership?,
+        };
+        let (node, timers) = (Arc::clone(&self.node), Timers::start());
+        let (quorum, task) = quorum_port::open(&node, &timers).await?;
+        if membership.is_catching_up {
+            info!("this server does not vote until it has caught up with a leader");
+            quorum.abstain_until_caught_up();
+        }
+        let quorum = Arc::clone(node.quorum.get_or_init(|| quorum.into()));
+        self.serve_election_port()?;
+        let port = self.quorum_port.take().map(listen).transpose()?;
+        let port = port.map(|port| quorum_port::listen(node, Arc::clone(&quorum), port, timers));
+        self.start_replication(&quorum, task);
+        let catching_up = note_caught_up(&self.node, &self.directories, &quorum, membership);
+        let stopped = select! {
+            biased;
+            stopped = stop => stopped,
+            Err(error) = catching_up => return Err(error),
+            error = first_failure(&mut self.tasks, &mut self.log_tasks) => return Err(error),
+        };
+        self.tasks.shutdown().await;
+        self.log_tasks.join_next().await;
+        quorum.close().await?;
+        if let Some(port) = port {
+            port.drain(Duration::ZERO).await;
+        }
+        Ok(stopped)
+    }
+
+    pub const fn client_address(&self) -> SocketAddr {
+        self.client_address
+    }
+
+    /// Completes when the server first accepts sessions, which needs a majority.
+    pub fn serving(&self) -> impl Future<Output = ()> + use<> {
+        let mut contact = self.node.contact.subscribe();
+        async move {
+            if contact.wait_for(Option::is_some).await.is_err() {
+                pending::<()>().await;
+            }
+        }
+    }
+
+    async fn join(&mut self) -> Result<Membership, Error> {
+        let membership = match self.membership.take() {
+            Some(membership) => membership,
+            None => {
+                self.serve_election_port()?;
+                let membership = joining::join(&self.node).await;
+                self.directories.store(&membership).await?;
+                membership
+            }
+        };
+        self.node.status.send_modify(|status| {
+            status.ensemble.clone_from(&membership.ensemble);
+            (status.is_member, status.has_begun) = (true, membership.is_catching_up);
+        });
+        Ok(membership)
+    }
+
+    fn serve_election_port(&mut self) -> Result<(), Error> {
+        if let Some(port) = self.election_port.take() {
+            self.spawn(election_port::listen(Arc::clone(&self.node), listen(port)?));
+        }
+        Ok(())
+    }
+
+    fn start_replication(&mut self, quorum: &Arc<Quorum>, task: QuorumTask) {
+        if let Some(error) = quorum.damaged_snapshot() {
+            warn!("{error}; using an earlier snapshot and the log");
+        }
+        let node = Arc::clone(&self.node);
+        let (applied, to_snapshot) = (watch::channel(Offset::ZERO), watch::channel(None));
+        self.tasks.spawn(applying::run(node.clone(), quorum.clone(), applied.0, to_snapshot.0));
+        self.tasks.spawn(leading::run(node.clone(), quorum.clone(), applied.1));
+        self.spawn(forwarding::run(node.clone(), quorum.clone()));
+        self.spawn(forwarding::watch_contact(node.clone()));
+        self.spawn(log_fetch_failures(quorum.clone()));
+        let (quorum, clock) = (quorum.clone(), move || node.now());
+        self.log_tasks.spawn(task.run(clock.clone()));
+        let snapshots = async move { quorum.take_snapshots(to_snapshot.1, clock).await };
+        self.log_tasks.spawn_on(snapshots, &self.node.environment.background);
+    }
+
+    fn spawn(&mut self, task: impl Future<Output = Infallible> + Send + 'static) {
+        self.tasks.spawn(async { Ok(task.await) });
+    }
+}
+
+async fn bind(
+    node: &Node,
+    address: &Address,
+    is_wildcard: bool,
+) -> Result<Box<dyn Binding>, Error> {
+    let address = if is_wildcard { Address::new("", address.port) } else { address.clone() };
+    let bound = node.environment.transport.bind(&address).await;
+    bound.map_err(|source| Error::Listen { address, source })
+}
+
+fn listen(binding: Box<dyn Binding>) -> Result<Box<dyn Acceptor>, Error> {
+    let local = binding.local_address();
+    let address = Address::new(local.ip().to_string(), local.port());
+    binding.listen().map_err(|source| Error::Listen { address, source })
+}
+
+/// Waits for the cause of a failure. Other tasks end only because of that cause.
+async fn first_failure(
+    tasks: &mut JoinSet<Result<Infallible, Error>>,
+    log_tasks: &mut JoinSet<Result<(), QuorumError>>,
+) -> Error {
+    loop {
+        let ended = select! {
+            biased;
+            Some(ended) = log_tasks.join_next() => ended.map(|it| it.err().map(Error::from)),
+            Some(ended) = tasks.join_next() => ended.map(Result::err),
+        };
+        match ended.expect("a panic ends the server") {
+            None | Some(Error::Quorum(QuorumError::Ended)) => {}
+            Some(error) => return error,
+        }
+    }
+}
+
+async fn note_caught_up(
+    node: &Node,
+    directories: &Directories,
+    quorum: &Quorum,
+    membership: Membership,
+) -> Result<(), Error> {
+    if membership.is_catching_up {
+        quorum.regained_vote(|| node.now()).await?;
+        directories.store(&Membership { is_catching_up: false, ..membership }).await?;
+        info!("this server has caught up, and votes again");
+    }
+    Ok(())
+}
+
+/// Warns once of each reason for which this server has no leader.
+async fn log_fetch_failures(quorum: Arc<Quorum>) -> Infallible {
+    let (mut failure, mut logged) = (quorum.fetch_failure(), BTreeSet::new());
+    while failure.changed().await.is_ok() {
+        sleep(WARNING_DELAY).await;
+        match failure.borrow_and_update().as_ref().map(ToString::to_string) {
+            Some(reason) if logged.insert(reason.clone()) => warn!("wait for a leader: {reason}"),
+            Some(_) => {}
+            None => logged.clear(),
+        }
+    }
+    pending().await
+}
