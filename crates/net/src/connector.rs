@@ -5,12 +5,13 @@
 //!
 //! Invariant: each connection uses the settings that are current when it is opened.
 
+use crate::BoxFuture;
 use crate::kerberos::TicketSource;
 use crate::oauth::{FetchError, Files, TokenSource};
 use crate::request_connection::{RequestConnection, RequestConnectionOptions, RequestError};
 use crate::timers::Timers;
 use crate::tls::TlsConnector;
-use crate::transport::{Address, Transport};
+use crate::transport::{Address, Connection, Transport};
 use security::sasl::{Credentials, Login, LoginConfig, Mechanism};
 use std::error::Error;
 use std::fmt::Debug;
@@ -29,6 +30,17 @@ pub struct Connector {
     security: watch::Receiver<ClientSecurity>,
     software_name: &'static str,
     observer: Option<Arc<dyn ConnectObserver>>,
+    handshake: Option<Arc<dyn Handshake>>,
+}
+
+/// An exchange that precedes Kafka's protocol on each connection, with a timeout of its own.
+pub trait Handshake: Debug + Send + Sync {
+    /// `host` is the configured name of the server.
+    fn run<'a>(
+        &'a self,
+        connection: Connection,
+        host: &'a str,
+    ) -> BoxFuture<'a, io::Result<Connection>>;
 }
 
 /// Learns of each connection whose TLS handshake or SASL login has failed.
@@ -90,6 +102,7 @@ impl Connector {
             security,
             software_name: NODE_SOFTWARE_NAME,
             observer: None,
+            handshake: None,
         }
     }
 
@@ -108,6 +121,11 @@ impl Connector {
     #[must_use]
     pub fn with_observer(self, observer: Arc<dyn ConnectObserver>) -> Self {
         Self { observer: Some(observer), ..self }
+    }
+
+    #[must_use]
+    pub fn with_handshake(self, handshake: Arc<dyn Handshake>) -> Self {
+        Self { handshake: Some(handshake), ..self }
     }
 
     pub fn transport(&self) -> &dyn Transport {
@@ -151,6 +169,11 @@ impl Connector {
         let mut connection =
             RequestConnection::connect(self.transport(), address, resolved, timeout, timers)
                 .await?;
+        if let Some(handshake) = &self.handshake {
+            connection = handshake.run(connection, &address.host).await.map_err(|source| {
+                RequestError::Connect { address: address.clone(), source: Arc::new(source) }
+            })?;
+        }
         let tls = self.security.borrow().tls.clone();
         if let Some(tls) = tls {
             let secured = tokio::select! {

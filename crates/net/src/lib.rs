@@ -34,5 +34,7 @@ pub mod transport;
 
 use std::pin::Pin;
 
+pub use nonce::nonce;
+
 /// A boxed future, for methods of trait objects.
 pub type BoxFuture<'a, T> = Pin<Box<dyn Future<Output = T> + Send + 'a>>;

@@ -20,7 +20,7 @@ use crate::transport::Connection;
 use keys::Keys;
 use rustls::client::Resumption;
 use rustls::crypto::{CryptoProvider, aws_lc_rs};
-use rustls::pki_types::ServerName;
+use rustls::pki_types::{CertificateDer, ServerName};
 use rustls::server::NoServerSessionStorage;
 use rustls::{ClientConfig, ServerConfig, SupportedProtocolVersion};
 use security::Principal;
@@ -82,6 +82,26 @@ impl TlsAcceptor {
         mapping: Option<&PrincipalMapping>,
         timers: &Timers,
     ) -> Result<(Connection, Principal), TlsError> {
+        let (connection, chain) = self.accept_with_chain(connection, timers).await?;
+        let principal = match (mapping, chain.first().and_then(|der| Certificate::parse(der))) {
+            (Some(mapping), Some(Certificate { subject, .. })) => {
+                mapping.principal(&subject).ok_or(TlsError::NoPrincipal(subject))?
+            }
+            _ => Principal::anonymous(),
+        };
+        Ok((connection, principal))
+    }
+
+    /// Runs the handshake, and returns the certificates that the client has sent. The first is the
+    /// client's own, and is trusted.
+    ///
+    /// # Errors
+    /// When the handshake fails.
+    pub async fn accept_with_chain(
+        &self,
+        connection: Connection,
+        timers: &Timers,
+    ) -> Result<(Connection, Vec<CertificateDer<'static>>), TlsError> {
         let addresses = (connection.peer, connection.local);
         let handshake = self.0.accept(Socket::limited(connection)).into_fallible();
         let stream = match verifier::with_rejection(handshake).await {
@@ -98,14 +118,8 @@ impl TlsAcceptor {
                 return Err(error);
             }
         };
-        let certificate = stream.get_ref().1.peer_certificates().and_then(<[_]>::first);
-        let principal = match (mapping, certificate.and_then(|der| Certificate::parse(der))) {
-            (Some(mapping), Some(Certificate { subject, .. })) => {
-                mapping.principal(&subject).ok_or(TlsError::NoPrincipal(subject))?
-            }
-            _ => Principal::anonymous(),
-        };
-        Ok((stream::into_connection(stream.into(), addresses), principal))
+        let chain = stream.get_ref().1.peer_certificates().unwrap_or_default().to_vec();
+        Ok((stream::into_connection(stream.into(), addresses), chain))
     }
 }
 
