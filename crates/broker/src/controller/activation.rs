@@ -10,7 +10,7 @@ use metadata::VersionedRecord;
 use metadata::controller::{BrokerLiveness, BrokerSession};
 use protocol::generated::metadata::MetadataRecord;
 use protocol::ids::{LeaderEpoch, Offset};
-use quorum::{Quorum, QuorumError, read_bootstrap};
+use quorum::{Quorum, read_bootstrap};
 use std::path::Path;
 use storage::disk::Disk;
 use tokio::select;

@@ -64,7 +64,6 @@ use config::BrokerConfig;
 use directory_watch::DirectoryWatch;
 use exposition::MetricsEndpoint;
 use net::server::Server;
-use quorum::Quorum;
 use raft::ReplicaKey;
 use std::fmt;
 use std::sync::Arc;
