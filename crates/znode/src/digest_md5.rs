@@ -17,7 +17,7 @@ use md5::{Digest, Md5};
 use security::Secret;
 use thiserror::Error;
 
-use crate::acl::is_same_secret;
+use crate::secret::is_same_secret;
 
 /// The limit of RFC 2831.
 const TOKEN_BYTES_MAX: usize = 4096;

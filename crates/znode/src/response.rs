@@ -32,6 +32,7 @@ pub(crate) enum Body {
     Connect(ConnectResponse),
     Event(Arc<WatcherEvent>),
     Number(i32),
+    SaslToken(Option<Vec<u8>>),
     Stat(Stat),
     Path(String, Option<Stat>),
     Data(Znode),
@@ -81,6 +82,7 @@ impl Body {
             Self::Connect(response) => response.encode(out),
             Self::Event(event) => event.encode(out),
             Self::Number(number) => number.encode(out),
+            Self::SaslToken(token) => token.encode(out),
             Self::Stat(stat) => stat.encode(out),
             Self::Path(path, stat) => {
                 path.encode(out);

@@ -1,6 +1,12 @@
 //! The settings that change how requests are handled. All servers of an ensemble should agree.
 
+use std::collections::BTreeSet;
+
+use aws_lc_rs::digest::{self, Algorithm};
 use security::Secret;
+
+use crate::digest_md5::Users;
+use crate::wire::Acl;
 
 /// The defaults are ZooKeeper's for `tickTime=2000`.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -15,6 +21,7 @@ pub struct Settings {
     pub skips_acls: bool,
     /// `DigestAuthenticationProvider.superDigest`.
     pub super_digest: Option<Secret>,
+    pub authentication: Authentication,
     /// `enforceQuota`.
     pub enforces_quotas: bool,
     /// `znode.container.checkIntervalMs`; positive.
@@ -25,6 +32,33 @@ pub struct Settings {
     pub container_unused_ms_max: Option<i64>,
 }
 
+/// The identities that clients can prove, and must prove.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Authentication {
+    /// The schemes that have a provider: of `ip`, `digest`, `sasl` and `x509`.
+    pub schemes: BTreeSet<&'static str>,
+    /// `enforce.auth.schemes`, of which a client needs one; empty if nothing is enforced.
+    pub required_schemes: BTreeSet<&'static str>,
+    /// `DigestAuthenticationProvider.digestAlg`.
+    pub digest_hash: DigestHash,
+    /// `X509AuthenticationProvider.superUser`.
+    pub x509_super_user: Option<String>,
+    /// The users of the JAAS section `Server`; `None` disables SASL.
+    pub sasl_users: Option<Users>,
+    /// `superUser` and `superUser.*`.
+    pub sasl_super_users: BTreeSet<String>,
+    /// `letAnySaslUserDoX`: the id in an ACL that stands for all SASL users.
+    pub any_sasl_user: Option<String>,
+    /// `allowSaslFailedClients`.
+    pub allows_failed_sasl: bool,
+    /// Unless it is empty, the first transactions of an ensemble set it on the writable znodes.
+    pub initial_acl: Vec<Acl>,
+}
+
+/// The hash function of the scheme `digest`.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct DigestHash(pub(crate) &'static Algorithm);
+
 impl Default for Settings {
     fn default() -> Self {
         Self {
@@ -33,10 +67,52 @@ impl Default for Settings {
             allows_ttl: false,
             skips_acls: false,
             super_digest: None,
+            authentication: Authentication::default(),
             enforces_quotas: false,
             container_check_interval_ms: 60_000,
             container_deletions_per_minute_max: 10_000,
             container_unused_ms_max: None,
         }
+    }
+}
+
+impl Authentication {
+    pub fn requires_sasl(&self) -> bool {
+        self.required_schemes.contains("sasl")
+    }
+}
+
+impl Default for Authentication {
+    fn default() -> Self {
+        Self {
+            schemes: BTreeSet::from(["ip", "digest"]),
+            required_schemes: BTreeSet::new(),
+            digest_hash: DigestHash::SHA1,
+            x509_super_user: None,
+            sasl_users: None,
+            sasl_super_users: BTreeSet::new(),
+            any_sasl_user: None,
+            allows_failed_sasl: false,
+            initial_acl: Vec::new(),
+        }
+    }
+}
+
+impl DigestHash {
+    pub(crate) const SHA1: Self = Self(&digest::SHA1_FOR_LEGACY_USE_ONLY);
+
+    /// The function with this name in Java.
+    pub fn from_name(name: &str) -> Option<Self> {
+        Some(match name.to_ascii_uppercase().replace('-', "").as_str() {
+            "SHA" | "SHA1" => Self::SHA1,
+            "SHA224" => Self(&digest::SHA224),
+            "SHA256" => Self(&digest::SHA256),
+            "SHA384" => Self(&digest::SHA384),
+            "SHA512" => Self(&digest::SHA512),
+            "SHA3256" => Self(&digest::SHA3_256),
+            "SHA3384" => Self(&digest::SHA3_384),
+            "SHA3512" => Self(&digest::SHA3_512),
+            _ => return None,
+        })
     }
 }

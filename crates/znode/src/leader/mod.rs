@@ -14,9 +14,12 @@ use std::sync::Arc;
 use protocol::time::Now;
 
 use crate::acl::Caller;
+use crate::path;
 use crate::settings::Settings;
 use crate::state::State;
-use crate::wire::{Jute, LogRecord, OpCode, Proposal, SessionId, Submission, Txn, TxnHeader};
+use crate::wire::{
+    Jute, LogRecord, OpCode, Proposal, SessionId, SetAcl, Submission, Txn, TxnHeader,
+};
 use expiry::{Deadlines, is_expired};
 pub use validation::RECORD_BYTES_MAX;
 use validation::Validator;
@@ -113,6 +116,9 @@ impl Leader {
         batch: &mut Batch,
         now: Now,
     ) -> Option<(Arc<Proposal>, Txn)> {
+        if let Some(txn) = self.initial_acl(state) {
+            return Some((Arc::default(), txn));
+        }
         let first = self.deadlines.iter().next();
         if let Some((_, session)) = first.filter(|(at_ms, _)| *at_ms <= now.monotonic_ms) {
             batch.expired_sessions.push(session);
@@ -131,6 +137,15 @@ impl Leader {
                 return Some((proposal, txn));
             }
         }
+    }
+
+    /// The next of the first three transactions of an ensemble that has an initial ACL.
+    fn initial_acl(&self, state: &State) -> Option<Txn> {
+        let acl = Some(&self.settings.authentication.initial_acl).filter(|acl| !acl.is_empty())?;
+        let paths = ["/", "/zookeeper", path::QUOTA];
+        let path = *paths.get(usize::try_from(state.zxid().0).ok()?)?;
+        let version = state.tree().get(path).ok()?.stat().aversion.wrapping_add(1);
+        Some(Txn::SetAcl(SetAcl { path: path.to_owned(), acl: acl.clone(), version }))
     }
 
     /// `None` for a duplicate, and for a connection that an earlier record has closed.

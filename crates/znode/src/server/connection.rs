@@ -11,16 +11,19 @@ use protocol::time::Now;
 use security::Secret;
 use thiserror::Error;
 
+use super::authenticator::Authenticator;
 use super::reads::Reader;
 use super::statistics::Statistics;
 use super::watches::Watches;
-use crate::acl::{Caller, is_same_secret};
+use crate::acl::Caller;
+use crate::digest_md5::DigestError;
 use crate::response::{Body, Reply, Response};
+use crate::secret::is_same_secret;
 use crate::settings::Settings;
 use crate::state::State;
 use crate::wire::{
-    AuthPacket, ConnectRequest, ConnectResponse, ConnectionId, DecodeError, ErrorCode, Id, Jute,
-    OpCode, Proposal, ReplyHeader, Request, RequestHeader, SessionId, Zxid,
+    ConnectRequest, ConnectResponse, ConnectionId, DecodeError, ErrorCode, Id, Jute, OpCode,
+    Proposal, ReplyHeader, Request, RequestHeader, SessionId, Zxid,
 };
 
 /// The unanswered requests and unsent replies at which a connection is no longer read.
@@ -50,7 +53,7 @@ pub struct Connection {
     /// The negotiated session timeout; 0 before the first packet.
     pub timeout_ms: i32,
     pub statistics: Statistics,
-    pub(super) identities: Arc<Vec<Id>>,
+    pub(super) authenticator: Authenticator,
     pub(super) replies: VecDeque<Reply>,
     phase: Phase,
     pending: VecDeque<Pending>,
@@ -89,6 +92,10 @@ pub enum CloseReason {
     WrongPassword,
     #[error("authentication has failed")]
     AuthFailed,
+    #[error("SASL authentication has failed: {0}")]
+    SaslFailed(DigestError),
+    #[error("the client has not authenticated with a required scheme")]
+    AuthRequired,
     #[error("malformed packet: {0}")]
     Malformed(#[from] DecodeError),
     #[error(
@@ -111,7 +118,7 @@ impl Connection {
             session: SessionId::NONE,
             timeout_ms: 0,
             statistics: Statistics::default(),
-            identities: vec![Id::new("ip", peer.ip().to_canonical().to_string())].into(),
+            authenticator: Authenticator::new(peer.ip()),
             replies: VecDeque::new(),
             phase: Phase::New,
             pending: VecDeque::new(),
@@ -131,11 +138,13 @@ impl Connection {
         if let Phase::New = self.phase {
             return self.begin_handshake(shared, Jute::decode(&mut packet)?, now);
         }
-        shared.active_sessions.insert(self.session);
         let header = RequestHeader::decode(&mut packet)?;
-        if header.opcode == OpCode::AUTH {
-            return self.authenticate(shared, header.xid, &Jute::decode(&mut packet)?);
+        if matches!(header.opcode, OpCode::AUTH | OpCode::SASL)
+            || !self.authenticator.is_admitted(&shared.settings.authentication)
+        {
+            return self.authenticate(&shared.settings, header, packet);
         }
+        shared.active_sessions.insert(self.session);
         let is_proposed = header.opcode.is_proposed();
         if !is_proposed && self.pending.is_empty() {
             return self.read(shared, header, packet, now.monotonic_ms, now);
@@ -260,19 +269,40 @@ impl Connection {
         self.replies.push_back(Reply { header: None, body: Body::Connect(response) });
     }
 
-    /// As in ZooKeeper, the response overtakes pending requests.
+    /// Handles a request for authentication, and rejects any other. As in ZooKeeper, the response
+    /// overtakes pending requests.
     fn authenticate(
         &mut self,
-        shared: &Shared,
-        xid: i32,
-        packet: &AuthPacket,
+        settings: &Settings,
+        RequestHeader { xid, opcode }: RequestHeader,
+        mut packet: &[u8],
     ) -> Result<(), CloseReason> {
-        let caller = Caller { settings: &shared.settings, identities: &self.identities };
-        let identities = caller.authenticate(packet);
-        let response = identities.as_ref().map(|_| Body::Empty).ok_or(ErrorCode::AUTH_FAILED);
-        self.replies.push_back(Reply::response(xid, Zxid(0), response));
-        self.identities = identities.ok_or(CloseReason::AuthFailed)?.into();
-        Ok(())
+        let (authenticator, authentication) = (&mut self.authenticator, &settings.authentication);
+        let (body, result) = match opcode {
+            OpCode::AUTH => {
+                let is_accepted = authenticator.receive_auth(settings, &Jute::decode(&mut packet)?);
+                (Body::Empty, if is_accepted { Ok(()) } else { Err(CloseReason::AuthFailed) })
+            }
+            OpCode::SASL => {
+                match authenticator.receive_sasl(authentication, &Vec::<u8>::decode(&mut packet)?) {
+                    Ok(token) => (Body::SaslToken(token), Ok(())),
+                    // The Java client ignores the error code, and fails on the null token.
+                    Err(error) => (Body::SaslToken(None), Err(CloseReason::SaslFailed(error))),
+                }
+            }
+            _ => (Body::Empty, Err(CloseReason::AuthRequired)),
+        };
+        let error = match result {
+            Ok(()) => ErrorCode::OK,
+            Err(CloseReason::AuthRequired) => ErrorCode::AUTH_REQUIRED,
+            Err(CloseReason::SaslFailed(_)) if authentication.requires_sasl() => {
+                ErrorCode::AUTH_REQUIRED
+            }
+            Err(_) => ErrorCode::AUTH_FAILED,
+        };
+        let header = Some(ReplyHeader { xid, zxid: Zxid(0), error });
+        self.replies.push_back(Reply { header, body });
+        result
     }
 
     fn read(
@@ -287,7 +317,10 @@ impl Connection {
         let mut reader = Reader {
             tree: shared.state.tree(),
             watches: &mut shared.watches,
-            caller: Caller { settings: &shared.settings, identities: &self.identities },
+            caller: Caller {
+                settings: &shared.settings,
+                identities: self.authenticator.identities(),
+            },
             connection: self.id,
             session: self.session,
             replies: &mut self.replies,
@@ -314,13 +347,13 @@ impl Connection {
             self.next_sequence += 1;
             shared.proposals.push(Arc::clone(&request));
         }
-        self.pending_bytes += request.body.len();
+        self.pending_bytes += backlog_size(&request);
         self.pending.push_back(Pending { request, is_proposed, received_ms: now.monotonic_ms });
     }
 
     fn dequeue(&mut self, is_proposed: bool) -> Option<Pending> {
         let first = self.pending.pop_front_if(|first| first.is_proposed == is_proposed);
-        first.inspect(|first| self.pending_bytes -= first.request.body.len())
+        first.inspect(|first| self.pending_bytes -= backlog_size(&first.request))
     }
 
     fn note_response(
@@ -336,9 +369,15 @@ impl Connection {
     }
 
     fn proposal(&self, header: RequestHeader, body: Vec<u8>) -> Proposal {
-        let (sequence, identities) = (self.next_sequence, Arc::clone(&self.identities));
+        let (sequence, identities) =
+            (self.next_sequence, Arc::clone(self.authenticator.identities()));
         Proposal { connection: self.id, session: self.session, sequence, identities, header, body }
     }
+}
+
+/// Identities count, because each forwarded proposal has a copy of them.
+fn backlog_size(request: &Proposal) -> usize {
+    request.body.len() + request.identities.iter().map(Id::size).sum::<usize>()
 }
 
 /// ZooKeeper's password of a session: 16 bytes from a `java.util.Random` that is seeded with its

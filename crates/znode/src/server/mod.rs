@@ -4,6 +4,7 @@
 //! - A record's events are queued before its response, and before any later read.
 //! - A session has one connection. The record that moves or ends the session closes it.
 
+mod authenticator;
 mod connection;
 mod reads;
 mod statistics;
@@ -64,6 +65,21 @@ impl Server {
         let id = self.last_connection;
         self.connections.insert(id, Connection::new(id, peer, now));
         id
+    }
+
+    /// Gives a connection the identity of the trusted certificate that its client has presented.
+    pub fn accept_certificate(&mut self, id: ConnectionId, subject: String) {
+        if let Some(connection) = self.connections.get_mut(&id) {
+            let settings = &self.shared.settings.authentication;
+            connection.authenticator.accept_certificate(settings, subject);
+        }
+    }
+
+    /// Allows a connection one SASL exchange. The nonce must be unpredictable.
+    pub fn offer_sasl(&mut self, id: ConnectionId, nonce: String) {
+        if let Some(connection) = self.connections.get_mut(&id) {
+            connection.authenticator.offer_sasl(nonce);
+        }
     }
 
     /// Forgets a connection and its watches. Its session continues.
@@ -201,8 +217,10 @@ impl Server {
         let reply = Reply::event(zxid, event.kind, event.path);
         for id in watchers {
             let connection = self.connections.get_mut(&id).expect("a watch has a connection");
-            let caller =
-                Caller { settings: &self.shared.settings, identities: &connection.identities };
+            let caller = Caller {
+                settings: &self.shared.settings,
+                identities: connection.authenticator.identities(),
+            };
             if caller.authorise(&event.acl, acl::READ).is_ok() {
                 connection.replies.push_back(reply.clone());
                 self.changed.insert(id);

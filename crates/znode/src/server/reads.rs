@@ -51,8 +51,6 @@ impl Reader<'_> {
             Request::GetEphemerals(prefix) => Body::Ephemerals(version(), self.session, prefix),
             Request::MultiRead(operations) => self.multi_read(operations.0)?,
             Request::WhoAmI(()) => Body::Identities(Arc::new(self.caller.identities.to_vec())),
-            // A null token, as from a ZooKeeper without SASL.
-            Request::Sasl(_) => Body::Number(-1),
             request => self.manage_watches(request)?,
         })
     }
@@ -112,7 +110,7 @@ impl Reader<'_> {
     }
 
     /// Fires the watches whose znodes have changed since `zxid`, and sets the other watches. As in
-    /// ZooKeeper, no ACL applies, because clients restore their watches before they use SASL.
+    /// ZooKeeper, no ACL applies: these events name only paths that the client has sent.
     fn restore(&mut self, SetWatches { zxid, data, exist, child }: SetWatches) {
         let lists = [
             (data, WatchKinds::DATA, EventType::NODE_DATA_CHANGED),

@@ -93,6 +93,7 @@ numbers! {
         AUTH_FAILED = -115,
         NO_WATCHER = -121,
         RECONFIG_DISABLED = -123,
+        AUTH_REQUIRED = -124,
         QUOTA_EXCEEDED = -125,
     }
 
