@@ -10,6 +10,7 @@ mod failure;
 mod node_tools;
 mod server;
 mod shell;
+mod zookeeper;
 
 use std::process::ExitCode;
 

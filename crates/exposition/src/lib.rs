@@ -8,6 +8,6 @@ mod endpoint;
 mod histogram;
 mod text;
 
-pub use endpoint::{MetricsEndpoint, Monitored};
+pub use endpoint::{MetricsEndpoint, Monitored, Response, Status};
 pub use histogram::{Bucket, Histogram, HistogramSnapshot, Unit};
 pub use text::{CONTENT_TYPE, Exposition, Family, Kind, Number};

@@ -32,6 +32,8 @@ pub enum Kind {
     Gauge,
     /// Counts by bucket.
     Histogram,
+    /// A count and a sum.
+    Summary,
 }
 
 /// The value of a sample.
@@ -100,6 +102,12 @@ impl Exposition {
         self.line(family, "_count", labels, count.into());
     }
 
+    /// Adds a summary without quantiles.
+    pub fn summary(&mut self, family: &'static Family, count: u64, sum: u64) {
+        self.line(family, "_sum", &[], sum.into());
+        self.line(family, "_count", &[], count.into());
+    }
+
     fn line(
         &mut self,
         family: &'static Family,
@@ -152,6 +160,7 @@ impl Kind {
             Self::Counter => "counter",
             Self::Gauge => "gauge",
             Self::Histogram => "histogram",
+            Self::Summary => "summary",
         }
     }
 }

@@ -48,6 +48,10 @@ impl JavaOptions {
         self.0.get(name).map(|value| value.reveal().as_str())
     }
 
+    pub fn entries(&self) -> impl Iterator<Item = (&str, &str)> {
+        self.0.iter().map(|(name, value)| (name.as_str(), value.reveal().as_str()))
+    }
+
     pub(crate) fn allows_url(&self, url: &str) -> bool {
         let mut allowed = self.get(ALLOWED_URLS).unwrap_or_default().split(',');
         allowed.any(|allowed| allowed == url || allowed == "*")

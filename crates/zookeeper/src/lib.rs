@@ -24,7 +24,7 @@ mod replication;
 mod server;
 mod sockets;
 
-pub use config::{Config, Member};
+pub use config::{AdminConfig, Config, ConfigError, Member, MonitoringConfig, Sources};
 pub use error::Error;
 pub use node::Environment;
 pub use server::ZooKeeper;

@@ -37,6 +37,9 @@ pub(super) const PROCESS_NAME: &str = "klamm-server";
 /// The name of a Connect worker, which the commands on nodes therefore do not find.
 pub(super) const WORKER_PROCESS_NAME: &str = "klamm-connect";
 
+/// The name of a ZooKeeper server.
+pub(super) const ZOOKEEPER_PROCESS_NAME: &str = "klamm-zookeeper";
+
 /// The name of the file.
 pub(super) const FILE_NAME: &str = "klamm-node";
 
@@ -68,6 +71,15 @@ impl Presence {
         let published =
             Published::begin(WORKER_PROCESS_NAME, None, variables).inspect_err(|error| {
                 tracing::warn!("`klamm connect stop` will not find this worker: {error:#}");
+            });
+        Self(published.ok())
+    }
+
+    /// Lets `klamm zookeeper stop` find this process.
+    pub(crate) fn of_zookeeper(config_file: Option<&Path>, variables: &[(String, String)]) -> Self {
+        let published = Published::begin(ZOOKEEPER_PROCESS_NAME, config_file, variables)
+            .inspect_err(|error| {
+                tracing::warn!("`klamm zookeeper stop` will not find this server: {error:#}");
             });
         Self(published.ok())
     }

@@ -20,7 +20,7 @@ use tools::shell::output::Output;
 use super::{completions, manual};
 use crate::connect::{connectors, worker};
 use crate::node_tools::{metadata_shell, storage};
-use crate::server;
+use crate::{server, zookeeper};
 
 /// A row of the table of commands.
 pub(crate) struct Command {
@@ -340,6 +340,14 @@ pub(crate) const COMMANDS: &[Command] = &[
         grammar: connectors::offsets::CONTROL.grammar(),
         marks_failures: false,
         run: connectors::offsets::run,
+    },
+    Command {
+        words: &["zookeeper", "start"],
+        tool: "zookeeper-start",
+        about: "Start a ZooKeeper server for other applications.",
+        grammar: zookeeper::start::CONTROL.grammar(),
+        marks_failures: false,
+        run: zookeeper::start::run,
     },
     Command {
         words: &["get-offsets"],

@@ -16,7 +16,7 @@ use net::BoxFuture;
 use net::timers::Timers;
 use net::transport::{Acceptor, Address, Connection, Transport};
 use request::RequestError;
-use response::{Response, Status};
+pub use response::{Response, Status};
 use std::io;
 use std::net::SocketAddr;
 use std::sync::Arc;
@@ -41,6 +41,11 @@ pub trait Monitored: Send + Sync {
 
     /// The reason why the server cannot take requests, or `None` if it is ready.
     fn unready_reason(&self) -> Option<String>;
+
+    /// The response for any other path. The query is not decoded.
+    fn respond<'a>(&'a self, _path: &'a str, _query: &'a str) -> BoxFuture<'a, Response> {
+        Box::pin(async { Response::plain(Status::NotFound) })
+    }
 }
 
 /// The endpoint at work. Dropping it closes it.
@@ -140,7 +145,7 @@ impl Context {
                 None => Response::plain(Status::Ok),
                 Some(unready_reason) => Response::unavailable(&unready_reason),
             },
-            _ => Response::plain(Status::NotFound),
+            path => self.server.respond(path, &request.query).await,
         };
         match request.wants_body {
             true => response,

@@ -13,6 +13,7 @@ pub(super) const HEAD_BYTES_MAX: usize = 8 << 10;
 pub(super) struct Request {
     /// Starts with a slash; without the query.
     pub(super) path: String,
+    pub(super) query: String,
     /// False for HEAD.
     pub(super) wants_body: bool,
 }
@@ -77,7 +78,7 @@ fn parse(head: &[u8]) -> Result<Request, RequestError> {
     let &[method, target, "HTTP/1.1" | "HTTP/1.0"] = parts.as_slice() else {
         return Err(RequestError::Malformed);
     };
-    let path = target.split('?').next().unwrap_or(target);
+    let (path, query) = target.split_once('?').unwrap_or((target, ""));
     if !path.starts_with('/') {
         return Err(RequestError::Malformed);
     }
@@ -86,7 +87,7 @@ fn parse(head: &[u8]) -> Result<Request, RequestError> {
         "HEAD" => false,
         _ => return Err(RequestError::UnknownMethod),
     };
-    Ok(Request { path: path.to_owned(), wants_body })
+    Ok(Request { path: path.to_owned(), query: query.to_owned(), wants_body })
 }
 
 #[cfg(test)]

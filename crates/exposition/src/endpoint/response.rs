@@ -3,7 +3,7 @@
 use crate::text::CONTENT_TYPE;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum Status {
+pub enum Status {
     Ok,
     BadRequest,
     NotFound,
@@ -15,7 +15,7 @@ pub(super) enum Status {
 
 /// An answer, after which the connection is closed.
 #[derive(Debug)]
-pub(super) struct Response {
+pub struct Response {
     status: Status,
     content_type: &'static str,
     body: String,
@@ -23,12 +23,16 @@ pub(super) struct Response {
 }
 
 impl Response {
+    pub const fn new(status: Status, content_type: &'static str, body: String) -> Self {
+        Self { status, content_type, body, has_body: true }
+    }
+
     pub(super) const fn metrics(text: String) -> Self {
-        Self { status: Status::Ok, content_type: CONTENT_TYPE, body: text, has_body: true }
+        Self::new(Status::Ok, CONTENT_TYPE, text)
     }
 
     /// An answer with the status as text.
-    pub(super) fn plain(status: Status) -> Self {
+    pub fn plain(status: Status) -> Self {
         let (_, reason) = status.code_and_reason();
         Self {
             status,

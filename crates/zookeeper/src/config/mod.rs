@@ -1,10 +1,24 @@
 //! The configuration of a server.
 
+mod ensemble;
+mod error;
+mod images;
+mod loading;
+mod monitoring;
+mod properties;
+mod sources;
+mod unsupported;
+
 use std::collections::BTreeMap;
 use std::path::PathBuf;
 
 use net::transport::Address;
 use znode::Settings;
+
+pub use self::ensemble::Member;
+pub use self::error::ConfigError;
+pub use self::monitoring::{AdminConfig, MonitoringConfig};
+pub use self::sources::Sources;
 
 #[derive(Debug, Clone)]
 pub struct Config {
@@ -12,10 +26,14 @@ pub struct Config {
     pub server_id: i32,
     /// `server.N`, including this server; empty for a standalone server.
     pub members: BTreeMap<i32, Member>,
+    /// The client addresses in `server.N`.
+    pub member_client_addresses: BTreeMap<i32, Address>,
     /// `quorumListenOnAllIPs`.
     pub listens_on_all_addresses: bool,
     /// `clientPortAddress` and `clientPort`.
     pub client_address: Address,
+    /// `clientPortListenBacklog`.
+    pub listen_backlog_size: Option<u32>,
     /// `dataDir`.
     pub data_dir: PathBuf,
     /// `dataLogDir`, or else `dataDir`.
@@ -30,16 +48,12 @@ pub struct Config {
     pub snap_count: u64,
     /// `klamm.retentionBytes`: the size of log and snapshots above which old files are deleted.
     pub retention_bytes: u64,
+    /// `tickTime`. It and the two limits are kept only for `conf`.
+    pub tick_ms: i32,
+    pub init_limit: i32,
+    pub sync_limit: i32,
+    pub monitoring: MonitoringConfig,
     pub settings: Settings,
-}
-
-/// The addresses of a server for the other servers.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Member {
-    /// The first port, for elections and replication.
-    pub quorum: Address,
-    /// The second port, for probes and forwarded writes.
-    pub election: Address,
 }
 
 impl Config {
@@ -48,8 +62,10 @@ impl Config {
         Self {
             server_id: 0,
             members: BTreeMap::new(),
+            member_client_addresses: BTreeMap::new(),
             listens_on_all_addresses: false,
             client_address,
+            listen_backlog_size: None,
             log_dir: data_dir.clone(),
             data_dir,
             packet_bytes_max: 0xf_ffff,
@@ -57,6 +73,10 @@ impl Config {
             connections_max: usize::MAX,
             snap_count: 100_000,
             retention_bytes: 512 << 20,
+            tick_ms: 2000,
+            init_limit: 10,
+            sync_limit: 5,
+            monitoring: MonitoringConfig::default(),
             settings: Settings::default(),
         }
     }

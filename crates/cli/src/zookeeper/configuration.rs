@@ -1,0 +1,48 @@
+//! Finds and loads the configuration that a command refers to.
+
+use std::path::{Path, PathBuf};
+use std::{env, fs};
+
+use anyhow::{Context, Result};
+use tools::shell::arguments::{OptionSpec, Values};
+use tools::system;
+use zookeeper::{Config, Sources};
+
+pub(super) const OVERRIDE: OptionSpec =
+    OptionSpec::optional("override", "KEY=VALUE", "Override a key of zoo.cfg. Can be repeated.");
+
+/// The directories in which the container images expect a mounted `zoo.cfg`.
+const IMAGE_DIRECTORIES: [&str; 2] = ["/conf", "/opt/bitnami/zookeeper/conf"];
+
+pub(super) struct Configuration {
+    pub(super) file: Option<PathBuf>,
+    pub(super) overrides: Vec<(String, String)>,
+}
+
+impl Configuration {
+    pub(super) fn of_arguments(file: Option<&String>, values: &Values) -> Result<Self> {
+        let mut overrides = Vec::new();
+        for text in values.all(OVERRIDE.long) {
+            let (key, value) = text.split_once('=').context("--override takes KEY=VALUE")?;
+            overrides.push((key.to_owned(), value.to_owned()));
+        }
+        Ok(Self { file: file.map(PathBuf::from).or_else(default_file), overrides })
+    }
+
+    /// The configuration, and warnings about it.
+    pub(super) fn load(&self) -> Result<(Config, Vec<String>)> {
+        Ok(Config::load(&Sources {
+            file: self.file.as_deref(),
+            overrides: &self.overrides,
+            variables: &system::variables(),
+            read: &|path: &Path| fs::read(path),
+        })?)
+    }
+}
+
+fn default_file() -> Option<PathBuf> {
+    let named =
+        ["ZOOCFGDIR", "ZOO_CONF_DIR"].into_iter().filter_map(env::var_os).map(PathBuf::from);
+    let directories = named.chain(IMAGE_DIRECTORIES.map(PathBuf::from));
+    directories.map(|directory| directory.join("zoo.cfg")).find(|file| file.exists())
+}

@@ -1,0 +1,6 @@
+//! `klamm zookeeper`: a ZooKeeper server as a process, and the commands that control it.
+//!
+//! Not the job of this module: the server and the meaning of its keys (the crate `zookeeper`).
+
+mod configuration;
+pub(crate) mod start;

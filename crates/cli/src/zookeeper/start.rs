@@ -1,0 +1,157 @@
+//! `klamm zookeeper start`: a server from its start to its stop, as a process.
+//!
+//! Requests are handled on one thread, so none is handed between threads. Snapshots and large
+//! reports use a second runtime.
+
+use std::hash::{BuildHasher, RandomState};
+use std::io::{self, Write};
+use std::num::NonZeroUsize;
+use std::path::absolute;
+use std::pin::pin;
+use std::process::ExitCode;
+use std::sync::Arc;
+use std::time::Duration;
+
+use anyhow::{Context, Result};
+use net::transport::tcp::{TcpOptions, TcpTransport};
+use storage::disk::RealDisk;
+use tokio::runtime::Builder;
+use tokio::sync::oneshot;
+use tools::call::Call;
+use tools::shell::arguments::OptionSpec;
+use tools::shell::output::Output;
+use tools::signals::{OnHangup, Signals, StopSignal};
+use tools::system;
+use tracing::{info, warn};
+use zookeeper::{Config, Environment, ZooKeeper};
+
+use super::configuration::{Configuration, OVERRIDE};
+use crate::server::{self, Control, Launch, Presence, Starter};
+
+const DAEMON: OptionSpec =
+    OptionSpec::flag("daemon", "Run in the background. The log is in $LOG_DIR, or else in ./logs.");
+
+pub(crate) const CONTROL: Control = Control {
+    about: "Starts a ZooKeeper server for applications that need one; Klamm's own nodes do not. \
+            FILE is a zoo.cfg. Without it, the variables of ZooKeeper's container images apply; \
+            without those, the server listens on 127.0.0.1:2181 and keeps its data in \
+            ./klamm-zookeeper-data.",
+    options: &[OVERRIDE, DAEMON, OptionSpec::HELP],
+    operand: "[FILE]",
+};
+
+/// The descriptors that clients cannot use up, for the log, the other servers and monitoring.
+const RESERVED_DESCRIPTORS: usize = 256;
+/// The time for which a start in the background waits for a majority, or for an early failure.
+const MAJORITY_TIMEOUT: Duration = Duration::from_secs(1);
+
+pub(crate) fn run(call: &Call, out: &mut dyn Output) -> Result<ExitCode> {
+    let Some((values, files)) = CONTROL.read_with_operands(call, out)? else {
+        return Ok(ExitCode::SUCCESS);
+    };
+    let starter = Starter::recognise(&system::variables())?;
+    if values.has(DAEMON.long) && starter.is_none() {
+        let arguments = std::env::args_os().collect();
+        return Launch::of_arguments("server", arguments, "zookeeper.out")?.run(out);
+    }
+    run_server(&Configuration::of_arguments(files.first(), &values)?, starter, out)
+}
+
+/// Runs a server in this process until a signal stops it.
+pub(super) fn run_server(
+    configuration: &Configuration,
+    starter: Option<Starter>,
+    out: &mut dyn Output,
+) -> Result<ExitCode> {
+    let variables = system::variables();
+    server::abort_at_panics();
+    server::install_log(&variables, out.objects().is_some())?;
+    let (mut config, warnings) = configuration.load()?;
+    for warning in warnings {
+        match starter {
+            // The starter shows standard error, and copies it to the log.
+            Some(_) => _ = writeln!(io::stderr(), "warning: {warning}"),
+            None => warn!("{warning}"),
+        }
+    }
+    let limit = server::raise_descriptor_limit() as usize;
+    let reserved = RESERVED_DESCRIPTORS.min(limit / 2);
+    config.connections_max = config.connections_max.min(limit - reserved);
+    let mut presence = Presence::of_zookeeper(configuration.file.as_deref(), &variables);
+    let runtime = Builder::new_current_thread().enable_all().build().context("start runtime")?;
+    let mut builder = Builder::new_multi_thread();
+    let background = builder.worker_threads(2).thread_name("klamm-background").enable_all();
+    let background = background.build().context("start runtime")?;
+    let options =
+        TcpOptions { listen_backlog_size: config.listen_backlog_size, ..TcpOptions::default() };
+    let environment = Environment {
+        transport: Arc::new(TcpTransport::new(options)),
+        disk: Arc::new(RealDisk::new(NonZeroUsize::MIN.saturating_add(reserved / 4))),
+        wall_ms: Box::new(system::wall_ms),
+        seed: RandomState::new().hash_one(()),
+        background: background.handle().clone(),
+    };
+    let stopped = runtime.block_on(serve(config, environment, starter, &mut presence));
+    // A disk may have blocked a thread.
+    runtime.shutdown_background();
+    background.shutdown_background();
+    Ok(stopped?.exit_code().into())
+}
+
+async fn serve(
+    config: Config,
+    environment: Environment,
+    starter: Option<Starter>,
+    presence: &mut Presence,
+) -> Result<StopSignal> {
+    let on_hangup = if starter.is_some() { OnHangup::Ignore } else { OnHangup::Stop };
+    let mut signals = Signals::catch(on_hangup).context("catch signals")?;
+    let (data_dir, has_peers) = (absolute(&config.data_dir)?, config.members.len() > 1);
+    let server = match signals.unless_caught(ZooKeeper::bind(config, environment)).await {
+        Ok(bound) => bound?,
+        Err(signal) => return Ok(signal),
+    };
+    let place = format!("{}; data in {}", server.client_address(), data_dir.display());
+    let announcing = announce(server.serving(), place, has_peers, starter);
+    let (stop, stopping) = oneshot::channel::<()>();
+    let mut running = pin!(server.run(stopping));
+    let signal = tokio::select! {
+        biased;
+        signal = signals.next() => signal,
+        Err(error) = &mut running => return Err(error.into()),
+        Err(error) = announcing => return Err(error),
+    };
+    info!("stopping on {}", signal.name());
+    presence.publish_stopping();
+    drop(stop);
+    match signals.unless_caught(running).await {
+        Ok(stopped) => _ = stopped?,
+        Err(_) => warn!("stopping immediately"),
+    }
+    Ok(signal)
+}
+
+/// Logs when the server is ready. The starter does not wait for a majority, because scripts start
+/// the servers of an ensemble one after another.
+async fn announce(
+    serving: impl Future<Output = ()>,
+    place: String,
+    has_peers: bool,
+    mut starter: Option<Starter>,
+) -> Result<()> {
+    let mut report = |state: &str| {
+        let line = format!("the ZooKeeper server is {state}: {place}");
+        info!("{line}");
+        starter.take().map_or(Ok(()), |starter| starter.release(&line))
+    };
+    let mut serving = pin!(serving);
+    tokio::select! {
+        biased;
+        () = &mut serving => {}
+        () = tokio::time::sleep(MAJORITY_TIMEOUT), if has_peers => {
+            report("waiting for a majority")?;
+            serving.await;
+        }
+    }
+    report("ready")
+}

@@ -1,0 +1,150 @@
+//! The servers of an ensemble (`server.N`), and the id of this server (`myid`).
+//!
+//! ```text
+//! server.N=HOST:PORT:PORT[:participant][;[HOST:]CLIENT_PORT]
+//! ```
+//!
+//! Unlike in ZooKeeper, only the first of several addresses (`A|B`) is used.
+
+use std::collections::BTreeMap;
+use std::io::ErrorKind;
+use std::path::Path;
+
+use net::transport::Address;
+use security::text_file::to_utf8;
+
+use super::error::ConfigError;
+use super::images::ID_VARIABLES;
+use super::properties::Properties;
+use super::sources::Sources;
+use super::unsupported::OBSERVERS;
+
+/// The addresses of a server for the other servers.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Member {
+    /// The first port, for elections and replication.
+    pub quorum: Address,
+    /// The second port, for probes and forwarded writes.
+    pub election: Address,
+}
+
+/// The default is a standalone server.
+#[derive(Default)]
+pub(super) struct Ensemble {
+    pub(super) server_id: i32,
+    pub(super) members: BTreeMap<i32, Member>,
+    /// The client addresses in `server.N`.
+    pub(super) client_addresses: BTreeMap<i32, Address>,
+}
+
+impl Ensemble {
+    pub(super) fn read(
+        properties: &Properties,
+        sources: &Sources<'_>,
+        data_dir: &Path,
+    ) -> Result<Self, ConfigError> {
+        let mut ensemble = Self::default();
+        for key in properties.keys().filter(|key| key.starts_with("server.")) {
+            let value = properties.get(key).unwrap_or_default();
+            ensemble.add(key, value).map_err(|reason| ConfigError::key(key, reason))?;
+            if value.contains('|') {
+                properties.warn(format!("{key} has several addresses; only the first is used"));
+            }
+        }
+        match (ensemble.members.len(), properties.flag("standaloneEnabled")?) {
+            (0 | 1, None | Some(true)) => {
+                let own = ensemble.client_addresses.into_values().map(|address| (0, address));
+                return Ok(Self { client_addresses: own.collect(), ..Self::default() });
+            }
+            // The official image defines one server by default.
+            (0, _) if sources.file.is_none() => return Ok(ensemble),
+            (0, _) => return Err(ConfigError::key("standaloneEnabled", "false needs a server.N")),
+            (2, _) => properties.warn("an ensemble of two servers tolerates no failure"),
+            _ => {}
+        }
+        let id = read_server_id(sources, &data_dir.join("myid"))?;
+        if !ensemble.members.contains_key(&id) {
+            let ids = Vec::from_iter(ensemble.members.keys());
+            let reason = format!("it is {id}, but there is no server.{id}; the ids are {ids:?}");
+            return Err(ConfigError::key("myid", reason));
+        }
+        Ok(Self { server_id: id, ..ensemble })
+    }
+
+    fn add(&mut self, key: &str, value: &str) -> Result<(), String> {
+        let id = parse_id(&key["server.".len()..])?;
+        let (addresses, client) = value.split_once(';').unwrap_or((value, ""));
+        if addresses.split('|').any(|it| it.trim().to_ascii_lowercase().ends_with(":observer")) {
+            return Err(OBSERVERS.to_owned());
+        }
+        let malformed = || format!("expected HOST:PORT:PORT[;[HOST:]CLIENT_PORT], not `{value}`");
+        let member = addresses.split('|').next().and_then(parse_member).ok_or_else(malformed)?;
+        if member.quorum == member.election {
+            return Err("its two ports must differ".to_owned());
+        }
+        for address in [&member.quorum, &member.election] {
+            let mut others = self.members.iter();
+            if let Some((id, _)) =
+                others.find(|it| [&it.1.quorum, &it.1.election].contains(&address))
+            {
+                return Err(format!("{address} is also an address of server.{id}"));
+            }
+        }
+        let client = client.trim().trim_end_matches(';');
+        if !client.is_empty() {
+            self.client_addresses.insert(id, parse_client(client).ok_or_else(malformed)?);
+        }
+        self.members
+            .insert(id, member)
+            .map_or(Ok(()), |_| Err(format!("the id {id} is a duplicate")))
+    }
+}
+
+fn parse_member(text: &str) -> Option<Member> {
+    let (host, rest) = split_host(text.trim())?;
+    let mut parts = rest.split(':').map(str::trim);
+    let mut address = || Some(Address::new(host, parts.next()?.parse().ok().filter(|it| *it > 0)?));
+    let member = Member { quorum: address()?, election: address()? };
+    parts.all(|role| role.is_empty() || role.eq_ignore_ascii_case("participant")).then_some(member)
+}
+
+fn parse_client(text: &str) -> Option<Address> {
+    let (host, port) = split_host(text).unwrap_or(("0.0.0.0", text));
+    Some(Address::new(host, port.parse().ok()?))
+}
+
+fn split_host(text: &str) -> Option<(&str, &str)> {
+    let parts = text.strip_prefix('[').map_or(text.split_once(':'), |rest| rest.split_once("]:"));
+    parts.filter(|(host, _)| !host.is_empty() && !host.contains(char::is_whitespace))
+}
+
+fn parse_id(text: &str) -> Result<i32, String> {
+    let id = text.trim().parse().ok().filter(|id| *id >= 0);
+    id.ok_or_else(|| format!("expected a server id from 0 to {}, not `{text:.40}`", i32::MAX))
+}
+
+fn read_server_id(sources: &Sources<'_>, path: &Path) -> Result<i32, ConfigError> {
+    let in_file = match (sources.read)(path) {
+        Err(error) if error.kind() == ErrorKind::NotFound => None,
+        Err(error) => return Err(ConfigError::file(path, error)),
+        Ok(bytes) => {
+            let bytes = to_utf8(&bytes).map_err(|error| ConfigError::file(path, error))?;
+            let id = parse_id(String::from_utf8_lossy(&bytes).lines().next().unwrap_or_default());
+            Some(id.map_err(|reason| ConfigError::file(path, reason))?)
+        }
+    };
+    let variable = ID_VARIABLES.into_iter().find_map(|name| Some((name, sources.variable(name)?)));
+    let Some((name, text)) = variable else {
+        let missing = "myid file is missing; write the N of this server's server.N into it";
+        let of_image =
+            sources.variable("ZOO_SERVERS").filter(|_| sources.file.is_none()).map(|_| 1);
+        return in_file.or(of_image).ok_or_else(|| ConfigError::file(path, missing));
+    };
+    let id = parse_id(text).map_err(|reason| ConfigError::key(name, reason))?;
+    match in_file {
+        Some(other) if other != id => {
+            Err(ConfigError::file(path, format!("it contains {other}, but {name} is {id}")))
+        }
+        _ => Ok(id),
+    }
+}

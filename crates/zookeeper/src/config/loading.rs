@@ -1,0 +1,169 @@
+//! Merges the sources of a configuration, and reads the keys.
+//!
+//! ```text
+//! command line > zoo.cfg, or else the images' variables > -Dzookeeper.KEY > default
+//! ```
+//!
+//! Invariant: loading changes no file.
+
+use std::path::{Path, PathBuf};
+
+use net::transport::Address;
+use security::Secret;
+use znode::Settings;
+
+use super::ensemble::Ensemble;
+use super::error::ConfigError;
+use super::monitoring::MonitoringConfig;
+use super::properties::Properties;
+use super::sources::Sources;
+use super::{Config, images, unsupported};
+
+/// The system properties that lack the prefix `zookeeper.`.
+const UNPREFIXED: [&str; 4] = ["jute.maxbuffer", "readonlymode.", "znode.container.", "klamm."];
+
+impl Config {
+    /// The configuration, and warnings about it.
+    ///
+    /// # Errors
+    /// When a file cannot be read, a value is invalid, or a feature is not supported.
+    pub fn load(sources: &Sources<'_>) -> Result<(Self, Vec<String>), ConfigError> {
+        let properties = merge(sources)?;
+        unsupported::reject(&properties)?;
+        let config = read(&properties, sources)?;
+        unsupported::warn_of_unused(&properties);
+        Ok((config, properties.warnings.into_inner()))
+    }
+}
+
+fn merge(sources: &Sources<'_>) -> Result<Properties, ConfigError> {
+    let mut properties = Properties::default();
+    for (name, value) in sources.java_options().entries() {
+        match name.strip_prefix("zookeeper.") {
+            // ZooKeeper ignores these, so its data is elsewhere.
+            Some("dataDir" | "dataLogDir") => properties.warn(format!("-D{name} has no effect")),
+            Some(key) => properties.set(key, value),
+            None if UNPREFIXED.iter().any(|it| name.starts_with(it)) => properties.set(name, value),
+            None => {}
+        }
+    }
+    if let Some(file) = sources.file {
+        sources.read_properties(file)?.iter().for_each(|(key, value)| properties.set(key, value));
+        let ignored = images::variables_in_use(sources).join(", ");
+        if !ignored.is_empty() {
+            properties.warn(format!("{} is used instead of {ignored}", file.display()));
+        }
+    } else {
+        images::apply(sources, &mut properties)?;
+        images::apply_defaults(sources, &mut properties);
+    }
+    sources.overrides.iter().for_each(|(key, value)| properties.set(key, value));
+    if let Some(file) = properties.get("dynamicConfigFile").map(PathBuf::from) {
+        merge_dynamic_file(&file, sources, &mut properties)?;
+    }
+    Ok(properties)
+}
+
+fn merge_dynamic_file(
+    file: &Path,
+    sources: &Sources<'_>,
+    properties: &mut Properties,
+) -> Result<(), ConfigError> {
+    let is_dynamic =
+        |key: &str| ["server.", "group.", "weight."].iter().any(|it| key.starts_with(it));
+    if let Some(key) = properties.keys().find(|key| is_dynamic(key)) {
+        return Err(ConfigError::key(key, "it belongs in the dynamicConfigFile"));
+    }
+    for (key, value) in sources.read_properties(file)?.iter() {
+        if !is_dynamic(key) {
+            return Err(ConfigError::file(file, format!("expected only server.N, not {key}")));
+        }
+        properties.set(key, value);
+    }
+    Ok(())
+}
+
+fn read(properties: &Properties, sources: &Sources<'_>) -> Result<Config, ConfigError> {
+    let data_dir = properties.get("dataDir");
+    let data_dir = data_dir.ok_or_else(|| ConfigError::key("dataDir", "it is not set"))?;
+    let ensemble = Ensemble::read(properties, sources, Path::new(data_dir))?;
+    let default = Config::new(read_client_address(properties, &ensemble)?, data_dir.into());
+    let connections = |key, default| match properties.get(key) {
+        Some(_) => properties.positive(key).map(|it| it.map_or(usize::MAX, |it| it as usize)),
+        None => Ok(default),
+    };
+    let tick_ms = properties.number("tickTime", 1..=i32::MAX / 20)?.unwrap_or(3000);
+    let packet_bytes_max = properties.number("jute.maxbuffer", 1..=i32::MAX as usize)?;
+    let retention_bytes = properties.number("klamm.retentionBytes", 0..=i64::MAX as u64)?;
+    Ok(Config {
+        server_id: ensemble.server_id,
+        members: ensemble.members,
+        member_client_addresses: ensemble.client_addresses,
+        listens_on_all_addresses: properties.flag("quorumListenOnAllIPs")?.unwrap_or(false),
+        listen_backlog_size: properties.positive("clientPortListenBacklog")?.map(i32::unsigned_abs),
+        log_dir: properties.get("dataLogDir").unwrap_or(data_dir).into(),
+        packet_bytes_max: packet_bytes_max.unwrap_or(default.packet_bytes_max),
+        connections_per_address_max: connections(
+            "maxClientCnxns",
+            default.connections_per_address_max,
+        )?,
+        connections_max: connections("maxCnxns", default.connections_max)?,
+        snap_count: properties
+            .positive("snapCount")?
+            .map_or(default.snap_count, |it| it.max(2) as u64),
+        retention_bytes: retention_bytes.unwrap_or(default.retention_bytes),
+        tick_ms,
+        init_limit: properties.positive("initLimit")?.unwrap_or(default.init_limit),
+        sync_limit: properties.positive("syncLimit")?.unwrap_or(default.sync_limit),
+        monitoring: MonitoringConfig::read(properties)?,
+        settings: read_settings(properties, tick_ms)?,
+        ..default
+    })
+}
+
+fn read_client_address(
+    properties: &Properties,
+    ensemble: &Ensemble,
+) -> Result<Address, ConfigError> {
+    let in_server = ensemble.client_addresses.get(&ensemble.server_id);
+    let port = properties.port("clientPort")?.or(in_server.map(|it| it.port)).unwrap_or(2181);
+    if let Some(other) = in_server.filter(|it| it.port != port) {
+        let reason = format!("it is {port}, but this server's server.N has {}", other.port);
+        return Err(ConfigError::key("clientPort", reason));
+    }
+    // As in Java, 0.0.0.0 includes IPv6.
+    let hosts = [in_server.map(|it| it.host.as_str()), properties.host("clientPortAddress")];
+    Ok(Address::new(hosts.into_iter().flatten().find(|it| *it != "0.0.0.0").unwrap_or(""), port))
+}
+
+fn read_settings(properties: &Properties, tick_ms: i32) -> Result<Settings, ConfigError> {
+    let min = properties.positive("minSessionTimeout")?.unwrap_or(2 * tick_ms);
+    let max = properties.positive("maxSessionTimeout")?.unwrap_or(20 * tick_ms);
+    if min > max {
+        let reason = format!("it is {min}, which exceeds the maxSessionTimeout of {max}");
+        return Err(ConfigError::key("minSessionTimeout", reason));
+    }
+    // ZooKeeper keeps checking ACLs for any other value, including `true`.
+    let skips_acls = properties.get("skipACL") == Some("yes");
+    if properties.get("skipACL") == Some("true") {
+        properties.warn("skipACL=true has no effect; only skipACL=yes disables ACLs");
+    }
+    let default = Settings::default();
+    let interval_ms = properties.positive("znode.container.checkIntervalMs")?;
+    let per_minute = properties.positive("znode.container.maxPerMinute")?;
+    let unused_ms = properties.number("znode.container.maxNeverUsedIntervalMs", 0..=i64::MAX)?;
+    Ok(Settings {
+        session_timeout_ms_min: min,
+        session_timeout_ms_max: max,
+        allows_ttl: properties.flag("extendedTypesEnabled")?.unwrap_or(false),
+        skips_acls,
+        super_digest: properties.get("DigestAuthenticationProvider.superDigest").map(Secret::new),
+        enforces_quotas: properties.flag("enforceQuota")?.unwrap_or(false),
+        container_check_interval_ms: interval_ms
+            .map_or(default.container_check_interval_ms, |it| it as u64),
+        container_deletions_per_minute_max: per_minute
+            .map_or(default.container_deletions_per_minute_max, |it| it as u64),
+        container_unused_ms_max: unused_ms.filter(|ms| *ms > 0),
+        ..default
+    })
+}

@@ -1,0 +1,59 @@
+//! The inputs of a configuration: files, environment variables and the command line.
+
+use std::io::{self, ErrorKind};
+use std::path::Path;
+
+use protocol::properties::parse_config;
+use security::ConfigMap;
+use security::java_options::JavaOptions;
+use security::text_file::to_utf8;
+
+use super::error::ConfigError;
+
+/// The variables whose options reach ZooKeeper's JVM. A later one overrides an earlier one.
+const JAVA_VARIABLES: [&str; 8] = [
+    "JAVA_TOOL_OPTIONS",
+    "KAFKA_HEAP_OPTS",
+    "KAFKA_JVM_PERFORMANCE_OPTS",
+    "KAFKA_JMX_OPTS",
+    "KAFKA_OPTS",
+    "EXTRA_ARGS",
+    "SERVER_JVMFLAGS",
+    "JVMFLAGS",
+];
+
+#[derive(Clone, Copy)]
+pub struct Sources<'a> {
+    /// `zoo.cfg`. Without it, the variables of the container images apply.
+    pub file: Option<&'a Path>,
+    /// Properties from the command line, which override all others.
+    pub overrides: &'a [(String, String)],
+    /// The environment.
+    pub variables: &'a [(String, String)],
+    /// Reads a file, with the errors of [`std::fs::read`].
+    pub read: &'a dyn Fn(&Path) -> io::Result<Vec<u8>>,
+}
+
+impl<'a> Sources<'a> {
+    /// The trimmed value of a variable. Blank values count as unset, and so do the links that
+    /// Kubernetes defines for each service, such as `ZOO_PORT=tcp://10.0.0.1:2181`.
+    pub(super) fn variable(&self, name: &str) -> Option<&'a str> {
+        let (_, value) = self.variables.iter().find(|(each, _)| each == name)?;
+        Some(value.trim()).filter(|value| !value.is_empty() && !value.starts_with("tcp://"))
+    }
+
+    pub(super) fn java_options(&self) -> JavaOptions {
+        JavaOptions::parse(&JAVA_VARIABLES.map(|name| self.variable(name).unwrap_or("")).join(" "))
+    }
+
+    pub(super) fn read_properties(&self, path: &Path) -> Result<ConfigMap, ConfigError> {
+        let bytes = (self.read)(path).map_err(|error| ConfigError::file(path, error))?;
+        let bytes = to_utf8(&bytes).map_err(|error| ConfigError::file(path, error))?;
+        let entries = parse_config(&bytes).map_err(|error| ConfigError::file(path, error))?;
+        Ok(entries.into_iter().collect())
+    }
+
+    pub(super) fn exists(&self, path: &str) -> bool {
+        !(self.read)(Path::new(path)).is_err_and(|error| error.kind() == ErrorKind::NotFound)
+    }
+}
