@@ -24,6 +24,12 @@ use crate::voters::ReplicaKey;
 use crate::votes::Votes;
 
 impl Raft {
+    /// Denies votes to candidates with an empty log. For a log that starts with imported state on
+    /// one voter: a majority of the other voters would start without that state.
+    pub const fn reject_empty_candidates(&mut self) {
+        self.candidate_offset_min = Offset(1);
+    }
+
     /// Answers a Vote. A replica votes whether or not it finds itself among the voters: its log may
     /// not say so yet (KIP-853). Departure from Kafka: one that knows of no voters at all has no
     /// vote.
@@ -48,7 +54,7 @@ impl Raft {
             return self.answer(ErrorCode::INVALID_VOTER_KEY, false);
         }
         // It has lost its log, and would vote for one that lacks what it had (KAFKA-14205).
-        if self.voters().count() == 0 || self.abstains {
+        if self.voters().count() == 0 || self.abstains || offset < self.candidate_offset_min {
             return self.answer(ErrorCode::NONE, false);
         }
         let is_up_to_date = asked.log_end >= context.log.end();

@@ -67,6 +67,8 @@ pub struct Raft {
     joins: bool,
     /// Whether it neither votes nor stands for election, because it has lost its log.
     abstains: bool,
+    /// The shortest log for which this replica votes.
+    candidate_offset_min: Offset,
     timeouts: Timeouts,
     random: Random,
     election: ElectionState,
@@ -98,6 +100,7 @@ impl Raft {
             is_observer,
             joins: replica.joins && !is_observer,
             abstains: false,
+            candidate_offset_min: Offset::ZERO,
             timeouts: replica.timeouts,
             random: Random::from_seed(replica.seed),
             election,
