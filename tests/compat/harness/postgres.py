@@ -76,11 +76,7 @@ class Postgres:
         """Sends SIGKILL to the server and its backends, as in a crash."""
         if self.child is None:
             return
-        # A stopped server forks no more backends.
-        self.child.send_signal(signal.SIGSTOP)
-        for backend in children(self.child.pid):
-            with suppress(ProcessLookupError):
-                os.kill(backend, signal.SIGKILL)
+        kill_children(self.child.pid)
         self._signal(signal.SIGKILL)
 
     def restart(self) -> None:
@@ -201,6 +197,14 @@ def program(name: str) -> str:
     if found is None:
         raise Failure(f"{name} not found: install PostgreSQL (apt-get install postgresql)")
     return str(found)
+
+
+def kill_children(pid: int) -> None:
+    """Pauses a process, so that it forks no more children, and kills its children."""
+    os.kill(pid, signal.SIGSTOP)
+    for child in children(pid):
+        with suppress(ProcessLookupError):
+            os.kill(child, signal.SIGKILL)
 
 
 def children(pid: int) -> list[int]:
