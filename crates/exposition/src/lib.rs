@@ -6,8 +6,10 @@
 
 mod endpoint;
 mod histogram;
+mod process;
 mod text;
 
 pub use endpoint::{MetricsEndpoint, Monitored, Response, Status};
 pub use histogram::{Bucket, Histogram, HistogramSnapshot, Unit};
+pub use process::ProcessUsage;
 pub use text::{CONTENT_TYPE, Exposition, Family, Kind, Number};

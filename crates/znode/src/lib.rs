@@ -33,6 +33,6 @@ pub mod wire;
 
 pub use leader::{Batch, Leader, RECORD_BYTES_MAX};
 pub use response::Reply;
-pub use server::{CloseReason, Connection, Server, Statistics, WatchKinds, Watches};
+pub use server::{CloseReason, Connection, RecordSizes, Server, Statistics, WatchKinds, Watches};
 pub use settings::{Authentication, DigestHash, Settings};
 pub use state::{Session, SnapshotLoader, SnapshotSchedule, State, StateError};

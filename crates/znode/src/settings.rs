@@ -22,6 +22,8 @@ pub struct Settings {
     /// `DigestAuthenticationProvider.superDigest`.
     pub super_digest: Option<Secret>,
     pub authentication: Authentication,
+    /// The data that this server shows in `/zookeeper/config`; empty for a standalone server.
+    pub membership: String,
     /// `enforceQuota`.
     pub enforces_quotas: bool,
     /// `znode.container.checkIntervalMs`; positive.
@@ -68,6 +70,7 @@ impl Default for Settings {
             skips_acls: false,
             super_digest: None,
             authentication: Authentication::default(),
+            membership: String::new(),
             enforces_quotas: false,
             container_check_interval_ms: 60_000,
             container_deletions_per_minute_max: 10_000,

@@ -26,5 +26,6 @@ mod sockets;
 
 pub use config::{AdminConfig, Config, ConfigError, Member, MonitoringConfig, Sources};
 pub use error::Error;
+pub use monitoring::VERSION;
 pub use node::Environment;
 pub use server::ZooKeeper;

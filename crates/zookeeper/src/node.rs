@@ -3,6 +3,7 @@
 //! Invariant: no lock is held across an await, and no task holds two locks.
 
 use std::collections::BTreeMap;
+use std::sync::atomic::AtomicI64;
 use std::sync::{Arc, Mutex, MutexGuard, OnceLock};
 use std::time::Duration;
 
@@ -13,10 +14,10 @@ use protocol::time::Now;
 use quorum::Quorum;
 use storage::disk::Disk;
 use tokio::runtime::Handle;
-use tokio::sync::{Notify, watch};
+use tokio::sync::{Notify, Semaphore, watch};
 use tokio::time::Instant;
 use znode::wire::{ConnectionId, ServerStatus, Submission};
-use znode::{Leader, Server};
+use znode::{Leader, Server, Settings};
 
 use crate::config::Config;
 
@@ -51,6 +52,10 @@ pub(crate) struct Node {
     pub(crate) leadership: watch::Sender<Option<Arc<Leadership>>>,
     /// The last time at which a leader has taken this server's submissions.
     pub(crate) contact: watch::Sender<Option<Instant>>,
+    /// The value of `gtmk` and `stmk`. It does not affect the log.
+    pub(crate) trace_mask: AtomicI64,
+    /// Allows one large report at a time.
+    pub(crate) large_report: Arc<Semaphore>,
     core: Mutex<Core>,
 }
 
@@ -62,6 +67,7 @@ pub(crate) struct Core {
 /// An epoch in which this server is the leader.
 pub(crate) struct Leadership {
     pub(crate) epoch: LeaderEpoch,
+    pub(crate) started_at: Instant,
     pub(crate) submitted: Notify,
     leader: Mutex<Leader>,
 }
@@ -69,7 +75,8 @@ pub(crate) struct Leadership {
 impl Node {
     pub(crate) fn new(config: Config, environment: Environment) -> Self {
         let random = Random::new(environment.seed);
-        let server = Server::new(Arc::new(config.settings.clone()), random.number());
+        let settings = Settings { membership: config.membership(), ..config.settings.clone() };
+        let server = Server::new(Arc::new(settings), random.number());
         let status = ServerStatus {
             server_id: config.server_id,
             incarnation: random.number().cast_signed(),
@@ -86,6 +93,8 @@ impl Node {
             quorum: OnceLock::new(),
             leadership: watch::Sender::new(None),
             contact: watch::Sender::new(None),
+            trace_mask: AtomicI64::new(0x132),
+            large_report: Arc::new(Semaphore::new(1)),
             core: Mutex::new(Core { server, wakers: BTreeMap::new() }),
         }
     }
@@ -122,7 +131,12 @@ impl Node {
 
 impl Leadership {
     pub(crate) fn new(epoch: LeaderEpoch, leader: Leader) -> Self {
-        Self { epoch, submitted: Notify::new(), leader: Mutex::new(leader) }
+        Self {
+            epoch,
+            started_at: Instant::now(),
+            submitted: Notify::new(),
+            leader: Mutex::new(leader),
+        }
     }
 
     pub(crate) fn lock(&self) -> MutexGuard<'_, Leader> {

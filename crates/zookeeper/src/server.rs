@@ -13,6 +13,7 @@ use std::pin::pin;
 use std::sync::Arc;
 use std::time::Duration;
 
+use exposition::MetricsEndpoint;
 use net::timers::Timers;
 use net::transport::{Acceptor, Address, Binding};
 use protocol::ids::Offset;
@@ -28,6 +29,7 @@ use crate::config::Config;
 use crate::directory::{Directories, Membership};
 use crate::ensemble::{election_port, joining, quorum_port};
 use crate::error::Error;
+use crate::monitoring;
 use crate::node::{Environment, Node};
 use crate::replication::{applying, forwarding, leading};
 
@@ -43,6 +45,7 @@ pub struct ZooKeeper {
     /// `None` for a standalone server, and once the port is served.
     quorum_port: Option<Box<dyn Binding>>,
     election_port: Option<Box<dyn Binding>>,
+    _endpoints: Vec<MetricsEndpoint>,
     /// These tasks are aborted at a stop.
     tasks: JoinSet<Result<Infallible, Error>>,
     /// These tasks end by themselves at a stop: first the snapshots, then the quorum.
@@ -70,6 +73,7 @@ impl ZooKeeper {
             client_address: acceptor.local_address(),
             quorum_port,
             election_port,
+            _endpoints: monitoring::open_endpoints(&node).await?,
             tasks: JoinSet::new(),
             log_tasks: JoinSet::new(),
         };

@@ -24,7 +24,7 @@ use crate::state::{Event, State, StateError};
 use crate::wire::{ConnectionId, Jute, LogRecord, SessionId, Submission, Txn, Zxid};
 use connection::Shared;
 pub use connection::{CloseReason, Connection};
-pub use statistics::Statistics;
+pub use statistics::{RecordSizes, Statistics};
 pub use watches::{WatchKinds, Watches};
 
 /// As in ZooKeeper, the history has the digests of the last 1,024 zxids that 128 divides.
@@ -38,6 +38,7 @@ pub struct Server {
     last_connection: ConnectionId,
     changed: BTreeSet<ConnectionId>,
     digests: VecDeque<(Zxid, i64)>,
+    record_sizes: RecordSizes,
 }
 
 impl Server {
@@ -57,6 +58,7 @@ impl Server {
             last_connection: ConnectionId((random >> 2) as i64),
             changed: BTreeSet::new(),
             digests: VecDeque::new(),
+            record_sizes: RecordSizes::NONE,
         }
     }
 
@@ -85,7 +87,13 @@ impl Server {
     /// Forgets a connection and its watches. Its session continues.
     pub fn disconnect(&mut self, id: ConnectionId) -> Option<Connection> {
         self.shared.watches.remove_connection(id);
-        self.connections.remove(&id)
+        let connection = self.connections.remove(&id)?;
+        if let Some(CloseReason::AuthFailed | CloseReason::SaslFailed(_)) =
+            connection.close_reason()
+        {
+            self.shared.statistics.auth_failure_count += 1;
+        }
+        Some(connection)
     }
 
     /// Handles a packet without its length. Returns false if the connection cannot receive now;
@@ -135,6 +143,7 @@ impl Server {
     /// # Errors
     /// When the log is corrupt. The server must stop.
     pub fn apply(&mut self, mut record: &[u8], now: Now) -> Result<(), StateError> {
+        self.record_sizes.note(record);
         let state = &mut self.shared.state;
         let record = LogRecord::decode(&mut record)
             .map_err(|source| StateError::Malformed { zxid: state.zxid(), source })?;
@@ -181,6 +190,7 @@ impl Server {
 
     pub fn reset_statistics(&mut self) {
         self.shared.statistics = Statistics::default();
+        self.record_sizes = RecordSizes::NONE;
     }
 
     pub fn reset_connection_statistics(&mut self) {
@@ -205,6 +215,20 @@ impl Server {
 
     pub const fn statistics(&self) -> &Statistics {
         &self.shared.statistics
+    }
+
+    pub const fn record_sizes(&self) -> RecordSizes {
+        self.record_sizes
+    }
+
+    /// The number of requests without a response.
+    pub fn pending_count(&self) -> usize {
+        self.connections.values().map(Connection::pending_count).sum()
+    }
+
+    /// ZooKeeper counts the root twice, and operators compare this number after a migration.
+    pub fn reported_znode_count(&self) -> usize {
+        self.state().tree().znode_count() + 1
     }
 
     /// Recent digests of the tree, which are the same on all servers.

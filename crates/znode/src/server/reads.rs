@@ -7,6 +7,7 @@ use std::sync::Arc;
 
 use super::watches::{WatchKinds, Watches};
 use crate::acl::{self, Caller};
+use crate::path;
 use crate::response::{Body, Reply, Response};
 use crate::tree::{Tree, Znode};
 use crate::wire::{
@@ -144,7 +145,15 @@ impl Reader<'_> {
 
     fn find(&self, path: &str, permissions: i32) -> Result<Znode, ErrorCode> {
         let znode = self.tree.get(path)?;
-        self.caller.authorise(znode.acl(), permissions).map(|()| znode.clone())
+        self.caller.authorise(znode.acl(), permissions)?;
+        let membership = &self.caller.settings.membership;
+        if path != path::CONFIG || membership.is_empty() {
+            return Ok(znode.clone());
+        }
+        // As in ZooKeeper, it is not replicated: the servers' files may have different addresses.
+        let mut attributes = znode.attributes().clone();
+        attributes.stat.version = -1;
+        Ok(Znode::new(path, Some(membership.as_bytes()), attributes))
     }
 
     /// The kinds that a request names, if the connection has such a watch.

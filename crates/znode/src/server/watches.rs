@@ -4,6 +4,7 @@
 //! Invariant: a connection gets one event for a change, however many of its watches match.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::ops::Bound;
 use std::sync::Arc;
 
 use crate::path;
@@ -19,6 +20,7 @@ pub struct Watches {
     by_connection: BTreeMap<ConnectionId, BTreeSet<Arc<str>>>,
     /// The recursive watches again, so that an event skips the other watches of its ancestors.
     recursive: BTreeMap<Arc<str>, BTreeSet<ConnectionId>>,
+    count: u64,
 }
 
 impl WatchKinds {
@@ -46,12 +48,15 @@ impl Watches {
             self.recursive.entry(Arc::clone(&path)).or_default().insert(connection);
         }
         self.by_connection.entry(connection).or_default().insert(Arc::clone(&path));
-        self.by_path.entry(path).or_default().entry(connection).or_default().0 |= kind.0;
+        let kinds = self.by_path.entry(path).or_default().entry(connection).or_default();
+        self.count += u64::from((kind.0 & !kinds.0).count_ones());
+        kinds.0 |= kind.0;
     }
 
     pub(super) fn remove(&mut self, connection: ConnectionId, path: &str, kinds: WatchKinds) {
         let Some(watchers) = self.by_path.get_mut(path) else { return };
         let Some(remaining) = watchers.get_mut(&connection) else { return };
+        self.count -= u64::from((remaining.0 & kinds.0).count_ones());
         remaining.0 &= !kinds.0;
         if remaining.0 == 0 {
             watchers.remove(&connection);
@@ -98,6 +103,19 @@ impl Watches {
     pub(super) fn kinds(&self, connection: ConnectionId, path: &str) -> WatchKinds {
         let kinds = self.by_path.get(path).and_then(|watchers| watchers.get(&connection));
         kinds.copied().unwrap_or_default()
+    }
+
+    /// The number of watches; each kind counts.
+    pub const fn count(&self) -> u64 {
+        self.count
+    }
+
+    /// The watched paths from `start` on, in ascending order, and their watchers.
+    pub fn starting_at(
+        &self,
+        start: &str,
+    ) -> impl Iterator<Item = (&Arc<str>, &BTreeMap<ConnectionId, WatchKinds>)> {
+        self.by_path.range::<str, _>((Bound::Included(start), Bound::Unbounded))
     }
 
     /// All watches, sorted by path.

@@ -90,6 +90,16 @@ impl Config {
         }
     }
 
+    /// The data of `/zookeeper/config`.
+    pub(crate) fn membership(&self) -> String {
+        let lines = self.members.iter().map(|(id, Member { quorum, election })| {
+            let client = self.member_client_addresses.get(id);
+            let client = client.map(|address| format!(";{address}")).unwrap_or_default();
+            format!("server.{id}={quorum}:{}:participant{client}\n", election.port)
+        });
+        if self.members.is_empty() { String::new() } else { String::from_iter(lines) + "version=0" }
+    }
+
     /// The other servers.
     pub(crate) fn peers(&self) -> impl Iterator<Item = (i32, &Member)> {
         self.members.iter().map(|(id, member)| (*id, member)).filter(|it| it.0 != self.server_id)

@@ -1,14 +1,21 @@
-//! The four-letter words.
+//! The four-letter words, the admin server and the Prometheus endpoint, which share their reports.
+//!
+//! Invariants:
+//! - No report contains a secret of the configuration or the data of a znode, and no command
+//!   changes the tree. The admin server therefore has no authentication to bypass.
+//! - Reports that grow with the tree or the watches are formatted in the background, one at a time.
 
-use std::io;
+mod commands;
+mod connections;
+mod http;
+mod metrics;
+mod report;
+mod sessions;
+mod setup;
+mod summary;
+mod watches;
+mod words;
 
-use crate::node::Node;
-use crate::sockets::PacketReader;
-
-/// The response, if the connection starts with a four-letter word.
-pub(crate) async fn four_letter_word(
-    _node: &Node,
-    input: &mut PacketReader,
-) -> io::Result<Option<String>> {
-    Ok((input.prefix().await? == *b"ruok").then(|| "imok".to_owned()))
-}
+pub(crate) use http::open_endpoints;
+pub use report::VERSION;
+pub(crate) use words::four_letter_word;
