@@ -342,6 +342,11 @@ impl Quorum {
         self.replica.lock().raft.abstain_until_caught_up();
     }
 
+    /// See [`Raft::restore_epoch`]. To be called before the task runs.
+    pub fn restore_epoch(&self, epoch: LeaderEpoch, now: Now) {
+        self.replica.lock().raft.restore_epoch(epoch, now.monotonic_ms);
+    }
+
     /// Sets whether fetches leave out the node id. The leader of a static quorum knows voters by id
     /// alone, so a broker is anonymous until it knows that no voter has its id.
     pub fn set_anonymous(&self, is_anonymous: bool) {

@@ -4,11 +4,12 @@
 //! of the log may have changed since.
 
 use protocol::Uuid;
-use protocol::ids::Offset;
+use protocol::ids::{LeaderEpoch, Offset};
 use thiserror::Error;
 
 use super::Raft;
 use crate::context::Context;
+use crate::messages::LeaderAndEpoch;
 use crate::role::RoleState;
 use crate::voters::KraftVersion;
 
@@ -61,6 +62,13 @@ impl Raft {
     /// an empty cluster. To be called before [`Self::start`].
     pub fn abstain_until_caught_up(&mut self) {
         self.abstains = !self.is_only_voter();
+    }
+
+    /// Fences the leaders before `epoch`. For a node that has lost its election state: it would
+    /// restore the majority of a leader that it has helped to depose. To be called before
+    /// [`Self::start`].
+    pub fn restore_epoch(&mut self, epoch: LeaderEpoch, now_ms: u64) {
+        self.learn(LeaderAndEpoch { epoch, leader_id: None }, now_ms);
     }
 
     /// Whether [`Self::abstain_until_caught_up`] still applies.
