@@ -1,0 +1,14 @@
+//! The core as clients see it: packets in and packets out, with a log in memory.
+
+#![cfg(test)]
+
+mod acls;
+mod fixture;
+mod lifetimes;
+mod ordering;
+mod packets;
+mod quotas;
+mod sessions;
+mod stored;
+mod watches;
+mod writes;
