@@ -8,6 +8,8 @@ use quorum::{OpenError, QuorumError};
 use storage::disk::DiskError;
 use znode::StateError;
 
+use crate::config::ConfigError;
+
 #[derive(Debug, thiserror::Error)]
 pub enum Error {
     #[error("listen on {address}: {source}")]
@@ -17,6 +19,9 @@ pub enum Error {
     Directory { path: PathBuf, reason: String },
     #[error("replay {}: {source}", directory.display())]
     State { directory: PathBuf, source: StateError },
+    /// A key store or a trust store cannot be used.
+    #[error(transparent)]
+    Config(#[from] ConfigError),
     #[error(transparent)]
     Disk(#[from] DiskError),
     #[error(transparent)]

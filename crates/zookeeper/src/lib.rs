@@ -20,11 +20,16 @@ mod ensemble;
 mod error;
 mod monitoring;
 mod node;
+mod peer_security;
 mod replication;
 mod server;
 mod sockets;
+mod tls;
 
-pub use config::{AdminConfig, Config, ConfigError, Member, MonitoringConfig, Sources};
+pub use config::{
+    AdminConfig, Config, ConfigError, Member, MonitoringConfig, Security, Sources, client_login,
+    client_tls,
+};
 pub use error::Error;
 pub use monitoring::VERSION;
 pub use node::Environment;

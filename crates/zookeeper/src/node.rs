@@ -19,7 +19,9 @@ use tokio::time::Instant;
 use znode::wire::{ConnectionId, ServerStatus, Submission};
 use znode::{Leader, Server, Settings};
 
-use crate::config::Config;
+use crate::config::{Config, ConfigError};
+use crate::peer_security::PeerSecurity;
+use crate::tls::Tls;
 
 /// The time without contact with a leader after which a server rejects handshakes. Until then,
 /// they wait for the failover.
@@ -33,13 +35,15 @@ pub struct Environment {
     pub wall_ms: Box<dyn Fn() -> i64 + Send + Sync>,
     /// Must differ for each start of each server.
     pub seed: u64,
-    /// The runtime that encodes snapshots, so that they delay no request.
+    /// The runtime for snapshots and TLS handshakes, so that they delay no request.
     pub background: Handle,
 }
 
 pub(crate) struct Node {
     pub(crate) config: Config,
     pub(crate) environment: Environment,
+    pub(crate) client_tls: Option<Arc<Tls>>,
+    pub(crate) peer_security: Arc<PeerSecurity>,
     pub(crate) random: Random,
     /// Zero of the monotonic clock.
     pub(crate) started_at: Instant,
@@ -73,7 +77,7 @@ pub(crate) struct Leadership {
 }
 
 impl Node {
-    pub(crate) fn new(config: Config, environment: Environment) -> Self {
+    pub(crate) fn new(config: Config, environment: Environment) -> Result<Self, ConfigError> {
         let random = Random::new(environment.seed);
         let settings = Settings { membership: config.membership(), ..config.settings.clone() };
         let server = Server::new(Arc::new(settings), random.number());
@@ -83,7 +87,10 @@ impl Node {
             servers: config.server_ids(),
             ..ServerStatus::default()
         };
-        Self {
+        let (client_tls, runtime) = (config.security.client_tls.as_ref(), &environment.background);
+        Ok(Self {
+            client_tls: client_tls.map(|tls| Tls::load(tls, runtime)).transpose()?,
+            peer_security: PeerSecurity::load(&config, runtime)?,
             config,
             environment,
             random,
@@ -96,7 +103,7 @@ impl Node {
             trace_mask: AtomicI64::new(0x132),
             large_report: Arc::new(Semaphore::new(1)),
             core: Mutex::new(Core { server, wakers: BTreeMap::new() }),
-        }
+        })
     }
 
     pub(crate) fn now(&self) -> Now {

@@ -41,7 +41,8 @@ pub struct ZooKeeper {
     node: Arc<Node>,
     directories: Directories,
     membership: Option<Membership>,
-    client_address: SocketAddr,
+    client_address: Option<SocketAddr>,
+    secure_client_address: Option<SocketAddr>,
     /// `None` for a standalone server, and once the port is served.
     quorum_port: Option<Box<dyn Binding>>,
     election_port: Option<Box<dyn Binding>>,
@@ -56,10 +57,11 @@ impl ZooKeeper {
     /// # Errors
     /// When a port or a directory is in use, or the files do not match the configuration.
     pub async fn bind(config: Config, environment: Environment) -> Result<Self, Error> {
+        let node = Arc::new(Node::new(config, environment)?);
         let (directories, membership) =
-            Directories::open(Arc::clone(&environment.disk), &config).await?;
-        let node = Arc::new(Node::new(config, environment));
-        let acceptor = listen(bind(&node, &node.config.client_address, false).await?)?;
+            Directories::open(Arc::clone(&node.environment.disk), &node.config).await?;
+        let plaintext = open_client_port(&node, node.config.client_address.as_ref()).await?;
+        let secure = open_client_port(&node, node.config.secure_client_address.as_ref()).await?;
         let (mut quorum_port, mut election_port) = (None, None);
         if let Some(member) = node.config.members.get(&node.config.server_id) {
             let is_wildcard = node.config.listens_on_all_addresses;
@@ -70,7 +72,8 @@ impl ZooKeeper {
             node: Arc::clone(&node),
             directories,
             membership,
-            client_address: acceptor.local_address(),
+            client_address: plaintext.as_ref().map(|port| port.local_address()),
+            secure_client_address: secure.as_ref().map(|port| port.local_address()),
             quorum_port,
             election_port,
             _endpoints: monitoring::open_endpoints(&node).await?,
@@ -83,7 +86,7 @@ impl ZooKeeper {
             if node.config.peers().next().is_none() {
                 serving.await;
             }
-            clients::listen(node, acceptor).await
+            clients::listen(node, plaintext, secure).await
         });
         Ok(server)
     }
@@ -126,8 +129,12 @@ impl ZooKeeper {
         Ok(stopped)
     }
 
-    pub const fn client_address(&self) -> SocketAddr {
+    pub const fn client_address(&self) -> Option<SocketAddr> {
         self.client_address
+    }
+
+    pub const fn secure_client_address(&self) -> Option<SocketAddr> {
+        self.secure_client_address
     }
 
     /// Completes when the server first accepts sessions, which needs a majority.
@@ -184,6 +191,14 @@ impl ZooKeeper {
     fn spawn(&mut self, task: impl Future<Output = Infallible> + Send + 'static) {
         self.tasks.spawn(async { Ok(task.await) });
     }
+}
+
+async fn open_client_port(
+    node: &Node,
+    address: Option<&Address>,
+) -> Result<Option<Box<dyn Acceptor>>, Error> {
+    let Some(address) = address else { return Ok(None) };
+    listen(bind(node, address, false).await?).map(Some)
 }
 
 async fn bind(

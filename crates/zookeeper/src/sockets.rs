@@ -56,6 +56,14 @@ pub(crate) async fn send(writer: &mut dyn WriteHalf, bytes: &[u8]) -> io::Result
     writer.flush().await
 }
 
+/// Waits for the next byte, and leaves it to be read.
+pub(crate) async fn first_byte(connection: &mut Connection) -> io::Result<u8> {
+    let byte = connection.reader.read_u8().await?;
+    let rest = std::mem::replace(&mut connection.reader, Box::new(tokio::io::empty()));
+    connection.reader = Box::new(io::Cursor::new([byte]).chain(rest));
+    Ok(byte)
+}
+
 impl PacketReader {
     pub(crate) fn new(reader: Box<dyn AsyncRead + Send + Unpin>) -> Self {
         Self { reader, buffer: Vec::new(), start: 0 }

@@ -111,7 +111,10 @@ async fn serve(
         Ok(bound) => bound?,
         Err(signal) => return Ok(signal),
     };
-    let place = format!("{}; data in {}", server.client_address(), data_dir.display());
+    let plaintext = server.client_address().map(|address| address.to_string());
+    let secure = server.secure_client_address().map(|address| format!("{address} (TLS)"));
+    let ports = Vec::from_iter(plaintext.into_iter().chain(secure)).join(" and ");
+    let place = format!("{ports}; data in {}", data_dir.display());
     let announcing = announce(server.serving(), place, has_peers, starter);
     let (stop, stopping) = oneshot::channel::<()>();
     let mut running = pin!(server.run(stopping));

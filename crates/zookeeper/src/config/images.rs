@@ -5,6 +5,7 @@
 
 use super::error::ConfigError;
 use super::properties::{Properties, parse_flag};
+use super::security::bitnami;
 use super::sources::Sources;
 
 /// The variables that stand in for the file `myid`.
@@ -53,6 +54,7 @@ enum Image {
 
 /// Sets the properties that the variables define.
 pub(super) fn apply(sources: &Sources<'_>, properties: &mut Properties) -> Result<(), ConfigError> {
+    bitnami::apply(sources, properties)?;
     for (name, _) in sources.variables {
         if let Some((key, value)) = key_of(name).zip(sources.variable(name)) {
             properties.set(&key, value);
@@ -84,6 +86,7 @@ pub(super) fn apply_defaults(sources: &Sources<'_>, properties: &mut Properties)
     }
     if image.is_none() {
         properties.set_default("clientPortAddress", "127.0.0.1");
+        properties.set_default("secureClientPortAddress", "127.0.0.1");
         properties.set_default("4lw.commands.whitelist", "*");
     }
     // A volume that is mounted later must not hide the data of an earlier start.
@@ -103,8 +106,9 @@ pub(super) fn apply_defaults(sources: &Sources<'_>, properties: &mut Properties)
 /// The names of the variables that define properties.
 pub(super) fn variables_in_use<'a>(sources: &Sources<'a>) -> Vec<&'a str> {
     let lists = ["ZOOKEEPER_SERVERS", "ZOO_SERVERS", "ZOO_CFG_EXTRA"];
+    let others = [&lists[..], &bitnami::SWITCHES].concat();
     let names = sources.variables.iter().map(|(name, _)| name.as_str());
-    let known = names.filter(|name| key_of(name).is_some() || lists.contains(name));
+    let known = names.filter(|name| key_of(name).is_some() || others.contains(name));
     known.filter(|name| sources.variable(name).is_some()).collect()
 }
 
@@ -115,7 +119,10 @@ impl Image {
         names.extend(ID_VARIABLES.into_iter().filter(is_set));
         // Compose files often mix the variables of several images, so a volume decides first.
         let candidates = [
-            (Self::Bitnami, ["ALLOW_ANONYMOUS_LOGIN", "ZOO_ENABLE_AUTH"].iter().any(is_set)),
+            (
+                Self::Bitnami,
+                is_set(&"ALLOW_ANONYMOUS_LOGIN") || bitnami::SWITCHES.iter().any(is_set),
+            ),
             (Self::Confluent, names.iter().any(|name| name.starts_with("ZOOKEEPER_"))),
             (Self::Official, !names.is_empty()),
         ];

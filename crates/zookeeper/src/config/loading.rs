@@ -16,6 +16,7 @@ use super::ensemble::Ensemble;
 use super::error::ConfigError;
 use super::monitoring::MonitoringConfig;
 use super::properties::Properties;
+use super::security::{Security, reject_unused};
 use super::sources::Sources;
 use super::{Config, images, unsupported};
 
@@ -31,6 +32,7 @@ impl Config {
         let properties = merge(sources)?;
         unsupported::reject(&properties)?;
         let config = read(&properties, sources)?;
+        reject_unused(&properties)?;
         unsupported::warn_of_unused(&properties);
         Ok((config, properties.warnings.into_inner()))
     }
@@ -88,6 +90,11 @@ fn read(properties: &Properties, sources: &Sources<'_>) -> Result<Config, Config
     let data_dir = data_dir.ok_or_else(|| ConfigError::key("dataDir", "it is not set"))?;
     let ensemble = Ensemble::read(properties, sources, Path::new(data_dir))?;
     let default = Config::new(read_client_address(properties, &ensemble)?, data_dir.into());
+    let secure_client_address = read_secure_client_address(properties)?;
+    let has_plaintext_port = secure_client_address.is_none()
+        || properties.get("clientPort").is_some()
+        || ensemble.client_addresses.contains_key(&ensemble.server_id);
+    let (security, authentication) = Security::read(properties, sources)?;
     let connections = |key, default| match properties.get(key) {
         Some(_) => properties.positive(key).map(|it| it.map_or(usize::MAX, |it| it as usize)),
         None => Ok(default),
@@ -100,6 +107,8 @@ fn read(properties: &Properties, sources: &Sources<'_>) -> Result<Config, Config
         members: ensemble.members,
         member_client_addresses: ensemble.client_addresses,
         listens_on_all_addresses: properties.flag("quorumListenOnAllIPs")?.unwrap_or(false),
+        client_address: default.client_address.filter(|_| has_plaintext_port),
+        secure_client_address,
         listen_backlog_size: properties.positive("clientPortListenBacklog")?.map(i32::unsigned_abs),
         log_dir: properties.get("dataLogDir").unwrap_or(data_dir).into(),
         packet_bytes_max: packet_bytes_max.unwrap_or(default.packet_bytes_max),
@@ -116,7 +125,8 @@ fn read(properties: &Properties, sources: &Sources<'_>) -> Result<Config, Config
         init_limit: properties.positive("initLimit")?.unwrap_or(default.init_limit),
         sync_limit: properties.positive("syncLimit")?.unwrap_or(default.sync_limit),
         monitoring: MonitoringConfig::read(properties)?,
-        settings: read_settings(properties, tick_ms)?,
+        security,
+        settings: Settings { authentication, ..read_settings(properties, tick_ms)? },
         ..default
     })
 }
@@ -134,6 +144,11 @@ fn read_client_address(
     // As in Java, 0.0.0.0 includes IPv6.
     let hosts = [in_server.map(|it| it.host.as_str()), properties.host("clientPortAddress")];
     Ok(Address::new(hosts.into_iter().flatten().find(|it| *it != "0.0.0.0").unwrap_or(""), port))
+}
+
+fn read_secure_client_address(properties: &Properties) -> Result<Option<Address>, ConfigError> {
+    let host = properties.host("secureClientPortAddress").filter(|host| *host != "0.0.0.0");
+    Ok(properties.port("secureClientPort")?.map(|port| Address::new(host.unwrap_or(""), port)))
 }
 
 fn read_settings(properties: &Properties, tick_ms: i32) -> Result<Settings, ConfigError> {

@@ -6,6 +6,7 @@ mod images;
 mod loading;
 mod monitoring;
 mod properties;
+mod security;
 mod sources;
 mod unsupported;
 
@@ -18,6 +19,8 @@ use znode::Settings;
 pub use self::ensemble::Member;
 pub use self::error::ConfigError;
 pub use self::monitoring::{AdminConfig, MonitoringConfig};
+pub(crate) use self::security::{QuorumSecurity, TlsFiles, TlsSettings, with_zookeeper_keys};
+pub use self::security::{Security, client_login, client_tls};
 pub use self::sources::Sources;
 
 #[derive(Debug, Clone)]
@@ -30,8 +33,10 @@ pub struct Config {
     pub member_client_addresses: BTreeMap<i32, Address>,
     /// `quorumListenOnAllIPs`.
     pub listens_on_all_addresses: bool,
-    /// `clientPortAddress` and `clientPort`.
-    pub client_address: Address,
+    /// `clientPortAddress` and `clientPort`; `None` if there is only a secure port.
+    pub client_address: Option<Address>,
+    /// `secureClientPortAddress` and `secureClientPort`.
+    pub secure_client_address: Option<Address>,
     /// `clientPortListenBacklog`.
     pub listen_backlog_size: Option<u32>,
     /// `dataDir`.
@@ -53,6 +58,7 @@ pub struct Config {
     pub init_limit: i32,
     pub sync_limit: i32,
     pub monitoring: MonitoringConfig,
+    pub security: Security,
     pub settings: Settings,
 }
 
@@ -64,7 +70,8 @@ impl Config {
             members: BTreeMap::new(),
             member_client_addresses: BTreeMap::new(),
             listens_on_all_addresses: false,
-            client_address,
+            client_address: Some(client_address),
+            secure_client_address: None,
             listen_backlog_size: None,
             log_dir: data_dir.clone(),
             data_dir,
@@ -77,6 +84,7 @@ impl Config {
             init_limit: 10,
             sync_limit: 5,
             monitoring: MonitoringConfig::default(),
+            security: Security::default(),
             settings: Settings::default(),
         }
     }

@@ -43,6 +43,11 @@ impl Properties {
         self.get(key).map(|text| parse_flag(text).ok_or_else(|| invalid(text))).transpose()
     }
 
+    /// A flag whose default is false.
+    pub(super) fn is_enabled(&self, key: &str) -> Result<bool, ConfigError> {
+        Ok(self.flag(key)? == Some(true))
+    }
+
     /// A decimal or hexadecimal number.
     pub(super) fn number<T: TryFrom<i64> + PartialOrd + Display>(
         &self,

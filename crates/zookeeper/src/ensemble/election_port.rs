@@ -9,6 +9,7 @@ use std::io;
 use std::sync::Arc;
 use std::time::Duration;
 
+use net::connector::Handshake;
 use net::transport::{Acceptor, Connection, WriteHalf};
 use protocol::ids::{LeaderEpoch, Offset};
 use tokio::time::timeout;
@@ -32,7 +33,7 @@ pub(crate) async fn listen(node: Arc<Node>, acceptor: Box<dyn Acceptor>) -> Infa
             }
         })
     };
-    sockets::accept(acceptor, accept).await
+    sockets::accept(node.peer_security.protect(acceptor), accept).await
 }
 
 pub(crate) async fn connect(
@@ -42,7 +43,8 @@ pub(crate) async fn connect(
     epoch: LeaderEpoch,
 ) -> io::Result<(PacketReader, Box<dyn WriteHalf>)> {
     let member = node.config.members.get(&id).ok_or_else(|| invalid("it is not configured"))?;
-    let mut connection = node.environment.transport.connect(&member.election).await?;
+    let connection = node.environment.transport.connect(&member.election).await?;
+    let mut connection = node.peer_security.run(connection, &member.election.host).await?;
     let ServerStatus { server_id, ensemble, .. } = node.status.borrow().clone();
     let mut out = Vec::new();
     frame(&mut out, |out| {

@@ -83,7 +83,8 @@ pub(crate) async fn open(node: &Node, timers: &Timers) -> Result<(Quorum, Quorum
         observer: None,
     };
     let others = ObserverOptions {
-        connector: Connector::new(Arc::clone(&environment.transport), timers),
+        connector: Connector::new(Arc::clone(&environment.transport), timers)
+            .with_handshake(node.peer_security.clone()),
         cluster_id: node.status.borrow().ensemble.clone(),
         listener: LISTENER.to_owned(),
         bootstrap: config.peers().map(|(_, member)| member.quorum.clone()).collect(),
@@ -105,6 +106,7 @@ pub(crate) fn listen(
     timers: Timers,
 ) -> Server {
     let ensemble = node.status.borrow().ensemble.clone();
+    let acceptor = node.peer_security.protect(acceptor);
     let service = Arc::new(QuorumService { node, quorum, ensemble });
     let limits = ConnectionLimits::new(
         Allowance::UNLIMITED,

@@ -17,8 +17,12 @@ pub(super) async fn configuration(node: &Node) -> Small {
     let connections_max = i32::try_from(config.connections_per_address_max).unwrap_or(0);
     let backlog_size = config.listen_backlog_size.map_or(-1, i64::from);
     let entries: [(&str, &str, Value); 12] = [
-        ("clientPort", "client_port", port(Some(&config.client_address)).into()),
-        ("secureClientPort", "secure_client_port", port(None).into()),
+        ("clientPort", "client_port", port(config.client_address.as_ref()).into()),
+        (
+            "secureClientPort",
+            "secure_client_port",
+            port(config.secure_client_address.as_ref()).into(),
+        ),
         ("dataDir", "data_dir", config.data_dir.to_string_lossy().into()),
         ("dataDirSize", "data_dir_size", snapshot_bytes.into()),
         ("dataLogDir", "data_log_dir", config.log_dir.to_string_lossy().into()),

@@ -1,13 +1,15 @@
-//! The client port: it passes packets to the core, and sends responses and events.
+//! The client ports: they pass packets to the core, and send responses and events.
 //!
 //! Invariants:
 //! - Replies are encoded outside the lock, and only as fast as the client reads them.
 //! - A client that does not read is not read either, so its session expires.
 
-use std::collections::{BTreeMap, VecDeque};
+mod admission;
+
+use std::collections::VecDeque;
 use std::convert::Infallible;
+use std::future::pending;
 use std::io::{self, ErrorKind};
-use std::net::{IpAddr, SocketAddr};
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -15,18 +17,21 @@ use net::transport::{Acceptor, Connection, WriteHalf};
 use tokio::io::AsyncWriteExt;
 use tokio::select;
 use tokio::sync::Notify;
-use tokio::time::timeout;
+use tokio::time::{Instant, timeout, timeout_at};
 use tracing::{debug, info, warn};
 use znode::wire::ConnectionId;
 use znode::{CloseReason, Reply};
 
-use crate::monitoring;
 use crate::node::Node;
 use crate::sockets::{self, BUFFER_BYTES, PACKET_BYTES_MAX, PacketReader, invalid};
 use crate::sockets::{HANDSHAKE_BYTES_MAX, HANDSHAKE_TIMEOUT};
+use crate::{monitoring, tls};
+use admission::{Counts, Port};
 
 /// The time for the last replies of a closed connection.
 const CLOSE_TIMEOUT: Duration = Duration::from_secs(5);
+/// The time for a four-letter word, whose response can be large.
+const WORD_TIMEOUT: Duration = Duration::from_secs(60);
 
 struct Client {
     node: Arc<Node>,
@@ -51,40 +56,58 @@ enum Readiness {
     Closed(CloseReason),
 }
 
-pub(crate) async fn listen(node: Arc<Node>, acceptor: Box<dyn Acceptor>) -> Infallible {
-    // Each connection holds a clone of its address's token.
-    let mut tokens = BTreeMap::<IpAddr, Arc<()>>::new();
-    let serve = |connection: Connection, open_count: usize| {
-        if tokens.len() > 2 * open_count {
-            tokens.retain(|_, token| Arc::strong_count(token) > 1);
-        }
-        let peer = SocketAddr::new(connection.peer.ip().to_canonical(), connection.peer.port());
-        let (token, config) = (tokens.entry(peer.ip()).or_default(), &node.config);
-        let limits = [
-            ("maxClientCnxns", Arc::strong_count(token) - 1, config.connections_per_address_max),
-            ("maxCnxns", open_count, config.connections_max),
-        ];
-        if let Some((key, _, limit)) = limits.iter().find(|(_, count, limit)| count >= limit) {
-            warn!("Too many connections from {}: {key} is {limit}", peer.ip());
-            return None;
-        }
-        let (token, client) = (Arc::clone(token), Client::new(&node, peer, connection));
+pub(crate) async fn listen(
+    node: Arc<Node>,
+    plaintext: Option<Box<dyn Acceptor>>,
+    secure: Option<Box<dyn Acceptor>>,
+) -> Infallible {
+    let counts = Counts::default();
+    select! {
+        biased;
+        never = accept(&node, &counts, plaintext, Port::Plaintext) => never,
+        never = accept(&node, &counts, secure, Port::Secure) => never,
+    }
+}
+
+async fn accept(
+    node: &Arc<Node>,
+    counts: &Counts,
+    acceptor: Option<Box<dyn Acceptor>>,
+    port: Port,
+) -> Infallible {
+    let Some(acceptor) = acceptor else { return pending().await };
+    let serve = |mut connection: Connection, _| {
+        connection.peer.set_ip(connection.peer.ip().to_canonical());
+        let (node, peer) = (Arc::clone(node), connection.peer);
+        let permit = counts.admit(&node.config, peer.ip())?;
         Some(async move {
-            client.run().await;
-            drop(token);
+            match timeout(HANDSHAKE_TIMEOUT, port.negotiate(&node, connection)).await {
+                Ok(Ok((connection, subject))) => {
+                    Client::new(&node, connection, subject).run().await
+                }
+                Ok(Err(error)) if error.kind() == ErrorKind::InvalidData => {
+                    warn!(%peer, "closed a connection: {error}");
+                }
+                _ => debug!(%peer, "a connection has ended in its TLS handshake"),
+            }
+            drop(permit);
         })
     };
     sockets::accept(acceptor, serve).await
 }
 
 impl Client {
-    fn new(
-        node: &Arc<Node>,
-        peer: SocketAddr,
-        Connection { reader, writer, .. }: Connection,
-    ) -> Self {
+    /// `subject` is that of the client's certificate.
+    fn new(node: &Arc<Node>, connection: Connection, subject: Option<String>) -> Self {
+        let Connection { peer, reader, writer, .. } = connection;
         let mut core = node.lock();
         let id = core.server.connect(peer, node.now());
+        if let Some(subject) = subject {
+            core.server.accept_certificate(id, subject);
+        }
+        if node.config.settings.authentication.sasl_users.is_some() {
+            core.server.offer_sasl(id, net::nonce());
+        }
         let changed = Arc::clone(core.wakers.entry(id).or_default());
         let output = Output { writer, replies: VecDeque::new(), buffer: Vec::new(), start: 0 };
         Self { node: Arc::clone(node), id, changed, input: PacketReader::new(reader), output }
@@ -107,8 +130,17 @@ impl Client {
 
     /// Returns `None` after a four-letter word.
     async fn serve(&mut self) -> io::Result<Option<CloseReason>> {
-        if !timeout(HANDSHAKE_TIMEOUT, self.await_handshake()).await?? {
+        let deadline = Instant::now() + HANDSHAKE_TIMEOUT;
+        if let [tls::FIRST_BYTE, 0x03, ..] =
+            timeout_at(deadline, self.input.prefix::<4>()).await??
+        {
+            return Err(invalid("the client uses TLS, but this is not the secureClientPort"));
+        }
+        if timeout(WORD_TIMEOUT, self.respond_to_word()).await?? {
             return Ok(None);
+        }
+        while self.input.peek(HANDSHAKE_BYTES_MAX)?.is_none() {
+            timeout_at(deadline, self.input.fill()).await??;
         }
         if !self.node.is_serving() {
             return Ok(Some(CloseReason::NoLeader));
@@ -128,16 +160,14 @@ impl Client {
         }
     }
 
-    /// Waits for the first packet. Responds to a four-letter word instead, and returns false.
-    async fn await_handshake(&mut self) -> io::Result<bool> {
-        if let Some(text) = monitoring::four_letter_word(&self.node, &mut self.input).await? {
-            self.output.buffer = text.into_bytes();
-            return self.close().await.map(|()| false);
-        }
-        while self.input.peek(HANDSHAKE_BYTES_MAX)?.is_none() {
-            self.input.fill().await?;
-        }
-        Ok(true)
+    /// Returns false if the connection does not begin with a four-letter word.
+    async fn respond_to_word(&mut self) -> io::Result<bool> {
+        let Some(text) = monitoring::four_letter_word(&self.node, &mut self.input).await? else {
+            return Ok(false);
+        };
+        self.output.buffer = text.into_bytes();
+        self.output.send().await?;
+        timeout(CLOSE_TIMEOUT, self.close()).await?.map(|()| true)
     }
 
     /// Passes the buffered packets to the core, and takes its replies.

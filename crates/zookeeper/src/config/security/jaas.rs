@@ -1,0 +1,94 @@
+//! The users and logins for DIGEST-MD5 in a JAAS file.
+//!
+//! Invariant: a section that is used has only login modules that merely hold passwords.
+
+use std::collections::BTreeMap;
+use std::path::Path;
+use std::{fs, io};
+
+use security::Secret;
+use security::jaas::{JaasFile, PLAIN_MODULE, SCRAM_MODULE};
+use security::java_options::{JAAS_FILE, JavaOptions};
+use security::text_file::to_utf8;
+use znode::digest_md5::{Login, Users};
+
+use super::bitnami;
+use crate::config::error::ConfigError;
+use crate::config::sources::Sources;
+
+/// ZooKeeper reads only the options, and many guides use Kafka's modules.
+const MODULES: [&str; 3] =
+    ["org.apache.zookeeper.server.auth.DigestLoginModule", PLAIN_MODULE, SCRAM_MODULE];
+
+#[derive(Default)]
+pub(super) struct Jaas {
+    file: JaasFile,
+    /// These override the sections of the file.
+    generated: bitnami::Sections,
+}
+
+/// The SASL login of a client with these system properties, if it has one.
+///
+/// # Errors
+/// When the JAAS file cannot be read, or its section is not a user name and a password.
+pub fn client_login(options: &JavaOptions) -> Result<Option<Login>, ConfigError> {
+    if options.get("zookeeper.sasl.client").is_some_and(|it| !it.eq_ignore_ascii_case("true")) {
+        return Ok(None);
+    }
+    let jaas = Jaas::read(options, &|path| fs::read(path))?;
+    let default = jaas.has_section("Client").then_some("Client");
+    options.get("zookeeper.sasl.clientconfig").or(default).map(|it| jaas.login(it)).transpose()
+}
+
+impl Jaas {
+    pub(super) fn of_server(sources: &Sources<'_>) -> Result<Self, ConfigError> {
+        let jaas = Self::read(&sources.java_options(), sources.read)?;
+        Ok(Self { generated: bitnami::sections(sources)?, ..jaas })
+    }
+
+    fn read(
+        options: &JavaOptions,
+        read: &dyn Fn(&Path) -> io::Result<Vec<u8>>,
+    ) -> Result<Self, ConfigError> {
+        let Some(path) = options.jaas_file() else { return Ok(Self::default()) };
+        let bytes = read(path).map_err(|error| ConfigError::file(path, error))?;
+        let bytes = to_utf8(&bytes).map_err(|error| ConfigError::file(path, error))?;
+        let file = JaasFile::parse(&String::from_utf8_lossy(&bytes), options);
+        Ok(Self { file: file.map_err(|error| ConfigError::file(path, error))?, ..Self::default() })
+    }
+
+    pub(super) fn has_section(&self, name: &str) -> bool {
+        self.generated.contains_key(name) || self.file.section(name).is_some()
+    }
+
+    /// The options `user_NAME`.
+    pub(super) fn users(&self, section: &str) -> Result<Users, ConfigError> {
+        let user = |(key, value): (String, _)| Some((key.strip_prefix("user_")?.to_owned(), value));
+        Ok(self.options(section)?.into_iter().filter_map(user).collect())
+    }
+
+    pub(super) fn login(&self, section: &str) -> Result<Login, ConfigError> {
+        let mut options = self.options(section)?;
+        match (options.remove("username"), options.remove("password")) {
+            (Some(user), Some(password)) => Ok(Login { user: user.reveal().clone(), password }),
+            _ => Err(invalid(section, "needs a username and a password")),
+        }
+    }
+
+    /// The options of all modules. The last module that has an option wins.
+    fn options(&self, section: &str) -> Result<BTreeMap<String, Secret>, ConfigError> {
+        if let Some(options) = self.generated.get(section) {
+            return Ok(options.clone());
+        }
+        let context = self.file.section(section).ok_or_else(|| invalid(section, "is missing"))?;
+        if let Some((class, _)) = context.modules().find(|(class, _)| !MODULES.contains(class)) {
+            let fault = format!("has {class}, which is not supported; use {}", MODULES[0]);
+            return Err(invalid(section, &fault));
+        }
+        Ok(context.modules().flat_map(|(_, options)| options.clone()).collect())
+    }
+}
+
+fn invalid(section: &str, fault: &str) -> ConfigError {
+    ConfigError::key(JAAS_FILE, format!("the JAAS section {section} {fault}"))
+}
