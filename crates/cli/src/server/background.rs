@@ -55,7 +55,7 @@ pub(crate) struct Launch {
     /// All of them; without it, those of this process.
     pub(super) variables: Option<Vec<(OsString, OsString)>>,
     pub(super) directory: PathBuf,
-    pub(super) log_file: PathBuf,
+    pub(crate) log_file: PathBuf,
 }
 
 /// A node that is starting in the background.
@@ -140,7 +140,7 @@ impl Launch {
     ///
     /// # Errors
     /// When it cannot be started at all.
-    pub(super) fn run_until_ready(&self, out: &mut dyn Output) -> Result<Result<Pid, ExitCode>> {
+    pub(crate) fn run_until_ready(&self, out: &mut dyn Output) -> Result<Result<Pid, ExitCode>> {
         let (starting, kind) = (self.begin()?, self.kind);
         if !starting.says_something_within(SOON) {
             let shown = self.log_file.display();

@@ -39,6 +39,7 @@ mod status;
 mod stop;
 pub(crate) mod stop_workers;
 pub(crate) mod takeover;
+mod zookeepers;
 
 pub(crate) use addresses::{addresses, local_brokers};
 pub(crate) use arguments::GRAMMAR as START_GRAMMAR;
@@ -48,11 +49,12 @@ pub(crate) use control::Control;
 pub(crate) use descriptors::raise_limit as raise_descriptor_limit;
 pub(crate) use logging::install as install_log;
 pub(crate) use panics::abort_at_panics;
-pub(crate) use presence::Presence;
+pub(crate) use presence::{Presence, ZOOKEEPER_PROCESS_NAME};
 pub(crate) use restart::{CONTROL as RESTART, run as restart};
 pub(crate) use run::run;
 pub(crate) use status::{CONTROL as STATUS, run as status};
 pub(crate) use stop::{CONTROL as STOP, run as stop};
+pub(crate) use zookeepers::RunningZooKeeper;
 
 /// The name that the command which starts a node has in Kafka.
 pub(crate) const START: &str = "kafka-server-start";

@@ -38,7 +38,8 @@ pub(super) const PROCESS_NAME: &str = "klamm-server";
 pub(super) const WORKER_PROCESS_NAME: &str = "klamm-connect";
 
 /// The name of a ZooKeeper server.
-pub(super) const ZOOKEEPER_PROCESS_NAME: &str = "klamm-zookeeper";
+pub(crate) const ZOOKEEPER_PROCESS_NAME: &str = "klamm-zookeeper";
+pub(super) const ZOOKEEPER_TLS_LISTENER: &str = "SSL";
 
 /// The name of the file.
 pub(super) const FILE_NAME: &str = "klamm-node";
@@ -98,6 +99,14 @@ impl Presence {
                 listeners: advertised_listeners(node, config),
             });
         });
+    }
+
+    /// The ZooKeeper server has bound this client port.
+    pub(crate) fn publish_client_port(&mut self, address: Address, uses_tls: bool) {
+        let name = if uses_tls { ZOOKEEPER_TLS_LISTENER } else { "PLAINTEXT" }.to_owned();
+        let listeners = vec![ListenerStatement { name, address, is_for_controllers: false }];
+        let serving = ServingStatement { cluster_id: String::new(), listeners };
+        self.change(|statement| statement.serving = Some(serving));
     }
 
     /// The condition of the node has changed.

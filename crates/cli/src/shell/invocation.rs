@@ -362,7 +362,7 @@ mod tests {
     fn tools_for_zookeeper_connect_and_streams_get_a_pointer() {
         for (line, expected) in [
             ("zookeeper-shell.sh localhost:2181 ls /", "`klamm metadata-shell`"),
-            ("klamm zookeeper", "ZooKeeper is not needed"),
+            ("klamm zookeeper", "`zookeeper start`"),
             ("bin/connect-plugin-path.sh", "own bin/connect-plugin-path.sh"),
             ("klamm help connect", "`connect start`"),
             ("kafka-mirror-maker.sh", "own bin/connect-mirror-maker.sh"),

@@ -1,14 +1,14 @@
 //! Pointers for the tools of Apache Kafka that Klamm does not have, and that tutorials use.
 
 pub(super) const WITHOUT_ZOOKEEPER: &str = "ZooKeeper is not needed: nodes keep the metadata of \
-                                            the cluster themselves. `klamm server start` starts \
-                                            one.";
+    the cluster themselves. `klamm server start` starts one. If another application needs \
+    ZooKeeper, run `klamm zookeeper start`.";
 
 /// The pointer for a tool or command of this name, with or without the prefix `kafka-`.
 pub(super) fn pointer(name: &str) -> Option<String> {
     let name = name.strip_prefix("kafka-").unwrap_or(name);
     Some(match name.split('-').next()? {
-        "zookeeper" => {
+        "zookeeper" if name != "zookeeper" => {
             format!("{WITHOUT_ZOOKEEPER} To inspect the metadata, use `klamm metadata-shell`.")
         }
         _ if name.contains("mirror") => "MirrorMaker is not part of Klamm. Run Apache Kafka's own \

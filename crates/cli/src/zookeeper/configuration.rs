@@ -11,12 +11,16 @@ use zookeeper::{Config, Sources};
 pub(super) const OVERRIDE: OptionSpec =
     OptionSpec::optional("override", "KEY=VALUE", "Override a key of zoo.cfg. Can be repeated.");
 
+/// The scripts beside `zoo.cfg` that `zkServer.sh` runs.
+pub(super) const ENVIRONMENT_SCRIPTS: [&str; 2] = ["zookeeper-env.sh", "java.env"];
+
 /// The directories in which the container images expect a mounted `zoo.cfg`.
 const IMAGE_DIRECTORIES: [&str; 2] = ["/conf", "/opt/bitnami/zookeeper/conf"];
 
 pub(super) struct Configuration {
     pub(super) file: Option<PathBuf>,
     pub(super) overrides: Vec<(String, String)>,
+    pub(super) variables: Vec<(String, String)>,
 }
 
 impl Configuration {
@@ -26,21 +30,30 @@ impl Configuration {
             let (key, value) = text.split_once('=').context("--override takes KEY=VALUE")?;
             overrides.push((key.to_owned(), value.to_owned()));
         }
-        Ok(Self { file: file.map(PathBuf::from).or_else(default_file), overrides })
+        let file = file.map(PathBuf::from).or_else(default_file);
+        Ok(Self { file, overrides, variables: system::variables() })
     }
 
     /// The configuration, and warnings about it.
     pub(super) fn load(&self) -> Result<(Config, Vec<String>)> {
-        Ok(Config::load(&Sources {
-            file: self.file.as_deref(),
-            overrides: &self.overrides,
-            variables: &system::variables(),
-            read: &|path: &Path| fs::read(path),
-        })?)
+        Ok(Config::load(&self.sources())?)
+    }
+
+    pub(super) fn variable(&self, name: &str) -> Option<&str> {
+        self.sources().variable(name)
+    }
+
+    pub(super) fn has_image_variables(&self) -> bool {
+        zookeeper::has_image_variables(&self.sources())
+    }
+
+    fn sources(&self) -> Sources<'_> {
+        let Self { file, overrides, variables } = self;
+        Sources { file: file.as_deref(), overrides, variables, read: &|path: &Path| fs::read(path) }
     }
 }
 
-fn default_file() -> Option<PathBuf> {
+pub(super) fn default_file() -> Option<PathBuf> {
     let named =
         ["ZOOCFGDIR", "ZOO_CONF_DIR"].into_iter().filter_map(env::var_os).map(PathBuf::from);
     let directories = named.chain(IMAGE_DIRECTORIES.map(PathBuf::from));

@@ -3,4 +3,8 @@
 //! Not the job of this module: the server and the meaning of its keys (the crate `zookeeper`).
 
 mod configuration;
+mod installation;
+pub(crate) mod script;
 pub(crate) mod start;
+pub(crate) mod status;
+pub(crate) mod stop;

@@ -25,7 +25,7 @@ use tools::system;
 use tracing::{info, warn};
 use zookeeper::{Config, Environment, ZooKeeper};
 
-use super::configuration::{Configuration, OVERRIDE};
+use super::configuration::{Configuration, ENVIRONMENT_SCRIPTS, OVERRIDE};
 use crate::server::{self, Control, Launch, Presence, Starter};
 
 const DAEMON: OptionSpec =
@@ -54,7 +54,15 @@ pub(crate) fn run(call: &Call, out: &mut dyn Output) -> Result<ExitCode> {
         let arguments = std::env::args_os().collect();
         return Launch::of_arguments("server", arguments, "zookeeper.out")?.run(out);
     }
-    run_server(&Configuration::of_arguments(files.first(), &values)?, starter, out)
+    let configuration = Configuration::of_arguments(files.first(), &values)?;
+    let scripts = configuration
+        .file
+        .iter()
+        .flat_map(|file| ENVIRONMENT_SCRIPTS.map(|name| file.with_file_name(name)));
+    for script in scripts.filter(|script| script.exists()) {
+        let _ = writeln!(io::stderr(), "warning: only zkServer.sh reads {}", script.display());
+    }
+    run_server(&configuration, starter, out)
 }
 
 /// Runs a server in this process until a signal stops it.
@@ -63,9 +71,8 @@ pub(super) fn run_server(
     starter: Option<Starter>,
     out: &mut dyn Output,
 ) -> Result<ExitCode> {
-    let variables = system::variables();
     server::abort_at_panics();
-    server::install_log(&variables, out.objects().is_some())?;
+    server::install_log(&configuration.variables, out.objects().is_some())?;
     let (mut config, warnings) = configuration.load()?;
     for warning in warnings {
         match starter {
@@ -77,7 +84,7 @@ pub(super) fn run_server(
     let limit = server::raise_descriptor_limit() as usize;
     let reserved = RESERVED_DESCRIPTORS.min(limit / 2);
     config.connections_max = config.connections_max.min(limit - reserved);
-    let mut presence = Presence::of_zookeeper(configuration.file.as_deref(), &variables);
+    let mut presence = Presence::of_zookeeper(configuration.file.as_deref(), &system::variables());
     let runtime = Builder::new_current_thread().enable_all().build().context("start runtime")?;
     let mut builder = Builder::new_multi_thread();
     let background = builder.worker_threads(2).thread_name("klamm-background").enable_all();
@@ -111,6 +118,9 @@ async fn serve(
         Ok(bound) => bound?,
         Err(signal) => return Ok(signal),
     };
+    if let Some(address) = server.client_address().or(server.secure_client_address()) {
+        presence.publish_client_port(address.into(), server.client_address().is_none());
+    }
     let plaintext = server.client_address().map(|address| address.to_string());
     let secure = server.secure_client_address().map(|address| format!("{address} (TLS)"));
     let ports = Vec::from_iter(plaintext.into_iter().chain(secure)).join(" and ");

@@ -62,7 +62,10 @@ impl Ensemble {
             (2, _) => properties.warn("an ensemble of two servers tolerates no failure"),
             _ => {}
         }
-        let id = read_server_id(sources, &data_dir.join("myid"))?;
+        let path = data_dir.join("myid");
+        let missing = "myid file is missing; write the N of this server's server.N into it";
+        let id = read_server_id(sources, &path)?.or_else(|| ensemble.container_id(sources));
+        let id = id.ok_or_else(|| ConfigError::file(&path, missing))?;
         if !ensemble.members.contains_key(&id) {
             let ids = Vec::from_iter(ensemble.members.keys());
             let reason = format!("it is {id}, but there is no server.{id}; the ids are {ids:?}");
@@ -98,6 +101,18 @@ impl Ensemble {
             .insert(id, member)
             .map_or(Ok(()), |_| Err(format!("the id {id} is a duplicate")))
     }
+
+    /// The id of a container that was given none. Helm charts derive it from the pod's name, and
+    /// the images with `ZOO_SERVERS` default to 1.
+    fn container_id(&self, sources: &Sources<'_>) -> Option<i32> {
+        let name = sources.variable("HOSTNAME");
+        let mut named = self.members.iter().filter(|it| it.1.quorum.host.split('.').next() == name);
+        match (named.next(), named.next()) {
+            _ if sources.file.is_some() => None,
+            (Some((id, _)), None) => Some(*id),
+            _ => sources.variable("ZOO_SERVERS").map(|_| 1),
+        }
+    }
 }
 
 fn parse_member(text: &str) -> Option<Member> {
@@ -123,7 +138,7 @@ fn parse_id(text: &str) -> Result<i32, String> {
     id.ok_or_else(|| format!("expected a server id from 0 to {}, not `{text:.40}`", i32::MAX))
 }
 
-fn read_server_id(sources: &Sources<'_>, path: &Path) -> Result<i32, ConfigError> {
+fn read_server_id(sources: &Sources<'_>, path: &Path) -> Result<Option<i32>, ConfigError> {
     let in_file = match (sources.read)(path) {
         Err(error) if error.kind() == ErrorKind::NotFound => None,
         Err(error) => return Err(ConfigError::file(path, error)),
@@ -135,16 +150,13 @@ fn read_server_id(sources: &Sources<'_>, path: &Path) -> Result<i32, ConfigError
     };
     let variable = ID_VARIABLES.into_iter().find_map(|name| Some((name, sources.variable(name)?)));
     let Some((name, text)) = variable else {
-        let missing = "myid file is missing; write the N of this server's server.N into it";
-        let of_image =
-            sources.variable("ZOO_SERVERS").filter(|_| sources.file.is_none()).map(|_| 1);
-        return in_file.or(of_image).ok_or_else(|| ConfigError::file(path, missing));
+        return Ok(in_file);
     };
     let id = parse_id(text).map_err(|reason| ConfigError::key(name, reason))?;
     match in_file {
         Some(other) if other != id => {
             Err(ConfigError::file(path, format!("it contains {other}, but {name} is {id}")))
         }
-        _ => Ok(id),
+        _ => Ok(Some(id)),
     }
 }

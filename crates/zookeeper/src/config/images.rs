@@ -52,6 +52,11 @@ enum Image {
     Bitnami,
 }
 
+/// Whether the environment configures a server without `zoo.cfg`.
+pub fn has_image_variables(sources: &Sources<'_>) -> bool {
+    Image::detect(sources).is_some()
+}
+
 /// Sets the properties that the variables define.
 pub(super) fn apply(sources: &Sources<'_>, properties: &mut Properties) -> Result<(), ConfigError> {
     bitnami::apply(sources, properties)?;
@@ -60,9 +65,13 @@ pub(super) fn apply(sources: &Sources<'_>, properties: &mut Properties) -> Resul
             properties.set(&key, value);
         }
     }
-    let servers = sources.variable("ZOOKEEPER_SERVERS").unwrap_or_default();
-    for (id, server) in (1..).zip(servers.split(';')) {
-        properties.set(&format!("server.{id}"), server);
+    match sources.variable("ZOOKEEPER_SERVERS") {
+        Some(servers) if !servers.contains('=') => {
+            for (id, server) in (1..).zip(servers.split(';')) {
+                properties.set(&format!("server.{id}"), server);
+            }
+        }
+        _ => set_entries("ZOOKEEPER_SERVERS", sources, properties)?,
     }
     match sources.variable("ZOO_SERVERS") {
         Some(servers) if !servers.contains('=') => set_bitnami_servers(servers, properties),

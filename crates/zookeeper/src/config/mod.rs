@@ -8,6 +8,8 @@ mod monitoring;
 mod properties;
 mod security;
 mod sources;
+#[cfg(test)]
+mod tests;
 mod unsupported;
 
 use std::collections::BTreeMap;
@@ -18,6 +20,7 @@ use znode::Settings;
 
 pub use self::ensemble::Member;
 pub use self::error::ConfigError;
+pub use self::images::has_image_variables;
 pub use self::monitoring::{AdminConfig, MonitoringConfig};
 pub(crate) use self::security::{QuorumSecurity, TlsFiles, TlsSettings, with_zookeeper_keys};
 pub use self::security::{Security, client_login, client_tls};

@@ -37,7 +37,7 @@ pub struct Sources<'a> {
 impl<'a> Sources<'a> {
     /// The trimmed value of a variable. Blank values count as unset, and so do the links that
     /// Kubernetes defines for each service, such as `ZOO_PORT=tcp://10.0.0.1:2181`.
-    pub(super) fn variable(&self, name: &str) -> Option<&'a str> {
+    pub fn variable(&self, name: &str) -> Option<&'a str> {
         let (_, value) = self.variables.iter().find(|(each, _)| each == name)?;
         Some(value.trim()).filter(|value| !value.is_empty() && !value.starts_with("tcp://"))
     }
