@@ -6,7 +6,6 @@ CPU time and memory are those of the worker and its children. A figure counts on
 
 import filecmp
 import json
-import os
 import subprocess
 import sys
 import time
@@ -19,16 +18,14 @@ import java_plugins
 from cluster import Cluster
 from confluent_kafka import OFFSET_BEGINNING, Consumer, TopicPartition
 from connect_worker import JSON_CONVERTER, Properties, Worker
-from postgres import Postgres, children
+from measuring import Figures, resident_mib, steady
+from postgres import Postgres
 from process import KAFKA
 from waiting import Failure, until
-
-Figures = dict[str, float]
 
 KAFKA_HOME = KAFKA.resolve().parent.parent / ".kafka"
 # The heap of Kafka's start script. The harness's default would turn the optimizing compiler off.
 JAVA_HEAP = "-Xms256m -Xmx2g"
-RUNS_MIN, RUNS_MAX = 3, 6
 COMMITS_PER_SECOND = 100
 POLL_SECONDS_MAX = 120
 
@@ -60,7 +57,7 @@ def start(setup: Setup) -> Figures:
         rest_ms = (time.monotonic() - started) * 1000
         worker.wait_until_healthy()
         time.sleep(setup.seconds)
-        return {"rest_ms": rest_ms, "resident_mib": resident_mib(worker)}
+        return {"rest_ms": rest_ms, "resident_mib": resident_mib([worker.process])}
 
 
 def files(setup: Setup, in_jvm: bool = False) -> Figures:
@@ -83,7 +80,7 @@ def files(setup: Setup, in_jvm: bool = False) -> Figures:
         worker.put("sink", {"connector.class": "FileStreamSink", "file": copy, "topics": "lines", **runtime})
         worker.wait_for("source")
         worker.wait_for("sink")
-        figures = steady(worker, 2 * setup.records, copy_lines)
+        figures = steady([worker.process], 2 * setup.records, copy_lines)
     if not filecmp.cmp(source, copy, shallow=False):
         raise Failure("the copy differs from the source")
     return figures
@@ -102,8 +99,8 @@ def postgres(setup: Setup) -> Figures:
         worker.put("shop", {**database.source_config(), "topic.prefix": "shop", "snapshot.mode": "no_data"})
         until("streaming begins", lambda: database.sql("SELECT 1 FROM pg_stat_replication WHERE state = 'streaming'"))
         rows, commits = setup.records // 10, COMMITS_PER_SECOND * setup.seconds
-        backlog = steady(worker, rows, lambda: insert_backlog(database, consumer, rows))
-        paced = steady(worker, commits, lambda: commit_steadily(database, consumer, commits))
+        backlog = steady([worker.process], rows, lambda: insert_backlog(database, consumer, rows))
+        paced = steady([worker.process], commits, lambda: commit_steadily(database, consumer, commits))
     consumer.close()
     return {**paced, "per_s": backlog["per_s"], "backlog_cpu_us": backlog["cpu_us"]}
 
@@ -140,31 +137,6 @@ def next_value(consumer: Consumer) -> bytes:
     if message is None or message.error():
         raise Failure(f"a change has not arrived: {message and message.error()}")
     return message.value()
-
-
-def steady(worker: Worker, records: int, work: Callable[[], Figures]) -> Figures:
-    """Repeats `work` until the CPU time falls by less than a tenth, and returns the figures of the last run."""
-    runs: list[Figures] = []
-    while len(runs) < RUNS_MIN or (len(runs) < RUNS_MAX and runs[-1]["cpu_us"] < 0.9 * runs[-2]["cpu_us"]):
-        cpu_before, started = cpu_seconds(worker), time.monotonic()
-        figures = work()
-        cpu_us = (cpu_seconds(worker) - cpu_before) * 1e6 / records
-        runs.append({**figures, "cpu_us": cpu_us, "per_s": records / (time.monotonic() - started)})
-    return {**runs[-1], "resident_mib": resident_mib(worker)}
-
-
-def cpu_seconds(worker: Worker) -> float:
-    return sum(int(fields[11]) + int(fields[12]) for fields in statistics(worker)) / os.sysconf("SC_CLK_TCK")
-
-
-def resident_mib(worker: Worker) -> float:
-    return sum(int(fields[21]) for fields in statistics(worker)) * os.sysconf("SC_PAGE_SIZE") / 2**20
-
-
-def statistics(worker: Worker) -> list[list[str]]:
-    """The fields of /proc/PID/stat after the name, for the worker and each of its children."""
-    pid = worker.process.child.pid
-    return [Path(f"/proc/{each}/stat").read_text().rpartition(")")[2].split() for each in [pid, *children(pid)]]
 
 
 SCENARIOS: dict[str, Callable[[Setup], Figures]] = {

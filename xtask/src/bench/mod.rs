@@ -12,7 +12,6 @@ mod acls;
 mod beside;
 mod clients;
 mod cluster;
-mod connect;
 mod failover;
 mod lifecycle;
 mod load;
@@ -24,6 +23,7 @@ mod process;
 mod rates;
 mod results;
 mod scale;
+mod scripts;
 mod servers;
 mod slow_disk;
 mod statistics;
@@ -38,10 +38,12 @@ use std::path::{Path, PathBuf};
 
 use anyhow::{Context, Result};
 
+use crate::workspace;
 use load::Load;
 use machine::Ticks;
 use options::{Chosen, Options, Size};
 use results::{Measurement, Results};
+use scripts::{CONNECT, ZOOKEEPER};
 use servers::{Program, Running, Server};
 
 const RESULTS: &str = "docs/performance/results.tsv";
@@ -199,30 +201,45 @@ fn measure(root: &Path, options: &Options) -> Result<Results> {
         bench.rounds(options, Server::REAL, visit, &mut record)?;
         return Ok(record.results);
     }
+    measure_visits(&bench, options, &mut record)?;
+    Ok(record.results)
+}
+
+/// Runs the benchmarks that visit each server once in each round.
+fn measure_visits(bench: &Bench, options: &Options, record: &mut Record) -> Result<()> {
+    let (root, chosen) = (bench.root, &options.chosen);
     let pair = if options.beside.is_some() { beside::SERVERS } else { Server::REAL };
     match chosen {
-        Chosen::Cluster => bench.rounds(options, pair, cluster::visit, &mut record)?,
-        Chosen::Rates => bench.rounds(options, pair, rates::visit, &mut record)?,
-        Chosen::Failover => bench.rounds(options, pair, failover::visit, &mut record)?,
-        Chosen::Tls => bench.rounds(options, pair, tls::visit, &mut record)?,
-        Chosen::Acls => bench.rounds(options, pair, acls::visit, &mut record)?,
-        Chosen::Connect => bench.rounds(options, pair, connect::visit, &mut record)?,
+        Chosen::Cluster => bench.rounds(options, pair, cluster::visit, record)?,
+        Chosen::Rates => bench.rounds(options, pair, rates::visit, record)?,
+        Chosen::Failover => bench.rounds(options, pair, failover::visit, record)?,
+        Chosen::Tls => bench.rounds(options, pair, tls::visit, record)?,
+        Chosen::Acls => bench.rounds(options, pair, acls::visit, record)?,
+        Chosen::Connect => {
+            let visit = |bench: &Bench, it, keep: Keep| CONNECT.visit(bench, None, it, keep);
+            bench.rounds(options, pair, visit, record)?;
+        }
+        Chosen::ZooKeeper => {
+            let load = workspace::built_for_release(root, "load-zookeeper")?;
+            let visit = |bench: &Bench, it, keep: Keep| ZOOKEEPER.visit(bench, Some(&load), it, keep);
+            bench.rounds(options, pair, visit, record)?;
+        }
         Chosen::Clients => {
             let libraries = clients::libraries(root)?;
             let visit = |bench: &Bench, _, keep: Keep| clients::visit(bench, &libraries, keep);
-            bench.rounds(options, [Server::Klamm], visit, &mut record)?;
+            bench.rounds(options, [Server::Klamm], visit, record)?;
         }
         Chosen::Streams => {
             let program = streams::build(root)?;
             let visit = |bench: &Bench, it, keep: Keep| streams::visit(bench, &program, it, keep);
-            bench.rounds(options, pair, visit, &mut record)?;
+            bench.rounds(options, pair, visit, record)?;
         }
         _ if options.beside.is_some() => {
-            bench.rounds(options, pair, visit, &mut record)?;
+            bench.rounds(options, pair, visit, record)?;
         }
-        _ => bench.rounds(options, Server::ALL, visit, &mut record)?,
+        _ => bench.rounds(options, Server::ALL, visit, record)?,
     }
-    Ok(record.results)
+    Ok(())
 }
 
 /// Each server is the first in one of as many rounds, so that none always follows the same other.

@@ -35,6 +35,8 @@ pub(super) enum Chosen {
     Streams,
     /// Connect workers of Klamm and of Kafka, in rounds.
     Connect,
+    /// Ensembles of Klamm and of Apache ZooKeeper, in rounds.
+    ZooKeeper,
     /// A clean release build.
     Build,
     /// Only the page, from the stored results.
@@ -182,6 +184,7 @@ impl Options {
                 "client" => options.choose(Chosen::Clients)?,
                 "streams" => options.choose(Chosen::Streams)?,
                 "connect" => options.choose(Chosen::Connect)?,
+                "zookeeper" => options.choose(Chosen::ZooKeeper)?,
                 "txn" => options.choose(Chosen::Transactions)?,
                 "cluster" => options.choose(Chosen::Cluster)?,
                 "rates" => options.choose(Chosen::Rates)?,
@@ -211,10 +214,11 @@ impl Options {
                 | Chosen::Rates
                 | Chosen::Streams
                 | Chosen::Transactions
+                | Chosen::ZooKeeper
         );
         ensure!(
             self.only.is_none() || has_choice,
-            "read --only: it is for connect, failover, rates, streams and txn"
+            "read --only: it is for connect, failover, rates, streams, txn and zookeeper"
         );
         let is_small = self.writes_page && self.size == QUICK;
         ensure!(!is_small, "write page: --quick measures too little for it");
@@ -244,7 +248,7 @@ impl Options {
         ensure!(
             is_first,
             "read arguments: one of txn, cluster, rates, failover, tls, acls, client, streams, \
-             connect, --recovery, --slow-disk, --scale, --build, --again"
+             connect, zookeeper, --recovery, --slow-disk, --scale, --build, --again"
         );
         self.chosen = chosen;
         Ok(())

@@ -91,6 +91,11 @@ pub(super) fn programs(root: &Path, options: &Options) -> Result<Vec<Program>> {
     Ok(programs)
 }
 
+/// The product that the server `kafka` stands for in a scenario.
+pub(super) fn baseline(scenario: &str) -> &'static str {
+    if scenario.starts_with("zookeeper-") { "ZooKeeper" } else { "Kafka" }
+}
+
 /// Klamm of this tree, and the other build of it at `path`.
 ///
 /// # Errors

@@ -2,7 +2,7 @@
 
 use super::clients::{FRANZ_GO, KLAMM_CLIENT, RDKAFKA};
 use super::results::Results;
-use super::servers::Server;
+use super::servers::{Server, baseline};
 
 const MEMORY_MIB_MAX: f64 = 100.0;
 const LATENCY_MS_MAX: f64 = 10.0;
@@ -320,6 +320,38 @@ pub(super) const TARGETS: &[Target] = &[
         aim: "Connect: a Java connector takes at most 1.1 times its CPU in Java's worker",
         outcome: |results| beside_kafka(results, "connect-java", "cpu_us", 1.1),
     },
+    Target {
+        aim: "ZooKeeper: a third of the CPU per read",
+        outcome: |results| beside_kafka(results, "zookeeper-read", "cpu_us", 1.0 / 3.0),
+    },
+    Target {
+        aim: "ZooKeeper: a third of the CPU per write",
+        outcome: |results| beside_kafka(results, "zookeeper-write", "cpu_us", 1.0 / 3.0),
+    },
+    Target {
+        aim: "ZooKeeper: a million znodes are ready with a fifth of the CPU",
+        outcome: |results| beside_kafka(results, "zookeeper-tree", "ready_cpu_s", 0.2),
+    },
+    Target {
+        aim: "ZooKeeper: a million znodes take two fifths of the memory",
+        outcome: |results| beside_kafka(results, "zookeeper-tree", "resident_mib", 0.4),
+    },
+    Target {
+        aim: "ZooKeeper: 1,000 writers at no lower rate",
+        outcome: |results| at_least_kafkas(results, "zookeeper-tree", "per_s", 1.0),
+    },
+    Target {
+        aim: "ZooKeeper: 1,000 writers with no higher p99",
+        outcome: |results| beside_kafka(results, "zookeeper-tree", "p99_ms", 1.0),
+    },
+    Target {
+        aim: "ZooKeeper: 1,000 writers with no higher p99 during a snapshot",
+        outcome: |results| beside_kafka(results, "zookeeper-tree", "snapshot_p99_ms", 1.0),
+    },
+    Target {
+        aim: "ZooKeeper: half the wait for a write when the leader is killed",
+        outcome: |results| beside_kafka(results, "zookeeper-failover", "median_ms", 0.5),
+    },
 ];
 
 fn acls_cpu(results: &Results) -> Option<Outcome> {
@@ -357,7 +389,7 @@ fn beside_kafka(
 ) -> Option<Outcome> {
     let [ours, kafka] = medians(results, scenario, measure)?;
     Some(Outcome {
-        measured: format!("{:.2} of Kafka's ({ours:.2} to {kafka:.2})", ours / kafka),
+        measured: format!("{:.2} of {}'s ({ours:.2} to {kafka:.2})", ours / kafka, baseline(scenario)),
         is_met: ours <= kafka * ratio_max,
     })
 }
@@ -371,7 +403,7 @@ fn at_least_kafkas(
 ) -> Option<Outcome> {
     let [ours, kafka] = medians(results, scenario, measure)?;
     Some(Outcome {
-        measured: format!("{:.2} of Kafka's ({ours:.0} to {kafka:.0})", ours / kafka),
+        measured: format!("{:.2} of {}'s ({ours:.0} to {kafka:.0})", ours / kafka, baseline(scenario)),
         is_met: ours >= kafka * ratio_min,
     })
 }

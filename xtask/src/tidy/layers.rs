@@ -173,6 +173,7 @@ const LAYERS: &[Layer] = &[
     chore("fuzz", &["protocol", "security"]),
     chore("load-klamm", &["klamm-client"]),
     chore("load-streams", &["klamm-client", "klamm-streams"]),
+    chore("load-zookeeper", &["znode"]),
     chore("null-server", &["protocol"]),
     chore("xtask", &[]),
 ];

@@ -1,0 +1,148 @@
+"""Measures an ensemble of three servers, for `cargo xtask bench zookeeper`.
+
+Arguments: KLAMM SCRATCH (klamm|kafka) SCENARIO ZNODES SECONDS LOAD. `kafka` stands for Apache ZooKeeper, LOAD is
+the program of this folder, and SECONDS is not used. Prints the figures as a JSON object.
+"""
+
+import json
+import statistics
+import subprocess
+import sys
+import threading
+import time
+from array import array
+from collections.abc import Callable, Iterable
+from concurrent.futures import ThreadPoolExecutor
+from contextlib import suppress
+from dataclasses import dataclass
+from itertools import pairwise
+from pathlib import Path
+
+from kazoo.client import KazooClient
+from kazoo.exceptions import ConnectionLoss
+from measuring import Figures, cpu_seconds, resident_mib, steady
+from waiting import until
+from zookeeper import Apache, Ensemble, Klamm, client
+
+# The heap of zkServer.sh. The harness's default would turn the optimizing compiler off.
+JAVA = ("java", "-Xmx1000m")
+PARENTS = 1000
+KILLS = 20
+# Sessions, and the requests in flight of each.
+SINGLE, PIPELINED, WRITERS = (100, 1), (6, 100), (1000, 1)
+
+# The start and the latency of each request, in seconds.
+Times = list[tuple[float, float]]
+
+
+@dataclass
+class Setup:
+    ensemble: Ensemble
+    program: str
+    size: int
+
+    def load(self, operation: str, shape: tuple[int, int], count: int, znodes: int) -> Times:
+        command = [self.program, self.ensemble.hosts, operation, *map(str, (*shape, count, znodes))]
+        numbers = array("d", subprocess.check_output(command))
+        return list(zip(numbers[::2], numbers[1::2], strict=True))
+
+    def fill(self, znodes: int) -> None:
+        with self.ensemble.client() as kazoo:
+            for created in [kazoo.create_async(f"/p{number}") for number in range(PARENTS)]:
+                created.get()
+        self.load("create", PIPELINED, znodes, znodes)
+
+
+def requests(setup: Setup, operation: str, count: int) -> Figures:
+    znodes = setup.size // 100
+    setup.fill(znodes)
+
+    def measure(shape: tuple[int, int]) -> Figures:
+        return steady(setup.ensemble.servers, count, lambda: rate(setup.load(operation, shape, count, znodes)))
+
+    pipelined = {f"pipelined_{name}": value for name, value in measure(PIPELINED).items()}
+    return pipelined | measure(SINGLE)
+
+
+def tree(setup: Setup) -> Figures:
+    ensemble, servers = setup.ensemble, setup.ensemble.servers
+    setup.fill(setup.size)
+    setup.load("write", WRITERS, setup.size // 5, setup.size)
+    times = setup.load("write", WRITERS, setup.size, setup.size)
+    snapshots = snapshot_periods(ensemble)
+    during = (it for it in times if any(start <= it[0] <= end for start, end in snapshots))
+    figures = rate(times) | {"p99_ms": p99_ms(times), "snapshot_p99_ms": p99_ms(during)}
+    ensemble.stop()
+    ensemble.start()
+    setup.load("read", (len(servers), 1), len(servers), setup.size)
+    totals = {"ready_cpu_s": cpu_seconds(servers), "resident_mib": resident_mib(servers)}
+    return figures | {name: total / len(servers) for name, total in totals.items()}
+
+
+def snapshot_periods(ensemble: Ensemble) -> list[tuple[float, float]]:
+    """The times of the creation and of the last write of each snapshot file."""
+    patterns = ("snapshot.*", "*.checkpoint*")
+    files = [file for server in ensemble.servers for pattern in patterns for file in server.data.rglob(pattern)]
+    # A file may be renamed meanwhile.
+    output = subprocess.run(["stat", "--format=%.3W %.3Y", *files], capture_output=True, check=False).stdout
+    return [(float(start), float(end)) for start, end in map(bytes.split, output.splitlines())]
+
+
+def failover(setup: Setup) -> Figures:
+    setup.fill(setup.size // 100)
+    waits = [longest_wait_ms(setup.ensemble, number) for number in range(KILLS)]
+    return {"median_ms": statistics.median(waits), "max_ms": max(waits)}
+
+
+def longest_wait_ms(ensemble: Ensemble, number: int) -> float:
+    leader, followers = ensemble.leader(), ensemble.followers()
+    followers.insert(number % len(ensemble.servers), leader)
+    hosts = ",".join(server.address for server in followers)
+    retry = {"max_tries": -1, "delay": 0.01, "backoff": 1}
+    acknowledged: list[float] = []
+    is_done = threading.Event()
+
+    def write(kazoo: KazooClient) -> None:
+        while not is_done.is_set():
+            with suppress(ConnectionLoss):
+                kazoo.set("/p0", b"")
+                acknowledged.append(time.monotonic())
+
+    with client(hosts, randomize_hosts=False, connection_retry=retry) as kazoo, ThreadPoolExecutor() as threads:
+        threads.submit(write, kazoo)
+        try:
+            until("writes are acknowledged", lambda: len(acknowledged) > 500)
+            before = len(acknowledged)
+            leader.kill()
+            until("writes resume", lambda: len(acknowledged) > before + 200)
+        finally:
+            is_done.set()
+    ensemble.start()
+    return max(second - first for first, second in pairwise(acknowledged[before - 1 :])) * 1000
+
+
+def rate(times: Times) -> Figures:
+    return {"per_s": len(times) / (sum(max(times)) - min(times)[0])}
+
+
+def p99_ms(times: Iterable[tuple[float, float]]) -> float:
+    latencies = sorted(latency for _, latency in times)
+    return latencies[len(latencies) * 99 // 100] * 1000
+
+
+SCENARIOS: dict[str, Callable[[Setup], Figures]] = {
+    "read": lambda setup: requests(setup, "read", setup.size // 4),
+    "write": lambda setup: requests(setup, "write", setup.size // 10),
+    "tree": tree,
+    "failover": failover,
+}
+
+
+def main() -> None:
+    klamm, scratch, kind, scenario, size, _, load = sys.argv[1:]
+    with Ensemble(Klamm(klamm) if kind == "klamm" else Apache(java=JAVA), Path(scratch), 3) as ensemble:
+        print(json.dumps(SCENARIOS[scenario](Setup(ensemble, load, int(size)))))
+
+
+if __name__ == "__main__":
+    main()

@@ -1,0 +1,72 @@
+//! `cargo xtask bench connect` and `bench zookeeper`. In the results, the server `kafka` stands for
+//! Java's Connect worker or for Apache ZooKeeper.
+//!
+//! The scenarios are in `benches/NAME/main.py`, which starts its processes with the harness of
+//! `tests/compat` and prints a JSON object of figures.
+
+use std::fs;
+use std::path::Path;
+use std::process::Command;
+
+use anyhow::{Context, Result};
+
+use super::load::number;
+use super::servers::Server;
+use super::{Bench, Keep};
+use crate::workspace;
+
+pub(super) struct Script {
+    name: &'static str,
+    /// Each scenario and its figures.
+    scenarios: &'static [(&'static str, &'static [&'static str])],
+}
+
+pub(super) const CONNECT: Script = Script {
+    name: "connect",
+    scenarios: &[
+        ("start", &["rest_ms", "resident_mib"]),
+        ("files", &["cpu_us", "per_s", "resident_mib"]),
+        ("postgres", &["p50_ms", "p99_ms", "cpu_us", "backlog_cpu_us", "per_s", "resident_mib"]),
+        ("java", &["cpu_us", "per_s", "resident_mib"]),
+    ],
+};
+
+pub(super) const ZOOKEEPER: Script = Script {
+    name: "zookeeper",
+    scenarios: &[
+        ("read", &["cpu_us", "per_s", "pipelined_cpu_us", "pipelined_per_s"]),
+        ("write", &["cpu_us", "per_s", "pipelined_cpu_us", "pipelined_per_s"]),
+        ("tree", &["ready_cpu_s", "resident_mib", "per_s", "p99_ms", "snapshot_p99_ms"]),
+        ("failover", &["median_ms", "max_ms"]),
+    ],
+};
+
+impl Script {
+    /// Measures one server in all scenarios, each in a fresh folder. `load` is the script's client.
+    ///
+    /// # Errors
+    /// When a process or a request fails, or a record does not arrive.
+    pub(super) fn visit(
+        &self,
+        bench: &Bench,
+        load: Option<&Path>,
+        server: Server,
+        keep: Keep,
+    ) -> Result<()> {
+        for (name, measures) in self.scenarios.iter().filter(|it| bench.is_chosen(it.0)) {
+            let folder = bench.fresh_folder()?;
+            let mut command = Command::new(bench.root.join("tests/compat/harness/run"));
+            command.arg(format!("../../benches/{}", self.name));
+            command.arg(bench.program(Server::Klamm).path()).arg(&folder);
+            command.args([server.name(), name]);
+            command.args([bench.size.records, bench.size.latency_seconds].map(|it| it.to_string()));
+            let output = workspace::output(command.args(load));
+            let output = output.with_context(|| format!("measure {name}"))?;
+            let figures = serde_json::from_slice(&output).context("parse the figures")?;
+            let figures = measures.iter().map(|&measure| Ok((measure, number(&figures, measure)?)));
+            keep(&format!("{}-{name}", self.name), figures.collect::<Result<_>>()?);
+            fs::remove_dir_all(folder).context("remove the scenario's folder")?;
+        }
+        Ok(())
+    }
+}
