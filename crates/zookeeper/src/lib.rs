@@ -28,7 +28,7 @@ mod tls;
 
 pub use config::{
     AdminConfig, Config, ConfigError, Member, MonitoringConfig, Security, Sources, client_login,
-    client_tls, has_image_variables,
+    client_tls, has_image_variables, with_zookeeper_keys,
 };
 pub use error::Error;
 pub use monitoring::VERSION;

@@ -15,8 +15,8 @@ use znode::digest_md5::{Login, Users};
 
 pub use self::jaas::client_login;
 pub(super) use self::other_keys::reject_unused;
-pub use self::tls::client_tls;
-pub(crate) use self::tls::{TlsFiles, TlsSettings, with_zookeeper_keys};
+pub(crate) use self::tls::{TlsFiles, TlsSettings};
+pub use self::tls::{client_tls, with_zookeeper_keys};
 use super::error::ConfigError;
 use super::properties::Properties;
 use super::sources::Sources;

@@ -69,7 +69,7 @@ pub fn client_tls(lookup: &dyn Fn(&str) -> Option<String>) -> Result<TlsConnecto
 }
 
 /// A message of `net` or `security`, with ZooKeeper's keys in place of Kafka's.
-pub(crate) fn with_zookeeper_keys(prefix: &str, message: impl Display) -> String {
+pub fn with_zookeeper_keys(prefix: &str, message: impl Display) -> String {
     let switch = if prefix == QUORUM { "sslQuorum" } else { "zookeeper.client.secure" };
     let message = message.to_string().replace("security.protocol", switch);
     TRANSLATED.iter().fold(message, |text, (key, name)| text.replace(key, &[prefix, name].concat()))
