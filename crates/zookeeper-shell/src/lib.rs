@@ -1,1 +1,61 @@
-//! ZooKeeper's command line.
+//! ZooKeeper's command line: `zkCli.sh`, Kafka's `zookeeper-shell` and `klamm zookeeper shell`. It
+//! works with any ZooKeeper server.
+//!
+//! ```text
+//! input ── lines ──> shell ──> commands ── requests ──> client ──> a server
+//!                      │          │                       │
+//!                      └──────> console <──── notices ────┘
+//! ```
+//!
+//! Messages, streams and exit codes are those of ZooKeeper 3.9.5, because scripts read them;
+//! `docs/operations/zookeeper.md` lists the differences.
+
+#![forbid(unsafe_code)]
+
+mod client;
+mod client_security;
+mod commands;
+mod console;
+mod input;
+mod options;
+mod shell;
+
+use std::process::ExitCode;
+use std::sync::Arc;
+
+use anyhow::Result;
+use net::transport::tcp::{TcpOptions, TcpTransport};
+use tools::call::Call;
+use tools::shell::output::Output;
+
+use crate::console::Console;
+use crate::options::Options;
+use crate::shell::Shell;
+
+pub use options::{APACHE_TOOL, GRAMMAR, KAFKA_TOOL};
+
+/// Runs the command in the arguments, or else the lines of standard input.
+///
+/// # Errors
+/// When the options or their files are invalid, or the output cannot be written.
+pub fn run(call: &Call, out: &mut dyn Output) -> Result<ExitCode> {
+    if call.program == KAFKA_TOOL && call.arguments.is_empty() {
+        let operands = "zookeeper_host:port[/path] [-zk-tls-config-file file] [args...]";
+        writeln!(out, "USAGE: {KAFKA_TOOL} {operands}")?;
+        return Ok(ExitCode::FAILURE);
+    }
+    let Some(options) = Options::parse(call)? else {
+        write!(out, "{}", options::help(&call.program))?;
+        return Ok(ExitCode::SUCCESS);
+    };
+    let (tls, login) = client_security::load(&options)?;
+    let settings = client::Settings {
+        transport: Arc::new(TcpTransport::new(TcpOptions::default())),
+        session_timeout: options.session_timeout,
+        allows_read_only: options.allows_read_only,
+        tls,
+        login,
+    };
+    let console = Console::new(out, options.dialect);
+    Shell::open(options, settings, console)?.run().map(ExitCode::from)
+}

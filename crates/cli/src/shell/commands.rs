@@ -366,6 +366,14 @@ pub(crate) const COMMANDS: &[Command] = &[
         run: zookeeper::status::run,
     },
     Command {
+        words: &["zookeeper", "shell"],
+        tool: zookeeper_shell::KAFKA_TOOL,
+        about: "Read and change znodes, as zkCli.sh does.",
+        grammar: zookeeper_shell::GRAMMAR,
+        marks_failures: false,
+        run: zookeeper_shell::run,
+    },
+    Command {
         words: &["zookeeper", "server"],
         tool: "zkServer",
         about: "Control a ZooKeeper server as zkServer.sh does.",
@@ -531,7 +539,10 @@ pub(crate) const PROGRAM: &str = "klamm";
 
 /// The command for the path that the program was called by, a link with the name of a tool.
 pub(crate) fn find_linked(called: &str) -> Option<&'static Command> {
-    let name = file_name(called);
+    let name = match file_name(called) {
+        zookeeper_shell::APACHE_TOOL => zookeeper_shell::KAFKA_TOOL,
+        name => name,
+    };
     COMMANDS.iter().find(|command| command.tool == name)
 }
 

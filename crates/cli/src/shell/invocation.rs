@@ -141,7 +141,7 @@ fn recognise(arguments: &[String]) -> Result<Request> {
     };
     let name = file_name(called);
     if let Some(command) = find_linked(called) {
-        return Request::of(command, command.tool.to_owned(), rest);
+        return Request::of(command, name.to_owned(), rest);
     }
     if ZOOKEEPER_TOOLS.contains(&name) {
         return Ok(Request::ZooKeeper);
@@ -361,7 +361,7 @@ mod tests {
     #[test]
     fn tools_for_zookeeper_connect_and_streams_get_a_pointer() {
         for (line, expected) in [
-            ("zookeeper-shell.sh localhost:2181 ls /", "`klamm metadata-shell`"),
+            ("zookeeper-security-migration.sh", "`klamm metadata-shell`"),
             ("klamm zookeeper", "`zookeeper start`"),
             ("bin/connect-plugin-path.sh", "own bin/connect-plugin-path.sh"),
             ("klamm help connect", "`connect start`"),

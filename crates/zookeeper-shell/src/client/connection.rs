@@ -1,0 +1,134 @@
+//! A connection to one server: TLS, the handshake, SASL, and packets.
+//!
+//! Not the job of this module: timeouts.
+//!
+//! Invariant: reading continues while a write is blocked, so pipelined requests cannot deadlock.
+
+use std::future::pending;
+use std::io;
+use std::sync::Arc;
+use std::time::Duration;
+
+use anyhow::{Result, anyhow, bail, ensure};
+use net::frame_budget::FrameBudget;
+use net::framing::{Frame, FrameError, FrameReader, Progress};
+use net::tls::TlsConnector;
+use net::transport::{Address, Transport, WriteHalf};
+use security::Secret;
+use tokio::io::{AsyncRead, AsyncWriteExt};
+use znode::digest_md5::{Login, Service};
+use znode::wire::{
+    Buffer, ConnectRequest, ConnectResponse, ErrorCode, Jute, ReplyHeader, Request, RequestHeader,
+    frame,
+};
+
+/// Far above the Java client's 1 MiB, so that a znode with too many children can be cleaned up.
+const RESPONSE_BYTES_MAX: usize = 1 << 30;
+
+pub(crate) struct Settings {
+    pub(crate) transport: Arc<dyn Transport>,
+    /// The requested timeout. The server grants the nearest one that it allows.
+    pub(crate) session_timeout: Duration,
+    pub(crate) allows_read_only: bool,
+    pub(crate) tls: Option<TlsConnector>,
+    pub(crate) login: Option<Login>,
+}
+
+pub(super) struct Connection {
+    pub(super) address: Address,
+    reader: FrameReader<Box<dyn AsyncRead + Send + Unpin>>,
+    writer: Box<dyn WriteHalf>,
+    unsent: Vec<u8>,
+}
+
+/// A failure of SASL that another connection would not fix.
+#[derive(Debug, thiserror::Error)]
+#[error("SASL authentication failed: {0}")]
+pub(super) struct LoginError(String);
+
+impl Connection {
+    pub(super) async fn open(
+        settings: &Settings,
+        address: &Address,
+        request: &ConnectRequest,
+    ) -> Result<(Self, ConnectResponse)> {
+        let mut socket = settings.transport.connect(address).await?;
+        if let Some(tls) = &settings.tls {
+            let secured = tls.connect(socket, &address.host).await;
+            socket = secured.map_err(|it| anyhow!(zookeeper::with_zookeeper_keys("ssl.", it)))?;
+        }
+        let budget = FrameBudget::new(RESPONSE_BYTES_MAX);
+        let mut connection = Self {
+            address: address.clone(),
+            reader: FrameReader::new(socket.reader, RESPONSE_BYTES_MAX, budget),
+            writer: socket.writer,
+            unsent: Vec::new(),
+        };
+        frame(&mut connection.unsent, |out| request.encode(out));
+        let hint =
+            "check the port, the TLS settings, and that a majority of the servers is running";
+        let packet = connection.receive().await.map_err(|error| anyhow!("{error}; {hint}"))?;
+        Ok((connection, ConnectResponse::decode(&mut packet.bytes())?))
+    }
+
+    /// Authenticates with DIGEST-MD5, before any other request.
+    pub(super) async fn log_in(&mut self, login: &Login) -> Result<()> {
+        let challenge = self.exchange_token(Vec::new()).await?;
+        let response = login.respond(Service::CLIENTS, &challenge, &net::nonce());
+        let (token, proof) = response.map_err(|error| LoginError(error.to_string()))?;
+        let verified = proof.verify(&self.exchange_token(token).await?);
+        Ok(verified.map_err(|error| LoginError(error.to_string()))?)
+    }
+
+    async fn exchange_token(&mut self, token: Vec<u8>) -> Result<Vec<u8>> {
+        self.queue(0, &Request::Sasl(Secret::new(token)));
+        let packet = self.receive().await?;
+        let mut body = packet.bytes();
+        let is_accepted = ReplyHeader::decode(&mut body)?.error == ErrorCode::OK;
+        ensure!(is_accepted, LoginError("the server rejected the user or the password".to_owned()));
+        let no_token = || LoginError("the server sent no token; it may not use SASL".to_owned());
+        Ok(Buffer::decode(&mut body)?.ok_or_else(no_token)?)
+    }
+
+    /// Queues a request for [`Self::receive`] to send, and returns its size.
+    pub(super) fn queue(&mut self, xid: i32, request: &Request) -> usize {
+        let start = self.unsent.len() + size_of::<i32>();
+        frame(&mut self.unsent, |out| {
+            RequestHeader { xid, opcode: request.opcode() }.encode(out);
+            request.encode(out);
+        });
+        self.unsent.len() - start
+    }
+
+    /// Sends the queued requests until the next packet has arrived. Cancel safe.
+    pub(super) async fn receive(&mut self) -> Result<Frame> {
+        loop {
+            self.reader.charge().await;
+            let progress = tokio::select! {
+                biased;
+                progress = self.reader.read() => progress,
+                Err(error) = send(&mut *self.writer, &mut self.unsent) => Err(error.into()),
+            };
+            match progress {
+                Ok(Progress::Bytes(_)) => {}
+                Ok(Progress::Frame(packet)) => return Ok(packet),
+                Ok(Progress::Closed) => bail!("the server closed the connection"),
+                Err(FrameError::Tls) => bail!("the server uses TLS"),
+                Err(FrameError::Io(error)) => bail!(error),
+                Err(error) => bail!(error),
+            }
+        }
+    }
+}
+
+/// Returns only on a failure. Cancel safe.
+async fn send(writer: &mut dyn WriteHalf, unsent: &mut Vec<u8>) -> io::Result<()> {
+    while !unsent.is_empty() {
+        match writer.write(unsent).await? {
+            0 => return Err(io::ErrorKind::WriteZero.into()),
+            count => _ = unsent.drain(..count),
+        }
+    }
+    writer.flush().await?;
+    pending().await
+}

@@ -1,0 +1,52 @@
+//! The TLS and SASL settings, from the JVM options in the environment and from the files that the
+//! options name. A file overrides the environment.
+
+use anyhow::{Context, Result, bail};
+use net::tls::TlsConnector;
+use security::ConfigMap;
+use security::java_options::JavaOptions;
+use znode::digest_md5::Login;
+
+use crate::console::Dialect;
+use crate::options::Options;
+
+pub(crate) fn load(options: &Options) -> Result<(Option<TlsConnector>, Option<Login>)> {
+    let mut files = read(options.client_file.as_deref())?;
+    files.append(&mut translate_kafka_keys(&read(options.kafka_tls_file.as_deref())?));
+    let variables: &[&str] = match options.dialect {
+        Dialect::Apache => &["JAVA_TOOL_OPTIONS", "CLIENT_JVMFLAGS", "JVMFLAGS"],
+        Dialect::Kafka => &["JAVA_TOOL_OPTIONS", "KAFKA_OPTS"],
+    };
+    let mut flags = Vec::from_iter(variables.iter().filter_map(|name| std::env::var(name).ok()));
+    let sasl = files.with_prefix("sasl.");
+    flags.extend(sasl.iter().map(|(key, value)| format!("-Dzookeeper.sasl.{key}={value}")));
+    let properties = JavaOptions::parse(&flags.join(" "));
+    let lookup = |key: &str| {
+        files.get(key).or_else(|| properties.get(&format!("zookeeper.{key}"))).map(str::to_owned)
+    };
+    let tls = match lookup("client.secure").unwrap_or_default().trim().to_lowercase().as_str() {
+        "true" => Some(zookeeper::client_tls(&lookup)?),
+        "false" | "" => None,
+        _ => bail!("zookeeper.client.secure or zookeeper.ssl.client.enable is not true or false"),
+    };
+    Ok((tls, zookeeper::client_login(&properties)?))
+}
+
+/// The `zookeeper.*` properties of a file, without that prefix.
+fn read(path: Option<&str>) -> Result<ConfigMap> {
+    let Some(path) = path else { return Ok(ConfigMap::default()) };
+    let context = || format!("read {path}");
+    let properties = config::parse_properties(&std::fs::read(path).with_context(context)?);
+    Ok(ConfigMap::from_iter(properties.with_context(context)?).with_prefix("zookeeper."))
+}
+
+fn translate_kafka_keys(properties: &ConfigMap) -> ConfigMap {
+    ConfigMap::from_iter(properties.iter().map(|(key, value)| match key.as_str() {
+        "ssl.client.enable" => ("client.secure".to_owned(), value.clone()),
+        "ssl.crl.enable" | "ssl.ocsp.enable" => (key.replace(".enable", ""), value.clone()),
+        "ssl.endpoint.identification.algorithm" => {
+            ("ssl.hostnameVerification".to_owned(), (!value.trim().is_empty()).to_string())
+        }
+        _ => (zookeeper::with_zookeeper_keys("ssl.", key), value.clone()),
+    }))
+}
