@@ -125,7 +125,8 @@ impl Node {
 
     /// Whether this server accepts sessions.
     pub(crate) fn is_serving(&self) -> bool {
-        self.contact.borrow().is_some_and(|at| at.elapsed() < SERVING_TIMEOUT)
+        let wait = Duration::from_millis(self.lock().server.heartbeat_wait_ms(self.now()));
+        self.contact.borrow().is_some_and(|at| at.elapsed().max(wait) < SERVING_TIMEOUT)
     }
 
     /// Waits until this server is ready for the submissions of `epoch`.

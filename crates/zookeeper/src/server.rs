@@ -180,7 +180,7 @@ impl ZooKeeper {
         self.tasks.spawn(applying::run(node.clone(), quorum.clone(), applied.0, to_snapshot.0));
         self.tasks.spawn(leading::run(node.clone(), quorum.clone(), applied.1));
         self.spawn(forwarding::run(node.clone(), quorum.clone()));
-        self.spawn(forwarding::watch_contact(node.clone()));
+        self.spawn(forwarding::check_leases(node.clone()));
         self.spawn(log_fetch_failures(quorum.clone()));
         let (quorum, clock) = (quorum.clone(), move || node.now());
         self.log_tasks.spawn(task.run(clock.clone()));

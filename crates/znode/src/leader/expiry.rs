@@ -31,6 +31,15 @@ impl Deadlines {
         }
     }
 
+    /// Delays every deadline, to at most a full timeout from now.
+    pub(super) fn postpone(&mut self, delay_ms: u64, now_ms: u64) {
+        self.by_time.clear();
+        for (session, (timeout_ms, deadline_ms)) in &mut self.sessions {
+            *deadline_ms = (*deadline_ms + delay_ms).min(now_ms + *timeout_ms);
+            self.by_time.insert((*deadline_ms, *session));
+        }
+    }
+
     pub(super) fn remove(&mut self, session: SessionId) {
         if let Some((_, deadline_ms)) = self.sessions.remove(&session) {
             self.by_time.remove(&(deadline_ms, session));

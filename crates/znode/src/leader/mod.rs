@@ -6,9 +6,9 @@
 //! - A new leader grants every session its full timeout.
 
 mod expiry;
+mod queue;
 mod validation;
 
-use std::collections::VecDeque;
 use std::sync::Arc;
 
 use protocol::time::Now;
@@ -21,16 +21,22 @@ use crate::wire::{
     Jute, LogRecord, OpCode, Proposal, SessionId, SetAcl, Submission, Txn, TxnHeader,
 };
 use expiry::{Deadlines, is_expired};
+use queue::{Queue, is_handshake};
 pub use validation::RECORD_BYTES_MAX;
 use validation::Validator;
 
 /// A batch ends with the record that exceeds this size.
 const BATCH_BYTES: usize = 256 << 10;
+/// The part of a commit that counts towards session timeouts. During a longer stall, clients are
+/// disconnected and cannot renew their sessions.
+const COMMIT_MS_MAX: u64 = 1000;
 
 #[derive(Debug)]
 pub struct Leader {
     settings: Arc<Settings>,
-    proposals: VecDeque<Arc<Proposal>>,
+    proposals: Queue,
+    /// The time at which the batch in flight was prepared.
+    prepared_ms: Option<u64>,
     deadlines: Deadlines,
     /// The znodes that the last check has found expired.
     expired_paths: Vec<Arc<str>>,
@@ -57,7 +63,8 @@ impl Leader {
         Self {
             next_check_ms: now.monotonic_ms.saturating_add(settings.container_check_interval_ms),
             settings,
-            proposals: VecDeque::new(),
+            proposals: Queue::default(),
+            prepared_ms: None,
             deadlines,
             expired_paths: Vec::new(),
             // Positive, so that it is never taken for the owner of a container or a TTL.
@@ -69,12 +76,16 @@ impl Leader {
         for session in submission.active_sessions {
             self.deadlines.touch(session, now.monotonic_ms);
         }
-        self.proposals.extend(submission.proposals);
+        submission.proposals.into_iter().for_each(|proposal| self.proposals.push(proposal));
     }
 
     /// The next batch, which has no records if there is nothing to do. The caller must commit and
     /// apply it before the next call, or else drop this leader.
     pub fn next_batch(&mut self, mut state: State, now: Now) -> Batch {
+        let commit_ms = self.prepared_ms.map_or(0, |at_ms| now.monotonic_ms.saturating_sub(at_ms));
+        if commit_ms > COMMIT_MS_MAX {
+            self.deadlines.postpone(commit_ms - COMMIT_MS_MAX, now.monotonic_ms);
+        }
         self.check_containers(&state, now);
         let (mut batch, mut size, mut events) = (Batch::default(), 0, Vec::new());
         while size < BATCH_BYTES
@@ -95,6 +106,7 @@ impl Leader {
             let record = LogRecord { connection, digest: state.tree().digest(), header, txn };
             size += batch.records.push_mut(record.to_bytes()).len();
         }
+        self.prepared_ms = batch.records.first().map(|_| now.monotonic_ms);
         batch
     }
 
@@ -132,7 +144,7 @@ impl Leader {
             return Some((Arc::default(), Txn::DeleteContainer(path.to_string())));
         }
         loop {
-            let proposal = self.proposals.pop_front()?;
+            let proposal = self.proposals.pop()?;
             if let Some(txn) = self.validate(&proposal, state, &mut batch.warning) {
                 return Some((proposal, txn));
             }
@@ -158,7 +170,10 @@ impl Leader {
         let Proposal { connection, sequence, identities, header, body, .. } = proposal;
         let session = state.sessions().get(&proposal.session);
         let owned = session.filter(|session| session.connection == *connection);
-        if matches!(header.opcode, OpCode::CREATE_SESSION | OpCode::RESUME_SESSION) {
+        if header.opcode == OpCode::PING {
+            return Some(Txn::Sync(String::new()));
+        }
+        if is_handshake(proposal) {
             return Txn::decode(header.opcode, &mut &body[..]).ok().filter(|_| owned.is_none());
         }
         owned.filter(|session| session.next_sequence == *sequence)?;

@@ -12,6 +12,7 @@ use security::Secret;
 use thiserror::Error;
 
 use super::authenticator::Authenticator;
+use super::lease::Lease;
 use super::reads::Reader;
 use super::statistics::Statistics;
 use super::watches::Watches;
@@ -54,6 +55,7 @@ pub struct Connection {
     pub timeout_ms: i32,
     pub statistics: Statistics,
     pub(super) authenticator: Authenticator,
+    pub(super) lease: Lease,
     pub(super) replies: VecDeque<Reply>,
     phase: Phase,
     pending: VecDeque<Pending>,
@@ -107,6 +109,8 @@ pub enum CloseReason {
     StateReplaced,
     #[error("this server has lost contact with the leader")]
     NoLeader,
+    #[error("the session is about to expire")]
+    SessionExpiring,
 }
 
 impl Connection {
@@ -119,6 +123,7 @@ impl Connection {
             timeout_ms: 0,
             statistics: Statistics::default(),
             authenticator: Authenticator::new(peer.ip()),
+            lease: Lease::default(),
             replies: VecDeque::new(),
             phase: Phase::New,
             pending: VecDeque::new(),
@@ -145,6 +150,7 @@ impl Connection {
             return self.authenticate(&shared.settings, header, packet);
         }
         shared.active_sessions.insert(self.session);
+        self.lease.note_packet(now.monotonic_ms);
         let is_proposed = header.opcode.is_proposed();
         if !is_proposed && self.pending.is_empty() {
             return self.read(shared, header, packet, now.monotonic_ms, now);
@@ -164,6 +170,7 @@ impl Connection {
     ) -> Result<(), CloseReason> {
         let Some(Pending { request, received_ms, .. }) = self.dequeue(true) else { return Ok(()) };
         self.note_response(shared, request.header, received_ms, now);
+        self.lease.renew(received_ms);
         if let Phase::Connecting(request) = &self.phase {
             return self.end_handshake(&shared.state, &request.clone(), session);
         }
@@ -182,6 +189,11 @@ impl Connection {
         self.phase = Phase::Closed(self.close_reason().unwrap_or(reason));
         self.pending.clear();
         shared.watches.remove_connection(self.id);
+    }
+
+    /// Whether the connection is open, and its handshake has begun.
+    pub(super) const fn has_lease(&self) -> bool {
+        matches!(self.phase, Phase::Connecting(_) | Phase::Established)
     }
 
     /// Whether the server may pass the next packet to this connection.
@@ -225,6 +237,8 @@ impl Connection {
         self.timeout_ms =
             request.timeout_ms.max(session_timeout_ms_min).min(session_timeout_ms_max);
         self.phase = Phase::Connecting(request);
+        // Nothing is served before the record of the handshake confirms this.
+        self.lease.renew(now.monotonic_ms);
         let proposal = self.proposal(RequestHeader { xid: 0, opcode }, self.timeout_ms.to_bytes());
         self.queue(shared, Proposal { session, ..proposal }, true, now);
         Ok(())

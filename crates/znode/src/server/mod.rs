@@ -6,6 +6,7 @@
 
 mod authenticator;
 mod connection;
+mod lease;
 mod reads;
 mod statistics;
 mod watches;
@@ -24,6 +25,7 @@ use crate::state::{Event, State, StateError};
 use crate::wire::{ConnectionId, Jute, LogRecord, SessionId, Submission, Txn, Zxid};
 use connection::Shared;
 pub use connection::{CloseReason, Connection};
+use lease::Heartbeat;
 pub use statistics::{RecordSizes, Statistics};
 pub use watches::{WatchKinds, Watches};
 
@@ -37,6 +39,7 @@ pub struct Server {
     connections: BTreeMap<ConnectionId, Connection>,
     last_connection: ConnectionId,
     changed: BTreeSet<ConnectionId>,
+    heartbeat: Option<Heartbeat>,
     digests: VecDeque<(Zxid, i64)>,
     record_sizes: RecordSizes,
 }
@@ -57,6 +60,7 @@ impl Server {
             connections: BTreeMap::new(),
             last_connection: ConnectionId((random >> 2) as i64),
             changed: BTreeSet::new(),
+            heartbeat: None,
             digests: VecDeque::new(),
             record_sizes: RecordSizes::NONE,
         }
@@ -136,6 +140,9 @@ impl Server {
     pub fn resubmit(&mut self) {
         let pending = self.connections.values().flat_map(Connection::pending_proposals);
         self.shared.proposals = pending.cloned().collect();
+        self.shared.proposals.extend(self.heartbeat.map(Heartbeat::proposal));
+        let active = self.connections.values().filter(|it| it.lease.has_unconfirmed_packet());
+        self.shared.active_sessions.extend(active.map(|it| it.session));
     }
 
     /// Applies the next committed record.
@@ -151,13 +158,17 @@ impl Server {
         let previous = state.sessions().get(&session).map(|session| session.connection);
         let mut events = Vec::new();
         let response = state.apply(&record, &mut events)?;
-        match (previous.filter(|previous| *previous != record.connection), &record.txn) {
+        // A resubmitted handshake can create a second session, which is never used and expires.
+        let is_owner = |id: &_| self.connections.get(id).is_some_and(|it| it.session == session);
+        match (previous.filter(|id| *id != record.connection && is_owner(id)), &record.txn) {
             (Some(id), Txn::CloseSession(())) => self.close(id, CloseReason::SessionExpired),
             (Some(id), _) => self.close(id, CloseReason::SessionMoved),
             (None, _) => {}
         }
         events.into_iter().for_each(|event| self.notify(event, zxid));
-        // A resubmitted handshake can create a second session, which is never used and expires.
+        if self.heartbeat.take_if(|heartbeat| heartbeat.id == record.connection).is_some() {
+            self.connections.values_mut().for_each(|it| it.lease.complete_heartbeat());
+        }
         if let Some(connection) = self.connections.get_mut(&record.connection)
             && [SessionId::NONE, session].contains(&connection.session)
         {
@@ -177,15 +188,28 @@ impl Server {
     /// skipped records may have had their responses and events.
     pub fn install(&mut self, state: State) -> State {
         self.close_where(CloseReason::StateReplaced, |_| true);
+        self.heartbeat = None;
         mem::replace(&mut self.shared.state, state)
     }
 
-    /// Closes the connections whose sessions are at risk after `silence_ms` without contact with a
-    /// leader. A client pings after a third of its timeout, so it is disconnected, and stops
-    /// relying on its locks, before its session can expire.
-    pub fn note_silent_leader(&mut self, silence_ms: u64) {
-        let is_at_risk = |it: &Connection| (1..=2 * silence_ms).contains(&(it.timeout_ms as u64));
-        self.close_where(CloseReason::NoLeader, is_at_risk);
+    /// Disconnects each client before its session can expire unnoticed, so that it stops relying on
+    /// its locks, and proposes a heartbeat if one is due. A server with peers must call this ten
+    /// times in the shortest session timeout.
+    pub fn check_leases(&mut self, now: Now) {
+        let (now_ms, wait_ms) = (now.monotonic_ms, self.heartbeat_wait_ms(now));
+        let reason = self.heartbeat.map_or(CloseReason::SessionExpiring, |_| CloseReason::NoLeader);
+        self.close_where(reason, |it| {
+            it.has_lease() && it.lease.has_ended(it.timeout_ms as u64, wait_ms, now_ms)
+        });
+        let mut leased = self.connections.values().filter(|it| it.has_lease());
+        if self.heartbeat.is_none()
+            && leased.any(|it| it.lease.needs_heartbeat(it.timeout_ms as u64, now_ms))
+        {
+            self.connections.values_mut().for_each(|it| it.lease.begin_heartbeat());
+            self.last_connection.0 += 1;
+            let heartbeat = Heartbeat { id: self.last_connection, started_ms: now_ms };
+            self.shared.proposals.push(self.heartbeat.insert(heartbeat).proposal());
+        }
     }
 
     pub fn reset_statistics(&mut self) {
@@ -195,6 +219,11 @@ impl Server {
 
     pub fn reset_connection_statistics(&mut self) {
         self.connections.values_mut().for_each(|it| it.statistics = Statistics::default());
+    }
+
+    /// The age of the heartbeat that has not returned yet, or 0.
+    pub fn heartbeat_wait_ms(&self, now: Now) -> u64 {
+        self.heartbeat.map_or(0, |heartbeat| now.monotonic_ms.saturating_sub(heartbeat.started_ms))
     }
 
     pub const fn has_proposals(&self) -> bool {

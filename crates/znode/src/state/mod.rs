@@ -19,6 +19,10 @@ use changes::Changes;
 pub(crate) use changes::Event;
 pub use snapshot::{SnapshotLoader, SnapshotSchedule};
 
+/// Exceeds the pending proposals of a connection. They stay invalid after the session has moved,
+/// even if a duplicate handshake moves it back.
+const SEQUENCE_GAP: i64 = 1 << 16;
+
 #[derive(Debug, Clone)]
 pub struct State {
     tree: Tree,
@@ -31,7 +35,7 @@ pub struct Session {
     pub timeout_ms: i32,
     /// The only connection whose proposals the leader accepts.
     pub connection: ConnectionId,
-    /// The number of the session's records in the log. The leader drops a proposal with any other
+    /// Increases with each record of the session. The leader drops a proposal with any other
     /// sequence, so a server can submit its proposals again after a failover.
     pub next_sequence: i64,
 }
@@ -88,6 +92,7 @@ impl State {
             session.next_sequence += 1;
             if let Txn::ResumeSession(timeout_ms) = *txn {
                 (session.connection, session.timeout_ms) = (connection, timeout_ms);
+                session.next_sequence += SEQUENCE_GAP;
             }
         }
         let mut changes = Changes { tree: &mut self.tree, header, events };

@@ -22,7 +22,7 @@ by_opcode! {
         RESUME_SESSION => ResumeSession(i32),
         /// Has no list of ephemerals, which only ZooKeeper's fuzzy snapshots need.
         CLOSE_SESSION => CloseSession(()),
-        /// Confirms the leadership with a majority. It takes no zxid.
+        /// Confirms the leadership with a majority, for a client or a heartbeat. It takes no zxid.
         SYNC => Sync(String),
         CREATE => Create(CreateTxn),
         CREATE2 => Create2(CreateTxn),

@@ -4,6 +4,7 @@
 
 mod acls;
 mod fixture;
+mod leases;
 mod lifetimes;
 mod ordering;
 mod packets;

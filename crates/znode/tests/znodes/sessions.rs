@@ -118,3 +118,30 @@ fn a_ping_in_a_lost_submission_is_resubmitted() {
     it.pass(TIMEOUT_MS - 1);
     assert_eq!(it.close_reason(id), None);
 }
+
+#[test]
+fn a_stalled_commit_does_not_use_up_the_timeout() {
+    let mut it = Fixture::new();
+    let id = it.connect();
+    it.send(id, &create_as("/e", CreateMode::EPHEMERAL));
+    let batch = it.prepare();
+    it.now.monotonic_ms += 10 * TIMEOUT_MS;
+    it.apply(batch);
+    it.commit();
+    for expected in [true, false] {
+        it.pass(TIMEOUT_MS / 2);
+        assert_eq!(it.has("/e"), expected);
+    }
+}
+
+#[test]
+fn handshakes_do_not_accumulate_while_nothing_commits() {
+    let mut it = Fixture::new();
+    for _ in 0..20_001 {
+        let id = it.begin_handshake(&new_session());
+        it.server.disconnect(id);
+    }
+    it.commit();
+    assert_eq!(it.log.len(), 20_000);
+    it.connect();
+}

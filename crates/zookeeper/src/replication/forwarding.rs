@@ -47,14 +47,18 @@ pub(crate) async fn run(node: Arc<Node>, quorum: Arc<Quorum>) -> Infallible {
     }
 }
 
-/// Disconnects clients while no leader renews their sessions.
-pub(crate) async fn watch_contact(node: Arc<Node>) -> Infallible {
-    let mut ticks = heartbeats(&node);
+/// Disconnects clients while no leader renews their sessions. Without peers, no session can expire
+/// unnoticed.
+pub(crate) async fn check_leases(node: Arc<Node>) -> Infallible {
+    if node.config.peers().next().is_none() {
+        return pending().await;
+    }
+    let mut ticks = ticker(&node);
     loop {
         ticks.tick().await;
-        let silence = node.contact.borrow().map(|at| at.elapsed());
-        if let Some(silence) = silence.filter(|silence| *silence > 2 * ticks.period()) {
-            node.update(|server| server.note_silent_leader(silence.as_millis() as u64));
+        node.update(|server| server.check_leases(node.now()));
+        if node.lock().server.has_proposals() {
+            node.proposed.notify_one();
         }
     }
 }
@@ -62,12 +66,12 @@ pub(crate) async fn watch_contact(node: Arc<Node>) -> Infallible {
 async fn to_self(node: &Node, leader: QuorumLeader) -> Infallible {
     let leadership = node.leadership_of(leader.epoch).await;
     info!("leading in epoch {}", leader.epoch);
-    let mut heartbeats = heartbeats(node);
+    let mut ticks = ticker(node);
     node.lock().server.resubmit();
     loop {
-        let (submission, is_heartbeat) = next_submission(node, &mut heartbeats).await;
+        let (submission, is_tick) = next_submission(node, &mut ticks).await;
         leadership.submit(submission, node.now());
-        if is_heartbeat {
+        if is_tick {
             node.contact.send_replace(Some(Instant::now()));
         }
     }
@@ -98,9 +102,9 @@ async fn over_connection(node: &Node, leader: QuorumLeader) -> io::Result<Infall
         }
     };
     let sending = async {
-        let mut heartbeats = heartbeats(node);
+        let mut ticks = ticker(node);
         loop {
-            let (mut submission, is_heartbeat) = next_submission(node, &mut heartbeats).await;
+            let (mut submission, is_tick) = next_submission(node, &mut ticks).await;
             let (proposals, mut out) = (std::mem::take(&mut submission.proposals), Vec::new());
             frame(&mut out, |out| submission.encode(out));
             for proposal in proposals {
@@ -111,7 +115,7 @@ async fn over_connection(node: &Node, leader: QuorumLeader) -> io::Result<Infall
                     send(writer.as_mut(), &std::mem::take(&mut out)).await?;
                 }
             }
-            if is_heartbeat {
+            if is_tick {
                 frame(&mut out, |_| {});
             }
             send(writer.as_mut(), &out).await?;
@@ -124,18 +128,18 @@ async fn over_connection(node: &Node, leader: QuorumLeader) -> io::Result<Infall
     }
 }
 
-/// Waits for a proposal or a heartbeat. Returns the submission, and whether it is a heartbeat.
-async fn next_submission(node: &Node, heartbeats: &mut Interval) -> (Submission, bool) {
-    let is_heartbeat = select! {
+/// Waits for a proposal or a tick. Returns the submission, and whether it is a tick.
+async fn next_submission(node: &Node, ticks: &mut Interval) -> (Submission, bool) {
+    let is_tick = select! {
         biased;
-        _ = heartbeats.tick() => true,
+        _ = ticks.tick() => true,
         () = node.proposed.notified() => false,
     };
-    (node.lock().server.take_submission(), is_heartbeat)
+    (node.lock().server.take_submission(), is_tick)
 }
 
 /// Ticks now, and then ten times in the shortest session timeout.
-fn heartbeats(node: &Node) -> Interval {
+fn ticker(node: &Node) -> Interval {
     let period_ms = (node.config.settings.session_timeout_ms_min / 10).clamp(5, 400);
     let mut ticks = interval(Duration::from_millis(period_ms.unsigned_abs().into()));
     ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
