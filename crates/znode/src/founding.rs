@@ -3,25 +3,38 @@
 //! `zoo.cfg` has no id of the ensemble, and its addresses differ between servers and over time. A
 //! majority of empty servers therefore agrees on a random id, which later servers adopt.
 //!
+//! Servers with the files of Apache ZooKeeper also agree on an origin: the server with the newest
+//! files of a majority. It imports them, and the other servers fetch its state.
+//!
 //! Invariants:
-//! - A server votes for one id, so two ids never both get a majority.
+//! - A server votes for one id, also across restarts, so two ids never both get a majority.
+//! - Only servers with files count towards the majority of an import, because an empty server may
+//!   have lost an acknowledged write.
+//! - A server never joins if its files may have acknowledged writes that the ensemble lacks.
 //! - A peer counts only if each side reaches the other at its configured address. A wrong address
 //!   or a duplicate `myid` therefore never joins an ensemble.
 
+use std::cmp::Reverse;
+
 use thiserror::Error;
 
-use crate::wire::ServerStatus;
+use crate::wire::{Origin, Position, ServerStatus};
 
 #[derive(Debug, PartialEq, Eq)]
 pub enum Decision {
     Wait,
+    /// Wait, because only these servers have files to import, and they are no majority.
+    WaitForFiles(Vec<i32>),
     /// Vote for a new random id.
-    Propose,
-    Vote(String),
+    Propose(Origin),
+    Vote(String, Origin),
+    /// Stop, because the ensemble of this server lacks transactions of the local files.
+    Refuse(i32),
     /// If the ensemble has begun, this server may have lost records that it acknowledged. It must
     /// not vote in elections until it has caught up.
     Join {
         ensemble: String,
+        origin: Origin,
         has_begun: bool,
     },
 }
@@ -37,6 +50,27 @@ pub enum Mismatch {
     Unreachable(i32),
     #[error("it reaches another server as server.{0}: myid is a duplicate, or an address is wrong")]
     Duplicate(i32),
+}
+
+impl Position {
+    /// Whether there are no files, or their server has never had a transaction or a leader.
+    pub fn is_empty(self) -> bool {
+        self == Self::default()
+    }
+}
+
+impl Origin {
+    /// The server that imports its files; `None` for an ensemble that started empty.
+    pub fn importer(self) -> Option<i32> {
+        (!self.position.is_empty()).then_some(self.server_id)
+    }
+
+    /// Whether the import has every acknowledged write of these files. Later transactions of its
+    /// epoch never reached a majority. A later epoch has transactions only if a majority entered
+    /// it, which was after the import.
+    fn covers(self, files: Position) -> bool {
+        files.is_empty() || self.importer().is_some() && files.zxid.epoch() <= self.position.epoch
+    }
 }
 
 /// Checks the response to a mutual probe of the server `id`.
@@ -57,27 +91,58 @@ pub fn check(local: &ServerStatus, id: i32, peer: &ServerStatus) -> Result<(), M
 /// all servers, because an absent server may have the data.
 pub fn decide(local: &ServerStatus, peers: &[ServerStatus], has_waited: bool) -> Decision {
     let vote_count = |id: &str| peers.iter().chain([local]).filter(|it| it.ensemble == id).count();
-    let members = peers.iter().filter(|peer| peer.is_member);
-    if let Some(member) = members.max_by_key(|it| (vote_count(&it.ensemble), it.has_begun)) {
-        return Decision::Join { ensemble: member.ensemble.clone(), has_begun: member.has_begun };
-    }
     let majority = local.servers.len() / 2 + 1;
-    if !local.ensemble.is_empty() {
-        let join = Decision::Join { ensemble: local.ensemble.clone(), has_begun: false };
-        return if vote_count(&local.ensemble) >= majority { join } else { Decision::Wait };
+    let followed = peers.iter().filter(|it| it.is_member || local.ensemble.is_empty());
+    let voters = followed.chain([local]).filter(|it| !it.ensemble.is_empty());
+    let Some(voter) =
+        voters.max_by_key(|it| (it.is_member, vote_count(&it.ensemble), it.has_begun))
+    else {
+        let needed = if has_waited { majority } else { local.servers.len() };
+        return propose(local, peers, majority, needed);
+    };
+    let (ensemble, origin) = (voter.ensemble.clone(), voter.origin);
+    let has_voted = ensemble == local.ensemble;
+    // The importer is the first to vote.
+    let has_lost_vote = !has_voted && origin.importer() == Some(local.server_id);
+    if !origin.covers(local.files) {
+        Decision::Refuse(voter.server_id)
+    } else if (has_lost_vote || local.has_stale_files) && !voter.has_begun {
+        // This server has lost a log, so it can only follow a leader that the others elect.
+        Decision::Wait
+    } else if voter.is_member || has_voted && vote_count(&ensemble) >= majority {
+        Decision::Join { ensemble, origin, has_begun: voter.has_begun }
+    } else if has_voted {
+        Decision::Wait
+    } else {
+        Decision::Vote(ensemble, origin)
     }
-    let voters = peers.iter().filter(|peer| !peer.ensemble.is_empty());
-    if let Some(voter) = voters.max_by_key(|it| vote_count(&it.ensemble)) {
-        return Decision::Vote(voter.ensemble.clone());
+}
+
+/// The server with the newest files proposes, or among equals the one with the lowest id.
+fn propose(
+    local: &ServerStatus,
+    peers: &[ServerStatus],
+    majority: usize,
+    needed: usize,
+) -> Decision {
+    let all = || peers.iter().chain([local]);
+    let mut holders =
+        Vec::from_iter(all().filter(|it| !it.files.is_empty()).map(|it| it.server_id));
+    holders.sort_unstable();
+    let rank = |it: &ServerStatus| (it.files, Reverse(it.server_id));
+    if holders.len() < majority && (!holders.is_empty() || all().any(|it| it.has_stale_files)) {
+        Decision::WaitForFiles(holders)
+    } else if all().count() >= needed && peers.iter().all(|peer| rank(peer) < rank(local)) {
+        Decision::Propose(Origin { server_id: local.server_id, position: local.files })
+    } else {
+        Decision::Wait
     }
-    let needed = if has_waited { majority } else { local.servers.len() };
-    let is_first = peers.iter().all(|peer| peer.server_id > local.server_id);
-    if is_first && peers.len() + 1 >= needed { Decision::Propose } else { Decision::Wait }
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::wire::Zxid;
 
     fn server(server_id: i32, ensemble: &str) -> ServerStatus {
         let (servers, ensemble) = (vec![1, 2, 3], ensemble.to_owned());
@@ -85,16 +150,30 @@ mod tests {
     }
 
     fn join(ensemble: &str, has_begun: bool) -> Decision {
-        Decision::Join { ensemble: ensemble.to_owned(), has_begun }
+        Decision::Join { ensemble: ensemble.to_owned(), origin: Origin::default(), has_begun }
+    }
+
+    fn holder(server_id: i32, epoch: i64, zxid: i64) -> ServerStatus {
+        ServerStatus { files: Position { epoch, zxid: Zxid(zxid) }, ..server(server_id, "") }
+    }
+
+    fn origin(of: &ServerStatus) -> Origin {
+        Origin { server_id: of.server_id, position: of.files }
     }
 
     #[test]
     fn the_lowest_server_of_a_majority_founds_the_ensemble() {
         assert_eq!(decide(&server(1, ""), &[], true), Decision::Wait);
         assert_eq!(decide(&server(2, ""), &[server(3, "")], false), Decision::Wait);
-        assert_eq!(decide(&server(2, ""), &[server(3, "")], true), Decision::Propose);
+        assert_eq!(
+            decide(&server(2, ""), &[server(3, "")], true),
+            Decision::Propose(origin(&server(2, "")))
+        );
         assert_eq!(decide(&server(3, ""), &[server(2, "")], true), Decision::Wait);
-        assert_eq!(decide(&server(1, ""), &[server(2, "x")], true), Decision::Vote("x".into()));
+        assert_eq!(
+            decide(&server(1, ""), &[server(2, "x")], true),
+            Decision::Vote("x".into(), Origin::default())
+        );
         assert_eq!(decide(&server(1, "y"), &[server(2, "x")], true), Decision::Wait);
         assert_eq!(decide(&server(3, "x"), &[server(2, "x")], true), join("x", false));
     }
@@ -103,6 +182,40 @@ mod tests {
     fn one_member_outweighs_a_majority_of_empty_servers() {
         let member = ServerStatus { is_member: true, has_begun: true, ..server(3, "x") };
         assert_eq!(decide(&server(1, "y"), &[server(2, "y"), member], true), join("x", true));
+    }
+
+    #[test]
+    fn the_highest_epoch_and_then_the_highest_zxid_is_imported() {
+        let servers =
+            [holder(1, 1, 0x1_0000_0009), holder(2, 2, 0x1_0000_0005), holder(3, 2, 0x2_0000_0001)];
+        for pair in servers.windows(2) {
+            assert_eq!(decide(&pair[0], &pair[1..], true), Decision::Wait);
+            assert_eq!(decide(&pair[1], &pair[..1], true), Decision::Propose(origin(&pair[1])));
+        }
+    }
+
+    #[test]
+    fn empty_servers_and_stale_files_make_no_majority_for_an_import() {
+        let stale = |id| ServerStatus { has_stale_files: true, ..server(id, "") };
+        let waiting = Decision::WaitForFiles(vec![3]);
+        assert_eq!(decide(&holder(3, 1, 5), &[server(1, ""), stale(2)], true), waiting);
+        assert_eq!(decide(&server(1, ""), &[server(2, ""), holder(3, 1, 5)], true), waiting);
+        assert_eq!(decide(&stale(1), &[stale(2)], true), Decision::WaitForFiles(Vec::new()));
+    }
+
+    #[test]
+    fn a_late_server_joins_unless_it_has_transactions_of_a_later_epoch() {
+        let origin = origin(&holder(1, 2, 0x2_0000_0005));
+        let member = ServerStatus { is_member: true, origin, ..server(2, "x") };
+        let late = |local| decide(&local, std::slice::from_ref(&member), true);
+        let join = Decision::Join { ensemble: "x".into(), origin, has_begun: false };
+        assert_eq!(late(holder(3, 1, 0x1_0000_0009)), join);
+        assert_eq!(late(holder(3, 2, 0x2_0000_0009)), join);
+        assert_eq!(late(holder(3, 3, 0x2_0000_0009)), join);
+        assert_eq!(late(holder(3, 3, 0x3_0000_0001)), Decision::Refuse(2));
+        // The importer has lost its directory, and must not import again.
+        assert_eq!(late(holder(1, 2, 0x2_0000_0005)), Decision::Wait);
+        assert_eq!(decide(&holder(3, 0, 5), &[server(2, "empty")], true), Decision::Refuse(2));
     }
 
     #[test]

@@ -19,6 +19,7 @@
 #![forbid(unsafe_code)]
 
 pub mod acl;
+pub mod apache;
 pub mod digest_md5;
 pub mod founding;
 mod leader;

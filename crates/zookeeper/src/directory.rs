@@ -2,26 +2,30 @@
 //!
 //! ```text
 //! dataDir/klamm/ensemble.properties
+//! dataDir/klamm.imported                the fingerprint of Apache ZooKeeper's files, once stale
 //! dataLogDir/klamm/zookeeper-0/         the log, snapshots and the election state
 //! ```
 //!
 //! Invariants:
-//! - The log's directory is created before the membership is stored, and filled after that. Either
+//! - The log's directory is created before the membership is stored, and opened after that. Either
 //!   one without the other is therefore a lost disk or a wrong path, never a crash.
-//! - A server never starts empty beside the files of Apache ZooKeeper.
+//! - Nothing is created beside files of Apache ZooKeeper that cannot be imported.
+//! - Those files are marked as stale before the first election. The mark is outside `klamm`, so the
+//!   loss of that directory does not bring back old data.
 
-use std::collections::BTreeSet;
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 use std::sync::Arc;
 
-use protocol::{Uuid, properties};
-use quorum::{Advice, LogIdentity};
+use protocol::Uuid;
+use quorum::{Advice, IMPORTED, LogIdentity};
 use storage::directories::create_directory;
 use storage::disk::{self, Disk, DiskLock};
-use znode::wire::FORMAT_VERSION;
+use znode::apache::Recovered;
 
 use crate::config::Config;
 use crate::error::Error;
+use crate::import::ApacheFiles;
+use crate::membership::{Identity, Membership};
 
 pub(crate) const LOG: &LogIdentity = &LogIdentity {
     topic: "zookeeper",
@@ -41,20 +45,26 @@ pub(crate) const LOG: &LogIdentity = &LogIdentity {
 };
 
 const SUBDIRECTORY: &str = "klamm";
-const MEMBERSHIP_BYTES_MAX: usize = 64 << 10;
+const MARK: &str = "klamm.imported";
+const MARK_BYTES_MAX: usize = 4 << 10;
 
 /// The directories, which are locked while this exists.
 pub(crate) struct Directories {
     disk: Arc<dyn Disk>,
     config: Config,
-    _locks: Vec<Box<dyn DiskLock>>,
+    identity: Identity,
+    locks: Vec<Box<dyn DiskLock>>,
 }
 
-#[derive(Debug, Clone)]
-pub(crate) struct Membership {
-    pub(crate) ensemble: String,
-    /// Whether this server may have lost records, and must not vote yet.
-    pub(crate) is_catching_up: bool,
+/// The content of the directories at the start.
+#[derive(Default)]
+pub(crate) struct Stored {
+    /// `None` for a new server.
+    pub(crate) membership: Option<Membership>,
+    /// The state in the files of Apache ZooKeeper, if it may have to be imported.
+    pub(crate) recovered: Option<Recovered>,
+    /// Whether Klamm has already taken over from those files.
+    pub(crate) has_stale_files: bool,
 }
 
 /// The parent of the log's directory.
@@ -66,52 +76,101 @@ pub(crate) fn log_directory(config: &Config) -> PathBuf {
     LOG.directory(&log_parent(config))
 }
 
+pub(crate) fn membership_path(config: &Config) -> PathBuf {
+    config.data_dir.join(SUBDIRECTORY).join("ensemble.properties")
+}
+
 impl Directories {
-    /// Locks the directories. The membership is `None` for a new server.
+    /// Locks and reads the directories.
     pub(crate) async fn open(
         disk: Arc<dyn Disk>,
         config: &Config,
-    ) -> Result<(Self, Option<Membership>), Error> {
-        let mut locks = Vec::new();
-        for parent in BTreeSet::from([&config.data_dir, &config.log_dir]) {
-            reject_apache_files(disk.as_ref(), parent).await?;
+    ) -> Result<(Self, Stored), Error> {
+        let servers = Vec::from_iter(config.server_ids().iter().map(i32::to_string)).join(",");
+        let identity = Identity { myid: config.server_id, servers, apache_files: String::new() };
+        let mut directories =
+            Self { disk: Arc::clone(&disk), config: config.clone(), identity, locks: Vec::new() };
+        let mut stored = Stored::default();
+        if let Some(files) = ApacheFiles::find(disk.as_ref(), config).await? {
+            directories.identity.apache_files = files.fingerprint().await?;
+            stored = directories.read_apache_files(&files).await?;
         }
         // Two names, because the two paths may be one directory.
         for (parent, name) in [(&config.data_dir, ".lock"), (&config.log_dir, ".log.lock")] {
             create_directory(disk.as_ref(), &parent.join(SUBDIRECTORY)).await?;
-            locks.push(disk.lock(&parent.join(SUBDIRECTORY).join(name)).await?);
+            directories.locks.push(disk.lock(&parent.join(SUBDIRECTORY).join(name)).await?);
         }
-        let directories = Self { disk, config: config.clone(), _locks: locks };
-        let membership = directories.recover().await?;
-        Ok((directories, membership))
+        stored.membership = directories.recover().await?;
+        Ok((directories, stored))
     }
 
     pub(crate) async fn store(&self, membership: &Membership) -> Result<(), Error> {
-        let mut text = String::new();
-        for (key, value) in self.fixed_entries() {
-            properties::append(&mut text, key, &value);
+        let (path, text) = (membership_path(&self.config), membership.encode(&self.identity));
+        Ok(disk::replace_whole(self.disk.as_ref(), &path, text.as_bytes()).await?)
+    }
+
+    /// Keeps the files of Apache ZooKeeper from being imported again.
+    pub(crate) async fn mark_apache_files(&self) -> Result<(), Error> {
+        let (path, fingerprint) = (self.config.data_dir.join(MARK), &self.identity.apache_files);
+        if !fingerprint.is_empty() && !self.is_marked().await? {
+            disk::replace_whole(self.disk.as_ref(), &path, fingerprint.as_bytes()).await?;
         }
-        properties::append(&mut text, "ensemble.id", &membership.ensemble);
-        properties::append(&mut text, "catching.up", &membership.is_catching_up.to_string());
-        Ok(disk::replace_whole(self.disk.as_ref(), &self.path(), text.as_bytes()).await?)
+        Ok(())
+    }
+
+    async fn is_marked(&self) -> Result<bool, Error> {
+        let path = self.config.data_dir.join(MARK);
+        let mark = disk::read_whole(self.disk.as_ref(), &path, MARK_BYTES_MAX).await?;
+        Ok(mark.as_deref() == Some(self.identity.apache_files.as_bytes()))
+    }
+
+    async fn read_apache_files(&self, files: &ApacheFiles<'_>) -> Result<Stored, Error> {
+        if self.load().await?.is_some_and(|it| !it.is_founding) {
+            Ok(Stored::default())
+        } else if !self.is_marked().await? {
+            Ok(Stored { recovered: Some(files.recover().await?), ..Stored::default() })
+        } else if self.config.peers().next().is_some() {
+            Ok(Stored { has_stale_files: true, ..Stored::default() })
+        } else {
+            let reason = format!(
+                "it is missing, and version-2 lacks all writes since its import; restore the \
+                 directory, or remove {} to import those files again",
+                self.config.data_dir.join(MARK).display()
+            );
+            Err(Error::directory(membership_path(&self.config), reason))
+        }
+    }
+
+    async fn load(&self) -> Result<Option<Membership>, Error> {
+        let path = membership_path(&self.config);
+        let loaded = Membership::load(self.disk.as_ref(), &path).await?;
+        let checked = loaded.map(|(it, identity)| self.identity.check(&identity).map(|()| it));
+        checked.transpose().map_err(|reason| Error::directory(path, reason))
     }
 
     async fn recover(&self) -> Result<Option<Membership>, Error> {
         let (disk, log) = (self.disk.as_ref(), log_directory(&self.config));
-        let bytes = disk::read_whole(disk, &self.path(), MEMBERSHIP_BYTES_MAX).await?;
-        let membership = bytes.map(|bytes| self.parse(&bytes)).transpose();
-        let mut membership = membership.map_err(|reason| mismatch(&self.path(), reason))?;
-        match (&mut membership, disk::if_there(disk.list(&log).await)?) {
-            (None, Some(files)) if !files.is_empty() => {
+        let (mut membership, path) = (self.load().await?, membership_path(&self.config));
+        let is_founding = membership.as_ref().is_some_and(|it| it.is_founding);
+        let is_import = |name: &str| is_founding && name.starts_with(&IMPORTED.to_string());
+        match (membership.as_mut().filter(|_| !is_founding), disk::if_there(disk.list(&log).await)?)
+        {
+            // An interrupted import starts over, because this server may join another ensemble.
+            (None, Some(files)) if files.iter().all(|it| is_import(&it.name)) => {
+                for file in files {
+                    disk.remove_file(&log.join(file.name)).await?;
+                    disk.sync_directory(&log).await?;
+                }
+            }
+            (None, Some(_)) => {
                 let reason =
                     format!("it is missing, but {} has a log; check dataDir", log.display());
-                return Err(mismatch(&self.path(), reason));
+                return Err(Error::directory(path, reason));
             }
             (Some(_), None) if self.config.peers().next().is_none() => {
-                let path = self.path();
                 let advice =
                     format!("check dataLogDir, or remove {} to start empty", path.display());
-                return Err(mismatch(&log, format!("the log is missing; {advice}")));
+                return Err(Error::directory(log, format!("the log is missing; {advice}")));
             }
             (Some(membership), None) => {
                 membership.is_catching_up = true;
@@ -122,48 +181,4 @@ impl Directories {
         create_directory(disk, &log).await?;
         Ok(membership)
     }
-
-    fn parse(&self, bytes: &[u8]) -> Result<Membership, String> {
-        let entries = properties::parse_config(bytes).map_err(|error| error.to_string())?;
-        let value = |key: &str| entries.get(key).ok_or_else(|| format!("it has no {key}"));
-        let advice = [
-            "it was written by a newer version of Klamm",
-            "the set of servers cannot be changed, only their addresses",
-            "restore the file myid",
-        ];
-        for ((key, expected), advice) in self.fixed_entries().into_iter().zip(advice) {
-            let found = value(key)?;
-            if *found != expected {
-                return Err(format!("it has {key}={found} instead of {expected}; {advice}"));
-            }
-        }
-        let is_catching_up = value("catching.up")? != "false";
-        Ok(Membership { ensemble: value("ensemble.id")?.clone(), is_catching_up })
-    }
-
-    /// The entries that must be the same at every start.
-    fn fixed_entries(&self) -> [(&'static str, String); 3] {
-        let servers = Vec::from_iter(self.config.server_ids().iter().map(i32::to_string)).join(",");
-        let myid = self.config.server_id.to_string();
-        [("version", FORMAT_VERSION.to_string()), ("servers", servers), ("myid", myid)]
-    }
-
-    fn path(&self) -> PathBuf {
-        self.config.data_dir.join(SUBDIRECTORY).join("ensemble.properties")
-    }
-}
-
-async fn reject_apache_files(disk: &dyn Disk, parent: &Path) -> Result<(), Error> {
-    let directory = parent.join("version-2");
-    let files = disk::if_there(disk.list(&directory).await)?.unwrap_or_default();
-    if files.iter().any(|it| it.name.starts_with("snapshot.") || it.name.starts_with("log.")) {
-        let reason =
-            "it has the data of Apache ZooKeeper, which Klamm does not read; use another dataDir";
-        return Err(mismatch(&directory, reason.to_owned()));
-    }
-    Ok(())
-}
-
-fn mismatch(path: &Path, reason: String) -> Error {
-    Error::Directory { path: path.to_owned(), reason }
 }

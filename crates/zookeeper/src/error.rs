@@ -7,6 +7,8 @@ use net::transport::Address;
 use quorum::{OpenError, QuorumError};
 use storage::disk::DiskError;
 use znode::StateError;
+use znode::apache::Damage;
+use znode::wire::Zxid;
 
 use crate::config::ConfigError;
 
@@ -17,6 +19,9 @@ pub enum Error {
     /// The files do not match the configuration. Nothing was changed.
     #[error("open {}: {reason}", path.display())]
     Directory { path: PathBuf, reason: String },
+    /// A file of Apache ZooKeeper is damaged. Nothing was changed.
+    #[error("import {} at zxid {zxid}: {damage}; {advice}", path.display())]
+    Import { path: PathBuf, zxid: Zxid, damage: Damage, advice: &'static str },
     #[error("replay {}: {source}", directory.display())]
     State { directory: PathBuf, source: StateError },
     /// A key store or a trust store cannot be used.
@@ -28,4 +33,10 @@ pub enum Error {
     Open(#[from] OpenError),
     #[error(transparent)]
     Quorum(#[from] QuorumError),
+}
+
+impl Error {
+    pub(crate) fn directory(path: impl Into<PathBuf>, reason: impl Into<String>) -> Self {
+        Self::Directory { path: path.into(), reason: reason.into() }
+    }
 }

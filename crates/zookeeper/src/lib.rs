@@ -18,6 +18,9 @@ mod config;
 mod directory;
 mod ensemble;
 mod error;
+mod export;
+mod import;
+mod membership;
 mod monitoring;
 mod node;
 mod peer_security;
@@ -31,6 +34,7 @@ pub use config::{
     client_tls, has_image_variables, with_zookeeper_keys,
 };
 pub use error::Error;
+pub use export::{Exported, export};
 pub use monitoring::VERSION;
 pub use node::Environment;
 pub use server::ZooKeeper;

@@ -26,9 +26,10 @@ use tracing::{info, warn};
 
 use crate::clients;
 use crate::config::Config;
-use crate::directory::{Directories, Membership};
+use crate::directory::{Directories, Stored};
 use crate::ensemble::{election_port, joining, quorum_port};
 use crate::error::Error;
+use crate::membership::Membership;
 use crate::monitoring;
 use crate::node::{Environment, Node};
 use crate::replication::{applying, forwarding, leading};
@@ -40,7 +41,7 @@ const WARNING_DELAY: Duration = Duration::from_secs(3);
 pub struct ZooKeeper {
     node: Arc<Node>,
     directories: Directories,
-    membership: Option<Membership>,
+    stored: Stored,
     client_address: Option<SocketAddr>,
     secure_client_address: Option<SocketAddr>,
     /// `None` for a standalone server, and once the port is served.
@@ -58,8 +59,6 @@ impl ZooKeeper {
     /// When a port or a directory is in use, or the files do not match the configuration.
     pub async fn bind(config: Config, environment: Environment) -> Result<Self, Error> {
         let node = Arc::new(Node::new(config, environment)?);
-        let (directories, membership) =
-            Directories::open(Arc::clone(&node.environment.disk), &node.config).await?;
         let plaintext = open_client_port(&node, node.config.client_address.as_ref()).await?;
         let secure = open_client_port(&node, node.config.secure_client_address.as_ref()).await?;
         let (mut quorum_port, mut election_port) = (None, None);
@@ -68,10 +67,14 @@ impl ZooKeeper {
             quorum_port = Some(bind(&node, &member.quorum, is_wildcard).await?);
             election_port = Some(bind(&node, &member.election, is_wildcard).await?);
         }
+        // After the ports, which Apache ZooKeeper holds as long as it may write its files.
+        let (directories, stored) =
+            Directories::open(Arc::clone(&node.environment.disk), &node.config).await?;
+        joining::publish_stored(&node, &stored);
         let mut server = Self {
             node: Arc::clone(&node),
             directories,
-            membership,
+            stored,
             client_address: plaintext.as_ref().map(|port| port.local_address()),
             secure_client_address: secure.as_ref().map(|port| port.local_address()),
             quorum_port,
@@ -107,6 +110,10 @@ impl ZooKeeper {
         if membership.is_catching_up {
             info!("this server does not vote until it has caught up with a leader");
             quorum.abstain_until_caught_up();
+        }
+        if membership.origin.importer().is_some() {
+            self.directories.mark_apache_files().await?;
+            quorum.reject_empty_candidates();
         }
         let quorum = Arc::clone(node.quorum.get_or_init(|| quorum.into()));
         self.serve_election_port()?;
@@ -148,20 +155,11 @@ impl ZooKeeper {
     }
 
     async fn join(&mut self) -> Result<Membership, Error> {
-        let membership = match self.membership.take() {
-            Some(membership) => membership,
-            None => {
-                self.serve_election_port()?;
-                let membership = joining::join(&self.node).await;
-                self.directories.store(&membership).await?;
-                membership
-            }
-        };
-        self.node.status.send_modify(|status| {
-            status.ensemble.clone_from(&membership.ensemble);
-            (status.is_member, status.has_begun) = (true, membership.is_catching_up);
-        });
-        Ok(membership)
+        if let Some(membership) = self.stored.membership.take().filter(|it| !it.is_founding) {
+            return Ok(membership);
+        }
+        self.serve_election_port()?;
+        joining::join(&self.node, &self.directories, self.stored.recovered.take()).await
     }
 
     fn serve_election_port(&mut self) -> Result<(), Error> {

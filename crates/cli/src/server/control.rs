@@ -105,13 +105,13 @@ impl Control {
                 let further = match self.operand {
                     "" => &others[..],
                     several if several.ends_with("...") => &[],
-                    _ => others.get(1..).unwrap_or_default(),
+                    names => others.get(names.split(' ').count()..).unwrap_or_default(),
                 };
                 let is_needed = !self.operand.is_empty() && !self.operand.starts_with('[');
                 if !further.is_empty() {
                     format!("Found non argument parameters: {}", further.join(","))
                 } else if others.is_empty() && is_needed {
-                    format!("{} is missing", self.operand.trim_end_matches('.'))
+                    format!("{} is missing", self.operand.split([' ', '.']).next().unwrap_or(""))
                 } else {
                     return Ok(Some((values, others)));
                 }

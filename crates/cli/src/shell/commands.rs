@@ -358,6 +358,14 @@ pub(crate) const COMMANDS: &[Command] = &[
         run: zookeeper::stop::run,
     },
     Command {
+        words: &["zookeeper", "export"],
+        tool: "zookeeper-export",
+        about: "Write a ZooKeeper server's data as files of Apache ZooKeeper.",
+        grammar: zookeeper::export::CONTROL.grammar(),
+        marks_failures: false,
+        run: zookeeper::export::run,
+    },
+    Command {
         words: &["zookeeper", "status"],
         tool: "zookeeper-status",
         about: "Show the ZooKeeper servers on this machine.",

@@ -3,6 +3,7 @@
 //! Not the job of this module: the server and the meaning of its keys (the crate `zookeeper`).
 
 mod configuration;
+pub(crate) mod export;
 mod installation;
 pub(crate) mod script;
 pub(crate) mod start;

@@ -85,16 +85,7 @@ impl Changes<'_> {
         // Most znodes have the ACL of their parent.
         let shared = Some(&parent_event.acl).filter(|shared| ***shared == *acl);
         let acl = shared.map_or_else(|| acl.clone().into(), Arc::clone);
-        let TxnHeader { zxid, time_ms, .. } = *self.header;
-        let stat = StatPersisted {
-            czxid: zxid,
-            mzxid: zxid,
-            pzxid: zxid,
-            ctime: time_ms,
-            mtime: time_ms,
-            owner: lifetime.owner(),
-            ..StatPersisted::default()
-        };
+        let stat = StatPersisted::created(self.header, lifetime);
         let znode = self.tree.put(path, data.as_deref(), Attributes { stat, child_count: 0, acl });
         self.tree.charge(path, 1, znode.data_size());
         self.events.extend([event(EventType::NODE_CREATED, path, znode.acl()), parent_event]);
@@ -140,6 +131,23 @@ impl Changes<'_> {
         update(&mut attributes);
         self.tree.put(path, old.data(), attributes);
         Ok(event(EventType::NODE_CHILDREN_CHANGED, path, old.acl()))
+    }
+}
+
+impl StatPersisted {
+    pub(crate) fn created(
+        &TxnHeader { zxid, time_ms, .. }: &TxnHeader,
+        lifetime: Lifetime,
+    ) -> Self {
+        Self {
+            czxid: zxid,
+            mzxid: zxid,
+            pzxid: zxid,
+            ctime: time_ms,
+            mtime: time_ms,
+            owner: lifetime.owner(),
+            ..Self::default()
+        }
     }
 }
 

@@ -7,6 +7,8 @@
 mod changes;
 mod snapshot;
 
+use std::collections::BTreeMap;
+
 use imbl::OrdMap;
 use thiserror::Error;
 
@@ -62,6 +64,14 @@ impl Default for State {
 }
 
 impl State {
+    /// The state of Apache ZooKeeper, whose sessions have no connection yet.
+    pub(crate) fn imported(tree: Tree, timeouts_ms: BTreeMap<SessionId, i32>, zxid: Zxid) -> Self {
+        let sessions = timeouts_ms.into_iter().map(|(id, timeout_ms)| {
+            (id, Session { timeout_ms, connection: ConnectionId::NONE, next_sequence: 1 })
+        });
+        Self { tree, sessions: sessions.collect(), zxid }
+    }
+
     /// Applies and verifies a committed record.
     pub(crate) fn apply(
         &mut self,

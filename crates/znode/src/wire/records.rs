@@ -92,6 +92,12 @@ records! {
     }
     /// The first packet to another server's election port, after the format version.
     Hello { purpose: Purpose, server_id: i32, ensemble: String, leader_epoch: i32 }
+    /// The end of a server's history in Apache ZooKeeper, in the order of its elections.
+    #[derive(Copy, PartialOrd, Ord)]
+    Position { epoch: i64, zxid: Zxid }
+    /// The server that proposed an ensemble, and its files of Apache ZooKeeper.
+    #[derive(Copy)]
+    Origin { server_id: i32, position: Position }
     /// The response to a probe.
     ServerStatus {
         server_id: i32,
@@ -106,6 +112,11 @@ records! {
         is_member: bool,
         /// Whether the ensemble is known to have had a leader.
         has_begun: bool,
+        origin: Origin,
+        /// The files of Apache ZooKeeper that this server can import.
+        files: Position,
+        /// Whether it has such files, but Klamm has taken over from them before.
+        has_stale_files: bool,
     }
     /// A server's message to the leader.
     Submission { active_sessions: Vec<SessionId>, proposals: Vec<Arc<Proposal>> }

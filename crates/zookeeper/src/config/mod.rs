@@ -56,6 +56,10 @@ pub struct Config {
     pub snap_count: u64,
     /// `klamm.retentionBytes`: the size of log and snapshots above which old files are deleted.
     pub retention_bytes: u64,
+    /// `digest.enabled`: whether an import verifies digests, and an export has one.
+    pub uses_digests: bool,
+    /// `klamm.import.skipTornTail`.
+    pub skips_torn_tail: bool,
     /// `tickTime`. It and the two limits are kept only for `conf`.
     pub tick_ms: i32,
     pub init_limit: i32,
@@ -83,6 +87,8 @@ impl Config {
             connections_max: usize::MAX,
             snap_count: 100_000,
             retention_bytes: 512 << 20,
+            uses_digests: true,
+            skips_torn_tail: false,
             tick_ms: 2000,
             init_limit: 10,
             sync_limit: 5,

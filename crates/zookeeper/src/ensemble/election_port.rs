@@ -96,6 +96,8 @@ async fn status(node: &Node, hello: &Hello) -> ServerStatus {
         caller_incarnation = caller.incarnation;
     }
     let status = node.status.borrow().clone();
-    let has_log = node.quorum.get().is_some_and(|quorum| quorum.log_end_offset() > Offset::ZERO);
+    let is_importer = status.origin.importer() == Some(status.server_id);
+    let start = if is_importer { quorum::IMPORTED.offset } else { Offset::ZERO };
+    let has_log = node.quorum.get().is_some_and(|quorum| quorum.log_end_offset() > start);
     ServerStatus { caller_incarnation, has_begun: status.has_begun || has_log, ..status }
 }
