@@ -16,6 +16,11 @@ use crate::config::ConfigError;
 pub enum Error {
     #[error("listen on {address}: {source}")]
     Listen { address: Address, source: io::Error },
+    #[error(
+        "listen on {address} as server.{id}: {source}; check that myid is right and not a \
+         duplicate, and set quorumListenOnAllIPs=true if the address is not local"
+    )]
+    ListenAsMember { id: i32, address: Address, source: io::Error },
     /// The files do not match the configuration. Nothing was changed.
     #[error("open {}: {reason}", path.display())]
     Directory { path: PathBuf, reason: String },

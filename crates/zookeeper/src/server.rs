@@ -63,9 +63,8 @@ impl ZooKeeper {
         let secure = open_client_port(&node, node.config.secure_client_address.as_ref()).await?;
         let (mut quorum_port, mut election_port) = (None, None);
         if let Some(member) = node.config.members.get(&node.config.server_id) {
-            let is_wildcard = node.config.listens_on_all_addresses;
-            quorum_port = Some(bind(&node, &member.quorum, is_wildcard).await?);
-            election_port = Some(bind(&node, &member.election, is_wildcard).await?);
+            quorum_port = Some(bind_as_member(&node, &member.quorum).await?);
+            election_port = Some(bind_as_member(&node, &member.election).await?);
         }
         // After the ports, which Apache ZooKeeper holds as long as it may write its files.
         let (directories, stored) =
@@ -196,17 +195,15 @@ async fn open_client_port(
     address: Option<&Address>,
 ) -> Result<Option<Box<dyn Acceptor>>, Error> {
     let Some(address) = address else { return Ok(None) };
-    listen(bind(node, address, false).await?).map(Some)
+    let opened = node.environment.transport.listen(address).await;
+    opened.map(Some).map_err(|source| Error::Listen { address: address.clone(), source })
 }
 
-async fn bind(
-    node: &Node,
-    address: &Address,
-    is_wildcard: bool,
-) -> Result<Box<dyn Binding>, Error> {
+async fn bind_as_member(node: &Node, address: &Address) -> Result<Box<dyn Binding>, Error> {
+    let (id, is_wildcard) = (node.config.server_id, node.config.listens_on_all_addresses);
     let address = if is_wildcard { Address::new("", address.port) } else { address.clone() };
     let bound = node.environment.transport.bind(&address).await;
-    bound.map_err(|source| Error::Listen { address, source })
+    bound.map_err(|source| Error::ListenAsMember { id, address, source })
 }
 
 fn listen(binding: Box<dyn Binding>) -> Result<Box<dyn Acceptor>, Error> {

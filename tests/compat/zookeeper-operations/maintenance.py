@@ -21,6 +21,8 @@ def check(klamm: Path, folder: Path) -> None:
         shutil.move(server.data, folder / "backup")
         assert "myid file is missing" in run(folder, klamm, "zookeeper", "start", server.config, code=1)
         server.data.mkdir()
+        (server.data / "myid").write_text(str(server.id % 3 + 1))
+        assert "not a duplicate" in run(folder, klamm, "zookeeper", "start", server.config, code=1)
         server.empty_disk()
         server.start()
         until("the server votes", lambda: "this server has caught up, and votes again" in server.log(), 60)

@@ -49,7 +49,9 @@ fn run_scripts(directory: &Path) -> Result<Vec<(String, String)>> {
     if scripts.is_empty() {
         return Ok(system::variables());
     }
-    let program = r#"set -a; for file; do "$BASH" -n "$file" || exit; . "$file" >&2; done; command -p env -0"#;
+    let program = r#"set -a
+        for file; do "$BASH" -n "$file" || exit; . "$file" >&2; done
+        command -p env -0"#;
     let context = || format!("run {scripts:?} with bash");
     let mut command = Command::new("bash");
     command.args(["-c", program, "zkServer"]).args(&scripts).stderr(Stdio::inherit());

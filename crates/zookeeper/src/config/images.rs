@@ -21,7 +21,8 @@ const KEYS: &str = "clientPort clientPortAddress secureClientPort tickTime initL
     forceSync autopurge.snapRetainCount autopurge.purgeInterval quorumListenOnAllIPs peerType \
     standaloneEnabled reconfigEnabled 4lw.commands.whitelist admin.enableServer \
     admin.serverAddress admin.serverPort admin.commandURL serverCnxnFactory sslQuorum \
-    client.portUnification authProvider.x509 authProvider.sasl X509AuthenticationProvider.superUser";
+    client.portUnification authProvider.x509 authProvider.sasl \
+    X509AuthenticationProvider.superUser";
 /// The same for the keys after `ssl.` and `ssl.quorum.`.
 const TLS_KEYS: &str = "authProvider clientAuth keyStore.location keyStore.password keyStore.type \
     trustStore.location trustStore.password trustStore.type enabledProtocols ciphersuites \

@@ -31,6 +31,7 @@ impl Config {
     pub fn load(sources: &Sources<'_>) -> Result<(Self, Vec<String>), ConfigError> {
         let properties = merge(sources)?;
         unsupported::reject(&properties)?;
+        check_directories(&properties, sources)?;
         let config = read(&properties, sources)?;
         reject_unused(&properties)?;
         unsupported::warn_of_unused(&properties);
@@ -81,6 +82,25 @@ fn merge_dynamic_file(
             return Err(ConfigError::file(file, format!("expected only server.N, not {key}")));
         }
         properties.set(key, value);
+    }
+    Ok(())
+}
+
+fn check_directories(properties: &Properties, sources: &Sources<'_>) -> Result<(), ConfigError> {
+    let must_exist = properties.flag("datadir.autocreate")? == Some(false)
+        || sources.variable("ZOO_DATADIR_AUTOCREATE_DISABLE").is_some();
+    for key in ["dataDir", "dataLogDir"] {
+        let Some(path) = properties.get(key) else { continue };
+        if must_exist
+            && !["klamm", "version-2"].iter().any(|it| sources.exists(&format!("{path}/{it}")))
+        {
+            let reason = format!("{path}/klamm does not exist, and datadir.autocreate is disabled");
+            return Err(ConfigError::key(key, reason));
+        }
+        // ZooKeeper does the same, so its data may be there.
+        if path.starts_with(['"', '\'', '~']) || path.contains(['#', '$']) {
+            properties.warn(format!("{key} is taken literally, as `{path}`"));
+        }
     }
     Ok(())
 }

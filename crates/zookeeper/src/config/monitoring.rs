@@ -33,8 +33,15 @@ pub struct AdminConfig {
 impl MonitoringConfig {
     pub(super) fn read(properties: &Properties) -> Result<Self, ConfigError> {
         let words = properties.get("4lw.commands.whitelist").unwrap_or_default().split(',');
+        let whitelist = BTreeSet::from_iter(words.map(|word| word.trim().to_owned()));
+        for word in whitelist.iter().filter(|it| it.len() != 4 && !matches!(it.as_str(), "" | "*"))
+        {
+            properties.warn(format!(
+                "4lw.commands.whitelist: `{word}` has no effect; use commas, and no quotes"
+            ));
+        }
         Ok(Self {
-            whitelist: words.map(|word| word.trim().to_owned()).collect(),
+            whitelist,
             admin: read_admin(properties)?,
             metrics_address: read_metrics_address(properties)?,
         })

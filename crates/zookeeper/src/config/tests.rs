@@ -73,6 +73,7 @@ fn unsupported_features_and_invalid_values_are_rejected_by_name() {
         ("tickTime=2147483647", "tickTime: expected a number"),
         ("maxSessionTimeout=10", "exceeds the maxSessionTimeout"),
         ("dynamicConfigFile=/x", "server.1: it belongs in"),
+        ("datadir.autocreate=false", "/d/klamm does not exist"),
         ("dataDir=", "dataDir: it is not set"),
     ] {
         check_error(&format!("{THREE}{line}"), &[MYID], expected);
@@ -104,6 +105,14 @@ fn a_key_without_effect_is_reported_without_its_value() {
     let (config, warnings) = load_file("datalogDir=/x\npreAllocSize=1\nskipACL=true", &[]).unwrap();
     assert!(!config.settings.skips_acls);
     assert_eq!(warnings[1..], ["datalogDir has no effect; did you mean dataLogDir?"]);
+}
+
+#[test]
+fn quotes_and_comments_in_values_are_reported() {
+    let lines = "dataLogDir=/l # fast\n4lw.commands.whitelist=\"*\", ruok,";
+    let (_, warnings) = load_file(lines, &[]).unwrap();
+    assert_eq!(warnings[0], "dataLogDir is taken literally, as `/l # fast`");
+    assert!(warnings.len() == 2 && warnings[1].contains("`\"*\"` has no effect"), "{warnings:?}");
 }
 
 #[test]
