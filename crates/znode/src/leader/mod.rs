@@ -18,7 +18,7 @@ use crate::path;
 use crate::settings::Settings;
 use crate::state::State;
 use crate::wire::{
-    Jute, LogRecord, OpCode, Proposal, SessionId, SetAcl, Submission, Txn, TxnHeader,
+    Handshake, Jute, LogRecord, OpCode, Proposal, SessionId, SetAcl, Submission, Txn, TxnHeader,
 };
 use expiry::{Deadlines, is_expired};
 use queue::{Queue, is_handshake};
@@ -145,8 +145,13 @@ impl Leader {
         }
         loop {
             let proposal = self.proposals.pop()?;
-            if let Some(txn) = self.validate(&proposal, state, &mut batch.warning) {
-                return Some((proposal, txn));
+            let next = if is_handshake(&proposal) {
+                admit(proposal, state)
+            } else {
+                self.validate(&proposal, state, &mut batch.warning).map(|txn| (proposal, txn))
+            };
+            if next.is_some() {
+                return next;
             }
         }
     }
@@ -172,9 +177,6 @@ impl Leader {
         let owned = session.filter(|session| session.connection == *connection);
         if header.opcode == OpCode::PING {
             return Some(Txn::Sync(String::new()));
-        }
-        if is_handshake(proposal) {
-            return Txn::decode(header.opcode, &mut &body[..]).ok().filter(|_| owned.is_none());
         }
         owned.filter(|session| session.next_sequence == *sequence)?;
         let caller = Caller { settings: &self.settings, identities };
@@ -204,5 +206,20 @@ impl Leader {
         };
         let expired = tree.expiring().filter(is_due).take(count.div_ceil(60_000) as usize);
         self.expired_paths = expired.cloned().collect();
+    }
+}
+
+/// The transaction of a handshake and its proposal; `None` for a duplicate. A client that is ahead
+/// of the log gets a record without effect, after which its server rejects it.
+fn admit(proposal: Arc<Proposal>, state: &State) -> Option<(Arc<Proposal>, Txn)> {
+    let Handshake { timeout_ms, last_zxid_seen } = Jute::decode(&mut &proposal.body[..]).ok()?;
+    let Proposal { connection, session, .. } = *proposal;
+    if last_zxid_seen > state.zxid() {
+        Some((Proposal { connection, ..Proposal::default() }.into(), Txn::Sync(String::new())))
+    } else if session == SessionId::NONE {
+        Some((proposal, Txn::CreateSession(timeout_ms)))
+    } else {
+        let is_new = state.sessions().get(&session).is_none_or(|it| it.connection != connection);
+        is_new.then_some((proposal, Txn::ResumeSession(timeout_ms)))
     }
 }

@@ -10,9 +10,9 @@ use crate::path;
 use crate::state::State;
 use crate::tree::{Lifetime, Tree, Znode};
 use crate::wire::{
-    ConnectionId, CreateContainerTxn, CreateMode, CreateRequest, CreateTtlTxn, CreateTxn,
-    ErrorCode, NewZnode, OpCode, PathAndVersion, Request, SessionId, SetAcl, SetData, Txn,
-    TxnHeader,
+    ConnectionId, CreateContainerTxn, CreateMode, CreateRequest, CreateTtlRequest, CreateTtlTxn,
+    CreateTxn, ErrorCode, NewZnode, OpCode, PathAndVersion, Request, SessionId, SetAcl, SetData,
+    Txn, TxnHeader,
 };
 
 /// The largest write, whatever `jute.maxbuffer` is. With its expanded ACL and the rest of its
@@ -46,8 +46,8 @@ impl Validator<'_> {
     }
 
     fn multi(&mut self, mut state: State, operations: Vec<Request>) -> Result<Txn> {
-        let is_transactional = operations.iter().all(|it| it.opcode().is_transactional());
-        require(is_transactional, ErrorCode::MARSHALLING_ERROR)?;
+        let operations: Option<Vec<_>> = operations.into_iter().map(multi_operation).collect();
+        let operations = operations.ok_or(ErrorCode::MARSHALLING_ERROR)?;
         let header = TxnHeader { session: self.session, ..TxnHeader::default() };
         let (count, mut txns, mut size) = (operations.len(), Vec::new(), 0);
         for request in operations {
@@ -161,6 +161,31 @@ impl Validator<'_> {
         require(path::is_valid(path), ErrorCode::BAD_ARGUMENTS)?;
         let znode = tree.get(path)?;
         self.caller.authorise(znode.acl(), permission).map(|()| znode)
+    }
+}
+
+/// The meaning of a request in a `multi`, where the mode of a creation overrides its opcode. `None`
+/// if a `multi` must not contain it.
+fn multi_operation(request: Request) -> Option<Request> {
+    use {
+        CreateMode as Mode,
+        Request::{Create, Create2, CreateContainer, CreateTtl},
+    };
+    match request {
+        Create(create) | Create2(create) | CreateTtl(CreateTtlRequest { create, .. })
+            if create.mode == Mode::CONTAINER =>
+        {
+            Some(CreateContainer(create))
+        }
+        CreateTtl(it) if !matches!(it.create.mode, Mode::TTL | Mode::TTL_SEQUENTIAL) => {
+            Some(Create(it.create))
+        }
+        Create(it) | Create2(it) | CreateContainer(it)
+            if !(Mode::PERSISTENT..=Mode::CONTAINER).contains(&it.mode) =>
+        {
+            None
+        }
+        request => request.opcode().is_transactional().then_some(request),
     }
 }
 

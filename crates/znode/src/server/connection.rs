@@ -23,8 +23,8 @@ use crate::secret::is_same_secret;
 use crate::settings::Settings;
 use crate::state::State;
 use crate::wire::{
-    ConnectRequest, ConnectResponse, ConnectionId, DecodeError, ErrorCode, Id, Jute, OpCode,
-    Proposal, ReplyHeader, Request, RequestHeader, SessionId, Zxid,
+    ConnectRequest, ConnectResponse, ConnectionId, DecodeError, ErrorCode, Handshake, Id, Jute,
+    OpCode, Proposal, ReplyHeader, Request, RequestHeader, SessionId, Zxid,
 };
 
 /// The unanswered requests and unsent replies at which a connection is no longer read.
@@ -153,7 +153,8 @@ impl Connection {
         self.lease.note_packet(now.monotonic_ms);
         let is_proposed = header.opcode.is_proposed();
         if !is_proposed && self.pending.is_empty() {
-            return self.read(shared, header, packet, now.monotonic_ms, now);
+            self.note_response(shared, header, now.monotonic_ms, now);
+            return self.read(shared, header, packet, &Arc::clone(self.authenticator.identities()));
         }
         let request = self.proposal(header, packet.to_vec());
         self.queue(shared, request, is_proposed, now);
@@ -180,7 +181,8 @@ impl Connection {
             return Err(CloseReason::SessionClosed);
         }
         while let Some(Pending { request, received_ms, .. }) = self.dequeue(false) {
-            self.read(shared, request.header, &request.body, received_ms, now)?;
+            self.note_response(shared, request.header, received_ms, now);
+            self.read(shared, request.header, &request.body, &request.identities)?;
         }
         Ok(())
     }
@@ -223,11 +225,13 @@ impl Connection {
         request: ConnectRequest,
         now: Now,
     ) -> Result<(), CloseReason> {
-        let session = request.session;
+        let ConnectRequest { session, last_zxid_seen, .. } = request;
         let opcode = if session == SessionId::NONE {
             OpCode::CREATE_SESSION
         } else if is_same_secret(request.password.reveal(), password(session)) {
-            shared.active_sessions.insert(session);
+            if last_zxid_seen <= shared.state.zxid() {
+                shared.active_sessions.insert(session);
+            }
             OpCode::RESUME_SESSION
         } else {
             self.respond_to_handshake(&request, 0, vec![0; 16]);
@@ -239,7 +243,8 @@ impl Connection {
         self.phase = Phase::Connecting(request);
         // Nothing is served before the record of the handshake confirms this.
         self.lease.renew(now.monotonic_ms);
-        let proposal = self.proposal(RequestHeader { xid: 0, opcode }, self.timeout_ms.to_bytes());
+        let handshake = Handshake { timeout_ms: self.timeout_ms, last_zxid_seen };
+        let proposal = self.proposal(RequestHeader { xid: 0, opcode }, handshake.to_bytes());
         self.queue(shared, Proposal { session, ..proposal }, true, now);
         Ok(())
     }
@@ -251,16 +256,15 @@ impl Connection {
         request: &ConnectRequest,
         id: SessionId,
     ) -> Result<(), CloseReason> {
+        let (seen, last) = (request.last_zxid_seen, state.zxid());
+        let is_new = request.session == SessionId::NONE;
+        if seen > last && (is_new || state.sessions().contains_key(&request.session)) {
+            return Err(CloseReason::ClientAhead { seen, last });
+        }
         let Some(session) = state.sessions().get(&id) else {
             self.respond_to_handshake(request, 0, vec![0; 16]);
             return Err(CloseReason::SessionExpired);
         };
-        if request.last_zxid_seen > state.zxid() {
-            return Err(CloseReason::ClientAhead {
-                seen: request.last_zxid_seen,
-                last: state.zxid(),
-            });
-        }
         (self.phase, self.session) = (Phase::Established, id);
         self.next_sequence = session.next_sequence;
         self.respond_to_handshake(request, self.timeout_ms, password(id));
@@ -322,19 +326,14 @@ impl Connection {
     fn read(
         &mut self,
         shared: &mut Shared,
-        header: RequestHeader,
+        RequestHeader { xid, opcode }: RequestHeader,
         mut body: &[u8],
-        received_ms: u64,
-        now: Now,
+        identities: &[Id],
     ) -> Result<(), CloseReason> {
-        let RequestHeader { xid, opcode } = header;
         let mut reader = Reader {
             tree: shared.state.tree(),
             watches: &mut shared.watches,
-            caller: Caller {
-                settings: &shared.settings,
-                identities: self.authenticator.identities(),
-            },
+            caller: Caller { settings: &shared.settings, identities },
             connection: self.id,
             session: self.session,
             replies: &mut self.replies,
@@ -351,7 +350,6 @@ impl Connection {
         }
         let xid = if opcode == OpCode::PING { ReplyHeader::PING_XID } else { xid };
         self.replies.push_back(Reply::response(xid, shared.state.zxid(), response));
-        self.note_response(shared, header, received_ms, now);
         Ok(())
     }
 

@@ -19,6 +19,8 @@ pub enum DecodeError {
     NegativeLength(i32),
     #[error("opcode {0} is not supported here")]
     OpCode(i32),
+    #[error("a multi contains another multi")]
+    NestedMulti,
     #[error("format version {0} is unknown; it was written by a newer version of Klamm")]
     Version(i32),
 }

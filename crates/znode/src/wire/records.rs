@@ -80,7 +80,7 @@ records! {
 
 // Klamm's records between servers and in snapshots.
 records! {
-    /// A request on its way to the log. A handshake is proposed as its transaction.
+    /// A request on its way to the log. The body of a handshake is a [`Handshake`].
     Proposal {
         connection: ConnectionId,
         session: SessionId,
@@ -90,6 +90,7 @@ records! {
         header: RequestHeader,
         body: Vec<u8>,
     }
+    Handshake { timeout_ms: i32, last_zxid_seen: Zxid }
     /// The first packet to another server's election port, after the format version.
     Hello { purpose: Purpose, server_id: i32, ensemble: String, leader_epoch: i32 }
     /// The end of a server's history in Apache ZooKeeper, in the order of its elections.

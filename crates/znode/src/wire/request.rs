@@ -63,7 +63,7 @@ impl Jute for Operations {
         let mut requests = Vec::new();
         while let MultiHeader { opcode, is_done: false, .. } = MultiHeader::decode(input)? {
             if matches!(opcode, OpCode::MULTI | OpCode::MULTI_READ) {
-                return Err(DecodeError::OpCode(opcode.0));
+                return Err(DecodeError::NestedMulti);
             }
             requests.push(Request::decode(opcode, input)?);
         }

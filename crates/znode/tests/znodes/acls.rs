@@ -105,3 +105,16 @@ fn the_super_user_and_skip_acl_bypass_acls() {
         it.run(id, [log_in("root:secret"), set_acl("/", acl::world(0)), get("/"), create("/a")]);
     }
 }
+
+#[test]
+fn a_waiting_read_does_not_get_a_later_identity() {
+    let mut it = Fixture::new();
+    let id = it.connect();
+    it.send(id, &set_acl("/", grant("digest", &Id::digest("a:b").id)));
+    for request in [get("/"), log_in("a:b"), get("/")] {
+        it.send(id, &request);
+    }
+    it.commit();
+    let errors = Vec::from_iter(it.replies(id).iter().map(|reply| reply.header.error));
+    assert_eq!(errors[2..], [ErrorCode::NO_AUTH, ErrorCode::OK]);
+}

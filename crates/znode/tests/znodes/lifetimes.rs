@@ -4,7 +4,7 @@ use znode::tree::Lifetime;
 use znode::wire::{CreateMode, CreateTtlRequest, ErrorCode, Request, SessionId};
 
 use crate::fixture::Fixture;
-use crate::packets::{create, create_as, delete, new_znode, set};
+use crate::packets::{create, create_as, delete, multi, new_znode, set};
 
 const CHECK_MS: u64 = 100;
 
@@ -93,4 +93,18 @@ fn a_ttl_must_be_enabled_and_in_range() {
         let id = it.connect();
         assert_eq!(it.error(id, &create_ttl("/t", ttl_ms)), expected, "{ttl_ms}");
     }
+}
+
+#[test]
+fn the_mode_overrides_the_opcode_in_a_multi() {
+    let mut it = fixture();
+    let id = it.connect();
+    let without_ttl =
+        CreateTtlRequest { create: new_znode("/p", CreateMode::PERSISTENT), ttl_ms: 1 };
+    let container = Request::Create(new_znode("/c", CreateMode::CONTAINER));
+    it.run(id, [multi([container, Request::CreateTtl(without_ttl)])]);
+    let lifetimes = ["/c", "/p"].map(|path| it.server.state().tree().get(path).unwrap().lifetime());
+    assert_eq!(lifetimes, [Lifetime::Container, Lifetime::Persistent]);
+    let error = it.error(id, &multi([create_as("/t", CreateMode::TTL)]));
+    assert_eq!(error, ErrorCode::MARSHALLING_ERROR);
 }

@@ -73,6 +73,23 @@ fn a_client_that_has_seen_a_later_zxid_gets_no_response() {
 }
 
 #[test]
+fn a_client_that_is_ahead_neither_creates_nor_moves_nor_renews_a_session() {
+    let mut it = Fixture::new();
+    let (owner, granted) = it.handshake(&new_session());
+    it.pass(TIMEOUT_MS - 1);
+    for request in [new_session(), resume(&granted)] {
+        let id = it.begin_handshake(&ConnectRequest { last_zxid_seen: Zxid(2), ..request });
+        it.commit();
+        let ahead = CloseReason::ClientAhead { seen: Zxid(2), last: Zxid(1) };
+        assert_eq!((it.close_reason(id), it.close_reason(owner)), (Some(ahead), None));
+    }
+    it.pass(1);
+    assert!(it.server.state().sessions().is_empty());
+    let expired = ConnectRequest { last_zxid_seen: Zxid(9), ..resume(&granted) };
+    assert_eq!(it.handshake(&expired).1.timeout_ms, 0);
+}
+
+#[test]
 fn a_closed_session_leaves_no_ephemeral_of_its_pipelined_writes() {
     let mut it = Fixture::new();
     let id = it.connect();

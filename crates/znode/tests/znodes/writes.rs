@@ -1,6 +1,8 @@
 //! Writes, their stats and their errors.
 
-use znode::wire::{Buffer, CreateMode, ErrorCode, Jute, MultiHeader, OpCode, Request, SetData};
+use znode::wire::{
+    Buffer, CreateMode, ErrorCode, Jute, MultiHeader, OpCode, Operations, Request, SetData,
+};
 
 use crate::fixture::Fixture;
 use crate::packets::{check, children, create, create_as, delete, get, multi, set, watching};
@@ -107,4 +109,15 @@ fn a_failed_multi_leaves_no_trace() {
     assert_eq!(it.replies(id)[1].value::<String>(), "/a/0000000000");
     assert_eq!((it.stat("/a").version, it.server.state().tree().ephemeral_count()), (0, 1));
     assert_eq!(it.replies(watcher), []);
+}
+
+#[test]
+fn a_nested_multi_is_malformed_and_keeps_the_connection() {
+    let mut it = Fixture::new();
+    let id = it.connect();
+    for kind in [Request::Multi, Request::MultiRead] {
+        let nested = kind(Operations(vec![kind(Operations(Vec::new()))]));
+        assert_eq!(it.error(id, &nested), ErrorCode::MARSHALLING_ERROR);
+        assert_eq!(it.close_reason(id), None);
+    }
 }
