@@ -17,6 +17,7 @@ from zookeeper import Apache, Klamm
 COMMON = [one_server.kafka_documentation, one_server.optional_sasl, one_server.enforced_on_a_unified_port]
 OWN = [
     one_server.renewal,
+    one_server.client_addresses,
     one_server.admin_server,
     one_server.confluent_image,
     three_servers.strimzi,

@@ -140,6 +140,15 @@ def renewal(klamm: Klamm, _: Java, folder: Path) -> None:
         kazoo.create("/still-connected")
 
 
+def client_addresses(klamm: Klamm, _: Java, folder: Path) -> None:
+    """Over TLS 1.2, only a certificate with the client's IP address is accepted."""
+    keys = stores("ssl") | {"ssl.protocol": "TLSv1.2", "ssl.clientHostnameVerification": "true"}
+    ensemble = Ensemble(klamm, folder, 1, keys)
+    port = add_secure_port(ensemble.servers[0])
+    with ensemble:
+        expect([tls_word(port, "ruok", name) for name in ("node", "node-without-ip", "alice")], ["imok", "", ""])
+
+
 def admin_server(klamm: Klamm, _: Java, folder: Path) -> None:
     """CVE-2024-51504 and CVE-2025-58457: no header unlocks a command that reads or replaces the tree."""
     ensemble = Ensemble(klamm, folder, 1, {"admin.enableServer": "true", "admin.snapshot.enabled": "true"})
