@@ -7,7 +7,8 @@
 //! files of a majority. It imports them, and the other servers fetch its state.
 //!
 //! Invariants:
-//! - A server votes for one id, also across restarts, so two ids never both get a majority.
+//! - A server votes for one id, also across restarts, so two ids never both get a majority. It
+//!   changes its vote only after all servers have voted without a majority.
 //! - Only servers with files count towards the majority of an import, because an empty server may
 //!   have lost an acknowledged write.
 //! - A server never joins if its files may have acknowledged writes that the ensemble lacks.
@@ -92,6 +93,17 @@ pub fn check(local: &ServerStatus, id: i32, peer: &ServerStatus) -> Result<(), M
 pub fn decide(local: &ServerStatus, peers: &[ServerStatus], has_waited: bool) -> Decision {
     let vote_count = |id: &str| peers.iter().chain([local]).filter(|it| it.ensemble == id).count();
     let majority = local.servers.len() / 2 + 1;
+    let all = || peers.iter().chain([local]);
+    let is_outvoted = |it: &&ServerStatus| {
+        !it.is_member && !it.ensemble.is_empty() && vote_count(&it.ensemble) < majority
+    };
+    // Five servers can split three ways. The voters of the greatest proposal never change.
+    if all().filter(is_outvoted).count() == local.servers.len()
+        && let Some(greatest) = all().max_by_key(|it| (it.origin.position, &it.ensemble))
+        && greatest.ensemble != local.ensemble
+    {
+        return Decision::Vote(greatest.ensemble.clone(), greatest.origin);
+    }
     let followed = peers.iter().filter(|it| it.is_member || local.ensemble.is_empty());
     let voters = followed.chain([local]).filter(|it| !it.ensemble.is_empty());
     let Some(voter) =
@@ -116,6 +128,14 @@ pub fn decide(local: &ServerStatus, peers: &[ServerStatus], has_waited: bool) ->
     } else {
         Decision::Vote(ensemble, origin)
     }
+}
+
+/// The epoch in which a server that has lost its log rejoins, so that it follows no deposed leader.
+/// `None` until the peers include a server of every majority that may have elected a leader.
+pub fn rejoining_epoch(local: &ServerStatus, peers: &[ServerStatus]) -> Option<i32> {
+    let known = peers.iter().filter(|it| it.ensemble == local.ensemble && it.epoch >= 0);
+    let is_enough = known.clone().count() >= local.servers.len().div_ceil(2);
+    known.map(|it| it.epoch).max().filter(|_| is_enough)
 }
 
 /// The server with the newest files proposes, or among equals the one with the lowest id.
@@ -176,6 +196,24 @@ mod tests {
         );
         assert_eq!(decide(&server(1, "y"), &[server(2, "x")], true), Decision::Wait);
         assert_eq!(decide(&server(3, "x"), &[server(2, "x")], true), join("x", false));
+    }
+
+    #[test]
+    fn a_split_vote_of_all_servers_moves_to_the_greatest_proposal() {
+        let votes = [(1, "x"), (2, "x"), (3, "y"), (4, "y"), (5, "z")]
+            .map(|(id, vote)| ServerStatus { servers: vec![1, 2, 3, 4, 5], ..server(id, vote) });
+        let moved = Decision::Vote("z".into(), Origin::default());
+        assert_eq!(decide(&votes[0], &votes[1..], true), moved);
+        assert_eq!(decide(&votes[0], &votes[2..], true), Decision::Wait);
+        assert_eq!(decide(&votes[4], &votes[..4], true), Decision::Wait);
+    }
+
+    #[test]
+    fn an_emptied_server_needs_the_epochs_of_half_of_the_servers() {
+        let peer = |id, ensemble, epoch| ServerStatus { epoch, ..server(id, ensemble) };
+        let epoch = |third| rejoining_epoch(&server(1, "x"), &[peer(2, "x", 4), third]);
+        let thirds = [peer(3, "x", 5), peer(3, "x", -1), peer(3, "y", 5)];
+        assert_eq!(thirds.map(epoch), [Some(5), None, None]);
     }
 
     #[test]

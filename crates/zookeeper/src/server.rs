@@ -109,6 +109,12 @@ impl ZooKeeper {
         if membership.is_catching_up {
             info!("this server does not vote until it has caught up with a leader");
             quorum.abstain_until_caught_up();
+            self.serve_election_port()?;
+            select! {
+                biased;
+                stopped = &mut stop => return Ok(stopped),
+                epoch = joining::await_epoch(&node) => quorum.restore_epoch(epoch, node.now()),
+            }
         }
         if membership.origin.importer().is_some() {
             self.directories.mark_apache_files().await?;
@@ -130,7 +136,7 @@ impl ZooKeeper {
         self.log_tasks.join_next().await;
         quorum.close().await?;
         if let Some(port) = port {
-            port.drain(Duration::ZERO).await;
+            port.close().await;
         }
         Ok(stopped)
     }

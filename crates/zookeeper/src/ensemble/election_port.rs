@@ -99,5 +99,6 @@ async fn status(node: &Node, hello: &Hello) -> ServerStatus {
     let is_importer = status.origin.importer() == Some(status.server_id);
     let start = if is_importer { quorum::IMPORTED.offset } else { Offset::ZERO };
     let has_log = node.quorum.get().is_some_and(|quorum| quorum.log_end_offset() > start);
-    ServerStatus { caller_incarnation, has_begun: status.has_begun || has_log, ..status }
+    let epoch = node.quorum.get().map_or(LeaderEpoch::NONE, |quorum| quorum.role().epoch()).0;
+    ServerStatus { caller_incarnation, epoch, has_begun: status.has_begun || has_log, ..status }
 }

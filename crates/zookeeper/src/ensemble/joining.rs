@@ -11,6 +11,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use protocol::Uuid;
+use protocol::ids::LeaderEpoch;
 use quorum::QuorumError;
 use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep, timeout};
@@ -61,6 +62,23 @@ pub(crate) async fn join(
     directories.store(&membership).await?;
     publish(node, &membership);
     Ok(membership)
+}
+
+/// Waits for the epoch in which a server that has lost its log may rejoin.
+pub(crate) async fn await_epoch(node: &Arc<Node>) -> LeaderEpoch {
+    let mut warned = BTreeSet::new();
+    loop {
+        let warn_once = |message: String| {
+            if warned.insert(message.clone()) {
+                warn!("{message}");
+            }
+        };
+        let (peers, _) = probe_peers(node, warn_once).await;
+        if let Some(epoch) = founding::rejoining_epoch(&node.status.borrow(), &peers) {
+            return LeaderEpoch(epoch);
+        }
+        sleep(SLOW_PROBE_INTERVAL).await;
+    }
 }
 
 async fn agree(node: &Arc<Node>, directories: &Directories) -> Result<Membership, Error> {

@@ -30,6 +30,8 @@ use quorum::{
 };
 use raft::{Endpoint, KraftVersionRange, ReplicaKey, SnapshotRetention, Timeouts, Voter, VoterSet};
 use tokio::runtime::Handle;
+use tokio::sync::oneshot;
+use tokio::task::JoinHandle;
 use tracing::warn;
 
 use super::election_port::{CONNECTIONS_MAX, IDLE_TIMEOUT};
@@ -45,6 +47,12 @@ const KEYS: [ApiKey; 6] = [
     ApiKey::BeginQuorumEpoch,
     ApiKey::EndQuorumEpoch,
 ];
+
+/// The served port. Dropping it closes the port in the background.
+pub(crate) struct QuorumPort {
+    open: oneshot::Sender<()>,
+    closing: JoinHandle<()>,
+}
 
 struct QuorumService {
     node: Arc<Node>,
@@ -104,7 +112,7 @@ pub(crate) fn listen(
     quorum: Arc<Quorum>,
     acceptor: Box<dyn Acceptor>,
     timers: Timers,
-) -> Server {
+) -> QuorumPort {
     let ensemble = node.status.borrow().ensemble.clone();
     let acceptor = node.peer_security.protect(acceptor);
     let service = Arc::new(QuorumService { node, quorum, ensemble });
@@ -137,7 +145,19 @@ pub(crate) fn listen(
         timers,
         tls_runtime: Handle::current(),
     };
-    Server::start(acceptor, parts)
+    let (server, (open, dropped)) = (Server::start(acceptor, parts), oneshot::channel());
+    let closing = tokio::spawn(async {
+        let _ = dropped.await;
+        server.drain(Duration::ZERO).await;
+    });
+    QuorumPort { open, closing }
+}
+
+impl QuorumPort {
+    pub(crate) async fn close(self) {
+        drop(self.open);
+        let _ = self.closing.await;
+    }
 }
 
 impl Service for QuorumService {
