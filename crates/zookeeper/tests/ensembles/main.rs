@@ -1,0 +1,22 @@
+//! Whole ensembles on a simulated network, disk and clock; see docs/simulation.md.
+//!
+//! `KLAMM_SIM_SEEDS=FIRST..END` selects other seeds for every test.
+
+#![cfg(test)]
+
+mod client;
+mod ensemble;
+mod faults;
+mod history;
+mod membership;
+mod network;
+#[allow(dead_code, reason = "the tests of `znode` use the rest")]
+#[path = "../../../znode/tests/znodes/packets.rs"]
+mod packets;
+#[path = "../../../sim/src/panics.rs"]
+mod panics;
+mod replication;
+mod runner;
+mod sessions;
+mod storms;
+mod workload;
