@@ -15,6 +15,7 @@ use crate::workspace;
 
 const GOLDEN_MESSAGES: &str = "crates/protocol/tests/golden";
 const GOLDEN_BATCHES: &str = "crates/protocol/tests/golden_batches";
+const GOLDEN_ZNODES: &str = "crates/znode/tests/znodes/golden";
 const STORES: &str = "tests/certificates/stores";
 const OAUTH: &str = "tests/oauth";
 const JAAS_SEEDS: [&str; 2] = [
@@ -71,6 +72,8 @@ fn seeds(root: &Path, target: &str) -> Result<Vec<Vec<u8>>> {
         "principal_rules" => RULE_SEEDS.map(Vec::from).into(),
         "sasl" => SASL_SEEDS.map(Vec::from).into(),
         "stores" => store_seeds(root)?,
+        "jute" => hex_lines(root, &format!("{GOLDEN_ZNODES}/log-1.txt"))?,
+        "zookeeper_packets" => hex_lines(root, "fuzz/zookeeper_packets.txt")?,
         _ => Vec::new(),
     };
     seeds.retain(|seed| seed.len() <= SEED_BYTES_MAX);
@@ -88,6 +91,10 @@ fn oauth_seeds(root: &Path) -> Result<Vec<Vec<u8>>> {
 fn store_seeds(root: &Path) -> Result<Vec<Vec<u8>>> {
     let entries = fs::read_dir(root.join(STORES)).with_context(|| format!("list {STORES}"))?;
     entries.map(|entry| fs::read(entry?.path()).with_context(|| format!("read {STORES}"))).collect()
+}
+
+fn hex_lines(root: &Path, path: &str) -> Result<Vec<Vec<u8>>> {
+    read(root, path)?.lines().filter(|line| !line.starts_with('#')).map(from_hex).collect()
 }
 
 fn message_seeds(

@@ -221,7 +221,8 @@ fn measure_visits(bench: &Bench, options: &Options, record: &mut Record) -> Resu
         }
         Chosen::ZooKeeper => {
             let load = workspace::built_for_release(root, "load-zookeeper")?;
-            let visit = |bench: &Bench, it, keep: Keep| ZOOKEEPER.visit(bench, Some(&load), it, keep);
+            let visit =
+                |bench: &Bench, it, keep: Keep| ZOOKEEPER.visit(bench, Some(&load), it, keep);
             bench.rounds(options, pair, visit, record)?;
         }
         Chosen::Clients => {

@@ -389,7 +389,11 @@ fn beside_kafka(
 ) -> Option<Outcome> {
     let [ours, kafka] = medians(results, scenario, measure)?;
     Some(Outcome {
-        measured: format!("{:.2} of {}'s ({ours:.2} to {kafka:.2})", ours / kafka, baseline(scenario)),
+        measured: format!(
+            "{:.2} of {}'s ({ours:.2} to {kafka:.2})",
+            ours / kafka,
+            baseline(scenario)
+        ),
         is_met: ours <= kafka * ratio_max,
     })
 }
@@ -403,7 +407,11 @@ fn at_least_kafkas(
 ) -> Option<Outcome> {
     let [ours, kafka] = medians(results, scenario, measure)?;
     Some(Outcome {
-        measured: format!("{:.2} of {}'s ({ours:.0} to {kafka:.0})", ours / kafka, baseline(scenario)),
+        measured: format!(
+            "{:.2} of {}'s ({ours:.0} to {kafka:.0})",
+            ours / kafka,
+            baseline(scenario)
+        ),
         is_met: ours >= kafka * ratio_min,
     })
 }

@@ -51,6 +51,7 @@ const APPLICATIONS: Tests = Tests { program: "applications", filter: "match_the_
 const SPLIT_BATCHES: Tests = Tests { program: "applications", filter: "split_batch" };
 const JOINS: Tests = Tests { program: "streams", filter: "stream_joins::" };
 const CRASHES: Tests = Tests { program: "streams", filter: "crashes::" };
+const ZNODES: Tests = Tests { program: "znodes", filter: "" };
 pub(super) const TRANSACTION_PATH: Tests = Tests { program: "transaction_path", filter: "" };
 
 pub(super) const KNOWN_BUGS: &[KnownBug] = &[
@@ -117,6 +118,11 @@ pub(super) const KNOWN_BUGS: &[KnownBug] = &[
     bug("both_join_sides_close_after_the_same_time", "KAFKA-13721", JOINS).in_streams(),
     // An instance would have to crash between the commit and the retry of the halves.
     bug("flushes_do_not_wait_for_split_batches", "KAFKA-19479", SPLIT_BATCHES).not_simulated(),
+    // The ZooKeeper server is not part of these simulations.
+    bug("expired_sessions_are_replaced", "ClickHouse Keeper", ZNODES).not_simulated(),
+    bug("deletions_keep_the_pzxid", "missed child watches", ZNODES).not_simulated(),
+    bug("failed_multis_stay_visible", "non-atomic multi", ZNODES).not_simulated(),
+    bug("snapshots_have_half_a_multi", "fuzzy snapshots", ZNODES).not_simulated(),
 ];
 
 const fn bug(name: &'static str, known_as: &'static str, tests: Tests) -> KnownBug {

@@ -22,6 +22,7 @@ const TESTS: &[&str] = &[
     "streams",
     "transaction_path",
     "transactions",
+    "znodes",
 ];
 const SIMULATION: &str = "sim";
 

@@ -170,7 +170,7 @@ const LAYERS: &[Layer] = &[
     ),
     chore("compat-quorum", &["protocol", "raft", "metadata", "storage", "quorum"]),
     chore("compat-storage", &["protocol", "storage"]),
-    chore("fuzz", &["protocol", "security"]),
+    chore("fuzz", &["protocol", "security", "znode"]),
     chore("load-klamm", &["klamm-client"]),
     chore("load-streams", &["klamm-client", "klamm-streams"]),
     chore("load-zookeeper", &["znode"]),

@@ -11,6 +11,7 @@ mod validation;
 
 use std::sync::Arc;
 
+use protocol::mutant;
 use protocol::time::Now;
 
 use crate::acl::Caller;

@@ -5,6 +5,8 @@
 
 use std::cmp::Ordering;
 
+use protocol::mutant;
+
 use crate::acl::{self, Caller};
 use crate::path;
 use crate::state::State;
@@ -53,7 +55,13 @@ impl Validator<'_> {
         for request in operations {
             let txn = match self.operation(state.tree(), request) {
                 Ok(txn) => txn,
-                Err(error) => return Ok(failed_multi(count, txns.len(), error)),
+                Err(error) => {
+                    mutant!(failed_multis_stay_visible {
+                        txns.resize(count, Txn::Error(error).encoded());
+                        break;
+                    });
+                    return Ok(failed_multi(count, txns.len(), error));
+                }
             };
             state.execute(ConnectionId::NONE, &header, &txn, &mut Vec::new())??;
             size += 8 + txns.push_mut(txn.encoded()).bytes.len();

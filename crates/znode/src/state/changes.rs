@@ -2,6 +2,8 @@
 
 use std::sync::Arc;
 
+use protocol::mutant;
+
 use crate::path;
 use crate::response::{Body, Response};
 use crate::tree::{Attributes, Lifetime, Tree};
@@ -129,6 +131,11 @@ impl Changes<'_> {
         let mut attributes = old.attributes().clone();
         attributes.stat.pzxid = self.header.zxid;
         update(&mut attributes);
+        mutant!(deletions_keep_the_pzxid {
+            if attributes.child_count < old.stat().child_count {
+                attributes.stat.pzxid = old.stat().pzxid;
+            }
+        });
         self.tree.put(path, old.data(), attributes);
         Ok(event(EventType::NODE_CHILDREN_CHANGED, path, old.acl()))
     }

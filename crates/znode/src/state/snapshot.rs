@@ -5,6 +5,8 @@
 use std::iter::once;
 use std::sync::Arc;
 
+use protocol::mutant;
+
 use super::{Session, State, StateError};
 use crate::tree::{Attributes, Tree};
 use crate::wire::{
@@ -33,14 +35,21 @@ pub struct SnapshotLoader {
 impl State {
     /// Encodes each record on demand.
     pub fn snapshot_records(&self) -> impl Iterator<Item = Vec<u8>> + Send {
+        let state = self;
+        mutant!(snapshots_have_half_a_multi: state = {
+            let torn = Box::leak(Box::new(self.clone()));
+            let mut changed = self.tree.iter().filter(|it| it.stat().mzxid.0 == self.zxid.0.max(1));
+            let _ = changed.nth(1).map(|second| torn.tree.remove(&second.path()));
+            &*torn
+        });
         let mut first = FORMAT_VERSION.to_bytes();
-        self.summary().encode(&mut first);
-        let sessions = self.sessions.iter().map(|(&id, session)| {
+        state.summary().encode(&mut first);
+        let sessions = state.sessions.iter().map(|(&id, session)| {
             let Session { timeout_ms, connection, next_sequence } = *session;
             SnapshotSession { id, timeout_ms, connection, next_sequence }.to_bytes()
         });
         let mut previous_acl = None;
-        let znodes = self.tree.iter().map(move |znode| {
+        let znodes = state.tree.iter().map(move |znode| {
             let Attributes { stat, child_count, ref acl } = *znode.attributes();
             let acl =
                 if previous_acl.replace(acl) == Some(acl) { Vec::new() } else { acl.to_vec() };

@@ -172,8 +172,11 @@ impl Ensemble {
 
     /// Whether a server has records on its disk, and votes.
     pub(crate) fn has_caught_up(&self, id: i32) -> bool {
-        let membership = String::from_utf8(self.files(id, "ensemble.properties")).unwrap();
-        membership.contains("catching.up=false") && !self.files(id, ".log").is_empty()
+        self.membership(id).contains("catching.up=false") && !self.files(id, ".log").is_empty()
+    }
+
+    pub(crate) fn membership(&self, id: i32) -> String {
+        String::from_utf8(self.files(id, "ensemble.properties")).unwrap()
     }
 
     /// The durable bytes of the files whose names end with `suffix`.

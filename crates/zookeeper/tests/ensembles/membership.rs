@@ -31,7 +31,7 @@ fn a_server_remembers_its_founding_vote() {
         it.start(1);
         it.start(2);
         let first = loop {
-            match [1, 2].into_iter().find(|id| !it.files(*id, "ensemble.properties").is_empty()) {
+            match [1, 2].into_iter().find(|id| it.membership(*id).contains("founding=false")) {
                 Some(id) => break id,
                 None => pass(1).await,
             }
