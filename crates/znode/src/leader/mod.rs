@@ -215,6 +215,8 @@ impl Leader {
 fn admit(proposal: Arc<Proposal>, state: &State) -> Option<(Arc<Proposal>, Txn)> {
     let Handshake { timeout_ms, last_zxid_seen } = Jute::decode(&mut &proposal.body[..]).ok()?;
     let Proposal { connection, session, .. } = *proposal;
+    mutant!(expired_sessions_are_replaced:
+        session = state.sessions().get(&session).map_or(SessionId::NONE, |_| session));
     if last_zxid_seen > state.zxid() {
         Some((Proposal { connection, ..Proposal::default() }.into(), Txn::Sync(String::new())))
     } else if session == SessionId::NONE {
