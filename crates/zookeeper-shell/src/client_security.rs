@@ -7,15 +7,18 @@ use security::ConfigMap;
 use security::java_options::JavaOptions;
 use znode::digest_md5::Login;
 
-use crate::console::Dialect;
-use crate::options::Options;
+use crate::options::{APACHE_TOOL, KAFKA_TOOL, Options};
 
-pub(crate) fn load(options: &Options) -> Result<(Option<TlsConnector>, Option<Login>)> {
+pub(crate) fn load(
+    program: &str,
+    options: &Options,
+) -> Result<(Option<TlsConnector>, Option<Login>)> {
     let mut files = read(options.client_file.as_deref())?;
     files.append(&mut translate_kafka_keys(&read(options.kafka_tls_file.as_deref())?));
-    let variables: &[&str] = match options.dialect {
-        Dialect::Apache => &["JAVA_TOOL_OPTIONS", "CLIENT_JVMFLAGS", "JVMFLAGS"],
-        Dialect::Kafka => &["JAVA_TOOL_OPTIONS", "KAFKA_OPTS"],
+    let variables: &[&str] = match program {
+        APACHE_TOOL => &["JAVA_TOOL_OPTIONS", "CLIENT_JVMFLAGS", "JVMFLAGS"],
+        KAFKA_TOOL => &["JAVA_TOOL_OPTIONS", "KAFKA_OPTS"],
+        _ => &["JAVA_TOOL_OPTIONS", "KAFKA_OPTS", "CLIENT_JVMFLAGS", "JVMFLAGS"],
     };
     let mut flags = Vec::from_iter(variables.iter().filter_map(|name| std::env::var(name).ok()));
     let sasl = files.with_prefix("sasl.");

@@ -48,7 +48,7 @@ pub fn run(call: &Call, out: &mut dyn Output) -> Result<ExitCode> {
         write!(out, "{}", options::help(&call.program))?;
         return Ok(ExitCode::SUCCESS);
     };
-    let (tls, login) = client_security::load(&options)?;
+    let (tls, login) = client_security::load(&call.program, &options)?;
     let settings = client::Settings {
         transport: Arc::new(TcpTransport::new(TcpOptions::default())),
         session_timeout: options.session_timeout,

@@ -144,6 +144,7 @@ def security(program: Program = OURS) -> None:
         for text in ("state:SaslAuthenticated", "x509: ", "sasl: alice"):
             expect(both, 0, text)
         expect(OWN.run(server.address, "ls", "/", CLIENT_JVMFLAGS=login("wrong")), 1, "state:AuthFailed", "SASL")
+        expect(OWN.run(server.address, "whoami", KAFKA_OPTS=login("secret")), 0, "sasl: alice")
         untrusting = OWN.run(secure, "ls", "/", CLIENT_JVMFLAGS="-Dzookeeper.client.secure=true")
         expect(untrusting, 1, "", "certificate")
 

@@ -362,6 +362,7 @@ mod tests {
     fn tools_for_zookeeper_connect_and_streams_get_a_pointer() {
         for (line, expected) in [
             ("zookeeper-security-migration.sh", "`klamm metadata-shell`"),
+            ("klamm zookeeper-shell", "`klamm zookeeper shell`"),
             ("klamm zookeeper", "`zookeeper start`"),
             ("bin/connect-plugin-path.sh", "own bin/connect-plugin-path.sh"),
             ("klamm help connect", "`connect start`"),

@@ -8,6 +8,7 @@ pub(super) const WITHOUT_ZOOKEEPER: &str = "ZooKeeper is not needed: nodes keep 
 pub(super) fn pointer(name: &str) -> Option<String> {
     let name = name.strip_prefix("kafka-").unwrap_or(name);
     Some(match name.split('-').next()? {
+        "zookeeper" if name == "zookeeper-shell" => "Use `klamm zookeeper shell`.".to_owned(),
         "zookeeper" if name != "zookeeper" => {
             format!("{WITHOUT_ZOOKEEPER} To inspect the metadata, use `klamm metadata-shell`.")
         }
