@@ -125,6 +125,9 @@ impl Node {
 
     /// Whether this server accepts sessions.
     pub(crate) fn is_serving(&self) -> bool {
+        if self.lock().server.is_behind() {
+            return false;
+        }
         let wait = Duration::from_millis(self.lock().server.heartbeat_wait_ms(self.now()));
         self.contact.borrow().is_some_and(|at| at.elapsed().max(wait) < SERVING_TIMEOUT)
     }

@@ -152,9 +152,12 @@ impl ZooKeeper {
     /// Completes when the server first accepts sessions, which needs a majority.
     pub fn serving(&self) -> impl Future<Output = ()> + use<> {
         let mut contact = self.node.contact.subscribe();
+        let node = Arc::downgrade(&self.node);
         async move {
-            if contact.wait_for(Option::is_some).await.is_err() {
-                pending::<()>().await;
+            while !node.upgrade().is_some_and(|node| node.is_serving()) {
+                if contact.changed().await.is_err() {
+                    pending::<()>().await;
+                }
             }
         }
     }
@@ -183,7 +186,7 @@ impl ZooKeeper {
         self.tasks.spawn(applying::run(node.clone(), quorum.clone(), applied.0, to_snapshot.0));
         self.tasks.spawn(leading::run(node.clone(), quorum.clone(), applied.1));
         self.spawn(forwarding::run(node.clone(), quorum.clone()));
-        self.spawn(forwarding::check_leases(node.clone()));
+        self.spawn(forwarding::check_leases(node.clone(), quorum.clone()));
         self.spawn(log_fetch_failures(quorum.clone()));
         let (quorum, clock) = (quorum.clone(), move || node.now());
         self.log_tasks.spawn(task.run(clock.clone()));

@@ -162,7 +162,7 @@ async fn announce(
         biased;
         () = &mut serving => {}
         () = tokio::time::sleep(MAJORITY_TIMEOUT), if has_peers => {
-            report("waiting for a majority")?;
+            report("catching up or waiting for a majority")?;
             serving.await;
         }
     }

@@ -101,7 +101,7 @@ impl ClientPort {
         let fields = BTreeMap::from_iter(fields.map(|it| (it.0.to_owned(), it.1.to_owned())));
         ensure!(
             !response.contains("not currently serving"),
-            "running, but not serving: it needs a majority"
+            "running, but not serving: it needs a majority, is catching up, or has a full disk"
         );
         ensure!(fields.contains_key("Mode"), "the response to srvr has no mode");
         Ok(fields)

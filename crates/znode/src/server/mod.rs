@@ -40,6 +40,8 @@ pub struct Server {
     last_connection: ConnectionId,
     changed: BTreeSet<ConnectionId>,
     heartbeat: Option<Heartbeat>,
+    /// Set only while there is a heartbeat, whose return clears it.
+    is_behind: bool,
     digests: VecDeque<(Zxid, i64)>,
     record_sizes: RecordSizes,
 }
@@ -61,6 +63,7 @@ impl Server {
             last_connection: ConnectionId((random >> 2) as i64),
             changed: BTreeSet::new(),
             heartbeat: None,
+            is_behind: false,
             digests: VecDeque::new(),
             record_sizes: RecordSizes::NONE,
         }
@@ -168,6 +171,7 @@ impl Server {
         events.into_iter().for_each(|event| self.notify(event, zxid));
         if self.heartbeat.take_if(|heartbeat| heartbeat.id == record.connection).is_some() {
             self.connections.values_mut().for_each(|it| it.lease.complete_heartbeat());
+            self.is_behind = false;
         }
         if let Some(connection) = self.connections.get_mut(&record.connection)
             && [SessionId::NONE, session].contains(&connection.session)
@@ -188,7 +192,9 @@ impl Server {
     /// skipped records may have had their responses and events.
     pub fn install(&mut self, state: State) -> State {
         self.close_where(CloseReason::StateReplaced, |_| true);
-        self.heartbeat = None;
+        // The snapshot may have replaced the heartbeat's record.
+        self.heartbeat = self.heartbeat.filter(|_| self.is_behind);
+        self.shared.proposals.extend(self.heartbeat.map(Heartbeat::proposal));
         mem::replace(&mut self.shared.state, state)
     }
 
@@ -202,9 +208,20 @@ impl Server {
             it.has_lease() && it.lease.has_ended(it.timeout_ms as u64, wait_ms, now_ms)
         });
         let mut leased = self.connections.values().filter(|it| it.has_lease());
-        if self.heartbeat.is_none()
-            && leased.any(|it| it.lease.needs_heartbeat(it.timeout_ms as u64, now_ms))
-        {
+        if leased.any(|it| it.lease.needs_heartbeat(it.timeout_ms as u64, now_ms)) {
+            self.propose_heartbeat(now_ms);
+        }
+    }
+
+    /// Marks this server as behind until a heartbeat has returned through the log, and with it all
+    /// earlier records.
+    pub fn begin_catching_up(&mut self, now: Now) {
+        self.is_behind = true;
+        self.propose_heartbeat(now.monotonic_ms);
+    }
+
+    fn propose_heartbeat(&mut self, now_ms: u64) {
+        if self.heartbeat.is_none() {
             self.connections.values_mut().for_each(|it| it.lease.begin_heartbeat());
             self.last_connection.0 += 1;
             let heartbeat = Heartbeat { id: self.last_connection, started_ms: now_ms };
@@ -224,6 +241,11 @@ impl Server {
     /// The age of the heartbeat that has not returned yet, or 0.
     pub fn heartbeat_wait_ms(&self, now: Now) -> u64 {
         self.heartbeat.map_or(0, |heartbeat| now.monotonic_ms.saturating_sub(heartbeat.started_ms))
+    }
+
+    /// See [`Self::begin_catching_up`].
+    pub const fn is_behind(&self) -> bool {
+        self.is_behind
     }
 
     pub const fn has_proposals(&self) -> bool {

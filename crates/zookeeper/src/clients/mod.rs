@@ -143,7 +143,8 @@ impl Client {
             timeout_at(deadline, self.input.fill()).await??;
         }
         if !self.node.is_serving() {
-            return Ok(Some(CloseReason::NoLeader));
+            // Clients retry several times a second, so this is logged only at the debug level.
+            return Err(io::Error::other("this server is not serving"));
         }
         loop {
             let readiness = self.exchange()?;

@@ -9,6 +9,7 @@ use quorum::{Committed, Quorum, QuorumError, SnapshotSource};
 use raft::BatchContent;
 use tokio::sync::watch;
 use tokio::task::yield_now;
+use tokio::time::Instant;
 use znode::{SnapshotLoader, SnapshotSchedule, State, StateError};
 
 use crate::directory::log_directory;
@@ -38,7 +39,12 @@ pub(crate) async fn run(
     let (mut listener, mut applier) = (quorum.listen(Offset::ZERO), Applier::default());
     let corrupt = |source| Error::State { directory: log_directory(&node.config), source };
     loop {
-        applier.apply(&node, listener.next().await?).map_err(corrupt)?;
+        let committed = listener.next().await?;
+        let was_behind = node.lock().server.is_behind();
+        applier.apply(&node, committed).map_err(corrupt)?;
+        if was_behind && !node.lock().server.is_behind() {
+            node.contact.send_replace(Some(Instant::now()));
+        }
         let (state, end_offset) = (node.lock().server.state().clone(), listener.position());
         applied.send_replace(end_offset);
         let is_written =

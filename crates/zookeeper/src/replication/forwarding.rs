@@ -9,7 +9,7 @@ use std::io;
 use std::sync::Arc;
 use std::time::Duration;
 
-use quorum::{Quorum, QuorumLeader};
+use quorum::{CopyError, Quorum, QuorumLeader};
 use tokio::select;
 use tokio::time::{Instant, Interval, MissedTickBehavior, interval, sleep, timeout};
 use tracing::{info, warn};
@@ -24,6 +24,9 @@ const RECONNECT_BACKOFF: Duration = Duration::from_millis(100);
 const FAILURES_BEFORE_WARNING: u32 = 30;
 
 pub(crate) async fn run(node: Arc<Node>, quorum: Arc<Quorum>) -> Infallible {
+    if node.config.peers().next().is_some() {
+        node.lock().server.begin_catching_up(node.now());
+    }
     let mut status = quorum.status();
     loop {
         let leader = status.borrow_and_update().leader;
@@ -49,13 +52,17 @@ pub(crate) async fn run(node: Arc<Node>, quorum: Arc<Quorum>) -> Infallible {
 
 /// Disconnects clients while no leader renews their sessions. Without peers, no session can expire
 /// unnoticed.
-pub(crate) async fn check_leases(node: Arc<Node>) -> Infallible {
+pub(crate) async fn check_leases(node: Arc<Node>, quorum: Arc<Quorum>) -> Infallible {
     if node.config.peers().next().is_none() {
         return pending().await;
     }
     let mut ticks = ticker(&node);
     loop {
         ticks.tick().await;
+        let failure = quorum.fetch_failure().borrow().clone();
+        if failure.is_some_and(|failure| matches!(failure.reason, CopyError::NoSpace)) {
+            node.lock().server.begin_catching_up(node.now());
+        }
         node.update(|server| server.check_leases(node.now()));
         if node.lock().server.has_proposals() {
             node.proposed.notify_one();

@@ -82,6 +82,7 @@ async fn append(
             Err(QuorumError::LogHasGrown { .. }) => {}
             Err(error) if error.is_disk_full() => {
                 warn!("{error}; writes wait until there is space");
+                node.lock().server.begin_catching_up(node.now());
                 sleep(DISK_FULL_BACKOFF).await;
             }
             appended => return appended,

@@ -91,6 +91,11 @@ impl Client {
 
 /// Whether `srvr` promptly reports that the server is the leader.
 pub(crate) async fn is_leader(network: &Network, server: i32) -> bool {
+    srvr(network, server).await.contains("Mode: leader")
+}
+
+/// Empty if the server does not respond.
+pub(crate) async fn srvr(network: &Network, server: i32) -> String {
     let mut report = String::new();
     let reading = async {
         let mut connection = open(network, server).await?;
@@ -98,7 +103,7 @@ pub(crate) async fn is_leader(network: &Network, server: i32) -> bool {
         connection.reader.read_to_string(&mut report).await
     };
     let _ = timeout(Duration::from_millis(50), reading).await;
-    report.contains("Mode: leader")
+    report
 }
 
 async fn open(network: &Network, server: i32) -> io::Result<Connection> {

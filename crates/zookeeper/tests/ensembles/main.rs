@@ -15,6 +15,7 @@ mod network;
 mod packets;
 #[path = "../../../sim/src/panics.rs"]
 mod panics;
+mod readiness;
 mod replication;
 mod runner;
 mod sessions;
