@@ -360,7 +360,7 @@ pub(crate) const COMMANDS: &[Command] = &[
     Command {
         words: &["zookeeper", "export"],
         tool: "zookeeper-export",
-        about: "Write a ZooKeeper server's data as files of Apache ZooKeeper.",
+        about: "Write a server's data as files of Apache ZooKeeper.",
         grammar: zookeeper::export::CONTROL.grammar(),
         marks_failures: false,
         run: zookeeper::export::run,
