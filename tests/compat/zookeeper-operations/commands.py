@@ -33,7 +33,7 @@ def check_daemon(klamm: Path, folder: Path) -> None:
     assert not (folder / "data").exists()
     try:
         assert f"is ready: {HOST}:{port}" in run(*command, "start", "--daemon", **variables)
-        assert ".lock" in run(*command, "start", "--daemon", code=1, **variables)
+        assert "already in use" in run(*command, "start", "--daemon", code=1, **variables)
         status = json.loads(run(*command, "status", "--output", "json"))
         assert status == {"address": f"{HOST}:{port}", "mode": "standalone", "zxid": "0x0", "znodes": 5}, status
         run(*command, "stop", "other.cfg", code=1)
