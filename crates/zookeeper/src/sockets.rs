@@ -14,8 +14,9 @@ use tracing::warn;
 
 /// The largest packet of a client, whatever `jute.maxbuffer` is.
 pub(crate) const PACKET_BYTES_MAX: usize = 16 << 20;
-/// The largest first packet of any connection, and the time for it.
+/// The largest first packet of any connection.
 pub(crate) const HANDSHAKE_BYTES_MAX: usize = 4 << 10;
+/// The time for the handshake of another server.
 pub(crate) const HANDSHAKE_TIMEOUT: Duration = Duration::from_secs(10);
 /// The capacity that an idle buffer keeps.
 pub(crate) const BUFFER_BYTES: usize = 64 << 10;

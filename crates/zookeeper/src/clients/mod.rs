@@ -23,8 +23,9 @@ use znode::wire::ConnectionId;
 use znode::{CloseReason, Reply};
 
 use crate::node::Node;
-use crate::sockets::{self, BUFFER_BYTES, PACKET_BYTES_MAX, PacketReader, invalid};
-use crate::sockets::{HANDSHAKE_BYTES_MAX, HANDSHAKE_TIMEOUT};
+use crate::sockets::{
+    self, BUFFER_BYTES, HANDSHAKE_BYTES_MAX, PACKET_BYTES_MAX, PacketReader, invalid,
+};
 use crate::{monitoring, tls};
 use admission::{Counts, Port};
 
@@ -81,7 +82,7 @@ async fn accept(
         let (node, peer) = (Arc::clone(node), connection.peer);
         let permit = counts.admit(&node.config, peer.ip())?;
         Some(async move {
-            match timeout(HANDSHAKE_TIMEOUT, port.negotiate(&node, connection)).await {
+            match timeout(node.config.handshake_timeout, port.negotiate(&node, connection)).await {
                 Ok(Ok((connection, subject))) => {
                     Client::new(&node, connection, subject).run().await
                 }
@@ -130,7 +131,7 @@ impl Client {
 
     /// Returns `None` after a four-letter word.
     async fn serve(&mut self) -> io::Result<Option<CloseReason>> {
-        let deadline = Instant::now() + HANDSHAKE_TIMEOUT;
+        let deadline = Instant::now() + self.node.config.handshake_timeout;
         if let [tls::FIRST_BYTE, 0x03, ..] =
             timeout_at(deadline, self.input.prefix::<4>()).await??
         {

@@ -7,6 +7,7 @@
 //! Invariant: loading changes no file.
 
 use std::path::{Path, PathBuf};
+use std::time::Duration;
 
 use net::transport::Address;
 use security::Secret;
@@ -137,6 +138,9 @@ fn read(properties: &Properties, sources: &Sources<'_>) -> Result<Config, Config
             default.connections_per_address_max,
         )?,
         connections_max: connections("maxCnxns", default.connections_max)?,
+        handshake_timeout: properties
+            .positive("nio.sessionlessCnxnTimeout")?
+            .map_or(default.handshake_timeout, |ms| Duration::from_millis(ms as u64)),
         snap_count: properties
             .positive("snapCount")?
             .map_or(default.snap_count, |it| it.max(2) as u64),

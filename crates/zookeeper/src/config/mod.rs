@@ -14,6 +14,7 @@ mod unsupported;
 
 use std::collections::BTreeMap;
 use std::path::PathBuf;
+use std::time::Duration;
 
 use net::transport::Address;
 use znode::Settings;
@@ -52,6 +53,8 @@ pub struct Config {
     pub connections_per_address_max: usize,
     /// `maxCnxns`, or less to keep descriptors for the log.
     pub connections_max: usize,
+    /// `nio.sessionlessCnxnTimeout`: the time for a client's first packet.
+    pub handshake_timeout: Duration,
     /// `snapCount`.
     pub snap_count: u64,
     /// `klamm.retentionBytes`: the size of log and snapshots above which old files are deleted.
@@ -85,6 +88,7 @@ impl Config {
             packet_bytes_max: 0xf_ffff,
             connections_per_address_max: 60,
             connections_max: usize::MAX,
+            handshake_timeout: Duration::from_secs(10),
             snap_count: 100_000,
             retention_bytes: 512 << 20,
             uses_digests: true,

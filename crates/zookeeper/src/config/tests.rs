@@ -152,3 +152,9 @@ fn a_mounted_volume_holds_the_data_unless_there_is_local_data() {
     assert!(directories(&["/bitnami"]).starts_with("/bitnami/zookeeper/data "));
     assert!(directories(&["/data", "klamm-zookeeper-data"]).starts_with("klamm-zookeeper-data "));
 }
+
+#[test]
+fn the_timeout_of_a_connection_without_a_session_is_configurable() {
+    let option = ("SERVER_JVMFLAGS", "-Dzookeeper.nio.sessionlessCnxnTimeout=1000");
+    assert_eq!(load_file("", &[option]).unwrap().0.handshake_timeout.as_millis(), 1000);
+}

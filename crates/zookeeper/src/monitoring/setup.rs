@@ -64,6 +64,8 @@ pub(super) fn environment(node: &Node) -> Small {
         ("zookeeper.version", VERSION),
         ("klamm.version", env!("CARGO_PKG_VERSION")),
         ("host.name", host_name.as_str()),
+        // Scripts look for this key. The value is ZooKeeper's for a missing property.
+        ("java.version", "<NA>"),
         ("os.name", "Linux"),
         ("os.arch", ARCH),
     ];
