@@ -76,7 +76,7 @@ def check_fields(client: Connection) -> None:
 
 
 def check_paths(client: Connection) -> None:
-    for path in ("", "bad", "/bad/", "/bad/.", "/bad/..", "//bad", "/bad\0", "\0bad", "/bad/a\0b", b"/bad/\xff"):
+    for path in ("", "bad", "/bad/", "/bad/.", "/bad/..", "//bad", "/bad\0", "\0bad", "/bad/a\0b", b"/bad/\xff", "/😀"):
         for request in (create(path), (Op.SET_DATA, path, b"", -1), (Op.SET_ACL, path, OPEN_ACL, -1)):
             expect(request, client.call(request).error, Error.BAD_ARGUMENTS)
     for path in ("/bad/../bad", "/./bad", "/bad" * 250_000):

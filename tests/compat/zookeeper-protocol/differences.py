@@ -50,6 +50,11 @@ def a_null_list_is_empty(client: Connection) -> int:
     return client.call((Op.SET_WATCHES, 0, 0, None, None, None)).error
 
 
+def an_invalid_path_is_echoed_in_utf8(client: Connection) -> bytes:
+    """ZooKeeper encodes each half of a surrogate pair."""
+    return client.call((Op.SYNC, "/😀")).body[0]
+
+
 def the_empty_path_has_the_descendants_of_the_root(client: Connection) -> int:
     empty, root = (client.call((Op.GET_ALL_CHILDREN_NUMBER, path)).body[0] for path in ("", "/"))
     return empty - root
@@ -68,6 +73,7 @@ DIFFERENCES: dict[Callable[[Connection], Any], list[Any]] = {
     only_the_leader_uses_delete_container: [Error.OK, Error.UNIMPLEMENTED],
     a_null_string_is_empty: [Error.MARSHALLING, Error.OK],
     a_null_list_is_empty: [Error.MARSHALLING, Error.OK],
+    an_invalid_path_is_echoed_in_utf8: [b"/\xed\xa0\xbd\xed\xb8\x80", "/😀".encode()],
     the_empty_path_has_the_descendants_of_the_root: [1, 0],
     a_malformed_write_takes_a_zxid_like_any_failed_write: [0, 1],
 }

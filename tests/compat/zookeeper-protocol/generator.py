@@ -19,7 +19,7 @@ ODD_IDS = [
     *(("digest", text) for text in ("", ":", "a", "a:", ":b", "a:b:", "a::b", "a:b:c")),
     *(("ip", text) for text in ("", "name", "1.2.3", "1.2.3.256", "127.000.0.01", "1.2.3.4/33", "1.2.3.4/", "::1/129")),
 ]
-ODD_NAMES = ["", ".", "..", "...", "../a", "/a", "a/", "a\0", "\x1f", "\x7f", "\x9f", "ä b", "\uf8ff", "\uf900", "\ufff0", "😀"]
+ODD_NAMES = ["", ".", "..", "...", "../a", "/a", "a/", "a\0", "\x1f", "\x7f", "\x9f", "ä b", "\uf8ff", "\uf900", "\ufff0"]
 ODD_PATHS = ["", "a", "a/b", "//", "//a", " ", "/zookeeper/config", "/zookeeper/config/a"]
 BUILT_IN_PATHS = ["/", "/zookeeper", "/zookeeper/quota"]
 CONTAINER, TTL_MODES = 4, (5, 6)
