@@ -1,6 +1,6 @@
 //! Whole ensembles on a simulated network, disk and clock; see docs/simulation.md.
 //!
-//! `KLAMM_SIM_SEEDS=FIRST..END` selects other seeds for every test.
+//! `KLAMM_SIM_SEEDS=FIRST..END` selects other seeds.
 
 #![cfg(test)]
 
@@ -9,6 +9,7 @@ mod ensemble;
 mod faults;
 mod history;
 mod membership;
+mod migration;
 mod network;
 #[allow(dead_code, reason = "the tests of `znode` use the rest")]
 #[path = "../../../znode/tests/znodes/packets.rs"]

@@ -14,7 +14,6 @@ use storage::disk::simulated::{HaltingDisk, SimulatedDisk};
 use storage::disk::{Disk, replace_whole};
 use tokio::runtime::Handle;
 use tokio::task::JoinSet;
-use tokio::time::sleep;
 use znode::State;
 use znode::apache::{Checksum, Export};
 use znode::wire::{Jute, OpCode, SessionId, TxnHeader, Zxid};
@@ -63,7 +62,7 @@ impl Ensemble {
             let bound = ZooKeeper::bind(self.config(id), environment);
             tasks.spawn(async { bound.await?.run(std::future::pending::<()>()).await });
         }
-        sleep(Duration::from_secs(10)).await;
+        crate::runner::pass(10_000).await;
         let ended = std::iter::from_fn(|| tasks.try_join_next());
         let errors = ended.map(|it| it.unwrap().unwrap_err().to_string()).collect();
         tasks.shutdown().await;
