@@ -130,6 +130,12 @@ pub fn decide(local: &ServerStatus, peers: &[ServerStatus], has_waited: bool) ->
     }
 }
 
+/// Whether an import needs no further peers.
+pub fn can_import(local: &ServerStatus, peers: &[ServerStatus]) -> bool {
+    let holders = peers.iter().chain([local]).filter(|it| !it.files.is_empty());
+    !local.is_member && holders.count() > local.servers.len() / 2
+}
+
 /// The epoch in which a server that has lost its log rejoins, so that it follows no deposed leader.
 /// `None` until the peers include a server of every majority that may have elected a leader.
 pub fn rejoining_epoch(local: &ServerStatus, peers: &[ServerStatus]) -> Option<i32> {

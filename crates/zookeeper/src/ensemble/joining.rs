@@ -30,6 +30,8 @@ use crate::sockets::invalid;
 const PROBE_INTERVAL: Duration = Duration::from_millis(50);
 /// The interval after the delay. A peer may still be Apache ZooKeeper, which logs every probe.
 const SLOW_PROBE_INTERVAL: Duration = Duration::from_millis(500);
+/// The wait for a peer that an import does not need. Sessions are timing out meanwhile.
+const SPARE_PEER_TIMEOUT: Duration = Duration::from_millis(500);
 /// The time after which a majority founds an ensemble without the other servers.
 const FOUNDING_DELAY: Duration = Duration::from_secs(3);
 
@@ -39,7 +41,9 @@ pub(crate) fn publish_stored(node: &Node, stored: &Stored) {
         status.files = stored.recovered.as_ref().map(|it| it.position).unwrap_or_default();
         status.has_stale_files = stored.has_stale_files;
     });
-    stored.membership.iter().for_each(|membership| publish(node, membership));
+    if let Some(membership) = &stored.membership {
+        publish(node, membership);
+    }
 }
 
 /// Returns the membership once it is stored and published.
@@ -158,9 +162,13 @@ fn refusal(node: &Node, id: i32) -> Error {
 /// nothing is founded without it.
 async fn probe_peers(node: &Arc<Node>, mut warn: impl FnMut(String)) -> (Vec<ServerStatus>, bool) {
     let probes = node.config.peers().map(|(id, _)| (id, checked_status(Arc::clone(node), id)));
-    let probes = JoinSet::from_iter(probes.map(async |(id, status)| (id, status.await)));
+    let mut probes = JoinSet::from_iter(probes.map(async |(id, status)| (id, status.await)));
     let (mut peers, mut is_misconfigured) = (Vec::new(), false);
-    for (id, status) in probes.join_all().await {
+    loop {
+        let can_import = founding::can_import(&node.status.borrow(), &peers);
+        let limit = if can_import { SPARE_PEER_TIMEOUT } else { Duration::MAX };
+        let Ok(Some(probed)) = timeout(limit, probes.join_next()).await else { break };
+        let (id, status) = probed.expect("a panic ends the server");
         match status {
             Ok(status) => peers.push(status),
             Err(error) => {

@@ -24,13 +24,16 @@ struct Ensemble {
     seed: u64,
     /// The number of disk operations after which a server hangs.
     operations_max: Vec<u64>,
+    /// A host that drops all packets.
+    silent: Option<u8>,
 }
 
 impl Ensemble {
     /// Each server has so many transactions of epoch 1, or no files for 0.
     async fn new(seed: u64, counts: &[i64]) -> Self {
         let disks = counts.iter().map(|_| Arc::new(SimulatedDisk::new(seed))).collect();
-        let ensemble = Self { disks, seed, operations_max: vec![u64::MAX; counts.len()] };
+        let ensemble =
+            Self { disks, seed, operations_max: vec![u64::MAX; counts.len()], silent: None };
         let empty = Export::new(State::default(), LeaderEpoch(0), LeaderEpoch(0)).unwrap();
         let snapshot = Vec::from_iter(empty.snapshot(true).flatten());
         for (id, count) in counts.iter().enumerate().filter(|(_, count)| **count > 0) {
@@ -52,6 +55,10 @@ impl Ensemble {
         let (network, mut tasks) = (MemoryNetwork::new(self.seed, faults), JoinSet::new());
         for &id in ids {
             self.seed += 1000;
+            if let Some(silent) = self.silent {
+                network.node(&format!("zk{silent}"), [10, 0, 1, silent].into());
+                network.hold([10, 0, 1, id as u8].into(), [10, 0, 1, silent].into());
+            }
             let environment = Environment {
                 transport: Arc::new(network.node(&format!("zk{id}"), [10, 0, 1, id as u8].into())),
                 disk: Arc::new(HaltingDisk::new(&self.disks[id], self.operations_max[id])),
@@ -123,6 +130,13 @@ async fn a_late_server_takes_the_newest_state_of_the_first_majority() {
         ensemble.check(&[0, 1, 2], Some(5)).await;
         ensemble.check(&[0, 2], Some(5)).await;
     }
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_silent_server_does_not_hold_up_an_import() {
+    let mut ensemble = Ensemble::new(0, &[3, 5, 5]).await;
+    ensemble.silent = Some(2);
+    ensemble.check(&[0, 1], Some(5)).await;
 }
 
 #[tokio::test(start_paused = true)]
