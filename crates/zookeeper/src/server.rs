@@ -21,7 +21,7 @@ use quorum::{Quorum, QuorumError, QuorumTask};
 use tokio::select;
 use tokio::sync::watch;
 use tokio::task::JoinSet;
-use tokio::time::sleep;
+use tokio::time::{sleep, timeout};
 use tracing::{info, warn};
 
 use crate::clients;
@@ -187,6 +187,7 @@ impl ZooKeeper {
         self.tasks.spawn(leading::run(node.clone(), quorum.clone(), applied.1));
         self.spawn(forwarding::run(node.clone(), quorum.clone()));
         self.spawn(forwarding::check_leases(node.clone(), quorum.clone()));
+        self.spawn(log_lost_contact(node.clone()));
         self.spawn(log_fetch_failures(quorum.clone()));
         let (quorum, clock) = (quorum.clone(), move || node.now());
         self.log_tasks.spawn(task.run(clock.clone()));
@@ -251,6 +252,20 @@ async fn note_caught_up(
         info!("this server has caught up, and votes again");
     }
     Ok(())
+}
+
+/// Warns once per outage. The free space explains why a leader has resigned without an error.
+async fn log_lost_contact(node: Arc<Node>) -> Infallible {
+    let (mut contact, directory) = (node.contact.subscribe(), &node.config.log_dir);
+    loop {
+        let _ = contact.changed().await;
+        while timeout(WARNING_DELAY, contact.changed()).await.is_ok() {}
+        let disk = match node.environment.disk.space(directory).await {
+            Ok(it) => format!("{} has {} MiB free", directory.display(), it.usable_bytes >> 20),
+            Err(error) => error.to_string(),
+        };
+        warn!("this server has no leader and accepts no sessions; {disk}");
+    }
 }
 
 /// Warns once of each reason for which this server has no leader.

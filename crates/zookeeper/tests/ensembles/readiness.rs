@@ -3,7 +3,7 @@
 use crate::client::srvr;
 use crate::ensemble::Ensemble;
 use crate::packets::{create, set};
-use crate::runner::{pass, simulate, with_three_servers};
+use crate::runner::{has_logged, pass, simulate, with_three_servers};
 
 /// Returns the first report that has the text.
 async fn await_report(ensemble: &Ensemble, id: i32, text: &str) -> String {
@@ -54,5 +54,15 @@ fn a_standalone_server_is_not_ready_while_its_disk_is_full() {
         client.send(&set("/", &"x".repeat(10_000))).await.unwrap();
         await_report(&it, 1, "not currently serving").await;
         it.recover().await;
+    });
+}
+
+#[test]
+fn a_leader_that_resigns_with_a_full_disk_logs_its_free_space() {
+    with_three_servers(async |it, [leader, follower, _]| {
+        it.disks[&leader].set_capacity(Some(0));
+        it.connect(follower).await.run(&set("/", &"x".repeat(10_000))).await;
+        pass(10_000).await;
+        assert!(has_logged("/data has 0 MiB free"));
     });
 }

@@ -51,6 +51,10 @@ pub(crate) fn simulate(seed_count: u64, test: impl AsyncFn(u64)) {
     assert!(failures.is_empty(), "{}", failures.join("\n"));
 }
 
+pub(crate) fn has_logged(text: &str) -> bool {
+    LOG.with_borrow(|log| log.contains(text))
+}
+
 /// Lets virtual time pass.
 pub(crate) async fn pass(duration_ms: u64) {
     sleep(Duration::from_millis(duration_ms)).await;
