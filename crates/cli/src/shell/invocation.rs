@@ -334,7 +334,7 @@ mod tests {
         };
         check(
             "klamm start server.properties",
-            "`server start`, `cluster start` or `connect start`",
+            "`server start`, `cluster start`, `connect start` or `zookeeper start`",
         );
         check("klamm cluster-start", "`cluster start`");
         let server = "`server start`, `server stop`, `server restart` or `server status`";
