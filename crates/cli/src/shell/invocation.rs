@@ -337,7 +337,8 @@ mod tests {
             "`server start`, `cluster start`, `connect start` or `zookeeper start`",
         );
         check("klamm cluster-start", "`cluster start`");
-        let server = "`server start`, `server stop`, `server restart` or `server status`";
+        let server = "`server start`, `server stop`, `server restart`, `server status` or \
+                      `zookeeper server`";
         check("klamm server", server);
         check("klamm help server", server);
         let produce = "`console-producer`, `producer-perf-test` or `verifiable-producer`";
