@@ -154,7 +154,8 @@ fn section_text(results: &Results, section: &Section) -> Result<String> {
 fn table(results: &Results, section: &Section) -> Result<String> {
     let peer = baseline(section.scenario).to_lowercase();
     let mut table = format!(
-        "| | {peer} | klamm | null | klamm to {peer} | klamm to null |\n|---|---|---|---|---|---|\n",
+        "| | {peer} | klamm | null | klamm to {peer} | klamm to null |\n\
+         |---|---|---|---|---|---|\n",
     );
     for measure in section.measures {
         let of = |server: Server| results.summary(section.scenario, server.name(), measure.name);

@@ -19,6 +19,7 @@ mod tools_kafka;
 mod tools_klamm;
 mod tour;
 mod transactions;
+mod zookeeper;
 
 use std::path::{Path, PathBuf};
 use std::process::Command;
@@ -110,7 +111,7 @@ pub(crate) fn run(root: &Path, arguments: &[String]) -> Result<()> {
             program::choose(path)?;
             run(root, rest)
         }
-        [] => stages::run(root, &[SCENARIOS, connect::SCENARIOS].concat()),
+        [] => stages::run(root, &[SCENARIOS, connect::SCENARIOS, zookeeper::SCENARIOS].concat()),
         [full] if full == "--full" => stages::run(root, &Vec::from_iter(all().copied())),
         [name, clients @ ..] if name == "clients" && !clients.is_empty() => {
             clients::compare_named(root, clients)
@@ -179,7 +180,8 @@ fn all_names() -> String {
 }
 
 fn all() -> impl Iterator<Item = &'static Stage> {
-    [SCENARIOS, connect::SCENARIOS, LONG_SCENARIOS, connect::LONG_SCENARIOS].into_iter().flatten()
+    let long = [LONG_SCENARIOS, connect::LONG_SCENARIOS, zookeeper::LONG_SCENARIOS];
+    [SCENARIOS, connect::SCENARIOS, zookeeper::SCENARIOS].into_iter().chain(long).flatten()
 }
 
 #[cfg(test)]

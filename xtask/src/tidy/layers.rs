@@ -125,6 +125,22 @@ const LAYERS: &[Layer] = &[
             "klamm-client",
         ],
     ),
+    pure("znode", &["protocol", "security"]),
+    shell(
+        "zookeeper",
+        &[
+            "protocol",
+            "java",
+            "raft",
+            "security",
+            "storage",
+            "net",
+            "exposition",
+            "quorum",
+            "znode",
+        ],
+    ),
+    shell("zookeeper-shell", &["java", "security", "net", "config", "tools", "znode", "zookeeper"]),
     shell(
         "klamm",
         &[
@@ -147,6 +163,8 @@ const LAYERS: &[Layer] = &[
             "connect-postgres-sink",
             "connect-postgres-source",
             "connect-s3",
+            "zookeeper",
+            "zookeeper-shell",
         ],
     )
     .with_one_unsafe_module(),

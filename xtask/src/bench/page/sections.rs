@@ -612,9 +612,9 @@ pub(super) const SECTIONS: &[Section] = &[
     Section {
         scenario: "zookeeper-failover",
         title: "ZooKeeper: the leader is killed",
-        counted: "The longest time between two acknowledged writes of a kazoo client, in each of 20 \
-            kills. The client starts\non each server in turn, and reconnects after 10 ms; Java's \
-            client adds up to a second to a reconnect.",
+        counted: "The longest time between two acknowledged writes of a kazoo client, in each of \
+            20 kills. The client starts\non each server in turn, and reconnects after 10 ms; \
+            Java's client adds up to a second to a reconnect.",
         measures: &[row("median_ms", "median, ms", 0), row("max_ms", "largest, ms", 0)],
     },
     Section {
