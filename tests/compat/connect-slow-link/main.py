@@ -5,6 +5,7 @@ The checks count round trips, so their results do not depend on the speed of the
 
 import sys
 from dataclasses import dataclass
+from itertools import groupby
 from pathlib import Path
 
 import topics
@@ -14,7 +15,7 @@ from link import Link
 from postgres import Postgres
 from waiting import Failure, until
 
-PRODUCE, METADATA = 0, 3
+PRODUCE, METADATA, CREATE_TOPICS = 0, 3, 19
 TABLES = 200
 BYTES_PER_SECOND = 4e6
 
@@ -36,7 +37,7 @@ def backlog(stage: Stage) -> None:
     source.write_text(("x" * 3999 + "\n") * 2000)
     stage.worker.put("source", {"connector.class": "FileStreamSource", "file": source, "topic": "lines"})
     stage.wait_for_records("lines", 2000)
-    expect_at_most("Produce requests", stage.link.kafka_requests(PRODUCE), 200)
+    expect_at_most("Produce requests", len(stage.link.kafka_requests(PRODUCE)), 200)
     overrides = {"request.timeout.ms": 1500, "fetch.max.wait.ms": 50, "max.partition.fetch.bytes": 10**7}
     config = {f"consumer.override.{key}": value for key, value in overrides.items()}
     stage.worker.put("sink", {"connector.class": "FileStreamSink", "file": copy, "topics": "lines", **config})
@@ -69,7 +70,9 @@ def many_tables(stage: Stage) -> None:
         if keys != ["Struct{id=1}", "Struct{id=2}"]:
             raise Failure(f"keys: {keys}")
         expect_at_most("queries of the stream", len(link.requests), 2 * TABLES)
-        expect_at_most("Metadata requests", stage.link.kafka_requests(METADATA), TABLES - 1)
+        # A slow broker causes one Metadata request for each topic, but the creations still overlap.
+        phases = [key for key, _ in groupby(stage.link.kafka_requests(METADATA, CREATE_TOPICS))]
+        expect_at_most("rounds of CreateTopics", phases.count(CREATE_TOPICS), TABLES - 1)
 
 
 def expect_at_most(what: str, count: int, limit: float) -> None:

@@ -35,9 +35,10 @@ class Link:
                 with suppress(OSError):
                     each.shutdown(socket.SHUT_RDWR)
 
-    def kafka_requests(self, api_key: int) -> int:
-        """Pipelined requests that share a chunk count as one."""
-        return sum(head[0] == 0 and head[4:7] == bytes([0, api_key, 0]) for head in self.requests)
+    def kafka_requests(self, *api_keys: int) -> list[int]:
+        """The keys of these requests, in order. Pipelined requests that share a chunk count as one."""
+        prefixes = [bytes([0, key, 0]) for key in api_keys]
+        return [head[5] for head in self.requests if head[0] == 0 and head[4:7] in prefixes]
 
     def _accept(self) -> None:
         while True:
