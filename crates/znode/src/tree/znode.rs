@@ -122,7 +122,7 @@ impl Znode {
             &stat.owner.to_be_bytes(),
         ]
         .concat();
-        crc32fast::hash(&parts).into()
+        crc_fast::crc32_iso_hdlc(&parts).into()
     }
 
     fn key(&self) -> &[u8] {
