@@ -224,9 +224,11 @@ const ANYHOW_ALLOWED: &[&str] = &[
     "klamm",
     "load-klamm",
     "load-streams",
+    "load-zookeeper",
     "null-server",
     "tools",
     "xtask",
+    "zookeeper-shell",
 ];
 
 /// The row of a crate.
