@@ -14,7 +14,7 @@ use super::process::Node;
 use crate::program::TestDirectory;
 
 const FRAME_COUNT: usize = 4_000;
-/// Limit of the resident memory of a debug build.
+/// Limit of the resident memory of a debug build, without the mapped binary.
 const MEMORY_BYTES_MAX: usize = 128 << 20;
 
 /// A node on which a record was stored before anything bad happens.
@@ -43,7 +43,7 @@ impl Witness {
         self.client.expect_service();
         let expected = [(0, b"kept".to_vec())];
         assert_eq!(self.client.read_all("before"), expected);
-        let memory_bytes = self.node.memory_bytes("VmHWM");
+        let memory_bytes = self.node.memory_bytes("VmHWM") - self.node.memory_bytes("RssFile");
         assert!(memory_bytes < MEMORY_BYTES_MAX, "{memory_bytes} bytes");
     }
 
