@@ -90,7 +90,7 @@ async fn read_log(disk: &dyn Disk, config: &Config) -> Result<(Backup, OffsetAnd
         let advice = "start this server to recover it, or export another server";
         Err(failed(format!("the log is damaged at offset {}; {advice}", end.offset)))
     } else if membership.is_founding || membership.is_catching_up || end.offset.0 == 0 {
-        Err(failed("this server has not caught up with a leader; export another one".to_owned()))
+        Err(failed("this server has not caught up with a leader; export another server".to_owned()))
     } else {
         Ok((log, end))
     }
