@@ -28,3 +28,8 @@ def until(what, is_true, seconds_max=SECONDS_MAX, poll_seconds=LOOK_AGAIN_SECOND
         if time.monotonic() > deadline:
             raise Failure(f"not in {seconds_max} s: {what} ({why})")
         time.sleep(poll_seconds)
+
+
+def expect(what: object, found: object, expected: object) -> None:
+    if found != expected:
+        raise Failure(f"{what!s:.2000}:\n  found    {found!r:.2000}\n  expected {expected!r:.2000}")

@@ -6,7 +6,7 @@ import threading
 from pathlib import Path
 
 from kazoo.client import KazooClient
-from waiting import Failure, until
+from waiting import expect, until
 from zookeeper import WAIT_SECONDS_MAX, Ensemble, Klamm
 from zookeeper_network import Network
 
@@ -99,11 +99,6 @@ def create_ephemeral(client: KazooClient) -> int:
 def expect_session(client: KazooClient, session: int) -> None:
     stat = client.retry(client.set, "/ephemeral", b"")
     expect("the session and the ephemeral's owner", (client.client_id[0], stat.ephemeralOwner), (session, session))
-
-
-def expect(what: str, found: object, expected: object) -> None:
-    if found != expected:
-        raise Failure(f"{what}: {found} instead of {expected}")
 
 
 SHORT = (session_moves, full_restart)

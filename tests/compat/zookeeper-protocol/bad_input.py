@@ -4,9 +4,9 @@ import re
 import resource
 from pathlib import Path
 
-from connection import Connection, connect, expect
+from connection import Connection, connect
 from jute import OPEN_ACL, Error, Long, Op, Raw, create, encode, multi, packet
-from waiting import Failure, until
+from waiting import Failure, expect, until
 from zookeeper import Server
 
 DEFAULT_MAXBUFFER = 0xFFFFF

@@ -6,9 +6,10 @@ from itertools import groupby
 from random import Random
 from typing import Any
 
-from connection import Connection, Reply, connect, expect
+from connection import Connection, Reply, connect
 from generator import Generator
 from jute import Error, Op, Request, create, set_quota
+from waiting import expect
 from zookeeper import Server
 
 CLIENTS = 3

@@ -94,8 +94,3 @@ def connect(server: Server) -> Connection:
     if connection.handshake() is None:
         raise Failure(f"{server.folder} rejects a handshake")
     return connection
-
-
-def expect(what: object, found: object, expected: object) -> None:
-    if found != expected:
-        raise Failure(f"{what!s:.2000}:\n  found    {found!r:.2000}\n  expected {expected!r:.2000}")

@@ -12,8 +12,9 @@ The comparison ignores three more:
 from collections.abc import Callable
 from typing import Any
 
-from connection import Connection, connect, expect
+from connection import Connection, connect
 from jute import Error, Op, create, multi, set_quota
+from waiting import expect
 from zookeeper import Server
 
 
