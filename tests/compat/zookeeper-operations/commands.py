@@ -29,7 +29,7 @@ def check_daemon(klamm: Path, folder: Path) -> None:
     }
     assert "klamm zookeeper start" in run(folder, klamm, "zookeeper-server-start", "zoo.cfg")
     assert "no ZooKeeper server is running" in run(*command, "status", code=1)
-    assert "reconfig is not" in run(*command, "start", "--override", "reconfigEnabled=true", code=1, **variables)
+    assert "observers are not" in run(*command, "start", "--override", "peerType=observer", code=1, **variables)
     assert not (folder / "data").exists()
     try:
         assert f"is ready: {HOST}:{port}" in run(*command, "start", "--daemon", **variables)

@@ -62,7 +62,7 @@ def kafka_documentation(program: Program, java: Java, folder: Path) -> None:
 
 def optional_sasl(program: Program, java: Java, folder: Path) -> None:
     """The keys of most guides, which do not keep anonymous clients out."""
-    keys = {"authProvider.1": SASL_PROVIDER, "requireClientAuthScheme": "sasl", "jaasLoginRenew": 3600000}
+    keys = {"authProvider.1": SASL_PROVIDER, "jaasLoginRenew": 3600000}
     with Ensemble(program, folder, 1, keys, jvm_options=[server_jaas(folder), "-Dzookeeper.superUser=admin"]) as it:
         port = it.servers[0].port
         with it.client(**kazoo_sasl("kafka")) as kazoo, java.session(port, login="admin") as admin:

@@ -9,9 +9,9 @@ from zookeeper import HOST, Ensemble, Klamm, client
 
 
 def strimzi(klamm: Klamm, java: Java, folder: Path) -> None:
-    """Strimzi's keys without reconfigEnabled. A session keeps its watch on a private znode when it moves."""
+    """Strimzi's keys. A session keeps its watch on a private znode when it moves."""
     keys = {"standaloneEnabled": "false", "ssl.clientAuth": "need", "ssl.quorum.clientAuth": "need"}
-    keys |= {"sslQuorum": "true", "clientPort": None, "clientPortAddress": None}
+    keys |= {"reconfigEnabled": "true", "sslQuorum": "true", "clientPort": None, "clientPortAddress": None}
     ensemble = Ensemble(klamm, folder, 3, keys | stores("ssl") | stores("ssl.quorum"))
     ports = [add_secure_port(server) for server in ensemble.servers]
     for server in ensemble.servers:

@@ -152,6 +152,13 @@ fn read_server_id(sources: &Sources<'_>, path: &Path) -> Result<Option<i32>, Con
     let Some((name, text)) = variable else {
         return Ok(in_file);
     };
+    // Confluent's Helm chart passes the name of the pod.
+    if name == "ZOOKEEPER_SERVER_ID"
+        && text.contains('-')
+        && Some(text) == sources.variable("HOSTNAME")
+    {
+        return Ok(in_file);
+    }
     let id = parse_id(text).map_err(|reason| ConfigError::key(name, reason))?;
     match in_file {
         Some(other) if other != id => {

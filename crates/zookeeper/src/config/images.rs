@@ -21,11 +21,14 @@ const KEYS: &str = "clientPort clientPortAddress secureClientPort tickTime initL
     forceSync autopurge.snapRetainCount autopurge.purgeInterval quorumListenOnAllIPs peerType \
     standaloneEnabled reconfigEnabled 4lw.commands.whitelist admin.enableServer \
     admin.serverAddress admin.serverPort admin.commandURL serverCnxnFactory sslQuorum \
-    client.portUnification authProvider.x509 authProvider.sasl \
-    X509AuthenticationProvider.superUser";
+    client.portUnification portUnification X509AuthenticationProvider.superUser superUser \
+    requireClientAuthScheme sessionRequireClientSASLAuth allowSaslFailedClients audit.enable \
+    enforce.auth.enabled enforce.auth.schemes quorum.auth.enableSasl \
+    quorum.auth.learnerRequireSasl quorum.auth.serverRequireSasl \
+    quorum.auth.learner.saslLoginContext quorum.auth.server.saslLoginContext";
 /// The same for the keys after `ssl.` and `ssl.quorum.`.
 const TLS_KEYS: &str = "authProvider clientAuth keyStore.location keyStore.password keyStore.type \
-    trustStore.location trustStore.password trustStore.type enabledProtocols ciphersuites \
+    trustStore.location trustStore.password trustStore.type enabledProtocols ciphersuites protocol \
     context.supplier.class hostnameVerification crl ocsp handshakeDetectionTimeoutMillis";
 const OTHER_VARIABLES: [(&str, &str); 16] = [
     ("ZOOKEEPER_GROUPS", "group.1"),
@@ -60,7 +63,6 @@ pub fn has_image_variables(sources: &Sources<'_>) -> bool {
 
 /// Sets the properties that the variables define.
 pub(super) fn apply(sources: &Sources<'_>, properties: &mut Properties) -> Result<(), ConfigError> {
-    bitnami::apply(sources, properties)?;
     for (name, _) in sources.variables {
         if let Some((key, value)) = key_of(name).zip(sources.variable(name)) {
             properties.set(&key, value);
@@ -113,12 +115,11 @@ pub(super) fn apply_defaults(sources: &Sources<'_>, properties: &mut Properties)
     properties.set_default("dataDir", LOCAL_DATA_DIR);
 }
 
-/// The names of the variables that define properties.
+/// The names of the variables that a `zoo.cfg` replaces.
 pub(super) fn variables_in_use<'a>(sources: &Sources<'a>) -> Vec<&'a str> {
     let lists = ["ZOOKEEPER_SERVERS", "ZOO_SERVERS", "ZOO_CFG_EXTRA"];
-    let others = [&lists[..], &bitnami::SWITCHES].concat();
     let names = sources.variables.iter().map(|(name, _)| name.as_str());
-    let known = names.filter(|name| key_of(name).is_some() || others.contains(name));
+    let known = names.filter(|name| key_of(name).is_some() || lists.contains(name));
     known.filter(|name| sources.variable(name).is_some()).collect()
 }
 
@@ -161,6 +162,10 @@ fn key_of(variable: &str) -> Option<String> {
         return (key != "EXTRA").then(|| key.replace('_', "."));
     }
     let name = variable.strip_prefix("ZOOKEEPER_").or_else(|| variable.strip_prefix("ZOO_"))?;
+    if let Some(suffix) = name.strip_prefix("AUTH_PROVIDER_").or(name.strip_prefix("AUTHPROVIDER_"))
+    {
+        return Some(format!("authProvider.{}", suffix.to_ascii_lowercase()));
+    }
     let name = name.replace('_', "");
     let tls = TLS_KEYS.split(' ').flat_map(|it| [format!("ssl.{it}"), format!("ssl.quorum.{it}")]);
     let mut keys = KEYS.split(' ').map(str::to_owned).chain(tls);

@@ -17,12 +17,21 @@ use super::ensemble::Ensemble;
 use super::error::ConfigError;
 use super::monitoring::MonitoringConfig;
 use super::properties::Properties;
-use super::security::{Security, reject_unused};
+use super::security::{Security, bitnami, reject_unused};
 use super::sources::Sources;
 use super::{Config, images, unsupported};
+use crate::sockets::PACKET_BYTES_MAX;
 
-/// The system properties that lack the prefix `zookeeper.`.
-const UNPREFIXED: [&str; 4] = ["jute.maxbuffer", "readonlymode.", "znode.container.", "klamm."];
+/// The system properties that lack the prefix `zookeeper.`. ZooKeeper ignores the last two, but
+/// guides use them for security.
+const UNPREFIXED: [&str; 6] = [
+    "jute.maxbuffer",
+    "readonlymode.",
+    "znode.container.",
+    "klamm.",
+    "quorum.auth.",
+    "requireClientAuthScheme",
+];
 
 impl Config {
     /// The configuration, and warnings about it.
@@ -34,7 +43,7 @@ impl Config {
         unsupported::reject(&properties)?;
         check_directories(&properties, sources)?;
         let config = read(&properties, sources)?;
-        reject_unused(&properties)?;
+        reject_unused(&properties, &config.security, &config.settings.authentication)?;
         unsupported::warn_of_unused(&properties);
         Ok((config, properties.warnings.into_inner()))
     }
@@ -51,6 +60,7 @@ fn merge(sources: &Sources<'_>) -> Result<Properties, ConfigError> {
             None => {}
         }
     }
+    bitnami::apply(sources, &mut properties)?;
     if let Some(file) = sources.file {
         sources.read_properties(file)?.iter().for_each(|(key, value)| properties.set(key, value));
         let ignored = images::variables_in_use(sources).join(", ");
@@ -110,11 +120,10 @@ fn read(properties: &Properties, sources: &Sources<'_>) -> Result<Config, Config
     let data_dir = properties.get("dataDir");
     let data_dir = data_dir.ok_or_else(|| ConfigError::key("dataDir", "it is not set"))?;
     let ensemble = Ensemble::read(properties, sources, Path::new(data_dir))?;
-    let default = Config::new(read_client_address(properties, &ensemble)?, data_dir.into());
-    let secure_client_address = read_secure_client_address(properties)?;
-    let has_plaintext_port = secure_client_address.is_none()
-        || properties.get("clientPort").is_some()
-        || ensemble.client_addresses.contains_key(&ensemble.server_id);
+    let address = read_client_address(properties, &ensemble)?;
+    let default = Config::new(address.clone(), data_dir.into());
+    let [client_address, secure_client_address] =
+        read_client_ports(properties, &ensemble, address)?;
     let (security, authentication) = Security::read(properties, sources)?;
     let connections = |key, default| match properties.get(key) {
         Some(_) => properties.positive(key).map(|it| it.map_or(usize::MAX, |it| it as usize)),
@@ -122,13 +131,19 @@ fn read(properties: &Properties, sources: &Sources<'_>) -> Result<Config, Config
     };
     let tick_ms = properties.number("tickTime", 1..=i32::MAX / 20)?.unwrap_or(3000);
     let packet_bytes_max = properties.number("jute.maxbuffer", 1..=i32::MAX as usize)?;
+    if packet_bytes_max > Some(PACKET_BYTES_MAX) {
+        properties.warn(format!("jute.maxbuffer is reduced to its maximum, {PACKET_BYTES_MAX}"));
+    }
+    let bind_retries = properties.number("electionPortBindRetry", 0..=u32::MAX)?;
     let retention_bytes = properties.number("klamm.retentionBytes", 0..=i64::MAX as u64)?;
     Ok(Config {
         server_id: ensemble.server_id,
         members: ensemble.members,
         member_client_addresses: ensemble.client_addresses,
         listens_on_all_addresses: properties.flag("quorumListenOnAllIPs")?.unwrap_or(false),
-        client_address: default.client_address.filter(|_| has_plaintext_port),
+        bind_retries_max: bind_retries
+            .map_or(default.bind_retries_max, |it| if it == 0 { u32::MAX } else { it }),
+        client_address,
         secure_client_address,
         listen_backlog_size: properties.positive("clientPortListenBacklog")?.map(i32::unsigned_abs),
         log_dir: properties.get("dataLogDir").unwrap_or(data_dir).into(),
@@ -172,9 +187,22 @@ fn read_client_address(
     Ok(Address::new(hosts.into_iter().flatten().find(|it| *it != "0.0.0.0").unwrap_or(""), port))
 }
 
-fn read_secure_client_address(properties: &Properties) -> Result<Option<Address>, ConfigError> {
+/// The addresses for plaintext and for TLS.
+fn read_client_ports(
+    properties: &Properties,
+    ensemble: &Ensemble,
+    address: Address,
+) -> Result<[Option<Address>; 2], ConfigError> {
     let host = properties.host("secureClientPortAddress").filter(|host| *host != "0.0.0.0");
-    Ok(properties.port("secureClientPort")?.map(|port| Address::new(host.unwrap_or(""), port)))
+    let Some(port) = properties.port("secureClientPort")? else { return Ok([Some(address), None]) };
+    let has_key = properties.get("clientPort").is_some();
+    let is_in_server = ensemble.client_addresses.contains_key(&ensemble.server_id);
+    // ZooKeeper 3.9 fails here, because it binds the port of `server.N` twice.
+    if is_in_server && !has_key && address.port == port && host.is_none_or(|it| it == address.host)
+    {
+        return Ok([None, Some(address)]);
+    }
+    Ok([(has_key || is_in_server).then_some(address), Some(Address::new(host.unwrap_or(""), port))])
 }
 
 fn read_settings(properties: &Properties, tick_ms: i32) -> Result<Settings, ConfigError> {
@@ -184,10 +212,10 @@ fn read_settings(properties: &Properties, tick_ms: i32) -> Result<Settings, Conf
         let reason = format!("it is {min}, which exceeds the maxSessionTimeout of {max}");
         return Err(ConfigError::key("minSessionTimeout", reason));
     }
-    // ZooKeeper keeps checking ACLs for any other value, including `true`.
     let skips_acls = properties.get("skipACL") == Some("yes");
-    if properties.get("skipACL") == Some("true") {
-        properties.warn("skipACL=true has no effect; only skipACL=yes disables ACLs");
+    if properties.is_enabled("skipACL")? && !skips_acls {
+        let reason = "expected yes or no; ZooKeeper checks ACLs for any value but yes";
+        return Err(ConfigError::key("skipACL", reason));
     }
     let default = Settings::default();
     let interval_ms = properties.positive("znode.container.checkIntervalMs")?;

@@ -37,6 +37,8 @@ pub struct Config {
     pub member_client_addresses: BTreeMap<i32, Address>,
     /// `quorumListenOnAllIPs`.
     pub listens_on_all_addresses: bool,
+    /// `electionPortBindRetry`.
+    pub bind_retries_max: u32,
     /// `clientPortAddress` and `clientPort`; `None` if there is only a secure port.
     pub client_address: Option<Address>,
     /// `secureClientPortAddress` and `secureClientPort`.
@@ -80,6 +82,7 @@ impl Config {
             members: BTreeMap::new(),
             member_client_addresses: BTreeMap::new(),
             listens_on_all_addresses: false,
+            bind_retries_max: 120,
             client_address: Some(client_address),
             secure_client_address: None,
             listen_backlog_size: None,

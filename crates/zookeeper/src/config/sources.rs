@@ -11,8 +11,11 @@ use security::text_file::to_utf8;
 use super::error::ConfigError;
 
 /// The variables whose options reach ZooKeeper's JVM. A later one overrides an earlier one.
-const JAVA_VARIABLES: [&str; 8] = [
+const JAVA_VARIABLES: [&str; 12] = [
     "JAVA_TOOL_OPTIONS",
+    "JDK_JAVA_OPTIONS",
+    "JAVA_OPTS",
+    "PULSAR_EXTRA_OPTS",
     "KAFKA_HEAP_OPTS",
     "KAFKA_JVM_PERFORMANCE_OPTS",
     "KAFKA_JMX_OPTS",
@@ -20,6 +23,7 @@ const JAVA_VARIABLES: [&str; 8] = [
     "EXTRA_ARGS",
     "SERVER_JVMFLAGS",
     "JVMFLAGS",
+    "_JAVA_OPTIONS",
 ];
 
 #[derive(Clone, Copy)]

@@ -60,7 +60,6 @@ fn unsupported_features_and_invalid_values_are_rejected_by_name() {
     for (line, expected) in [
         ("server.4=d:1:2:observer;3", "server.4: observers"),
         ("peerType=observer", "peerType: observers"),
-        ("reconfigEnabled=true", "reconfig is not"),
         ("readonlymode.enabled=true", "read-only mode"),
         ("group.1=1:2:3", "group.1: groups"),
         ("weight.1=0", "weight.1: groups and weights"),
@@ -102,9 +101,8 @@ fn the_file_overrides_jvm_flags_and_replaces_the_variables() {
 
 #[test]
 fn a_key_without_effect_is_reported_without_its_value() {
-    let (config, warnings) = load_file("datalogDir=/x\npreAllocSize=1\nskipACL=true", &[]).unwrap();
-    assert!(!config.settings.skips_acls);
-    assert_eq!(warnings[1..], ["datalogDir has no effect; did you mean dataLogDir?"]);
+    let (_, warnings) = load_file("datalogDir=/x\npreAllocSize=1", &[]).unwrap();
+    assert_eq!(warnings, ["datalogDir has no effect; did you mean dataLogDir?"]);
 }
 
 #[test]
@@ -157,4 +155,28 @@ fn a_mounted_volume_holds_the_data_unless_there_is_local_data() {
 fn the_timeout_of_a_connection_without_a_session_is_configurable() {
     let option = ("SERVER_JVMFLAGS", "-Dzookeeper.nio.sessionlessCnxnTimeout=1000");
     assert_eq!(load_file("", &[option]).unwrap().0.handshake_timeout.as_millis(), 1000);
+}
+
+#[test]
+fn settings_that_only_make_requests_fail_cause_a_warning() {
+    for (line, expected) in
+        [("reconfigEnabled=true", "reconfig is not"), ("jute.maxbuffer=50000000", "16777216")]
+    {
+        let (_, warnings) = load_file(line, &[]).unwrap();
+        assert!(matches!(&warnings[..], [it] if it.contains(expected)), "{warnings:?}");
+    }
+}
+
+#[test]
+fn the_name_of_the_pod_as_id_selects_the_server_with_that_name() {
+    let servers = ("ZOOKEEPER_SERVERS", "zk-0.svc:1:2;zk-1.svc:1:2;zk-2.svc:1:2");
+    let inputs = [servers, ("ZOOKEEPER_SERVER_ID", "zk-1"), ("HOSTNAME", "zk-1")];
+    assert_eq!(load(&inputs).unwrap().0.server_id, 2);
+}
+
+#[test]
+fn jvm_flags_are_read_from_the_variables_of_all_launchers() {
+    for name in ["JAVA_OPTS", "JDK_JAVA_OPTIONS", "_JAVA_OPTIONS", "PULSAR_EXTRA_OPTS"] {
+        check_error("", &[(name, "-Djava.security.auth.login.config=/jaas")], "read /jaas");
+    }
 }

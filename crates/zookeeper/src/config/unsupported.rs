@@ -10,7 +10,7 @@ pub(super) const OBSERVERS: &str =
 
 /// Prefixes of the keys that tune the JVM or ZooKeeper's internals. They need no warning.
 const TUNING: &str = "autopurge. preAllocSize globalOutstandingLimit electionAlg cnxTimeout \
-    electionPortBindRetry syncEnabled fsync.warningthresholdms serverCnxnFactory clientCnxnSocket \
+    syncEnabled fsync.warningthresholdms serverCnxnFactory clientCnxnSocket \
     commitLogCount commitProcessor. nio. netty. jvm.pause. jmx. log. root.logger console.threshold \
     metricsProvider.exportJvmInfo quorum.cnxn.threads.size tcpKeepAlive admin.idleTimeout \
     maxResponseCacheSize maxGetChildrenResponseCacheSize connectToLearnerMasterLimit multiAddress.";
@@ -20,9 +20,6 @@ pub(super) fn reject(properties: &Properties) -> Result<(), ConfigError> {
         let reason = match key {
             "peerType" if !properties.get(key).is_some_and(is_participant) => OBSERVERS,
             "observerMasterPort" if properties.positive(key)?.is_some() => OBSERVERS,
-            "reconfigEnabled" if properties.flag(key)? == Some(true) => {
-                "reconfig is not supported, because the set of servers is fixed; set it to false"
-            }
             "readonlymode.enabled" if properties.flag(key)? == Some(true) => {
                 "read-only mode is not supported; set it to false"
             }
@@ -33,6 +30,13 @@ pub(super) fn reject(properties: &Properties) -> Result<(), ConfigError> {
             _ => continue,
         };
         return Err(ConfigError::key(key, reason));
+    }
+    // Operators and test harnesses always set this, and it only permits a request.
+    if properties.is_enabled("reconfigEnabled")? {
+        properties.warn(
+            "reconfigEnabled=true has no effect: reconfig is not supported, so its requests fail \
+             and the set of servers is fixed",
+        );
     }
     Ok(())
 }

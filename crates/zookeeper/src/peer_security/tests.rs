@@ -94,7 +94,7 @@ async fn a_certificate_must_be_trusted_and_name_a_server_in_both_directions() {
 async fn the_name_of_an_address_does_not_stand_in_for_the_configured_host() {
     let only_localhost = server("node-without-ip", "127.0.0.1", &["sslQuorum=true"]);
     for (line, expected) in [
-        ("ssl.quorum.allowReverseDnsLookup=true", [false, false]),
+        ("ssl.quorum.allowReverseDnsLookup=false", [false, false]),
         ("ssl.quorum.clientHostnameVerification=false", [true, false]),
         ("ssl.quorum.hostnameVerification=false", [true, true]),
     ] {

@@ -18,11 +18,8 @@ pub(super) fn read(
     let mut schemes = read_schemes(properties)?;
     schemes.extend(has_tls.then_some("x509"));
     let required_schemes = read_required_schemes(properties, &schemes)?;
-    if properties.get("requireClientAuthScheme").is_some() && required_schemes.is_empty() {
-        properties.warn(
-            "requireClientAuthScheme has no effect, as in ZooKeeper; to reject clients without \
-             SASL, set sessionRequireClientSASLAuth=true",
-        );
+    if properties.get("enforce.auth.schemes").is_some() && required_schemes.is_empty() {
+        properties.warn("enforce.auth.schemes has no effect without enforce.auth.enabled=true");
     }
     let key = "DigestAuthenticationProvider.digestAlg";
     let digest_hash = DigestHash::from_name(properties.get(key).unwrap_or("SHA1"));

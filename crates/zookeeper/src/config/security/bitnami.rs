@@ -1,11 +1,12 @@
 //! The variables for TLS and SASL of the image `bitnami/zookeeper`.
 //!
-//! Invariant: as in the image, they apply only without a `zoo.cfg`.
+//! Invariant: a mounted `zoo.cfg` or JAAS file overrides only the keys and sections that it has.
 
 use std::collections::BTreeMap;
 use std::path::Path;
 
 use security::Secret;
+use security::jaas::JaasFile;
 use znode::acl;
 use znode::wire::{Acl, Id};
 
@@ -17,6 +18,7 @@ use crate::config::sources::Sources;
 pub(in crate::config) const SWITCHES: [&str; 4] = [CLIENT_TLS, QUORUM_TLS, SASL, QUORUM_SASL];
 const CLIENT_TLS: &str = "ZOO_TLS_CLIENT_ENABLE";
 const QUORUM_TLS: &str = "ZOO_TLS_QUORUM_ENABLE";
+const ANONYMOUS: &str = "ALLOW_ANONYMOUS_LOGIN";
 const SASL: &str = "ZOO_ENABLE_AUTH";
 const QUORUM_SASL: &str = "ZOO_ENABLE_QUORUM_AUTH";
 
@@ -48,6 +50,8 @@ pub(in crate::config) fn apply(
     if is_enabled(sources, SASL)? {
         let provider = "org.apache.zookeeper.server.auth.SASLAuthenticationProvider";
         properties.set("authProvider.1", provider);
+    } else if sources.variable(ANONYMOUS).is_some() && !is_enabled(sources, ANONYMOUS)? {
+        return Err(ConfigError::key(ANONYMOUS, format!("it must be yes unless {SASL} is yes")));
     }
     if is_enabled(sources, QUORUM_SASL)? {
         for name in ["enableSasl", "learnerRequireSasl", "serverRequireSasl"] {
@@ -58,14 +62,17 @@ pub(in crate::config) fn apply(
 }
 
 /// The content of the JAAS file that the image writes.
-pub(super) fn sections(sources: &Sources<'_>) -> Result<Sections, ConfigError> {
+pub(super) fn sections(sources: &Sources<'_>, file: &JaasFile) -> Result<Sections, ConfigError> {
     let mut sections = Sections::new();
     for (switch, section, prefix) in
         [(SASL, "Server", "ZOO_SERVER"), (QUORUM_SASL, "QuorumServer", "ZOO_QUORUM_SERVER")]
     {
-        if is_enabled(sources, switch)? {
+        if is_enabled(sources, switch)? && file.section(section).is_none() {
             let names = ["USERS", "PASSWORDS"].map(|suffix| format!("{prefix}_{suffix}"));
             let (users, passwords) = (list(sources, &names[0])?, list(sources, &names[1])?);
+            if users.is_empty() {
+                return Err(ConfigError::key(switch, format!("it requires {}", names[0])));
+            }
             if users.len() != passwords.len() {
                 let reason = format!("expected one password for each of {}", names[0]);
                 return Err(ConfigError::key(&names[1], reason));
@@ -74,7 +81,7 @@ pub(super) fn sections(sources: &Sources<'_>) -> Result<Sections, ConfigError> {
             sections.insert(section, keys.zip(passwords.into_iter().map(Secret::new)).collect());
         }
     }
-    if is_enabled(sources, QUORUM_SASL)? {
+    if is_enabled(sources, QUORUM_SASL)? && file.section("QuorumLearner").is_none() {
         for (option, suffix) in [("username", "USER"), ("password", "PASSWORD")] {
             let name = format!("ZOO_QUORUM_LEARNER_{suffix}");
             let missing = || ConfigError::key(&name, format!("{QUORUM_SASL} requires it"));
@@ -116,9 +123,6 @@ fn list(sources: &Sources<'_>, name: &str) -> Result<Vec<String>, ConfigError> {
 
 /// The content of the file that `NAME_FILE` names, or else the variable.
 fn value(sources: &Sources<'_>, name: &str) -> Result<Option<String>, ConfigError> {
-    if sources.file.is_some() {
-        return Ok(None);
-    }
     let Some(path) = sources.variable(&format!("{name}_FILE")).map(Path::new) else {
         return Ok(sources.variable(name).map(str::to_owned));
     };

@@ -23,7 +23,7 @@ const MODULES: [&str; 3] =
 #[derive(Default)]
 pub(super) struct Jaas {
     file: JaasFile,
-    /// These override the sections of the file.
+    /// The sections that the file lacks, from variables.
     generated: bitnami::Sections,
 }
 
@@ -43,7 +43,7 @@ pub fn client_login(options: &JavaOptions) -> Result<Option<Login>, ConfigError>
 impl Jaas {
     pub(super) fn of_server(sources: &Sources<'_>) -> Result<Self, ConfigError> {
         let jaas = Self::read(&sources.java_options(), sources.read)?;
-        Ok(Self { generated: bitnami::sections(sources)?, ..jaas })
+        Ok(Self { generated: bitnami::sections(sources, &jaas.file)?, ..jaas })
     }
 
     fn read(

@@ -1,6 +1,6 @@
 //! The keys for TLS and authentication.
 //!
-//! Invariant: a security key is applied, is known to have no effect, or is an error.
+//! Invariant: a security key is applied, requests behaviour that holds anyway, or is an error.
 
 mod authentication;
 pub(super) mod bitnami;
@@ -84,9 +84,7 @@ impl QuorumSecurity {
                 return Err(ConfigError::key(key, format!("it requires {prerequisite}=true")));
             }
         }
-        let section = |side| properties.get(&format!("quorum.auth.{side}.saslLoginContext"));
-        let users = section("server").unwrap_or("QuorumServer");
-        let login = section("learner").unwrap_or("QuorumLearner");
+        let [users, login] = quorum_sections(properties);
         Ok(Self {
             tls: TlsSettings::of_server(tls::QUORUM, has_tls, properties, sources)?,
             connects_with_tls,
@@ -96,4 +94,10 @@ impl QuorumSecurity {
             requires_sasl: properties.is_enabled(&server)?,
         })
     }
+}
+
+/// The JAAS sections with the users of the other servers, and with the login of this server.
+fn quorum_sections(properties: &Properties) -> [&str; 2] {
+    let section = |side| properties.get(&format!("quorum.auth.{side}.saslLoginContext"));
+    [section("server").unwrap_or("QuorumServer"), section("learner").unwrap_or("QuorumLearner")]
 }

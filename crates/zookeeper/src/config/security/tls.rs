@@ -31,10 +31,9 @@ const TRANSLATED: [(&str, &str); 11] = [
     ("ssl.client.auth", "clientAuth"),
     ("ssl.engine.factory.class", "context.supplier.class"),
 ];
-/// The other names. The last three have no effect.
+/// The other names.
 const OTHER_NAMES: &str = "keyStore.passwordPath trustStore.passwordPath protocol authProvider crl \
-    ocsp hostnameVerification clientHostnameVerification allowReverseDnsLookup sslProvider \
-    handshakeDetectionTimeoutMillis";
+    ocsp hostnameVerification clientHostnameVerification";
 
 #[derive(Debug, Clone)]
 pub(crate) struct TlsSettings {
@@ -83,10 +82,14 @@ impl TlsSettings {
         properties: &Properties,
         sources: &Sources<'_>,
     ) -> Result<Option<Self>, ConfigError> {
-        keys(prefix).for_each(|key| _ = properties.get(&key));
+        let key_count = keys(prefix).filter(|key| properties.get(key).is_some()).count();
         let key = if prefix == QUORUM { "sslQuorumReloadCertFiles" } else { "client.certReload" };
         let reloads = properties.is_enabled(key)?;
         if !is_used {
+            if key_count > 0 {
+                let switch = if prefix == QUORUM { "sslQuorum=true" } else { "secureClientPort" };
+                properties.warn(format!("{prefix}* has no effect without {switch}"));
+            }
             return Ok(None);
         }
         let settings = Self { reloads, ..Self::read(prefix, properties, &sources.java_options())? };
@@ -101,9 +104,6 @@ impl TlsSettings {
         if !settings.config.skipped.is_empty() {
             let skipped = settings.config.skipped.join(", ");
             properties.warn(format!("{prefix}*: not supported, and skipped: {skipped}"));
-        }
-        if properties.is_enabled(&[prefix, "allowReverseDnsLookup"].concat())? {
-            properties.warn(format!("{prefix}allowReverseDnsLookup=true has no effect"));
         }
         Ok(Some(settings))
     }
