@@ -24,6 +24,7 @@ mod membership;
 mod monitoring;
 mod node;
 mod peer_security;
+mod ports;
 mod replication;
 mod server;
 mod sockets;

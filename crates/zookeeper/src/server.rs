@@ -1,7 +1,7 @@
 //! Assembles a server, runs its tasks, and stops it.
 //!
 //! Invariants:
-//! - Directories and ports are claimed before anything else starts.
+//! - Directories and ports are claimed before the server contacts another or opens its log.
 //! - A server responds to probes only with its stored membership and the end of its log.
 //! - The quorum closes before its port, so that a leader hands over its leadership.
 
@@ -15,7 +15,6 @@ use std::time::Duration;
 
 use exposition::MetricsEndpoint;
 use net::timers::Timers;
-use net::transport::{Acceptor, Address, Binding};
 use protocol::ids::Offset;
 use quorum::{Quorum, QuorumError, QuorumTask};
 use tokio::select;
@@ -32,6 +31,7 @@ use crate::error::Error;
 use crate::membership::Membership;
 use crate::monitoring;
 use crate::node::{Environment, Node};
+use crate::ports::{MemberPorts, listen, open_client_port};
 use crate::replication::{applying, forwarding, leading};
 
 /// An election is over by then, and is no reason for a warning.
@@ -44,9 +44,7 @@ pub struct ZooKeeper {
     stored: Stored,
     client_address: Option<SocketAddr>,
     secure_client_address: Option<SocketAddr>,
-    /// `None` for a standalone server, and once the port is served.
-    quorum_port: Option<Box<dyn Binding>>,
-    election_port: Option<Box<dyn Binding>>,
+    ports: MemberPorts,
     _endpoints: Vec<MetricsEndpoint>,
     /// These tasks are aborted at a stop.
     tasks: JoinSet<Result<Infallible, Error>>,
@@ -61,11 +59,8 @@ impl ZooKeeper {
         let node = Arc::new(Node::new(config, environment)?);
         let plaintext = open_client_port(&node, node.config.client_address.as_ref()).await?;
         let secure = open_client_port(&node, node.config.secure_client_address.as_ref()).await?;
-        let (mut quorum_port, mut election_port) = (None, None);
-        if let Some(member) = node.config.members.get(&node.config.server_id) {
-            quorum_port = Some(bind_as_member(&node, &member.quorum).await?);
-            election_port = Some(bind_as_member(&node, &member.election).await?);
-        }
+        let ports = MemberPorts::bind_or_defer(&node).await?;
+        let starts_alone = node.config.peers().next().is_none() && !ports.are_pending;
         // After the ports, which Apache ZooKeeper holds as long as it may write its files.
         let (directories, stored) =
             Directories::open(Arc::clone(&node.environment.disk), &node.config).await?;
@@ -76,8 +71,7 @@ impl ZooKeeper {
             stored,
             client_address: plaintext.as_ref().map(|port| port.local_address()),
             secure_client_address: secure.as_ref().map(|port| port.local_address()),
-            quorum_port,
-            election_port,
+            ports,
             _endpoints: monitoring::open_endpoints(&node).await?,
             tasks: JoinSet::new(),
             log_tasks: JoinSet::new(),
@@ -85,7 +79,7 @@ impl ZooKeeper {
         let serving = server.serving();
         server.spawn(async move {
             // Clients have no other server to try, so they wait in the backlog.
-            if node.config.peers().next().is_none() {
+            if starts_alone {
                 serving.await;
             }
             clients::listen(node, plaintext, secure).await
@@ -96,7 +90,7 @@ impl ZooKeeper {
     /// Serves until `stop` completes, and returns its output.
     ///
     /// # Errors
-    /// When the disk fails or the log is corrupt.
+    /// When the disk fails, the log is corrupt, or the host name does not get a local address.
     pub async fn run<T>(mut self, stop: impl Future<Output = T>) -> Result<T, Error> {
         let mut stop = pin!(stop);
         let membership = select! {
@@ -122,7 +116,7 @@ impl ZooKeeper {
         }
         let quorum = Arc::clone(node.quorum.get_or_init(|| quorum.into()));
         self.serve_election_port()?;
-        let port = self.quorum_port.take().map(listen).transpose()?;
+        let port = self.ports.quorum.take().map(listen).transpose()?;
         let port = port.map(|port| quorum_port::listen(node, Arc::clone(&quorum), port, timers));
         self.start_replication(&quorum, task);
         let catching_up = note_caught_up(&self.node, &self.directories, &quorum, membership);
@@ -163,6 +157,7 @@ impl ZooKeeper {
     }
 
     async fn join(&mut self) -> Result<Membership, Error> {
+        self.ports.bind_pending(&self.node).await?;
         if let Some(membership) = self.stored.membership.take().filter(|it| !it.is_founding) {
             return Ok(membership);
         }
@@ -171,7 +166,7 @@ impl ZooKeeper {
     }
 
     fn serve_election_port(&mut self) -> Result<(), Error> {
-        if let Some(port) = self.election_port.take() {
+        if let Some(port) = self.ports.election.take() {
             self.spawn(election_port::listen(Arc::clone(&self.node), listen(port)?));
         }
         Ok(())
@@ -198,28 +193,6 @@ impl ZooKeeper {
     fn spawn(&mut self, task: impl Future<Output = Infallible> + Send + 'static) {
         self.tasks.spawn(async { Ok(task.await) });
     }
-}
-
-async fn open_client_port(
-    node: &Node,
-    address: Option<&Address>,
-) -> Result<Option<Box<dyn Acceptor>>, Error> {
-    let Some(address) = address else { return Ok(None) };
-    let opened = node.environment.transport.listen(address).await;
-    opened.map(Some).map_err(|source| Error::Listen { address: address.clone(), source })
-}
-
-async fn bind_as_member(node: &Node, address: &Address) -> Result<Box<dyn Binding>, Error> {
-    let (id, is_wildcard) = (node.config.server_id, node.config.listens_on_all_addresses);
-    let address = if is_wildcard { Address::new("", address.port) } else { address.clone() };
-    let bound = node.environment.transport.bind(&address).await;
-    bound.map_err(|source| Error::ListenAsMember { id, address, source })
-}
-
-fn listen(binding: Box<dyn Binding>) -> Result<Box<dyn Acceptor>, Error> {
-    let local = binding.local_address();
-    let address = Address::new(local.ip().to_string(), local.port());
-    binding.listen().map_err(|source| Error::Listen { address, source })
 }
 
 /// Waits for the cause of a failure. Other tasks end only because of that cause.
