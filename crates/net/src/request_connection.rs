@@ -24,8 +24,11 @@ use std::sync::{Arc, Mutex, OnceLock, PoisonError};
 use std::time::Duration;
 use thiserror::Error;
 use tokio::io::{AsyncRead, AsyncWriteExt};
-use tokio::sync::{OwnedSemaphorePermit, Semaphore, mpsc, oneshot};
+use tokio::sync::{Notify, OwnedSemaphorePermit, Semaphore, mpsc, oneshot};
 use tokio::task::AbortHandle;
+
+/// The bytes of an incomplete response that count as progress.
+const PROGRESS_BYTES: usize = 16 << 10;
 
 /// Settings of a request connection.
 #[derive(Debug, Clone)]
@@ -49,6 +52,7 @@ pub struct RequestConnection {
     in_flight_permits: Arc<Semaphore>,
     next_correlation_id: AtomicI32,
     failure: Failure,
+    progress: Arc<Notify>,
     task: AbortHandle,
 }
 
@@ -173,8 +177,9 @@ impl RequestConnection {
         let (outgoing, queue) = mpsc::channel(count_max);
         let failure = Failure::default();
         let bytes_max = options.response_bytes_max;
-        let task =
-            tokio::spawn(run(connection, address.clone(), queue, bytes_max, failure.clone()));
+        let (address, progress) = (address.clone(), Arc::new(Notify::new()));
+        let running = run(connection, address, queue, bytes_max, failure.clone(), progress.clone());
+        let task = tokio::spawn(running);
         Self {
             client_id: options.client_id.clone(),
             timers: timers.clone(),
@@ -182,6 +187,7 @@ impl RequestConnection {
             in_flight_permits: Arc::new(Semaphore::new(count_max)),
             next_correlation_id: AtomicI32::new(0),
             failure,
+            progress,
             task: task.abort_handle(),
         }
     }
@@ -264,6 +270,11 @@ impl RequestConnection {
     pub fn closed(&self) -> impl Future<Output = ()> + use<> {
         let outgoing = self.outgoing.clone();
         async move { outgoing.closed().await }
+    }
+
+    /// Completes when another 16 KiB of a large response have arrived.
+    pub(crate) async fn progressed(&self) {
+        self.progress.notified().await;
     }
 
     fn frame<'a, R: Request<'a>>(
@@ -380,6 +391,7 @@ async fn run(
     mut queue: mpsc::Receiver<Outgoing>,
     response_bytes_max: usize,
     failure: Failure,
+    progress: Arc<Notify>,
 ) {
     let expected = Mutex::new(VecDeque::new());
     // A budget of its own, which a single answer never exceeds.
@@ -387,7 +399,7 @@ async fn run(
     let mut frames = FrameReader::new(connection.reader, response_bytes_max, budget);
     let ended = tokio::select! {
         biased;
-        ended = read(&mut frames, &expected) => ended,
+        ended = read(&mut frames, &expected, &progress) => ended,
         ended = write(connection.writer, &mut queue, &expected) => ended.map_err(FrameError::Io),
     };
     if let Err(error) = ended {
@@ -421,14 +433,24 @@ async fn write(
 async fn read(
     frames: &mut FrameReader<Box<dyn AsyncRead + Send + Unpin>>,
     expected: &Mutex<VecDeque<Expected>>,
+    progress: &Notify,
 ) -> Result<(), FrameError> {
+    let mut arrived_bytes = 0;
     loop {
         frames.charge().await;
         let frame = match frames.read().await? {
-            Progress::Bytes(_) => continue,
+            Progress::Bytes(count) => {
+                arrived_bytes += count;
+                if arrived_bytes >= PROGRESS_BYTES {
+                    arrived_bytes = 0;
+                    progress.notify_waiters();
+                }
+                continue;
+            }
             Progress::Closed => return Ok(()),
             Progress::Frame(frame) => frame.into_bytes(),
         };
+        arrived_bytes = 0;
         let correlation_id = frame.first_chunk().copied().map(i32::from_be_bytes);
         let next = expected.lock().unwrap_or_else(PoisonError::into_inner).pop_front();
         match next {

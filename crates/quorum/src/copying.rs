@@ -18,28 +18,29 @@ use std::time::Duration;
 
 use net::BoxFuture;
 use net::connector::Connector;
-use net::peer::{CurrentPeer, ExpectedNode, Peer, PeerError, PeerOptions};
+use net::peer::{CurrentPeer, ExpectedNode, PeerError, PeerOptions};
 use net::request_connection::{RequestConnectionOptions, RequestError};
 use net::transport::Address;
+use protocol::generated::FetchRequest;
 use protocol::generated::fetch_request::{FetchPartition, FetchTopic, ReplicaState};
 use protocol::generated::fetch_response::PartitionData;
-use protocol::generated::fetch_snapshot_request::{PartitionSnapshot, SnapshotId, TopicSnapshot};
-use protocol::generated::{FetchRequest, FetchSnapshotRequest};
 use protocol::ids::{LeaderEpoch, Offset};
 use protocol::wire::Records;
 use protocol::{ErrorCode, Uuid};
 use raft::{
-    FetchAnswer, FetchContent, LeaderAndEpoch, NextFetch, OffsetAndEpoch, ReplicaKey, Role, Voter,
+    FetchAnswer, FetchContent, LeaderAndEpoch, NextFetch, OffsetAndEpoch, Role, SnapshotFileKind,
+    SnapshotFileName, Voter,
 };
-use storage::disk::DiskError;
+use storage::disk::{self, DiskError};
 use thiserror::Error;
 use tokio::select;
-use tokio::sync::{Notify, watch};
+use tokio::sync::{Mutex, Notify, watch};
 use tokio::task::JoinSet;
 
 use crate::identity::LogIdentity;
 use crate::local_replica::LocalReplica;
 use crate::snapshot_files::{self, SnapshotFile};
+use crate::transfer::Transfer;
 
 /// The longest wait of the leader for something new, as in Kafka.
 const WAIT_MS: i32 = 500;
@@ -120,11 +121,13 @@ pub(crate) struct Fetcher {
     options: Arc<ObserverOptions>,
     replica: Arc<LocalReplica>,
     peer: CurrentPeer,
+    keep_alive_peer: CurrentPeer,
     fetch_failure: watch::Sender<Option<FetchFailure>>,
     /// The request under way, with the address that is asked.
     request: JoinSet<(Address, Copied)>,
-    /// Told of each part of a snapshot.
-    part: Arc<Notify>,
+    /// Notified while a transfer makes progress.
+    contact: Arc<Notify>,
+    download: Arc<Mutex<Option<Download>>>,
     failure_count: u32,
     /// The addresses that were asked in this round, without success.
     tried: Vec<Address>,
@@ -132,6 +135,13 @@ pub(crate) struct Fetcher {
     silent: Vec<Address>,
     /// The leader's address, if another node was found there by the last attempt.
     misdirected: Option<Address>,
+}
+
+/// An incomplete snapshot. It is resumed only in its epoch: another leader's bytes may differ.
+struct Download {
+    epoch: LeaderEpoch,
+    id: OffsetAndEpoch,
+    file: SnapshotFile,
 }
 
 impl CopyError {
@@ -207,14 +217,17 @@ impl Fetcher {
         replica: Arc<LocalReplica>,
         fetch_failure: watch::Sender<Option<FetchFailure>>,
     ) -> Self {
-        let peer = options.peer(replica.lock().raft.local().key.id, 1);
+        let local_id = replica.lock().raft.local().key.id;
+        let (peer, keep_alive_peer) = (options.peer(local_id, 1), options.peer(local_id, 1));
         Self {
             options,
             replica,
             peer,
+            keep_alive_peer,
             fetch_failure,
             request: JoinSet::new(),
-            part: Arc::default(),
+            contact: Arc::default(),
+            download: Arc::default(),
             failure_count: 0,
             tried: Vec::new(),
             silent: Vec::new(),
@@ -230,12 +243,9 @@ impl Fetcher {
     /// Asks for what follows on the log, unless something was asked already.
     pub(crate) fn begin(&mut self, next: NextFetch) {
         if self.is_idle() {
-            let (options, local) = (Arc::clone(&self.options), self.replica.fetching_key());
-            let identity = self.replica.identity;
-            self.ask(move |peer| {
-                Box::pin(async move {
-                    Copied::Log(fetch(&peer, &options, identity, local, &next).await)
-                })
+            let options = Arc::clone(&self.options);
+            self.ask(next.epoch, move |transfer| {
+                Box::pin(async move { Copied::Log(fetch(&transfer, &options, &next).await) })
             });
         }
     }
@@ -255,25 +265,36 @@ impl Fetcher {
 
     /// Asks for a snapshot of the leader.
     pub(crate) fn begin_snapshot(&mut self, epoch: LeaderEpoch, id: OffsetAndEpoch) {
-        let (options, replica) = (Arc::clone(&self.options), Arc::clone(&self.replica));
-        let part = Arc::clone(&self.part);
-        self.ask(move |peer| {
+        let (size_max, download) = (self.options.snapshot_bytes_max, Arc::clone(&self.download));
+        self.ask(epoch, move |transfer| {
             Box::pin(async move {
-                let topic = replica.identity.topic;
-                let asked = SnapshotRequest { options: &options, topic, epoch, id };
-                Copied::Snapshot(id, fetch_snapshot(&peer, &asked, &replica, &part).await)
+                let download = &mut *download.lock().await;
+                Copied::Snapshot(id, fetch_snapshot(&transfer, id, size_max, download).await)
             })
         });
     }
 
-    fn ask(&mut self, request: impl FnOnce(Arc<Peer>) -> BoxFuture<'static, Copied>) {
+    fn ask(
+        &mut self,
+        epoch: LeaderEpoch,
+        request: impl FnOnce(Transfer) -> BoxFuture<'static, Copied>,
+    ) {
         let Some(address) = self.address() else {
             return;
         };
         let expected = self.expected_at(&address);
-        let asked = request(self.peer.node_at(&address, expected));
-        let pause = self.options.pause(self.failure_count, PAUSE_MAX);
         let timers = self.options.connector.timers().clone();
+        let asked = request(Transfer {
+            peer: self.peer.node_at(&address, expected.clone()),
+            keep_alive_peer: self.keep_alive_peer.node_at(&address, expected),
+            cluster_id: self.options.cluster_id.clone(),
+            epoch,
+            replica: Arc::clone(&self.replica),
+            request_timeout: self.options.request_timeout,
+            timers: timers.clone(),
+            contact: Arc::clone(&self.contact),
+        });
+        let pause = self.options.pause(self.failure_count, PAUSE_MAX);
         self.request.spawn(async move {
             if pause > Duration::ZERO {
                 timers.sleep(pause).await;
@@ -318,10 +339,10 @@ impl Fetcher {
     }
 
     /// Waits for the answer of the request under way, with the address that gave it; for ever
-    /// without one. None stands for a part of a snapshot: the leader is there. A call that is
+    /// without one. None stands for progress of a transfer: the leader is there. A call that is
     /// cancelled loses nothing.
     pub(crate) async fn next(&mut self) -> Option<(Address, Copied)> {
-        let Self { request, part, .. } = self;
+        let Self { request, contact, .. } = self;
         let answered = async {
             match request.join_next().await {
                 Some(Ok(answered)) => answered,
@@ -332,7 +353,7 @@ impl Fetcher {
         select! {
             biased;
             answered = answered => Some(answered),
-            () = part.notified() => None,
+            () = contact.notified() => None,
         }
     }
 
@@ -362,6 +383,7 @@ impl Fetcher {
         }
         // The name may stand for several controllers, or may have moved.
         self.peer.disconnect();
+        self.keep_alive_peer.disconnect();
         let identity = self.replica.identity;
         self.fetch_failure.send_replace(Some(FetchFailure { identity, address, reason }));
     }
@@ -375,12 +397,11 @@ impl Fetcher {
 
 /// Asks for the records behind the end of the log.
 async fn fetch(
-    peer: &Peer,
+    transfer: &Transfer,
     options: &ObserverOptions,
-    identity: &LogIdentity,
-    local: ReplicaKey,
     next: &NextFetch,
 ) -> Result<LogAnswer, CopyError> {
+    let (identity, local) = (transfer.replica.identity, transfer.replica.fetching_key());
     let partition = FetchPartition {
         partition: 0,
         current_leader_epoch: next.epoch.0,
@@ -407,7 +428,7 @@ async fn fetch(
         }],
         ..FetchRequest::default()
     };
-    let answer = peer.ask(options.request_timeout, request).await?;
+    let answer = transfer.request(request).await?;
     let response = answer.decode().map_err(|error| PeerError::from(RequestError::from(error)))?;
     if response.error_code != ErrorCode::NONE {
         return Err(CopyError::Refused(response.error_code));
@@ -455,29 +476,43 @@ fn content(partition: &PartitionData<'_>) -> FetchContent {
     FetchContent::Records
 }
 
-/// A snapshot that is wanted.
-struct SnapshotRequest<'a> {
-    options: &'a ObserverOptions,
-    topic: &'static str,
-    /// The epoch of the leader that is asked.
-    epoch: LeaderEpoch,
+/// Copies a snapshot and returns its size. A network failure leaves `download` to be resumed.
+async fn fetch_snapshot(
+    transfer: &Transfer,
     id: OffsetAndEpoch,
+    size_max: i32,
+    download: &mut Option<Download>,
+) -> Result<u64, CopyError> {
+    let (disk, epoch) = (transfer.replica.disk.as_ref(), transfer.epoch);
+    if let Some(stale) = download.take_if(|it| (it.epoch, it.id) != (epoch, id)) {
+        stale.discard(&transfer.replica).await?;
+    }
+    let path = snapshot_files::path(&transfer.replica.log.directory(), id);
+    let file = match download.take() {
+        Some(download) => download.file,
+        None => SnapshotFile::create(disk, path).await?,
+    };
+    let fetched =
+        fetch_parts(transfer, download.insert(Download { epoch, id, file }), size_max).await;
+    if let Err(error @ CopyError::Peer(_)) = fetched {
+        return Err(error);
+    }
+    let download = download.take().expect("it was just inserted");
+    if let Err(error) = fetched {
+        download.discard(&transfer.replica).await?;
+        return Err(error);
+    }
+    Ok(transfer.during(download.file.complete(disk)).await?)
 }
 
-/// Copies a snapshot, part by part, and returns its size.
-async fn fetch_snapshot(
-    peer: &Peer,
-    asked: &SnapshotRequest<'_>,
-    replica: &LocalReplica,
-    heard: &Notify,
-) -> Result<u64, CopyError> {
-    let local = replica.fetching_key();
-    let disk = replica.disk.as_ref();
-    let path = snapshot_files::path(&replica.log.directory(), asked.id);
-    let mut file = SnapshotFile::create(disk, path).await?;
+async fn fetch_parts(
+    transfer: &Transfer,
+    Download { id, file, .. }: &mut Download,
+    size_max: i32,
+) -> Result<(), CopyError> {
     loop {
-        let request = asked.message(local, file.size());
-        let answer = peer.ask(asked.options.request_timeout, |_| request).await?;
+        let request = transfer.snapshot_request(*id, file.size(), size_max);
+        let answer = transfer.request(|_| request).await?;
         let decoded = answer.decode();
         let response = decoded.map_err(|error| PeerError::from(RequestError::from(error)))?;
         if response.error_code != ErrorCode::NONE {
@@ -492,39 +527,23 @@ async fn fetch_snapshot(
         let is_next = i64::try_from(file.size()) == Ok(part.position) && !bytes.is_empty();
         match part.error_code {
             ErrorCode::NONE if is_next => {
-                heard.notify_one();
-                file.write(bytes).await?;
+                transfer.contact.notify_one();
+                transfer.during(file.write(bytes)).await?;
             }
             ErrorCode::NONE => return Err(CopyError::Refused(ErrorCode::POSITION_OUT_OF_RANGE)),
             refused => return Err(CopyError::Refused(refused)),
         }
         if i64::try_from(file.size()).is_ok_and(|size| size >= part.size) {
-            return Ok(file.complete(disk).await?);
+            return Ok(());
         }
     }
 }
 
-impl SnapshotRequest<'_> {
-    /// The request for the part from `position` on.
-    fn message(&self, local: ReplicaKey, position: u64) -> FetchSnapshotRequest<'_> {
-        FetchSnapshotRequest {
-            cluster_id: Some(self.options.cluster_id.as_str().into()),
-            replica_id: local.id,
-            max_bytes: self.options.snapshot_bytes_max,
-            topics: vec![TopicSnapshot {
-                name: self.topic.into(),
-                partitions: vec![PartitionSnapshot {
-                    partition: 0,
-                    current_leader_epoch: self.epoch.0,
-                    snapshot_id: SnapshotId {
-                        end_offset: self.id.offset.0,
-                        epoch: self.id.epoch.0,
-                    },
-                    position: i64::try_from(position).unwrap_or(i64::MAX),
-                    replica_directory_id: local.directory_id.unwrap_or(Uuid::ZERO),
-                }],
-            }],
-        }
+impl Download {
+    async fn discard(self, replica: &LocalReplica) -> Result<(), DiskError> {
+        let name = SnapshotFileName { id: self.id, kind: SnapshotFileKind::Partial };
+        let path = replica.log.directory().join(name.to_string());
+        disk::remove_if_there(replica.disk.as_ref(), &path).await
     }
 }
 

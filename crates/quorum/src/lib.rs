@@ -63,6 +63,7 @@ mod snapshots;
 mod snapshotter;
 mod status;
 mod task;
+mod transfer;
 mod voter_messages;
 mod voter_probe;
 mod voter_requests;

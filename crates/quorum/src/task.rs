@@ -124,8 +124,8 @@ enum Event {
     Flushed(Result<(), LogError>),
     /// The node at this address has answered the fetcher.
     Copied(Address, Copied),
-    /// The leader has sent a part of a snapshot.
-    SnapshotPart,
+    /// The leader has sent a part of a snapshot or of a response.
+    Contact,
     /// A request to another voter has ended.
     Ended(Ended),
     /// The state machine has something to do.
@@ -192,7 +192,7 @@ impl QuorumTask {
                 Event::Copied(address, copied) => {
                     self.take_copied(address, copied, clock()).await?;
                 }
-                Event::SnapshotPart => self.call(clock(), |raft, context| {
+                Event::Contact => self.call(clock(), |raft, context| {
                     raft.note_leader(raft.leader_and_epoch(), context.now.monotonic_ms);
                     ((), Vec::new())
                 }),
@@ -283,7 +283,7 @@ impl QuorumTask {
             flushed = flushed, if effects.is_empty() => Event::Flushed(flushed),
             copied = copied, if effects.is_empty() => match copied {
                 Some((address, copied)) => Event::Copied(address, copied),
-                None => Event::SnapshotPart,
+                None => Event::Contact,
             },
             ended = ended, if effects.is_empty() => Event::Ended(ended),
             () = until(deadline), if effects.is_empty() => Event::Deadline,

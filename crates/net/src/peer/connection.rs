@@ -249,6 +249,11 @@ impl PeerConnection {
         self.connection.closed()
     }
 
+    /// Completes when another 16 KiB of a large response have arrived.
+    pub async fn progressed(&self) {
+        self.connection.progressed().await;
+    }
+
     pub(super) const fn resolved(&self) -> &Address {
         &self.resolved
     }
