@@ -13,6 +13,8 @@ use crate::wire::{
 
 /// Bounds the response to a `multiRead`, which can name one large znode many times.
 const MULTI_BYTES_MAX: usize = 64 << 20;
+/// The number of znodes whose traversal costs more than a switch of threads.
+const EXPENSIVE_COUNT: usize = 2000;
 /// The `KeeperState` of all events that a server sends.
 const SYNC_CONNECTED: i32 = 3;
 
@@ -62,6 +64,11 @@ impl Reply {
         Self::response(ReplyHeader::EVENT_XID, zxid, Ok(Body::Event(event.into())))
     }
 
+    /// Whether [`Self::encode`] may traverse many znodes.
+    pub fn is_expensive(&self) -> bool {
+        self.body.traversed_count_max() >= EXPENSIVE_COUNT
+    }
+
     /// Appends the packet with its length.
     pub fn encode(&self, out: &mut Vec<u8>) {
         frame(out, |out| {
@@ -76,6 +83,18 @@ impl Reply {
 }
 
 impl Body {
+    fn traversed_count_max(&self) -> usize {
+        match self {
+            Self::Children(_, parent, _) => parent.stat().child_count as usize,
+            Self::DescendantCount(tree, _) => tree.znode_count(),
+            Self::Ephemerals(tree, ..) => tree.ephemeral_count(),
+            Self::Multi(results) => {
+                results.iter().flat_map(|it| &it.1).map(Self::traversed_count_max).sum()
+            }
+            _ => 0,
+        }
+    }
+
     fn encode(&self, out: &mut Vec<u8>) -> Result<(), ErrorCode> {
         match self {
             Self::Empty => {}

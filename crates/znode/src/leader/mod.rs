@@ -31,6 +31,9 @@ const BATCH_BYTES: usize = 256 << 10;
 /// The part of a commit that counts towards session timeouts. During a longer stall, clients are
 /// disconnected and cannot renew their sessions.
 const COMMIT_MS_MAX: u64 = 1000;
+/// After a full batch that took this long, heartbeats commit alone. Their leases would end while
+/// another full batch crosses a slow link.
+const SLOW_COMMIT_MS: u64 = 500;
 
 #[derive(Debug)]
 pub struct Leader {
@@ -38,6 +41,9 @@ pub struct Leader {
     proposals: Queue,
     /// The time at which the batch in flight was prepared.
     prepared_ms: Option<u64>,
+    was_batch_full: bool,
+    /// The heartbeats since the last batch. They are first in the queue.
+    heartbeat_count: usize,
     deadlines: Deadlines,
     /// The znodes that the last check has found expired.
     expired_paths: Vec<Arc<str>>,
@@ -66,6 +72,8 @@ impl Leader {
             settings,
             proposals: Queue::default(),
             prepared_ms: None,
+            was_batch_full: false,
+            heartbeat_count: 0,
             deadlines,
             expired_paths: Vec::new(),
             // Positive, so that it is never taken for the owner of a container or a TTL.
@@ -77,7 +85,10 @@ impl Leader {
         for session in submission.active_sessions {
             self.deadlines.touch(session, now.monotonic_ms);
         }
-        submission.proposals.into_iter().for_each(|proposal| self.proposals.push(proposal));
+        for proposal in submission.proposals {
+            self.heartbeat_count += usize::from(proposal.header.opcode == OpCode::PING);
+            self.proposals.push(proposal);
+        }
     }
 
     /// The next batch, which has no records if there is nothing to do. The caller must commit and
@@ -89,7 +100,12 @@ impl Leader {
         }
         self.check_containers(&state, now);
         let (mut batch, mut size, mut events) = (Batch::default(), 0, Vec::new());
+        let count_max = match std::mem::take(&mut self.heartbeat_count) {
+            count @ 1.. if self.was_batch_full && commit_ms > SLOW_COMMIT_MS => count,
+            _ => usize::MAX,
+        };
         while size < BATCH_BYTES
+            && batch.records.len() < count_max
             && let Some((origin, txn)) = self.next_txn(&state, &mut batch, now)
         {
             let (connection, xid) = (origin.connection, origin.header.xid);
@@ -107,6 +123,7 @@ impl Leader {
             let record = LogRecord { connection, digest: state.tree().digest(), header, txn };
             size += batch.records.push_mut(record.to_bytes()).len();
         }
+        self.was_batch_full = size >= BATCH_BYTES;
         self.prepared_ms = batch.records.first().map(|_| now.monotonic_ms);
         batch
     }

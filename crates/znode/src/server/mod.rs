@@ -32,6 +32,8 @@ pub use watches::{WatchKinds, Watches};
 /// As in ZooKeeper, the history has the digests of the last 1,024 zxids that 128 divides.
 const DIGEST_INTERVAL: i64 = 128;
 const DIGEST_COUNT_MAX: usize = 1024;
+/// The unsent events at which a slow client no longer renews its session, so that it expires.
+const UNSENT_COUNT_MAX: usize = 250_000;
 
 #[derive(Debug)]
 pub struct Server {
@@ -114,6 +116,17 @@ impl Server {
             connection.close(&mut self.shared, reason);
         }
         true
+    }
+
+    /// Renews the session of a client that takes its replies while [`Self::receive`] refuses its
+    /// packets, and with them its pings.
+    pub fn note_activity(&mut self, id: ConnectionId, now: Now) {
+        if let Some(connection) = self.connections.get_mut(&id).filter(|it| it.has_lease())
+            && connection.replies.len() < UNSENT_COUNT_MAX
+        {
+            self.shared.active_sessions.insert(connection.session);
+            connection.lease.note_packet(now.monotonic_ms);
+        }
     }
 
     /// Moves a connection's replies to the end of `replies`.

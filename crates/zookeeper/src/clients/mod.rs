@@ -2,32 +2,33 @@
 //!
 //! Invariants:
 //! - Replies are encoded outside the lock, and only as fast as the client reads them.
-//! - A client that does not read is not read either, so its session expires.
+//! - A client that does not read is not read either, so its session expires. A client that reads
+//!   slowly renews its session by reading.
 
 mod admission;
+mod output;
 
-use std::collections::VecDeque;
 use std::convert::Infallible;
 use std::future::pending;
 use std::io::{self, ErrorKind};
 use std::sync::Arc;
 use std::time::Duration;
 
-use net::transport::{Acceptor, Connection, WriteHalf};
+use net::transport::{Acceptor, Connection};
 use tokio::io::AsyncWriteExt;
 use tokio::select;
 use tokio::sync::Notify;
+use tokio::task::yield_now;
 use tokio::time::{Instant, timeout, timeout_at};
 use tracing::{debug, info, warn};
+use znode::CloseReason;
 use znode::wire::ConnectionId;
-use znode::{CloseReason, Reply};
 
 use crate::node::Node;
-use crate::sockets::{
-    self, BUFFER_BYTES, HANDSHAKE_BYTES_MAX, PACKET_BYTES_MAX, PacketReader, invalid,
-};
+use crate::sockets::{self, HANDSHAKE_BYTES_MAX, PACKET_BYTES_MAX, PacketReader, invalid};
 use crate::{monitoring, tls};
 use admission::{Counts, Port};
+use output::{Background, Output};
 
 /// The time for the last replies of a closed connection.
 const CLOSE_TIMEOUT: Duration = Duration::from_secs(5);
@@ -40,14 +41,6 @@ struct Client {
     changed: Arc<Notify>,
     input: PacketReader,
     output: Output,
-}
-
-struct Output {
-    writer: Box<dyn WriteHalf>,
-    replies: VecDeque<Reply>,
-    buffer: Vec<u8>,
-    /// The number of written bytes in the buffer.
-    start: usize,
 }
 
 enum Readiness {
@@ -63,28 +56,31 @@ pub(crate) async fn listen(
     secure: Option<Box<dyn Acceptor>>,
 ) -> Infallible {
     let counts = Counts::default();
+    let background =
+        Background { runtime: node.environment.background.clone(), turn: Arc::default() };
     select! {
         biased;
-        never = accept(&node, &counts, plaintext, Port::Plaintext) => never,
-        never = accept(&node, &counts, secure, Port::Secure) => never,
+        never = accept(&node, &counts, &background, plaintext, Port::Plaintext) => never,
+        never = accept(&node, &counts, &background, secure, Port::Secure) => never,
     }
 }
 
 async fn accept(
     node: &Arc<Node>,
     counts: &Counts,
+    background: &Background,
     acceptor: Option<Box<dyn Acceptor>>,
     port: Port,
 ) -> Infallible {
     let Some(acceptor) = acceptor else { return pending().await };
     let serve = |mut connection: Connection, _| {
         connection.peer.set_ip(connection.peer.ip().to_canonical());
-        let (node, peer) = (Arc::clone(node), connection.peer);
+        let (node, peer, background) = (Arc::clone(node), connection.peer, background.clone());
         let permit = counts.admit(&node.config, peer.ip())?;
         Some(async move {
             match timeout(node.config.handshake_timeout, port.negotiate(&node, connection)).await {
                 Ok(Ok((connection, subject))) => {
-                    Client::new(&node, connection, subject).run().await
+                    Client::new(&node, connection, subject, background).run().await
                 }
                 Ok(Err(error)) if error.kind() == ErrorKind::InvalidData => {
                     warn!(%peer, "closed a connection: {error}");
@@ -99,7 +95,12 @@ async fn accept(
 
 impl Client {
     /// `subject` is that of the client's certificate.
-    fn new(node: &Arc<Node>, connection: Connection, subject: Option<String>) -> Self {
+    fn new(
+        node: &Arc<Node>,
+        connection: Connection,
+        subject: Option<String>,
+        background: Background,
+    ) -> Self {
         let Connection { peer, reader, writer, .. } = connection;
         let mut core = node.lock();
         let id = core.server.connect(peer, node.now());
@@ -110,7 +111,7 @@ impl Client {
             core.server.offer_sasl(id, net::nonce());
         }
         let changed = Arc::clone(core.wakers.entry(id).or_default());
-        let output = Output { writer, replies: VecDeque::new(), buffer: Vec::new(), start: 0 };
+        let output = Output::new(writer, background);
         Self { node: Arc::clone(node), id, changed, input: PacketReader::new(reader), output }
     }
 
@@ -155,7 +156,16 @@ impl Client {
             }
             select! {
                 biased;
-                sent = self.output.send(), if !self.output.is_empty() => sent?,
+                sent = self.output.send_some(), if !self.output.is_empty() => {
+                    sent?;
+                    if matches!(readiness, Readiness::Blocked) {
+                        self.node.lock().server.note_activity(self.id, self.node.now());
+                    }
+                    // A fast reader never blocks the socket.
+                    if !self.output.is_empty() {
+                        yield_now().await;
+                    }
+                }
                 () = self.changed.notified() => {}
                 read = self.input.fill(), if matches!(readiness, Readiness::NeedsBytes) => read?,
             }
@@ -168,7 +178,7 @@ impl Client {
             return Ok(false);
         };
         self.output.buffer = text.into_bytes();
-        self.output.send().await?;
+        self.output.send_all().await?;
         timeout(CLOSE_TIMEOUT, self.close()).await?.map(|()| true)
     }
 
@@ -199,36 +209,8 @@ impl Client {
     /// Sends the rest, and waits for the client to close. Unread input would reset the connection,
     /// and the client could miss its last response.
     async fn close(&mut self) -> io::Result<()> {
-        self.output.send().await?;
+        self.output.send_all().await?;
         self.output.writer.shutdown().await?;
         self.input.discard_to_end().await
-    }
-}
-
-impl Output {
-    /// Sends all replies. Cancel safe.
-    async fn send(&mut self) -> io::Result<()> {
-        while !self.is_empty() {
-            while self.buffer.len() < BUFFER_BYTES / 2
-                && let Some(reply) = self.replies.pop_front()
-            {
-                reply.encode(&mut self.buffer);
-            }
-            while self.start < self.buffer.len() {
-                match self.writer.write(&self.buffer[self.start..]).await? {
-                    0 => return Err(ErrorKind::WriteZero.into()),
-                    size => self.start += size,
-                }
-            }
-            self.writer.flush().await?;
-            self.buffer.clear();
-            self.start = 0;
-        }
-        self.buffer.shrink_to(BUFFER_BYTES);
-        Ok(())
-    }
-
-    fn is_empty(&self) -> bool {
-        self.buffer.is_empty() && self.replies.is_empty()
     }
 }

@@ -12,7 +12,7 @@ use std::time::Duration;
 use net::connector::Handshake;
 use net::transport::{Acceptor, Connection, WriteHalf};
 use protocol::ids::{LeaderEpoch, Offset};
-use tokio::time::timeout;
+use tokio::time::{Instant, timeout};
 use tracing::debug;
 use znode::wire::{FORMAT_VERSION, Hello, Jute, Purpose, ServerStatus, decode_version, frame};
 
@@ -21,6 +21,8 @@ use crate::sockets::{self, HANDSHAKE_BYTES_MAX, PACKET_BYTES_MAX, PacketReader, 
 
 /// The silence after which either side closes a connection.
 pub(crate) const IDLE_TIMEOUT: Duration = Duration::from_secs(10);
+/// The leader confirms arriving bytes with an empty packet, at most this often.
+const ECHO_INTERVAL: Duration = Duration::from_millis(200);
 pub(super) const PROBE_TIMEOUT: Duration = Duration::from_secs(2);
 pub(super) const CONNECTIONS_MAX: usize = 64;
 
@@ -75,16 +77,21 @@ async fn serve(node: &Node, Connection { reader, mut writer, .. }: Connection) -
     if hello.ensemble != node.status.borrow().ensemble {
         return Err(invalid("the peer belongs to another ensemble"));
     }
-    loop {
-        let mut packet = timeout(IDLE_TIMEOUT, input.next(2 * PACKET_BYTES_MAX)).await??;
-        if node.leadership.borrow().as_ref().is_none_or(|current| current.epoch != epoch) {
-            return Ok(());
-        } else if packet.is_empty() {
-            send(writer.as_mut(), &[0; 4]).await?;
-        } else {
-            leadership.submit(Jute::decode(&mut packet).map_err(invalid)?, node.now());
+    let mut echo_at = Instant::now();
+    while node.leadership.borrow().as_ref().is_some_and(|current| current.epoch == epoch) {
+        while let Some(packet) = input.peek(2 * PACKET_BYTES_MAX)? {
+            if !packet.is_empty() {
+                leadership.submit(Jute::decode(&mut &*packet).map_err(invalid)?, node.now());
+            }
+            input.consume(packet.len());
         }
+        if echo_at <= Instant::now() {
+            echo_at = Instant::now() + ECHO_INTERVAL;
+            send(writer.as_mut(), &[0; 4]).await?;
+        }
+        timeout(IDLE_TIMEOUT, input.fill()).await??;
     }
+    Ok(())
 }
 
 async fn status(node: &Node, hello: &Hello) -> ServerStatus {

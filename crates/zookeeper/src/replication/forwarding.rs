@@ -3,21 +3,25 @@
 //! Invariant: each new leader, and each new connection to it, gets all pending proposals again.
 //! Clients therefore keep their connections through a failover, and their writes only wait.
 
+use std::collections::BTreeSet;
 use std::convert::Infallible;
 use std::future::pending;
 use std::io;
+use std::mem;
 use std::sync::Arc;
 use std::time::Duration;
 
+use net::transport::WriteHalf;
 use quorum::{CopyError, Quorum, QuorumLeader};
-use tokio::select;
+use tokio::sync::mpsc;
 use tokio::time::{Instant, Interval, MissedTickBehavior, interval, sleep, timeout};
+use tokio::{select, try_join};
 use tracing::{info, warn};
-use znode::wire::{Jute, Purpose, Submission, frame};
+use znode::wire::{Jute, OpCode, Proposal, Purpose, Submission, frame};
 
 use crate::ensemble::election_port::{self, IDLE_TIMEOUT};
 use crate::node::Node;
-use crate::sockets::{BUFFER_BYTES, send};
+use crate::sockets::{BUFFER_BYTES, PacketReader, send};
 
 const RECONNECT_BACKOFF: Duration = Duration::from_millis(100);
 /// Fewer failures are a failover, and no reason for a warning.
@@ -88,7 +92,7 @@ async fn to_peer(node: &Node, leader: QuorumLeader) -> Infallible {
     info!("following server {} in epoch {}", leader.id, leader.epoch);
     let mut failure_count = 0_u32;
     loop {
-        let Err(error) = over_connection(node, leader).await;
+        let Err(error) = over_connections(node, leader).await;
         failure_count = failure_count.saturating_add(1);
         if failure_count == FAILURES_BEFORE_WARNING || error.kind() == io::ErrorKind::TimedOut {
             warn!("forward writes to the second port of server.{}: {error}; retrying", leader.id);
@@ -97,42 +101,75 @@ async fn to_peer(node: &Node, leader: QuorumLeader) -> Infallible {
     }
 }
 
-/// Each proposal is a packet, so that its size has a limit. The leader echoes an empty packet.
-async fn over_connection(node: &Node, leader: QuorumLeader) -> io::Result<Infallible> {
-    let connecting = election_port::connect(node, leader.id, Purpose::FORWARD, leader.epoch);
-    let (mut input, mut writer) = timeout(IDLE_TIMEOUT, connecting).await??;
+/// Renewals of sessions and heartbeats have their own connection, so that no write delays them.
+async fn over_connections(node: &Node, leader: QuorumLeader) -> io::Result<Infallible> {
+    let connect = || election_port::connect(node, leader.id, Purpose::FORWARD, leader.epoch);
+    let connecting = async { try_join!(biased; connect(), connect()) };
+    let (mut renewals, mut writes) = timeout(IDLE_TIMEOUT, connecting).await??;
     node.lock().server.resubmit();
-    let receiving = async {
-        loop {
-            timeout(IDLE_TIMEOUT, input.next(0)).await??;
-            node.contact.send_replace(Some(Instant::now()));
-        }
-    };
-    let sending = async {
-        let mut ticks = ticker(node);
-        loop {
-            let (mut submission, is_tick) = next_submission(node, &mut ticks).await;
-            let (proposals, mut out) = (std::mem::take(&mut submission.proposals), Vec::new());
-            frame(&mut out, |out| submission.encode(out));
-            for proposal in proposals {
-                let single = Submission { proposals: vec![proposal], ..Submission::default() };
-                frame(&mut out, |out| single.encode(out));
-                if out.len() > BUFFER_BYTES {
-                    frame(&mut out, |_| {});
-                    send(writer.as_mut(), &std::mem::take(&mut out)).await?;
-                }
-            }
-            if is_tick {
-                frame(&mut out, |_| {});
-            }
-            send(writer.as_mut(), &out).await?;
-        }
-    };
+    // Each client's connection limits its proposals.
+    let (queue, queued) = mpsc::unbounded_channel();
+    let note_contact = || _ = node.contact.send_replace(Some(Instant::now()));
     select! {
         biased;
-        failed = receiving => failed,
-        failed = sending => failed,
+        failed = receive_echoes(&mut renewals.0, note_contact) => failed,
+        failed = receive_echoes(&mut writes.0, || {}) => failed,
+        failed = send_renewals(node, renewals.1.as_mut(), queue) => failed,
+        failed = send_writes(writes.1.as_mut(), queued) => failed,
     }
+}
+
+async fn receive_echoes(input: &mut PacketReader, on_echo: impl Fn()) -> io::Result<Infallible> {
+    loop {
+        timeout(IDLE_TIMEOUT, input.next(0)).await??;
+        on_echo();
+    }
+}
+
+/// A heartbeat never precedes the renewals that it confirms. Other proposals go to `writes`.
+async fn send_renewals(
+    node: &Node,
+    writer: &mut dyn WriteHalf,
+    writes: mpsc::UnboundedSender<Vec<Arc<Proposal>>>,
+) -> io::Result<Infallible> {
+    let (mut ticks, mut sessions) = (ticker(node), BTreeSet::new());
+    loop {
+        let (Submission { active_sessions, mut proposals }, is_tick) =
+            next_submission(node, &mut ticks).await;
+        sessions.extend(active_sessions);
+        let heartbeats =
+            Vec::from_iter(proposals.extract_if(.., |it| it.header.opcode == OpCode::PING));
+        let _ = writes.send(proposals);
+        if is_tick || !heartbeats.is_empty() {
+            let (active_sessions, mut out) = (Vec::from_iter(mem::take(&mut sessions)), Vec::new());
+            frame(&mut out, |out| {
+                Submission { active_sessions, proposals: heartbeats }.encode(out)
+            });
+            send(writer, &out).await?;
+        }
+    }
+}
+
+/// Each proposal is a packet, so that its size has a limit. An empty packet is a keep-alive.
+async fn send_writes(
+    writer: &mut dyn WriteHalf,
+    mut queued: mpsc::UnboundedReceiver<Vec<Arc<Proposal>>>,
+) -> io::Result<Infallible> {
+    while let Some(proposals) = queued.recv().await {
+        let mut out = Vec::new();
+        if proposals.is_empty() {
+            frame(&mut out, |_| {});
+        }
+        for proposal in proposals {
+            let single = Submission { proposals: vec![proposal], ..Submission::default() };
+            frame(&mut out, |out| single.encode(out));
+            if out.len() > BUFFER_BYTES {
+                send(writer, &mem::take(&mut out)).await?;
+            }
+        }
+        send(writer, &out).await?;
+    }
+    pending().await
 }
 
 /// Waits for a proposal or a tick. Returns the submission, and whether it is a tick.

@@ -85,7 +85,8 @@ impl Client {
             let mut packet = vec![0; reader.read_u32().await? as usize];
             reader.read_exact(&mut packet).await.map(|_| packet)
         };
-        timeout(READ_TIMEOUT, reading).await?
+        let granted = Duration::from_millis(self.granted.timeout_ms as u64);
+        timeout(READ_TIMEOUT.max(granted * 2 / 3), reading).await?
     }
 }
 

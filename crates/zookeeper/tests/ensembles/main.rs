@@ -20,5 +20,6 @@ mod readiness;
 mod replication;
 mod runner;
 mod sessions;
+mod slow_links;
 mod storms;
 mod workload;

@@ -67,6 +67,21 @@ impl Network {
         ports.iter().for_each(|port| self.0[port].set_faults(faults.clone()));
     }
 
+    /// Gives new connections this delay in each direction, and 2 Mbit/s.
+    pub(crate) fn throttle(&self, ports: &[u16], delay_ms: u64) {
+        let faults = MemoryFaults {
+            delay_min: Duration::from_millis(delay_ms),
+            delay_max: Duration::from_millis(delay_ms),
+            window_bytes: 250 * delay_ms as usize,
+            ..MemoryFaults::default()
+        };
+        ports.iter().for_each(|port| self.0[port].set_faults(faults.clone()));
+    }
+
+    pub(crate) fn reset(&self, one: i32, other: i32) {
+        self.0.values().for_each(|network| network.reset(ip(one), ip(other)));
+    }
+
     pub(crate) fn crash(&self, host: i32) {
         self.0.values().for_each(|network| network.crash(ip(host)));
     }
