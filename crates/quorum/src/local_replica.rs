@@ -9,13 +9,15 @@
 
 use std::path::PathBuf;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::time::Duration;
 
 use net::transport::Address;
 use protocol::ids::Offset;
 use protocol::time::Now;
 use raft::{Context, OffsetAndEpoch, Raft, ReplicaKey, SnapshotSchedule};
 use storage::disk::{Disk, DiskError};
-use storage::log::Log;
+use storage::log::{Log, LogError};
+use tokio::time::Instant;
 
 use crate::checkpoints::Checkpoints;
 use crate::identity::LogIdentity;
@@ -46,6 +48,8 @@ pub(crate) struct State {
     pub(crate) is_held_up: bool,
     /// Whether fetches leave out the node id, so that the leader counts them for no replica.
     pub(crate) is_anonymous: bool,
+    /// The number of flushes, and their total duration.
+    pub(crate) flushes: (u64, Duration),
     /// As they were last written down.
     saved: Checkpoints,
 }
@@ -64,6 +68,7 @@ impl State {
             leader_address: None,
             is_held_up: false,
             is_anonymous: false,
+            flushes: (0, Duration::ZERO),
             saved,
         }
     }
@@ -114,6 +119,16 @@ impl LocalReplica {
     pub(crate) fn committed_offset(&self) -> Offset {
         let state = self.lock();
         state.raft.high_watermark().unwrap_or(Offset::ZERO).max(state.saved.high_watermark)
+    }
+
+    /// Makes the whole log durable.
+    pub(crate) async fn flush(&self, now: Now) -> Result<(), LogError> {
+        let started_at = Instant::now();
+        self.log.flush(self.log.log_end_offset(), now.wall_ms).await?;
+        let (count, duration) = &mut self.lock().flushes;
+        *count += 1;
+        *duration += started_at.elapsed();
+        Ok(())
     }
 
     /// Writes down up to where the log is durable, and committed.

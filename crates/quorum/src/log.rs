@@ -31,6 +31,10 @@ pub struct QuorumLogConfig {
     pub retention: SnapshotRetention,
     /// `file.delete.delay.ms`: the time between renaming a file to `.deleted` and deleting it.
     pub file_delete_delay_ms: i64,
+    /// Whether retention also keeps the log and the snapshots smaller than the free space.
+    pub is_limited_by_free_space: bool,
+    /// Whether a log fails to open if it has lost records that were durable and committed.
+    pub rejects_lost_records: bool,
 }
 
 impl Default for QuorumLogConfig {
@@ -42,6 +46,8 @@ impl Default for QuorumLogConfig {
             snapshot_interval_ms: SnapshotSchedule::INTERVAL_MS,
             retention: SnapshotRetention::DEFAULT,
             file_delete_delay_ms: 60_000,
+            is_limited_by_free_space: false,
+            rejects_lost_records: false,
         }
     }
 }

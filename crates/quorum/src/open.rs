@@ -91,6 +91,19 @@ pub enum OpenError {
         identity.advice.repair
     )]
     NoSnapshot { identity: &'static LogIdentity, directory: PathBuf, start: Offset },
+    /// Segments were truncated or deleted. A crash does not cause this.
+    #[error(
+        "open {}: it ends at offset {end}, but the records before offset {committed} were \
+         committed: {}",
+        directory.display(),
+        identity.advice.repair
+    )]
+    LostRecords {
+        identity: &'static LogIdentity,
+        directory: PathBuf,
+        end: Offset,
+        committed: Offset,
+    },
     /// `partition.metadata` is malformed. It has only the identity's topic id.
     #[error("{0}; the file can be removed: the next start writes it again")]
     PartitionMetadata(CheckpointError),
@@ -147,7 +160,7 @@ impl Quorum {
         now: Now,
     ) -> Result<(Self, QuorumTask), OpenError> {
         let identity = options.identity;
-        create_directory(disk.as_ref(), &options).await?;
+        identity.create_directory(disk.as_ref(), &options.log_dir).await?;
         let directory = options.identity.directory(&options.log_dir);
         let election = load_election(disk.as_ref(), &directory).await;
         let mut snapshots = snapshot_files::tidy(disk.as_ref(), &directory).await?;
@@ -157,6 +170,7 @@ impl Quorum {
         let mut checkpoints = Checkpoints::load(disk.as_ref(), identity, &directory).await?;
         let durable = checkpoints.recovery_point;
         let log = open_log(&disk, &health, &options, &readable, durable, now).await?;
+        check_end(&log, &options, checkpoints)?;
         if log.recovery_point() < durable {
             // A crash has come between a truncation and its checkpoint, or this start has truncated
             // the log. The next recovery must not trust what is appended from here on.
@@ -226,12 +240,28 @@ impl Quorum {
     }
 }
 
-async fn create_directory(disk: &dyn Disk, options: &QuorumOptions) -> Result<(), OpenError> {
-    let created = log::create_directory(disk, options.identity, &options.log_dir).await;
-    created.map_err(|error| match error {
-        CheckpointError::Malformed { .. } => OpenError::PartitionMetadata(error),
-        error @ CheckpointError::Disk(_) => error.into(),
-    })
+impl LogIdentity {
+    /// Creates the directory of the log with its `partition.metadata`, unless they exist.
+    ///
+    /// # Errors
+    /// When the disk fails, or that file is malformed.
+    pub async fn create_directory(&self, disk: &dyn Disk, log_dir: &Path) -> Result<(), OpenError> {
+        log::create_directory(disk, self, log_dir).await.map_err(|error| match error {
+            CheckpointError::Malformed { .. } => OpenError::PartitionMetadata(error),
+            error @ CheckpointError::Disk(_) => error.into(),
+        })
+    }
+}
+
+/// Either checkpoint alone may exceed the end after a crash: the recovery point because of a
+/// truncation, and the high watermark because other voters have flushed first.
+fn check_end(log: &Log, options: &QuorumOptions, saved: Checkpoints) -> Result<(), OpenError> {
+    let (end, committed) = (log.log_end_offset(), saved.recovery_point.min(saved.high_watermark));
+    if options.config.rejects_lost_records && end < committed {
+        let (identity, directory) = (options.identity, log.directory());
+        return Err(OpenError::LostRecords { identity, directory, end, committed });
+    }
+    Ok(())
 }
 
 /// The number of voters on other nodes.

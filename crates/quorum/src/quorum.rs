@@ -2,13 +2,14 @@
 //! requests to its task, snapshots, and the removal of what they make superfluous.
 
 use std::sync::Arc;
+use std::time::Duration;
 
 use net::transport::Address;
 use protocol::ids::{LeaderEpoch, Offset};
 use protocol::time::Now;
 use raft::{
-    KraftVersion, MissingVote, OffsetAndEpoch, Raft, RetainedSnapshot, Role, SnapshotRetention,
-    SnapshotStart, first_to_keep,
+    KraftVersion, MissingVote, OffsetAndEpoch, Raft, RetainedSnapshot, Role, SnapshotStart,
+    first_to_keep,
 };
 use storage::disk;
 use storage::log::LogError;
@@ -32,8 +33,7 @@ pub struct Quorum {
     pub(crate) replica: Arc<LocalReplica>,
     /// The settings for connections to other nodes; none if there are no others.
     pub(crate) others: Option<Arc<ObserverOptions>>,
-    retention: SnapshotRetention,
-    file_delete_delay_ms: i64,
+    config: QuorumLogConfig,
     requests: mpsc::Sender<Request>,
     status: watch::Receiver<QuorumStatus>,
     /// The end of the log of a leader.
@@ -66,8 +66,7 @@ impl Quorum {
         let quorum = Self {
             replica,
             others,
-            retention: config.retention,
-            file_delete_delay_ms: config.file_delete_delay_ms,
+            config: config.clone(),
             requests,
             status,
             log_end,
@@ -262,11 +261,20 @@ impl Quorum {
         }
         self.replica.save_checkpoints().await?;
         let retained = self.replica.lock().snapshots.retained.clone();
-        let kept = first_to_keep(&retained, log.size_bytes(), self.retention, now_ms);
+        let mut retention = self.config.retention;
+        if self.config.is_limited_by_free_space {
+            let free_bytes = disk.space(&log.directory()).await?.usable_bytes;
+            retention.bytes_max = retention.bytes_max.into_iter().chain([free_bytes]).min();
+            // Only whole segments are deleted, and the active one could fill the disk.
+            if log.size_bytes() > free_bytes / 2 {
+                unless_full(log.roll(now_ms).await)?;
+            }
+        }
+        let kept = first_to_keep(&retained, log.size_bytes(), retention, now_ms);
         if let Some(kept) = kept.filter(|kept| kept.offset > log.log_start_offset()) {
             log.advance_log_start(kept.offset).await?;
             unless_full(log.apply_retention(high_watermark, now_ms).await.map(drop))?;
-            let due_ms = now_ms.saturating_add(self.file_delete_delay_ms);
+            let due_ms = now_ms.saturating_add(self.config.file_delete_delay_ms);
             while let Some(oldest) = self.take_older_snapshot(kept) {
                 let directory = log.directory();
                 let deleted = snapshot_files::mark_deleted(disk, &directory, oldest).await?;
@@ -305,6 +313,11 @@ impl Quorum {
     pub fn log_end_epoch(&self) -> LeaderEpoch {
         let latest = self.replica.log.latest_epoch();
         latest.map_or(LeaderEpoch(0), |(epoch, _)| epoch)
+    }
+
+    /// The number of flushes of the log since the start, and their total duration.
+    pub fn flushes(&self) -> (u64, Duration) {
+        self.replica.lock().flushes
     }
 
     pub fn voter_count(&self) -> usize {

@@ -525,8 +525,7 @@ impl QuorumTask {
             // What others are about to append shares the flush.
             yield_now().await;
             loop {
-                let end_offset = replica.log.log_end_offset();
-                match replica.log.flush(end_offset, now.wall_ms).await {
+                match replica.flush(now).await {
                     Err(error) if may_wait && error.is_disk_full() => {
                         sleep(SPACE_CHECK_INTERVAL).await;
                     }

@@ -8,7 +8,8 @@
 //!
 //! Invariants:
 //! - The log's directory is created before the membership is stored, and opened after that. Either
-//!   one without the other is therefore a lost disk or a wrong path, never a crash.
+//!   one without the other is therefore a lost disk or a wrong path, never a crash. So is an empty
+//!   directory, because it is created with a file.
 //! - Nothing is created beside files of Apache ZooKeeper that cannot be imported.
 //! - Those files are marked as stale before the first election. The mark is outside `klamm`, so the
 //!   loss of that directory does not bring back old data.
@@ -18,6 +19,7 @@ use std::sync::Arc;
 
 use protocol::Uuid;
 use quorum::{Advice, IMPORTED, LogIdentity};
+use storage::checkpoint::PartitionMetadata;
 use storage::directories::create_directory;
 use storage::disk::{self, Disk, DiskLock};
 use znode::apache::Recovered;
@@ -30,7 +32,7 @@ use crate::membership::{Identity, Membership};
 pub(crate) const LOG: &LogIdentity = &LogIdentity {
     topic: "zookeeper",
     topic_id: Uuid::from_u128(0x7a6b),
-    content: "transaction",
+    content: "ZooKeeper data",
     advice: Advice {
         dump_command: "klamm dump-log --files",
         repair: "in an ensemble, move the directory away, and the server fetches it again; \
@@ -152,11 +154,14 @@ impl Directories {
         let (disk, log) = (self.disk.as_ref(), log_directory(&self.config));
         let (mut membership, path) = (self.load().await?, membership_path(&self.config));
         let is_founding = membership.as_ref().is_some_and(|it| it.is_founding);
-        let is_import = |name: &str| is_founding && name.starts_with(&IMPORTED.to_string());
-        match (membership.as_mut().filter(|_| !is_founding), disk::if_there(disk.list(&log).await)?)
-        {
+        let is_new = |name: &str| {
+            name.starts_with(PartitionMetadata::FILE_NAME)
+                || is_founding && name.starts_with(&IMPORTED.to_string())
+        };
+        let files = disk::if_there(disk.list(&log).await)?.filter(|files| !files.is_empty());
+        match (membership.as_mut().filter(|_| !is_founding), files) {
             // An interrupted import starts over, because this server may join another ensemble.
-            (None, Some(files)) if files.iter().all(|it| is_import(&it.name)) => {
+            (None, Some(files)) if files.iter().all(|it| is_new(&it.name)) => {
                 for file in files {
                     disk.remove_file(&log.join(file.name)).await?;
                     disk.sync_directory(&log).await?;
@@ -178,7 +183,7 @@ impl Directories {
             }
             _ => {}
         }
-        create_directory(disk, &log).await?;
+        LOG.create_directory(disk, &log_parent(&self.config)).await?;
         Ok(membership)
     }
 }

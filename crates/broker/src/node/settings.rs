@@ -56,6 +56,7 @@ pub(super) fn quorum_options(
                 ms_max: log.retention_ms.map(|ms| ms as i64),
             },
             file_delete_delay_ms: log.delete_delay_ms as i64,
+            ..QuorumLogConfig::default()
         },
         observer,
     }

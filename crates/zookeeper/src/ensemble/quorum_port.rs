@@ -86,6 +86,10 @@ pub(crate) async fn open(node: &Node, timers: &Timers) -> Result<(Quorum, Quorum
             // `applying` decides when a snapshot is due.
             snapshot_bytes_max: 0,
             retention: SnapshotRetention { bytes_max: Some(config.retention_bytes), ms_max: None },
+            // A minute of writes can be many times the retention.
+            file_delete_delay_ms: 0,
+            is_limited_by_free_space: true,
+            rejects_lost_records: true,
             ..QuorumLogConfig::default()
         },
         observer: None,
