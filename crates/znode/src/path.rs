@@ -24,6 +24,11 @@ pub fn ancestry(path: &str) -> impl Iterator<Item = &str> {
     std::iter::successors(Some(path), |path| parent(path).filter(|parent| parent != path))
 }
 
+/// The first name of a path, by which metrics are grouped.
+pub fn namespace(path: &str) -> &str {
+    path.split('/').nth(1).unwrap_or_default()
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

@@ -29,6 +29,7 @@ mod replication;
 mod server;
 mod sockets;
 mod tls;
+mod warnings;
 
 pub use config::{
     AdminConfig, Config, ConfigError, Member, MonitoringConfig, Security, Sources, client_login,

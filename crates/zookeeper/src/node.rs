@@ -22,6 +22,7 @@ use znode::{Leader, Server, Settings};
 use crate::config::{Config, ConfigError};
 use crate::peer_security::PeerSecurity;
 use crate::tls::Tls;
+use crate::warnings::Warnings;
 
 /// The time without contact with a leader after which a server rejects handshakes. Until then,
 /// they wait for the failover.
@@ -66,6 +67,19 @@ pub(crate) struct Node {
 pub(crate) struct Core {
     pub(crate) server: Server,
     pub(crate) wakers: BTreeMap<ConnectionId, Arc<Notify>>,
+    pub(crate) counters: Counters,
+    /// The warnings about clients.
+    pub(crate) warnings: Warnings,
+}
+
+/// The events since the start that [`Server`] does not see.
+#[derive(Default)]
+pub(crate) struct Counters {
+    pub(crate) failed_tls_handshakes: u64,
+    pub(crate) rejected_connections: u64,
+    pub(crate) expired_sessions: u64,
+    /// By namespace.
+    pub(crate) quota_errors: BTreeMap<String, u64>,
 }
 
 /// An epoch in which this server is the leader.
@@ -102,7 +116,12 @@ impl Node {
             contact: watch::Sender::new(None),
             trace_mask: AtomicI64::new(0x132),
             large_report: Arc::new(Semaphore::new(1)),
-            core: Mutex::new(Core { server, wakers: BTreeMap::new() }),
+            core: Mutex::new(Core {
+                server,
+                wakers: BTreeMap::new(),
+                counters: Counters::default(),
+                warnings: Warnings::default(),
+            }),
         })
     }
 
@@ -117,7 +136,7 @@ impl Node {
 
     /// Calls the core, and wakes the connections that it has changed.
     pub(crate) fn update<T>(&self, call: impl FnOnce(&mut Server) -> T) -> T {
-        let Core { server, wakers } = &mut *self.lock();
+        let Core { server, wakers, .. } = &mut *self.lock();
         let result = call(server);
         server.take_changed().iter().filter_map(|id| wakers.get(id)).for_each(|it| it.notify_one());
         result

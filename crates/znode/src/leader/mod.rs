@@ -23,8 +23,8 @@ use crate::wire::{
 };
 use expiry::{Deadlines, is_expired};
 use queue::{Queue, is_handshake};
-pub use validation::RECORD_BYTES_MAX;
 use validation::Validator;
+pub use validation::{Findings, RECORD_BYTES_MAX};
 
 /// A batch ends with the record that exceeds this size.
 const BATCH_BYTES: usize = 256 << 10;
@@ -56,8 +56,7 @@ pub struct Leader {
 pub struct Batch {
     pub records: Vec<Vec<u8>>,
     pub expired_sessions: Vec<SessionId>,
-    /// A message about the last write that exceeded a quota or the size of a record.
-    pub warning: Option<String>,
+    pub findings: Findings,
 }
 
 impl Leader {
@@ -166,7 +165,7 @@ impl Leader {
             let next = if is_handshake(&proposal) {
                 admit(proposal, state)
             } else {
-                self.validate(&proposal, state, &mut batch.warning).map(|txn| (proposal, txn))
+                self.validate(&proposal, state, &mut batch.findings).map(|txn| (proposal, txn))
             };
             if next.is_some() {
                 return next;
@@ -184,12 +183,7 @@ impl Leader {
     }
 
     /// `None` for a duplicate, and for a connection that an earlier record has closed.
-    fn validate(
-        &self,
-        proposal: &Proposal,
-        state: &State,
-        warning: &mut Option<String>,
-    ) -> Option<Txn> {
+    fn validate(&self, proposal: &Proposal, state: &State, findings: &mut Findings) -> Option<Txn> {
         let Proposal { connection, sequence, identities, header, body, .. } = proposal;
         let session = state.sessions().get(&proposal.session);
         let owned = session.filter(|session| session.connection == *connection);
@@ -198,7 +192,7 @@ impl Leader {
         }
         owned.filter(|session| session.next_sequence == *sequence)?;
         let caller = Caller { settings: &self.settings, identities };
-        let mut validator = Validator { caller, session: proposal.session, warning };
+        let mut validator = Validator { caller, session: proposal.session, findings };
         Some(validator.request(state, header.opcode, body).unwrap_or_else(Txn::Error))
     }
 

@@ -23,10 +23,19 @@ pub const RECORD_BYTES_MAX: usize = 7 << 20;
 
 type Result<T> = std::result::Result<T, ErrorCode>;
 
+/// The limits that the writes of a batch have exceeded, for the log and the metrics.
+#[derive(Debug, Default)]
+pub struct Findings {
+    /// A message about the last write that exceeded a quota or the size of a record.
+    pub warning: Option<String>,
+    /// The namespace of each write that a hard quota has rejected.
+    pub quota_errors: Vec<String>,
+}
+
 pub(super) struct Validator<'a> {
     pub(super) caller: Caller<'a>,
     pub(super) session: SessionId,
-    pub(super) warning: &'a mut Option<String>,
+    pub(super) findings: &'a mut Findings,
 }
 
 impl Validator<'_> {
@@ -151,7 +160,8 @@ impl Validator<'_> {
         if self.caller.settings.enforces_quotas
             && let Some(excess) = tree.excess(path, count, bytes)
         {
-            *self.warning = Some(excess.message);
+            self.findings.warning = Some(excess.message);
+            self.findings.quota_errors.extend(excess.is_hard.then(|| path::namespace(path).into()));
             require(!excess.is_hard, ErrorCode::QUOTA_EXCEEDED)?;
         }
         Ok(())
@@ -160,7 +170,7 @@ impl Validator<'_> {
     fn check_size(&mut self, size: usize) -> Result<()> {
         require(size <= RECORD_BYTES_MAX, ErrorCode::BAD_ARGUMENTS).inspect_err(|_| {
             let session = self.session;
-            *self.warning =
+            self.findings.warning =
                 Some(format!("a write of session {session} exceeds {RECORD_BYTES_MAX} bytes"));
         })
     }

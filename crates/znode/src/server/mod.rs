@@ -93,6 +93,11 @@ impl Server {
         }
     }
 
+    /// Also for a failure before [`Self::connect`], such as a rejected certificate.
+    pub const fn count_auth_failure(&mut self) {
+        self.shared.statistics.auth_failure_count += 1;
+    }
+
     /// Forgets a connection and its watches. Its session continues.
     pub fn disconnect(&mut self, id: ConnectionId) -> Option<Connection> {
         self.shared.watches.remove_connection(id);
@@ -100,7 +105,7 @@ impl Server {
         if let Some(CloseReason::AuthFailed | CloseReason::SaslFailed(_)) =
             connection.close_reason()
         {
-            self.shared.statistics.auth_failure_count += 1;
+            self.count_auth_failure();
         }
         Some(connection)
     }

@@ -79,6 +79,13 @@ impl Tree {
         }
     }
 
+    /// The path, the limits and the usage of each quota.
+    pub fn quotas(&self) -> impl Iterator<Item = (&str, Quota, Quota)> {
+        self.limited.iter().filter_map(|path| {
+            Some((&**path, self.quota(path, LIMITS_NAME)?, self.quota(path, USAGE_NAME)?))
+        })
+    }
+
     /// The limit that such a change would exceed; a hard limit if there are several.
     pub(crate) fn excess(&self, path: &str, count: i64, bytes: i64) -> Option<Excess> {
         let (subject, usage) = self.usage_after(path, count, bytes)?;

@@ -8,11 +8,10 @@ use std::net::IpAddr;
 use std::sync::{Arc, Mutex};
 
 use net::transport::Connection;
-use tracing::warn;
 
 use crate::config::Config;
 use crate::node::Node;
-use crate::sockets::first_byte;
+use crate::sockets::{first_byte, invalid};
 use crate::tls;
 
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -28,6 +27,22 @@ pub(super) enum Port {
 pub(super) struct Counts {
     all: Arc<()>,
     by_address: Mutex<BTreeMap<IpAddr, Arc<()>>>,
+}
+
+/// Names the protocol of a client whose first bytes are neither a handshake nor a four-letter word.
+pub(super) fn check_protocol(prefix: [u8; 4]) -> io::Result<()> {
+    Err(match &prefix {
+        [tls::FIRST_BYTE, 0x03, ..] => {
+            invalid("the client uses TLS, but this is not the secureClientPort")
+        }
+        b"GET " | b"HEAD" | b"POST" => {
+            invalid("the client uses HTTP; see admin.serverPort and metricsProvider.httpPort")
+        }
+        word if word.iter().all(u8::is_ascii_alphabetic) => {
+            invalid(format!("`{}` is not a four-letter word of ZooKeeper", word.escape_ascii()))
+        }
+        _ => return Ok(()),
+    })
 }
 
 impl Port {
@@ -49,8 +64,8 @@ impl Port {
 }
 
 impl Counts {
-    /// The tokens for a new connection, unless it exceeds a limit.
-    pub(super) fn admit(&self, config: &Config, address: IpAddr) -> Option<[Arc<()>; 2]> {
+    /// The tokens for a new connection, or a message about the limit that it exceeds.
+    pub(super) fn admit(&self, config: &Config, address: IpAddr) -> Result<[Arc<()>; 2], String> {
         let count = |token: &Arc<()>| Arc::strong_count(token) - 1;
         let mut tokens = self.by_address.lock().expect("a panic ends the server");
         if tokens.len() > 2 * count(&self.all) {
@@ -62,9 +77,8 @@ impl Counts {
             ("maxCnxns", count(&self.all), config.connections_max),
         ];
         if let Some((key, _, limit)) = limits.iter().find(|(_, count, limit)| count >= limit) {
-            warn!("Too many connections from {address}: {key} is {limit}");
-            return None;
+            return Err(format!("Too many connections from {address}: {key} is {limit}"));
         }
-        Some([Arc::clone(token), Arc::clone(&self.all)])
+        Ok([Arc::clone(token), Arc::clone(&self.all)])
     }
 }

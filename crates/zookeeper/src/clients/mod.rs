@@ -20,13 +20,13 @@ use tokio::select;
 use tokio::sync::Notify;
 use tokio::task::yield_now;
 use tokio::time::{Instant, timeout, timeout_at};
-use tracing::{debug, info, warn};
+use tracing::{debug, info};
 use znode::CloseReason;
 use znode::wire::ConnectionId;
 
+use crate::monitoring;
 use crate::node::Node;
 use crate::sockets::{self, HANDSHAKE_BYTES_MAX, PACKET_BYTES_MAX, PacketReader, invalid};
-use crate::{monitoring, tls};
 use admission::{Counts, Port};
 use output::{Background, Output};
 
@@ -76,14 +76,25 @@ async fn accept(
     let serve = |mut connection: Connection, _| {
         connection.peer.set_ip(connection.peer.ip().to_canonical());
         let (node, peer, background) = (Arc::clone(node), connection.peer, background.clone());
-        let permit = counts.admit(&node.config, peer.ip())?;
+        let permit = match counts.admit(&node.config, peer.ip()) {
+            Ok(permit) => permit,
+            Err(message) => {
+                let mut core = node.lock();
+                core.counters.rejected_connections += 1;
+                core.warnings.log(message);
+                return None;
+            }
+        };
         Some(async move {
             match timeout(node.config.handshake_timeout, port.negotiate(&node, connection)).await {
                 Ok(Ok((connection, subject))) => {
                     Client::new(&node, connection, subject, background).run().await
                 }
                 Ok(Err(error)) if error.kind() == ErrorKind::InvalidData => {
-                    warn!(%peer, "closed a connection: {error}");
+                    let mut core = node.lock();
+                    core.counters.failed_tls_handshakes += 1;
+                    core.server.count_auth_failure();
+                    core.warnings.log(format!("closed a connection from {}: {error}", peer.ip()));
                 }
                 _ => debug!(%peer, "a connection has ended in its TLS handshake"),
             }
@@ -124,7 +135,11 @@ impl Client {
             Ok(None | Some(CloseReason::SessionClosed)) => {}
             Ok(Some(reason)) => info!(%peer, %session, "closed a connection: {reason}"),
             Err(error) if error.kind() == ErrorKind::InvalidData => {
-                warn!(%peer, %session, "closed a connection: {error}");
+                let client = format!("{} (session {session})", peer.ip());
+                self.node
+                    .lock()
+                    .warnings
+                    .log(format!("closed a connection from {client}: {error}"));
             }
             Err(error) => debug!(%peer, %session, "a connection has ended: {error}"),
         }
@@ -133,14 +148,11 @@ impl Client {
     /// Returns `None` after a four-letter word.
     async fn serve(&mut self) -> io::Result<Option<CloseReason>> {
         let deadline = Instant::now() + self.node.config.handshake_timeout;
-        if let [tls::FIRST_BYTE, 0x03, ..] =
-            timeout_at(deadline, self.input.prefix::<4>()).await??
-        {
-            return Err(invalid("the client uses TLS, but this is not the secureClientPort"));
-        }
+        let prefix = timeout_at(deadline, self.input.prefix()).await??;
         if timeout(WORD_TIMEOUT, self.respond_to_word()).await?? {
             return Ok(None);
         }
+        admission::check_protocol(prefix)?;
         while self.input.peek(HANDSHAKE_BYTES_MAX)?.is_none() {
             timeout_at(deadline, self.input.fill()).await??;
         }

@@ -2,13 +2,16 @@
 //!
 //! The metrics of ZooKeeper's queues, caches and JVM are absent, not zero.
 
+use std::collections::BTreeMap;
+
 use exposition::{Exposition, Family, Kind, Number, ProcessUsage};
 use serde_json::Value;
-use znode::{RecordSizes, Statistics};
+use znode::tree::Tree;
+use znode::{RecordSizes, Statistics, path};
 
 use super::report::{Small, VERSION};
 use super::summary::Mode;
-use crate::node::Node;
+use crate::node::{Counters, Node};
 
 /// An idle follower fetches several times within this time.
 const FOLLOWER_TIMEOUT_MS: i64 = 2000;
@@ -33,13 +36,15 @@ pub(super) async fn monitor(node: &Node, mode: Mode) -> Small {
         Mode::Leader => add("peer_state", "leading - broadcast".into()),
         Mode::Follower => add("peer_state", "following - broadcast".into()),
     }
-    for (family, number) in samples {
+    let plain = samples.into_iter().map(|sample| (String::new(), sample));
+    let quotas = quota_samples(node).await.into_iter().map(|(key, sample)| (key + "_", sample));
+    for (prefix, (family, number)) in plain.chain(quotas) {
         let value = match number {
             Number::Unsigned(number) => number.into(),
             Number::Signed(number) => number.into(),
             Number::Float(number) => number.into(),
         };
-        add(family.name, value);
+        add(&(prefix + family.name), value);
     }
     for (Family { name, .. }, count, sum) in latencies(node) {
         add(&format!("avg_{name}"), Statistics::mean(sum, count).into());
@@ -64,6 +69,9 @@ pub(super) async fn prometheus(node: &Node) -> String {
     }
     let mut exposition = Exposition::default();
     samples.into_iter().for_each(|(family, value)| exposition.sample(family, &[], value));
+    for (namespace, (family, value)) in quota_samples(node).await {
+        exposition.sample(family, &[("key", &namespace)], value);
+    }
     for (family, count, sum) in latencies(node) {
         exposition.summary(family, count, sum);
     }
@@ -77,6 +85,7 @@ async fn process_usage(node: &Node) -> ProcessUsage {
 
 fn collect(node: &Node, usage: &ProcessUsage) -> Vec<Sample> {
     let mut samples = server_samples(node);
+    samples.extend(counter_samples(&node.lock().counters));
     if let Some((open, max)) = usage.open_fd_count.zip(usage.fd_count_max) {
         samples.extend(samples! { Gauge:
             "open_file_descriptor_count", "Open file descriptors.", open;
@@ -116,6 +125,49 @@ fn server_samples(node: &Node) -> Vec<Sample> {
     })
 }
 
+fn counter_samples(counters: &Counters) -> [Sample; 3] {
+    samples! { Counter:
+        "unsuccessful_handshake", "Failed TLS handshakes.", counters.failed_tls_handshakes;
+        "connection_rejected", "Connections above a limit.", counters.rejected_connections;
+        "stale_sessions_expired", "Sessions expired as the leader.", counters.expired_sessions;
+    }
+}
+
+/// Each sample with its namespace.
+async fn quota_samples(node: &Node) -> Vec<(String, Sample)> {
+    let tree = node.lock().server.state().tree().clone();
+    let sums = node.environment.background.spawn_blocking(move || sum_quotas(&tree)).await;
+    let (errors, mut all) = (node.lock().counters.quota_errors.clone(), Vec::new());
+    for (namespace, [count_max, bytes_max, count, bytes]) in sums.unwrap_or_default() {
+        let gauges = samples! { Gauge:
+            "quota_count_limit_per_namespace", "Limit on znodes.", count_max;
+            "quota_bytes_limit_per_namespace", "Limit on bytes.", bytes_max;
+            "quota_count_usage_per_namespace", "Znodes under a quota.", count;
+            "quota_bytes_usage_per_namespace", "Bytes under a quota.", bytes;
+        };
+        let error_count = errors.get(&namespace).copied().unwrap_or(0);
+        let counter = samples! { Counter:
+            "quota_exceeded_error_per_namespace", "Writes rejected as the leader.", error_count;
+        };
+        all.extend(gauges.into_iter().chain(counter).map(|it| (namespace.clone(), it)));
+    }
+    all
+}
+
+/// The two limits and the two usages of each namespace. As in ZooKeeper, a hard limit takes
+/// precedence, and a missing limit counts as -1.
+fn sum_quotas(tree: &Tree) -> BTreeMap<String, [i64; 4]> {
+    let limit = |hard: Option<i64>, soft| hard.filter(|hard| *hard >= 0).unwrap_or(soft);
+    let mut sums = BTreeMap::<String, [i64; 4]>::new();
+    for (path, limits, usage) in tree.quotas() {
+        let count_max = limit(limits.hard_count, limits.count);
+        let values = [count_max, limit(limits.hard_bytes, limits.bytes), usage.count, usage.bytes];
+        let sums = sums.entry(path::namespace(path).to_owned()).or_default();
+        sums.iter_mut().zip(values).for_each(|(sum, value)| *sum = sum.saturating_add(value));
+    }
+    sums
+}
+
 fn leader_samples(node: &Node) -> Option<Vec<Sample>> {
     let (now, leadership) = (node.now(), node.leadership.borrow().clone()?);
     let mut followers = node.quorum.get()?.describe(now)?.voters;
@@ -138,12 +190,19 @@ fn leader_samples(node: &Node) -> Option<Vec<Sample>> {
 }
 
 /// The count and the sum of each summary.
-fn latencies(node: &Node) -> [(&'static Family, u64, u64); 2] {
+fn latencies(node: &Node) -> [(&'static Family, u64, u64); 3] {
     const READS: Family =
         Family { name: "readlatency", kind: Kind::Summary, help: "Latency of reads, in ms." };
     const WRITES: Family =
         Family { name: "updatelatency", help: "Latency of writes, in ms.", ..READS };
+    const FSYNCS: Family =
+        Family { name: "fsynctime", help: "Duration of fsyncs, in ms.", ..READS };
+    let (fsync_count, fsync_time) = node.quorum.get().map(|it| it.flushes()).unwrap_or_default();
     let all = *node.lock().server.statistics();
     let (count, sum) = (all.write_count, all.write_latency_ms_sum);
-    [(&READS, all.response_count - count, all.latency_ms_sum - sum), (&WRITES, count, sum)]
+    [
+        (&READS, all.response_count - count, all.latency_ms_sum - sum),
+        (&WRITES, count, sum),
+        (&FSYNCS, fsync_count, fsync_time.as_millis() as u64),
+    ]
 }

@@ -3,26 +3,23 @@
 //! Invariant: a new connection evicts the oldest unfinished exchange, so idle connections cannot
 //! keep a server out.
 
-use std::collections::{BTreeSet, VecDeque};
+use std::collections::VecDeque;
 use std::io::{self, ErrorKind};
 use std::net::SocketAddr;
 use std::sync::Arc;
-use std::time::Duration;
 
 use net::BoxFuture;
 use net::transport::{Acceptor, Connection};
 use tokio::sync::Mutex;
 use tokio::task::{AbortHandle, JoinSet};
-use tokio::time::{Instant, timeout};
-use tracing::{debug, warn};
+use tokio::time::timeout;
+use tracing::debug;
 
 use super::PeerSecurity;
 use crate::sockets::HANDSHAKE_TIMEOUT;
+use crate::warnings::Warnings;
 
 pub(super) const EXCHANGES_MAX: usize = 32;
-/// A rejected server retries many times a second, so each warning is logged once in this time.
-const WARNING_INTERVAL: Duration = Duration::from_secs(60);
-const WARNINGS_MAX: usize = 32;
 
 #[derive(Debug)]
 pub(super) struct HandshakeAcceptor {
@@ -35,8 +32,7 @@ pub(super) struct HandshakeAcceptor {
 struct Exchanges {
     tasks: JoinSet<(SocketAddr, io::Result<Connection>)>,
     by_age: VecDeque<AbortHandle>,
-    warnings: BTreeSet<String>,
-    warnings_since: Option<Instant>,
+    warnings: Warnings,
 }
 
 impl HandshakeAcceptor {
@@ -82,15 +78,9 @@ impl Exchanges {
     }
 
     fn log(&mut self, peer: SocketAddr, error: &io::Error) {
-        if self.warnings_since.is_none_or(|since| since.elapsed() >= WARNING_INTERVAL) {
-            (self.warnings, self.warnings_since) = (BTreeSet::new(), Some(Instant::now()));
-        }
         let message = format!("rejected a server at {}: {error}", peer.ip().to_canonical());
-        if error.kind() == ErrorKind::InvalidData
-            && self.warnings.len() < WARNINGS_MAX
-            && self.warnings.insert(message.clone())
-        {
-            warn!("{message}");
+        if error.kind() == ErrorKind::InvalidData {
+            self.warnings.log(message);
         } else {
             debug!("{message}");
         }

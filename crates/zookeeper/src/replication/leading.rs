@@ -13,10 +13,11 @@ use tokio::select;
 use tokio::sync::watch;
 use tokio::time::{Instant, sleep, timeout};
 use tracing::{info, warn};
-use znode::Leader;
+use znode::{Batch, Leader};
 
 use crate::error::Error;
 use crate::node::{Leadership, Node};
+use crate::warnings::Warnings;
 
 const DISK_FULL_BACKOFF: Duration = Duration::from_secs(1);
 const WARNING_INTERVAL: Duration = Duration::from_secs(1);
@@ -61,12 +62,21 @@ async fn lead(
             let _ = timeout(Duration::from_millis(wait_ms), leadership.submitted.notified()).await;
             continue;
         }
+        count(node, &batch);
         batch.expired_sessions.iter().for_each(|session| info!("Expiring session {session}"));
-        if let Some(warning) = batch.warning.filter(|_| may_warn_at <= Instant::now()) {
+        if let Some(warning) = batch.findings.warning.filter(|_| may_warn_at <= Instant::now()) {
             warn!("{warning}");
             may_warn_at = Instant::now() + WARNING_INTERVAL;
         }
         reach(applied, append(node, quorum, epoch, &batch.records).await?).await?;
+    }
+}
+
+fn count(node: &Node, batch: &Batch) {
+    let counters = &mut node.lock().counters;
+    counters.expired_sessions += batch.expired_sessions.len() as u64;
+    for namespace in &batch.findings.quota_errors {
+        *counters.quota_errors.entry(namespace.clone()).or_default() += 1;
     }
 }
 
@@ -76,12 +86,13 @@ async fn append(
     epoch: LeaderEpoch,
     records: &[Vec<u8>],
 ) -> Result<Offset, QuorumError> {
+    let mut warnings = Warnings::default();
     loop {
         match quorum.append(epoch, quorum.log_end_offset(), records, node.now()).await {
             // Only by the quorum's own records, which change no state.
             Err(QuorumError::LogHasGrown { .. }) => {}
             Err(error) if error.is_disk_full() => {
-                warn!("{error}; writes wait until there is space");
+                warnings.log(format!("{error}; writes wait until there is space"));
                 node.lock().server.begin_catching_up(node.now());
                 sleep(DISK_FULL_BACKOFF).await;
             }
