@@ -1,19 +1,26 @@
 //! The proposals that wait for the leader's next batch.
 //!
-//! Invariant: the queue is bounded while nothing commits. A connection limits its own writes, and
-//! a new connection cannot write before its handshake has committed.
+//! Invariants:
+//! - The queue is bounded while nothing commits. A connection limits its own writes, and a new
+//!   connection cannot write before its handshake has committed.
+//! - Connections take turns, and each keeps its order. A client gets no response, not even to a
+//!   ping, while its write waits, so it must not wait for the whole pipelines of other clients.
 
-use std::collections::VecDeque;
+use std::collections::btree_map::Entry;
+use std::collections::{BTreeMap, VecDeque};
 use std::sync::Arc;
 
-use crate::wire::{OpCode, Proposal};
+use crate::wire::{ConnectionId, OpCode, Proposal};
 
 /// Further handshakes are dropped, and their clients time out.
 const HANDSHAKE_COUNT_MAX: usize = 20_000;
 
 #[derive(Debug, Default)]
 pub(super) struct Queue {
-    proposals: VecDeque<Arc<Proposal>>,
+    /// The oldest proposal of each connection.
+    turns: VecDeque<Arc<Proposal>>,
+    /// The later proposals of each connection in `turns`.
+    pipelines: BTreeMap<ConnectionId, VecDeque<Arc<Proposal>>>,
     handshake_count: usize,
 }
 
@@ -21,16 +28,28 @@ impl Queue {
     pub(super) fn push(&mut self, proposal: Arc<Proposal>) {
         if proposal.header.opcode == OpCode::PING {
             // A backlog of writes must not end the leases of clients that only read.
-            self.proposals.push_front(proposal);
+            self.turns.push_front(proposal);
         } else if !is_handshake(&proposal) || self.handshake_count < HANDSHAKE_COUNT_MAX {
             self.handshake_count += usize::from(is_handshake(&proposal));
-            self.proposals.push_back(proposal);
+            match self.pipelines.entry(proposal.connection) {
+                Entry::Occupied(pipeline) => pipeline.into_mut().push_back(proposal),
+                Entry::Vacant(pipeline) => {
+                    pipeline.insert(VecDeque::new());
+                    self.turns.push_back(proposal);
+                }
+            }
         }
     }
 
     pub(super) fn pop(&mut self) -> Option<Arc<Proposal>> {
-        let proposal = self.proposals.pop_front()?;
+        let proposal = self.turns.pop_front()?;
         self.handshake_count -= usize::from(is_handshake(&proposal));
+        if let Entry::Occupied(mut pipeline) = self.pipelines.entry(proposal.connection) {
+            match pipeline.get_mut().pop_front() {
+                Some(next) => self.turns.push_back(next),
+                None => _ = pipeline.remove(),
+            }
+        }
         Some(proposal)
     }
 }

@@ -4,7 +4,9 @@ use znode::CloseReason;
 use znode::wire::{ConnectRequest, CreateMode, Request, SessionId, Zxid};
 
 use crate::fixture::Fixture;
-use crate::packets::{TIMEOUT_MS, create, create_as, delete, get, new_session, resume, watching};
+use crate::packets::{
+    TIMEOUT_MS, create, create_as, delete, encode, get, new_session, resume, set, watching,
+};
 
 #[test]
 fn the_timeout_is_limited_to_the_configured_range() {
@@ -161,4 +163,34 @@ fn handshakes_do_not_accumulate_while_nothing_commits() {
     it.commit();
     assert_eq!(it.log.len(), 20_000);
     it.connect();
+}
+
+#[test]
+fn a_backlog_of_other_connections_does_not_expire_a_session() {
+    let mut it = Fixture::new();
+    let (ids, write) = ([(); 4].map(|()| it.connect()), set("/", &"x".repeat(300_000)));
+    for id in ids {
+        while it.server.connections()[&id].can_receive() {
+            it.send(id, &write);
+        }
+    }
+    while it.server.pending_count() > 0 {
+        let batch = it.prepare();
+        it.now.monotonic_ms += TIMEOUT_MS / 10;
+        it.apply(batch);
+        ids.iter()
+            .for_each(|id| _ = it.server.receive(*id, &encode(-2, &Request::Ping(())), it.now));
+    }
+    assert_eq!(ids.map(|id| it.close_reason(id)), [None; 4]);
+}
+
+#[test]
+fn a_handshake_does_not_wait_for_the_backlog_of_another_connection() {
+    let mut it = Fixture::new();
+    let (writer, write) = (it.connect(), set("/", &"x".repeat(100_000)));
+    (0..10).for_each(|_| _ = it.send(writer, &write));
+    let id = it.begin_handshake(&new_session());
+    let batch = it.prepare();
+    it.apply(batch);
+    assert_eq!(it.packets(id).len(), 1);
 }
