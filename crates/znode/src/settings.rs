@@ -37,10 +37,12 @@ pub struct Settings {
 /// The identities that clients can prove, and must prove.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Authentication {
-    /// The schemes that have a provider: of `ip`, `digest`, `sasl` and `x509`.
+    /// The schemes that have a provider: of `ip`, `digest`, `sasl`, `x509` and `ensemble`.
     pub schemes: BTreeSet<&'static str>,
     /// `enforce.auth.schemes`, of which a client needs one; empty if nothing is enforced.
     pub required_schemes: BTreeSet<&'static str>,
+    /// `ensembleAuthName`: the names that a client may expect; empty accepts any name.
+    pub ensemble_names: BTreeSet<String>,
     /// `DigestAuthenticationProvider.digestAlg`.
     pub digest_hash: DigestHash,
     /// `X509AuthenticationProvider.superUser`.
@@ -90,6 +92,7 @@ impl Default for Authentication {
         Self {
             schemes: BTreeSet::from(["ip", "digest"]),
             required_schemes: BTreeSet::new(),
+            ensemble_names: BTreeSet::new(),
             digest_hash: DigestHash::SHA1,
             x509_super_user: None,
             sasl_users: None,

@@ -66,6 +66,8 @@ impl Authenticator {
                 self.add(identity, is_super);
                 self.identities.iter().map(Id::size).sum::<usize>() <= IDENTITY_BYTES_MAX
             }
+            // It proves no identity, and the connection has checked the name.
+            "ensemble" => settings.authentication.schemes.contains("ensemble"),
             _ => false,
         }
     }
@@ -114,4 +116,13 @@ impl Authenticator {
             }
         }
     }
+}
+
+/// Whether the packet shows that its client has meant to connect to another ensemble.
+pub(super) fn is_for_other_ensemble(settings: &Authentication, packet: &AuthPacket) -> bool {
+    let (names, expected) = (&settings.ensemble_names, packet.credentials.reveal());
+    packet.scheme == "ensemble"
+        && !expected.is_empty()
+        && !names.is_empty()
+        && names.iter().all(|name| name.as_bytes() != expected)
 }

@@ -11,7 +11,7 @@ use protocol::time::Now;
 use security::Secret;
 use thiserror::Error;
 
-use super::authenticator::Authenticator;
+use super::authenticator::{Authenticator, is_for_other_ensemble};
 use super::lease::Lease;
 use super::reads::Reader;
 use super::statistics::Statistics;
@@ -98,6 +98,8 @@ pub enum CloseReason {
     SaslFailed(DigestError),
     #[error("the client has not authenticated with a required scheme")]
     AuthRequired,
+    #[error("the client expects an ensemble whose name is not in ensembleAuthName")]
+    OtherEnsemble,
     #[error("malformed packet: {0}")]
     Malformed(#[from] DecodeError),
     #[error(
@@ -298,7 +300,12 @@ impl Connection {
         let (authenticator, authentication) = (&mut self.authenticator, &settings.authentication);
         let (body, result) = match opcode {
             OpCode::AUTH => {
-                let is_accepted = authenticator.receive_auth(settings, &Jute::decode(&mut packet)?);
+                let packet = Jute::decode(&mut packet)?;
+                if is_for_other_ensemble(authentication, &packet) {
+                    // An error would end the client. Without a response, it tries another server.
+                    return Err(CloseReason::OtherEnsemble);
+                }
+                let is_accepted = authenticator.receive_auth(settings, &packet);
                 (Body::Empty, if is_accepted { Ok(()) } else { Err(CloseReason::AuthFailed) })
             }
             OpCode::SASL => {

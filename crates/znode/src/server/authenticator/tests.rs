@@ -158,7 +158,7 @@ fn any_one_of_the_required_schemes_admits_a_client() {
 #[test]
 fn an_auth_packet_cannot_claim_an_identity_without_proof() {
     let mut it = Standalone::new(|settings| _ = settings.schemes.remove("digest"));
-    for scheme in ["sasl", "x509", "super", "world", "auth", "digest"] {
+    for scheme in ["sasl", "x509", "super", "world", "auth", "digest", "ensemble"] {
         let id = it.connect();
         assert_eq!(it.add_auth(id, scheme, "alice"), ErrorCode::AUTH_FAILED, "{scheme}");
     }
@@ -168,6 +168,29 @@ fn an_auth_packet_cannot_claim_an_identity_without_proof() {
         it.call(id, &Request::WhoAmI(())).1,
         vec![Id::new("ip", "0:0:0:0:0:0:0:1")].to_bytes()
     );
+}
+
+#[test]
+fn a_client_that_expects_another_ensemble_is_disconnected_without_a_response() {
+    let mut it = Standalone::new(|settings| {
+        settings.schemes.insert("ensemble");
+        settings.ensemble_names = ["a".into(), "b".into()].into();
+    });
+    let id = it.connect();
+    assert_eq!(["a", "b", ""].map(|name| it.add_auth(id, "ensemble", name)), [ErrorCode::OK; 3]);
+    let other = AuthPacket { kind: 0, scheme: "ensemble".into(), credentials: Secret::new("c") };
+    assert!(it.server.receive(id, &packet(&Request::Auth(other)), NOW));
+    assert!(it.is_closed(id) && it.take_output(id).is_empty());
+}
+
+#[test]
+fn an_ensemble_without_a_name_accepts_any_name_and_grants_no_identity() {
+    let mut it = Standalone::new(|settings| _ = settings.schemes.insert("ensemble"));
+    let id = it.connect();
+    assert_eq!(it.add_auth(id, "ensemble", "a"), ErrorCode::OK);
+    for owner in ["auth:", "ensemble:a"] {
+        assert_eq!(it.create(id, "/a", owner), ErrorCode::INVALID_ACL);
+    }
 }
 
 #[test]

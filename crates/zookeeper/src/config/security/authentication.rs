@@ -28,6 +28,7 @@ pub(super) fn read(
     let super_keys = properties.keys().filter(|key| key.split('.').next() == Some("superUser"));
     Ok(Authentication {
         digest_hash: digest_hash.ok_or_else(|| ConfigError::key(key, expected))?,
+        ensemble_names: read_ensemble_names(properties, &schemes)?,
         x509_super_user: text("X509AuthenticationProvider.superUser"),
         sasl_users: read_users(properties, jaas, required_schemes.iter().eq(&["sasl"]))?,
         sasl_super_users: super_keys.filter_map(text).collect(),
@@ -48,6 +49,7 @@ fn read_schemes(properties: &Properties) -> Result<BTreeSet<&'static str>, Confi
         let class = properties.get(key).unwrap_or_default();
         schemes.insert(match class.strip_prefix("org.apache.zookeeper.server.auth.") {
             Some("DigestAuthenticationProvider") => "digest",
+            Some("EnsembleAuthenticationProvider") => "ensemble",
             Some("IPAuthenticationProvider") => "ip",
             Some("SASLAuthenticationProvider") => "sasl",
             Some("X509AuthenticationProvider") => "x509",
@@ -74,6 +76,21 @@ fn read_required_schemes(
         schemes.get(name).copied().ok_or_else(|| ConfigError::key(key, reason))
     };
     names.split_terminator(',').map(str::trim).map(find).collect()
+}
+
+fn read_ensemble_names(
+    properties: &Properties,
+    schemes: &BTreeSet<&'static str>,
+) -> Result<BTreeSet<String>, ConfigError> {
+    let key = "ensembleAuthName";
+    let Some(names) = properties.get(key) else { return Ok(BTreeSet::new()) };
+    if !schemes.contains("ensemble") {
+        return Err(ConfigError::key(
+            key,
+            "it requires EnsembleAuthenticationProvider in authProvider.N",
+        ));
+    }
+    Ok(names.split(',').map(|name| name.trim().to_owned()).collect())
 }
 
 fn read_users(

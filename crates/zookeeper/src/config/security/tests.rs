@@ -97,6 +97,18 @@ fn bitnami_users_get_their_passwords_and_own_a_new_tree() {
     assert_eq!(settings.initial_acl[1].id, Id::new("sasl", "b"));
 }
 
+#[test]
+fn the_ensemble_provider_gets_its_names_and_the_key_provider_is_rejected() {
+    let provider = |name: &str| {
+        format!("authProvider.1=org.apache.zookeeper.server.auth.{name}AuthenticationProvider")
+    };
+    let (config, _) =
+        load(&format!("{} ensembleAuthName=a,\tb", provider("Ensemble")), "").unwrap();
+    assert_eq!(Vec::from_iter(config.settings.authentication.ensemble_names), ["a", "b"]);
+    let error = load(&provider("Key"), "").unwrap_err();
+    assert!(error.contains("KeyAuthenticationProvider is not supported"), "{error}");
+}
+
 /// CVE-2026-24308.
 #[test]
 fn no_configuration_warning_or_error_shows_a_password() {
