@@ -28,6 +28,8 @@ pub use validation::{Findings, RECORD_BYTES_MAX};
 
 /// A batch ends with the record that exceeds this size.
 const BATCH_BYTES: usize = 256 << 10;
+/// The size that each event of a session's end adds. Its record is small, but its work is not.
+const EVENT_BYTES: usize = 32;
 /// The part of a commit that counts towards session timeouts. During a longer stall, clients are
 /// disconnected and cannot renew their sessions.
 const COMMIT_MS_MAX: u64 = 1000;
@@ -114,6 +116,9 @@ impl Leader {
             let header = TxnHeader { session, xid, zxid, time_ms: now.wall_ms, opcode };
             let executed = state.execute(connection, &header, &txn, &mut events);
             assert!(executed.is_ok(), "a validated transaction applies");
+            if opcode == OpCode::CLOSE_SESSION {
+                size += events.len() * EVENT_BYTES;
+            }
             events.clear();
             match state.sessions().get(&session) {
                 Some(it) => self.deadlines.start(session, it.timeout_ms, now.monotonic_ms),

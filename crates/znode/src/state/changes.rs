@@ -1,5 +1,6 @@
 //! The changes that a transaction makes to the tree, and the events that they cause.
 
+use std::iter::repeat_n;
 use std::sync::Arc;
 
 use protocol::mutant;
@@ -13,7 +14,7 @@ use crate::wire::{
 };
 
 /// A change that can trigger watches.
-#[derive(Debug)]
+#[derive(Debug, Clone)]
 pub(crate) struct Event {
     pub(crate) kind: EventType,
     pub(crate) path: String,
@@ -45,7 +46,7 @@ impl Changes<'_> {
             Txn::CreateContainer(it) => create(&it.znode, it.creation_count, Lifetime::Container),
             Txn::CreateTtl(it) => create(&it.znode, it.creation_count, Lifetime::Ttl(it.ttl_ms)),
             Txn::Delete(path) | Txn::DeleteContainer(path) => {
-                self.delete(path).map(|()| Body::Empty)
+                self.delete(&[path]).map(|()| Body::Empty)
             }
             Txn::SetData(txn) => self.set_data(txn).map(Body::Stat),
             Txn::SetAcl(txn) => self.set_acl(txn).map(Body::Stat),
@@ -62,7 +63,9 @@ impl Changes<'_> {
 
     pub(super) fn delete_ephemerals(&mut self) -> Result<(), ErrorCode> {
         let paths = Vec::from_iter(self.tree.ephemerals(self.header.session).cloned());
-        paths.iter().try_for_each(|path| self.delete(path))
+        paths
+            .chunk_by(|one, other| path::parent(one) == path::parent(other))
+            .try_for_each(|siblings| self.delete(siblings))
     }
 
     fn multi(&mut self, operations: &[EncodedTxn]) -> Result<Body, ErrorCode> {
@@ -94,11 +97,17 @@ impl Changes<'_> {
         Ok(znode.stat())
     }
 
-    fn delete(&mut self, path: &str) -> Result<(), ErrorCode> {
-        let znode = self.tree.remove(path)?;
-        let parent_event = self.update_parent(path, |parent| parent.child_count -= 1)?;
-        self.tree.charge(path, -1, -znode.data_size());
-        self.events.extend([event(EventType::NODE_DELETED, path, znode.acl()), parent_event]);
+    /// Deletes one or more siblings. Their parent is updated once, because that copies its data.
+    fn delete(&mut self, siblings: &[impl AsRef<str>]) -> Result<(), ErrorCode> {
+        let (first, count) = (siblings[0].as_ref(), siblings.len());
+        let parent_event =
+            self.update_parent(first, |parent| parent.child_count -= count as i32)?;
+        for (path, parent_event) in siblings.iter().zip(repeat_n(parent_event, count)) {
+            let path = path.as_ref();
+            let znode = self.tree.remove(path)?;
+            self.tree.charge(path, -1, -znode.data_size());
+            self.events.extend([event(EventType::NODE_DELETED, path, znode.acl()), parent_event]);
+        }
         Ok(())
     }
 

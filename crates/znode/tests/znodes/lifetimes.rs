@@ -4,7 +4,7 @@ use znode::tree::Lifetime;
 use znode::wire::{CreateMode, CreateTtlRequest, ErrorCode, Request, SessionId};
 
 use crate::fixture::Fixture;
-use crate::packets::{create, create_as, delete, multi, new_znode, set};
+use crate::packets::{TIMEOUT_MS, create, create_as, delete, multi, new_znode, set};
 
 const CHECK_MS: u64 = 100;
 
@@ -107,4 +107,29 @@ fn the_mode_overrides_the_opcode_in_a_multi() {
     assert_eq!(lifetimes, [Lifetime::Container, Lifetime::Persistent]);
     let error = it.error(id, &multi([create_as("/t", CreateMode::TTL)]));
     assert_eq!(error, ErrorCode::MARSHALLING_ERROR);
+}
+
+#[test]
+fn the_end_of_a_session_updates_each_parent_of_its_ephemerals() {
+    let mut it = Fixture::new();
+    let id = it.connect();
+    it.run(id, ["/a", "/a/c"].map(create));
+    it.run(id, ["/a/b", "/a/c/x", "/a/c/y", "/a/d"].map(|it| create_as(it, CreateMode::EPHEMERAL)));
+    it.pass(TIMEOUT_MS);
+    let zxid = it.server.state().zxid();
+    let stats = ["/a", "/a/c"].map(|path| it.stat(path));
+    assert_eq!(
+        stats.map(|it| (it.child_count, it.cversion, it.pzxid)),
+        [(1, 5, zxid), (0, 4, zxid)]
+    );
+}
+
+#[test]
+fn sessions_with_many_ephemerals_expire_in_separate_batches() {
+    let mut it = Fixture::new();
+    for id in [it.connect(), it.connect()] {
+        it.run(id, [multi(vec![create_as("/", CreateMode::EPHEMERAL_SEQUENTIAL); 5000])]);
+    }
+    it.now.monotonic_ms += TIMEOUT_MS;
+    assert_eq!(it.prepare().len(), 1);
 }
