@@ -62,7 +62,8 @@ fn merge(sources: &Sources<'_>) -> Result<Properties, ConfigError> {
     }
     bitnami::apply(sources, &mut properties)?;
     if let Some(file) = sources.file {
-        sources.read_properties(file)?.iter().for_each(|(key, value)| properties.set(key, value));
+        let entries = sources.read_properties(file, &properties)?;
+        entries.iter().for_each(|(key, value)| properties.set(key, value));
         let ignored = images::variables_in_use(sources).join(", ");
         if !ignored.is_empty() {
             properties.warn(format!("{} is used instead of {ignored}", file.display()));
@@ -88,7 +89,7 @@ fn merge_dynamic_file(
     if let Some(key) = properties.keys().find(|key| is_dynamic(key)) {
         return Err(ConfigError::key(key, "it belongs in the dynamicConfigFile"));
     }
-    for (key, value) in sources.read_properties(file)?.iter() {
+    for (key, value) in sources.read_properties(file, properties)?.iter() {
         if !is_dynamic(key) {
             return Err(ConfigError::file(file, format!("expected only server.N, not {key}")));
         }
@@ -117,8 +118,7 @@ fn check_directories(properties: &Properties, sources: &Sources<'_>) -> Result<(
 }
 
 fn read(properties: &Properties, sources: &Sources<'_>) -> Result<Config, ConfigError> {
-    let data_dir = properties.get("dataDir");
-    let data_dir = data_dir.ok_or_else(|| ConfigError::key("dataDir", "it is not set"))?;
+    let data_dir = read_data_dir(properties)?;
     let ensemble = Ensemble::read(properties, sources, Path::new(data_dir))?;
     let address = read_client_address(properties, &ensemble)?;
     let default = Config::new(address.clone(), data_dir.into());
@@ -169,6 +169,15 @@ fn read(properties: &Properties, sources: &Sources<'_>) -> Result<Config, Config
         security,
         settings: Settings { authentication, ..read_settings(properties, tick_ms)? },
         ..default
+    })
+}
+
+fn read_data_dir(properties: &Properties) -> Result<&str, ConfigError> {
+    properties.get("dataDir").ok_or_else(|| {
+        let is_similar = |key: &&str| properties.nearest_key(key).as_deref() == Some("dataDir");
+        let similar = properties.unused_keys().into_iter().find(is_similar);
+        let hint = similar.map(|key| format!("; check the spelling of {key}")).unwrap_or_default();
+        ConfigError::key("dataDir", format!("it is not set{hint}"))
     })
 }
 

@@ -1,14 +1,16 @@
 //! The inputs of a configuration: files, environment variables and the command line.
 
+use std::collections::BTreeMap;
 use std::io::{self, ErrorKind};
 use std::path::Path;
 
-use protocol::properties::parse_config;
+use protocol::properties::{parse, parse_config};
 use security::ConfigMap;
 use security::java_options::JavaOptions;
 use security::text_file::to_utf8;
 
 use super::error::ConfigError;
+use super::properties::Properties;
 
 /// The variables whose options reach ZooKeeper's JVM. A later one overrides an earlier one.
 const JAVA_VARIABLES: [&str; 12] = [
@@ -50,10 +52,23 @@ impl<'a> Sources<'a> {
         JavaOptions::parse(&JAVA_VARIABLES.map(|name| self.variable(name).unwrap_or("")).join(" "))
     }
 
-    pub(super) fn read_properties(&self, path: &Path) -> Result<ConfigMap, ConfigError> {
+    /// Reads a file, and adds the warnings about it to `properties`.
+    pub(super) fn read_properties(
+        &self,
+        path: &Path,
+        properties: &Properties,
+    ) -> Result<ConfigMap, ConfigError> {
         let bytes = (self.read)(path).map_err(|error| ConfigError::file(path, error))?;
         let bytes = to_utf8(&bytes).map_err(|error| ConfigError::file(path, error))?;
         let entries = parse_config(&bytes).map_err(|error| ConfigError::file(path, error))?;
+        let (lines, mut seen) = (parse(&bytes).unwrap_or_default(), BTreeMap::new());
+        for (key, value) in &lines {
+            if seen.insert(key, value).is_some_and(|earlier| earlier.trim() != value.trim()) {
+                let path = path.display();
+                properties
+                    .warn(format!("{key} has several values in {path}; the last one is used"));
+            }
+        }
         Ok(entries.into_iter().collect())
     }
 

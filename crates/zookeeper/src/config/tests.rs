@@ -180,3 +180,26 @@ fn jvm_flags_are_read_from_the_variables_of_all_launchers() {
         check_error("", &[(name, "-Djava.security.auth.login.config=/jaas")], "read /jaas");
     }
 }
+
+#[test]
+fn a_misspelled_data_directory_is_named() {
+    assert!(load(&[("/zoo.cfg", "datadir=/d")]).unwrap_err().contains("the spelling of datadir"));
+}
+
+#[test]
+fn a_key_with_two_values_causes_a_warning() {
+    let (_, warnings) = load_file(&format!("{THREE}{THREE}server.3=d:1:2"), &[MYID]).unwrap();
+    assert_eq!(warnings, ["server.3 has several values in /zoo.cfg; the last one is used"]);
+}
+
+#[test]
+fn an_unset_jaas_file_is_not_reported_as_a_missing_section() {
+    check_error("quorum.auth.enableSasl=true", &[], "with -D in SERVER_JVMFLAGS");
+}
+
+#[test]
+fn a_missing_store_is_reported_with_its_key() {
+    let lookup = |key: &str| (key == "ssl.trustStore.location").then(|| "missing".to_owned());
+    let error = super::client_tls(&lookup).map(drop).unwrap_err().to_string();
+    assert!(error.contains("ssl.trustStore.*: read missing: "), "{error}");
+}

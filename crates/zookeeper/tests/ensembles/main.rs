@@ -8,6 +8,7 @@ mod client;
 mod ensemble;
 mod faults;
 mod history;
+mod host_names;
 mod membership;
 mod migration;
 mod network;

@@ -23,6 +23,7 @@ const MODULES: [&str; 3] =
 #[derive(Default)]
 pub(super) struct Jaas {
     file: JaasFile,
+    has_file: bool,
     /// The sections that the file lacks, from variables.
     generated: bitnami::Sections,
 }
@@ -54,7 +55,8 @@ impl Jaas {
         let bytes = read(path).map_err(|error| ConfigError::file(path, error))?;
         let bytes = to_utf8(&bytes).map_err(|error| ConfigError::file(path, error))?;
         let file = JaasFile::parse(&String::from_utf8_lossy(&bytes), options);
-        Ok(Self { file: file.map_err(|error| ConfigError::file(path, error))?, ..Self::default() })
+        let file = file.map_err(|error| ConfigError::file(path, error))?;
+        Ok(Self { file, has_file: true, ..Self::default() })
     }
 
     pub(super) fn has_section(&self, name: &str) -> bool {
@@ -79,6 +81,10 @@ impl Jaas {
     fn options(&self, section: &str) -> Result<BTreeMap<String, Secret>, ConfigError> {
         if let Some(options) = self.generated.get(section) {
             return Ok(options.clone());
+        }
+        if !self.has_file {
+            let fault = "is missing; set this property with -D in SERVER_JVMFLAGS or JVMFLAGS";
+            return Err(invalid(section, fault));
         }
         let context = self.file.section(section).ok_or_else(|| invalid(section, "is missing"))?;
         if let Some((class, _)) = context.modules().find(|(class, _)| !MODULES.contains(class)) {

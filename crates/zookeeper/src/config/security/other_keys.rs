@@ -13,8 +13,8 @@ use crate::config::properties::{Properties, parse_flag};
 const WORDS: &str = "acl audit auth cert cipher fips handshake https jaas kerberos keystore passw \
     sasl secur ssl super tls truststore unification x509";
 /// The keys for logins that a server does not have: those of a client, and those that expire.
-const OTHER_LOGINS: &str = "sasl.client sasl.clientconfig sasl.client.username sasl.client.canonicalize.hostname \
-    jaasLoginRenew";
+const OTHER_LOGINS: &str = "sasl.client sasl.clientconfig sasl.client.username \
+    sasl.client.canonicalize.hostname jaasLoginRenew";
 /// The features that may be set to false.
 const FEATURES: &str = "audit.enable admin.forceHttps admin.needClientAuth admin.portUnification \
     IPAuthenticationProvider.usexforwardedfor requireKerberosConfig enableEagerACLCheck \

@@ -162,9 +162,13 @@ impl TlsSettings {
     pub(crate) fn read_files(&self) -> Result<TlsFiles, ConfigError> {
         let mut config = self.config.clone();
         let [key_password, trust_password] = self.password_paths.each_ref().map(Option::as_deref);
+        let in_store =
+            |name| move |error| ConfigError::key(&format!("{}{name}.*", self.prefix), error);
         let stores = StoreFiles {
-            key_store: read_store(config.key_store.as_mut(), key_password)?,
-            trust_store: read_store(config.trust_store.as_mut(), trust_password)?,
+            key_store: read_store(config.key_store.as_mut(), key_password)
+                .map_err(in_store("keyStore"))?,
+            trust_store: read_store(config.trust_store.as_mut(), trust_password)
+                .map_err(in_store("trustStore"))?,
         };
         Ok(TlsFiles { prefix: self.prefix, config, stores })
     }
