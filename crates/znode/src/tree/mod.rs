@@ -68,7 +68,7 @@ impl Tree {
             };
         }
         let sign = if is_added { 1 } else { -1 };
-        self.digest += sign * znode.digest(path);
+        self.digest += sign * znode.digest();
         self.size_bytes += sign * (path.len() as i64 + znode.data_size());
         match znode.lifetime() {
             Lifetime::Persistent => {}

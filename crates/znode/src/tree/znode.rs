@@ -7,21 +7,23 @@ use std::borrow::Borrow;
 use std::cmp::Ordering;
 use std::sync::Arc;
 
+use triomphe::ThinArc;
+
 use crate::wire::{Acl, SessionId, Stat, StatPersisted};
 
 /// The upper bits of the owner of a znode with a TTL.
 const TTL_TAG: i64 = -1 << 56;
 
+/// One allocation: the header, the key and the data.
 #[derive(Debug, Clone)]
-pub struct Znode(Arc<Fields>);
+pub struct Znode(ThinArc<Header, u8>);
 
 #[derive(Debug)]
-struct Fields {
+struct Header {
     attributes: Attributes,
-    /// The key and then the data, in one allocation.
-    bytes: Box<[u8]>,
-    key_size: u32,
-    has_data: bool,
+    digest: u32,
+    /// -1 for null, as in Jute.
+    data_size: i32,
 }
 
 /// Everything of a znode except for its path and its data.
@@ -48,9 +50,10 @@ impl Znode {
     /// The path must be valid.
     pub(crate) fn new(path: &str, data: Option<&[u8]>, attributes: Attributes) -> Self {
         let key = key(path).expect("a valid path has a key");
-        let bytes = [&key, data.unwrap_or_default()].concat().into();
-        let (key_size, has_data) = (key.len() as u32, data.is_some());
-        Self(Arc::new(Fields { attributes, bytes, key_size, has_data }))
+        let bytes = [&key, data.unwrap_or_default()].concat();
+        let digest = digest(path, data.unwrap_or_default(), &attributes.stat);
+        let data_size = data.map_or(-1, |data| data.len() as i32);
+        Self(ThinArc::from_header_and_slice(Header { attributes, digest, data_size }, &bytes))
     }
 
     pub fn path(&self) -> String {
@@ -61,19 +64,19 @@ impl Znode {
     }
 
     pub fn data(&self) -> Option<&[u8]> {
-        self.0.has_data.then(|| &self.0.bytes[self.0.key_size as usize..])
+        (self.header().data_size >= 0).then(|| &self.0.slice[self.key().len()..])
     }
 
     pub fn attributes(&self) -> &Attributes {
-        &self.0.attributes
+        &self.header().attributes
     }
 
     pub fn acl(&self) -> &Arc<Vec<Acl>> {
-        &self.0.attributes.acl
+        &self.attributes().acl
     }
 
     pub fn lifetime(&self) -> Lifetime {
-        Lifetime::from_owner(self.0.attributes.stat.owner)
+        Lifetime::from_owner(self.attributes().stat.owner)
     }
 
     /// The stat that clients see.
@@ -103,30 +106,19 @@ impl Znode {
     }
 
     pub(crate) fn data_size(&self) -> i64 {
-        self.data().map_or(0, <[u8]>::len) as i64
+        self.header().data_size.max(0).into()
     }
 
-    /// The znode's term in ZooKeeper's digest of a tree, version 2.
-    pub(super) fn digest(&self, path: &str) -> i64 {
-        if path.starts_with("/zookeeper/") {
-            return 0;
-        }
-        let stat = &self.attributes().stat;
-        let longs = [stat.czxid.0, stat.mzxid.0, stat.pzxid.0, stat.ctime, stat.mtime];
-        let ints = [stat.version, stat.creation_count, stat.aversion];
-        let parts = [
-            path.trim_end_matches('/').as_bytes(),
-            self.data().unwrap_or_default(),
-            longs.map(i64::to_be_bytes).as_flattened(),
-            ints.map(i32::to_be_bytes).as_flattened(),
-            &stat.owner.to_be_bytes(),
-        ]
-        .concat();
-        crc_fast::crc32_iso_hdlc(&parts).into()
+    pub(super) fn digest(&self) -> i64 {
+        self.header().digest.into()
+    }
+
+    fn header(&self) -> &Header {
+        &self.0.header.header
     }
 
     fn key(&self) -> &[u8] {
-        &self.0.bytes[..self.0.key_size as usize]
+        &self.0.slice[..self.0.slice.len() - self.data_size() as usize]
     }
 }
 
@@ -160,6 +152,24 @@ pub(super) fn key(path: &str) -> Option<Vec<u8>> {
     let mut key = path.as_bytes().to_vec();
     key[path.rfind('/')?] = 0;
     Some(key)
+}
+
+/// A znode's term in ZooKeeper's digest of a tree, version 2.
+fn digest(path: &str, data: &[u8], stat: &StatPersisted) -> u32 {
+    if path.starts_with("/zookeeper/") {
+        return 0;
+    }
+    let longs = [stat.czxid.0, stat.mzxid.0, stat.pzxid.0, stat.ctime, stat.mtime];
+    let ints = [stat.version, stat.creation_count, stat.aversion];
+    let parts = [
+        path.trim_end_matches('/').as_bytes(),
+        data,
+        longs.map(i64::to_be_bytes).as_flattened(),
+        ints.map(i32::to_be_bytes).as_flattened(),
+        &stat.owner.to_be_bytes(),
+    ]
+    .concat();
+    crc_fast::crc32_iso_hdlc(&parts)
 }
 
 impl Borrow<[u8]> for Znode {
