@@ -28,6 +28,7 @@ from zookeeper import Apache, Ensemble, Klamm, client
 JAVA = ("java", "-Xmx1000m")
 PARENTS = 1000
 KILLS = 20
+WARM_UP_RUNS = 6
 # Sessions, and the requests in flight of each.
 SINGLE, PIPELINED, WRITERS = (100, 1), (6, 100), (1000, 1)
 
@@ -60,8 +61,9 @@ def requests(setup: Setup, operation: str, count: int) -> Figures:
     def measure(shape: tuple[int, int]) -> Figures:
         return steady(setup.ensemble.servers, count, lambda: rate(setup.load(operation, shape, count, znodes)))
 
-    pipelined = {f"pipelined_{name}": value for name, value in measure(PIPELINED).items()}
-    return pipelined | measure(SINGLE)
+    # The JVM compiles for longer than one run takes, so `steady` alone would stop on a plateau.
+    setup.load(operation, SINGLE, WARM_UP_RUNS * count, znodes)
+    return measure(SINGLE) | {f"pipelined_{name}": value for name, value in measure(PIPELINED).items()}
 
 
 def tree(setup: Setup) -> Figures:
