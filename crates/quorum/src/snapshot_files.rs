@@ -14,6 +14,8 @@ use thiserror::Error;
 
 /// The first batch holds the voters, of which there are few.
 const HEADER_BATCH_SIZE_MAX: usize = 64 << 10;
+/// A snapshot is synced in steps, because one large fsync would stall the fsyncs of the log.
+const SYNC_INTERVAL_BYTES: u64 = 8 << 20;
 
 /// Reasons why a snapshot was not read or written.
 #[derive(Debug, Clone, Error)]
@@ -57,7 +59,11 @@ impl SnapshotFile {
 
     pub(crate) async fn write(&mut self, bytes: &[u8]) -> Result<(), DiskError> {
         self.file.write_at(&[bytes], self.size).await?;
+        let step = self.size / SYNC_INTERVAL_BYTES;
         self.size += bytes.len() as u64;
+        if self.size / SYNC_INTERVAL_BYTES > step {
+            self.file.sync().await?;
+        }
         Ok(())
     }
 

@@ -15,13 +15,15 @@ use crate::wire::{
 };
 
 /// The log after which a small tree gets a snapshot, however few records it has.
-const LOG_BYTES_MAX: i64 = 256 << 20;
+const LOG_BYTES_MAX: u64 = 256 << 20;
 
 /// The log since the last snapshot.
-#[derive(Debug, Default)]
+#[derive(Debug)]
 pub struct SnapshotSchedule {
+    /// Scales the limits, so that the servers take their snapshots at different times.
+    percent: u64,
     record_count: u64,
-    size_bytes: i64,
+    size_bytes: u64,
 }
 
 /// Rebuilds a state from the records of a snapshot as they are read.
@@ -70,16 +72,23 @@ impl State {
 }
 
 impl SnapshotSchedule {
+    /// As in ZooKeeper, the next snapshot is due at a random point from half the limits on.
+    pub const fn new(random: u64) -> Self {
+        Self { percent: 100 - random % 51, record_count: 0, size_bytes: 0 }
+    }
+
     pub const fn note(&mut self, record: &[u8]) {
         self.record_count += 1;
-        self.size_bytes += record.len() as i64;
+        self.size_bytes += record.len() as u64;
     }
 
     /// Whether a snapshot is due. It also waits for a log of half the tree's size, so that the
     /// cost of snapshots grows with the writes and not with the tree.
     pub const fn is_due(&self, state: &State, snap_count: u64) -> bool {
-        (self.record_count >= snap_count || self.size_bytes >= LOG_BYTES_MAX)
-            && self.size_bytes >= state.tree.size_bytes() / 2
+        let record_count = self.record_count * 100 / self.percent;
+        let size_bytes = self.size_bytes * 100 / self.percent;
+        (record_count >= snap_count || size_bytes >= LOG_BYTES_MAX)
+            && size_bytes >= state.tree.size_bytes().unsigned_abs() / 2
     }
 }
 

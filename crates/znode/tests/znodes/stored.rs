@@ -2,6 +2,8 @@
 //!
 //! The golden files have one record per line. A change to them needs a new format version.
 
+use std::collections::BTreeSet;
+
 use znode::wire::{CreateMode, DecodeError, Jute, LogRecord, Request, Txn, Zxid};
 use znode::{CloseReason, SnapshotLoader, SnapshotSchedule, State, StateError};
 
@@ -109,11 +111,25 @@ fn installing_a_snapshot_closes_the_connections() {
 
 #[test]
 fn a_snapshot_is_due_after_snap_count_records_and_half_the_size_of_the_tree() {
-    let (mut schedule, state) = (SnapshotSchedule::default(), State::default());
+    let (mut schedule, state) = (SnapshotSchedule::new(0), State::default());
     schedule.note(&[0]);
     assert!(!schedule.is_due(&state, 1));
     schedule.note(&[0; 100]);
     assert!(schedule.is_due(&state, 2) && !schedule.is_due(&state, 3));
+}
+
+#[test]
+fn snapshots_are_spread_from_half_of_snap_count_on() {
+    let state = State::default();
+    let due_after = |random| {
+        let mut schedule = SnapshotSchedule::new(random);
+        (1..=100).find(|_| {
+            schedule.note(&[0; 100]);
+            schedule.is_due(&state, 100)
+        })
+    };
+    let counts: BTreeSet<_> = (0..200).map(|random| due_after(random).unwrap()).collect();
+    assert_eq!(counts, (50..=100).collect());
 }
 
 #[test]

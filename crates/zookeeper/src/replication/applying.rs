@@ -23,7 +23,6 @@ pub(crate) struct Version {
     end_offset: Offset,
 }
 
-#[derive(Default)]
 struct Applier {
     loader: SnapshotLoader,
     schedule: SnapshotSchedule,
@@ -36,7 +35,7 @@ pub(crate) async fn run(
     applied: watch::Sender<Offset>,
     to_snapshot: watch::Sender<Option<Version>>,
 ) -> Result<Infallible, Error> {
-    let (mut listener, mut applier) = (quorum.listen(Offset::ZERO), Applier::default());
+    let (mut listener, mut applier) = (quorum.listen(Offset::ZERO), Applier::new(&node));
     let corrupt = |source| Error::State { directory: log_directory(&node.config), source };
     loop {
         let committed = listener.next().await?;
@@ -50,7 +49,7 @@ pub(crate) async fn run(
         let is_written =
             |it: &Version| quorum.latest_snapshot().is_some_and(|id| id.offset >= it.end_offset);
         if applier.schedule.is_due(&state, node.config.snap_count) {
-            applier.schedule = SnapshotSchedule::default();
+            applier.schedule = SnapshotSchedule::new(node.random.number());
             release(&node, to_snapshot.send_replace(Some(Version { state, end_offset })));
         } else if to_snapshot.borrow().as_ref().is_some_and(is_written) {
             release(&node, to_snapshot.send_replace(None));
@@ -68,9 +67,14 @@ fn release(node: &Node, version: impl Send + 'static) {
 }
 
 impl Applier {
+    fn new(node: &Node) -> Self {
+        let schedule = SnapshotSchedule::new(node.random.number());
+        Self { loader: SnapshotLoader::default(), schedule }
+    }
+
     fn apply(&mut self, node: &Node, committed: Committed) -> Result<(), StateError> {
         match committed {
-            Committed::SnapshotBegin(_) => *self = Self::default(),
+            Committed::SnapshotBegin(_) => *self = Self::new(node),
             Committed::SnapshotRecords(records) => {
                 records.iter().try_for_each(|record| self.loader.load(record))?;
             }
