@@ -36,6 +36,10 @@ const COMMIT_MS_MAX: u64 = 1000;
 /// After a full batch that took this long, heartbeats commit alone. Their leases would end while
 /// another full batch crosses a slow link.
 const SLOW_COMMIT_MS: u64 = 500;
+/// A smaller batch is a light load, under which no write is delayed.
+const GROUP_COUNT_MIN: usize = 8;
+/// A larger batch saves little more per write.
+const GROUP_COUNT_MAX: usize = 256;
 
 #[derive(Debug)]
 pub struct Leader {
@@ -130,6 +134,19 @@ impl Leader {
         self.was_batch_full = size >= BATCH_BYTES;
         self.prepared_ms = batch.records.first().map(|_| now.monotonic_ms);
         batch
+    }
+
+    /// The number of queued proposals that is worth a short wait after a batch of `record_count`
+    /// has committed. Its clients are about to write again, and would just miss the next batch.
+    pub fn group_commit_count(&self, record_count: usize) -> usize {
+        if record_count < GROUP_COUNT_MIN || self.was_batch_full {
+            return 0;
+        }
+        (self.queued_count() + record_count).min(GROUP_COUNT_MAX)
+    }
+
+    pub const fn queued_count(&self) -> usize {
+        self.proposals.count()
     }
 
     /// The monotonic time at which [`Self::next_batch`] has work without a submission.

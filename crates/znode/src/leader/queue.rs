@@ -21,6 +21,7 @@ pub(super) struct Queue {
     turns: VecDeque<Arc<Proposal>>,
     /// The later proposals of each connection in `turns`.
     pipelines: BTreeMap<ConnectionId, VecDeque<Arc<Proposal>>>,
+    count: usize,
     handshake_count: usize,
 }
 
@@ -29,7 +30,9 @@ impl Queue {
         if proposal.header.opcode == OpCode::PING {
             // A backlog of writes must not end the leases of clients that only read.
             self.turns.push_front(proposal);
+            self.count += 1;
         } else if !is_handshake(&proposal) || self.handshake_count < HANDSHAKE_COUNT_MAX {
+            self.count += 1;
             self.handshake_count += usize::from(is_handshake(&proposal));
             match self.pipelines.entry(proposal.connection) {
                 Entry::Occupied(pipeline) => pipeline.into_mut().push_back(proposal),
@@ -43,6 +46,7 @@ impl Queue {
 
     pub(super) fn pop(&mut self) -> Option<Arc<Proposal>> {
         let proposal = self.turns.pop_front()?;
+        self.count -= 1;
         self.handshake_count -= usize::from(is_handshake(&proposal));
         if let Entry::Occupied(mut pipeline) = self.pipelines.entry(proposal.connection) {
             match pipeline.get_mut().pop_front() {
@@ -51,6 +55,10 @@ impl Queue {
             }
         }
         Some(proposal)
+    }
+
+    pub(super) const fn count(&self) -> usize {
+        self.count
     }
 }
 

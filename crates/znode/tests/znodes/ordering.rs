@@ -148,3 +148,18 @@ fn a_connection_with_a_backlog_is_not_read() {
         it.run(id, [request]);
     }
 }
+
+#[test]
+fn the_leader_waits_for_the_clients_of_its_last_batch_only_under_load() {
+    for (count, size, expected) in [(1, 1, 0), (20, 1, 21), (500, 1, 256), (20, 20_000, 0)] {
+        let mut it = Fixture::new();
+        let (writer, late) = (it.connect(), it.connect());
+        for _ in 0..count {
+            it.send(writer, &set("/", &"x".repeat(size)));
+        }
+        let batch = it.prepare();
+        it.send(late, &sync());
+        it.leader.submit(it.server.take_submission(), it.now);
+        assert_eq!(it.leader.group_commit_count(batch.len()), expected);
+    }
+}

@@ -20,6 +20,8 @@ use crate::node::{Leadership, Node};
 use crate::warnings::Warnings;
 
 const DISK_FULL_BACKOFF: Duration = Duration::from_secs(1);
+/// The longest wait for more proposals under load.
+const GROUP_COMMIT_TIMEOUT: Duration = Duration::from_millis(1);
 const WARNING_INTERVAL: Duration = Duration::from_secs(1);
 
 pub(crate) async fn run(
@@ -69,6 +71,14 @@ async fn lead(
             may_warn_at = Instant::now() + WARNING_INTERVAL;
         }
         reach(applied, append(node, quorum, epoch, &batch.records).await?).await?;
+        let _ = timeout(GROUP_COMMIT_TIMEOUT, await_group(&leadership, batch.records.len())).await;
+    }
+}
+
+async fn await_group(leadership: &Leadership, record_count: usize) {
+    let count = leadership.lock().group_commit_count(record_count);
+    while leadership.lock().queued_count() < count {
+        leadership.submitted.notified().await;
     }
 }
 
