@@ -4,6 +4,7 @@
 //! dataDir/klamm/ensemble.properties
 //! dataDir/klamm.imported                the fingerprint of Apache ZooKeeper's files, once stale
 //! dataLogDir/klamm/zookeeper-0/         the log, snapshots and the election state
+//! dataLogDir/initialize                 allows one empty start with `db.autocreate=false`
 //! ```
 //!
 //! Invariants:
@@ -82,6 +83,10 @@ pub(crate) fn membership_path(config: &Config) -> PathBuf {
     config.data_dir.join(SUBDIRECTORY).join("ensemble.properties")
 }
 
+pub(crate) fn initialize_path(config: &Config) -> PathBuf {
+    config.log_dir.join("initialize")
+}
+
 impl Directories {
     /// Locks and reads the directories.
     pub(crate) async fn open(
@@ -109,6 +114,23 @@ impl Directories {
     pub(crate) async fn store(&self, membership: &Membership) -> Result<(), Error> {
         let (path, text) = (membership_path(&self.config), membership.encode(&self.identity));
         Ok(disk::replace_whole(self.disk.as_ref(), &path, text.as_bytes()).await?)
+    }
+
+    /// Whether this server may vote for an empty ensemble. As in ZooKeeper, `db.autocreate` does
+    /// not apply to a standalone server.
+    pub(crate) async fn may_start_empty(&self) -> Result<bool, Error> {
+        if self.config.autocreates_database || self.config.members.is_empty() {
+            return Ok(true);
+        }
+        let opened = self.disk.open(&initialize_path(&self.config), disk::OpenMode::Read).await;
+        Ok(disk::if_there(opened)?.is_some())
+    }
+
+    pub(crate) async fn remove_initialize_file(&self) -> Result<(), Error> {
+        if disk::if_there(self.disk.remove_file(&initialize_path(&self.config)).await)?.is_some() {
+            self.disk.sync_directory(&self.config.log_dir).await?;
+        }
+        Ok(())
     }
 
     /// Keeps the files of Apache ZooKeeper from being imported again.

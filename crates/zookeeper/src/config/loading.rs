@@ -161,6 +161,7 @@ fn read(properties: &Properties, sources: &Sources<'_>) -> Result<Config, Config
             .map_or(default.snap_count, |it| it.max(2) as u64),
         retention_bytes: retention_bytes.unwrap_or(default.retention_bytes),
         uses_digests: properties.flag("digest.enabled")?.unwrap_or(true),
+        autocreates_database: properties.flag("db.autocreate")?.unwrap_or(true),
         skips_torn_tail: properties.flag("klamm.import.skipTornTail")?.unwrap_or(false),
         tick_ms,
         init_limit: properties.positive("initLimit")?.unwrap_or(default.init_limit),

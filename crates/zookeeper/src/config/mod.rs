@@ -63,6 +63,8 @@ pub struct Config {
     pub retention_bytes: u64,
     /// `digest.enabled`: whether an import verifies digests, and an export has one.
     pub uses_digests: bool,
+    /// `db.autocreate`.
+    pub autocreates_database: bool,
     /// `klamm.import.skipTornTail`.
     pub skips_torn_tail: bool,
     /// `tickTime`. It and the two limits are kept only for `conf`.
@@ -95,6 +97,7 @@ impl Config {
             snap_count: 100_000,
             retention_bytes: 512 << 20,
             uses_digests: true,
+            autocreates_database: true,
             skips_torn_tail: false,
             tick_ms: 2000,
             init_limit: 10,

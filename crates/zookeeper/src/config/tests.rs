@@ -80,6 +80,12 @@ fn unsupported_features_and_invalid_values_are_rejected_by_name() {
 }
 
 #[test]
+fn a_system_property_disables_the_creation_of_an_empty_database() {
+    let option = ("JVMFLAGS", "-Dzookeeper.db.autocreate=false");
+    assert!(!load_file(THREE, &[MYID, option]).unwrap().0.autocreates_database);
+}
+
+#[test]
 fn a_wrong_myid_is_explained() {
     check_error(THREE, &[], "/d/myid: myid file is missing");
     check_error(THREE, &[("/d/myid", "")], "/d/myid: expected a server id");

@@ -21,7 +21,7 @@ use znode::founding::{self, Decision};
 use znode::wire::{Origin, Purpose, ServerStatus};
 
 use super::election_port::{PROBE_TIMEOUT, probe};
-use crate::directory::{Directories, Stored, log_directory, membership_path};
+use crate::directory::{Directories, Stored, initialize_path, log_directory, membership_path};
 use crate::error::Error;
 use crate::membership::Membership;
 use crate::node::Node;
@@ -63,6 +63,7 @@ pub(crate) async fn join(
         }
     }
     node.environment.background.spawn(async move { drop(recovered) });
+    directories.remove_initialize_file().await?;
     directories.store(&membership).await?;
     publish(node, &membership);
     Ok(membership)
@@ -103,6 +104,17 @@ async fn agree(node: &Arc<Node>, directories: &Directories) -> Result<Membership
                     "an import needs the files of Apache ZooKeeper on a majority, but only the \
                      servers {servers:?} have them; waiting. Files that klamm.imported marks as \
                      stale do not count"
+                ));
+                None
+            }
+            Decision::Propose(origin) | Decision::Vote(_, origin)
+                if origin.importer().is_none() && !directories.may_start_empty().await? =>
+            {
+                let path = initialize_path(&node.config);
+                let advice =
+                    format!("for a new ensemble, create {} on each server", path.display());
+                warn_once(format!(
+                    "db.autocreate is false: waiting for a server with data; {advice}"
                 ));
                 None
             }

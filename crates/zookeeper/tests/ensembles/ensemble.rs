@@ -26,6 +26,7 @@ pub(crate) struct Ensemble {
     pub(crate) disks: BTreeMap<i32, Arc<SimulatedDisk>>,
     /// Applies from the next start of a server.
     pub(crate) snap_count: u64,
+    pub(crate) autocreates_database: bool,
     processes: BTreeMap<i32, Process>,
     started_at: Instant,
 }
@@ -45,6 +46,7 @@ impl Ensemble {
             disks: (1..=size).map(|id| (id, SimulatedDisk::new(random.number()).into())).collect(),
             random,
             snap_count: 20,
+            autocreates_database: true,
             processes: BTreeMap::new(),
             started_at: Instant::now(),
         }
@@ -188,6 +190,7 @@ impl Ensemble {
     fn config(&self, id: i32) -> Config {
         let mut config = Config::new(address(id, CLIENT_PORT), "/data".into());
         (config.snap_count, config.retention_bytes) = (self.snap_count, 0);
+        config.autocreates_database = self.autocreates_database;
         if self.disks.len() > 1 {
             let member = |id| Member {
                 quorum: address(id, QUORUM_PORT),

@@ -4,6 +4,7 @@
 
 #![cfg(test)]
 
+mod autocreate;
 mod client;
 mod ensemble;
 mod faults;
