@@ -24,10 +24,6 @@ use crate::peer_security::PeerSecurity;
 use crate::tls::Tls;
 use crate::warnings::Warnings;
 
-/// The time without contact with a leader after which a server rejects handshakes. Until then,
-/// they wait for the failover.
-const SERVING_TIMEOUT: Duration = Duration::from_secs(2);
-
 /// The world outside a server.
 pub struct Environment {
     pub transport: Arc<dyn Transport>,
@@ -142,13 +138,13 @@ impl Node {
         result
     }
 
-    /// Whether this server accepts sessions.
+    /// Whether this server accepts sessions. During a short failover it does, and handshakes wait.
     pub(crate) fn is_serving(&self) -> bool {
         if self.lock().server.is_behind() {
             return false;
         }
         let wait = Duration::from_millis(self.lock().server.heartbeat_wait_ms(self.now()));
-        self.contact.borrow().is_some_and(|at| at.elapsed().max(wait) < SERVING_TIMEOUT)
+        self.contact.borrow().is_some_and(|at| at.elapsed().max(wait) < self.config.peer_timeout)
     }
 
     /// Waits until this server is ready for the submissions of `epoch`.

@@ -156,6 +156,9 @@ fn read(properties: &Properties, sources: &Sources<'_>) -> Result<Config, Config
         handshake_timeout: properties
             .positive("nio.sessionlessCnxnTimeout")?
             .map_or(default.handshake_timeout, |ms| Duration::from_millis(ms as u64)),
+        peer_timeout: properties
+            .number("klamm.peerTimeoutMs", 2000..=10_000)?
+            .map_or(default.peer_timeout, Duration::from_millis),
         snap_count: properties
             .positive("snapCount")?
             .map_or(default.snap_count, |it| it.max(2) as u64),

@@ -57,6 +57,8 @@ pub struct Config {
     pub connections_max: usize,
     /// `nio.sessionlessCnxnTimeout`: the time for a client's first packet.
     pub handshake_timeout: Duration,
+    /// `klamm.peerTimeoutMs`.
+    pub peer_timeout: Duration,
     /// `snapCount`.
     pub snap_count: u64,
     /// `klamm.retentionBytes`: the size of log and snapshots above which old files are deleted.
@@ -94,6 +96,7 @@ impl Config {
             connections_per_address_max: 60,
             connections_max: usize::MAX,
             handshake_timeout: Duration::from_secs(10),
+            peer_timeout: Duration::from_secs(2),
             snap_count: 100_000,
             retention_bytes: 512 << 20,
             uses_digests: true,

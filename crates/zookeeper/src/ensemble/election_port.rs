@@ -23,7 +23,6 @@ use crate::sockets::{self, HANDSHAKE_BYTES_MAX, PACKET_BYTES_MAX, PacketReader, 
 pub(crate) const IDLE_TIMEOUT: Duration = Duration::from_secs(10);
 /// The leader confirms arriving bytes with an empty packet, at most this often.
 const ECHO_INTERVAL: Duration = Duration::from_millis(200);
-pub(super) const PROBE_TIMEOUT: Duration = Duration::from_secs(2);
 pub(super) const CONNECTIONS_MAX: usize = 64;
 
 pub(crate) async fn listen(node: Arc<Node>, acceptor: Box<dyn Acceptor>) -> Infallible {
@@ -98,7 +97,7 @@ async fn status(node: &Node, hello: &Hello) -> ServerStatus {
     let mut caller_incarnation = 0;
     if hello.purpose == Purpose::MUTUAL_PROBE
         && let Ok(Ok(caller)) =
-            timeout(PROBE_TIMEOUT, probe(node, hello.server_id, Purpose::PROBE)).await
+            timeout(node.config.peer_timeout, probe(node, hello.server_id, Purpose::PROBE)).await
     {
         caller_incarnation = caller.incarnation;
     }

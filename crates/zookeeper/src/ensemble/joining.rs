@@ -20,7 +20,7 @@ use znode::apache::{DIRECTORY, Recovered};
 use znode::founding::{self, Decision};
 use znode::wire::{Origin, Purpose, ServerStatus};
 
-use super::election_port::{PROBE_TIMEOUT, probe};
+use super::election_port::probe;
 use crate::directory::{Directories, Stored, initialize_path, log_directory, membership_path};
 use crate::error::Error;
 use crate::membership::Membership;
@@ -193,7 +193,8 @@ async fn probe_peers(node: &Arc<Node>, mut warn: impl FnMut(String)) -> (Vec<Ser
 }
 
 async fn checked_status(node: Arc<Node>, id: i32) -> io::Result<ServerStatus> {
-    let status = timeout(2 * PROBE_TIMEOUT, probe(&node, id, Purpose::MUTUAL_PROBE)).await??;
+    let status =
+        timeout(2 * node.config.peer_timeout, probe(&node, id, Purpose::MUTUAL_PROBE)).await??;
     founding::check(&node.status.borrow(), id, &status).map_err(invalid)?;
     Ok(status)
 }

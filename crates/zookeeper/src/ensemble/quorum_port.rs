@@ -100,13 +100,14 @@ pub(crate) async fn open(node: &Node, timers: &Timers) -> Result<(Quorum, Quorum
         cluster_id: node.status.borrow().ensemble.clone(),
         listener: LISTENER.to_owned(),
         bootstrap: config.peers().map(|(_, member)| member.quorum.clone()).collect(),
-        request_timeout: Duration::from_secs(2),
+        request_timeout: config.peer_timeout,
         retry_pause: Duration::from_millis(20),
         fetch_bytes_max: 1 << 20,
         snapshot_bytes_max: 1 << 20,
     };
-    let (timeouts, seed) = (Timeouts::DEFAULT, node.random.number());
-    let voter = VoterOptions { others, joins: false, timeouts, seed };
+    let fetch_ms = config.peer_timeout.as_millis() as u64;
+    let timeouts = Timeouts { fetch_ms, election_ms: fetch_ms / 2, ..Timeouts::DEFAULT };
+    let voter = VoterOptions { others, joins: false, timeouts, seed: node.random.number() };
     Quorum::open_voter(Arc::clone(&environment.disk), Arc::default(), options, voter, node.now())
         .await
 }

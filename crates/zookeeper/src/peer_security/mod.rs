@@ -37,8 +37,6 @@ use acceptor::HandshakeAcceptor;
 
 /// As a length, this is too large for either port.
 const SASL_MARKER: [u8; 4] = *b"SASL";
-/// As short as the timeout of requests, so that a frozen server delays no election.
-const CONNECT_TIMEOUT: Duration = Duration::from_secs(2);
 
 #[derive(Debug)]
 pub(crate) struct PeerSecurity {
@@ -46,6 +44,8 @@ pub(crate) struct PeerSecurity {
     tls: Option<Arc<Tls>>,
     /// The hosts of the other servers.
     hosts: Vec<String>,
+    /// As short as the timeout of requests, so that a frozen server delays no election.
+    connect_timeout: Duration,
 }
 
 impl PeerSecurity {
@@ -53,7 +53,12 @@ impl PeerSecurity {
         let settings = config.security.quorum.clone();
         let tls = settings.tls.as_ref().map(|tls| Tls::load(tls, runtime)).transpose()?;
         let hosts = BTreeSet::from_iter(config.peers().map(|(_, it)| it.quorum.host.clone()));
-        Ok(Arc::new(Self { settings, tls, hosts: Vec::from_iter(hosts) }))
+        Ok(Arc::new(Self {
+            settings,
+            tls,
+            hosts: Vec::from_iter(hosts),
+            connect_timeout: config.peer_timeout,
+        }))
     }
 
     /// An acceptor that returns only the connections of `port` that pass the exchange.
@@ -114,7 +119,9 @@ impl Handshake for PeerSecurity {
         connection: Connection,
         host: &'a str,
     ) -> BoxFuture<'a, io::Result<Connection>> {
-        Box::pin(async move { timeout(CONNECT_TIMEOUT, self.connect(connection, host)).await? })
+        Box::pin(
+            async move { timeout(self.connect_timeout, self.connect(connection, host)).await? },
+        )
     }
 }
 

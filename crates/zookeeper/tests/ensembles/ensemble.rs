@@ -4,6 +4,7 @@
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
+use std::time::Duration;
 
 use net::random::Random;
 use storage::disk::simulated::{HaltingDisk, SimulatedDisk};
@@ -26,6 +27,8 @@ pub(crate) struct Ensemble {
     pub(crate) disks: BTreeMap<i32, Arc<SimulatedDisk>>,
     /// Applies from the next start of a server.
     pub(crate) snap_count: u64,
+    pub(crate) peer_timeout: Option<Duration>,
+    pub(crate) background: Handle,
     pub(crate) autocreates_database: bool,
     processes: BTreeMap<i32, Process>,
     started_at: Instant,
@@ -46,6 +49,8 @@ impl Ensemble {
             disks: (1..=size).map(|id| (id, SimulatedDisk::new(random.number()).into())).collect(),
             random,
             snap_count: 20,
+            peer_timeout: None,
+            background: Handle::current(),
             autocreates_database: true,
             processes: BTreeMap::new(),
             started_at: Instant::now(),
@@ -190,6 +195,7 @@ impl Ensemble {
     fn config(&self, id: i32) -> Config {
         let mut config = Config::new(address(id, CLIENT_PORT), "/data".into());
         (config.snap_count, config.retention_bytes) = (self.snap_count, 0);
+        config.peer_timeout = self.peer_timeout.unwrap_or(config.peer_timeout);
         config.autocreates_database = self.autocreates_database;
         if self.disks.len() > 1 {
             let member = |id| Member {
@@ -206,12 +212,13 @@ impl Ensemble {
     fn environment(&self, id: i32, disk: Arc<HaltingDisk>) -> impl Fn() -> Environment + use<> {
         let (network, random) = (self.network.clone(), Random::new(self.random.number()));
         let (started_at, base_ms) = (self.started_at, (1 << 40) + i64::from(id) * 100_000);
+        let background = self.background.clone();
         move || Environment {
             transport: Arc::new(network.host(id)),
             disk: disk.clone(),
             wall_ms: Box::new(move || base_ms + started_at.elapsed().as_millis() as i64),
             seed: random.number(),
-            background: Handle::current(),
+            background: background.clone(),
         }
     }
 }

@@ -10,6 +10,7 @@ mod ensemble;
 mod faults;
 mod history;
 mod host_names;
+mod long_lists;
 mod membership;
 mod migration;
 mod network;

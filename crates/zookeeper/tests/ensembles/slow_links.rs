@@ -1,5 +1,7 @@
 //! Links with a long round trip and 2 Mbit/s, on which a megabyte outlasts most timeouts.
 
+use std::time::Duration;
+
 use znode::wire::{ConnectRequest, CreateMode, ErrorCode, Request};
 
 use crate::client::Client;
@@ -127,6 +129,20 @@ fn a_backlog_of_forwarded_writes_expires_no_other_session() {
         };
         tokio::join!(writing, owner.idle(30_000)).1.unwrap();
         assert!(!has_logged(&format!("Expiring session {}", owner.granted.session)));
+    });
+}
+
+#[test]
+fn a_longer_peer_timeout_allows_a_longer_round_trip() {
+    simulate(1, async |seed| {
+        let mut it = Ensemble::new(seed, 3);
+        it.peer_timeout = Some(Duration::from_secs(8));
+        it.network.throttle(PEER_PORTS, 850);
+        it.ids().into_iter().for_each(|id| it.start(id));
+        let leader = it.await_leader(&it.ids()).await;
+        let mut client = connect(&it, leader % 3 + 1, 40_000).await;
+        it.kill(leader).await;
+        client.run(&create("/a")).await;
     });
 }
 
