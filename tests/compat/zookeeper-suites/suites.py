@@ -68,6 +68,8 @@ def zookeeper(klamm: Path | None) -> Suite:
     options = ["-Dzookeeper.DigestAuthenticationProvider.superDigest=super:D/InIHSb7yEEbrWz8b9l71RjZJU="]
     if klamm:
         options.append("-Dzookeeper.serverCnxnFactory=klamm.ProcessFactory")
+        # Two SASL tests set these only after the server has started.
+        options += ["-Dzookeeper.letAnySaslUserDoX=anyone", "-Dzookeeper.superUser.1=other_super"]
     return junit("zookeeper", klamm, options)
 
 
