@@ -200,6 +200,10 @@ impl Connection {
         matches!(self.phase, Phase::Connecting(_) | Phase::Established)
     }
 
+    pub(super) const fn is_connecting(&self) -> bool {
+        matches!(self.phase, Phase::Connecting(_))
+    }
+
     /// Whether the server may pass the next packet to this connection.
     pub fn can_receive(&self) -> bool {
         matches!(self.phase, Phase::New | Phase::Established)

@@ -226,9 +226,17 @@ impl Server {
             it.has_lease() && it.lease.has_ended(it.timeout_ms as u64, wait_ms, now_ms)
         });
         let mut leased = self.connections.values().filter(|it| it.has_lease());
-        if leased.any(|it| it.lease.needs_heartbeat(it.timeout_ms as u64, now_ms)) {
+        // A pending handshake may be the only sign that this server is cut off.
+        if leased
+            .any(|it| it.is_connecting() || it.lease.needs_heartbeat(it.timeout_ms as u64, now_ms))
+        {
             self.propose_heartbeat(now_ms);
         }
+    }
+
+    /// Disconnects the clients whose handshake is pending, so that they try another server.
+    pub fn reject_handshakes(&mut self) {
+        self.close_where(CloseReason::NoLeader, Connection::is_connecting);
     }
 
     /// Marks this server as behind until a heartbeat has returned through the log, and with it all

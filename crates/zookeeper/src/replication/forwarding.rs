@@ -68,6 +68,9 @@ pub(crate) async fn check_leases(node: Arc<Node>, quorum: Arc<Quorum>) -> Infall
             node.lock().server.begin_catching_up(node.now());
         }
         node.update(|server| server.check_leases(node.now()));
+        if !node.is_serving() {
+            node.update(znode::Server::reject_handshakes);
+        }
         if node.lock().server.has_proposals() {
             node.proposed.notify_one();
         }

@@ -1,8 +1,15 @@
 //! A server reports a mode only while it can accept sessions. Rolling restarts rely on that.
 
-use crate::client::srvr;
+use std::io::ErrorKind;
+use std::time::Duration;
+
+use tokio::time::timeout;
+use znode::wire::ConnectRequest;
+
+use crate::client::{Client, srvr};
 use crate::ensemble::Ensemble;
-use crate::packets::{create, set};
+use crate::network::PEER_PORTS;
+use crate::packets::{create, new_session, set};
 use crate::runner::{has_logged, pass, simulate, with_three_servers};
 
 /// Returns the first report that has the text.
@@ -65,4 +72,18 @@ fn a_leader_that_resigns_with_a_full_disk_logs_its_free_space() {
         pass(10_000).await;
         assert!(has_logged("/data has 0 MiB free"));
     });
+}
+
+/// The Go client waits longer for this response than its session lasts.
+#[test]
+fn a_server_that_is_cut_off_closes_a_pending_handshake_early() {
+    for role in 0..2 {
+        with_three_servers(async |it, ids| {
+            it.network.isolate(ids[role], PEER_PORTS);
+            let request = ConnectRequest { timeout_ms: 40_000, ..new_session() };
+            let connecting = Client::connect(&it.network, ids[role], &request);
+            let closed = timeout(Duration::from_secs(3), connecting).await.expect("it is closed");
+            assert_eq!(closed.err().unwrap().kind(), ErrorKind::UnexpectedEof);
+        });
+    }
 }
