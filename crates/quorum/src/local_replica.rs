@@ -104,7 +104,7 @@ impl LocalReplica {
     /// The replica that this node names in Fetch and FetchSnapshot.
     pub(crate) fn fetching_key(&self) -> ReplicaKey {
         let state = self.lock();
-        if state.is_anonymous {
+        if state.is_anonymous || state.raft.fetches_anonymously() {
             return ReplicaKey { id: -1, directory_id: None };
         }
         state.raft.local().key

@@ -334,30 +334,26 @@ impl Quorum {
         self.replica.call(now, |raft, context| raft.missing_vote(context))
     }
 
-    /// Waits until this node has everything that its leader last reported as committed.
+    /// Waits until this node has everything that its leader last reported as committed, and no
+    /// longer abstains.
     pub async fn caught_up(&self) {
         let mut status = self.status.clone();
-        while !self.raft(Raft::has_caught_up) && status.changed().await.is_ok() {}
+        let is_behind = |raft: &Raft| !raft.has_caught_up() || raft.abstains();
+        while self.raft(is_behind) && status.changed().await.is_ok() {}
     }
 
-    /// Waits until this node no longer abstains, and until the log that it has fetched is durable.
+    /// Waits until this node no longer abstains, also after a restart.
     ///
     /// # Errors
-    /// When the disk fails, or the quorum has ended.
-    pub async fn regained_vote(&self, clock: impl Fn() -> Now) -> Result<(), QuorumError> {
+    /// When the quorum has ended.
+    pub async fn regained_vote(&self) -> Result<(), QuorumError> {
         self.status().wait_for(|status| status.may_vote).await.map_err(|_| QuorumError::Ended)?;
-        let committed = self.high_watermark().unwrap_or(Offset::ZERO);
-        Ok(self.replica.log.flush(committed, clock().wall_ms).await?)
+        Ok(())
     }
 
     /// See [`Raft::abstain_until_caught_up`]. To be called before the task runs.
     pub fn abstain_until_caught_up(&self) {
         self.replica.lock().raft.abstain_until_caught_up();
-    }
-
-    /// See [`Raft::restore_epoch`]. To be called before the task runs.
-    pub fn restore_epoch(&self, epoch: LeaderEpoch, now: Now) {
-        self.replica.lock().raft.restore_epoch(epoch, now.monotonic_ms);
     }
 
     /// Sets whether fetches leave out the node id. The leader of a static quorum knows voters by id

@@ -8,6 +8,7 @@
 //! ```
 //!
 //! Version 0 belongs to `kraft.version` 0, version 1 to later ones. Unknown fields are ignored.
+//! Klamm adds `"klammRecovering":true` while a controller fetches a log that it may have lost.
 
 use std::path::Path;
 
@@ -17,6 +18,8 @@ use raft::{ElectionState, KraftVersion, ReplicaKey};
 use serde_json::Value;
 use storage::disk::{self, Disk, DiskError};
 use thiserror::Error;
+
+const RECOVERING: &str = "klammRecovering";
 
 /// The contents of the file.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -72,6 +75,7 @@ impl QuorumState {
                 epoch: LeaderEpoch(epoch),
                 leader_id: known(small_number(&value, "leaderId")?),
                 voted: voted.map(|id| ReplicaKey { id, directory_id }),
+                is_recovering: value.get(RECOVERING) == Some(&Value::Bool(true)),
             },
             kraft_version,
             voter_ids: match kraft_version {
@@ -86,7 +90,7 @@ impl QuorumState {
         let leader_id = self.election.leader_id.unwrap_or(-1);
         let epoch = self.election.epoch;
         let voted_id = self.election.voted.map_or(-1, |key| key.id);
-        let text = match self.kraft_version {
+        let mut text = match self.kraft_version {
             KraftVersion::Zero => {
                 let voters: Vec<_> =
                     self.voter_ids.iter().map(|id| format!("{{\"voterId\":{id}}}")).collect();
@@ -106,6 +110,9 @@ impl QuorumState {
                 )
             }
         };
+        if self.election.is_recovering {
+            text.insert_str(text.len() - 1, &format!(",\"{RECOVERING}\":true"));
+        }
         text.into_bytes()
     }
 
@@ -157,6 +164,15 @@ mod tests {
         assert_eq!(state.election.epoch, LeaderEpoch(7));
         assert_eq!(state.voter_ids, [1, 3]);
         assert_eq!(state.encode(), zero.as_bytes());
+    }
+
+    #[test]
+    fn a_recovery_is_stored_in_both_versions() {
+        for kraft_version in [KraftVersion::Zero, KraftVersion::One] {
+            let election = ElectionState { is_recovering: true, ..ElectionState::NONE };
+            let state = QuorumState { election, kraft_version, voter_ids: Vec::new() };
+            assert_eq!(QuorumState::decode(&state.encode()), Ok(state));
+        }
     }
 
     #[test]

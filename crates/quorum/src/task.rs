@@ -378,7 +378,8 @@ impl QuorumTask {
             };
             let high_watermark = raft.high_watermark();
             let last_led = led.zip(high_watermark).or(before.last_led);
-            let may_vote = !raft.abstains();
+            // The end of a recovery is published once it is persisted.
+            let may_vote = !raft.abstains() && (before.may_vote || effects.is_empty());
             (answer, role, QuorumStatus { leader, high_watermark, may_vote, last_led })
         });
         if before.leader != status.leader {
@@ -435,7 +436,12 @@ impl QuorumTask {
 
     async fn carry_out(&mut self, effect: Effect, now: Now) -> Result<(), QuorumError> {
         match effect {
-            Effect::Persist(election) => self.persist(election).await?,
+            Effect::Persist(election) => {
+                self.persist(election).await?;
+                if !election.is_recovering && !self.status.borrow().may_vote {
+                    self.status.send_modify(|status| status.may_vote = true);
+                }
+            }
             Effect::Append { epoch, records } => self.append_records(epoch, &records, now).await?,
             Effect::Commit { .. } => {
                 let bytes = std::mem::take(&mut self.uncommitted_bytes);

@@ -14,9 +14,12 @@ pub struct ElectionState {
     pub leader_id: Option<i32>,
     /// The vote of this replica in the epoch; a second one would make two leaders.
     pub voted: Option<ReplicaKey>,
+    /// Whether the log may lack records that this replica has acknowledged. It must not vote then.
+    pub is_recovering: bool,
 }
 
 impl ElectionState {
     /// The state of a replica that has never taken part in an election.
-    pub const NONE: Self = Self { epoch: LeaderEpoch(0), leader_id: None, voted: None };
+    pub const NONE: Self =
+        Self { epoch: LeaderEpoch(0), leader_id: None, voted: None, is_recovering: false };
 }

@@ -12,10 +12,13 @@
 //! - Only servers with files count towards the majority of an import, because an empty server may
 //!   have lost an acknowledged write.
 //! - A server never joins if its files may have acknowledged writes that the ensemble lacks.
+//! - A server helps to found no empty ensemble once it has seen a peer that may have data. An
+//!   ensemble that is founded without such a peer has another id, so the peer keeps its data.
 //! - A peer counts only if each side reaches the other at its configured address. A wrong address
 //!   or a duplicate `myid` therefore never joins an ensemble.
 
 use std::cmp::Reverse;
+use std::collections::BTreeSet;
 
 use thiserror::Error;
 
@@ -26,6 +29,11 @@ pub enum Decision {
     Wait,
     /// Wait, because only these servers have files to import, and they are no majority.
     WaitForFiles(Vec<i32>),
+    /// Wait, because these servers may have data, and the new ensemble would be empty.
+    WaitForData(Vec<i32>),
+    /// Wait for all servers or for a leader, because this server may have lost a log of the
+    /// ensemble that a peer names.
+    WaitForAll,
     /// Vote for a new random id.
     Propose(Origin),
     Vote(String, Origin),
@@ -40,6 +48,10 @@ pub enum Decision {
     },
 }
 
+/// The peers that may have data. A peer that exits, perhaps on a damaged file, stays among them.
+#[derive(Debug, Default)]
+pub struct PeersWithData(BTreeSet<i32>);
+
 /// The reason why a peer does not count.
 #[derive(Debug, PartialEq, Eq, Error)]
 pub enum Mismatch {
@@ -51,6 +63,31 @@ pub enum Mismatch {
     Unreachable(i32),
     #[error("it reaches another server as server.{0}: myid is a duplicate, or an address is wrong")]
     Duplicate(i32),
+}
+
+impl PeersWithData {
+    /// Notes a peer that has accepted a connection. Without a response, it is loading or paused.
+    pub fn note(&mut self, id: i32, response: Option<&ServerStatus>) {
+        if response.is_none_or(|it| it.has_begun || it.has_stale_files || !it.files.is_empty()) {
+            self.0.insert(id);
+        } else {
+            self.0.remove(&id);
+        }
+    }
+
+    /// Defers a step towards an empty ensemble. An import has the files of a majority.
+    pub fn restrict(&self, decision: Decision) -> Decision {
+        match decision {
+            Decision::Propose(origin)
+            | Decision::Vote(_, origin)
+            | Decision::Join { origin, has_begun: false, .. }
+                if origin.importer().is_none() && !self.0.is_empty() =>
+            {
+                Decision::WaitForData(self.0.iter().copied().collect())
+            }
+            decision => decision,
+        }
+    }
 }
 
 impl Position {
@@ -68,9 +105,12 @@ impl Origin {
 
     /// Whether the import has every acknowledged write of these files. Later transactions of its
     /// epoch never reached a majority. A later epoch has transactions only if a majority entered
-    /// it, which was after the import.
+    /// it, which was after the import. Epoch 0 is a standalone server, which needs no majority.
     fn covers(self, files: Position) -> bool {
-        files.is_empty() || self.importer().is_some() && files.zxid.epoch() <= self.position.epoch
+        match files.epoch {
+            0 => files <= self.position,
+            _ => self.importer().is_some() && files.zxid.epoch() <= self.position.epoch,
+        }
     }
 }
 
@@ -121,6 +161,8 @@ pub fn decide(local: &ServerStatus, peers: &[ServerStatus], has_waited: bool) ->
     } else if (has_lost_vote || local.has_stale_files) && !voter.has_begun {
         // This server has lost a log, so it can only follow a leader that the others elect.
         Decision::Wait
+    } else if !voter.has_begun && !is_founder(local, voter, peers) {
+        Decision::WaitForAll
     } else if voter.is_member || has_voted && vote_count(&ensemble) >= majority {
         Decision::Join { ensemble, origin, has_begun: voter.has_begun }
     } else if has_voted {
@@ -130,18 +172,27 @@ pub fn decide(local: &ServerStatus, peers: &[ServerStatus], has_waited: bool) ->
     }
 }
 
+/// The incarnations that are older than the proposal of `ensemble`. If no peer votes for it, it is
+/// being proposed now.
+pub fn founders(ensemble: &str, peers: &[ServerStatus]) -> Vec<i64> {
+    let known = peers.iter().filter(|it| it.ensemble == ensemble).map(|it| &it.founders).max();
+    known.cloned().unwrap_or_else(|| peers.iter().map(|it| it.incarnation).collect())
+}
+
 /// Whether an import needs no further peers.
 pub fn can_import(local: &ServerStatus, peers: &[ServerStatus]) -> bool {
     let holders = peers.iter().chain([local]).filter(|it| !it.files.is_empty());
     !local.is_member && holders.count() > local.servers.len() / 2
 }
 
-/// The epoch in which a server that has lost its log rejoins, so that it follows no deposed leader.
-/// `None` until the peers include a server of every majority that may have elected a leader.
-pub fn rejoining_epoch(local: &ServerStatus, peers: &[ServerStatus]) -> Option<i32> {
-    let known = peers.iter().filter(|it| it.ensemble == local.ensemble && it.epoch >= 0);
-    let is_enough = known.clone().count() >= local.servers.len().div_ceil(2);
-    known.map(|it| it.epoch).max().filter(|_| is_enough)
+/// Whether this server cannot have lost a log of the ensemble that `voter` names. A peer without a
+/// log does not prove that: the others may have had a leader without it.
+fn is_founder(local: &ServerStatus, voter: &ServerStatus, peers: &[ServerStatus]) -> bool {
+    local.ensemble == voter.ensemble
+        // Files are marked as stale before the first election.
+        || !local.files.is_empty()
+        || founders(&voter.ensemble, peers).contains(&local.incarnation)
+        || peers.len() + 1 == local.servers.len()
 }
 
 /// The server with the newest files proposes, or among equals the one with the lowest id.
@@ -172,7 +223,14 @@ mod tests {
 
     fn server(server_id: i32, ensemble: &str) -> ServerStatus {
         let (servers, ensemble) = (vec![1, 2, 3], ensemble.to_owned());
-        ServerStatus { server_id, incarnation: 7, servers, ensemble, ..ServerStatus::default() }
+        ServerStatus {
+            server_id,
+            incarnation: 7,
+            founders: vec![7],
+            servers,
+            ensemble,
+            ..ServerStatus::default()
+        }
     }
 
     fn join(ensemble: &str, has_begun: bool) -> Decision {
@@ -215,11 +273,27 @@ mod tests {
     }
 
     #[test]
-    fn an_emptied_server_needs_the_epochs_of_half_of_the_servers() {
-        let peer = |id, ensemble, epoch| ServerStatus { epoch, ..server(id, ensemble) };
-        let epoch = |third| rejoining_epoch(&server(1, "x"), &[peer(2, "x", 4), third]);
-        let thirds = [peer(3, "x", 5), peer(3, "x", -1), peer(3, "y", 5)];
-        assert_eq!(thirds.map(epoch), [Some(5), None, None]);
+    fn a_process_that_is_newer_than_the_proposal_needs_all_servers_or_a_leader() {
+        let local = ServerStatus { incarnation: 8, ..server(1, "") };
+        let member = |has_begun| ServerStatus { is_member: true, has_begun, ..server(2, "x") };
+        assert_eq!(decide(&local, &[server(2, "x")], true), Decision::WaitForAll);
+        assert_eq!(decide(&local, &[member(false)], true), Decision::WaitForAll);
+        assert_eq!(decide(&local, &[member(false), server(3, "")], true), join("x", false));
+        assert_eq!(decide(&local, &[member(true)], true), join("x", true));
+    }
+
+    #[test]
+    fn a_peer_that_may_have_data_defers_only_an_empty_ensemble() {
+        let vote = |of| Decision::Vote("x".into(), origin(&of));
+        for response in [None, Some(holder(3, 1, 5))] {
+            let mut peers = PeersWithData::default();
+            peers.note(3, response.as_ref());
+            assert_eq!(peers.restrict(vote(server(2, ""))), Decision::WaitForData(vec![3]));
+            assert_eq!(peers.restrict(vote(holder(2, 1, 5))), vote(holder(2, 1, 5)));
+            assert_eq!(peers.restrict(join("x", true)), join("x", true));
+            peers.note(3, Some(&server(3, "")));
+            assert_eq!(peers.restrict(join("x", false)), join("x", false));
+        }
     }
 
     #[test]

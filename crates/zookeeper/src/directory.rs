@@ -42,7 +42,9 @@ pub(crate) const LOG: &LogIdentity = &LogIdentity {
             from an old backup. Keep a copy of this server's data before you decide which to use",
         unauthorised: "the server has rejected this server",
         other_cluster: "it belongs to another ensemble: compare server.N, and ensemble.id in \
-            klamm/ensemble.properties",
+            klamm/ensemble.properties. If empty servers have started without a server that has \
+            data, that data is intact: run `klamm zookeeper export` on it, and restore the export \
+            on all servers. To discard a server's data, move its klamm directories away",
         other_log: "is it the first port of a server.N?",
     },
 };

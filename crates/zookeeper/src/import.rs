@@ -9,9 +9,10 @@ use std::path::{Path, PathBuf};
 use storage::disk::{self, Disk, OpenMode};
 use tokio::task::yield_now;
 use tracing::{info, warn};
+use znode::State;
 use znode::apache::{
     CURRENT_EPOCH, Checksum, DIRECTORY, Damage, FileError, FileName, Listing, LogDecoder,
-    Recovered, Recovery, Snapshot,
+    Recovered, Recovery, Snapshot, check_voters,
 };
 
 use crate::config::Config;
@@ -78,6 +79,8 @@ impl<'a> ApacheFiles<'a> {
         } else if self.listing.logs.is_empty() && !snapshot.is_export {
             warn!("no transaction log follows {}; check dataLogDir", name.text);
         }
+        // An export still has the voters from before its import.
+        let checks_voters = !snapshot.is_export && !self.config.skips_voter_check;
         let failed = |error| self.failure(error);
         let mut recovery = Recovery::new(snapshot, self.config.uses_digests).map_err(failed)?;
         // An earlier log's torn tail is from a crash, after which ZooKeeper continued without it.
@@ -98,6 +101,9 @@ impl<'a> ApacheFiles<'a> {
         }
         let recovered = recovery.finish(newest, self.current_epoch().await?).map_err(failed)?;
         let Recovered { state, position, is_verified } = &recovered;
+        if checks_voters {
+            self.check_voters(state, name)?;
+        }
         info!(
             "read the files of Apache ZooKeeper: epoch {}, zxid {}, {} znodes, {} sessions, {}",
             position.epoch,
@@ -107,6 +113,17 @@ impl<'a> ApacheFiles<'a> {
             if *is_verified { "digest verified" } else { "no digest" },
         );
         Ok(recovered)
+    }
+
+    fn check_voters(&self, state: &State, snapshot: &FileName) -> Result<(), Error> {
+        check_voters(state, &self.config.server_ids()).map_err(|mismatch| {
+            let reason = format!(
+                "{mismatch}, so an import could miss acknowledged writes. Use that ensemble's \
+                 server.N lines, or copy its last leader's version-2 to every server and set \
+                 klamm.import.skipVoterCheck=true"
+            );
+            Error::directory(self.path(&snapshot.text), reason)
+        })
     }
 
     /// The newest intact snapshot. ZooKeeper leaves an incomplete one if it stops meanwhile.

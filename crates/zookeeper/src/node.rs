@@ -28,8 +28,8 @@ use crate::warnings::Warnings;
 pub struct Environment {
     pub transport: Arc<dyn Transport>,
     pub disk: Arc<dyn Disk>,
-    /// Milliseconds since 1970.
-    pub wall_ms: Box<dyn Fn() -> i64 + Send + Sync>,
+    /// The clocks. The monotonic one starts at 0, and is reported as the uptime.
+    pub clock: Box<dyn Fn() -> Now + Send + Sync>,
     /// Must differ for each start of each server.
     pub seed: u64,
     /// The runtime for snapshots and TLS handshakes, so that they delay no request.
@@ -42,8 +42,6 @@ pub(crate) struct Node {
     pub(crate) client_tls: Option<Arc<Tls>>,
     pub(crate) peer_security: Arc<PeerSecurity>,
     pub(crate) random: Random,
-    /// Zero of the monotonic clock.
-    pub(crate) started_at: Instant,
     /// Notified when the server has new proposals.
     pub(crate) proposed: Notify,
     /// The response to probes.
@@ -104,7 +102,6 @@ impl Node {
             config,
             environment,
             random,
-            started_at: Instant::now(),
             proposed: Notify::new(),
             status: watch::Sender::new(status),
             quorum: OnceLock::new(),
@@ -122,8 +119,7 @@ impl Node {
     }
 
     pub(crate) fn now(&self) -> Now {
-        let monotonic_ms = self.started_at.elapsed().as_millis() as u64;
-        Now { monotonic_ms, wall_ms: (self.environment.wall_ms)() }
+        (self.environment.clock)()
     }
 
     pub(crate) fn lock(&self) -> MutexGuard<'_, Core> {

@@ -21,7 +21,7 @@ const RETRIES_PER_WARNING: u32 = 30;
 #[derive(Default)]
 pub(crate) struct MemberPorts {
     pub(crate) quorum: Option<Box<dyn Binding>>,
-    pub(crate) election: Option<Box<dyn Binding>>,
+    pub(crate) election: Option<Box<dyn Acceptor>>,
     /// Whether the ports are not bound yet, because of the host name.
     pub(crate) are_pending: bool,
 }
@@ -50,7 +50,7 @@ impl MemberPorts {
             return Ok(Self::default());
         };
         let quorum = bind_as_member(node, &member.quorum).await?;
-        let election = bind_as_member(node, &member.election).await?;
+        let election = listen(bind_as_member(node, &member.election).await?)?;
         // Debian's /etc/hosts maps the name of the machine to 127.0.1.1.
         let (host, ip) = (&member.quorum.host, quorum.local_address().ip());
         if ip.is_loopback() && is_name(host) && config.peers().any(|it| it.1.quorum.host != *host) {

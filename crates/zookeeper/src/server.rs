@@ -2,7 +2,8 @@
 //!
 //! Invariants:
 //! - Directories and ports are claimed before the server contacts another or opens its log.
-//! - A server responds to probes only with its stored membership and the end of its log.
+//! - A server responds to probes only with its stored membership and the end of its log. Until
+//!   then they wait in the backlog, which tells empty servers that this one may have data.
 //! - The quorum closes before its port, so that a leader hands over its leadership.
 
 use std::collections::BTreeSet;
@@ -59,11 +60,14 @@ impl ZooKeeper {
         let node = Arc::new(Node::new(config, environment)?);
         let plaintext = open_client_port(&node, node.config.client_address.as_ref()).await?;
         let secure = open_client_port(&node, node.config.secure_client_address.as_ref()).await?;
-        let ports = MemberPorts::bind_or_defer(&node).await?;
+        let mut ports = MemberPorts::bind_or_defer(&node).await?;
         let starts_alone = node.config.peers().next().is_none() && !ports.are_pending;
         // After the ports, which Apache ZooKeeper holds as long as it may write its files.
-        let (directories, stored) =
-            Directories::open(Arc::clone(&node.environment.disk), &node.config).await?;
+        let (directories, stored) = select! {
+            biased;
+            opened = Directories::open(Arc::clone(&node.environment.disk), &node.config) => opened?,
+            Err(error) = ports.bind_pending(&node) => return Err(error),
+        };
         joining::publish_stored(&node, &stored);
         let mut server = Self {
             node: Arc::clone(&node),
@@ -103,23 +107,17 @@ impl ZooKeeper {
         if membership.is_catching_up {
             info!("this server does not vote until it has caught up with a leader");
             quorum.abstain_until_caught_up();
-            self.serve_election_port()?;
-            select! {
-                biased;
-                stopped = &mut stop => return Ok(stopped),
-                epoch = joining::await_epoch(&node) => quorum.restore_epoch(epoch, node.now()),
-            }
         }
         if membership.origin.importer().is_some() {
             self.directories.mark_apache_files().await?;
             quorum.reject_empty_candidates();
         }
         let quorum = Arc::clone(node.quorum.get_or_init(|| quorum.into()));
-        self.serve_election_port()?;
+        self.serve_election_port();
         let port = self.ports.quorum.take().map(listen).transpose()?;
         let port = port.map(|port| quorum_port::listen(node, Arc::clone(&quorum), port, timers));
         self.start_replication(&quorum, task);
-        let catching_up = note_caught_up(&self.node, &self.directories, &quorum, membership);
+        let catching_up = note_caught_up(&self.directories, &quorum, membership);
         let stopped = select! {
             biased;
             stopped = stop => stopped,
@@ -161,15 +159,14 @@ impl ZooKeeper {
         if let Some(membership) = self.stored.membership.take().filter(|it| !it.is_founding) {
             return Ok(membership);
         }
-        self.serve_election_port()?;
+        self.serve_election_port();
         joining::join(&self.node, &self.directories, self.stored.recovered.take()).await
     }
 
-    fn serve_election_port(&mut self) -> Result<(), Error> {
+    fn serve_election_port(&mut self) {
         if let Some(port) = self.ports.election.take() {
-            self.spawn(election_port::listen(Arc::clone(&self.node), listen(port)?));
+            self.spawn(election_port::listen(Arc::clone(&self.node), port));
         }
-        Ok(())
     }
 
     fn start_replication(&mut self, quorum: &Arc<Quorum>, task: QuorumTask) {
@@ -180,7 +177,12 @@ impl ZooKeeper {
         let (applied, to_snapshot) = (watch::channel(Offset::ZERO), watch::channel(None));
         self.tasks.spawn(applying::run(node.clone(), quorum.clone(), applied.0, to_snapshot.0));
         self.tasks.spawn(leading::run(node.clone(), quorum.clone(), applied.1));
-        self.spawn(forwarding::run(node.clone(), quorum.clone()));
+        let (voter, forwarding) = (quorum.clone(), forwarding::run(node.clone(), quorum.clone()));
+        // A server that accepts sessions also votes, so that the next server may be stopped.
+        self.tasks.spawn(async move {
+            voter.regained_vote().await?;
+            Ok(forwarding.await)
+        });
         self.spawn(forwarding::check_leases(node.clone(), quorum.clone()));
         self.spawn(log_lost_contact(node.clone()));
         self.spawn(log_fetch_failures(quorum.clone()));
@@ -214,13 +216,12 @@ async fn first_failure(
 }
 
 async fn note_caught_up(
-    node: &Node,
     directories: &Directories,
     quorum: &Quorum,
     membership: Membership,
 ) -> Result<(), Error> {
     if membership.is_catching_up {
-        quorum.regained_vote(|| node.now()).await?;
+        quorum.regained_vote().await?;
         directories.store(&Membership { is_catching_up: false, ..membership }).await?;
         info!("this server has caught up, and votes again");
     }

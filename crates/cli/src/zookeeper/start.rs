@@ -10,10 +10,11 @@ use std::path::absolute;
 use std::pin::pin;
 use std::process::ExitCode;
 use std::sync::Arc;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result};
 use net::transport::tcp::{TcpOptions, TcpTransport};
+use protocol::time::Now;
 use storage::disk::RealDisk;
 use tokio::runtime::Builder;
 use tokio::sync::oneshot;
@@ -91,10 +92,14 @@ pub(super) fn run_server(
     let background = background.build().context("start runtime")?;
     let options =
         TcpOptions { listen_backlog_size: config.listen_backlog_size, ..TcpOptions::default() };
+    let started_at = Instant::now();
     let environment = Environment {
         transport: Arc::new(TcpTransport::new(options)),
         disk: Arc::new(RealDisk::new(NonZeroUsize::MIN.saturating_add(reserved / 4))),
-        wall_ms: Box::new(system::wall_ms),
+        clock: Box::new(move || Now {
+            monotonic_ms: started_at.elapsed().as_millis() as u64,
+            wall_ms: system::wall_ms(),
+        }),
         seed: RandomState::new().hash_one(()),
         background: background.handle().clone(),
     };

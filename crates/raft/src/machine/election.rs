@@ -53,8 +53,12 @@ impl Raft {
         if !self.is_addressed(asked.voter) {
             return self.answer(ErrorCode::INVALID_VOTER_KEY, false);
         }
+        // Two recovering voters must not confirm an epoch to each other.
+        if self.is_epoch_unconfirmed() && !asked.is_pre_vote && offset == Offset::ZERO {
+            return self.answer(ErrorCode::BROKER_NOT_AVAILABLE, false);
+        }
         // It has lost its log, and would vote for one that lacks what it had (KAFKA-14205).
-        if self.voters().count() == 0 || self.abstains || offset < self.candidate_offset_min {
+        if self.voters().count() == 0 || self.abstains() || offset < self.candidate_offset_min {
             return self.answer(ErrorCode::NONE, false);
         }
         let is_up_to_date = asked.log_end >= context.log.end();
@@ -79,6 +83,7 @@ impl Raft {
     ) -> Vec<Effect> {
         let now_ms = context.now.monotonic_ms;
         self.learn(answer.current, now_ms);
+        self.note_confirmation(request, answer);
         let is_current = request.epoch() == self.election.epoch;
         match (request, &mut self.role) {
             (VoterRequest::Vote(vote), RoleState::Prospective { .. })
@@ -169,7 +174,7 @@ impl Raft {
     pub(super) fn stand_for_election(&mut self, context: &Context<'_>) {
         let local = self.local.key;
         let epoch = self.next_epoch();
-        self.set_election(ElectionState { epoch, leader_id: None, voted: Some(local) });
+        self.set_election(ElectionState { epoch, voted: Some(local), ..ElectionState::NONE });
         let deadline_ms = self.election_deadline_ms(context.now.monotonic_ms);
         self.role = RoleState::Candidate { votes: Votes::of(local.id), deadline_ms };
         if self.is_only_voter() {
@@ -219,7 +224,7 @@ impl Raft {
         let ElectionState { epoch, .. } = self.election;
         let leader_id = Some(self.local.key.id);
         // The leader of an epoch grants no vote in it.
-        self.set_election(ElectionState { epoch, leader_id, voted: None });
+        self.set_election(ElectionState { epoch, leader_id, ..ElectionState::NONE });
         self.loss_count = 0;
         self.role = RoleState::Leader(Leadership::new(context.now.monotonic_ms));
         let start = StartOfEpoch {

@@ -8,6 +8,7 @@ use protocol::ErrorCode;
 use protocol::ids::{LeaderEpoch, Offset};
 
 use super::Raft;
+use super::recovery::Recovery;
 use crate::context::{Context, LogView};
 use crate::effect::{Effect, Handled};
 use crate::messages::{
@@ -86,8 +87,10 @@ impl Raft {
             }
             false => return None,
         };
-        let (epoch, high_watermark) = (self.election.epoch, self.high_watermark);
-        Some(NextFetch { leader_id, epoch, from, high_watermark })
+        // Without a high watermark the leader responds at once.
+        let high_watermark =
+            self.high_watermark.filter(|_| self.recovery != Some(Recovery::Fetching));
+        Some(NextFetch { leader_id, epoch: self.election.epoch, from, high_watermark })
     }
 
     /// The time from which on there is a [`Self::next_fetch`] though the log is not durable yet;
@@ -164,7 +167,7 @@ impl Raft {
         {
             self.commit(high_watermark.min(context.log.end().offset));
         }
-        self.abstains &= !self.has_caught_up();
+        self.advance_recovery(context);
         self.take_effects()
     }
 

@@ -95,6 +95,7 @@ impl Raft {
     /// Takes note that more of the log is durable.
     pub fn on_flushed(&mut self, context: &Context<'_>) -> Vec<Effect> {
         self.advance_high_watermark(context);
+        self.end_recovery_if_durable(context);
         self.take_effects()
     }
 

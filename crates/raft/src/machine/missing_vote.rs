@@ -4,12 +4,11 @@
 //! of the log may have changed since.
 
 use protocol::Uuid;
-use protocol::ids::{LeaderEpoch, Offset};
+use protocol::ids::Offset;
 use thiserror::Error;
 
 use super::Raft;
 use crate::context::Context;
-use crate::messages::LeaderAndEpoch;
 use crate::role::RoleState;
 use crate::voters::KraftVersion;
 
@@ -49,33 +48,14 @@ pub enum MissingVote {
     Observer,
     /// See [`Raft::abstain_until_caught_up`].
     #[error(
-        "this controller has partitions but no metadata log, so it does not vote until it has \
-         fetched the log from an active controller; if no other controller has the log, restore \
-         it with `klamm storage restore-metadata`"
+        "this controller has lost its metadata log, so it does not vote until it has fetched the \
+         log from an active controller that a majority without it confirms; if the other \
+         controllers cannot form a majority, restore it with `klamm storage restore-metadata`"
     )]
     LostLog,
 }
 
 impl Raft {
-    /// Keeps this replica from voting and from standing for election until it has caught up with a
-    /// leader. For a node that is known to have lost its log: a majority of such nodes would start
-    /// an empty cluster. To be called before [`Self::start`].
-    pub fn abstain_until_caught_up(&mut self) {
-        self.abstains = !self.is_only_voter();
-    }
-
-    /// Fences the leaders before `epoch`. For a node that has lost its election state: it would
-    /// restore the majority of a leader that it has helped to depose. To be called before
-    /// [`Self::start`].
-    pub fn restore_epoch(&mut self, epoch: LeaderEpoch, now_ms: u64) {
-        self.learn(LeaderAndEpoch { epoch, leader_id: None }, now_ms);
-    }
-
-    /// Whether [`Self::abstain_until_caught_up`] still applies.
-    pub const fn abstains(&self) -> bool {
-        self.abstains
-    }
-
     /// Whether this replica follows a leader and has everything that the leader last reported as
     /// committed.
     pub fn has_caught_up(&self) -> bool {
@@ -87,12 +67,13 @@ impl Raft {
 
     /// The reason why this controller does not vote; none for a voter and for a broker.
     pub fn missing_vote(&self, context: &Context<'_>) -> Option<MissingVote> {
-        let is_catching_up = !self.has_caught_up()
+        let is_confirmed = self.abstains() && !self.is_epoch_unconfirmed();
+        let is_catching_up = (is_confirmed || !self.has_caught_up())
             && matches!(&self.role, RoleState::Follower(it) if it.high_watermark.is_some());
         if self.is_observer || is_catching_up || self.leadership().is_some() {
             return None;
         }
-        if self.abstains {
+        if self.abstains() && (self.has_lost_log || self.is_voter()) {
             return Some(MissingVote::LostLog);
         }
         let (id, voters) = (self.local.key.id, self.voters());

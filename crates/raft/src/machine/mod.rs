@@ -9,12 +9,14 @@ mod election;
 mod follower;
 mod leader;
 mod missing_vote;
+mod recovery;
 mod requests;
 mod sole_voter;
 mod voter_changes;
 
 use protocol::ids::{LeaderEpoch, Offset};
 
+use self::recovery::Recovery;
 use crate::batch::{BatchContent, ControlRecord, LogBatch};
 use crate::context::Context;
 use crate::effect::Effect;
@@ -65,8 +67,9 @@ pub struct Raft {
     local: Voter,
     is_observer: bool,
     joins: bool,
-    /// Whether it neither votes nor stands for election, because it has lost its log.
-    abstains: bool,
+    /// Whether the log was known to be lost at the start.
+    has_lost_log: bool,
+    recovery: Option<Recovery>,
     /// The shortest log for which this replica votes.
     candidate_offset_min: Offset,
     timeouts: Timeouts,
@@ -90,7 +93,9 @@ impl Raft {
         let Replica { election, last_epoch, is_observer, .. } = replica;
         let election = match last_epoch {
             // A log that is ahead of the election state was written in a later epoch.
-            Some(epoch) if epoch > election.epoch => ElectionState { epoch, ..ElectionState::NONE },
+            Some(epoch) if epoch > election.epoch => {
+                ElectionState { epoch, leader_id: None, voted: None, ..election }
+            }
             // An observer looks for the leader anew.
             _ if is_observer => ElectionState { leader_id: None, ..election },
             _ => election,
@@ -99,7 +104,8 @@ impl Raft {
             local: replica.local,
             is_observer,
             joins: replica.joins && !is_observer,
-            abstains: false,
+            has_lost_log: false,
+            recovery: None,
             candidate_offset_min: Offset::ZERO,
             timeouts: replica.timeouts,
             random: Random::from_seed(replica.seed),
@@ -122,10 +128,11 @@ impl Raft {
         if self.is_observer {
             return Vec::new();
         }
+        self.start_recovery(context);
         let now_ms = context.now.monotonic_ms;
         let deadline_ms = now_ms + self.random.below(self.timeouts.election_ms);
         match self.election.leader_id {
-            _ if self.is_only_voter() => self.stand_for_election(context),
+            _ if self.is_only_voter() && !self.abstains() => self.stand_for_election(context),
             // Followers that hear of the restart elect another leader at once. This one may have
             // lost the last records that it wrote in the epoch, and must not write others there.
             Some(leader_id) if leader_id == self.local.key.id => {
@@ -313,7 +320,7 @@ impl Raft {
             let before = self.history.voters_before(changed_at)?;
             Some(changed_at >= self.committed && before.has(self.local.key))
         };
-        !self.abstains && (self.is_voter() || !self.is_observer && is_leaving() == Some(true))
+        !self.abstains() && (self.is_voter() || !self.is_observer && is_leaving() == Some(true))
     }
 
     fn is_only_voter(&self) -> bool {
@@ -337,6 +344,7 @@ impl Raft {
     }
 
     fn set_election(&mut self, election: ElectionState) {
+        let election = ElectionState { is_recovering: self.abstains(), ..election };
         if election == self.election {
             return;
         }
@@ -390,7 +398,12 @@ impl Raft {
 
     fn become_follower(&mut self, epoch: LeaderEpoch, leader_id: i32, now_ms: u64) {
         let voted = self.election.voted.filter(|_| epoch == self.election.epoch);
-        self.set_election(ElectionState { epoch, leader_id: Some(leader_id), voted });
+        self.set_election(ElectionState {
+            epoch,
+            leader_id: Some(leader_id),
+            voted,
+            ..self.election
+        });
         self.loss_count = 0;
         let deadline_ms = self.fetch_deadline_ms(now_ms);
         self.role = RoleState::Follower(self.following(leader_id, deadline_ms, now_ms));
@@ -407,7 +420,7 @@ impl Raft {
                 self.election_deadline_ms(now_ms)
             }
         };
-        self.set_election(ElectionState { epoch, leader_id: None, voted: None });
+        self.set_election(ElectionState { epoch, ..ElectionState::NONE });
         self.role = RoleState::Unattached { deadline_ms };
     }
 

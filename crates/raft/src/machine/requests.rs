@@ -29,7 +29,8 @@ impl Raft {
     /// does not answer is asked again, after a pause, as long as the request stands here.
     pub fn requests(&self, context: &Context<'_>) -> Vec<(i32, VoterRequest)> {
         let requests = self.others().filter_map(|voter| {
-            let request = self.request_to(voter, context)?;
+            let request =
+                self.confirmation_request(voter).or_else(|| self.request_to(voter, context))?;
             Some((voter.key.id, request))
         });
         requests.collect()

@@ -92,7 +92,7 @@ fn begun(replica: Replica) -> (i32, Vec<&'static str>) {
     let [Effect::Persist(election), Effect::Append { epoch, records }] = &effects[..] else {
         panic!("{effects:?}");
     };
-    let expected = ElectionState { epoch: *epoch, leader_id: Some(1), voted: None };
+    let expected = ElectionState { epoch: *epoch, leader_id: Some(1), ..ElectionState::NONE };
     assert_eq!(*election, expected);
     let kind = |record: &ControlRecord| match record {
         ControlRecord::LeaderChange(_) => "LeaderChange",
@@ -216,7 +216,11 @@ fn an_observer_follows_the_leader_of_the_latest_epoch_and_commits_what_both_have
         assert_eq!(effects, expect, "epoch {epoch}, leader {leader_id:?}");
     };
     let persist = |epoch, leader_id| {
-        Effect::Persist(ElectionState { epoch: LeaderEpoch(epoch), leader_id, voted: None })
+        Effect::Persist(ElectionState {
+            epoch: LeaderEpoch(epoch),
+            leader_id,
+            ..ElectionState::NONE
+        })
     };
     let commit = |offset| Effect::Commit { high_watermark: Offset(offset) };
     check(4, None, 0, 0, &[persist(4, None)]);
@@ -263,4 +267,15 @@ fn the_time_in_which_a_vote_is_written_down_does_not_count() {
     let deadline_ms = raft.next_deadline_ms(5).unwrap();
     raft.on_waited(60_000);
     assert_eq!(raft.next_deadline_ms(5), Some(deadline_ms + 60_000));
+}
+
+#[test]
+fn a_stored_recovery_continues_only_with_a_partial_log() {
+    for (end, abstains) in [(0, false), (1, true)] {
+        let mut stored = replica(formatted(&[voter(1, 9093)]), &[]);
+        (stored.election.epoch, stored.election.is_recovering) = (LeaderEpoch(3), true);
+        let mut raft = Raft::new(stored);
+        raft.start(&context(&Ends(end)));
+        assert_eq!((raft.abstains(), raft.leadership().is_none()), (abstains, abstains));
+    }
 }

@@ -6,6 +6,8 @@ mod cluster;
 #[cfg(test)]
 mod invariants;
 #[cfg(test)]
+mod lost_logs;
+#[cfg(test)]
 mod simulation;
 #[cfg(test)]
 mod toy_log;

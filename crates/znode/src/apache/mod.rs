@@ -19,6 +19,7 @@ mod recovery;
 mod snapshot;
 #[cfg(test)]
 mod tests;
+mod voters;
 
 pub use error::{Damage, FileError};
 pub use export::Export;
@@ -27,3 +28,4 @@ pub use log::{Entry, LogDecoder};
 pub use names::{ACCEPTED_EPOCH, CURRENT_EPOCH, DIRECTORY, FileName, Listing};
 pub use recovery::{Recovered, Recovery};
 pub use snapshot::Snapshot;
+pub use voters::{VoterMismatch, check_voters};

@@ -113,8 +113,8 @@ records! {
         is_member: bool,
         /// Whether the ensemble is known to have had a leader.
         has_begun: bool,
-        /// The epoch of the server in the quorum; -1 until it is known.
-        epoch: i32,
+        /// The incarnations that the proposer of the ensemble had reached; empty after a restart.
+        founders: Vec<i64>,
         origin: Origin,
         /// The files of Apache ZooKeeper that this server can import.
         files: Position,

@@ -166,6 +166,7 @@ fn read(properties: &Properties, sources: &Sources<'_>) -> Result<Config, Config
         uses_digests: properties.flag("digest.enabled")?.unwrap_or(true),
         autocreates_database: properties.flag("db.autocreate")?.unwrap_or(true),
         skips_torn_tail: properties.flag("klamm.import.skipTornTail")?.unwrap_or(false),
+        skips_voter_check: properties.flag("klamm.import.skipVoterCheck")?.unwrap_or(false),
         tick_ms,
         init_limit: properties.positive("initLimit")?.unwrap_or(default.init_limit),
         sync_limit: properties.positive("syncLimit")?.unwrap_or(default.sync_limit),

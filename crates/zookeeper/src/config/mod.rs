@@ -69,6 +69,8 @@ pub struct Config {
     pub autocreates_database: bool,
     /// `klamm.import.skipTornTail`.
     pub skips_torn_tail: bool,
+    /// `klamm.import.skipVoterCheck`.
+    pub skips_voter_check: bool,
     /// `tickTime`. It and the two limits are kept only for `conf`.
     pub tick_ms: i32,
     pub init_limit: i32,
@@ -102,6 +104,7 @@ impl Config {
             uses_digests: true,
             autocreates_database: true,
             skips_torn_tail: false,
+            skips_voter_check: false,
             tick_ms: 2000,
             init_limit: 10,
             sync_limit: 5,

@@ -10,7 +10,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use net::connector::Handshake;
-use net::transport::{Acceptor, Connection, WriteHalf};
+use net::transport::{Acceptor, Address, Connection, WriteHalf};
 use protocol::ids::{LeaderEpoch, Offset};
 use tokio::time::{Instant, timeout};
 use tracing::debug;
@@ -43,9 +43,31 @@ pub(crate) async fn connect(
     purpose: Purpose,
     epoch: LeaderEpoch,
 ) -> io::Result<(PacketReader, Box<dyn WriteHalf>)> {
-    let member = node.config.members.get(&id).ok_or_else(|| invalid("it is not configured"))?;
-    let connection = node.environment.transport.connect(&member.election).await?;
-    let mut connection = node.peer_security.run(connection, &member.election.host).await?;
+    greet(node, dial(node, id).await?, id, purpose, epoch).await
+}
+
+pub(super) async fn dial(node: &Node, id: i32) -> io::Result<Connection> {
+    node.environment.transport.connect(address(node, id)?).await
+}
+
+pub(super) async fn probe_over(
+    node: &Node,
+    connection: Connection,
+    id: i32,
+    purpose: Purpose,
+) -> io::Result<ServerStatus> {
+    let (mut input, _writer) = greet(node, connection, id, purpose, LeaderEpoch::NONE).await?;
+    ServerStatus::decode(&mut input.next(HANDSHAKE_BYTES_MAX).await?).map_err(invalid)
+}
+
+async fn greet(
+    node: &Node,
+    connection: Connection,
+    id: i32,
+    purpose: Purpose,
+    epoch: LeaderEpoch,
+) -> io::Result<(PacketReader, Box<dyn WriteHalf>)> {
+    let mut connection = node.peer_security.run(connection, &address(node, id)?.host).await?;
     let ServerStatus { server_id, ensemble, .. } = node.status.borrow().clone();
     let mut out = Vec::new();
     frame(&mut out, |out| {
@@ -56,9 +78,8 @@ pub(crate) async fn connect(
     Ok((PacketReader::new(connection.reader), connection.writer))
 }
 
-pub(super) async fn probe(node: &Node, id: i32, purpose: Purpose) -> io::Result<ServerStatus> {
-    let (mut input, _writer) = connect(node, id, purpose, LeaderEpoch::NONE).await?;
-    ServerStatus::decode(&mut input.next(HANDSHAKE_BYTES_MAX).await?).map_err(invalid)
+fn address(node: &Node, id: i32) -> io::Result<&Address> {
+    Ok(&node.config.members.get(&id).ok_or_else(|| invalid("it is not configured"))?.election)
 }
 
 async fn serve(node: &Node, Connection { reader, mut writer, .. }: Connection) -> io::Result<()> {
@@ -94,10 +115,10 @@ async fn serve(node: &Node, Connection { reader, mut writer, .. }: Connection) -
 }
 
 async fn status(node: &Node, hello: &Hello) -> ServerStatus {
-    let mut caller_incarnation = 0;
+    let (id, mut caller_incarnation) = (hello.server_id, 0);
+    let probe = async { probe_over(node, dial(node, id).await?, id, Purpose::PROBE).await };
     if hello.purpose == Purpose::MUTUAL_PROBE
-        && let Ok(Ok(caller)) =
-            timeout(node.config.peer_timeout, probe(node, hello.server_id, Purpose::PROBE)).await
+        && let Ok(Ok(caller)) = timeout(node.config.peer_timeout, probe).await
     {
         caller_incarnation = caller.incarnation;
     }
@@ -105,6 +126,5 @@ async fn status(node: &Node, hello: &Hello) -> ServerStatus {
     let is_importer = status.origin.importer() == Some(status.server_id);
     let start = if is_importer { quorum::IMPORTED.offset } else { Offset::ZERO };
     let has_log = node.quorum.get().is_some_and(|quorum| quorum.log_end_offset() > start);
-    let epoch = node.quorum.get().map_or(LeaderEpoch::NONE, |quorum| quorum.role().epoch()).0;
-    ServerStatus { caller_incarnation, epoch, has_begun: status.has_begun || has_log, ..status }
+    ServerStatus { caller_incarnation, has_begun: status.has_begun || has_log, ..status }
 }

@@ -11,16 +11,15 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use protocol::Uuid;
-use protocol::ids::LeaderEpoch;
 use quorum::QuorumError;
 use tokio::task::JoinSet;
-use tokio::time::{Instant, sleep, timeout};
+use tokio::time::{Instant, sleep, timeout, timeout_at};
 use tracing::{info, warn};
 use znode::apache::{DIRECTORY, Recovered};
-use znode::founding::{self, Decision};
+use znode::founding::{self, Decision, PeersWithData};
 use znode::wire::{Origin, Purpose, ServerStatus};
 
-use super::election_port::probe;
+use super::election_port::{dial, probe_over};
 use crate::directory::{Directories, Stored, initialize_path, log_directory, membership_path};
 use crate::error::Error;
 use crate::membership::Membership;
@@ -69,25 +68,9 @@ pub(crate) async fn join(
     Ok(membership)
 }
 
-/// Waits for the epoch in which a server that has lost its log may rejoin.
-pub(crate) async fn await_epoch(node: &Arc<Node>) -> LeaderEpoch {
-    let mut warned = BTreeSet::new();
-    loop {
-        let warn_once = |message: String| {
-            if warned.insert(message.clone()) {
-                warn!("{message}");
-            }
-        };
-        let (peers, _) = probe_peers(node, warn_once).await;
-        if let Some(epoch) = founding::rejoining_epoch(&node.status.borrow(), &peers) {
-            return LeaderEpoch(epoch);
-        }
-        sleep(SLOW_PROBE_INTERVAL).await;
-    }
-}
-
 async fn agree(node: &Arc<Node>, directories: &Directories) -> Result<Membership, Error> {
     let (started_at, mut warned) = (Instant::now(), BTreeSet::new());
+    let mut with_data = PeersWithData::default();
     loop {
         let has_waited = started_at.elapsed() >= FOUNDING_DELAY;
         let mut warn_once = |message: String| {
@@ -95,9 +78,10 @@ async fn agree(node: &Arc<Node>, directories: &Directories) -> Result<Membership
                 warn!("{message}");
             }
         };
-        let (peers, is_misconfigured) = probe_peers(node, &mut warn_once).await;
+        let (peers, is_misconfigured) = probe_peers(node, &mut with_data, &mut warn_once).await;
         let local = node.status.borrow().clone();
-        let vote = match founding::decide(&local, &peers, has_waited && !is_misconfigured) {
+        let decision = founding::decide(&local, &peers, has_waited && !is_misconfigured);
+        let vote = match with_data.restrict(decision) {
             Decision::Wait => None,
             Decision::WaitForFiles(servers) => {
                 warn_once(format!(
@@ -118,6 +102,19 @@ async fn agree(node: &Arc<Node>, directories: &Directories) -> Result<Membership
                 ));
                 None
             }
+            Decision::WaitForData(servers) => {
+                warn_once(format!(
+                    "the servers {servers:?} may have data, or are still loading; waiting. To \
+                     start an empty ensemble without them, stop them and restart this server"
+                ));
+                None
+            }
+            Decision::WaitForAll => {
+                let reason = "the ensemble is older than this server's start, and an absent server \
+                    may have its data; waiting for all servers or for a leader";
+                warn_once(reason.to_owned());
+                None
+            }
             Decision::Propose(origin) => {
                 let bits =
                     u128::from(node.random.number()) << 64 | u128::from(node.random.number());
@@ -132,6 +129,8 @@ async fn agree(node: &Arc<Node>, directories: &Directories) -> Result<Membership
         if let Some((ensemble, origin)) = vote {
             let vote = Membership { ensemble, origin, is_founding: true, is_catching_up: false };
             directories.store(&vote).await?;
+            let founders = founding::founders(&vote.ensemble, &peers);
+            node.status.send_modify(|status| status.founders = founders);
             publish(node, &vote);
         } else {
             let is_slow = has_waited && peers.is_empty();
@@ -164,16 +163,21 @@ fn refusal(node: &Node, id: i32) -> Error {
     let zxid = node.status.borrow().files.zxid;
     let reason = format!(
         "it has transactions up to zxid {zxid}, and the ensemble of server.{id} started without \
-         them. To import them, stop all servers and move their klamm directories away; to discard \
-         them, move version-2 away"
+         them. To import them and discard that ensemble's writes, stop all servers, move their \
+         klamm directories away, and copy this version-2 to them; to discard these transactions, \
+         move version-2 away"
     );
     Error::directory(node.config.data_dir.join(DIRECTORY), reason)
 }
 
 /// The peers that count, and whether another peer responds. That peer may have the data, so
 /// nothing is founded without it.
-async fn probe_peers(node: &Arc<Node>, mut warn: impl FnMut(String)) -> (Vec<ServerStatus>, bool) {
-    let probes = node.config.peers().map(|(id, _)| (id, checked_status(Arc::clone(node), id)));
+async fn probe_peers(
+    node: &Arc<Node>,
+    with_data: &mut PeersWithData,
+    mut warn: impl FnMut(String),
+) -> (Vec<ServerStatus>, bool) {
+    let probes = node.config.peers().map(|(id, _)| (id, probe(Arc::clone(node), id)));
     let mut probes = JoinSet::from_iter(probes.map(async |(id, status)| (id, status.await)));
     let (mut peers, mut is_misconfigured) = (Vec::new(), false);
     loop {
@@ -181,7 +185,14 @@ async fn probe_peers(node: &Arc<Node>, mut warn: impl FnMut(String)) -> (Vec<Ser
         let limit = if can_import { SPARE_PEER_TIMEOUT } else { Duration::MAX };
         let Ok(Some(probed)) = timeout(limit, probes.join_next()).await else { break };
         let (id, status) = probed.expect("a panic ends the server");
-        match status {
+        let checked = status.and_then(|status| {
+            with_data.note(id, status.as_ref());
+            let status =
+                status.ok_or_else(|| io::Error::other("it is still loading, or paused"))?;
+            founding::check(&node.status.borrow(), id, &status).map_err(invalid)?;
+            Ok(status)
+        });
+        match checked {
             Ok(status) => peers.push(status),
             Err(error) => {
                 is_misconfigured |= error.kind() == io::ErrorKind::InvalidData;
@@ -192,9 +203,10 @@ async fn probe_peers(node: &Arc<Node>, mut warn: impl FnMut(String)) -> (Vec<Ser
     (peers, is_misconfigured)
 }
 
-async fn checked_status(node: Arc<Node>, id: i32) -> io::Result<ServerStatus> {
-    let status =
-        timeout(2 * node.config.peer_timeout, probe(&node, id, Purpose::MUTUAL_PROBE)).await??;
-    founding::check(&node.status.borrow(), id, &status).map_err(invalid)?;
-    Ok(status)
+/// `None` if the peer accepts the connection but does not respond.
+async fn probe(node: Arc<Node>, id: i32) -> io::Result<Option<ServerStatus>> {
+    let deadline = Instant::now() + 2 * node.config.peer_timeout;
+    let connection = timeout_at(deadline, dial(&node, id)).await??;
+    let response = probe_over(&node, connection, id, Purpose::MUTUAL_PROBE);
+    timeout_at(deadline, response).await.ok().transpose()
 }

@@ -7,6 +7,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use net::random::Random;
+use protocol::time::Now;
 use storage::disk::simulated::{HaltingDisk, SimulatedDisk};
 use tokio::runtime::Handle;
 use tokio::sync::oneshot;
@@ -19,6 +20,7 @@ use zookeeper::{Config, Environment, Member, ZooKeeper};
 use crate::client::{Client, is_leader};
 use crate::network::{CLIENT_PORT, ELECTION_PORT, Network, QUORUM_PORT, address};
 use crate::packets::new_session;
+use crate::pause::Pause;
 use crate::runner::pass;
 
 pub(crate) struct Ensemble {
@@ -38,6 +40,7 @@ struct Process {
     task: JoinHandle<()>,
     stop: oneshot::Sender<()>,
     disk: Arc<HaltingDisk>,
+    pause: Pause,
 }
 
 impl Ensemble {
@@ -70,7 +73,7 @@ impl Ensemble {
         self.network.heal();
         for id in self.ids() {
             self.disks[&id].set_capacity(None);
-            self.disks[&id].resume();
+            self.resume(id);
             self.start(id);
         }
     }
@@ -81,7 +84,8 @@ impl Ensemble {
             return;
         }
         let disk = Arc::new(HaltingDisk::new(&self.disks[&id], u64::MAX));
-        let (config, environment) = (self.config(id), self.environment(id, Arc::clone(&disk)));
+        let (config, pause) = (self.config(id), Pause::default());
+        let environment = self.environment(id, Arc::clone(&disk), pause.clone());
         let ((stop, mut stopped), files) = (oneshot::channel(), Arc::clone(&self.disks[&id]));
         let task = tokio::spawn(async move {
             while !stopped.is_terminated() {
@@ -96,16 +100,29 @@ impl Ensemble {
                 pass(1000).await;
             }
         });
-        self.processes.insert(id, Process { task, stop, disk });
+        self.processes.insert(id, Process { task, stop, disk, pause });
     }
 
     pub(crate) async fn stop(&mut self, id: i32) {
         self.disks[&id].set_capacity(None);
-        self.disks[&id].resume();
+        self.resume(id);
         if let Some(process) = self.processes.remove(&id) {
             let _ = process.stop.send(());
             let _ = process.task.await;
         }
+    }
+
+    pub(crate) fn pause(&self, id: i32) {
+        if let Some(process) = self.processes.get(&id) {
+            process.pause.begin();
+            self.disks[&id].stall();
+        }
+    }
+
+    /// Ends a pause, and a stall of the disk.
+    pub(crate) fn resume(&self, id: i32) {
+        self.processes.get(&id).inspect(|process| process.pause.end());
+        self.disks[&id].resume();
     }
 
     /// Ends the process. Its unsynced writes survive until a power loss.
@@ -113,6 +130,7 @@ impl Ensemble {
         if let Some(process) = self.processes.remove(&id) {
             process.disk.allow(0);
             process.task.abort();
+            process.pause.end();
             self.network.crash(id);
             // Lets the runtime drop the tasks of the process.
             pass(1).await;
@@ -177,6 +195,12 @@ impl Ensemble {
         None
     }
 
+    /// Whether the other servers that have caught up are a majority.
+    pub(crate) fn may_lose_disk(&self, id: i32) -> bool {
+        let intact = self.disks.keys().filter(|other| **other != id && self.has_caught_up(**other));
+        intact.count() > self.disks.len() / 2
+    }
+
     /// Whether a server has records on its disk, and votes.
     pub(crate) fn has_caught_up(&self, id: i32) -> bool {
         self.membership(id).contains("catching.up=false") && !self.files(id, ".log").is_empty()
@@ -209,14 +233,25 @@ impl Ensemble {
     }
 
     /// The wall clocks of the machines are minutes apart.
-    fn environment(&self, id: i32, disk: Arc<HaltingDisk>) -> impl Fn() -> Environment + use<> {
-        let (network, random) = (self.network.clone(), Random::new(self.random.number()));
+    fn environment(
+        &self,
+        id: i32,
+        disk: Arc<HaltingDisk>,
+        pause: Pause,
+    ) -> impl Fn() -> Environment + use<> {
+        let random = Random::new(self.random.number());
         let (started_at, base_ms) = (self.started_at, (1 << 40) + i64::from(id) * 100_000);
         let background = self.background.clone();
+        let host = Arc::new(pause.wrap(self.network.host(id)));
+        let process_started_at = Instant::now();
+        let clock = move || Now {
+            monotonic_ms: (pause.now() - process_started_at).as_millis() as u64,
+            wall_ms: base_ms + (pause.now() - started_at).as_millis() as i64,
+        };
         move || Environment {
-            transport: Arc::new(network.host(id)),
+            transport: host.clone(),
             disk: disk.clone(),
-            wall_ms: Box::new(move || base_ms + started_at.elapsed().as_millis() as i64),
+            clock: Box::new(clock.clone()),
             seed: random.number(),
             background: background.clone(),
         }

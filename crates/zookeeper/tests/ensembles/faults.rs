@@ -5,12 +5,15 @@ use tracing::info;
 
 use crate::ensemble::Ensemble;
 use crate::network::{CLIENT_PORT, ELECTION_PORT, PEER_PORTS, QUORUM_PORT};
+use crate::runner::pass;
 
 #[derive(Debug, Clone, Copy)]
 enum Fault {
     Start,
     Stop,
     Kill,
+    Pause,
+    Resume,
     PowerLoss,
     /// A power loss of all machines.
     PowerOutage,
@@ -39,6 +42,8 @@ pub(crate) async fn inject(it: &mut Ensemble) {
         Fault::Start => it.start(id),
         Fault::Stop => it.stop(id).await,
         Fault::Kill => it.kill(id).await,
+        Fault::Pause => it.pause(id),
+        Fault::Resume => it.resume(id),
         Fault::PowerLoss => it.cut_power_soon(id).await,
         Fault::PowerOutage => {
             for &id in &ids {
@@ -47,7 +52,7 @@ pub(crate) async fn inject(it: &mut Ensemble) {
             ids.iter().for_each(|id| it.start(*id));
         }
         Fault::EmptyDisk => {
-            if ids.len() > 1 && ids.iter().all(|other| *other == id || it.has_caught_up(*other)) {
+            if it.may_lose_disk(id) {
                 it.empty_disk(id).await;
             }
         }
@@ -65,6 +70,26 @@ pub(crate) async fn inject(it: &mut Ensemble) {
     }
 }
 
+/// Pauses the leader until it may be deposed, and resumes it after servers have lost their disks.
+pub(crate) async fn lose_disks(it: &mut Ensemble) {
+    let ids = it.ids();
+    let paused = it.leader(&ids).await.unwrap_or(choose(&it.random, &ids));
+    info!("server {paused} pauses");
+    it.pause(paused);
+    pass(it.random.below(6000)).await;
+    for _ in 0..ids.len() {
+        let id = choose(&it.random, &ids);
+        it.cut_power(id).await;
+        if it.may_lose_disk(id) {
+            info!("server {id} loses its disk");
+            it.empty_disk(id).await;
+        }
+        it.start(id);
+        pass(it.random.below(300)).await;
+    }
+    it.resume(paused);
+}
+
 fn draw(random: &Random, ids: &[i32]) -> Fault {
     let ports = choose(random, &[PEER_PORTS, &[QUORUM_PORT], &[ELECTION_PORT]]);
     let any_ports = choose(random, &[ports, ports, &[CLIENT_PORT]]);
@@ -72,6 +97,8 @@ fn draw(random: &Random, ids: &[i32]) -> Fault {
         Fault::Start,
         Fault::Stop,
         Fault::Kill,
+        Fault::Pause,
+        Fault::Resume,
         Fault::PowerLoss,
         Fault::PowerOutage,
         Fault::EmptyDisk,

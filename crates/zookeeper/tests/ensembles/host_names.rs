@@ -11,7 +11,7 @@ use tokio::runtime::Handle;
 use tokio::task::JoinHandle;
 use zookeeper::{Config, Environment, Error, Sources, ZooKeeper};
 
-use crate::runner::{has_logged, pass, simulate};
+use crate::runner::{clock, has_logged, pass, simulate};
 
 const OWN: [u8; 4] = [192, 0, 2, 1];
 const STALE: [u8; 4] = [192, 0, 2, 2];
@@ -19,6 +19,7 @@ const STALE: [u8; 4] = [192, 0, 2, 2];
 struct Pod {
     network: MemoryNetwork,
     transport: Arc<MemoryTransport>,
+    disk: Arc<SimulatedDisk>,
     server: JoinHandle<Result<(), Error>>,
 }
 
@@ -34,15 +35,16 @@ impl Pod {
         let (config, _) = Config::load(&sources).unwrap();
         let network = MemoryNetwork::new(seed, MemoryFaults::default());
         let transport = Arc::new(network.node("pod", ip.into()));
+        let disk = Arc::new(SimulatedDisk::new(seed));
         let environment = Environment {
             transport: transport.clone(),
-            disk: Arc::new(SimulatedDisk::new(seed)),
-            wall_ms: Box::new(|| 1 << 40),
+            disk: disk.clone(),
+            clock: clock(),
             seed,
             background: Handle::current(),
         };
         let server = async { ZooKeeper::bind(config, environment).await?.run(pending()).await };
-        Self { network, transport, server: tokio::spawn(server) }
+        Self { network, transport, disk, server: tokio::spawn(server) }
     }
 
     /// The response to a four-letter word, ten seconds from now.
@@ -67,6 +69,18 @@ fn a_server_responds_to_probes_until_its_name_has_its_address() {
         }
         assert!(pod.probe("srvr").await.contains("Mode: leader"));
         assert!(has_logged("listen on zk:1"));
+    });
+}
+
+#[test]
+fn a_loading_server_opens_its_second_port_once_its_name_has_its_address() {
+    simulate(1, async |seed| {
+        let pod = Pod::start(seed, OWN, "server.1=zk:1:2");
+        pod.disk.stall();
+        pass(2000).await;
+        pod.network.node("zk", OWN.into());
+        pass(2000).await;
+        pod.transport.connect(&Address::new("zk", 2)).await.unwrap();
     });
 }
 

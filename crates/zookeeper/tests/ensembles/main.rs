@@ -8,6 +8,7 @@ mod autocreate;
 mod client;
 mod ensemble;
 mod faults;
+mod founding;
 mod history;
 mod host_names;
 mod long_lists;
@@ -19,6 +20,7 @@ mod network;
 mod packets;
 #[path = "../../../sim/src/panics.rs"]
 mod panics;
+mod pause;
 mod readiness;
 mod replication;
 mod runner;

@@ -40,10 +40,10 @@ fn a_server_remembers_its_founding_vote() {
         it.cut_power(second).await;
         it.cut_power(first).await;
         it.start(second);
-        it.start(3);
-        it.connect(3).await.run(&create("/a")).await;
         it.start(first);
-        assert!(it.connect(first).await.finds("/a").await);
+        it.connect(second).await.run(&create("/a")).await;
+        it.start(3);
+        assert!(it.connect(3).await.finds("/a").await);
     });
 }
 

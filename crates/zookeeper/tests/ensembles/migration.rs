@@ -16,7 +16,7 @@ use tokio::runtime::Handle;
 use tokio::task::JoinSet;
 use znode::State;
 use znode::apache::{Checksum, Export};
-use znode::wire::{Jute, OpCode, SessionId, TxnHeader, Zxid};
+use znode::wire::{Jute, OpCode, SessionId, StatPersisted, TxnHeader, Zxid};
 use zookeeper::{Config, Environment, Member, ZooKeeper, export};
 
 struct Ensemble {
@@ -62,7 +62,7 @@ impl Ensemble {
             let environment = Environment {
                 transport: Arc::new(network.node(&format!("zk{id}"), [10, 0, 1, id as u8].into())),
                 disk: Arc::new(HaltingDisk::new(&self.disks[id], self.operations_max[id])),
-                wall_ms: Box::new(|| 1),
+                clock: crate::runner::clock(),
                 seed: self.seed,
                 background: Handle::current(),
             };
@@ -93,6 +93,21 @@ impl Ensemble {
         let member = |id| (id as i32, Member { quorum: at(id, 2888), election: at(id, 3888) });
         let members = (0..self.disks.len()).map(member).collect();
         Config { server_id: id as i32, members, ..Config::new(at(id, 2181), "/data".into()) }
+    }
+
+    /// Writes a snapshot of Apache ZooKeeper in which `/zookeeper/config` lists so many voters.
+    async fn write_voters(&self, id: usize, count: usize) {
+        let lines = (0..count).map(|id| format!("server.{id}=zk{id}:2888:3888:participant\n"));
+        // The header, no sessions and no ACLs.
+        let mut out = [b"ZKSN\0\0\0\x02", &[0xff; 8], &[0; 8]].map(|it| &it[..]).concat();
+        "/zookeeper/config".to_owned().encode(&mut out);
+        String::from_iter(lines).encode(&mut out);
+        (-1_i64).encode(&mut out);
+        StatPersisted::default().encode(&mut out);
+        "/".to_owned().encode(&mut out);
+        i64::from(Checksum::EMPTY.with(&out).0).encode(&mut out);
+        "/".to_owned().encode(&mut out);
+        self.write(id, "snapshot.0", &out).await;
     }
 
     async fn write_log(&self, id: usize, epoch: i64, count: i64) {
@@ -151,6 +166,34 @@ async fn an_empty_server_does_not_complete_a_majority() {
     let mut ensemble = Ensemble::new(0, &[0, 3, 5]).await;
     ensemble.check(&[0, 1], None).await;
     ensemble.check(&[0, 1, 2], Some(5)).await;
+}
+
+#[tokio::test(start_paused = true)]
+async fn empty_servers_wait_for_a_server_that_is_reading_its_files() {
+    let mut ensemble = Ensemble::new(0, &[0, 0, 5]).await;
+    ensemble.operations_max[2] = 3;
+    ensemble.check(&[0, 1, 2], None).await;
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_majority_of_other_voters_imports_nothing() {
+    let mut ensemble = Ensemble::new(0, &[3, 3, 5]).await;
+    ensemble.write_voters(0, 5).await;
+    let errors = ensemble.run(&[0, 1]).await;
+    assert!(errors.contains("the voters [0, 1, 2, 3, 4]"), "{errors}");
+    ensemble.write_voters(0, 3).await;
+    ensemble.check(&[0, 1, 2], Some(5)).await;
+}
+
+#[tokio::test(start_paused = true)]
+async fn later_writes_of_a_standalone_server_are_never_ignored() {
+    let mut ensemble = Ensemble::new(0, &[1, 1, 1]).await;
+    for (id, count) in [3, 3, 5].into_iter().enumerate() {
+        ensemble.disks[id].remove_file(Path::new("/data/version-2/log.100000001")).await.unwrap();
+        ensemble.write_log(id, 0, count).await;
+    }
+    ensemble.check(&[0, 1], Some(3)).await;
+    assert!(ensemble.run(&[0, 1, 2]).await.contains("started without them"));
 }
 
 #[tokio::test(start_paused = true)]

@@ -5,6 +5,7 @@ use std::fmt::Debug;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::time::Duration;
 
+use protocol::time::Now;
 use tokio::time::{Instant, sleep, timeout};
 use tracing::field::Field;
 use tracing::subscriber::set_default;
@@ -53,6 +54,15 @@ pub(crate) fn simulate(seed_count: u64, test: impl AsyncFn(u64)) {
 
 pub(crate) fn has_logged(text: &str) -> bool {
     LOG.with_borrow(|log| log.contains(text))
+}
+
+/// The clocks of a process that starts now.
+pub(crate) fn clock() -> Box<dyn Fn() -> Now + Send + Sync> {
+    let started_at = Instant::now();
+    Box::new(move || Now {
+        monotonic_ms: started_at.elapsed().as_millis() as u64,
+        wall_ms: 1 << 40,
+    })
 }
 
 /// Lets virtual time pass.

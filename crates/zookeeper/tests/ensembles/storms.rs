@@ -5,7 +5,7 @@ use std::sync::{Arc, Mutex};
 use tokio::task::JoinSet;
 
 use crate::ensemble::Ensemble;
-use crate::faults::{choose, inject};
+use crate::faults::{choose, inject, lose_disks};
 use crate::history::{History, JOURNAL, MEMBERS, REGISTER, read_journal};
 use crate::network::ELECTION_PORT;
 use crate::packets::{children, create, multi};
@@ -28,17 +28,24 @@ const SETTLING_MS: u64 = 12_000;
 
 #[test]
 fn one_server_keeps_its_guarantees_under_faults() {
-    simulate(2, async |seed| storm(Ensemble::new(seed, 1)).await);
+    simulate(2, async |seed| storm(Ensemble::new(seed, 1), inject).await);
 }
 
 #[test]
 fn three_servers_keep_their_guarantees_under_faults() {
-    simulate(6, async |seed| storm(Ensemble::new(seed, 3)).await);
+    simulate(6, async |seed| storm(Ensemble::new(seed, 3), inject).await);
 }
 
 #[test]
 fn five_servers_keep_their_guarantees_under_faults() {
-    simulate(2, async |seed| storm(Ensemble::new(seed, 5)).await);
+    simulate(2, async |seed| storm(Ensemble::new(seed, 5), inject).await);
+}
+
+#[test]
+fn pauses_and_successive_lost_disks_lose_no_write() {
+    simulate(4, async |seed| {
+        storm(Ensemble::new(seed, if seed % 2 == 0 { 3 } else { 5 }), lose_disks).await;
+    });
 }
 
 #[test]
@@ -58,7 +65,7 @@ fn faults_during_founding_leave_one_ensemble() {
     });
 }
 
-async fn storm(mut it: Ensemble) {
+async fn storm(mut it: Ensemble, inject: impl AsyncFn(&mut Ensemble)) {
     it.snap_count = choose(&it.random, &[10, 50, u64::MAX]);
     it.recover().await;
     it.connect(1).await.run(&multi([REGISTER, JOURNAL, MEMBERS].map(create))).await;

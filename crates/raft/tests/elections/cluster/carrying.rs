@@ -51,7 +51,8 @@ impl Cluster {
                 let epoch = election.epoch;
                 self.tell(|| {
                     let (leader, voted) = (name(leader), name(voted));
-                    format!("{id} persists epoch={epoch} leader={leader} voted={voted}")
+                    let recovering = if election.is_recovering { " recovering" } else { "" };
+                    format!("{id} persists epoch={epoch} leader={leader} voted={voted}{recovering}")
                 });
             }
             Effect::Append { epoch, records } => {

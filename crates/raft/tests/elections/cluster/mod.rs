@@ -304,10 +304,10 @@ impl Cluster {
                 None
             }
             Request::Snapshot { id, epoch } => {
-                let replica = self.nodes[&from].key;
+                let replica = self.nodes[&from].fetching_key();
                 let node = self.nodes.get_mut(&to).unwrap();
                 let leads = |raft: &mut Raft, context: &Context<'_>| {
-                    let leads = raft.on_fetch_snapshot(context, Some(replica), epoch).is_ok();
+                    let leads = raft.on_fetch_snapshot(context, replica, epoch).is_ok();
                     (raft.leader_and_epoch(), leads)
                 };
                 let (current, leads) = node.call(now_ms, leads).unwrap();
@@ -424,7 +424,7 @@ impl Cluster {
         let is_copying = life.is_copying();
         if let Some(fetch) = next_fetch.filter(|_| !is_copying) {
             let others: Vec<_> = self.nodes.keys().copied().filter(|other| *other != id).collect();
-            let replica = Some(self.nodes[&id].key);
+            let replica = self.nodes[&id].fetching_key();
             let position = FetchPosition { replica, epoch: fetch.epoch, log_end: fetch.from };
             let high_watermark = fetch.high_watermark;
             if let Some(to) = fetch.leader_id.or_else(|| self.network.random.one_of(&others)) {

@@ -20,6 +20,8 @@ pub(crate) struct Node {
     configured: VoterSet,
     /// Whether it gets itself a vote.
     pub(crate) joins: bool,
+    /// Whether an empty log is known to be a lost one.
+    pub(crate) has_partitions: bool,
     pub(crate) life: Option<Life>,
     pub(crate) life_count: u64,
 }
@@ -99,6 +101,7 @@ impl Node {
             election: ElectionState::NONE,
             configured,
             joins: false,
+            has_partitions: false,
             life: None,
             life_count: 0,
         }
@@ -106,7 +109,7 @@ impl Node {
 
     pub(crate) fn begin_life(&mut self, seed: u64) {
         let history = self.voter_history();
-        let raft = Raft::new(Replica {
+        let mut raft = Raft::new(Replica {
             local: self.description(),
             election: self.election,
             last_epoch: Some(self.log.end().epoch),
@@ -118,6 +121,9 @@ impl Node {
             timeouts: Timeouts::DEFAULT,
             seed,
         });
+        if self.has_partitions && self.log.log_end_offset() == Offset::ZERO {
+            raft.abstain_until_caught_up();
+        }
         self.life_count += 1;
         self.life = Some(Life {
             raft,
@@ -137,6 +143,12 @@ impl Node {
             history.replay(batch);
         }
         history
+    }
+
+    /// The replica that the node names in its fetches.
+    pub(crate) fn fetching_key(&self) -> Option<ReplicaKey> {
+        let is_anonymous = self.life.as_ref().is_some_and(|it| it.raft.fetches_anonymously());
+        (!is_anonymous).then_some(self.key)
     }
 
     /// The node as a voter.
