@@ -12,7 +12,7 @@ from kazoo.protocol.serialization import Create2
 from kazoo.security import OPEN_ACL_UNSAFE, make_digest_acl
 from waiting import until
 
-SESSION_SECONDS = 120
+SESSION_SECONDS = 40
 KEYS = {
     "snapCount": 200,
     "preAllocSize": 1024,

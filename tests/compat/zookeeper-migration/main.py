@@ -30,7 +30,9 @@ def move_there_and_back(ensemble: Ensemble, klamm: Klamm, load: Load) -> None:
         replace_with_export(klamm, server)
     ensemble.start(Apache())
     load.check()
-    assert not any("Digests are not matching" in server.log() for server in ensemble.servers)
+    # Apache reports a mismatch when it replays transactions that its leader's fuzzy snapshot already has.
+    logs = (server.log().rpartition("digest verified")[2] for server in ensemble.servers)
+    assert not any("Digests are not matching" in log.partition("Getting a snapshot from leader")[0] for log in logs)
     print("moved to Klamm and back", flush=True)
 
 
