@@ -13,6 +13,7 @@ from tempfile import mkdtemp
 
 import certificates
 import comparison
+from link import Link
 from shells import Shell, expect
 from waiting import until
 from zookeeper import HOST, WAIT_SECONDS_MAX, Apache, Ensemble, Klamm, Program
@@ -189,6 +190,16 @@ def large() -> None:
         expect(OWN.run(hosts, script="deleteall /wide\ndeleteall /d\nls /"), 0, "\n[zookeeper]\n")
 
 
+def slow_link() -> None:
+    """A round trip per parent would take five minutes."""
+    branches = ["/" + "/".join(f"{index:b}") for index in range(1, 2048)]
+    with new_ensemble() as ensemble, ensemble.client() as client:
+        for created in [client.create_async(path) for path in branches]:
+            created.get()
+        hosts = f"{HOST}:{Link(ensemble.servers[0].port, 0.3, 250_000).port}"
+        expect(OWN.run(hosts, script="deleteall /1\nls /"), 0, "[zookeeper]")
+
+
 def new_ensemble(program: Program = OURS, size: int = 1, keys: Mapping[str, object] | None = None) -> Ensemble:
     return Ensemble(program, Path(mkdtemp(dir=SCRATCH)), size, keys)
 
@@ -200,7 +211,7 @@ def new_file(text: str) -> Path:
 
 
 SHORT = (script, names, terminal, reconnect, security)
-CHECKS = {check.__name__: check for check in (*SHORT, exit_codes, expiry, on_apache, reconfig, large)}
+CHECKS = {check.__name__: check for check in (*SHORT, exit_codes, expiry, on_apache, reconfig, large, slow_link)}
 
 if __name__ == "__main__":
     for check in CHECKS.values() if sys.argv[3:] == ["long"] else [CHECKS[it] for it in sys.argv[3:]] or SHORT:

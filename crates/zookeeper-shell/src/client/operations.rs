@@ -1,5 +1,7 @@
 //! The requests that several commands use or that need the chroot, and the traversal of a subtree.
 
+use std::collections::VecDeque;
+
 use znode::wire::{
     Buffer, CreateMode, CreateRequest, CreateTtlRequest, DecodeError, ErrorCode, Jute, MultiHeader,
     OpCode, Operations, PathAndVersion, ReadRequest, Request, SetData, Stat, WatchRequest,
@@ -11,6 +13,8 @@ use super::{Client, Error, Pending, WatcherType, validate_path};
 pub(crate) const ANY_VERSION: i32 = -1;
 /// The number of znodes whose children a traversal requests in advance.
 const READ_AHEAD: usize = 64;
+/// The same for a traversal whose order is free.
+const BREADTH_READ_AHEAD: usize = 1000;
 /// The size at which a `multi` is split: half of the default `jute.maxbuffer`.
 const MULTI_BYTES: usize = 512 << 10;
 /// The size of a delete in a `multi`, without its path.
@@ -101,6 +105,22 @@ impl Client {
     ) -> Pending<()> {
         let request = |path| Request::RemoveWatches(WatchRequest { path, kind: kind as i32 });
         self.enqueue(path, self.server_path(path).map(request), removes_locally)
+    }
+
+    /// `root` and its descendants, breadth first. Unlike [`Self::walk`], this needs a round trip
+    /// for each level instead of each parent.
+    pub(crate) fn subtree(&self, root: &str) -> Result<Vec<String>, Error> {
+        self.data(root, false).wait()?;
+        let (mut paths, mut pending, mut index) = (vec![root.to_owned()], VecDeque::new(), 0);
+        loop {
+            let ahead = paths[index..].iter().take(BREADTH_READ_AHEAD).skip(pending.len());
+            pending.extend(ahead.map(|path| self.children(path, false)));
+            let Some(names) = pending.pop_front() else { return Ok(paths) };
+            for name in names.wait_unless(ErrorCode::NO_NODE)?.unwrap_or_default() {
+                paths.push(child_path(&paths[index], &name));
+            }
+            index += 1;
+        }
     }
 
     /// Visits `root`, and then the sorted children of each znode, depth first. A znode is visited

@@ -82,11 +82,7 @@ pub(super) fn delete_all(
     let [root] = arguments.required()?;
     let batch_size = arguments.value("b").map_or(Ok(DEFAULT_BATCH_SIZE), str::parse);
     let batch_size = batch_size.context("-b argument must be an int value")?;
-    let mut subtree = Vec::new();
-    client.walk(root, false, |paths| {
-        subtree.extend_from_slice(paths);
-        Ok(())
-    })?;
+    let mut subtree = client.subtree(root)?;
     subtree.reverse();
     if batch_size <= 0 {
         subtree.iter().try_for_each(|path| client.delete(path, ANY_VERSION).wait())?;
