@@ -6,13 +6,11 @@
 //!   then they wait in the backlog, which tells empty servers that this one may have data.
 //! - The quorum closes before its port, so that a leader hands over its leadership.
 
-use std::collections::BTreeSet;
 use std::convert::Infallible;
 use std::future::pending;
 use std::net::SocketAddr;
 use std::pin::pin;
 use std::sync::Arc;
-use std::time::Duration;
 
 use exposition::MetricsEndpoint;
 use net::timers::Timers;
@@ -21,8 +19,7 @@ use quorum::{Quorum, QuorumError, QuorumTask};
 use tokio::select;
 use tokio::sync::watch;
 use tokio::task::JoinSet;
-use tokio::time::{sleep, timeout};
-use tracing::{info, warn};
+use tracing::info;
 
 use crate::clients;
 use crate::config::Config;
@@ -34,9 +31,6 @@ use crate::monitoring;
 use crate::node::{Environment, Node};
 use crate::ports::{MemberPorts, listen, open_client_port};
 use crate::replication::{applying, forwarding, leading};
-
-/// An election is over by then, and is no reason for a warning.
-const WARNING_DELAY: Duration = Duration::from_secs(3);
 
 /// A server that has its directories and ports. Dropping it, or [`Self::run`], is a crash.
 pub struct ZooKeeper {
@@ -170,12 +164,18 @@ impl ZooKeeper {
     }
 
     fn start_replication(&mut self, quorum: &Arc<Quorum>, task: QuorumTask) {
-        if let Some(error) = quorum.damaged_snapshot() {
-            warn!("{error}; using an earlier snapshot and the log");
-        }
+        monitoring::log_damage(quorum);
         let node = Arc::clone(&self.node);
         let (applied, to_snapshot) = (watch::channel(Offset::ZERO), watch::channel(None));
-        self.tasks.spawn(applying::run(node.clone(), quorum.clone(), applied.0, to_snapshot.0));
+        let free = watch::channel(u64::MAX);
+        self.spawn(monitoring::watch_free_space(node.clone(), free.0));
+        self.tasks.spawn(applying::run(
+            node.clone(),
+            quorum.clone(),
+            applied.0,
+            to_snapshot.0,
+            free.1,
+        ));
         self.tasks.spawn(leading::run(node.clone(), quorum.clone(), applied.1));
         let (voter, forwarding) = (quorum.clone(), forwarding::run(node.clone(), quorum.clone()));
         // A server that accepts sessions also votes, so that the next server may be stopped.
@@ -184,8 +184,8 @@ impl ZooKeeper {
             Ok(forwarding.await)
         });
         self.spawn(forwarding::check_leases(node.clone(), quorum.clone()));
-        self.spawn(log_lost_contact(node.clone()));
-        self.spawn(log_fetch_failures(quorum.clone()));
+        self.spawn(monitoring::log_lost_contact(node.clone()));
+        self.spawn(monitoring::log_fetch_failures(node.clone(), quorum.clone()));
         let (quorum, clock) = (quorum.clone(), move || node.now());
         self.log_tasks.spawn(task.run(clock.clone()));
         let snapshots = async move { quorum.take_snapshots(to_snapshot.1, clock).await };
@@ -226,32 +226,4 @@ async fn note_caught_up(
         info!("this server has caught up, and votes again");
     }
     Ok(())
-}
-
-/// Warns once per outage. The free space explains why a leader has resigned without an error.
-async fn log_lost_contact(node: Arc<Node>) -> Infallible {
-    let (mut contact, directory) = (node.contact.subscribe(), &node.config.log_dir);
-    loop {
-        let _ = contact.changed().await;
-        while timeout(WARNING_DELAY, contact.changed()).await.is_ok() {}
-        let disk = match node.environment.disk.space(directory).await {
-            Ok(it) => format!("{} has {} MiB free", directory.display(), it.usable_bytes >> 20),
-            Err(error) => error.to_string(),
-        };
-        warn!("this server has no leader and accepts no sessions; {disk}");
-    }
-}
-
-/// Warns once of each reason for which this server has no leader.
-async fn log_fetch_failures(quorum: Arc<Quorum>) -> Infallible {
-    let (mut failure, mut logged) = (quorum.fetch_failure(), BTreeSet::new());
-    while failure.changed().await.is_ok() {
-        sleep(WARNING_DELAY).await;
-        match failure.borrow_and_update().as_ref().map(ToString::to_string) {
-            Some(reason) if logged.insert(reason.clone()) => warn!("wait for a leader: {reason}"),
-            Some(_) => {}
-            None => logged.clear(),
-        }
-    }
-    pending().await
 }

@@ -16,6 +16,8 @@ use crate::wire::{
 
 /// The log after which a small tree gets a snapshot, however few records it has.
 const LOG_BYTES_MAX: u64 = 256 << 20;
+/// The same on a disk that is almost full.
+const LOG_BYTES_MIN: u64 = 256 << 10;
 
 /// The log since the last snapshot.
 #[derive(Debug)]
@@ -84,10 +86,12 @@ impl SnapshotSchedule {
 
     /// Whether a snapshot is due. It also waits for a log of half the tree's size, so that the
     /// cost of snapshots grows with the writes and not with the tree.
-    pub const fn is_due(&self, state: &State, snap_count: u64) -> bool {
+    pub fn is_due(&self, state: &State, snap_count: u64, free_bytes: u64) -> bool {
+        // Only a snapshot lets the log be deleted, so it must come before the disk is full.
+        let bytes_max = (free_bytes / 8).clamp(LOG_BYTES_MIN, LOG_BYTES_MAX);
         let record_count = self.record_count * 100 / self.percent;
         let size_bytes = self.size_bytes * 100 / self.percent;
-        (record_count >= snap_count || size_bytes >= LOG_BYTES_MAX)
+        (record_count >= snap_count || size_bytes >= bytes_max)
             && size_bytes >= state.tree.size_bytes().unsigned_abs() / 2
     }
 }

@@ -14,7 +14,7 @@ use imbl::OrdSet;
 
 use crate::wire::{ErrorCode, SessionId, StatPersisted};
 use crate::{acl, path};
-pub use quota::{LIMITS_NAME, Quota, USAGE_NAME};
+pub use quota::{LIMITS_NAME, Quota, USAGE_NAME, quota_path};
 pub use znode::{Attributes, Lifetime, Znode};
 
 #[derive(Debug, Clone, Default)]

@@ -123,6 +123,7 @@ pub(super) fn subject<'a>(path: &'a str, name: &str) -> Option<&'a str> {
     subject.starts_with('/').then_some(subject)
 }
 
-fn quota_path(subject: &str, name: &str) -> String {
+/// The path of the quota znode named `name` for `subject`.
+pub fn quota_path(subject: &str, name: &str) -> String {
     format!("{}{subject}/{name}", path::QUOTA)
 }

@@ -113,9 +113,9 @@ fn installing_a_snapshot_closes_the_connections() {
 fn a_snapshot_is_due_after_snap_count_records_and_half_the_size_of_the_tree() {
     let (mut schedule, state) = (SnapshotSchedule::new(0), State::default());
     schedule.note(&[0]);
-    assert!(!schedule.is_due(&state, 1));
+    assert!(!schedule.is_due(&state, 1, u64::MAX));
     schedule.note(&[0; 100]);
-    assert!(schedule.is_due(&state, 2) && !schedule.is_due(&state, 3));
+    assert!(schedule.is_due(&state, 2, u64::MAX) && !schedule.is_due(&state, 3, u64::MAX));
 }
 
 #[test]
@@ -125,7 +125,7 @@ fn snapshots_are_spread_from_half_of_snap_count_on() {
         let mut schedule = SnapshotSchedule::new(random);
         (1..=100).find(|_| {
             schedule.note(&[0; 100]);
-            schedule.is_due(&state, 100)
+            schedule.is_due(&state, 100, u64::MAX)
         })
     };
     let counts: BTreeSet<_> = (0..200).map(|random| due_after(random).unwrap()).collect();

@@ -1,4 +1,5 @@
-//! The four-letter words, the admin server and the Prometheus endpoint, which share their reports.
+//! The four-letter words, the admin server and the Prometheus endpoint, which share their reports,
+//! and the log messages about a server's health.
 //!
 //! Invariants:
 //! - No report contains a secret of the configuration or the data of a znode, and no command
@@ -7,6 +8,7 @@
 
 mod commands;
 mod connections;
+mod health;
 mod http;
 mod metrics;
 mod report;
@@ -16,6 +18,7 @@ mod summary;
 mod watches;
 mod words;
 
+pub(crate) use health::{log_damage, log_fetch_failures, log_lost_contact, watch_free_space};
 pub(crate) use http::open_endpoints;
 pub use report::VERSION;
 pub(crate) use words::four_letter_word;

@@ -34,6 +34,7 @@ pub(crate) async fn run(
     quorum: Arc<Quorum>,
     applied: watch::Sender<Offset>,
     to_snapshot: watch::Sender<Option<Version>>,
+    free_bytes: watch::Receiver<u64>,
 ) -> Result<Infallible, Error> {
     let (mut listener, mut applier) = (quorum.listen(Offset::ZERO), Applier::new(&node));
     let corrupt = |source| Error::State { directory: log_directory(&node.config), source };
@@ -48,7 +49,7 @@ pub(crate) async fn run(
         applied.send_replace(end_offset);
         let is_written =
             |it: &Version| quorum.latest_snapshot().is_some_and(|id| id.offset >= it.end_offset);
-        if applier.schedule.is_due(&state, node.config.snap_count) {
+        if applier.schedule.is_due(&state, node.config.snap_count, *free_bytes.borrow()) {
             applier.schedule = SnapshotSchedule::new(node.random.number());
             release(&node, to_snapshot.send_replace(Some(Version { state, end_offset })));
         } else if to_snapshot.borrow().as_ref().is_some_and(is_written) {

@@ -29,6 +29,7 @@ pub(crate) struct Ensemble {
     pub(crate) disks: BTreeMap<i32, Arc<SimulatedDisk>>,
     /// Applies from the next start of a server.
     pub(crate) snap_count: u64,
+    pub(crate) retention_bytes: u64,
     pub(crate) peer_timeout: Option<Duration>,
     pub(crate) background: Handle,
     pub(crate) autocreates_database: bool,
@@ -52,6 +53,7 @@ impl Ensemble {
             disks: (1..=size).map(|id| (id, SimulatedDisk::new(random.number()).into())).collect(),
             random,
             snap_count: 20,
+            retention_bytes: 0,
             peer_timeout: None,
             background: Handle::current(),
             autocreates_database: true,
@@ -218,7 +220,7 @@ impl Ensemble {
 
     fn config(&self, id: i32) -> Config {
         let mut config = Config::new(address(id, CLIENT_PORT), "/data".into());
-        (config.snap_count, config.retention_bytes) = (self.snap_count, 0);
+        (config.snap_count, config.retention_bytes) = (self.snap_count, self.retention_bytes);
         config.peer_timeout = self.peer_timeout.unwrap_or(config.peer_timeout);
         config.autocreates_database = self.autocreates_database;
         if self.disks.len() > 1 {

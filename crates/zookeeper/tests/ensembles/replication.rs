@@ -3,9 +3,10 @@
 use znode::wire::{ErrorCode, Stat};
 
 use crate::client::Client;
+use crate::ensemble::Ensemble;
 use crate::network::{ELECTION_PORT, PEER_PORTS, QUORUM_PORT};
 use crate::packets::{create, exists, get, resume, set, sync};
-use crate::runner::{pass, with_three_servers};
+use crate::runner::{has_logged, pass, simulate, with_three_servers};
 
 #[test]
 fn reads_are_local_and_writes_go_to_the_leader() {
@@ -107,5 +108,42 @@ fn a_follower_with_a_stalled_disk_stops_serving_its_stale_tree() {
         it.disks[&follower].stall();
         it.connect(leader).await.run(&create("/a")).await;
         assert!(client.idle(8000).await.is_err());
+    });
+}
+
+#[test]
+fn a_small_tree_does_not_fill_a_small_disk() {
+    simulate(1, async |seed| {
+        let mut it = Ensemble::new(seed, 3);
+        (it.snap_count, it.retention_bytes) = (100_000, 512 << 20);
+        it.recover().await;
+        it.disks.values().for_each(|disk| disk.set_capacity(Some(8 << 20)));
+        pass(1000).await;
+        let mut client = it.connect(1).await;
+        for _ in 0..150 {
+            client.run(&set("/", &"x".repeat(100_000))).await;
+        }
+        for id in it.ids() {
+            it.cut_power(id).await;
+        }
+        it.recover().await;
+        assert_eq!(it.connect(2).await.run(&exists("/")).await.value::<Stat>().version, 150);
+    });
+}
+
+#[test]
+fn the_log_explains_an_outage_and_reports_its_end() {
+    simulate(1, async |seed| {
+        let mut it = Ensemble::new(seed, 5);
+        it.recover().await;
+        for id in 1..=3 {
+            it.stop(id).await;
+        }
+        pass(60_000).await;
+        assert!(has_logged("server.5 is running, but is not the leader"));
+        assert!(has_logged("wait for a leader: server.1: connect to"));
+        it.recover().await;
+        pass(1000).await;
+        assert!(has_logged("this server has a leader again") && !has_logged("NOT_LEADER"));
     });
 }
