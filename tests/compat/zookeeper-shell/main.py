@@ -191,13 +191,16 @@ def large() -> None:
 
 
 def slow_link() -> None:
-    """A round trip per parent would take five minutes."""
+    """The list outlasts the read timeout, and a round trip per parent would take five minutes."""
+    names = [f"{index:01000}" for index in range(1000)]
     branches = ["/" + "/".join(f"{index:b}") for index in range(1, 2048)]
     with new_ensemble() as ensemble, ensemble.client() as client:
-        for created in [client.create_async(path) for path in branches]:
+        paths = ["/wide", *(f"/wide/{name}" for name in names), *branches]
+        for created in [client.create_async(path) for path in paths]:
             created.get()
         hosts = f"{HOST}:{Link(ensemble.servers[0].port, 0.3, 250_000).port}"
-        expect(OWN.run(hosts, script="deleteall /1\nls /"), 0, "[zookeeper]")
+        expect(OWN.run(hosts, "-timeout", 4000, "ls", "/wide"), 0, names[-1])
+        expect(OWN.run(hosts, script="deleteall /1\nls /"), 0, "[wide, zookeeper]")
 
 
 def new_ensemble(program: Program = OURS, size: int = 1, keys: Mapping[str, object] | None = None) -> Ensemble:

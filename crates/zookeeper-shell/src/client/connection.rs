@@ -16,6 +16,7 @@ use net::tls::TlsConnector;
 use net::transport::{Address, Transport, WriteHalf};
 use security::Secret;
 use tokio::io::{AsyncRead, AsyncWriteExt};
+use tokio::time::Instant;
 use znode::digest_md5::{Login, Service};
 use znode::wire::{
     Buffer, ConnectRequest, ConnectResponse, ErrorCode, Jute, ReplyHeader, Request, RequestHeader,
@@ -36,6 +37,8 @@ pub(crate) struct Settings {
 
 pub(super) struct Connection {
     pub(super) address: Address,
+    /// The time of the last bytes of an incomplete packet.
+    pub(super) last_progress: Instant,
     reader: FrameReader<Box<dyn AsyncRead + Send + Unpin>>,
     writer: Box<dyn WriteHalf>,
     unsent: Vec<u8>,
@@ -60,6 +63,7 @@ impl Connection {
         let budget = FrameBudget::new(RESPONSE_BYTES_MAX);
         let mut connection = Self {
             address: address.clone(),
+            last_progress: Instant::now(),
             reader: FrameReader::new(socket.reader, RESPONSE_BYTES_MAX, budget),
             writer: socket.writer,
             unsent: Vec::new(),
@@ -110,7 +114,7 @@ impl Connection {
                 Err(error) = send(&mut *self.writer, &mut self.unsent) => Err(error.into()),
             };
             match progress {
-                Ok(Progress::Bytes(_)) => {}
+                Ok(Progress::Bytes(_)) => self.last_progress = Instant::now(),
                 Ok(Progress::Frame(packet)) => return Ok(packet),
                 Ok(Progress::Closed) => bail!("the server closed the connection"),
                 Err(FrameError::Tls) => bail!("the server uses TLS"),

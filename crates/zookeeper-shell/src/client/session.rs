@@ -9,7 +9,7 @@ use std::hash::{BuildHasher, RandomState};
 use std::sync::Arc;
 use std::time::Duration;
 
-use anyhow::{Context, Result, anyhow, bail};
+use anyhow::{Context, Result, anyhow, ensure};
 use net::transport::Address;
 use security::Secret;
 use tokio::sync::{mpsc, oneshot};
@@ -191,7 +191,8 @@ impl Session {
                 },
                 packet = connection.receive() => self.receive(packet?.bytes())?,
                 () = sleep_until(self.last_received + read_timeout) => {
-                    bail!(timed_out(read_timeout));
+                    ensure!(connection.last_progress > self.last_received, timed_out(read_timeout));
+                    self.last_received = connection.last_progress;
                 }
             }
         }
