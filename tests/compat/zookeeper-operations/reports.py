@@ -22,7 +22,7 @@ KEYS = {
 PROMETHEUS = {"metricsProvider.className": "org.apache.zookeeper.metrics.prometheus.PrometheusMetricsProvider"}
 # More than the server copies at once.
 WATCH_COUNT = 2100
-VERSION = r"Zookeeper version: 3\.\d+\.\d+-[\w.-]+, built on \d{4}-\d\d-\d\d \d\d:\d\d UTC\n"
+VERSION = r"Zookeeper version: 3\.\d+\.\d+-[\w.-]+, built on (?:\d{4}-\d\d-\d\d|\d\d/\d\d/\d{4}) \d\d:\d\d UTC\n"
 CLIENT = r" /127.0.0.1:\d+\[\d\]\(queued=\d+,recved=\d+,sent=\d+"
 COUNTERS = (
     r"Latency min/avg/max: \d+/\d+\.\d+/\d+\nReceived: \d+\nSent: \d+\nConnections: \d\nOutstanding: \d\n"

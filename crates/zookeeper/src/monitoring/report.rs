@@ -5,8 +5,8 @@ use std::fmt;
 use serde_json::Value;
 
 /// The version of ZooKeeper that a server implements. Parsers require a date, and reproducible
-/// builds have none.
-pub const VERSION: &str = "3.9.5-klamm, built on 1970-01-01 00:00 UTC";
+/// builds have none. The format is ZooKeeper 3.5's, the only one that the Go client parses.
+pub const VERSION: &str = "3.9.5-klamm, built on 01/01/1970 00:00 UTC";
 pub(super) const NOT_SERVING: &str = "This ZooKeeper instance is not currently serving requests";
 
 /// A copy of some of the server's state. `Display` gives the text.
@@ -85,5 +85,14 @@ impl Report for Small {
 impl fmt::Display for Small {
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
         formatter.write_str(&self.0)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    #[test]
+    fn the_build_date_has_the_format_that_the_go_client_parses() {
+        let shape = super::VERSION.replace(char::is_numeric, "0");
+        assert!(shape.ends_with(", built on 00/00/0000 00:00 UTC"), "{shape}");
     }
 }
