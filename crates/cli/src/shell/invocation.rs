@@ -31,7 +31,8 @@ enum Request {
     /// The call asks the command for its help.
     HelpOf(&'static Command, Call, Format),
     Version,
-    Help(Format),
+    /// The text of the help for the program, or for a group of commands.
+    Help(String, Format),
     ZooKeeper,
     Nothing,
 }
@@ -122,9 +123,9 @@ fn execute(arguments: Vec<OsString>) -> Result<ExitCode> {
             return outcome;
         }
         Request::Version => writeln!(out, "{PROGRAM} {}", env!("CARGO_PKG_VERSION"))?,
-        Request::Help(format) => {
+        Request::Help(text, format) => {
             let mut out = format.output(out);
-            write!(out, "{}", help())?;
+            write!(out, "{text}")?;
             out.flush()?;
             return Ok(ExitCode::SUCCESS);
         }
@@ -157,7 +158,7 @@ fn recognise(arguments: &[String]) -> Result<Request> {
     match rest.first().map(String::as_str) {
         None => return Ok(Request::Nothing),
         Some("--version") => return Ok(Request::Version),
-        Some("--help" | "-h") => return Ok(Request::Help(Format::Text)),
+        Some("--help" | "-h") => return Ok(Request::Help(help(), Format::Text)),
         Some("help") => return recognise_help(&rest[1..]),
         Some(tool) if ZOOKEEPER_TOOLS.contains(&file_name(tool)) => return Ok(Request::ZooKeeper),
         Some(_) => {}
@@ -168,6 +169,16 @@ fn recognise(arguments: &[String]) -> Result<Request> {
             Request::of(command, program, arguments)
         }
         None => {
+            match (group_help(&rest[0]), rest.get(1).map(String::as_str)) {
+                (Some(text), None) => bail!("{}", text.trim_end()),
+                (Some(text), Some("--help" | "-h")) => {
+                    return Ok(Request::Help(text, Format::Text));
+                }
+                (Some(_), Some("help")) => {
+                    return recognise_help(&[&rest[..1], &rest[2..]].concat());
+                }
+                _ => {}
+            }
             if let Some(pointer) = pointer(file_name(&rest[0])) {
                 bail!("{PROGRAM}: {pointer}");
             }
@@ -211,12 +222,13 @@ fn recognise_help(arguments: &[String]) -> Result<Request> {
     let mut call = arguments.to_vec();
     let format = Format::take_from(&mut call).context(PROGRAM)?;
     if call.is_empty() {
-        return Ok(Request::Help(format));
+        return Ok(Request::Help(help(), format));
     }
     call.insert(0, PROGRAM.to_owned());
     call.push("--help".to_owned());
     match recognise(&call)? {
         Request::Command(command, call, _) => Ok(Request::HelpOf(command, call, format)),
+        Request::Help(text, _) => Ok(Request::Help(text, format)),
         other => Ok(other),
     }
 }
@@ -233,6 +245,13 @@ fn help() -> String {
          kafka-storage or kafka-storage.sh, runs that tool.\n",
     );
     text
+}
+
+/// The help for the commands whose first word is `group`, if there are any.
+fn group_help(group: &str) -> Option<String> {
+    let lines: String = COMMANDS.iter().filter(|it| it.words[0] == group).map(summary).collect();
+    let usage = format!("usage: {PROGRAM} {group} COMMAND [ARGUMENT]...");
+    (!lines.is_empty()).then(|| format!("{usage}\n\ncommands:\n{lines}"))
 }
 
 /// The end of a command's help: the commands that begin with its words, as `cluster start` does
@@ -281,7 +300,7 @@ mod tests {
                 (call.program, format!("{}: {arguments}", command.tool))
             }
             Ok(Request::Version) => (line.to_owned(), "version".to_owned()),
-            Ok(Request::Help(_)) => (line.to_owned(), "help".to_owned()),
+            Ok(Request::Help(..)) => (line.to_owned(), "help".to_owned()),
             Ok(Request::ZooKeeper) => (line.to_owned(), "zookeeper".to_owned()),
             Ok(Request::Nothing) => (line.to_owned(), "nothing".to_owned()),
             Err(error) => (line.to_owned(), error.to_string()),
@@ -339,8 +358,7 @@ mod tests {
         check("klamm cluster-start", "`cluster start`");
         let server = "`server start`, `server stop`, `server restart`, `server status` or \
                       `zookeeper server`";
-        check("klamm server", server);
-        check("klamm help server", server);
+        check("klamm server frobnicate", server);
         let produce = "`console-producer`, `producer-perf-test` or `verifiable-producer`";
         check("klamm produce --topic a", produce);
         let consume = "`console-consumer`, `consumer-groups`, `consumer-perf-test` or \
@@ -364,9 +382,7 @@ mod tests {
         for (line, expected) in [
             ("zookeeper-security-migration.sh", "`klamm metadata-shell`"),
             ("klamm zookeeper-shell", "`klamm zookeeper shell`"),
-            ("klamm zookeeper", "`zookeeper start`"),
             ("bin/connect-plugin-path.sh", "own bin/connect-plugin-path.sh"),
-            ("klamm help connect", "`connect start`"),
             ("kafka-mirror-maker.sh", "own bin/connect-mirror-maker.sh"),
             ("klamm streams", "`klamm streams-application-reset`"),
             ("kafka-streams-groups.sh --list", "`klamm consumer-groups`"),

@@ -83,6 +83,21 @@ fn the_help_of_cluster_lists_all_its_subcommands() {
 }
 
 #[test]
+fn a_group_of_commands_has_help() {
+    let directory = TestDirectory::new("help-group", "d");
+    for group in ["zookeeper", "server", "connect"] {
+        let run = |line: &str| directory.klamm(&line.replace("GROUP", group));
+        let help = run("GROUP --help").succeeded();
+        assert!(listed_commands(&help).contains(&&*format!("{group} stop")), "{help}");
+        for line in ["GROUP -h", "GROUP help", "help GROUP"] {
+            assert_eq!(run(line).succeeded(), help);
+        }
+        assert_eq!(run("GROUP").failed(), help);
+        assert_eq!(run("GROUP help stop").succeeded(), run("GROUP stop --help").succeeded());
+    }
+}
+
+#[test]
 fn what_is_no_command_ends_with_one() {
     let directory = TestDirectory::new("no-command", "d");
     assert!(directory.klamm("").failed().starts_with("usage: klamm COMMAND "));
