@@ -11,10 +11,10 @@ use connect::{ConnectorDefinition, Worker, WorkerMode, WorkerSetup, read_propert
 use tools::call::Call;
 use tools::shell::arguments::{OptionSpec, Values};
 use tools::shell::output::Output;
-use tools::signals::{OnHangup, Signals, StopSignal};
+use tools::signals::StopSignal;
 use tools::system;
 
-use crate::server::{self, Control, Launch, Presence, Starter};
+use crate::server::{self, Control, Launch, Presence, Starter, WORKER_PROCESS_NAME};
 
 const OVERRIDE: OptionSpec = OptionSpec::optional(
     "override",
@@ -104,7 +104,7 @@ fn run(command: Command, call: &Call, out: &mut dyn Output) -> Result<ExitCode> 
         connectors: connectors.collect::<Result<_, _>>()?,
         log_filter: server::install_log(&variables, out.objects().is_some())?,
     };
-    let mut presence = Presence::of_worker(&variables);
+    let mut presence = Presence::begin(WORKER_PROCESS_NAME, None, &variables);
     let runtime = tokio::runtime::Runtime::new().context("start runtime")?;
     let stopped = runtime.block_on(serve(setup, starter, &mut presence));
     // A plugin may have blocked a thread.
@@ -132,8 +132,7 @@ async fn serve(
     starter: Option<Starter>,
     presence: &mut Presence,
 ) -> Result<StopSignal> {
-    let on_hangup = if starter.is_some() { OnHangup::Ignore } else { OnHangup::Stop };
-    let mut signals = Signals::catch(on_hangup).context("catch signals")?;
+    let mut signals = server::catch_signals(starter.as_ref())?;
     let mut worker = Worker::bind(setup).await.context("start worker")?;
     let result = match signals.unless_caught(run_worker(&mut worker, starter)).await {
         Ok(Err(error)) => Err(error).context("start worker"),

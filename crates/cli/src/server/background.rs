@@ -23,6 +23,7 @@ use rustix::event::{PollFd, PollFlags, Timespec, poll};
 use rustix::process::{Pid, getppid, setsid};
 use tools::call::Call;
 use tools::shell::output::Output;
+use tools::signals::{OnHangup, Signals};
 
 use super::START;
 use super::arguments::StartArguments;
@@ -266,6 +267,12 @@ impl Starter {
         let _ = io::stderr().write_all(format!("\0{line}\n").as_bytes());
         rustix::stdio::dup2_stderr(io::stdout()).context("send errors to the log")
     }
+}
+
+/// Catches the signals that stop this process. In the background, SIGHUP is not one of them.
+pub(crate) fn catch_signals(starter: Option<&Starter>) -> Result<Signals> {
+    let on_hangup = if starter.is_some() { OnHangup::Ignore } else { OnHangup::Stop };
+    Signals::catch(on_hangup).context("catch signals")
 }
 
 /// Has errors go where output goes if nobody reads them any more. Whoever has started this process

@@ -43,13 +43,13 @@ mod zookeepers;
 
 pub(crate) use addresses::{addresses, local_brokers};
 pub(crate) use arguments::GRAMMAR as START_GRAMMAR;
-pub(crate) use background::{Launch, Starter};
+pub(crate) use background::{Launch, Starter, catch_signals};
 pub(crate) use c_library::apply_krb5_property;
 pub(crate) use control::Control;
 pub(crate) use descriptors::raise_limit as raise_descriptor_limit;
 pub(crate) use logging::install as install_log;
 pub(crate) use panics::abort_at_panics;
-pub(crate) use presence::{Presence, ZOOKEEPER_PROCESS_NAME};
+pub(crate) use presence::{Presence, WORKER_PROCESS_NAME, ZOOKEEPER_PROCESS_NAME};
 pub(crate) use restart::{CONTROL as RESTART, run as restart};
 pub(crate) use run::run;
 pub(crate) use status::{CONTROL as STATUS, run as status};

@@ -35,7 +35,7 @@ pub(super) const SCOPE: &str = "KLAMM_SCOPE";
 pub(super) const PROCESS_NAME: &str = "klamm-server";
 
 /// The name of a Connect worker, which the commands on nodes therefore do not find.
-pub(super) const WORKER_PROCESS_NAME: &str = "klamm-connect";
+pub(crate) const WORKER_PROCESS_NAME: &str = "klamm-connect";
 
 /// The name of a ZooKeeper server.
 pub(crate) const ZOOKEEPER_PROCESS_NAME: &str = "klamm-zookeeper";
@@ -56,32 +56,15 @@ struct Published {
 }
 
 impl Presence {
-    /// From now on this process can be found, as a node that starts.
-    pub(super) fn begin(config_file: Option<&Path>, variables: &[(String, String)]) -> Self {
-        let published =
-            Published::begin(PROCESS_NAME, config_file, variables).inspect_err(|error| {
-                tracing::warn!(
-                    "`klamm server status` and `stop` will not find this node: {error:#}"
-                );
-            });
-        Self(published.ok())
-    }
-
-    /// Lets `klamm connect stop` find this process.
-    pub(crate) fn of_worker(variables: &[(String, String)]) -> Self {
-        let published =
-            Published::begin(WORKER_PROCESS_NAME, None, variables).inspect_err(|error| {
-                tracing::warn!("`klamm connect stop` will not find this worker: {error:#}");
-            });
-        Self(published.ok())
-    }
-
-    /// Lets `klamm zookeeper stop` find this process.
-    pub(crate) fn of_zookeeper(config_file: Option<&Path>, variables: &[(String, String)]) -> Self {
-        let published = Published::begin(ZOOKEEPER_PROCESS_NAME, config_file, variables)
-            .inspect_err(|error| {
-                tracing::warn!("`klamm zookeeper stop` will not find this server: {error:#}");
-            });
+    /// Lets `status` and `stop` find this process under `name`, in the phase of its start.
+    pub(crate) fn begin(
+        name: &str,
+        config_file: Option<&Path>,
+        variables: &[(String, String)],
+    ) -> Self {
+        let published = Published::begin(name, config_file, variables).inspect_err(|error| {
+            tracing::warn!("`status` and `stop` will not find this process: {error:#}");
+        });
         Self(published.ok())
     }
 

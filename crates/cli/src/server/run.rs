@@ -15,13 +15,13 @@ use rustix::process::getpid;
 use tools::call::Call;
 use tools::shell::arguments::KAFKA_VERSION;
 use tools::shell::output::Output;
-use tools::signals::{OnHangup, Signals, StopSignal};
+use tools::signals::{Signals, StopSignal};
 use tools::system;
 
 use super::arguments::{self, Parsed, StartArguments};
 use super::background::{self, Launch, Starter};
 use super::occupants::name_occupant;
-use super::presence::Presence;
+use super::presence::{PROCESS_NAME, Presence};
 use super::start::{Prepared, Process};
 use super::status;
 
@@ -48,15 +48,11 @@ pub(crate) fn run(call: &Call, out: &mut dyn Output) -> Result<ExitCode> {
     let variables = system::variables();
     let starter = Starter::recognise(&variables)?;
     let process = Process::begin(&variables, out.objects().is_some())?;
-    let presence = Presence::begin(arguments.file.as_deref(), &variables);
-    let on_hangup = match starter {
-        Some(_) => OnHangup::Ignore,
-        None => OnHangup::Stop,
-    };
+    let presence = Presence::begin(PROCESS_NAME, arguments.file.as_deref(), &variables);
     let running = Running { process: &process, presence, starter };
     let data = process.runtimes.data.handle().clone();
     let stopped = data.block_on(async {
-        let signals = Signals::catch(on_hangup).context("catch signals")?;
+        let signals = background::catch_signals(running.starter.as_ref())?;
         running.serve(signals, &arguments, &variables, out).await
     });
     process.runtimes.end();

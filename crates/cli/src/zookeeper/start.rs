@@ -21,13 +21,13 @@ use tokio::sync::oneshot;
 use tools::call::Call;
 use tools::shell::arguments::OptionSpec;
 use tools::shell::output::Output;
-use tools::signals::{OnHangup, Signals, StopSignal};
+use tools::signals::StopSignal;
 use tools::system;
 use tracing::{info, warn};
 use zookeeper::{Config, Environment, ZooKeeper};
 
 use super::configuration::{Configuration, ENVIRONMENT_SCRIPTS, OVERRIDE};
-use crate::server::{self, Control, Launch, Presence, Starter};
+use crate::server::{self, Control, Launch, Presence, Starter, ZOOKEEPER_PROCESS_NAME};
 
 const DAEMON: OptionSpec =
     OptionSpec::flag("daemon", "Run in the background. The log is in $LOG_DIR, or else in ./logs.");
@@ -85,7 +85,11 @@ pub(super) fn run_server(
     let limit = server::raise_descriptor_limit() as usize;
     let reserved = RESERVED_DESCRIPTORS.min(limit / 2);
     config.connections_max = config.connections_max.min(limit - reserved);
-    let mut presence = Presence::of_zookeeper(configuration.file.as_deref(), &system::variables());
+    let mut presence = Presence::begin(
+        ZOOKEEPER_PROCESS_NAME,
+        configuration.file.as_deref(),
+        &system::variables(),
+    );
     let runtime = Builder::new_current_thread().enable_all().build().context("start runtime")?;
     let mut builder = Builder::new_multi_thread();
     let background = builder.worker_threads(2).thread_name("klamm-background").enable_all();
@@ -116,8 +120,7 @@ async fn serve(
     starter: Option<Starter>,
     presence: &mut Presence,
 ) -> Result<StopSignal> {
-    let on_hangup = if starter.is_some() { OnHangup::Ignore } else { OnHangup::Stop };
-    let mut signals = Signals::catch(on_hangup).context("catch signals")?;
+    let mut signals = server::catch_signals(starter.as_ref())?;
     let (data_dir, has_peers) = (absolute(&config.data_dir)?, config.members.len() > 1);
     let server = match signals.unless_caught(ZooKeeper::bind(config, environment)).await {
         Ok(bound) => bound?,
