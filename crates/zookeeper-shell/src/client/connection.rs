@@ -69,9 +69,7 @@ impl Connection {
             unsent: Vec::new(),
         };
         frame(&mut connection.unsent, |out| request.encode(out));
-        let hint =
-            "check the port, the TLS settings, and that a majority of the servers is running";
-        let packet = connection.receive().await.map_err(|error| anyhow!("{error}; {hint}"))?;
+        let packet = connection.receive().await.map_err(|error| explain(&error))?;
         Ok((connection, ConnectResponse::decode(&mut packet.bytes())?))
     }
 
@@ -117,12 +115,19 @@ impl Connection {
                 Ok(Progress::Bytes(_)) => self.last_progress = Instant::now(),
                 Ok(Progress::Frame(packet)) => return Ok(packet),
                 Ok(Progress::Closed) => bail!("the server closed the connection"),
-                Err(FrameError::Tls) => bail!("the server uses TLS"),
+                Err(FrameError::Tls) => bail!("the server uses TLS; set zookeeper.client.secure"),
                 Err(FrameError::Io(error)) => bail!(error),
                 Err(error) => bail!(error),
             }
         }
     }
+}
+
+/// Adds the likely causes to a failure of the handshake, unless it names one.
+fn explain(error: &anyhow::Error) -> anyhow::Error {
+    let message = zookeeper::with_zookeeper_keys("ssl.", error);
+    let hint = "check the port, the TLS settings, and that a majority of the servers is running";
+    if message.contains("TLS") { anyhow!(message) } else { anyhow!("{message}; {hint}") }
 }
 
 /// Returns only on a failure. Cancel safe.

@@ -6,7 +6,7 @@
 use anyhow::{Result, bail, ensure};
 use znode::acl;
 use znode::path::{QUOTA, ancestry};
-use znode::tree::{LIMITS_NAME, Quota, USAGE_NAME};
+use znode::tree::{LIMITS_NAME, Quota, USAGE_NAME, quota_path};
 use znode::wire::{CreateMode, CreateRequest, ErrorCode};
 
 use super::arguments::{Arguments, parse_error};
@@ -171,8 +171,4 @@ fn exists(client: &Client, path: &str) -> Result<bool, Error> {
 fn read(client: &Client, path: &str) -> Result<Option<Quota>, Error> {
     let found = client.data(path, false).wait_unless(ErrorCode::NO_NODE)?;
     Ok(found.map(|WithStat(data, _)| Quota::parse(&data.unwrap_or_default())))
-}
-
-fn quota_path(path: &str, name: &str) -> String {
-    format!("{QUOTA}{path}/{name}")
 }
