@@ -1,6 +1,5 @@
 """The procedures of docs/operations/zookeeper.md."""
 
-import re
 import shutil
 from pathlib import Path
 
@@ -16,9 +15,10 @@ def check(klamm: Path, folder: Path) -> None:
             client.create("/saved")
         server = ensemble.leader()
         assert ": leader, " in run(folder, klamm, "zookeeper", "status", server.config)
+        run(folder, klamm, "zookeeper", "export", "backup", server.config)
         run(folder, klamm, "zookeeper", "stop", server.config)
         server.kill()
-        shutil.move(server.data, folder / "backup")
+        shutil.rmtree(server.data)
         assert "myid file is missing" in run(folder, klamm, "zookeeper", "start", server.config, code=1)
         server.data.mkdir()
         (server.data / "myid").write_text(str(server.id % 3 + 1))
@@ -32,9 +32,7 @@ def check(klamm: Path, folder: Path) -> None:
 
         for each in ensemble.servers:
             each.empty_disk()
-            shutil.copytree(folder / "backup/klamm", each.data / "klamm")
-            identity = each.data / "klamm/ensemble.properties"
-            identity.write_text(re.sub(r"myid=\d+", f"myid={each.id}", identity.read_text()))
+            shutil.copytree(folder / "backup/version-2", each.data / "version-2")
         server.start()
         assert until("the server runs", lambda: server.word("ruok"), 60) == "imok"
         assert server.word("mntr") == "This ZooKeeper instance is not currently serving requests\n"

@@ -2,17 +2,19 @@
 
 import json
 import re
-from contextlib import closing
+from contextlib import closing, suppress
 from http.client import HTTPConnection
 from pathlib import Path
 from typing import Any
 
 from kazoo.client import KazooClient
+from kazoo.exceptions import QuotaExceededError
 from waiting import until
 from zookeeper import HOST, Ensemble, Klamm, Program, Server
 
 SECRET = "c2VjcmV0c2VjcmV0c2VjcmV0c2U="
 KEYS = {
+    "enforceQuota": "true",
     "admin.enableServer": "true",
     "admin.serverAddress": HOST,
     "metricsProvider.httpHost": HOST,
@@ -69,6 +71,8 @@ def check(program: Program, folder: Path) -> set[str]:
         if isinstance(program, Klamm):
             check_prometheus(leader)
             check_exposure(leader)
+        check_quotas(leader, client)
+        assert all(metrics(it)["cnt_fsynctime"] > 0 for it in ensemble.servers)
         follower.kill()
         until("the leader misses a follower", lambda: metrics(leader)["synced_followers"] == 1, 60)
     return names
@@ -115,6 +119,22 @@ def check_admin(server: Server, session: int) -> set[str]:
     names = set().union(*(members(name, command(name)) for name in sorted(commands)))
     assert command("srvr")["server_stats"]["packets_received"] < WATCH_COUNT, "stat_reset has no effect"
     return names
+
+
+def check_quotas(server: Server, client: KazooClient) -> None:
+    for path in ("/q/a", "/q/b"):
+        client.create(path, b"123", makepath=True)
+        limits = b"count=-1,bytes=100=;byteHardLimit=-1;countHardLimit=2"
+        client.create(f"/zookeeper/quota{path}/zookeeper_limits", limits, makepath=True)
+        client.create(f"/zookeeper/quota{path}/zookeeper_stats", b"count=0,bytes=0")
+    client.create("/q/a/1")
+    with suppress(QuotaExceededError):
+        client.create("/q/a/2")
+    expected = {"count_limit": 4, "bytes_limit": 200, "count_usage": 3, "bytes_usage": 6, "exceeded_error": 1}
+    found = {name: metrics(server).get(f"q_quota_{name}_per_namespace") for name in expected}
+    assert found == expected, found
+    if isinstance(server.program, Klamm):
+        assert 'quota_count_usage_per_namespace{key="q"} 3\n' in fetch(server, "/metrics")
 
 
 def check_exposure(server: Server) -> None:
