@@ -29,6 +29,8 @@ use crate::append::{
 use crate::config::{ConsumerGroupSettings, GroupConfig};
 use crate::events::{GroupEvents, PatternFailure};
 use crate::group::ClassicGroup;
+use crate::group::state::GroupState;
+use crate::history::Histories;
 use crate::names::GroupId;
 use crate::offsets::deleted_topics::TopicCleanup;
 use crate::offsets::transactions::TransactionPart;
@@ -56,6 +58,7 @@ pub struct Coordinator {
     pub(crate) are_topics_known: bool,
     /// The version of the topics that each consumer group was last compared with.
     pub(crate) seen_topics: BTreeMap<GroupId, i64>,
+    pub(crate) histories: Histories,
     pub(crate) timers: Timers<Timer>,
     /// The key at which the search for expired offsets continues; none between two searches.
     pub(crate) expiry_cursor: Option<OffsetKey>,
@@ -101,6 +104,7 @@ impl Coordinator {
             topics: Topics::default(),
             are_topics_known: false,
             seen_topics: BTreeMap::new(),
+            histories: Histories::default(),
             timers: Timers::default(),
             expiry_cursor: None,
             topic_cleanups: VecDeque::new(),
@@ -206,6 +210,7 @@ impl Coordinator {
             }
         }
         self.timers.clear();
+        self.histories = Histories::default();
         self.uncommitted = ReplicatedState::default();
         self.committed = ReplicatedState::default();
         self.take_effects()
@@ -511,6 +516,13 @@ impl Coordinator {
                 self.groups.remove(id);
             }
             Some(_) => {}
+        }
+        match self.groups.get(id) {
+            Some(group) if matches!(group.state(), GroupState::Stable | GroupState::Empty) => {
+                self.histories.complete(now, id, group.generation());
+            }
+            Some(_) => {}
+            None => self.update_consumer_history(now, id),
         }
     }
 

@@ -39,6 +39,7 @@ mod consumer_requests;
 mod coordinator;
 mod events;
 mod group;
+mod history;
 mod member_details;
 mod names;
 mod offsets;

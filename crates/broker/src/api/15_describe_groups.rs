@@ -4,6 +4,8 @@
 //!   (KIP-430).
 //! - A group that is not there is dead, and from version 6 on also GROUP_ID_NOT_FOUND (KIP-1043).
 //! - A group that is named several times is described once; Kafka describes it each time.
+//! - The causes of the last rebalances, also of a consumer group, are included on request, in a
+//!   tagged field that Kafka lacks.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -36,11 +38,11 @@ pub(super) async fn handle(broker: Arc<Broker>, call: Call) -> Result<Handled, U
         }
         let partition = broker.groups.partition_for(group_id);
         let (group_id, version) = (group_id.clone().into_owned(), context.api_version);
-        coming.push(
-            broker
-                .groups
-                .look(partition, move |coordinator| coordinator.describe_group(&group_id, version)),
-        );
+        let includes_rebalances = request.include_rebalances;
+        coming.push(broker.groups.look(partition, move |coordinator| DescribedGroup {
+            rebalances: includes_rebalances.then(|| coordinator.describe_rebalances(&group_id)),
+            ..coordinator.describe_group(&group_id, version)
+        }));
     }
     let tells_operations = request.include_authorized_operations;
     Ok(later(context.clone(), call.throttle, async move {

@@ -15,6 +15,7 @@ use protocol::generated::group::{
 use super::ConsumerGroup;
 use super::member::CurrentAssignment;
 use super::target;
+use crate::history::{Cause, Trigger};
 use crate::names::{GroupId, MemberId};
 use crate::topic_partition::PartitionSet;
 
@@ -26,11 +27,13 @@ pub(crate) struct Draft {
     pub(super) id: GroupId,
     pub(super) group: ConsumerGroup,
     changes: Vec<Change>,
+    /// The causes of the new group epoch, if the decision has one.
+    pub(crate) triggers: Vec<Trigger>,
 }
 
 impl Draft {
     pub(crate) const fn new(id: GroupId, group: ConsumerGroup) -> Self {
-        Self { id, group, changes: Vec::new() }
+        Self { id, group, changes: Vec::new(), triggers: Vec::new() }
     }
 
     pub(crate) const fn group(&self) -> &ConsumerGroup {
@@ -39,6 +42,14 @@ impl Draft {
 
     pub(crate) fn into_changes(self) -> Vec<Change> {
         self.changes
+    }
+
+    /// Notes that a member causes a new group epoch.
+    pub(super) fn add_trigger(&mut self, id: &MemberId, cause: Cause, reason: Option<&str>) {
+        if let Some(details) = self.group.members.get(id).map(|member| &member.details) {
+            let trigger = Trigger::new(cause).with_reason(reason);
+            self.triggers.push(trigger.with_member(id, &details.client_id, &details.client_host));
+        }
     }
 
     pub(super) fn put_epoch(&mut self, epoch: i32, metadata_hash: i64) {

@@ -16,6 +16,7 @@ use super::member::{CurrentAssignment, Member};
 use super::metadata_hash::metadata_hash;
 use super::reconcile::Reconciliation;
 use crate::config::{ConsumerGroupConfig, ConsumerGroupTimes};
+use crate::history::{Cause, Trigger};
 use crate::names::{MemberId, TopicName};
 use crate::topic_partition::{NO_PARTITIONS, by_topic};
 use crate::topics::Topics;
@@ -27,6 +28,8 @@ pub(crate) struct Heartbeat<'a> {
     pub(crate) member_id: &'a MemberId,
     pub(crate) client_id: &'a str,
     pub(crate) client_host: &'a str,
+    /// The reason in the JoinGroup request of a classic member.
+    pub(crate) reason: Option<&'a str>,
     /// The rest of a join of the classic protocol, which counts as a heartbeat.
     pub(crate) classic: Option<&'a ClassicMemberMetadata>,
     /// Milliseconds since 1970.
@@ -104,6 +107,7 @@ impl Draft {
     ) -> Result<ConsumerGroupHeartbeatResponse<'static>, GroupError> {
         let config = heartbeat.config;
         let before = self.admit(heartbeat)?;
+        let is_new_member = !self.group.members.contains_key(heartbeat.member_id);
         let assignor = heartbeat.asks_for_assignor(&before).then(|| self.group.assignor(config));
         let are_names_new = self.update_details(&before, heartbeat);
         let is_assignor_new = assignor.is_some_and(|it| it != self.group.assignor(config));
@@ -111,6 +115,14 @@ impl Draft {
         let is_subscription_new = are_names_new || is_pattern_new;
         // A classic group can be upgraded in generation 0, which is no valid member epoch.
         let is_new_epoch = self.group.epoch == 0 || is_subscription_new || is_assignor_new;
+        if is_new_epoch {
+            let cause = match (is_new_member, is_subscription_new, is_assignor_new) {
+                (false, true, _) => Cause::SubscriptionChanged,
+                (false, false, true) => Cause::AssignorChanged,
+                _ => Cause::MemberJoined,
+            };
+            self.add_trigger(heartbeat.member_id, cause, heartbeat.reason);
+        }
         if is_new_epoch || heartbeat.are_topics_new {
             self.update_epoch(heartbeat.topics, is_new_epoch);
         }
@@ -125,6 +137,9 @@ impl Draft {
         if is_new_epoch || hash != self.group.metadata_hash {
             let epoch = self.group.epoch.saturating_add(1);
             self.put_epoch(epoch, hash);
+            if self.triggers.is_empty() {
+                self.triggers.push(Trigger::new(Cause::TopicsChanged));
+            }
         }
     }
 

@@ -1,5 +1,7 @@
 //! Members that leave, or that are removed because their time is over.
 
+use std::collections::BTreeMap;
+
 use protocol::ErrorCode;
 use protocol::generated::consumer_group_heartbeat_request::ConsumerGroupHeartbeatRequest;
 use protocol::generated::consumer_group_heartbeat_response::ConsumerGroupHeartbeatResponse;
@@ -8,9 +10,13 @@ use super::draft::Draft;
 use super::error::GroupError;
 use super::heartbeat::Heartbeat;
 use super::member::{CurrentAssignment, MemberState};
+use crate::history::Cause;
 use crate::names::MemberId;
 use crate::topic_partition::PartitionEpochs;
 use crate::topics::Topics;
+
+/// Members to remove, each with the reason in its LeaveGroup request.
+pub(crate) type Leaving<'a> = BTreeMap<MemberId, Option<&'a str>>;
 
 impl Draft {
     /// Decides on the last heartbeat of a member. A static one that says that it will be back keeps
@@ -24,8 +30,8 @@ impl Draft {
         if request.instance_id.is_some() && request.member_epoch == CurrentAssignment::AWAY_EPOCH {
             self.send_away(&member_id);
         } else {
-            let members = std::slice::from_ref(&member_id);
-            self.remove_members(members, heartbeat.topics, heartbeat.now_ms);
+            let members = Leaving::from([(member_id.clone(), None)]);
+            self.remove_members(&members, Cause::MemberLeft, heartbeat.topics, heartbeat.now_ms);
         }
         Ok(ConsumerGroupHeartbeatResponse {
             member_id: Some(member_id.as_str().to_owned().into()),
@@ -37,10 +43,17 @@ impl Draft {
     /// Removes members, which raises the group epoch: others are to get their partitions. After the
     /// last one, the target assignment is empty in that epoch, and its time is that from which the
     /// group is empty.
-    pub(crate) fn remove_members(&mut self, ids: &[MemberId], topics: &Topics, now_ms: i64) {
-        let members = ids.iter().filter_map(|id| self.group.members.get(id));
+    pub(crate) fn remove_members(
+        &mut self,
+        leaving: &Leaving<'_>,
+        cause: Cause,
+        topics: &Topics,
+        now_ms: i64,
+    ) {
+        let members = leaving.keys().filter_map(|id| self.group.members.get(id));
         let patterns: Vec<String> = members.map(|member| member.pattern().to_owned()).collect();
-        for id in ids {
+        for (id, reason) in leaving {
+            self.add_trigger(id, cause, *reason);
             self.remove_member(id);
         }
         for pattern in &patterns {

@@ -4,8 +4,6 @@
 //! Departs from Kafka in that their heartbeats also have the topics compared and the target
 //! assignment computed: in a group without members of the new protocol nobody else would.
 
-use std::collections::BTreeSet;
-
 use protocol::ErrorCode;
 use protocol::generated::consumer_group_heartbeat_request::{
     ConsumerGroupHeartbeatRequest, TopicPartitions,
@@ -26,10 +24,12 @@ use crate::consumer_group::ConsumerGroup;
 use crate::consumer_group::classic_members::{partitions_by_id, read_subscription};
 use crate::consumer_group::draft::Draft;
 use crate::consumer_group::heartbeat::Heartbeat;
+use crate::consumer_group::leave::Leaving;
 use crate::consumer_group::member::{Member, MemberState};
 use crate::consumer_group::state::ConsumerGroupState;
 use crate::coordinator::Coordinator;
 use crate::group::ClassicGroup;
+use crate::history::Cause;
 use crate::names::{GroupId, MemberId};
 use crate::response::{Caller, Response, heartbeat, join_error, sync_error};
 use crate::timers::Timer;
@@ -99,7 +99,7 @@ impl Coordinator {
             Ok((draft, response)) => {
                 self.finish_step(&id, &member_id);
                 let parked = vec![(caller.waiter(), Response::Join(response))];
-                self.append_changes(now, &id, Vec::new(), draft.into_changes(), parked);
+                self.append_changes(now, &id, Vec::new(), draft, parked);
                 self.note_topics(&id);
                 self.restart_consumer_session(now, &id, &member_id);
                 return self.await_step(now, &id, &member_id);
@@ -163,6 +163,7 @@ impl Coordinator {
             member_id,
             client_id: caller.client_id,
             client_host: caller.client_host,
+            reason: request.reason.as_deref(),
             classic: Some(&classic),
             now_ms: now.wall_ms,
             topics: &self.topics,
@@ -293,7 +294,7 @@ impl Coordinator {
                 let group = draft.group();
                 let member = group.member(member_id.as_str());
                 let is_due = member.is_some_and(|it| group.has_to_join_again(&member_id, it));
-                self.append_changes(now, &id, Vec::new(), draft.into_changes(), Vec::new());
+                self.append_changes(now, &id, Vec::new(), draft, Vec::new());
                 if is_due {
                     self.await_step(now, &id, &member_id);
                 }
@@ -317,7 +318,7 @@ impl Coordinator {
             ..3 => &only[..],
             _ => request.members.as_slice(),
         };
-        let mut left: BTreeSet<MemberId> = BTreeSet::new();
+        let mut left = Leaving::new();
         let mut response = LeaveGroupResponse::default();
         for member in leaving {
             let group = self.uncommitted.consumer_group(id.as_str());
@@ -325,7 +326,7 @@ impl Coordinator {
             let found = group.ok_or(ErrorCode::UNKNOWN_MEMBER_ID);
             let found = found.and_then(|it| it.find_member(&member.member_id, instance_id));
             let found = found.map(|(member_id, _)| member_id.clone());
-            let found = found.and_then(|found| match left.contains(&found) {
+            let found = found.and_then(|found| match left.contains_key(&found) {
                 true => Err(ErrorCode::UNKNOWN_MEMBER_ID),
                 false => Ok(found),
             });
@@ -334,16 +335,19 @@ impl Coordinator {
                 group_instance_id: member.group_instance_id.clone().map(Into::into),
                 error_code: found.as_ref().err().copied().unwrap_or(ErrorCode::NONE),
             });
-            left.extend(found);
+            left.extend(found.map(|member_id| (member_id, member.reason.as_deref())));
         }
         if caller.api_version < 3 {
             let member = response.members.pop();
             response.error_code = member.map_or(ErrorCode::NONE, |member| member.error_code);
         }
-        let (response, left) = (Response::Leave(response), Vec::from_iter(left));
+        let response = Response::Leave(response);
         match left.is_empty() {
             true => self.reply_when_committed(now, caller.waiter(), response),
-            false => self.remove_consumers(now, &id, &left, vec![(caller.waiter(), response)]),
+            false => {
+                let parked = vec![(caller.waiter(), response)];
+                self.remove_consumers(now, &id, &left, Cause::MemberLeft, parked);
+            }
         }
     }
 }

@@ -51,6 +51,7 @@ impl Coordinator {
             member_id: &member_id,
             client_id: caller.client_id,
             client_host: caller.client_host,
+            reason: None,
             classic: None,
             now_ms: now.wall_ms,
             topics: &self.topics,
@@ -180,7 +181,7 @@ impl Coordinator {
         if is_new {
             self.retire_group(id);
         }
-        self.append_changes(now, id, replaced, draft.into_changes(), parked);
+        self.append_changes(now, id, replaced, draft, parked);
         if is_new {
             self.reconcile_consumer_group(now, id);
         }

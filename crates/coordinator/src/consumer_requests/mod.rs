@@ -17,6 +17,7 @@ use protocol::wire::EncodeError;
 
 use crate::append::Continuation;
 use crate::config::{ConsumerGroupConfig, OwnGroupTimes};
+use crate::consumer_group::draft::Draft;
 use crate::coordinator::Coordinator;
 use crate::names::GroupId;
 use crate::record::Record;
@@ -74,9 +75,11 @@ impl Coordinator {
         now: Now,
         id: &GroupId,
         mut records: Vec<Record>,
-        changes: Vec<(GroupKey, Option<GroupValue>)>,
+        mut draft: Draft,
         parked: Vec<(Waiter, Response)>,
     ) {
+        self.record_triggers(now, id, &mut draft);
+        let changes = draft.into_changes();
         if records.is_empty() && changes.is_empty() {
             for (waiter, response) in parked {
                 self.reply_when_committed(now, waiter, response);
@@ -94,5 +97,27 @@ impl Coordinator {
             records
         });
         self.append(now, vec![id.clone()], records, Continuation::Nothing, parked);
+        self.update_consumer_history(now, id);
+    }
+
+    fn record_triggers(&mut self, now: Now, id: &GroupId, draft: &mut Draft) {
+        for trigger in draft.triggers.drain(..) {
+            self.histories.record(now, id, trigger);
+        }
+    }
+
+    /// Ends the rebalance in the history once all members have reconciled. Drops the history of a
+    /// group whose first records have failed.
+    pub(crate) fn update_consumer_history(&mut self, now: Now, id: &GroupId) {
+        match self.uncommitted.consumer_group(id.as_str()) {
+            Some(group) => {
+                let history = self.histories.in_progress(id);
+                if let Some(epoch) = history.and_then(|it| group.settled_epoch(&mut it.awaited)) {
+                    self.histories.complete(now, id, epoch);
+                }
+            }
+            None if self.groups.contains_key(id) => {}
+            None => self.histories.remove(id),
+        }
     }
 }

@@ -41,7 +41,7 @@ impl Coordinator {
         let resolver = PatternResolver { topics: &self.topics, may_describe, now_ms: now.wall_ms };
         let backoff_ms = match draft.refresh_pattern(&pattern, resolver) {
             Ok(()) => {
-                self.append_changes(now, id, Vec::new(), draft.into_changes(), Vec::new());
+                self.append_changes(now, id, Vec::new(), draft, Vec::new());
                 // Limits the retries if the log rejects the records.
                 REFRESH_INTERVAL_MS_MIN
             }

@@ -5,7 +5,9 @@ use protocol::time::Now;
 
 use crate::append::Continuation;
 use crate::consumer_group::draft::Draft;
+use crate::consumer_group::leave::Leaving;
 use crate::coordinator::Coordinator;
+use crate::history::Cause;
 use crate::names::{GroupId, MemberId};
 use crate::record::Record;
 use crate::response::{Response, Waiter};
@@ -16,15 +18,16 @@ impl Coordinator {
         &mut self,
         now: Now,
         id: &GroupId,
-        members: &[MemberId],
+        members: &Leaving<'_>,
+        cause: Cause,
         parked: Vec<(Waiter, Response)>,
     ) {
         let Some(group) = self.uncommitted.consumer_group(id.as_str()) else {
             return;
         };
         let mut draft = Draft::new(id.clone(), group.clone());
-        draft.remove_members(members, &self.topics, now.wall_ms);
-        for member_id in members {
+        draft.remove_members(members, cause, &self.topics, now.wall_ms);
+        for member_id in members.keys() {
             self.end_consumer_session(id, member_id);
         }
         self.append_removal(now, id, draft, parked);
@@ -39,7 +42,7 @@ impl Coordinator {
         parked: Vec<(Waiter, Response)>,
     ) {
         let Some(classic_group) = self.classic_successor(now, id, &draft, None) else {
-            return self.append_changes(now, id, Vec::new(), draft.into_changes(), parked);
+            return self.append_changes(now, id, Vec::new(), draft, parked);
         };
         self.append_classic_group(now, id, draft, classic_group, parked);
     }
@@ -57,6 +60,7 @@ impl Coordinator {
             self.end_consumer_session(id, &member_id);
         }
         self.seen_topics.remove(id);
+        self.record_triggers(now, id, &mut draft);
         draft.delete();
         let changes = draft.into_changes().into_iter();
         let records = changes.map(|(key, value)| Record::of_consumer_group(&key, value.as_ref()));

@@ -5,8 +5,10 @@
 
 use protocol::time::Now;
 
+use crate::consumer_group::leave::Leaving;
 use crate::consumer_group::member::{Member, MemberState};
 use crate::coordinator::Coordinator;
+use crate::history::Cause;
 use crate::names::{GroupId, MemberId};
 use crate::removed_member::{RemovalCause, RemovedMember};
 use crate::timers::Timer;
@@ -99,7 +101,8 @@ impl Coordinator {
             cause,
         };
         self.report_removal(removed);
-        self.remove_consumers(now, id, std::slice::from_ref(member_id), Vec::new());
+        let leaving = Leaving::from([(member_id.clone(), None)]);
+        self.remove_consumers(now, id, &leaving, Cause::Removed(cause), Vec::new());
     }
 
     pub(super) fn find_member(&self, id: &GroupId, member_id: &MemberId) -> Option<&Member> {

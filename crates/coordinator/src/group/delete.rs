@@ -46,6 +46,7 @@ impl Coordinator {
                     self.append_group_tombstones(&id, records)
                 });
                 self.forget_group(&id);
+                self.histories.remove(&id);
                 deleted.insert(id);
             }
             results.push(DeletableGroupResult {

@@ -5,7 +5,7 @@
 //! members, since their own request is not served: clients go on with the group's offsets.
 
 use protocol::ErrorCode;
-use protocol::generated::describe_groups_response::DescribedGroup;
+use protocol::generated::describe_groups_response::{DescribedGroup, Rebalance};
 
 use super::state::GroupState;
 use crate::coordinator::Coordinator;
@@ -34,6 +34,12 @@ impl Coordinator {
             members: members.map(|member| member.describe(protocol)).collect(),
             ..described
         }
+    }
+
+    /// The causes of the last rebalances of a classic or consumer group, oldest first.
+    #[must_use]
+    pub fn describe_rebalances(&self, group_id: &str) -> Vec<Rebalance<'static>> {
+        self.histories.describe(group_id)
     }
 
     fn describe_other(

@@ -13,6 +13,7 @@ use super::state::GroupState;
 use crate::append::Continuation;
 use crate::config::GroupConfig;
 use crate::coordinator::Coordinator;
+use crate::history::{Cause, Trigger};
 use crate::member_details::{MemberDetails, Timeouts, protocols_of};
 use crate::names::{GroupId, MemberId};
 use crate::record::Record;
@@ -27,6 +28,12 @@ pub(super) struct Join<'a> {
     pub(super) caller: &'a Caller<'a>,
     pub(super) request: &'a JoinGroupRequest,
     pub(super) details: MemberDetails,
+}
+
+impl Join<'_> {
+    pub(super) fn trigger(&self, cause: Cause) -> Trigger {
+        Trigger::new(cause).with_reason(self.request.reason.as_deref())
+    }
 }
 
 impl Coordinator {
@@ -211,6 +218,7 @@ impl Coordinator {
             awaiting_join: Some(join.waiter),
             awaiting_sync: None,
         });
+        self.record_cause(now, &join.group, &member_id, join.trigger(Cause::MemberJoined));
         let session = Timer::Session(join.group.clone(), member_id);
         self.schedule(now, session, GroupConfig::NEW_MEMBER_JOIN_TIMEOUT_MS);
         self.prepare_or_complete(now, &join.group);
@@ -234,11 +242,20 @@ impl Coordinator {
                 let response = group.join_response(member_id);
                 self.reply(join.waiter, Response::Join(response));
             }
-            GroupState::PreparingRebalance
-            | GroupState::CompletingRebalance
-            | GroupState::Stable => {
+            GroupState::PreparingRebalance => {
                 self.update_member(join, member_id);
-                self.prepare_or_complete(now, &join.group);
+                self.complete_if_all_joined(now, &join.group);
+            }
+            GroupState::CompletingRebalance | GroupState::Stable => {
+                let before = group.subscription_of(member_id);
+                self.update_member(join, member_id);
+                let group = self.groups.get(&join.group);
+                let cause = match group.and_then(|it| it.subscription_of(member_id)) == before {
+                    true => Cause::MemberRejoined,
+                    false => Cause::SubscriptionChanged,
+                };
+                self.record_cause(now, &join.group, member_id, join.trigger(cause));
+                self.prepare_rebalance(now, &join.group);
             }
             GroupState::Empty | GroupState::Dead => {
                 self.refuse_join(join, member_id.as_str(), ErrorCode::UNKNOWN_MEMBER_ID);

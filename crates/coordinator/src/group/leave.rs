@@ -8,6 +8,7 @@ use protocol::time::Now;
 
 use super::state::GroupState;
 use crate::coordinator::Coordinator;
+use crate::history::{Cause, Trigger};
 use crate::names::{GroupId, MemberId};
 use crate::response::{Caller, Effects, Response};
 
@@ -50,10 +51,16 @@ impl Coordinator {
             ..3 => &only[..],
             _ => request.members.as_slice(),
         };
+        let is_empty = self.groups.get(&id).is_none_or(|group| group.state == GroupState::Empty);
         let mut responses = Vec::new();
         for member in leaving {
             let left = self.find_leaving(&id, member);
             if let Ok(member_id) = &left {
+                if !is_empty {
+                    let trigger =
+                        Trigger::new(Cause::MemberLeft).with_reason(member.reason.as_deref());
+                    self.record_cause(now, &id, member_id, trigger);
+                }
                 self.drop_member(&id, member_id);
             }
             responses.push(MemberResponse {
@@ -63,7 +70,6 @@ impl Coordinator {
             });
         }
         let has_left = responses.iter().any(|it| it.error_code == ErrorCode::NONE);
-        let is_empty = self.groups.get(&id).is_none_or(|group| group.state == GroupState::Empty);
         if has_left && !is_empty {
             self.prepare_or_complete(now, &id);
         }

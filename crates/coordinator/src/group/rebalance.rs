@@ -12,6 +12,7 @@ use super::state::GroupState;
 use super::{ClassicGroup, InitialDelay};
 use crate::append::Continuation;
 use crate::coordinator::Coordinator;
+use crate::history::{Cause, Trigger};
 use crate::names::{GroupId, MemberId};
 use crate::record::Record;
 use crate::removed_member::RemovalCause;
@@ -103,7 +104,7 @@ impl Coordinator {
             matches!(group.state, GroupState::CompletingRebalance | GroupState::Stable);
         if is_assigning && !group.pending_syncs.is_empty() {
             for member in group.pending_syncs.clone() {
-                self.report_missing(id, &member, RemovalCause::Delay);
+                self.report_missing(now, id, &member, RemovalCause::Delay);
                 self.drop_member(id, &member);
             }
             self.prepare_rebalance(now, id);
@@ -120,18 +121,39 @@ impl Coordinator {
             None => group.pending_joins.contains(member_id),
         };
         if is_gone {
-            self.report_missing(id, member_id, RemovalCause::Silence);
+            self.report_missing(now, id, member_id, RemovalCause::Silence);
             self.remove_and_rebalance(now, id, member_id);
         }
     }
 
     /// Reports a member that is about to be removed; an id that has not joined yet is none.
-    fn report_missing(&mut self, id: &GroupId, member_id: &MemberId, cause: RemovalCause) {
+    fn report_missing(
+        &mut self,
+        now: Now,
+        id: &GroupId,
+        member_id: &MemberId,
+        cause: RemovalCause,
+    ) {
         let group = self.groups.get(id);
         if let Some(member) = group.and_then(|group| group.members.get(member_id)) {
             let removed = member.details.removed(id, member_id, cause);
             self.report_removal(removed);
+            self.record_cause(now, id, member_id, Trigger::new(Cause::Removed(cause)));
         }
+    }
+
+    /// Adds a cause to the group's history, with the details of the member if it has joined.
+    pub(super) fn record_cause(
+        &mut self,
+        now: Now,
+        id: &GroupId,
+        member_id: &MemberId,
+        trigger: Trigger,
+    ) {
+        let member = self.groups.get(id).and_then(|group| group.members.get(member_id));
+        let (client_id, host) =
+            member.map_or(("", ""), |it| (&it.details.client_id, &it.details.client_host));
+        self.histories.record(now, id, trigger.with_member(member_id, client_id, host));
     }
 
     pub(super) fn remove_and_rebalance(&mut self, now: Now, id: &GroupId, member_id: &MemberId) {
@@ -182,7 +204,7 @@ impl Coordinator {
             .values()
             .filter(|member| member.awaiting_join.is_none() && member.instance_id.is_none());
         for member in missing.map(|member| member.id.clone()).collect::<Vec<_>>() {
-            self.report_missing(id, &member, RemovalCause::Delay);
+            self.report_missing(now, id, &member, RemovalCause::Delay);
             self.drop_member(id, &member);
         }
         let Some(group) = self.groups.get_mut(id) else {
@@ -196,6 +218,7 @@ impl Coordinator {
         }
         group.begin_generation(now);
         if group.state == GroupState::Empty {
+            self.histories.complete(now, id, group.generation);
             let record = Record::group_metadata(id, group.to_record(group.assignments()));
             let records = record.map(|record| vec![record]);
             self.append(now, vec![id.clone()], records, Continuation::Nothing, Vec::new());
@@ -258,6 +281,8 @@ impl Coordinator {
             self.restart_session(now, id, &member_id);
         }
         if is_due || is_too_large {
+            let cause = if is_due { Cause::ProtocolChanged } else { Cause::GroupTooLarge };
+            self.histories.record(now, id, Trigger::new(cause));
             self.prepare_rebalance(now, id);
         }
     }

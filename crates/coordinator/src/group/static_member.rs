@@ -16,6 +16,7 @@ use super::state::GroupState;
 use crate::append::{Continuation, StaticReplacement};
 use crate::consumer_group::classic_members::{read_assignment, read_subscription};
 use crate::coordinator::Coordinator;
+use crate::history::Cause;
 use crate::names::MemberId;
 use crate::record::Record;
 use crate::removed_member::RemovalCause;
@@ -71,8 +72,11 @@ impl Coordinator {
                 let records = record.map(|record| vec![record]);
                 self.append(now, vec![join.group.clone()], records, then, Vec::new());
             }
-            GroupState::Stable => self.prepare_or_complete(now, &join.group),
-            GroupState::CompletingRebalance => self.prepare_rebalance(now, &join.group),
+            GroupState::Stable | GroupState::CompletingRebalance => {
+                let trigger = join.trigger(Cause::Removed(RemovalCause::Replacement));
+                self.record_cause(now, &join.group, &new_id, trigger);
+                self.prepare_rebalance(now, &join.group);
+            }
             _ => self.complete_if_all_joined(now, &join.group),
         }
     }

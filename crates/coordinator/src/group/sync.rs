@@ -14,6 +14,7 @@ use super::ClassicGroup;
 use super::state::GroupState;
 use crate::append::Continuation;
 use crate::coordinator::Coordinator;
+use crate::history::{Cause, Trigger};
 use crate::names::{GroupId, MemberId};
 use crate::record::Record;
 use crate::response::{Caller, Effects, Response, sync_error};
@@ -62,6 +63,7 @@ impl Coordinator {
             member.assignment = assignments.remove(&member.id).unwrap_or_default();
         }
         group.transition(GroupState::Stable, now);
+        self.histories.complete(now, id, generation);
         self.events().completed_rebalances += 1;
         self.answer_syncs(now, id, ErrorCode::NONE);
     }
@@ -77,6 +79,7 @@ impl Coordinator {
         let group = self.groups.get(id);
         if group.is_some_and(|group| group.awaits_assignment_of(generation)) {
             self.fail_syncs(now, id, error);
+            self.histories.record(now, id, Trigger::new(Cause::AssignmentFailed));
             self.prepare_rebalance(now, id);
         }
     }

@@ -65,6 +65,7 @@ impl Coordinator {
         }
         for id in &expired.deleted_groups {
             self.forget_group(id);
+            self.histories.remove(id);
         }
         if !expired.tombstones.is_empty() {
             self.events().expired_offsets += expired.offset_count;

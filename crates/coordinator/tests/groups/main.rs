@@ -6,6 +6,7 @@ mod acks;
 mod consumer;
 mod deletion;
 mod harness;
+mod history;
 mod large;
 mod listing;
 mod loading;

@@ -198,6 +198,7 @@ impl Simulation {
     }
 
     fn check(&mut self) {
+        self.harness.check_history();
         let replayed = self.harness.replayed();
         assert_eq!(replayed, *self.harness.coordinator.committed_state());
         let commits = self.commits.iter().filter(|(asked, _)| {

@@ -19,6 +19,8 @@ pub struct DescribeGroupsRequest<'a> {
     pub groups: Vec<Cow<'a, str>>,
     /// Version 3 and up.
     pub include_authorized_operations: bool,
+    /// Version 5 and up; tag 19276; dropped where the version lacks it.
+    pub include_rebalances: bool,
 }
 
 impl<'a> Message<'a> for DescribeGroupsRequest<'a> {
@@ -29,11 +31,21 @@ impl<'a> Message<'a> for DescribeGroupsRequest<'a> {
     fn decode(reader: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         DecodeError::check_version(Self::NAME, &Self::VERSIONS, version)?;
         let flexible = version >= 5;
-        let decoded = Self {
+        let mut decoded = Self {
             groups: reader.array(flexible, |reader| reader.str(flexible).map(Into::into))?,
             include_authorized_operations: if version >= 3 { reader.bool()? } else { false },
+            include_rebalances: false,
         };
-        reader.skip_tagged_fields(flexible)?;
+        if flexible {
+            let mut tagged_fields = reader.tagged_fields()?;
+            while tagged_fields.next(reader, |tag, reader| {
+                match tag {
+                    19276 => decoded.include_rebalances = reader.bool()?,
+                    _ => return Ok(false),
+                }
+                Ok(true)
+            })? {}
+        }
         Ok(decoded)
     }
 
@@ -54,7 +66,13 @@ impl<'a> Message<'a> for DescribeGroupsRequest<'a> {
         }
 
         if flexible {
-            writer.put_unsigned_varint(0);
+            writer.put_unsigned_varint(u32::from(self.include_rebalances));
+            if self.include_rebalances {
+                writer.put_tagged_field(19276, |writer| {
+                    writer.put_bool(self.include_rebalances);
+                    Ok(())
+                })?;
+            }
         }
         Ok(())
     }

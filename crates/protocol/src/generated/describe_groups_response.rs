@@ -74,6 +74,8 @@ pub struct DescribedGroup<'a> {
     pub members: Vec<DescribedGroupMember<'a>>,
     /// Version 3 and up; default -2147483648.
     pub authorized_operations: i32,
+    /// Version 5 and up; may be null; default null; tag 19276.
+    pub rebalances: Option<Vec<Rebalance<'a>>>,
 }
 
 impl Default for DescribedGroup<'_> {
@@ -87,6 +89,7 @@ impl Default for DescribedGroup<'_> {
             protocol_data: Default::default(),
             members: Vec::new(),
             authorized_operations: i32::MIN,
+            rebalances: None,
         }
     }
 }
@@ -94,7 +97,7 @@ impl Default for DescribedGroup<'_> {
 impl<'a> DescribedGroup<'a> {
     fn decode(reader: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         let flexible = version >= 5;
-        let decoded = Self {
+        let mut decoded = Self {
             error_code: ErrorCode(reader.i16()?),
             error_message: if version >= 6 {
                 reader.nullable_str(flexible)?.map(Into::into)
@@ -108,8 +111,21 @@ impl<'a> DescribedGroup<'a> {
             members: reader
                 .array(flexible, |reader| DescribedGroupMember::decode(reader, version))?,
             authorized_operations: if version >= 3 { reader.i32()? } else { i32::MIN },
+            rebalances: None,
         };
-        reader.skip_tagged_fields(flexible)?;
+        if flexible {
+            let mut tagged_fields = reader.tagged_fields()?;
+            while tagged_fields.next(reader, |tag, reader| {
+                match tag {
+                    19276 => {
+                        decoded.rebalances = reader
+                            .nullable_array(true, |reader| Rebalance::decode(reader, version))?
+                    }
+                    _ => return Ok(false),
+                }
+                Ok(true)
+            })? {}
+        }
         Ok(decoded)
     }
 
@@ -136,8 +152,21 @@ impl<'a> DescribedGroup<'a> {
             return Err(EncodeError::field("DescribedGroup.AuthorizedOperations", version));
         }
 
+        if version < 5 && self.rebalances.is_some() {
+            return Err(EncodeError::field("DescribedGroup.Rebalances", version));
+        }
+
         if flexible {
-            writer.put_unsigned_varint(0);
+            writer.put_unsigned_varint(u32::from(self.rebalances.is_some()));
+            if self.rebalances.is_some() {
+                writer.put_tagged_field(19276, |writer| {
+                    writer.put_length(self.rebalances.as_ref().map(Vec::len), true)?;
+                    for element in self.rebalances.iter().flatten() {
+                        element.encode(writer, version)?;
+                    }
+                    Ok(())
+                })?;
+            }
         }
         Ok(())
     }
@@ -192,6 +221,72 @@ impl<'a> DescribedGroupMember<'a> {
         if flexible {
             writer.put_unsigned_varint(0);
         }
+        Ok(())
+    }
+}
+
+/// Part of [`DescribeGroupsResponse`], version 5 and up.
+#[derive(Debug, Clone, PartialEq)]
+pub struct Rebalance<'a> {
+    /// All versions of its struct.
+    pub timestamp_ms: i64,
+    /// All versions of its struct.
+    pub cause: Cow<'a, str>,
+    /// All versions of its struct.
+    pub member_id: Cow<'a, str>,
+    /// All versions of its struct.
+    pub client_id: Cow<'a, str>,
+    /// All versions of its struct.
+    pub client_host: Cow<'a, str>,
+    /// All versions of its struct.
+    pub reason: Cow<'a, str>,
+    /// All versions of its struct; default -1.
+    pub duration_ms: i64,
+    /// All versions of its struct; default -1.
+    pub epoch: i32,
+}
+
+impl Default for Rebalance<'_> {
+    fn default() -> Self {
+        Self {
+            timestamp_ms: 0,
+            cause: Default::default(),
+            member_id: Default::default(),
+            client_id: Default::default(),
+            client_host: Default::default(),
+            reason: Default::default(),
+            duration_ms: -1,
+            epoch: -1,
+        }
+    }
+}
+
+impl<'a> Rebalance<'a> {
+    fn decode(reader: &mut Reader<'a>, _version: i16) -> Result<Self, DecodeError> {
+        let decoded = Self {
+            timestamp_ms: reader.i64()?,
+            cause: reader.str(true)?.into(),
+            member_id: reader.str(true)?.into(),
+            client_id: reader.str(true)?.into(),
+            client_host: reader.str(true)?.into(),
+            reason: reader.str(true)?.into(),
+            duration_ms: reader.i64()?,
+            epoch: reader.i32()?,
+        };
+        reader.skip_tagged_fields(true)?;
+        Ok(decoded)
+    }
+
+    fn encode(&self, writer: &mut Writer, _version: i16) -> Result<(), EncodeError> {
+        writer.put_i64(self.timestamp_ms);
+        writer.put_str(Some(&self.cause), true)?;
+        writer.put_str(Some(&self.member_id), true)?;
+        writer.put_str(Some(&self.client_id), true)?;
+        writer.put_str(Some(&self.client_host), true)?;
+        writer.put_str(Some(&self.reason), true)?;
+        writer.put_i64(self.duration_ms);
+        writer.put_i32(self.epoch);
+        writer.put_unsigned_varint(0);
         Ok(())
     }
 }

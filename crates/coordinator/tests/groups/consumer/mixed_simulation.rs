@@ -346,6 +346,7 @@ impl Simulation {
     }
 
     fn check(&self) {
+        self.harness.check_history();
         let classic = self.harness.coordinator.describe_group(GROUP, 5);
         let consumer = self.harness.described();
         let classic = classic.members.iter().map(|member| &*member.member_id);

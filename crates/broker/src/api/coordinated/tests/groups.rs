@@ -49,6 +49,7 @@ async fn groups_are_described_in_every_version() {
         let request = DescribeGroupsRequest {
             groups: ["g", "nobody", "secret"].map(Into::into).into(),
             include_authorized_operations: version >= 3,
+            include_rebalances: version == 5,
         };
         let answer = node.ask(version, &request).await;
         let answer = answer.decode().unwrap();
@@ -66,6 +67,8 @@ async fn groups_are_described_in_every_version() {
         assert_eq!(*member.member_assignment, *b"all");
         let operations = if version >= 3 { 3_400 } else { i32::MIN };
         assert_eq!(group.authorized_operations, operations);
+        let causes = group.rebalances.as_ref().map(Vec::len);
+        assert_eq!(causes, request.include_rebalances.then_some(1));
         let nobody = find("nobody").unwrap();
         let error = match version {
             ..6 => ErrorCode::NONE,
@@ -75,6 +78,7 @@ async fn groups_are_described_in_every_version() {
         let secret = find("secret").unwrap();
         assert_eq!(secret.error_code, ErrorCode::GROUP_AUTHORIZATION_FAILED);
         assert_eq!(secret.authorized_operations, i32::MIN);
+        assert_eq!(secret.rebalances, None);
     }
 }
 
