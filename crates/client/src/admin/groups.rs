@@ -140,6 +140,13 @@ impl Admin {
         Ok(groups)
     }
 
+    /// Lists the groups that each of these brokers coordinates.
+    #[must_use = "each item may have failed"]
+    pub async fn list_groups_of(&self, brokers: &[i32]) -> Outcomes<i32, Vec<GroupListing>> {
+        let call = Call::idempotent("listGroups");
+        self.call_nodes(call, brokers, |attempt, _| list(attempt, &[], &[])).await
+    }
+
     /// Describes classic groups and consumer groups.
     ///
     /// ```no_run
@@ -207,7 +214,7 @@ impl Admin {
     }
 }
 
-fn routed(ids: &[impl AsRef<str>]) -> BTreeMap<String, Route> {
+pub(super) fn routed(ids: &[impl AsRef<str>]) -> BTreeMap<String, Route> {
     let ids = ids.iter().map(|id| id.as_ref().to_owned());
     ids.map(|id| (id.clone(), Route::GroupCoordinator(id))).collect()
 }

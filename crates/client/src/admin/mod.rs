@@ -19,6 +19,7 @@ mod offsets;
 mod partitions;
 mod quorum;
 mod quotas;
+mod rebalances;
 mod replicas;
 mod retry;
 mod routes;
@@ -46,6 +47,7 @@ pub use groups::{ConsumerGroupDescription, GroupListing, GroupType, MemberDescri
 pub use offsets::{ListedOffset, OffsetSpec};
 pub use quorum::{QuorumInfo, QuorumReplica, VoterEndpoint};
 pub use quotas::{ClientQuotaEntity, QuotaMatch, QuotaOp};
+pub use rebalances::Rebalance;
 pub use replicas::{ElectionType, LogDirDescription, Reassignment, ReplicaInfo};
 pub use scram::{ScramCredentialChange, ScramCredentialInfo};
 pub use security::Principal;

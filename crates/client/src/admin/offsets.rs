@@ -1,5 +1,6 @@
 //! Offsets: those of partitions, and those that groups have committed.
 
+use std::borrow::Cow;
 use std::collections::BTreeMap;
 
 use protocol::generated::delete_records_request::{DeleteRecordsPartition, DeleteRecordsTopic};
@@ -10,6 +11,7 @@ use protocol::generated::offset_commit_request::{
 use protocol::generated::offset_delete_request::{
     OffsetDeleteRequestPartition, OffsetDeleteRequestTopic,
 };
+use protocol::generated::offset_fetch_request::OffsetFetchRequestGroup;
 use protocol::generated::{
     DeleteRecordsRequest, ListOffsetsRequest, OffsetCommitRequest, OffsetDeleteRequest,
     OffsetFetchRequest,
@@ -17,6 +19,7 @@ use protocol::generated::{
 use protocol::{ApiKey, ErrorCode};
 
 use super::call::{Call, Route};
+use super::groups::routed;
 use super::partitions::{self, to_leaders};
 use super::retry::Attempt;
 use super::{Admin, Outcomes};
@@ -24,6 +27,11 @@ use crate::record::by_topic;
 use crate::{Error, OffsetAndMetadata, Result, TopicPartition};
 
 const LIST_OFFSETS_VERSION: i16 = 11;
+/// The first version of OffsetFetch with a list of groups.
+const OFFSET_FETCH_BATCHED: i16 = 8;
+const OFFSET_FETCH: Call = Call::idempotent("offsetFetch(api=FIND_COORDINATOR)");
+
+type Committed = BTreeMap<TopicPartition, OffsetAndMetadata>;
 
 /// The offset to look up in a partition.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -141,31 +149,18 @@ impl Admin {
         &self,
         group_id: &str,
     ) -> Result<BTreeMap<TopicPartition, OffsetAndMetadata>> {
-        let send = |attempt: Attempt| async move {
-            let group_id = group_id.to_owned();
-            let request = OffsetFetchRequest { group_id, topics: None, ..Default::default() };
-            // Later versions only add batches of groups, and fields for members.
-            let response = attempt.send(&request, 7).await?;
-            let response = response.decode()?;
-            Error::check(response.error_code, None)?;
-            let mut offsets = BTreeMap::new();
-            for topic in response.topics {
-                for it in topic.partitions {
-                    if it.error_code == ErrorCode::NONE && it.committed_offset >= 0 {
-                        let offset = OffsetAndMetadata {
-                            offset: it.committed_offset,
-                            leader_epoch: Some(it.committed_leader_epoch).filter(|it| *it >= 0),
-                            metadata: it.metadata.unwrap_or_default().into_owned(),
-                        };
-                        offsets
-                            .insert(partitions::listed(&topic.name, it.partition_index)?, offset);
-                    }
-                }
-            }
-            Ok(offsets)
-        };
-        let call = Call::idempotent("offsetFetch(api=FIND_COORDINATOR)");
-        self.call(call, Route::GroupCoordinator(group_id.to_owned()), send).await
+        let send = |attempt: Attempt| async move { fetch_offsets(&attempt, group_id).await };
+        self.call(OFFSET_FETCH, Route::GroupCoordinator(group_id.to_owned()), send).await
+    }
+
+    /// As [`Self::list_consumer_group_offsets`] for several groups, with one request to each
+    /// coordinator (KIP-709).
+    #[must_use = "each item may have failed"]
+    pub async fn list_offsets_of_groups(
+        &self,
+        ids: &[impl AsRef<str>],
+    ) -> Outcomes<String, BTreeMap<TopicPartition, OffsetAndMetadata>> {
+        self.call_each(OFFSET_FETCH, routed(ids), fetch_offsets_of_groups).await
     }
 
     /// Commits offsets for a group that has no members.
@@ -271,6 +266,66 @@ async fn list_offsets(
         }
     }
     Ok(outcomes)
+}
+
+async fn fetch_offsets(attempt: &Attempt, group_id: &str) -> Result<Committed> {
+    let group_id = group_id.to_owned();
+    let request = OffsetFetchRequest { group_id, topics: None, ..Default::default() };
+    let response = attempt.send(&request, OFFSET_FETCH_BATCHED - 1).await?;
+    let response = response.decode()?;
+    Error::check(response.error_code, None)?;
+    let mut offsets = Committed::new();
+    for topic in response.topics {
+        for it in topic.partitions {
+            if it.error_code == ErrorCode::NONE && it.committed_offset >= 0 {
+                let offset = committed(it.committed_offset, it.committed_leader_epoch, it.metadata);
+                offsets.insert(partitions::listed(&topic.name, it.partition_index)?, offset);
+            }
+        }
+    }
+    Ok(offsets)
+}
+
+async fn fetch_offsets_of_groups(
+    attempt: Attempt,
+    ids: Vec<String>,
+) -> Result<Outcomes<String, Committed>> {
+    let mut outcomes = Outcomes::new();
+    let version = attempt.connection.version(ApiKey::OffsetFetch, OFFSET_FETCH_BATCHED)?;
+    if version < OFFSET_FETCH_BATCHED {
+        for id in ids {
+            let offsets = fetch_offsets(&attempt, &id).await;
+            outcomes.insert(id, offsets);
+        }
+        return Ok(outcomes);
+    }
+    let groups = ids.into_iter().map(|group_id| OffsetFetchRequestGroup {
+        group_id,
+        topics: None,
+        ..Default::default()
+    });
+    let request = OffsetFetchRequest { groups: groups.collect(), ..Default::default() };
+    let response = attempt.send(&request, version).await?;
+    for group in response.decode()?.groups {
+        let mut offsets = Committed::new();
+        for topic in group.topics {
+            for it in topic.partitions {
+                if it.error_code == ErrorCode::NONE && it.committed_offset >= 0 {
+                    let offset =
+                        committed(it.committed_offset, it.committed_leader_epoch, it.metadata);
+                    offsets.insert(partitions::listed(&topic.name, it.partition_index)?, offset);
+                }
+            }
+        }
+        let outcome = Error::check(group.error_code, None).map(|()| offsets);
+        outcomes.insert(group.group_id.into_owned(), outcome);
+    }
+    Ok(outcomes)
+}
+
+fn committed(offset: i64, epoch: i32, metadata: Option<Cow<'_, str>>) -> OffsetAndMetadata {
+    let metadata = metadata.unwrap_or_default().into_owned();
+    OffsetAndMetadata { offset, leader_epoch: (epoch >= 0).then_some(epoch), metadata }
 }
 
 fn commit_of(partition_index: i32, offset: &OffsetAndMetadata) -> OffsetCommitRequestPartition {

@@ -8,11 +8,7 @@ use protocol::ErrorCode;
 
 use super::Admin;
 use super::call::Route;
-use crate::probe::join_all;
-use crate::{Error, ErrorKind, Metadata, Node, Result, TopicPartition};
-
-/// The number of coordinator lookups in flight.
-const LOOKUP_COUNT_MAX: usize = 64;
+use crate::{CoordinatorKind, Error, ErrorKind, Metadata, Node, Result, TopicPartition};
 
 impl Admin {
     /// Any broker, which forwards the request, or the active controller if the client is connected
@@ -66,12 +62,14 @@ impl Admin {
         distinct.sort_unstable();
         distinct.dedup();
         let mut coordinators = BTreeMap::new();
-        for chunk in distinct.chunks(LOOKUP_COUNT_MAX) {
-            let keys = chunk.iter().filter_map(|route| route.coordinator_key());
-            let lookups: Vec<_> =
-                keys.map(|(kind, key)| self.cluster.find_coordinator(kind, key)).collect();
-            let found = join_all(lookups).await;
-            coordinators.extend(chunk.iter().copied().zip(found));
+        for kind in [CoordinatorKind::Group, CoordinatorKind::Transaction] {
+            let of_kind = distinct.iter().filter_map(|route| {
+                let (_, key) = route.coordinator_key().filter(|(it, _)| *it == kind)?;
+                Some((*route, key))
+            });
+            let (routes, keys): (Vec<&Route>, Vec<&str>) = of_kind.unzip();
+            let found = self.cluster.find_coordinators(kind, &keys).await;
+            coordinators.extend(routes.into_iter().zip(found));
         }
         coordinators
     }

@@ -17,6 +17,7 @@ use protocol::generated::list_offsets_response::{
 use protocol::generated::list_partition_reassignments_response::{
     OngoingPartitionReassignment, OngoingTopicReassignment,
 };
+use protocol::generated::offset_fetch_response::{OffsetFetchResponse, OffsetFetchResponseGroup};
 use protocol::generated::write_txn_markers_response::{
     WritableTxnMarkerPartitionResult, WritableTxnMarkerResult, WritableTxnMarkerTopicResult,
 };
@@ -428,4 +429,31 @@ async fn every_call_can_be_spawned_and_ends_when_the_broker_is_silent() {
         [per_item.concat(), whole.map(|error| error.map(|it| it.kind())).to_vec()].concat()
     });
     assert_eq!(calls.await.unwrap(), [Some(ErrorKind::Timeout); 30]);
+}
+
+#[tokio::test(start_paused = true)]
+async fn the_offsets_of_many_groups_take_few_requests_and_fail_separately() {
+    let (mock, request_count) = (MockCluster::new(), Arc::new(Mutex::new(0)));
+    let counted = Arc::clone(&request_count);
+    let node = mock.add_scripted_node(1, move |request| {
+        *counted.lock().unwrap() += 1;
+        let RequestBody::OffsetFetch(request) = request else { return Reaction::Default };
+        let groups = request.groups.iter().map(|group| OffsetFetchResponseGroup {
+            group_id: group.group_id.clone().into(),
+            error_code: match group.group_id.as_str() {
+                "7" => ErrorCode::GROUP_AUTHORIZATION_FAILED,
+                _ => ErrorCode::NONE,
+            },
+            topics: Vec::new(),
+        });
+        let response = OffsetFetchResponse { groups: groups.collect(), ..Default::default() };
+        Reaction::Answer(ResponseBody::OffsetFetch(response))
+    });
+    node.await;
+    let admin = Admin::new(&mock.connect().await).unwrap();
+    *request_count.lock().unwrap() = 0;
+    let ids: Vec<String> = (0..999).map(|id| id.to_string()).chain(["x".repeat(40_000)]).collect();
+    let outcomes = admin.list_offsets_of_groups(&ids).await;
+    assert_eq!(outcomes.values().filter(|outcome| outcome.is_ok()).count(), 998);
+    assert_eq!(*request_count.lock().unwrap(), 3);
 }

@@ -3,7 +3,7 @@
 //! Invariant: one refresh runs at a time. Callers that arrive meanwhile share the next request of
 //! their scope, so at most three requests wait, however many callers there are.
 
-use std::collections::{BTreeSet, VecDeque};
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -24,6 +24,8 @@ const DESCRIBE_CLUSTER_VERSION: i16 = 2;
 const FIND_COORDINATOR_VERSION: i16 = 6;
 /// The first version of FindCoordinator with a list of keys.
 const FIND_COORDINATOR_BATCHED: i16 = 4;
+/// The number of keys in one FindCoordinator request.
+const LOOKUP_KEY_COUNT_MAX: usize = 500;
 /// The endpoint type of controllers in DescribeCluster.
 const CONTROLLER_ENDPOINTS: i8 = 2;
 
@@ -71,6 +73,28 @@ impl Cluster {
         let node = self.on_any_node(&|it| Box::pin(find_coordinator(it, kind, key))).await??;
         Arc::make_mut(&mut lock(&self.0.metadata)).insert_node(node.clone());
         Ok(node)
+    }
+
+    /// As [`Self::find_coordinator`] for each key, in batches (KIP-699).
+    pub(crate) async fn find_coordinators(
+        &self,
+        kind: CoordinatorKind,
+        keys: &[&str],
+    ) -> Vec<Result<Node>> {
+        let mut found = Vec::with_capacity(keys.len());
+        for keys in keys.chunks(LOOKUP_KEY_COUNT_MAX) {
+            match self.on_any_node(&|it| Box::pin(find_coordinators(it, kind, keys))).await {
+                Ok(nodes) => found.extend(nodes),
+                Err(error) => found.extend(vec![Err(error); keys.len()]),
+            }
+        }
+        let mut cache = lock(&self.0.metadata);
+        for node in found.iter().flatten() {
+            if cache.node(node.id).is_none_or(|known| known.address != node.address) {
+                Arc::make_mut(&mut cache).insert_node(node.clone());
+            }
+        }
+        found
     }
 
     /// The first refresh.
@@ -216,6 +240,40 @@ impl RefreshQueue {
         });
         &mut self.waiting[position]
     }
+}
+
+/// The outer error is a failure of this node; the inner ones are those of the keys.
+async fn find_coordinators(
+    connection: Connection,
+    kind: CoordinatorKind,
+    keys: &[&str],
+) -> Result<Vec<Result<Node>>> {
+    let version = connection.version(ApiKey::FindCoordinator, FIND_COORDINATOR_VERSION)?;
+    // A key that cannot be encoded must not fail the others.
+    let is_encodable = |key: &str| i16::try_from(key.len()).is_ok();
+    let mut found = BTreeMap::new();
+    if version >= FIND_COORDINATOR_BATCHED {
+        let mut request = FindCoordinatorRequest { key_type: kind as i8, ..Default::default() };
+        request.coordinator_keys =
+            keys.iter().filter(|key| is_encodable(key)).map(|key| (*key).into()).collect();
+        let response = connection.send(&request, version).await?;
+        for it in response.decode()?.coordinators {
+            let node = match Error::check(it.error_code, it.error_message.as_deref()) {
+                Ok(()) => Ok(Node::from_response(it.node_id, &it.host, it.port, None)?),
+                Err(error) => Err(error),
+            };
+            found.insert(it.key.into_owned(), node);
+        }
+    }
+    let mut nodes = Vec::with_capacity(keys.len());
+    for key in keys {
+        nodes.push(match found.remove(*key) {
+            Some(node) => node,
+            None if is_encodable(key) => find_coordinator(connection.clone(), kind, key).await?,
+            None => Err(Error::new(ErrorKind::InvalidArgument, "an id is too long")),
+        });
+    }
+    Ok(nodes)
 }
 
 /// The outer error is a failure of this node; the inner one is the error of the response.
