@@ -6,6 +6,7 @@
 #![deny(unsafe_code)]
 
 mod connect;
+mod console;
 mod failure;
 mod node_tools;
 mod server;

@@ -312,7 +312,7 @@ pub(crate) fn warn_of_unknown(properties: &Properties) {
 }
 
 /// The message of a failure: the broker's, if it has refused, else that of the error.
-pub(crate) fn words_of(error: &anyhow::Error) -> String {
+pub fn words_of(error: &anyhow::Error) -> String {
     match find_exception(error) {
         Some(exception) => exception.message,
         None => format!("{error:#}"),

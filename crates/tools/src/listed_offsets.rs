@@ -6,7 +6,7 @@ use client::admin::OffsetSpec;
 use client::{Admin, TopicPartition};
 
 /// A partition: topic and id.
-pub(crate) type Partition = (String, i32);
+pub type Partition = (String, i32);
 
 /// The name of a partition in Kafka's clients, such as `topic-0`.
 pub fn name((topic, id): &Partition) -> String {
@@ -25,12 +25,12 @@ pub fn some_names(partitions: &[Partition]) -> String {
 }
 
 /// A partition as the admin client takes it.
-pub(crate) fn to_client((topic, id): &Partition) -> TopicPartition {
+pub fn to_client((topic, id): &Partition) -> TopicPartition {
     TopicPartition::new(topic.as_str(), *id)
 }
 
 /// A result of the admin client, with the partitions of the tools as its keys.
-pub(crate) fn from_client<T>(map: BTreeMap<TopicPartition, T>) -> BTreeMap<Partition, T> {
+pub fn from_client<T>(map: BTreeMap<TopicPartition, T>) -> BTreeMap<Partition, T> {
     map.into_iter().map(|(key, value)| ((key.topic, key.partition), value)).collect()
 }
 

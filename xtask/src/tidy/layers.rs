@@ -125,6 +125,10 @@ const LAYERS: &[Layer] = &[
             "klamm-client",
         ],
     ),
+    shell(
+        "console",
+        &["protocol", "java", "security", "net", "klamm-client", "tools", "klamm-connect"],
+    ),
     pure("znode", &["protocol", "security"]),
     shell(
         "zookeeper",
@@ -163,6 +167,7 @@ const LAYERS: &[Layer] = &[
             "connect-postgres-sink",
             "connect-postgres-source",
             "connect-s3",
+            "console",
             "zookeeper",
             "zookeeper-shell",
         ],

@@ -7,6 +7,7 @@ use tools::shell::arguments::{Grammar, OptionSpec, UsageError, Values, help_of_o
 use tools::shell::output::Format;
 
 use super::START;
+use super::consoles::{self, CONSOLE, CONSOLE_PORT};
 
 const OPTIONS: &[OptionSpec] = &[
     OptionSpec::optional(
@@ -16,6 +17,8 @@ const OPTIONS: &[OptionSpec] = &[
     ),
     PORT,
     DATA,
+    CONSOLE,
+    CONSOLE_PORT,
     OptionSpec::flag(
         "daemon",
         "Run in the background, and wait until the node is ready. Its output goes to \
@@ -59,6 +62,8 @@ pub(crate) struct StartArguments {
     pub(crate) file: Option<PathBuf>,
     /// `key=value`, in their order.
     pub(crate) overrides: Vec<String>,
+    /// The port of the web console, if one is to be started.
+    pub(crate) console_port: Option<u16>,
 }
 
 pub(crate) const GRAMMAR: Grammar = Grammar::of_options(ABOUT, OPTIONS).with_operands("[FILE]");
@@ -111,7 +116,9 @@ pub(crate) fn parse(program: &str, arguments: &[String]) -> Result<Parsed, Usage
         return Err(error(message));
     }
     overrides.extend(parsed.values.all("override").map(str::to_owned));
-    let arguments = StartArguments { file, overrides };
+    let console_port =
+        consoles::requested_port(&parsed.values).map_err(|cause| error(cause.to_string()))?;
+    let arguments = StartArguments { file, overrides, console_port };
     Ok(match parsed.values.has("daemon") {
         true => Parsed::Launch(arguments),
         false => Parsed::Start(arguments),
@@ -153,6 +160,7 @@ mod tests {
     fn the_file_may_be_left_out_and_overrides_keep_their_order() {
         let check = |line, file: Option<&str>, overrides: &[&str]| {
             let expected = StartArguments {
+                console_port: None,
                 file: file.map(PathBuf::from),
                 overrides: overrides.iter().map(|text| (*text).to_owned()).collect(),
             };
@@ -180,7 +188,11 @@ mod tests {
     #[test]
     fn a_node_is_for_the_background_with_one_dash_or_two() {
         let check = |line| {
-            let expected = StartArguments { file: Some("x".into()), overrides: Vec::new() };
+            let expected = StartArguments {
+                console_port: None,
+                file: Some("x".into()),
+                overrides: Vec::new(),
+            };
             assert_eq!(parse_line(line), Ok(Parsed::Launch(expected)), "{line}");
         };
         check("-daemon x");

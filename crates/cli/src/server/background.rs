@@ -27,7 +27,7 @@ use tools::signals::{OnHangup, Signals};
 
 use super::START;
 use super::arguments::StartArguments;
-use super::status;
+use super::{consoles, status};
 
 /// The environment variable that tells a process that it is started in the background, and by
 /// which process: inherited by anybody else, it says nothing.
@@ -97,6 +97,7 @@ impl Launch {
         if is_json {
             words.push("--output=json".into());
         }
+        words.extend(arguments.console_port.map(|port| format!("--console-port={port}").into()));
         for text in &arguments.overrides {
             words.push("--override".into());
             words.push(text.into());
@@ -157,6 +158,11 @@ impl Launch {
                     "{ready}it runs in the background as process {pid} and logs to {shown}\n"
                 );
                 status::print_ready(started.pid, &text, out)?;
+                if let Some(url) =
+                    consoles::announced_url(&ready).filter(|_| out.objects().is_some())
+                {
+                    consoles::print_url(url, out)?;
+                }
                 Ok(Ok(started.pid))
             }
             Err(status) => {

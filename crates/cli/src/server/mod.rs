@@ -9,6 +9,7 @@ mod bootstrap_servers;
 mod c_library;
 mod catching_up;
 pub(crate) mod cluster;
+pub(crate) mod consoles;
 mod container;
 mod control;
 mod credentials;
@@ -49,7 +50,9 @@ pub(crate) use control::Control;
 pub(crate) use descriptors::raise_limit as raise_descriptor_limit;
 pub(crate) use logging::install as install_log;
 pub(crate) use panics::abort_at_panics;
-pub(crate) use presence::{Presence, WORKER_PROCESS_NAME, ZOOKEEPER_PROCESS_NAME};
+pub(crate) use presence::{
+    CONSOLE_PROCESS_NAME, Presence, WORKER_PROCESS_NAME, ZOOKEEPER_PROCESS_NAME,
+};
 pub(crate) use restart::{CONTROL as RESTART, run as restart};
 pub(crate) use run::run;
 pub(crate) use status::{CONTROL as STATUS, run as status};

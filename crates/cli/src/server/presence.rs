@@ -37,6 +37,9 @@ pub(super) const PROCESS_NAME: &str = "klamm-server";
 /// The name of a Connect worker, which the commands on nodes therefore do not find.
 pub(crate) const WORKER_PROCESS_NAME: &str = "klamm-connect";
 
+/// The name of a web console in the background.
+pub(crate) const CONSOLE_PROCESS_NAME: &str = "klamm-console";
+
 /// The name of a ZooKeeper server.
 pub(crate) const ZOOKEEPER_PROCESS_NAME: &str = "klamm-zookeeper";
 pub(super) const ZOOKEEPER_TLS_LISTENER: &str = "SSL";
@@ -191,7 +194,7 @@ fn whole(path: &Path) -> PathBuf {
     absolute(path).unwrap_or_else(|_| path.to_owned())
 }
 
-fn advertised_listeners(node: &Node, config: &BrokerConfig) -> Vec<ListenerStatement> {
+pub(super) fn advertised_listeners(node: &Node, config: &BrokerConfig) -> Vec<ListenerStatement> {
     let listeners = &config.listeners;
     let listeners = listeners.advertised.iter().chain(&listeners.controller_advertised);
     let statements = listeners.map(|listener| {

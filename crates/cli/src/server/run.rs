@@ -20,6 +20,7 @@ use tools::system;
 
 use super::arguments::{self, Parsed, StartArguments};
 use super::background::{self, Launch, Starter};
+use super::consoles::{self, NodeConsole};
 use super::occupants::name_occupant;
 use super::presence::{PROCESS_NAME, Presence};
 use super::start::{Prepared, Process};
@@ -90,12 +91,16 @@ impl Running<'_> {
         let line = ready_line(&node, &config, is_new);
         // The output may be closed or full; the node runs without it, as it does without its log.
         let _ = status::print_ready(getpid(), &format!("{line}\n"), out);
+        let console =
+            arguments.console_port.and_then(|port| self.start_console(&node, &config, port, out));
         if let Some(starter) = self.starter.take() {
             // The starter shows standard error, and not the log.
             for warning in node.warnings() {
                 let _ = writeln!(io::stderr(), "warning: node {}: {warning}", config.node.id);
             }
-            starter.release(&line)?;
+            let address =
+                console.as_ref().map(|it| format!("\n{}", consoles::announcement(&it.url)));
+            starter.release(&(line + &address.unwrap_or_default()))?;
         }
         let caught = {
             let mut unregistered = pin!(node.unregistered());
@@ -146,6 +151,24 @@ impl Running<'_> {
         let config = Arc::new(config);
         let node = Node::start(environment, Arc::clone(&config), directories).await;
         Ok(Started { node: node.context("start node")?, config, is_new })
+    }
+
+    /// The node keeps running without a console that fails to start.
+    fn start_console(
+        &self,
+        node: &Node,
+        config: &BrokerConfig,
+        port: u16,
+        out: &mut dyn Output,
+    ) -> Option<NodeConsole> {
+        let started = NodeConsole::start(node, config, port, out.objects().is_some());
+        let _ = match &started {
+            // In the background, the output is a log file, which must not get the token.
+            Ok(_) if self.starter.is_some() => Ok(()),
+            Ok(console) => consoles::print_url(&console.url, out),
+            Err(error) => writeln!(io::stderr(), "warning: {error:#}"),
+        };
+        started.ok()
     }
 }
 

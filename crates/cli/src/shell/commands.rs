@@ -20,7 +20,7 @@ use tools::shell::output::Output;
 use super::{completions, manual};
 use crate::connect::{connectors, worker};
 use crate::node_tools::{metadata_shell, storage};
-use crate::{server, zookeeper};
+use crate::{console, server, zookeeper};
 
 /// A row of the table of commands.
 pub(crate) struct Command {
@@ -116,6 +116,14 @@ pub(crate) const COMMANDS: &[Command] = &[
         grammar: cluster::health::TOOL.grammar(),
         marks_failures: false,
         run: cluster::health::run,
+    },
+    Command {
+        words: &["console"],
+        tool: "kafka-web-console",
+        about: "Show a cluster in a web browser.",
+        grammar: console::CONTROL.grammar(),
+        marks_failures: false,
+        run: console::run,
     },
     Command {
         words: &["storage"],

@@ -30,4 +30,5 @@ pub(crate) use listeners::parse_address;
 pub use loggers::LogFilter;
 pub(crate) use loggers::Loggers;
 pub(crate) use server::RestServer;
+pub use tls::acceptor as https_acceptor;
 pub(crate) use tls::listener_settings;

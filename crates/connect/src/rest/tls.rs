@@ -16,7 +16,7 @@ pub(crate) fn listener_settings(worker: &ConfigMap, listeners_key: &str) -> Conf
 }
 
 /// Reads the stores, and returns the acceptor with its `ssl.client.auth`.
-pub(super) fn acceptor(settings: &ConfigMap) -> Result<(TlsAcceptor, ClientAuth)> {
+pub fn acceptor(settings: &ConfigMap) -> Result<(TlsAcceptor, ClientAuth)> {
     let client_auth = settings.get("ssl.client.auth").unwrap_or("none");
     let client_auth = match client_auth.trim().to_ascii_lowercase().as_str() {
         "none" => ClientAuth::None,

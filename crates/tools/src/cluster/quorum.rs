@@ -119,7 +119,7 @@ impl QuorumReplica {
     }
 
     /// Whether it has stopped fetching from the leader, or has never started.
-    pub(crate) fn is_down(&self) -> bool {
+    pub fn is_down(&self) -> bool {
         self.silent_ms.map_or(self.lag.is_none(), |silent_ms| silent_ms > FETCH_TIMEOUT_MS)
     }
 }

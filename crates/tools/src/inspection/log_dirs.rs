@@ -14,23 +14,23 @@ use crate::listed_offsets::Partition;
 
 /// A log directory.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
-pub(crate) struct LogDir {
+pub struct LogDir {
     pub path: String,
-    pub(crate) is_offline: bool,
+    pub is_offline: bool,
     /// The size of its file system; none before Kafka 3.3, or while it is offline.
-    pub(crate) total_bytes: Option<u64>,
-    pub(crate) usable_bytes: Option<u64>,
+    pub total_bytes: Option<u64>,
+    pub usable_bytes: Option<u64>,
     /// The sizes of the requested replicas.
     pub sizes: BTreeMap<Partition, u64>,
     /// The sizes of the requested replicas that are being copied here from another directory.
-    pub(crate) future_sizes: BTreeMap<Partition, u64>,
+    pub future_sizes: BTreeMap<Partition, u64>,
 }
 
 /// Asks the broker at this address. The inner error is its refusal, such as a missing permission.
 ///
 /// # Errors
 /// When it does not respond.
-pub(super) async fn describe(
+pub async fn describe(
     probe: &Probe,
     address: &Address,
     partitions: &BTreeSet<&Partition>,

@@ -1,11 +1,12 @@
 //! The state of a cluster as plain data, collected with standard Kafka requests.
 //!
-//! Not the job of this module: judging the state, and printing it.
+//! Not the job of this module: printing. The tools and the web console both show it.
 //!
 //! Invariants:
 //! - Brokers are queried concurrently, so any number of silent brokers costs one timeout per step.
 //! - The number of requests grows with the brokers, not with the topics or partitions.
 
+pub mod findings;
 mod log_dirs;
 mod snapshot;
 mod topology;
@@ -15,24 +16,23 @@ mod transfers;
 use anyhow::Result;
 use client::probe::join_all;
 
-pub(crate) use log_dirs::LogDir;
-pub(crate) use snapshot::BrokerReport;
-pub use snapshot::Snapshot;
-#[cfg(test)]
-pub use topology::Broker;
-pub use topology::{PartitionState, Topology};
-pub(crate) use transactions::{OpenTransaction, Transactions};
-pub(crate) use transfers::{Destination, Transfer, measure_transfers};
+pub use log_dirs::{LogDir, describe as describe_log_dirs};
+pub use snapshot::{BrokerReport, Snapshot};
+pub use topology::{Broker, PartitionState, Topology};
+pub use transactions::{
+    CoordinatedTransaction, OpenTransaction, Transactions, coordinated_at, idle_at,
+};
+pub use transfers::{Destination, Transfer, measure_transfers};
 
 /// The result of a request, with the reason of a failure as text.
-pub(crate) type Collected<T> = Result<T, String>;
+pub type Collected<T> = Result<T, String>;
 
-fn collected<T>(result: Result<T>) -> Collected<T> {
+pub fn collected<T>(result: Result<T>) -> Collected<T> {
     result.map_err(|error| crate::cluster::words_of(&error))
 }
 
 /// The indexes of sorted partitions, grouped by topic as requests list them.
-fn by_topic<'a>(
+pub fn by_topic<'a>(
     partitions: impl IntoIterator<Item = &'a (String, i32)>,
 ) -> Vec<(&'a str, Vec<i32>)> {
     let mut topics: Vec<(&str, Vec<i32>)> = Vec::new();

@@ -25,21 +25,21 @@ pub struct Snapshot {
     /// As the source sees it.
     pub quorum: QuorumState,
     /// For each unfenced broker, its report or the reason why it did not respond.
-    pub(crate) reports: BTreeMap<i32, Collected<BrokerReport>>,
+    pub reports: BTreeMap<i32, Collected<BrokerReport>>,
     /// `min.insync.replicas` of the topics that have a replica out of sync.
     pub min_isr: BTreeMap<String, usize>,
-    pub(crate) reassignments: Collected<BTreeMap<Partition, Reassignment>>,
+    pub reassignments: Collected<BTreeMap<Partition, Reassignment>>,
     /// The progress of all reassignments together.
-    pub(crate) transfer: Transfer,
-    pub(crate) transactions: Transactions,
+    pub transfer: Transfer,
+    pub transactions: Transactions,
 }
 
 /// The responses of one broker.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) struct BrokerReport {
+pub struct BrokerReport {
     pub log_dirs: Collected<Vec<LogDir>>,
     /// The reason why its open transactions are not known.
-    pub(crate) producers_error: Option<String>,
+    pub producers_error: Option<String>,
     pub quorum: QuorumState,
 }
 

@@ -31,7 +31,7 @@ pub struct Topology {
 pub struct Broker {
     /// As advertised.
     pub address: Address,
-    pub(crate) is_fenced: bool,
+    pub is_fenced: bool,
 }
 
 /// The replicas of a partition.
@@ -85,7 +85,7 @@ impl Topology {
     }
 
     /// The ids and addresses of the brokers that are not fenced.
-    pub(crate) fn unfenced(&self) -> impl Iterator<Item = (i32, &Address)> {
+    pub fn unfenced(&self) -> impl Iterator<Item = (i32, &Address)> {
         let unfenced = self.brokers.iter().filter(|(_, broker)| !broker.is_fenced);
         unfenced.map(|(id, broker)| (*id, &broker.address))
     }

@@ -17,27 +17,38 @@ use crate::listed_offsets::Partition;
 
 /// The transactions that may hang.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) struct Transactions {
+pub struct Transactions {
     /// Open transactions without a write for longer than the transaction timeout.
     pub idle: Vec<OpenTransaction>,
     /// The producer ids and partitions of those that a coordinator will still complete. It takes
     /// the responses of all coordinators to know that.
-    pub(crate) coordinated: Collected<BTreeSet<(i64, Partition)>>,
+    pub coordinated: Collected<BTreeSet<(i64, Partition)>>,
 }
 
 /// An open transaction in one partition.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) struct OpenTransaction {
+pub struct OpenTransaction {
     pub partition: Partition,
-    pub(crate) producer_id: i64,
-    pub(crate) start_offset: i64,
+    pub producer_id: i64,
+    pub start_offset: i64,
+}
+
+/// A transaction as its coordinator describes it.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct CoordinatedTransaction {
+    pub transactional_id: String,
+    pub producer_id: i64,
+    pub state: String,
+    pub start_ms: i64,
+    pub timeout_ms: i32,
+    pub partitions: Vec<Partition>,
 }
 
 /// The open transactions without a write since `since_ms`, in the partitions that a broker leads.
 ///
 /// # Errors
 /// When the broker does not respond, or denies access to a topic.
-pub(super) async fn idle_at(
+pub async fn idle_at(
     probe: &Probe,
     topology: &Topology,
     (id, address): (i32, &Address),
@@ -81,16 +92,25 @@ impl Transactions {
             coordinated.with_context(|| format!("list the transactions of broker {id}"))
         });
         let responses: Result<Vec<_>> = join_all(requests).await.into_iter().collect();
-        let coordinated = collected(responses).map(|all| all.into_iter().flatten().collect());
+        let coordinated = collected(responses).map(|all| {
+            let keys = all.into_iter().flatten().flat_map(|it| {
+                it.partitions.into_iter().map(move |partition| (it.producer_id, partition))
+            });
+            keys.collect()
+        });
         Self { idle, coordinated }
     }
 }
 
-async fn coordinated_at(
+/// The transactions of these producers that the broker at this address coordinates.
+///
+/// # Errors
+/// When the broker does not respond, or rejects a request.
+pub async fn coordinated_at(
     probe: &Probe,
     address: &Address,
     producer_ids: &BTreeSet<i64>,
-) -> Result<Vec<(i64, Partition)>> {
+) -> Result<Vec<CoordinatedTransaction>> {
     let producer_id_filters = producer_ids.iter().copied().collect();
     let request = ListTransactionsRequest { producer_id_filters, ..Default::default() };
     let listed = probe.send(address, &request).await?;
@@ -104,10 +124,17 @@ async fn coordinated_at(
         if state.error_code != ErrorCode::TRANSACTIONAL_ID_NOT_FOUND {
             Error::check(state.error_code, None)?;
         }
-        for topic in &state.topics {
-            let partitions = topic.partitions.iter().map(|index| (topic.topic.to_string(), *index));
-            coordinated.extend(partitions.map(|partition| (state.producer_id, partition)));
-        }
+        let partitions = state.topics.iter().flat_map(|topic| {
+            topic.partitions.iter().map(|index| (topic.topic.to_string(), *index))
+        });
+        coordinated.push(CoordinatedTransaction {
+            transactional_id: state.transactional_id.to_string(),
+            producer_id: state.producer_id,
+            state: state.transaction_state.to_string(),
+            start_ms: state.transaction_start_time_ms,
+            timeout_ms: state.transaction_timeout_ms,
+            partitions: partitions.collect(),
+        });
     }
     Ok(coordinated)
 }

@@ -13,23 +13,23 @@ use crate::listed_offsets::Partition;
 
 /// A replica that is being created.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) struct Destination {
+pub struct Destination {
     pub partition: Partition,
     pub broker: i32,
     /// Whether the source is another log directory of this broker, instead of the leader.
-    pub(crate) is_local: bool,
+    pub is_local: bool,
 }
 
 /// The progress of a new replica.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
-pub(crate) struct Transfer {
+pub struct Transfer {
     /// Never more than the total.
-    pub(crate) copied_bytes: u64,
-    pub(crate) total_bytes: u64,
+    pub copied_bytes: u64,
+    pub total_bytes: u64,
 }
 
 /// Measures these replicas; none for a replica whose broker or source does not respond.
-pub(crate) async fn measure_transfers(
+pub async fn measure_transfers(
     probe: &Probe,
     topology: &Topology,
     destinations: Vec<Destination>,
@@ -81,7 +81,7 @@ fn transfer(
 
 impl Destination {
     /// The replicas that these reassignments add.
-    pub(crate) fn all_of(reassignments: &BTreeMap<Partition, Reassignment>) -> Vec<Self> {
+    pub fn all_of(reassignments: &BTreeMap<Partition, Reassignment>) -> Vec<Self> {
         let all = reassignments.iter().flat_map(|(partition, reassignment)| {
             let adding = reassignment.adding.iter();
             adding.map(|&broker| Self { partition: partition.clone(), broker, is_local: false })
@@ -92,7 +92,7 @@ impl Destination {
 
 impl Transfer {
     /// The sum of the transfers that could be measured.
-    pub(crate) fn sum<'a>(transfers: impl IntoIterator<Item = &'a Option<Self>>) -> Self {
+    pub fn sum<'a>(transfers: impl IntoIterator<Item = &'a Option<Self>>) -> Self {
         transfers.into_iter().flatten().fold(Self::default(), |sum, transfer| Self {
             copied_bytes: sum.copied_bytes.saturating_add(transfer.copied_bytes),
             total_bytes: sum.total_bytes.saturating_add(transfer.total_bytes),

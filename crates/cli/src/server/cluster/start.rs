@@ -17,6 +17,7 @@ use super::plan::{NODES, PORT, Plan, SECURE};
 use super::{DATA, directory_of, node_id, status};
 use crate::failure::message;
 use crate::server::background::{Launch, Started, Starting, log_file};
+use crate::server::consoles::{self, CONSOLE, CONSOLE_PORT};
 use crate::server::control::Control;
 use crate::server::credentials::User;
 use crate::server::ports;
@@ -26,7 +27,7 @@ pub(crate) const CONTROL: Control = Control {
     about: "Starts a test cluster on this machine, and creates it first if necessary. Each broker \
             is a background process with its own directory, and up to three are also controllers. \
             With an ID, starts only that node.",
-    options: &[NODES, SECURE, PORT, DATA, OptionSpec::HELP],
+    options: &[NODES, SECURE, PORT, DATA, CONSOLE, CONSOLE_PORT, OptionSpec::HELP],
     operand: "[ID]",
 };
 
@@ -41,6 +42,7 @@ pub(crate) fn run(call: &Call, out: &mut dyn Output) -> Result<ExitCode> {
     let path = directory_of(&values);
     let id = id.as_deref().map(node_id).transpose()?;
     let plan = Plan::of(&values)?;
+    let console_port = consoles::requested_port(&values)?;
     let found = match id {
         Some(_) => Some(ClusterDirectory::open(path)?),
         None => ClusterDirectory::find(path)?,
@@ -64,7 +66,27 @@ pub(crate) fn run(call: &Call, out: &mut dyn Output) -> Result<ExitCode> {
     if id.is_none() {
         out.heading(&next_commands(&cluster, &running, &values)?)?;
     }
+    if let Some(port) = console_port {
+        start_console(&cluster, &running, port, out)?;
+    }
     Ok(ExitCode::SUCCESS)
+}
+
+fn start_console(
+    cluster: &ClusterDirectory,
+    running: &Running,
+    port: u16,
+    out: &mut dyn Output,
+) -> Result<()> {
+    let file = cluster.is_secure().then(|| User::admin().client_file(&cluster.path));
+    let servers = bootstrap_servers(cluster, running);
+    let url = consoles::start_for_cluster(&cluster.path, &servers, file.as_deref(), port)?;
+    out.heading("")?;
+    consoles::print_url(&url, out)?;
+    if let Some(file) = file {
+        out.heading(&format!("sign in with the user name and password in {}", file.display()))?;
+    }
+    Ok(())
 }
 
 /// Starts those of the nodes that do not run, waits until they are ready, and says whether there
@@ -150,9 +172,7 @@ fn launch_of(node: &ClusterNode) -> Result<Launch> {
 
 /// Commands to try next.
 fn next_commands(cluster: &ClusterDirectory, running: &Running, values: &Values) -> Result<String> {
-    let brokers = cluster.brokers().filter_map(|node| running.get(&node.id));
-    // All brokers, so that the commands keep working when one of them is down.
-    let address = brokers.filter_map(status::address).collect::<Vec<_>>().join(",");
+    let address = bootstrap_servers(cluster, running);
     let data = values.last(DATA.long).map(|path| format!(" --data {}", quote(path)));
     let data = data.unwrap_or_default();
     let directory = directory_of(values);
@@ -179,4 +199,10 @@ fn next_commands(cluster: &ClusterDirectory, running: &Running, values: &Values)
          klamm cluster health {admin}\n\
          klamm cluster stop{data}"
     ))
+}
+
+/// All brokers, so that a client keeps working when one of them is down.
+fn bootstrap_servers(cluster: &ClusterDirectory, running: &Running) -> String {
+    let brokers = cluster.brokers().filter_map(|node| running.get(&node.id));
+    brokers.filter_map(status::address).collect::<Vec<_>>().join(",")
 }

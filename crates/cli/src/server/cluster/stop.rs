@@ -10,6 +10,7 @@ use tools::shell::output::Output;
 
 use super::directory::ClusterDirectory;
 use super::{DATA, directory_of, node_id};
+use crate::server::consoles;
 use crate::server::control::{Control, TIMEOUT_SECONDS};
 use crate::server::stop::{deadline, stop_nodes, wait};
 
@@ -41,6 +42,12 @@ pub(crate) fn stop(call: &Call, out: &mut dyn Output) -> Result<ExitCode> {
     let mut running = cluster.running()?;
     running.retain(|node, _| id.is_none_or(|id| *node == id));
     let processes: Vec<_> = running.into_values().collect();
+    if id.is_none() && consoles::stop_for_cluster(&cluster.path)? {
+        out.heading("the console has stopped")?;
+        if processes.is_empty() {
+            return Ok(ExitCode::SUCCESS);
+        }
+    }
     stop_nodes(&processes, deadline, out)?;
     Ok(ExitCode::SUCCESS)
 }

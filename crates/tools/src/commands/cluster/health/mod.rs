@@ -1,9 +1,8 @@
 //! `klamm cluster health`: the problems of a cluster, each with the next step, and then its brokers
 //! and controllers. Apache Kafka has no such tool, but its brokers serve all the requests.
 //!
-//! `inspection` collects a snapshot, `findings` judges it without I/O, and `report` prints both.
+//! `inspection` collects a snapshot and its findings, and `report` prints both.
 
-mod findings;
 mod report;
 
 use std::process::ExitCode;
@@ -17,6 +16,7 @@ use tokio::time::{sleep, timeout};
 use crate::call::Call;
 use crate::cluster::{self, ADMIN_CLIENT_ID, SILENCE};
 use crate::inspection::Snapshot;
+use crate::inspection::findings::{Severity, findings};
 use crate::java_text::calendar::Moment;
 use crate::json_line::Object;
 use crate::shell::arguments::argparse::{Parsed, Subcommand};
@@ -24,8 +24,6 @@ use crate::shell::arguments::{OptionSpec, Values};
 use crate::shell::output::Output;
 use crate::shell::words::quote;
 use crate::system;
-
-use findings::{Severity, findings};
 
 pub static TOOL: Subcommand = Subcommand {
     name: "",

@@ -5,8 +5,8 @@ use std::io;
 
 use serde_json::{Value, json};
 
-use super::findings::{Condition, Finding, Severity, condition, out_of_sync};
 use crate::cluster::quorum::{Quorum, QuorumState};
+use crate::inspection::findings::{Condition, Finding, Severity, condition, out_of_sync};
 use crate::inspection::{LogDir, Snapshot};
 use crate::json_line::{Object, array};
 use crate::measures::{bytes, count_of};

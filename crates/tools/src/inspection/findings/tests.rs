@@ -8,7 +8,7 @@ use protocol::Uuid;
 
 use super::*;
 use crate::cluster::quorum::QuorumReplica;
-use crate::inspection::{Broker, OpenTransaction, Topology, Transactions, Transfer};
+use crate::inspection::{Broker, Topology, Transactions, Transfer};
 
 const GIB: u64 = 1 << 30;
 

@@ -11,7 +11,7 @@ mod tests;
 use std::collections::BTreeSet;
 
 use crate::cluster::quorum::{Quorum, QuorumState};
-use crate::inspection::{BrokerReport, LogDir, PartitionState, Snapshot};
+use crate::inspection::{BrokerReport, LogDir, OpenTransaction, PartitionState, Snapshot};
 use crate::listed_offsets::{Partition, name, some_names};
 use crate::measures::{bytes, count_of, duration, id_list};
 
@@ -24,7 +24,7 @@ const VOTER_LAG_MAX: i64 = 10_000;
 
 /// The urgency of a finding, the highest first.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) enum Severity {
+pub enum Severity {
     /// Clients are failing or blocked.
     Critical,
     /// Redundancy is reduced, or a failure is near.
@@ -34,20 +34,20 @@ pub(super) enum Severity {
 
 /// A problem, or a fact worth knowing.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(super) struct Finding {
-    pub(super) severity: Severity,
+pub struct Finding {
+    pub severity: Severity,
     /// A stable name for scripts.
-    pub(super) check: &'static str,
-    pub(super) message: String,
-    pub(super) next_step: String,
-    pub(super) command: Option<String>,
-    pub(super) nodes: Vec<i32>,
-    pub(super) partitions: Vec<Partition>,
+    pub check: &'static str,
+    pub message: String,
+    pub next_step: String,
+    pub command: Option<String>,
+    pub nodes: Vec<i32>,
+    pub partitions: Vec<Partition>,
 }
 
 /// The condition of a partition's replicas.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum Condition {
+pub enum Condition {
     /// Without a leader, or with one that does not respond.
     Offline,
     UnderMinIsr,
@@ -63,7 +63,7 @@ struct Findings<'a> {
 }
 
 /// All findings; `connection` has the options that connect a suggested command to the cluster.
-pub(super) fn findings(snapshot: &Snapshot, connection: &str) -> Vec<Finding> {
+pub fn findings(snapshot: &Snapshot, connection: &str) -> Vec<Finding> {
     let mut findings = Findings { snapshot, connection, found: Vec::new() };
     findings.check_quorum();
     findings.check_brokers();
@@ -77,11 +77,7 @@ pub(super) fn findings(snapshot: &Snapshot, connection: &str) -> Vec<Finding> {
 }
 
 /// The condition of a partition. Replicas that a reassignment adds are not expected in the ISR.
-pub(super) fn condition(
-    snapshot: &Snapshot,
-    partition: &Partition,
-    state: &PartitionState,
-) -> Condition {
+pub fn condition(snapshot: &Snapshot, partition: &Partition, state: &PartitionState) -> Condition {
     let is_silent = |id| snapshot.reports.get(&id).is_some_and(Result::is_err);
     if state.leader.is_none_or(is_silent) {
         return Condition::Offline;
@@ -99,7 +95,7 @@ pub(super) fn condition(
 }
 
 /// The brokers whose replicas should be in the ISR and are not.
-pub(super) fn out_of_sync<'a>(
+pub fn out_of_sync<'a>(
     snapshot: &'a Snapshot,
     partition: &Partition,
     state: &'a PartitionState,
@@ -107,6 +103,25 @@ pub(super) fn out_of_sync<'a>(
     let reassignment = snapshot.reassignments.as_ref().ok().and_then(|all| all.get(partition));
     let adding = reassignment.map_or(&[][..], |reassignment| &reassignment.adding);
     state.replicas.iter().copied().filter(move |id| !state.isr.contains(id) && !adding.contains(id))
+}
+
+/// The open transactions that no coordinator will complete, or the reason why they are not known.
+pub fn hanging_transactions(snapshot: &Snapshot) -> Result<Vec<&OpenTransaction>, &str> {
+    let coordinated = snapshot.transactions.coordinated.as_ref().map_err(String::as_str)?;
+    let idle = snapshot.transactions.idle.iter();
+    let mut hanging: Vec<_> = idle
+        .filter(|open| !coordinated.contains(&(open.producer_id, open.partition.clone())))
+        .collect();
+    hanging.sort_by_key(|open| (&open.partition, open.start_offset));
+    // A coordinator that is offline lists nothing, and may still complete the transaction.
+    let mut partitions = snapshot.topology.partitions.iter();
+    if !hanging.is_empty()
+        && partitions
+            .any(|((topic, _), state)| topic == TRANSACTION_TOPIC && state.leader.is_none())
+    {
+        return Err("a transaction coordinator is offline");
+    }
+    Ok(hanging)
 }
 
 impl Findings<'_> {
@@ -314,26 +329,13 @@ impl Findings<'_> {
     }
 
     fn check_transactions(&mut self) {
-        let snapshot = self.snapshot;
-        let coordinated = match &snapshot.transactions.coordinated {
-            Ok(coordinated) => coordinated,
+        let hanging = match hanging_transactions(self.snapshot) {
+            Ok(hanging) => hanging,
             Err(reason) => return self.skip("Hanging transactions", reason),
         };
-        let idle = snapshot.transactions.idle.iter();
-        let mut hanging: Vec<_> = idle
-            .filter(|open| !coordinated.contains(&(open.producer_id, open.partition.clone())))
-            .collect();
-        hanging.sort_by_key(|open| (&open.partition, open.start_offset));
         let Some(first) = hanging.first() else {
             return;
         };
-        // A coordinator that is offline lists nothing, and may still complete the transaction.
-        let mut partitions = snapshot.topology.partitions.iter();
-        if partitions
-            .any(|((topic, _), state)| topic == TRANSACTION_TOPIC && state.leader.is_none())
-        {
-            return self.skip("Hanging transactions", "a transaction coordinator is offline");
-        }
         let mut partitions: Vec<_> = hanging.iter().map(|open| open.partition.clone()).collect();
         partitions.dedup();
         let message = format!(

@@ -1,0 +1,197 @@
+//! `klamm console`: the web console as a process.
+//!
+//! Invariant: the access token is printed only for the person who starts the console. It is never
+//! written to the log file of a background process.
+
+use std::process::ExitCode;
+use std::{env, fs, io, thread};
+
+use anyhow::{Context, Result, ensure};
+use client::Address;
+use connect::{RestClient, https_acceptor, read_properties};
+use console::{ConnectCluster, Settings};
+use security::{ConfigMap, Secret};
+use tools::call::Call;
+use tools::shell::arguments::{OptionSpec, Values};
+use tools::shell::output::Output;
+use tools::system;
+
+use crate::server::{self, CONSOLE_PROCESS_NAME, Control, Presence, Starter, consoles};
+
+pub(crate) const CONTROL: Control = Control {
+    about: "Serves a web console for a Klamm or Apache Kafka cluster, and prints its address. The \
+            address contains an access token.",
+    options: &[
+        BOOTSTRAP_SERVER,
+        OptionSpec::COMMAND_CONFIG,
+        SHARED_LOGIN,
+        CONNECT,
+        CONNECT_CONFIG,
+        READ_ONLY,
+        NO_RECORDS,
+        HOST,
+        PORT,
+        TLS_CONFIG,
+        PUBLIC_URL,
+        TOKEN_FILE,
+        STOP_ON_EOF,
+        OptionSpec::HELP,
+    ],
+    operand: "",
+};
+
+const BOOTSTRAP_SERVER: OptionSpec = OptionSpec::optional(
+    "bootstrap-server",
+    "HOST:PORT",
+    "The brokers to connect to. Default: those on this machine, or else 127.0.0.1:9092.",
+);
+const SHARED_LOGIN: OptionSpec = OptionSpec::flag(
+    "shared-login",
+    "Give everyone the SASL login of --command-config. By default, people sign in with their own \
+     credentials.",
+);
+const CONNECT: OptionSpec = OptionSpec::optional(
+    "connect",
+    "URL",
+    "The REST API of a Connect worker. $KLAMM_CONNECT_USER may hold its USER:PASSWORD.",
+);
+const CONNECT_CONFIG: OptionSpec = OptionSpec::optional(
+    "connect-config",
+    "FILE",
+    "A properties file with ssl.* keys for HTTPS to the Connect worker.",
+);
+const READ_ONLY: OptionSpec = OptionSpec::flag("read-only", "Reject all changes.");
+const NO_RECORDS: OptionSpec =
+    OptionSpec::flag("no-records", "Reject all access to the content of records.");
+const HOST: OptionSpec = OptionSpec::optional(
+    "host",
+    "HOST",
+    "The address to listen on. Any but a loopback address needs --tls-config or --public-url. \
+     Default: 127.0.0.1.",
+);
+const PORT: OptionSpec = OptionSpec::optional(
+    "port",
+    "PORT",
+    "The port to listen on; 0 picks a free one. Default: 9080.",
+);
+const TLS_CONFIG: OptionSpec = OptionSpec::optional(
+    "tls-config",
+    "FILE",
+    "Serve HTTPS with the ssl.* keys of this properties file.",
+);
+const PUBLIC_URL: OptionSpec = OptionSpec::optional(
+    "public-url",
+    "URL",
+    "The https:// address that browsers use, such as that of a proxy that terminates TLS.",
+);
+const TOKEN_FILE: OptionSpec = OptionSpec::optional(
+    "token-file",
+    "FILE",
+    "Read the access token from a file, and do not print it. Default: a new random token.",
+);
+const STOP_ON_EOF: OptionSpec =
+    OptionSpec::flag("stop-on-eof", "Stop when standard input is closed.");
+
+const TOKEN_LENGTH_MIN: usize = 22;
+const THREAD_COUNT_MAX: usize = 4;
+
+pub(crate) fn run(call: &Call, out: &mut dyn Output) -> Result<ExitCode> {
+    let Some((values, _)) = CONTROL.read_with_operands(call, out)? else {
+        return Ok(ExitCode::SUCCESS);
+    };
+    let variables = system::variables();
+    let starter = Starter::recognise(&variables)?;
+    server::install_log(&variables, out.objects().is_some())?;
+    server::raise_descriptor_limit();
+    // `klamm cluster stop` must not find a console that somebody started separately.
+    let _presence =
+        starter.is_some().then(|| Presence::begin(CONSOLE_PROCESS_NAME, None, &variables));
+    let thread_count = thread::available_parallelism().map_or(1, usize::from).min(THREAD_COUNT_MAX);
+    let mut runtime = tokio::runtime::Builder::new_multi_thread();
+    let runtime = runtime.worker_threads(thread_count).enable_all().build();
+    let runtime = runtime.context("start runtime")?;
+    let result = runtime.block_on(serve(&values, starter, out));
+    // A thread may be waiting for input.
+    runtime.shutdown_background();
+    result
+}
+
+async fn serve(
+    values: &Values,
+    starter: Option<Starter>,
+    out: &mut dyn Output,
+) -> Result<ExitCode> {
+    let mut signals = server::catch_signals(starter.as_ref())?;
+    let server = console::bind(settings(values)?).await.context("start console")?;
+    let url = match values.has(TOKEN_FILE.long) {
+        true => server.url(),
+        false => server.url_with_token().reveal().clone(),
+    };
+    match starter {
+        Some(starter) => starter.release(&url)?,
+        None => consoles::print_url(&url, out)?,
+    }
+    let end_of_input =
+        async { tokio::task::spawn_blocking(|| io::copy(&mut io::stdin(), &mut io::sink())).await };
+    tokio::select! {
+        never = server.run() => match never {},
+        signal = signals.next() => Ok(signal.exit_code().into()),
+        _ = end_of_input, if values.has(STOP_ON_EOF.long) => Ok(ExitCode::SUCCESS),
+    }
+}
+
+fn settings(values: &Values) -> Result<Settings> {
+    let text = |option: OptionSpec| values.last(option.long).map(str::to_owned);
+    let command_config = text(OptionSpec::COMMAND_CONFIG);
+    let properties = tools::cluster::properties(command_config.as_deref(), std::iter::empty())?;
+    let in_file = properties.get("bootstrap.servers").map(str::to_owned);
+    let bootstrap_servers = match text(BOOTSTRAP_SERVER).or(in_file) {
+        Some(servers) => servers,
+        None => server::local_brokers()?.unwrap_or_else(|| "127.0.0.1:9092".to_owned()),
+    };
+    let host = values.last(HOST.long).unwrap_or("127.0.0.1").trim_matches(['[', ']']);
+    let tls = file(values, TLS_CONFIG.long)?.as_ref().map(https_acceptor).transpose()?;
+    Ok(Settings {
+        listen: Address::new(host, consoles::port(values, PORT.long)?),
+        tls: tls.map(|(acceptor, _)| acceptor),
+        public_url: text(PUBLIC_URL),
+        token: token(values.last(TOKEN_FILE.long))?,
+        bootstrap_servers,
+        client_properties: properties,
+        command_config,
+        shares_login: values.has(SHARED_LOGIN.long),
+        connect: text(CONNECT).map(|url| connect_cluster(url, values)).transpose()?,
+        allows_changes: !values.has(READ_ONLY.long),
+        allows_records: !values.has(NO_RECORDS.long),
+    })
+}
+
+fn token(path: Option<&str>) -> Result<Secret> {
+    let Some(path) = path else {
+        return Ok(Secret::new(net::nonce()));
+    };
+    let text = fs::read_to_string(path).with_context(|| format!("read {path}"))?;
+    let token = text.trim();
+    ensure!(
+        token.len() >= TOKEN_LENGTH_MIN
+            && token.chars().all(|it| it.is_ascii_alphanumeric() || "-_".contains(it)),
+        "read {path}: a token has at least {TOKEN_LENGTH_MIN} letters, digits, - or _; `klamm \
+         storage random-uuid` generates one"
+    );
+    Ok(Secret::new(token))
+}
+
+fn connect_cluster(url: String, values: &Values) -> Result<ConnectCluster> {
+    // Pages show the URL.
+    ensure!(!url.contains('@'), "--connect takes no credentials; set KLAMM_CONNECT_USER instead");
+    let url = if url.contains("://") { url } else { format!("http://{url}") };
+    let mut client = RestClient::new(file(values, CONNECT_CONFIG.long)?.unwrap_or_default());
+    if let Ok(credentials) = env::var("KLAMM_CONNECT_USER") {
+        client = client.with_credentials(&Secret::new(credentials));
+    }
+    Ok(ConnectCluster { url, client })
+}
+
+fn file(values: &Values, option: &str) -> Result<Option<ConfigMap>> {
+    Ok(values.last(option).map(|path| read_properties(path.as_ref())).transpose()?)
+}

@@ -1,0 +1,151 @@
+//! The web consoles that `server start --console` and `cluster start --console` run as children.
+//!
+//! Invariants:
+//! - A node's console ends with the node, even if that is killed, and never stops the node.
+//! - A test cluster's console outlives any of its nodes, so it can show their failures.
+
+use std::ffi::OsString;
+use std::io::{self, Read};
+use std::path::Path;
+use std::process::{Child, Command, Stdio};
+
+use anyhow::{Context, Result, anyhow};
+use broker::node::Node;
+use config::BrokerConfig;
+use tools::json_line::Object;
+use tools::shell::arguments::{OptionSpec, Values};
+use tools::shell::output::Output;
+use tools::system;
+
+use super::background::{Launch, STARTER, Started};
+use super::presence::{self, CONSOLE_PROCESS_NAME, advertised_listeners};
+use super::{control, running};
+
+pub(super) const CONSOLE: OptionSpec =
+    OptionSpec::flag("console", "Also start the web console, and print its address.");
+pub(super) const CONSOLE_PORT: OptionSpec = OptionSpec::optional(
+    "console-port",
+    "PORT",
+    "Like --console, on this port of 127.0.0.1 instead of 9080.",
+);
+
+const DEFAULT_PORT: u16 = 9080;
+const ANNOUNCEMENT: &str = "the console is at ";
+
+/// The console of a node. It stops when this is dropped.
+pub(super) struct NodeConsole {
+    child: Child,
+    pub url: String,
+}
+
+/// The value of an option for the console's port.
+pub(crate) fn port(values: &Values, option: &str) -> Result<u16> {
+    control::number(values, option, DEFAULT_PORT, 0..=u16::MAX)
+}
+
+/// The port of the console, if the options ask for one.
+pub(super) fn requested_port(values: &Values) -> Result<Option<u16>> {
+    let is_requested = values.has(CONSOLE.long) || values.has(CONSOLE_PORT.long);
+    is_requested.then(|| port(values, CONSOLE_PORT.long)).transpose()
+}
+
+pub(super) fn announcement(url: &str) -> String {
+    format!("{ANNOUNCEMENT}{url}")
+}
+
+/// The URL in the lines with which a node in the background reports that it is ready.
+pub(super) fn announced_url(text: &str) -> Option<&str> {
+    text.lines().find_map(|line| line.strip_prefix(ANNOUNCEMENT))
+}
+
+pub(crate) fn print_url(url: &str, out: &mut dyn Output) -> io::Result<()> {
+    out.rows([Object::new().with("consoleUrl", url)], || announcement(url) + "\n")?;
+    out.flush()
+}
+
+/// Starts the console of the test cluster in `directory`, and returns its URL. A console that is
+/// running is replaced, because its token is stored nowhere.
+pub(super) fn start_for_cluster(
+    directory: &Path,
+    servers: &str,
+    command_config: Option<&Path>,
+    port: u16,
+) -> Result<String> {
+    stop_for_cluster(directory)?;
+    let mut words = vec![OsString::from("klamm")];
+    words.extend(arguments(servers, port));
+    words.extend(command_config.into_iter().flat_map(|it| ["--command-config".into(), it.into()]));
+    let launch = Launch {
+        kind: "console",
+        program: std::env::current_exe().context("find program")?,
+        arguments: words,
+        variables: None,
+        directory: directory.to_owned(),
+        log_file: directory.join("console.out"),
+    };
+    let Started { outcome, complaint, .. } = launch.begin()?.finish()?;
+    let url = outcome.map_err(|_| failure(&String::from_utf8_lossy(&complaint)))?;
+    Ok(url.trim_end().to_owned())
+}
+
+/// Stops the console of the test cluster in `directory`; returns whether there was one.
+pub(super) fn stop_for_cluster(directory: &Path) -> Result<bool> {
+    let scope = presence::scope(&system::variables());
+    let mut consoles = running::find_named(CONSOLE_PROCESS_NAME, &scope)?;
+    consoles.retain(|console| console.working_directory().is_ok_and(|it| it == directory));
+    for console in &consoles {
+        console.ask_to_stop().and_then(|()| console.wait(None)).context("stop console")?;
+    }
+    Ok(!consoles.is_empty())
+}
+
+impl NodeConsole {
+    /// Starts the console, which shares the node's log, and waits until its port is open.
+    pub(super) fn start(
+        node: &Node,
+        config: &BrokerConfig,
+        port: u16,
+        is_json: bool,
+    ) -> Result<Self> {
+        let listeners = advertised_listeners(node, config);
+        let mut listeners = listeners.iter().filter(|listener| !listener.is_for_controllers);
+        let listener = listeners.find(|it| !config.security.listeners.contains_key(&it.name));
+        let listener = listener.context(
+            "start console: the node has no PLAINTEXT listener for clients; run `klamm console` \
+             with --bootstrap-server and --command-config",
+        )?;
+        let child = Command::new(std::env::current_exe().context("find program")?)
+            .args(arguments(&listener.address.to_string(), port))
+            .arg("--stop-on-eof")
+            .args(is_json.then_some("--output=json"))
+            .env(STARTER, std::process::id().to_string())
+            .stdin(Stdio::piped())
+            .stderr(Stdio::piped())
+            .spawn();
+        let mut console = Self { child: child.context("start console")?, url: String::new() };
+        let mut report = String::new();
+        let mut errors = console.child.stderr.take().expect("standard error is piped");
+        errors.read_to_string(&mut report).context("read the console's output")?;
+        let (_, url) = report.split_once('\0').ok_or_else(|| failure(&report))?;
+        console.url = url.trim_end().to_owned();
+        Ok(console)
+    }
+}
+
+impl Drop for NodeConsole {
+    /// Waits, so that a restarted node finds the port free. The console has nothing to save.
+    fn drop(&mut self) {
+        let _ = self.child.kill().and_then(|()| self.child.wait());
+    }
+}
+
+fn arguments(servers: &str, port: u16) -> [OsString; 5] {
+    ["console", "--bootstrap-server", servers, "--port", &port.to_string()].map(Into::into)
+}
+
+fn failure(complaint: &str) -> anyhow::Error {
+    match complaint.trim_end() {
+        "" => anyhow!("start console: it exited before it was ready"),
+        complaint => anyhow!("{complaint} (see --console-port)"),
+    }
+}

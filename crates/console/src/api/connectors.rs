@@ -1,0 +1,49 @@
+//! The list of connectors, and the tasks of one.
+
+use axum::Json;
+use axum::extract::Query;
+use client::admin::AclOperation;
+use serde::Deserialize;
+use serde_json::{Value, json};
+use tools::shell::words::quote;
+
+use crate::connectors::Connector;
+use crate::error::{ApiError, Result};
+use crate::http::Caller;
+use crate::http::list::{ListQuery, Page};
+
+#[derive(Deserialize)]
+pub(super) struct ConnectorQuery {
+    name: String,
+}
+
+/// By default, failed connectors are first.
+pub(super) async fn list(
+    caller: Caller,
+    Query(list): Query<ListQuery>,
+) -> Result<Json<Page<Connector>>> {
+    let connect = caller.connect(AclOperation::Describe).await?;
+    let mut rows = connect.connectors().await?;
+    rows.retain(|connector| list.matches(&connector.name));
+    rows.iter_mut().flat_map(Connector::traces).for_each(|trace| *trace = None);
+    let page = list.page(rows, |a, b| match list.sort.as_str() {
+        "name" => a.name.cmp(&b.name),
+        _ => (!a.has_failed(), &a.name).cmp(&(!b.has_failed(), &b.name)),
+    });
+    Ok(Json(page.with_command(format!("klamm connectors list --url {}", quote(&connect.url)))))
+}
+
+pub(super) async fn describe(
+    caller: Caller,
+    Query(ConnectorQuery { name }): Query<ConnectorQuery>,
+) -> Result<Json<Value>> {
+    let connect = caller.connect(AclOperation::Describe).await?;
+    let found = connect.connectors().await?.into_iter().find(|connector| connector.name == name);
+    let mut connector = found.ok_or_else(|| ApiError::not_found("the connector does not exist"))?;
+    // A stack trace may quote the record that caused the failure.
+    if !caller.settings.allows_records {
+        connector.traces().for_each(|trace| *trace = None);
+    }
+    let command = format!("klamm connectors status --url {} {}", quote(&connect.url), quote(&name));
+    Ok(Json(json!({ "connector": connector, "command": command })))
+}

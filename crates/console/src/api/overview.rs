@@ -1,0 +1,75 @@
+//! The first screen, and the stream that tells all pages to reload their data.
+
+use std::time::Duration;
+
+use axum::Json;
+use axum::response::Response;
+use serde_json::{Value, json};
+use tokio::time::timeout;
+use tools::inspection::findings::{Severity, findings};
+
+use crate::cluster::nodes::{QuorumSummary, brokers};
+use crate::cluster::{ClusterView, topics};
+use crate::error::Result;
+use crate::http::{Caller, events};
+
+/// The longest time between two events. Pages also show data that the monitor does not poll.
+const EVENT_INTERVAL_MAX: Duration = Duration::from_secs(3);
+
+pub(super) async fn describe(caller: Caller) -> Result<Json<Value>> {
+    let (details, topology) = (caller.monitor.details().await?, caller.monitor.topology().await?);
+    let findings = findings(&details.snapshot, &caller.settings.connection_options());
+    let findings = findings.iter().map(|finding| {
+        json!({
+            "severity": name(finding.severity),
+            "check": finding.check,
+            "message": finding.message,
+            "nextStep": finding.next_step,
+            "command": finding.command,
+            "partitionCount": finding.partitions.len(),
+        })
+    });
+    let (mut brokers, metadata) = (brokers(&topology, &details), caller.clients.cluster.metadata());
+    for broker in &mut brokers {
+        broker.rack = metadata.node(broker.id).and_then(|node| node.rack.clone());
+    }
+    Ok(Json(json!({
+        "clusterId": topology.cluster_id,
+        "isStale": caller.monitor.subscribe().borrow().error.is_some(),
+        "findings": findings.collect::<Vec<_>>(),
+        "brokers": brokers,
+        "quorum": QuorumSummary::of(&details.snapshot.quorum),
+        "topicCount": topics::names(&topology).len(),
+        "partitionCount": topology.partitions.len(),
+        "rates": details.rates.cluster,
+        "gaps": details.gaps,
+        "command": caller.settings.command("cluster health", &[]),
+    })))
+}
+
+pub(super) async fn events(caller: Caller) -> Response {
+    events::stream(|sink| async move {
+        let mut views = caller.monitor.subscribe();
+        loop {
+            caller.monitor.mark_watched();
+            let view = views.borrow_and_update().clone();
+            sink.send("status", &status(view)).await?;
+            let _ = timeout(EVENT_INTERVAL_MAX, views.changed()).await;
+        }
+    })
+}
+
+fn status(view: ClusterView) -> Value {
+    let severity = view.details.map(|details| {
+        name(findings(&details.snapshot, "").first().map_or(Severity::Info, |it| it.severity))
+    });
+    json!({ "severity": severity, "error": view.error, "polledMs": view.polled_ms })
+}
+
+const fn name(severity: Severity) -> &'static str {
+    match severity {
+        Severity::Critical => "critical",
+        Severity::Warning => "warning",
+        Severity::Info => "info",
+    }
+}

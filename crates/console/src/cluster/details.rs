@@ -1,0 +1,184 @@
+//! The state that takes requests to every broker: the health snapshot, sizes, offsets and rates.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use client::probe::{Probe, join_all};
+use client::{Address, Error, ErrorCode};
+use protocol::generated::ListOffsetsRequest;
+use protocol::generated::list_offsets_request::{ListOffsetsPartition, ListOffsetsTopic};
+use tokio::time::{Instant, timeout};
+use tools::cluster::SILENCE;
+use tools::cluster::quorum::QuorumState;
+use tools::inspection::{
+    Collected, LogDir, Snapshot, Topology, by_topic, collected, describe_log_dirs,
+};
+use tools::listed_offsets::Partition;
+
+use super::rates::{Growth, Rates};
+use super::{Clients, Gap};
+use crate::error::Result;
+
+/// Kafka's default of `transaction.max.timeout.ms`. A transaction that is idle for longer may hang.
+const TRANSACTION_TIMEOUT_MS: i64 = 15 * 60_000;
+/// The timestamps in ListOffsets for the log start offset and the high watermark.
+const EARLIEST: i64 = -2;
+const LATEST: i64 = -1;
+
+/// The result of one poll.
+pub(crate) struct Details {
+    pub snapshot: Snapshot,
+    /// The log directories of each broker that described them, with the sizes of all replicas.
+    pub log_dirs: BTreeMap<i32, Vec<LogDir>>,
+    /// Without the partitions whose leader did not respond.
+    pub offsets: BTreeMap<Partition, Offsets>,
+    pub gaps: Vec<Gap>,
+    pub rates: Rates,
+    measured_at: Instant,
+}
+
+/// The log start offset and the high watermark.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) struct Offsets {
+    pub start: i64,
+    pub end: i64,
+}
+
+impl Details {
+    pub(super) async fn collect(clients: &Clients, previous: Option<&Self>) -> Collected<Self> {
+        let Clients { cluster, probe, .. } = clients;
+        let snapshot = Snapshot::collect(probe, cluster.wall_ms() - TRANSACTION_TIMEOUT_MS);
+        // The client learns the other brokers, in case the bootstrap servers go down.
+        let (snapshot, _) = tokio::join!(snapshot, timeout(SILENCE, cluster.refresh(&[])));
+        let mut details = Self::of(collected(snapshot)?);
+        details.measure(probe).await;
+        if let Some(previous) = previous {
+            let elapsed = details.measured_at - previous.measured_at;
+            let growths = details.growths_since(previous);
+            details.rates = previous.rates.next(cluster.wall_ms(), elapsed, growths);
+        }
+        Ok(details)
+    }
+
+    fn of(snapshot: Snapshot) -> Self {
+        let gaps =
+            snapshot.topology.brokers.keys().filter_map(|id| match snapshot.reports.get(id) {
+                Some(report) => report.as_ref().err().map(|reason| Gap::new(*id, reason)),
+                None => Some(Gap::new(*id, "the broker is fenced")),
+            });
+        Self {
+            gaps: gaps.collect(),
+            snapshot,
+            log_dirs: BTreeMap::new(),
+            offsets: BTreeMap::new(),
+            rates: Rates::default(),
+            measured_at: Instant::now(),
+        }
+    }
+
+    async fn measure(&mut self, probe: &Probe) {
+        let topology = &self.snapshot.topology;
+        let mut requests = Vec::new();
+        for (id, address) in self.responding_brokers() {
+            requests.push(async move {
+                let offsets = led_offsets(probe, topology, id, address).await;
+                (id, offsets, log_dirs(probe, topology, id, address).await)
+            });
+        }
+        for (id, offsets, log_dirs) in join_all(requests).await {
+            match offsets {
+                Ok(offsets) => self.offsets.extend(offsets),
+                Err(error) => self.gaps.push(Gap::new(id, format!("list offsets: {error}"))),
+            }
+            match log_dirs {
+                Ok(log_dirs) => _ = self.log_dirs.insert(id, log_dirs),
+                Err(reason) => self.gaps.push(Gap::new(id, format!("read log sizes: {reason}"))),
+            }
+        }
+    }
+
+    /// The size of a partition's log on one broker.
+    pub(crate) fn replica_bytes(&self, broker: i32, partition: &Partition) -> Option<u64> {
+        self.log_dirs.get(&broker)?.iter().find_map(|it| it.sizes.get(partition).copied())
+    }
+
+    pub(crate) fn responding_brokers(&self) -> Vec<(i32, &Address)> {
+        let Snapshot { topology, reports, .. } = &self.snapshot;
+        topology.unfenced().filter(|(id, _)| matches!(reports.get(id), Some(Ok(_)))).collect()
+    }
+
+    /// The brokers that respond and are not cut off from the controller.
+    pub(super) fn brokers_with_current_metadata(&self) -> impl Iterator<Item = &Address> {
+        self.snapshot.topology.unfenced().filter_map(|(id, address)| {
+            let report = self.snapshot.reports.get(&id)?.as_ref().ok()?;
+            (report.quorum != QuorumState::Missing).then_some(address)
+        })
+    }
+
+    fn growths_since<'a>(&'a self, previous: &'a Self) -> impl Iterator<Item = Growth<'a>> {
+        self.snapshot.topology.partitions.iter().map(move |(partition, state)| {
+            let end = |details: &Self| details.offsets.get(partition)?.end.try_into().ok();
+            let size = |details: &Self| details.replica_bytes(state.leader?, partition);
+            Growth {
+                topic: &partition.0,
+                end_offsets: end(previous).zip(end(self)),
+                sizes: size(previous).zip(size(self)),
+            }
+        })
+    }
+}
+
+async fn log_dirs(
+    probe: &Probe,
+    topology: &Topology,
+    id: i32,
+    address: &Address,
+) -> Collected<Vec<LogDir>> {
+    let hosted = topology.partitions.iter().filter(|(_, state)| state.replicas.contains(&id));
+    let hosted: BTreeSet<_> = hosted.map(|(partition, _)| partition).collect();
+    let described = collected(describe_log_dirs(probe, address, &hosted).await)?;
+    described.map_err(|code| Error::broker(code, None).to_string())
+}
+
+/// Unlike the admin client, this does not retry: a partition in a failover has no offsets for now.
+async fn led_offsets(
+    probe: &Probe,
+    topology: &Topology,
+    id: i32,
+    address: &Address,
+) -> Result<Vec<(Partition, Offsets)>> {
+    let led = topology.partitions.iter().filter(|(_, state)| state.leader == Some(id));
+    let led = by_topic(led.map(|(partition, _)| partition));
+    let starts = list_offsets(probe, address, &led, EARLIEST).await?;
+    let ends = list_offsets(probe, address, &led, LATEST).await?;
+    let both = ends.into_iter().filter_map(|(partition, end)| {
+        let start = end.min(*starts.get(&partition)?);
+        Some((partition, Offsets { start, end }))
+    });
+    Ok(both.collect())
+}
+
+async fn list_offsets(
+    probe: &Probe,
+    address: &Address,
+    topics: &[(&str, Vec<i32>)],
+    timestamp: i64,
+) -> Result<BTreeMap<Partition, i64>> {
+    let partition =
+        |partition_index| ListOffsetsPartition { partition_index, timestamp, ..Default::default() };
+    let topics = topics.iter().map(|(name, indexes)| ListOffsetsTopic {
+        name: (*name).into(),
+        partitions: indexes.iter().copied().map(partition).collect(),
+    });
+    let request =
+        ListOffsetsRequest { replica_id: -1, topics: topics.collect(), ..Default::default() };
+    let response = probe.send(address, &request).await?;
+    let mut offsets = BTreeMap::new();
+    for topic in response.decode()?.topics {
+        for listed in topic.partitions {
+            if listed.error_code == ErrorCode::NONE && listed.offset >= 0 {
+                offsets.insert((topic.name.to_string(), listed.partition_index), listed.offset);
+            }
+        }
+    }
+    Ok(offsets)
+}

@@ -1,0 +1,190 @@
+//! The poller of one identity. The topology is polled often and the details less often, each in its
+//! own loop, so a broker that hangs does not delay the news of a failover.
+//!
+//! Invariants:
+//! - The topology comes from the same broker while that is healthy. Brokers apply metadata at
+//!   different times, so alternating between them would show changes that never happened.
+//! - While the cluster is unreachable, the last state is kept, with the error.
+
+use std::sync::{Arc, Mutex};
+use std::time::Duration;
+
+use client::Address;
+use tokio::sync::{Notify, watch};
+use tokio::time::{Instant, sleep, timeout};
+use tools::cluster::SILENCE;
+use tools::inspection::{Collected, Topology, collected};
+
+use super::{CALL_TIMEOUT, Clients, Details};
+use crate::error::{ApiError, Result};
+use crate::sync::lock;
+
+const TOPOLOGY_INTERVAL: Duration = Duration::from_millis(500);
+const DETAILS_INTERVAL: Duration = Duration::from_secs(2);
+/// Added to the interval, which keeps the load on the brokers of a large cluster low.
+const DETAILS_INTERVAL_PER_PARTITION: Duration = Duration::from_millis(1);
+/// The factor for both intervals while no page is open.
+const IDLE_FACTOR: u32 = 8;
+const IDLE_TIMEOUT: Duration = Duration::from_secs(15);
+
+/// The cached state of the cluster. Clones share it.
+#[derive(Clone)]
+pub(crate) struct Monitor(Arc<Shared>);
+
+/// The latest results. The parts are absent until their first poll has succeeded.
+#[derive(Clone, Default)]
+pub(crate) struct ClusterView {
+    /// Replaced only when it has changed.
+    pub topology: Option<Arc<Topology>>,
+    pub details: Option<Arc<Details>>,
+    /// The reason why the last poll of the topology failed.
+    pub error: Option<String>,
+    /// The time of the last successful poll of the topology.
+    pub polled_ms: Option<i64>,
+}
+
+struct Shared {
+    clients: Clients,
+    view: watch::Sender<ClusterView>,
+    /// The broker that serves the topology; locked during a poll.
+    source: tokio::sync::Mutex<Option<Address>>,
+    watched_at: Mutex<Instant>,
+    topology_is_due: Notify,
+    details_are_due: Notify,
+}
+
+impl Monitor {
+    pub(crate) fn new(clients: Clients) -> Self {
+        Self(Arc::new(Shared {
+            clients,
+            view: watch::Sender::default(),
+            source: tokio::sync::Mutex::default(),
+            watched_at: Mutex::new(Instant::now()),
+            topology_is_due: Notify::new(),
+            details_are_due: Notify::new(),
+        }))
+    }
+
+    /// Polls until the future is dropped.
+    pub(crate) async fn run(self) {
+        let topology = async {
+            loop {
+                self.refresh().await;
+                self.pause(TOPOLOGY_INTERVAL, &self.0.topology_is_due).await;
+            }
+        };
+        let details = async {
+            self.0.details_are_due.notified().await;
+            loop {
+                let partition_count = self.poll_details().await.unwrap_or(0);
+                let surcharge = DETAILS_INTERVAL_PER_PARTITION.mul_f64(partition_count as f64);
+                // Bounds the load while the topology keeps changing.
+                sleep(surcharge / 10).await;
+                self.pause(DETAILS_INTERVAL + surcharge, &self.0.details_are_due).await;
+            }
+        };
+        tokio::join!(topology, details);
+    }
+
+    /// The latest topology; waits for the first one.
+    pub(crate) async fn topology(&self) -> Result<Arc<Topology>> {
+        self.latest(|view| view.topology.clone()).await
+    }
+
+    /// The latest details; waits for the first ones.
+    pub(crate) async fn details(&self) -> Result<Arc<Details>> {
+        self.latest(|view| view.details.clone()).await
+    }
+
+    /// Notifies of a changed topology, a changed error, and new details.
+    pub(crate) fn subscribe(&self) -> watch::Receiver<ClusterView> {
+        self.0.view.subscribe()
+    }
+
+    /// Polls the topology now.
+    pub(crate) async fn refresh(&self) {
+        let mut source = self.0.source.lock().await;
+        let polled = self.collect_topology(&mut source).await;
+        self.0.view.send_if_modified(|view| {
+            let previous_error = std::mem::replace(&mut view.error, polled.as_ref().err().cloned());
+            let Ok(topology) = polled else {
+                return view.error != previous_error;
+            };
+            view.polled_ms = Some(self.0.clients.cluster.wall_ms());
+            if view.topology.as_deref() != Some(&topology) {
+                view.topology = Some(Arc::new(topology));
+            } else if previous_error.is_none() {
+                return false;
+            }
+            self.0.details_are_due.notify_one();
+            true
+        });
+    }
+
+    /// Records that a page is open.
+    pub(crate) fn mark_watched(&self) {
+        if !self.is_watched() {
+            self.0.topology_is_due.notify_one();
+            self.0.details_are_due.notify_one();
+        }
+        *lock(&self.0.watched_at) = Instant::now();
+    }
+
+    pub(crate) fn is_watched(&self) -> bool {
+        lock(&self.0.watched_at).elapsed() < IDLE_TIMEOUT
+    }
+
+    async fn latest<T>(&self, part: fn(&ClusterView) -> Option<T>) -> Result<T> {
+        let mut views = self.subscribe();
+        let polled = views.wait_for(|view| part(view).is_some() || view.error.is_some());
+        let _ = timeout(CALL_TIMEOUT, polled).await;
+        let view = views.borrow();
+        let reason = view.error.as_deref().unwrap_or("no broker responds");
+        part(&view)
+            .ok_or_else(|| ApiError::unavailable(format!("the cluster is unreachable: {reason}")))
+    }
+
+    async fn pause(&self, interval: Duration, is_due: &Notify) {
+        let factor = if self.is_watched() { 1 } else { IDLE_FACTOR };
+        let _ = timeout(interval * factor, is_due.notified()).await;
+    }
+
+    async fn collect_topology(&self, source: &mut Option<Address>) -> Collected<Topology> {
+        let probe = &self.0.clients.probe;
+        if let Some(address) = source
+            && let Ok(Ok(topology)) = timeout(SILENCE, Topology::collect(probe, address)).await
+        {
+            return Ok(topology);
+        }
+        *source = probe.responding_broker().await;
+        match source {
+            Some(address) => collected(Topology::collect(probe, address).await),
+            None => Err(self.connection_error().await),
+        }
+    }
+
+    async fn connection_error(&self) -> String {
+        match timeout(TOPOLOGY_INTERVAL, self.0.clients.cluster.refresh(&[])).await {
+            Ok(Err(error)) if error.may_need_login() => {
+                format!("{error}; the listener may require SASL, see --command-config")
+            }
+            Ok(Err(error)) => error.to_string(),
+            _ => "no broker responds".to_owned(),
+        }
+    }
+
+    /// Returns the number of partitions. The other loop reports an unreachable cluster.
+    async fn poll_details(&self) -> Option<usize> {
+        let previous = self.0.view.borrow().details.clone();
+        let details = Arc::new(Details::collect(&self.0.clients, previous.as_deref()).await.ok()?);
+        self.0.view.send_modify(|view| view.details = Some(Arc::clone(&details)));
+        let mut source = self.0.source.lock().await;
+        let current: Vec<_> = details.brokers_with_current_metadata().collect();
+        if let Some(&first) = current.first()
+            && !source.as_ref().is_some_and(|source| current.contains(&source))
+        {
+            *source = Some(first.clone());
+        }
+        Some(details.snapshot.topology.partitions.len())
+    }
+}

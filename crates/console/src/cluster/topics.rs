@@ -1,0 +1,116 @@
+//! Topics and partitions with their figures: a pure function of the topology and the details.
+//!
+//! Invariant: a total is absent unless all its partitions were measured.
+
+use serde::Serialize;
+use tools::inspection::findings::{Condition, condition};
+use tools::inspection::{PartitionState, Topology};
+use tools::listed_offsets::Partition;
+
+use super::Details;
+use crate::json::Long;
+
+#[derive(Debug, Serialize)]
+#[serde(rename_all = "camelCase")]
+pub(crate) struct TopicRow<'a> {
+    pub name: &'a str,
+    pub is_internal: bool,
+    /// That of its worst partition.
+    pub health: Health,
+    pub partition_count: usize,
+    pub replication_factor: usize,
+    /// The span of the offsets, which includes transaction markers and compacted records.
+    pub record_count: Option<Long>,
+    /// The size of the leaders' logs.
+    pub size_bytes: Option<u64>,
+    /// Records per second, oldest first.
+    pub rates: &'a [f32],
+}
+
+#[derive(Debug, Serialize)]
+#[serde(rename_all = "camelCase")]
+pub(crate) struct PartitionRow<'a> {
+    pub index: i32,
+    pub health: Health,
+    pub leader: Option<i32>,
+    pub replicas: &'a [i32],
+    pub isr: &'a [i32],
+    pub start_offset: Option<Long>,
+    pub end_offset: Option<Long>,
+    pub record_count: Option<Long>,
+    pub size_bytes: Option<u64>,
+}
+
+/// A [`Condition`] in the API, the worst first.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize)]
+#[serde(rename_all = "camelCase")]
+pub(crate) enum Health {
+    Offline,
+    UnderMinIsr,
+    UnderReplicated,
+    InSync,
+}
+
+pub(crate) fn is_internal(topic: &str) -> bool {
+    ["__consumer_offsets", "__transaction_state", "__share_group_state"].contains(&topic)
+}
+
+/// The names of all topics, in order.
+pub(crate) fn names(topology: &Topology) -> Vec<&str> {
+    let mut names: Vec<_> = topology.partitions.keys().map(|(topic, _)| topic.as_str()).collect();
+    names.dedup();
+    names
+}
+
+/// The partitions of a topic, in order.
+pub(crate) fn partitions<'a>(
+    topology: &'a Topology,
+    details: &Details,
+    topic: &str,
+) -> Vec<PartitionRow<'a>> {
+    let range = topology.partitions.range((topic.to_owned(), 0)..=(topic.to_owned(), i32::MAX));
+    range.map(|(partition, state)| PartitionRow::of(details, partition, state)).collect()
+}
+
+impl<'a> TopicRow<'a> {
+    /// None if the topic does not exist.
+    pub(crate) fn of(topology: &Topology, details: &'a Details, name: &'a str) -> Option<Self> {
+        let partitions = partitions(topology, details, name);
+        let all = || partitions.iter();
+        Some(Self {
+            name,
+            is_internal: is_internal(name),
+            health: all().map(|it| it.health).min()?,
+            partition_count: partitions.len(),
+            // A reassignment adds replicas to a partition until it is complete.
+            replication_factor: all().map(|it| it.replicas.len()).min()?,
+            record_count: all()
+                .try_fold(0, |sum, it| it.record_count?.0.checked_add(sum))
+                .map(Long),
+            size_bytes: all().try_fold(0, |sum, it| it.size_bytes?.checked_add(sum)),
+            rates: details.rates.topics.get(name).map_or(&[], Vec::as_slice),
+        })
+    }
+}
+
+impl<'a> PartitionRow<'a> {
+    fn of(details: &Details, partition: &Partition, state: &'a PartitionState) -> Self {
+        let offsets = details.offsets.get(partition);
+        Self {
+            index: partition.1,
+            health: match condition(&details.snapshot, partition, state) {
+                Condition::Offline => Health::Offline,
+                Condition::UnderMinIsr => Health::UnderMinIsr,
+                Condition::UnderReplicated => Health::UnderReplicated,
+                Condition::InSync => Health::InSync,
+            },
+            leader: state.leader,
+            replicas: &state.replicas,
+            isr: &state.isr,
+            start_offset: offsets.map(|it| Long(it.start)),
+            end_offset: offsets.map(|it| Long(it.end)),
+            record_count: offsets.map(|it| Long(it.end - it.start)),
+            size_bytes: state.leader.and_then(|leader| details.replica_bytes(leader, partition)),
+        }
+    }
+}

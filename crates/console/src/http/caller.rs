@@ -1,0 +1,51 @@
+//! The sender of a request that has a session.
+
+use std::net::SocketAddr;
+use std::ops::Deref;
+use std::sync::Arc;
+
+use axum::extract::FromRequestParts;
+use axum::http::request::Parts;
+use client::admin::AclOperation;
+
+use crate::connectors::ConnectCluster;
+use crate::error::{ApiError, Result};
+use crate::identity::Identity;
+use crate::settings::Settings;
+
+/// A handler's only way to the cluster.
+#[derive(Clone)]
+pub(crate) struct Caller {
+    pub identity: Arc<Identity>,
+    pub settings: Arc<Settings>,
+    pub peer: SocketAddr,
+}
+
+impl Caller {
+    /// The Connect cluster. It has no ACLs of its own, so a person who has signed in needs
+    /// `operation` on the Kafka cluster.
+    pub(crate) async fn connect(&self, operation: AclOperation) -> Result<&ConnectCluster> {
+        let absent = || ApiError::not_found("the console was started without --connect");
+        let connect = self.settings.connect.as_ref().ok_or_else(absent)?;
+        if self.user.is_some() {
+            self.clients.require(operation).await?;
+        }
+        Ok(connect)
+    }
+}
+
+impl Deref for Caller {
+    type Target = Identity;
+
+    fn deref(&self) -> &Identity {
+        &self.identity
+    }
+}
+
+impl<S: Sync> FromRequestParts<S> for Caller {
+    type Rejection = ApiError;
+
+    async fn from_request_parts(parts: &mut Parts, _: &S) -> Result<Self> {
+        parts.extensions.get().cloned().ok_or_else(|| ApiError::unauthorized("sign in first"))
+    }
+}

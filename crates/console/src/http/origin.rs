@@ -1,0 +1,119 @@
+//! The checks of `Host`, against DNS rebinding, and of `Origin`, against requests from other pages.
+//! A `SameSite` cookie alone would not stop a page on another port of the same host.
+
+use std::net::IpAddr;
+
+use axum::http::header::{HOST, ORIGIN};
+use axum::http::uri::Authority;
+use axum::http::{HeaderMap, Method};
+use client::Address;
+
+use crate::error::{ApiError, Result, StartError};
+
+/// The names by which browsers reach the console.
+#[derive(Debug)]
+pub(super) struct Origins {
+    scheme: &'static str,
+    listener: Address,
+    /// The host and port of `--public-url`, as browsers write them.
+    public: Option<Authority>,
+}
+
+impl Origins {
+    pub(super) fn new(
+        listener: Address,
+        uses_tls: bool,
+        public_url: Option<&str>,
+    ) -> Result<Self, StartError> {
+        let public = public_url.map(|url| {
+            let url = url.to_ascii_lowercase();
+            let rest = url.strip_prefix("https://").map(|rest| rest.trim_end_matches('/'));
+            let rest = rest.map(|rest| rest.strip_suffix(":443").unwrap_or(rest));
+            rest.and_then(authority).ok_or(StartError::PublicUrl)
+        });
+        let scheme = if uses_tls { "https" } else { "http" };
+        Ok(Self { scheme, listener, public: public.transpose()? })
+    }
+
+    /// The URL to print, without a trailing slash.
+    pub(super) fn url(&self) -> String {
+        match &self.public {
+            Some(public) => format!("https://{public}"),
+            None => format!("{}://{}", self.scheme, self.listener),
+        }
+    }
+
+    /// Whether browsers use HTTPS.
+    pub(super) fn is_secure(&self) -> bool {
+        self.public.is_some() || self.scheme == "https"
+    }
+
+    /// Other sites may link to a page, which holds no data, but not to the API.
+    pub(super) fn check(&self, method: &Method, headers: &HeaderMap, is_api: bool) -> Result<()> {
+        let host = headers.get(HOST).and_then(|host| authority(host.to_str().ok()?));
+        let Some(host) = host.filter(|host| self.is_own(host.host())) else {
+            return Err(ApiError::forbidden("unknown Host header; see the option --public-url"));
+        };
+        let is_own_origin = match headers.get(ORIGIN) {
+            Some(origin) if self.public.is_some() => *origin == self.url(),
+            Some(origin) => *origin == format!("{}://{host}", self.scheme),
+            None => matches!(*method, Method::GET | Method::HEAD),
+        };
+        let site = headers.get("sec-fetch-site").filter(|_| is_api);
+        if is_own_origin && site.is_none_or(|site| site == "same-origin" || site == "none") {
+            return Ok(());
+        }
+        Err(ApiError::forbidden("the request is not from the console's own origin"))
+    }
+
+    /// Any port is accepted, for tunnels, and any IP address, which DNS cannot rebind.
+    fn is_own(&self, host: &str) -> bool {
+        let public = self.public.as_ref().map(Authority::host);
+        let mut names = ["localhost", &self.listener.host].into_iter().chain(public);
+        names.any(|name| name.eq_ignore_ascii_case(host))
+            || host.trim_matches(['[', ']']).parse::<IpAddr>().is_ok()
+    }
+}
+
+fn authority(text: &str) -> Option<Authority> {
+    text.parse().ok().filter(|_| !text.contains('@'))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn origins(public_url: Option<&str>) -> Result<Origins, StartError> {
+        Origins::new(Address::new("127.0.0.1", 9080), false, public_url)
+    }
+
+    fn admits(origins: &Origins, host: &str, origin: &str) -> bool {
+        let headers = [(HOST, host.parse().unwrap()), (ORIGIN, origin.parse().unwrap())];
+        origins.check(&Method::POST, &HeaderMap::from_iter(headers), true).is_ok()
+    }
+
+    #[test]
+    fn the_origin_must_be_that_of_a_known_host() {
+        let origins = origins(None).unwrap();
+        for host in ["127.0.0.1:9080", "localhost:1234", "[::1]:9080"] {
+            assert!(admits(&origins, host, &format!("http://{host}")), "{host}");
+        }
+        for host in ["other.example:9080", "localhost.example", "a@localhost", ""] {
+            assert!(!admits(&origins, host, &format!("http://{host}")), "{host}");
+        }
+        for origin in ["null", "http://127.0.0.1:9081", "https://127.0.0.1:9080"] {
+            assert!(!admits(&origins, "127.0.0.1:9080", origin), "{origin}");
+        }
+    }
+
+    #[test]
+    fn behind_a_proxy_the_origin_is_the_public_url() {
+        let proxied = origins(Some("https://Console.example:443/")).unwrap();
+        assert!(admits(&proxied, "console.example", "https://console.example"));
+        assert!(admits(&proxied, "127.0.0.1:9080", "https://console.example"));
+        assert!(!admits(&proxied, "console.example", "http://console.example"));
+        for url in ["http://console.example", "https://console.example/path", "https://"] {
+            assert!(origins(Some(url)).is_err(), "{url}");
+        }
+    }
+}

@@ -1,0 +1,127 @@
+//! The listener and its connections. Unlike in Connect's REST server, a response may last for
+//! hours, and a request is cancelled when its client disconnects.
+//!
+//! Invariants:
+//! - A listener that other machines can reach has TLS, or a proxy in front of it.
+//! - The number of connections is bounded, and so is the wait for a handshake or a request head.
+
+use std::convert::Infallible;
+use std::io;
+use std::sync::Arc;
+use std::time::Duration;
+
+use axum::Router;
+use hyper::body::Incoming;
+use hyper::server::conn::http1;
+use hyper::service::{Service, service_fn};
+use hyper_util::rt::{TokioIo, TokioTimer};
+use hyper_util::service::TowerToHyperService;
+use net::timers::Timers;
+use net::tls::TlsAcceptor;
+use net::transport::tcp::{TcpOptions, TcpTransport};
+use net::transport::{Acceptor, Address, Connection, Transport};
+use security::Secret;
+use tokio::task::JoinSet;
+use tokio::time::{interval, sleep, timeout};
+use tracing::{debug, warn};
+
+use super::origin::Origins;
+use super::sessions::Sessions;
+use super::stall::StallTimeout;
+use super::{App, Route, route};
+use crate::error::StartError;
+use crate::settings::Settings;
+
+const CONNECTION_COUNT_MAX: usize = 1024;
+const BUFFER_BYTES_MAX: usize = 256 << 10;
+const HEAD_TIMEOUT: Duration = Duration::from_secs(30);
+const ACCEPT_BACKOFF: Duration = Duration::from_secs(1);
+const EXPIRY_INTERVAL: Duration = Duration::from_secs(60);
+
+/// A console whose port is open.
+pub struct Server {
+    acceptor: Box<dyn Acceptor>,
+    app: Arc<App>,
+    router: Router,
+}
+
+impl Server {
+    pub(crate) async fn bind(settings: Settings, routes: Vec<Route>) -> Result<Self, StartError> {
+        let transport = TcpTransport::new(TcpOptions::default());
+        let address = settings.listen.clone();
+        let failed = |source: io::Error| match source.kind() {
+            io::ErrorKind::AddrInUse => StartError::PortInUse(address.clone()),
+            _ => StartError::Listen { address: address.clone(), source },
+        };
+        let binding = transport.bind(&address).await.map_err(failed)?;
+        let (ip, port) = (binding.local_address().ip(), binding.local_address().port());
+        let host = if ip.is_unspecified() { transport.host_name() } else { address.host.clone() };
+        let (uses_tls, public_url) = (settings.tls.is_some(), settings.public_url.as_deref());
+        let origins = Origins::new(Address::new(host, port), uses_tls, public_url)?;
+        if !origins.is_secure() && !ip.to_canonical().is_loopback() {
+            return Err(StartError::Unencrypted(address));
+        }
+        let acceptor = binding.listen().map_err(failed)?;
+        let settings = Arc::new(settings);
+        let sessions = Sessions::new(Arc::clone(&settings), port, origins.is_secure())?;
+        let app = Arc::new(App { settings, sessions, origins });
+        Ok(Self { acceptor, router: route::router(Arc::clone(&app), routes), app })
+    }
+
+    /// The address to open, without the access token.
+    pub fn url(&self) -> String {
+        format!("{}/", self.app.origins.url())
+    }
+
+    /// The address with the token in its fragment, which browsers send to no server or proxy.
+    pub fn url_with_token(&self) -> Secret {
+        Secret::new(format!("{}#token={}", self.url(), self.app.settings.token.reveal()))
+    }
+
+    /// Serves until the future is dropped.
+    pub async fn run(self) -> Infallible {
+        let tls = self.app.settings.tls.clone().map(|tls| (tls, Timers::start()));
+        let (mut connections, mut expiry) = (JoinSet::new(), interval(EXPIRY_INTERVAL));
+        loop {
+            let has_room = connections.len() < CONNECTION_COUNT_MAX;
+            tokio::select! {
+                _ = expiry.tick() => self.app.sessions.expire(),
+                Some(_) = connections.join_next() => {}
+                accepted = self.acceptor.accept(), if has_room => match accepted {
+                    Ok(connection) => {
+                        connections.spawn(serve(connection, tls.clone(), self.router.clone()));
+                    }
+                    Err(error) => {
+                        warn!("accept connection: {error}");
+                        sleep(ACCEPT_BACKOFF).await;
+                    }
+                },
+            }
+        }
+    }
+}
+
+async fn serve(mut connection: Connection, tls: Option<(TlsAcceptor, Timers)>, router: Router) {
+    let peer = connection.peer;
+    if let Some((tls, timers)) = &tls {
+        match timeout(HEAD_TIMEOUT, tls.accept(connection, None, timers)).await {
+            Ok(Ok((secured, _))) => connection = secured,
+            Ok(Err(error)) => return debug!("TLS handshake with {peer}: {error}"),
+            Err(_) => return debug!("TLS handshake with {peer}: timed out"),
+        }
+    }
+    let router = TowerToHyperService::new(router);
+    let service = service_fn(move |mut request: hyper::Request<Incoming>| {
+        request.extensions_mut().insert(peer);
+        router.call(request)
+    });
+    let stream = tokio::io::join(connection.reader, StallTimeout::new(connection.writer));
+    let serving = http1::Builder::new()
+        .timer(TokioTimer::new())
+        .header_read_timeout(HEAD_TIMEOUT)
+        .max_buf_size(BUFFER_BYTES_MAX)
+        .serve_connection(TokioIo::new(stream), service);
+    if let Err(error) = serving.await {
+        debug!("serve connection of {peer}: {error}");
+    }
+}

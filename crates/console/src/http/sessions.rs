@@ -1,0 +1,162 @@
+//! Sessions: the exchange of the access token, and of a person's credentials, for a cookie.
+//!
+//! Invariants:
+//! - No credentials reach the cluster without the token, and the cluster checks every sign-in.
+//! - Tokens and cookies are compared by their digests, so timing reveals nothing about them.
+//! - Sessions are in memory only, and bounded in number and lifetime.
+
+use std::collections::HashMap;
+use std::sync::{Arc, Mutex};
+use std::time::Duration;
+
+use aws_lc_rs::digest::{SHA256, digest};
+use axum::http::HeaderMap;
+use axum::http::header::COOKIE;
+use client::SaslMechanism;
+use security::Secret;
+use serde::Deserialize;
+use tokio::time::Instant;
+use tokio_util::sync::CancellationToken;
+
+use crate::error::{ApiError, Result, StartError};
+use crate::identity::{self, Credentials, Identity};
+use crate::settings::Settings;
+use crate::sync::lock;
+
+const LIFETIME: Duration = Duration::from_secs(12 * 3600);
+const SESSION_COUNT_MAX: usize = 1000;
+
+pub(crate) struct Sessions {
+    settings: Arc<Settings>,
+    login: Login,
+    /// Has the port, because browsers share the cookies of a host between its ports.
+    cookie_name: String,
+    cookie_attributes: &'static str,
+    by_digest: Mutex<HashMap<Vec<u8>, Session>>,
+}
+
+/// The body of a sign-in.
+#[derive(Debug, Deserialize)]
+pub(crate) struct SignIn {
+    #[serde(deserialize_with = "identity::secret")]
+    token: Secret,
+    pub credentials: Option<Credentials>,
+}
+
+enum Login {
+    Shared(Arc<Identity>),
+    Personal(SaslMechanism),
+}
+
+struct Session {
+    identity: Arc<Identity>,
+    credentials: Option<Credentials>,
+    expires_at: Instant,
+    ended: CancellationToken,
+}
+
+impl Sessions {
+    pub(super) fn new(
+        settings: Arc<Settings>,
+        port: u16,
+        is_secure: bool,
+    ) -> Result<Self, StartError> {
+        let login = match identity::sign_in_mechanism(&settings)? {
+            Some(mechanism) => Login::Personal(mechanism),
+            None => {
+                let cluster = identity::builder(&settings).build()?;
+                Login::Shared(Arc::new(Identity::start(None, &cluster)?))
+            }
+        };
+        let (prefix, cookie_attributes) = match is_secure {
+            true => ("__Host-", "Path=/; HttpOnly; SameSite=Strict; Secure"),
+            false => ("", "Path=/api; HttpOnly; SameSite=Strict"),
+        };
+        let cookie_name = format!("{prefix}klamm-console-{port}");
+        Ok(Self { settings, login, cookie_name, cookie_attributes, by_digest: Mutex::default() })
+    }
+
+    pub(crate) const fn needs_credentials(&self) -> bool {
+        matches!(self.login, Login::Personal(_))
+    }
+
+    /// Opens a session, and returns the value of `Set-Cookie`.
+    pub(crate) async fn open(&self, SignIn { token, credentials }: SignIn) -> Result<Secret> {
+        if digest_of(token.reveal()) != digest_of(self.settings.token.reveal()) {
+            let message =
+                "the access token is not valid; open the address that the console printed";
+            return Err(ApiError::unauthorized(message));
+        }
+        let identity = match (&self.login, &credentials) {
+            (Login::Shared(identity), None) => Arc::clone(identity),
+            (Login::Shared(_), Some(_)) => {
+                return Err(ApiError::bad_request("this console takes no user name"));
+            }
+            (Login::Personal(mechanism), Some(given)) => self.identify(*mechanism, given).await?,
+            (Login::Personal(_), None) => {
+                return Err(ApiError::unauthorized("a user name and a password are required"));
+            }
+        };
+        let mut sessions = lock(&self.by_digest);
+        if sessions.len() >= SESSION_COUNT_MAX {
+            let oldest = sessions.values().map(|session| session.expires_at).min();
+            sessions.retain(|_, session| Some(session.expires_at) != oldest);
+        }
+        let (id, expires_at) = (net::nonce(), Instant::now() + LIFETIME);
+        let ended = CancellationToken::new();
+        sessions.insert(digest_of(&id), Session { identity, credentials, expires_at, ended });
+        Ok(Secret::new(format!("{}={id}; {}", self.cookie_name, self.cookie_attributes)))
+    }
+
+    /// Ends the session of a request, and returns the value of `Set-Cookie`.
+    pub(crate) fn close(&self, headers: &HeaderMap) -> String {
+        for key in self.keys(headers) {
+            lock(&self.by_digest).remove(&key);
+        }
+        format!("{}=; Max-Age=0; {}", self.cookie_name, self.cookie_attributes)
+    }
+
+    /// The identity of a request, and a token that is cancelled when its session ends.
+    pub(crate) fn find(&self, headers: &HeaderMap) -> Option<(Arc<Identity>, CancellationToken)> {
+        self.expire();
+        let sessions = lock(&self.by_digest);
+        let session = self.keys(headers).find_map(|key| sessions.get(&key))?;
+        Some((Arc::clone(&session.identity), session.ended.clone()))
+    }
+
+    pub(super) fn expire(&self) {
+        let now = Instant::now();
+        lock(&self.by_digest).retain(|_, session| session.expires_at > now);
+    }
+
+    async fn identify(
+        &self,
+        mechanism: SaslMechanism,
+        credentials: &Credentials,
+    ) -> Result<Arc<Identity>> {
+        let cluster = credentials.connect(&self.settings, mechanism).await?;
+        let sessions = lock(&self.by_digest);
+        match sessions.values().find(|session| session.credentials.as_ref() == Some(credentials)) {
+            Some(session) => Ok(Arc::clone(&session.identity)),
+            None => Ok(Arc::new(Identity::start(Some(credentials.user.clone()), &cluster)?)),
+        }
+    }
+
+    /// Other programs on the host may have set cookies that are not text.
+    fn keys(&self, headers: &HeaderMap) -> impl Iterator<Item = Vec<u8>> {
+        let lines = headers.get_all(COOKIE).into_iter();
+        let cookies = lines.flat_map(|line| line.as_bytes().split(|byte| *byte == b';'));
+        let cookies = cookies.filter_map(|it| str::from_utf8(it).ok()?.trim().split_once('='));
+        cookies.filter(|(name, _)| *name == self.cookie_name).map(|(_, id)| digest_of(id))
+    }
+}
+
+impl Drop for Session {
+    fn drop(&mut self) {
+        self.ended.cancel();
+    }
+}
+
+fn digest_of(secret: &str) -> Vec<u8> {
+    digest(&SHA256, secret.as_bytes()).as_ref().to_vec()
+}

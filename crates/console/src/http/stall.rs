@@ -1,0 +1,70 @@
+//! A timeout for writes, so that a tab that has stopped reading releases its response.
+
+use std::io;
+use std::pin::Pin;
+use std::task::{Context, Poll, ready};
+use std::time::Duration;
+
+use tokio::io::AsyncWrite;
+use tokio::time::{Sleep, sleep};
+
+const STALL_TIMEOUT: Duration = Duration::from_secs(60);
+
+/// A writer that fails when it has made no progress for a minute.
+pub(super) struct StallTimeout<W> {
+    writer: W,
+    /// Runs while the writer is blocked.
+    timer: Option<Pin<Box<Sleep>>>,
+}
+
+impl<W: Unpin> StallTimeout<W> {
+    pub(super) const fn new(writer: W) -> Self {
+        Self { writer, timer: None }
+    }
+
+    fn poll<T>(
+        &mut self,
+        context: &mut Context<'_>,
+        operation: impl FnOnce(Pin<&mut W>, &mut Context<'_>) -> Poll<io::Result<T>>,
+    ) -> Poll<io::Result<T>> {
+        if let Poll::Ready(result) = operation(Pin::new(&mut self.writer), context) {
+            self.timer = None;
+            return Poll::Ready(result);
+        }
+        let timer = self.timer.get_or_insert_with(|| Box::pin(sleep(STALL_TIMEOUT)));
+        ready!(timer.as_mut().poll(context));
+        Poll::Ready(Err(io::ErrorKind::TimedOut.into()))
+    }
+}
+
+impl<W: AsyncWrite + Unpin> AsyncWrite for StallTimeout<W> {
+    fn poll_write(
+        self: Pin<&mut Self>,
+        context: &mut Context<'_>,
+        bytes: &[u8],
+    ) -> Poll<io::Result<usize>> {
+        self.get_mut().poll(context, |writer, context| writer.poll_write(context, bytes))
+    }
+
+    fn poll_flush(self: Pin<&mut Self>, context: &mut Context<'_>) -> Poll<io::Result<()>> {
+        self.get_mut().poll(context, W::poll_flush)
+    }
+
+    fn poll_shutdown(self: Pin<&mut Self>, context: &mut Context<'_>) -> Poll<io::Result<()>> {
+        self.get_mut().poll(context, W::poll_shutdown)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use tokio::io::{AsyncWriteExt, duplex};
+
+    use super::*;
+
+    #[tokio::test(start_paused = true)]
+    async fn a_write_fails_if_the_peer_never_reads() {
+        let (writer, _reader) = duplex(8);
+        let error = StallTimeout::new(writer).write_all(&[0; 9]).await.unwrap_err();
+        assert_eq!(error.kind(), io::ErrorKind::TimedOut);
+    }
+}
