@@ -1,0 +1,20 @@
+// The facts of this session. They only hide controls: the server enforces the permissions.
+
+import { get } from "./api.js";
+
+export const session = {
+  isSignedIn: false,
+  needsCredentials: false,
+  /** @type {string | null} */
+  user: null,
+  bootstrapServers: "",
+  /** The options that connect a tool to the cluster. */
+  connectionOptions: "",
+  canChange: false,
+  canReadRecords: false,
+  hasConnect: false,
+};
+
+export async function loadSession() {
+  Object.assign(session, await get("/api/session"));
+}

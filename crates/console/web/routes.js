@@ -1,0 +1,26 @@
+// The views by path, and the sections of the navigation.
+
+/** @type {Record<string, import("./lib/router.js").Route>} */
+export const routes = {
+  "/": { section: "/", load: () => import("./views/overview.js") },
+  "/node": { section: "/", load: () => import("./views/node.js") },
+  "/topics": { section: "/topics", load: () => import("./views/topics.js") },
+  "/topic": { section: "/topics", load: () => import("./views/topic.js") },
+  "/topic/config": { section: "/topics", load: () => import("./views/topic-config.js") },
+  "/transactions": { section: "/transactions", load: () => import("./views/transactions.js") },
+  "/acls": { section: "/acls", load: () => import("./views/acls.js") },
+  "/connectors": { section: "/connectors", load: () => import("./views/connectors.js") },
+  "/connector": { section: "/connectors", load: () => import("./views/connector.js") },
+  "*": { section: "", load: () => import("./views/not-found.js") },
+};
+
+/** `key` follows `g` in the keyboard shortcut. */
+export const sections = /** @type {const} */ ([
+  { path: "/", label: "Overview", icon: "pulse", key: "o" },
+  { path: "/map", label: "Replica map", icon: "grid", key: "m" },
+  { path: "/topics", label: "Topics", icon: "layers", key: "t" },
+  { path: "/groups", label: "Groups", icon: "group", key: "g" },
+  { path: "/transactions", label: "Transactions", icon: "commit", key: "x" },
+  { path: "/connectors", label: "Connectors", icon: "plug", key: "c" },
+  { path: "/acls", label: "ACLs", icon: "lock", key: "a" },
+]);

@@ -1,0 +1,50 @@
+// The list of connectors, failed ones first.
+
+import { commandBox } from "../components/command.js";
+import { stateBadge, taskSummary } from "../components/connector.js";
+import { card, empty, pageHeader } from "../components/layout.js";
+import { live } from "../components/live.js";
+import { filterBox, pagedTable } from "../components/table.js";
+import { get, url } from "../lib/api.js";
+import { h, text } from "../lib/dom.js";
+import { UNKNOWN } from "../lib/format.js";
+import { session } from "../lib/session.js";
+
+/** @import { Connector } from "../components/connector.js" */
+
+/** @type {import("../components/table.js").TableSpec<Connector>} */
+const CONNECTORS = {
+  label: "Connectors",
+  key: (row) => row.name,
+  columns: [
+    {
+      label: "Connector",
+      sort: "name",
+      wrap: true,
+      cell: ({ name }) => h("a", { href: url("/connector", { name }) }, text(name)),
+    },
+    { label: "State", sort: "state", cell: (row) => stateBadge(row.status) },
+    { label: "Tasks", cell: taskSummary },
+    { label: "Type", cell: (row) => text(row.kind) },
+    { label: "Class", cell: (row) => text(row.class?.split(".").at(-1) ?? UNKNOWN) },
+    { label: "Topics", wrap: true, cell: (row) => text(row.topics ?? UNKNOWN) },
+  ],
+};
+
+/** @type {import("../lib/router.js").View} */
+export default (page) => {
+  if (!session.hasConnect) {
+    return [
+      pageHeader({ title: "Connectors" }),
+      card({}, empty("No Connect cluster", "Start the console with the URL of a Connect worker.")),
+      commandBox(`klamm console ${session.connectionOptions} --connect http://127.0.0.1:8083`),
+    ];
+  }
+  const load = () => get("/api/connectors", page.params, page.signal);
+  const none = () =>
+    empty("No connectors", "Create one with ", h("code", null, "klamm connectors apply"), ".");
+  return [
+    pageHeader({ title: "Connectors", actions: filterBox(page, "Filter connectors") }),
+    live(page, load, (list) => pagedTable(page, { ...CONNECTORS, empty: none() }, list)),
+  ];
+};

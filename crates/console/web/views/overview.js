@@ -1,0 +1,191 @@
+// The first screen: problems with their next steps, then nodes, the quorum, rates and disks.
+
+import { badge, tag } from "../components/badge.js";
+import { brokerBadge, brokerLink, diskCard } from "../components/broker.js";
+import { chart } from "../components/chart.js";
+import { commandBox } from "../components/command.js";
+import { icon } from "../components/icon.js";
+import { card, empty, pageHeader, stats } from "../components/layout.js";
+import { live } from "../components/live.js";
+import { table } from "../components/table.js";
+import { get } from "../lib/api.js";
+import { h, text } from "../lib/dom.js";
+import { UNKNOWN, bytes, count, countOf, rate, sentence } from "../lib/format.js";
+
+/** @import { Broker } from "../components/broker.js" */
+/** @import { TableSpec } from "../components/table.js" */
+
+/**
+ * @typedef {object} Overview
+ * @property {string} clusterId
+ * @property {boolean} isStale
+ * @property {Finding[]} findings
+ * @property {Broker[]} brokers
+ * @property {{ epoch: number, members: Member[] } | { error: string }} quorum
+ * @property {number} topicCount
+ * @property {number} partitionCount
+ * @property {Sample[]} rates
+ * @property {string} command
+ */
+
+/**
+ * @typedef {object} Finding
+ * @property {"critical" | "warning" | "info"} severity
+ * @property {string} check
+ * @property {string} message
+ * @property {string} nextStep
+ * @property {string | null} command
+ */
+
+/** @typedef {{ id: number, role: string, isDown: boolean, lag: string | null }} Member */
+/** @typedef {"recordsPerSecond" | "bytesPerSecond"} Figure */
+/** @typedef {{ timeMs: number } & Record<Figure, number | null>} Sample */
+
+/** @type {TableSpec<Broker>} */
+const BROKERS = {
+  label: "Brokers",
+  key: (row) => row.id,
+  columns: [
+    { label: "Broker", cell: (row) => [brokerLink(row.id), row.rack && tag(text(row.rack))] },
+    { label: "State", cell: brokerBadge },
+    { label: "Address", cell: (row) => text(row.address ?? UNKNOWN) },
+    { label: "Leaders", numeric: true, cell: (row) => count(row.leaderCount) },
+    {
+      label: "In sync",
+      numeric: true,
+      hint: "The broker's replicas that are in the ISR",
+      cell: (row) =>
+        `${count(row.replicaCount - row.outOfSyncCount)} of ${count(row.replicaCount)}`,
+    },
+  ],
+};
+
+/** @type {TableSpec<Member>} */
+const QUORUM = {
+  label: "Controller quorum",
+  key: (row) => row.id,
+  columns: [
+    { label: "Node", cell: (row) => row.id },
+    { label: "Role", cell: (row) => row.role },
+    { label: "State", cell: (row) => (row.isDown ? badge("critical", "Down") : badge("ok", "Up")) },
+    {
+      label: "Lag",
+      numeric: true,
+      hint: "Records behind the leader",
+      cell: (row) => count(row.lag),
+    },
+  ],
+};
+
+/** @type {import("../lib/router.js").View} */
+export default (page) => [
+  pageHeader({ title: "Overview" }),
+  live(page, () => get("/api/overview", {}, page.signal), render),
+];
+
+/** @param {Overview} overview */
+function render(overview) {
+  const { brokers, rates } = overview;
+  return [
+    findingCard(overview),
+    figures(overview),
+    h(
+      "div",
+      { class: "columns wide-first" },
+      card(
+        { title: "Brokers", aside: text(`Cluster ${overview.clusterId}`) },
+        table(BROKERS, brokers),
+      ),
+      quorumCard(overview),
+    ),
+    h(
+      "div",
+      { class: "columns" },
+      rateCard("Records in", rates, "recordsPerSecond", rate),
+      rateCard("Bytes in", rates, "bytesPerSecond", bytes),
+    ),
+    diskCard(brokers),
+    commandBox(overview.command),
+  ];
+}
+
+/** @param {Overview} overview */
+function findingCard({ findings, isStale }) {
+  const [unchecked, found] = [true, false].map((wanted) =>
+    findings.filter(({ check }) => (check === "not-checked") === wanted),
+  );
+  const items = found.map(({ severity, check, message, nextStep, command }) =>
+    finding(severity, check, text(message), [
+      h("p", null, withCode(nextStep)),
+      command && h("details", null, h("summary", null, "Command"), commandBox(command)),
+    ]),
+  );
+  if (unchecked.length > 0) {
+    const reasons = unchecked.map(({ message }) => h("p", null, text(message)));
+    const title = `${countOf(unchecked.length, "check")} could not run.`;
+    items.push(
+      finding(
+        "neutral",
+        "not-checked",
+        title,
+        h("details", null, h("summary", null, "Reasons"), reasons),
+      ),
+    );
+  } else if (!isStale && found.every(({ severity }) => severity === "info")) {
+    const checked = "Checked: controllers, brokers, replicas, disks and transactions.";
+    items.unshift(finding("ok", "healthy", "The cluster is healthy.", h("p", null, checked)));
+  }
+  return items.length > 0 && h("ul", { class: "card findings", "aria-label": "Findings" }, items);
+}
+
+/**
+ * @param {import("../components/badge.js").Tone} tone
+ * @param {string} key
+ * @param {import("../lib/dom.js").Child} title
+ * @param {import("../lib/dom.js").Child} body
+ */
+function finding(tone, key, title, body) {
+  const symbol = h("span", { role: "img", "aria-label": tone }, icon(tone));
+  return h("li", { class: tone, key }, symbol, h("div", null, h("strong", null, title), body));
+}
+
+/** @param {string} advice Has commands between backticks. */
+function withCode(advice) {
+  return advice.split("`").map((part, index) => h(index % 2 ? "code" : "span", null, text(part)));
+}
+
+/** @param {Overview} overview */
+function figures({ brokers, topicCount, partitionCount }) {
+  const upCount = brokers.filter((broker) => broker.state === "up").length;
+  const disks = brokers.flatMap((broker) => broker.disks ?? []);
+  const stored = disks.length > 0 ? disks.reduce((sum, disk) => sum + disk.logBytes, 0) : null;
+  const isComplete = brokers.every((broker) => broker.disks);
+  return stats([
+    { label: "Brokers up", value: upCount, note: `of ${brokers.length}` },
+    { label: "Topics", value: count(topicCount) },
+    { label: "Partitions", value: count(partitionCount) },
+    { label: "Stored", value: bytes(stored), note: isComplete ? "all replicas" : "incomplete" },
+  ]);
+}
+
+/** @param {Overview} overview */
+function quorumCard({ quorum }) {
+  const title = QUORUM.label;
+  return "error" in quorum
+    ? card({ title }, empty("No data", text(sentence(quorum.error))))
+    : card({ title, aside: `Epoch ${quorum.epoch}` }, table(QUORUM, quorum.members));
+}
+
+/**
+ * @param {string} label
+ * @param {Sample[]} samples
+ * @param {Figure} figure
+ * @param {(value: number) => string} formatAmount
+ */
+function rateCard(label, samples, figure, formatAmount) {
+  const format = (/** @type {number} */ value) => `${formatAmount(value)}/s`;
+  const latest = samples.at(-1)?.[figure];
+  const aside = h("span", { class: "figure" }, latest == null ? UNKNOWN : format(latest));
+  const plot = chart({ label, format, points: samples.map((it) => [it.timeMs, it[figure]]) });
+  return card({ title: label, aside }, h("div", { class: "card-body" }, plot));
+}

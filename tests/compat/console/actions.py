@@ -1,0 +1,75 @@
+"""The operations that tests request with `act(NAME, ARGUMENT...)`: faults, and real clients."""
+
+import json
+import threading
+import traceback
+from collections.abc import Iterator
+from contextlib import contextmanager
+from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
+
+from confluent_kafka import Producer
+
+from connect_worker import Worker
+from console_nodes import ConsoleNodes
+from waiting import SECONDS_MAX
+
+
+class Actions:
+    """Arguments and results are JSON."""
+
+    def __init__(self, nodes: ConsoleNodes, worker: Worker, server: str) -> None:
+        self.nodes, self.worker, self.server = nodes, worker, server
+        self.transactions: dict[str, Producer] = {}
+
+    def kill(self, node: int) -> None:
+        self.nodes.processes[node].kill()
+
+    def start(self, node: int) -> None:
+        """Returns when the cluster is healthy again."""
+        self.nodes.start(node, self.server)
+        self.nodes.wait_until_ready()
+
+    def begin_transaction(self, transactional_id: str, topic: str, values: list[str]) -> None:
+        """Writes the values to partition 0, and leaves the transaction open."""
+        settings = {"transactional.id": transactional_id, "transaction.timeout.ms": 600_000}
+        producer = self.transactions[transactional_id] = Producer(self.nodes.librdkafka_settings() | settings)
+        producer.init_transactions(SECONDS_MAX)
+        producer.begin_transaction()
+        for value in values:
+            producer.produce(topic, value, partition=0)
+        producer.flush(SECONDS_MAX)
+
+    def commit_transaction(self, transactional_id: str) -> None:
+        self.transactions.pop(transactional_id).commit_transaction(SECONDS_MAX)
+
+    def abort_transaction(self, transactional_id: str) -> None:
+        self.transactions.pop(transactional_id).abort_transaction(SECONDS_MAX)
+
+    def put_connector(self, name: str, config: dict[str, str]) -> None:
+        self.worker.put(name, config)
+
+    def delete_connector(self, name: str) -> None:
+        self.worker.delete(name)
+
+
+@contextmanager
+def serve(actions: Actions) -> Iterator[str]:
+    """Serves the actions on a free loopback port, and yields the URL."""
+
+    class Handler(BaseHTTPRequestHandler):
+        def do_POST(self) -> None:
+            arguments = json.loads(self.rfile.read(int(self.headers["Content-Length"])))
+            try:
+                status, result = 200, getattr(actions, self.path[1:])(*arguments)
+            except Exception:
+                status, result = 500, traceback.format_exc()
+            self.send_response_only(status)
+            self.end_headers()
+            self.wfile.write(json.dumps(result).encode())
+
+    with ThreadingHTTPServer(("127.0.0.1", 0), Handler) as server:
+        threading.Thread(target=server.serve_forever, daemon=True).start()
+        try:
+            yield f"http://127.0.0.1:{server.server_port}"
+        finally:
+            server.shutdown()

@@ -1,0 +1,33 @@
+"""The cluster of the tests. Clients of PLAINTEXT are super users; those of SASL need ACLs."""
+
+from node import PLAIN_MODULE, STANDARD_AUTHORIZER, prefixed
+from nodes import IDS, Nodes
+
+USERS = 'user_alice="alice-secret" user_bob="bob-secret"'
+
+
+class ConsoleNodes(Nodes):
+    LISTENERS = ("PLAINTEXT", "SASL", "CONTROLLER")
+
+    def properties(self, node: int) -> dict[str, object]:
+        return super().properties(node) | {
+            "listeners": ",".join(f"{name}://{self.address(node, name)}" for name in self.LISTENERS),
+            "listener.security.protocol.map": "PLAINTEXT:PLAINTEXT,SASL:SASL_PLAINTEXT,CONTROLLER:PLAINTEXT",
+            "controller.listener.names": "CONTROLLER",
+            "controller.quorum.bootstrap.servers": self.addresses("CONTROLLER"),
+            "authorizer.class.name": STANDARD_AUTHORIZER,
+            "super.users": "User:ANONYMOUS",
+            "sasl.enabled.mechanisms": "PLAIN",
+            **prefixed("SASL", {"plain.sasl.jaas.config": f"{PLAIN_MODULE} {USERS};"}),
+            # Enabled, so that tests can show that the console creates no topic.
+            "auto.create.topics.enable": "true",
+            "default.replication.factor": 3,
+            "group.initial.rebalance.delay.ms": 0,
+            "broker.heartbeat.interval.ms": 500,
+            "broker.session.timeout.ms": 4000,
+        }
+
+    def wait_until_ready(self) -> None:
+        """Waits until all brokers are unfenced and all replicas are in sync."""
+        self._until_admin("all brokers are up", lambda admin: len(admin.list_topics(timeout=5).brokers) == len(IDS))
+        self.wait_until_healthy(["--bootstrap-server", self.addresses("PLAINTEXT")])

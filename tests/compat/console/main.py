@@ -1,0 +1,58 @@
+"""Tests the web console in Chromium: main.py KLAMM SCRATCH [kafka] [long] [screenshots] [SUBJECT]...
+
+Starts three nodes and a Connect worker, and runs the files SUBJECT.test.js one after another; by
+default all of them. `kafka` uses Apache Kafka's nodes, `long` adds the slow tests, and `screenshots`
+rewrites the images of the documentation. Needs Node.js with npm, and `chromium` on the PATH.
+"""
+
+import json
+import os
+import shutil
+import subprocess
+import sys
+from pathlib import Path
+
+from actions import Actions, serve
+from connect_worker import Worker
+from console_nodes import ConsoleNodes
+
+HERE = Path(__file__).resolve().parent
+OPTIONS = ("kafka", "long", "screenshots")
+
+
+def main(klamm: Path, scratch: Path, words: list[str]) -> int:
+    chromium = shutil.which("chromium") or sys.exit("chromium is not on the PATH")
+    install_packages()
+    files = [HERE / f"{word}.test.js" for word in words if word not in OPTIONS]
+    server = "kafka" if "kafka" in words else "klamm"
+    with ConsoleNodes(klamm, scratch, [server] * 3) as nodes:
+        bootstrap = nodes.addresses("PLAINTEXT")
+        nodes.wait_until_ready()
+        worker = Worker(klamm, scratch, "worker", {"bootstrap.servers": bootstrap}, standalone=[])
+        with worker, serve(Actions(nodes, worker, server)) as actions_url:
+            fixture = {
+                "klamm": klamm,
+                "scratch": scratch,
+                "chromium": chromium,
+                "server": server,
+                "isLong": "long" in words,
+                "images": HERE.parents[2] / "docs/images" if "screenshots" in words else None,
+                "bootstrap": bootstrap,
+                "saslBootstrap": nodes.addresses("SASL"),
+                "connectUrl": worker.url,
+                "actionsUrl": actions_url,
+            }
+            command = ["node", "--test", "--test-concurrency=1", "--test-reporter=spec"]
+            environment = os.environ | {"CONSOLE_FIXTURE": json.dumps(fixture, default=str)}
+            return subprocess.call([*command, *(files or sorted(HERE.glob("*.test.js")))], env=environment)
+
+
+def install_packages() -> None:
+    lock, installed = HERE / "package-lock.json", HERE / "node_modules/installed.json"
+    if not installed.exists() or installed.read_bytes() != lock.read_bytes():
+        subprocess.run(["npm", "ci", "--ignore-scripts", "--no-audit", "--no-fund"], cwd=HERE, check=True)
+        shutil.copy(lock, installed)
+
+
+if __name__ == "__main__":
+    sys.exit(main(Path(sys.argv[1]).resolve(), Path(sys.argv[2]).resolve(), sys.argv[3:]))
