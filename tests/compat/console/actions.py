@@ -1,6 +1,7 @@
 """The operations that tests request with `act(NAME, ARGUMENT...)`: faults, and real clients."""
 
 import json
+import signal
 import threading
 import traceback
 from collections.abc import Iterator
@@ -9,6 +10,7 @@ from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 
 from confluent_kafka import Producer
 
+from cluster import free_ports
 from connect_worker import Worker
 from console_nodes import ConsoleNodes
 from waiting import SECONDS_MAX
@@ -20,6 +22,16 @@ class Actions:
     def __init__(self, nodes: ConsoleNodes, worker: Worker, server: str) -> None:
         self.nodes, self.worker, self.server = nodes, worker, server
         self.transactions: dict[str, Producer] = {}
+
+    def suspend(self, node: int) -> None:
+        self.nodes.processes[node].child.send_signal(signal.SIGSTOP)
+
+    def resume(self, node: int) -> None:
+        self.nodes.processes[node].child.send_signal(signal.SIGCONT)
+        self.nodes.wait_until_ready()
+
+    def free_ports(self, count: int) -> int:
+        return free_ports(count)
 
     def kill(self, node: int) -> None:
         self.nodes.processes[node].kill()

@@ -4,13 +4,16 @@
 import assert from "node:assert/strict";
 import { execFile, spawn } from "node:child_process";
 import { once } from "node:events";
-import { after } from "node:test";
+import { after, test } from "node:test";
 import { setTimeout } from "node:timers/promises";
 import { promisify } from "node:util";
 
 /** See main.py for the fields. */
 export const fixture = JSON.parse(process.env.CONSOLE_FIXTURE);
 export const TIMEOUT_MS = 60_000;
+
+/** Declares a test of the long form. */
+export const longTest = fixture.isLong ? test : () => {};
 
 const children = [];
 after(() => children.forEach((child) => child.kill("SIGKILL")));
@@ -30,6 +33,12 @@ export async function klamm(words, input = "") {
   const running = promisify(execFile)(fixture.klamm, words.map(String), options);
   running.child.stdin.on("error", () => {}).end(input);
   return (await running).stdout;
+}
+
+/** Runs a command line that a page shows, and returns its output. */
+export async function shell(line) {
+  const words = ["-c", `klamm() { "$0" "$@"; }; ${line}`, fixture.klamm];
+  return (await promisify(execFile)("sh", words, { cwd: fixture.scratch })).stdout;
 }
 
 /** Runs a tool on the cluster, and returns its JSON objects. */

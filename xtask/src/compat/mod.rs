@@ -5,6 +5,7 @@
 mod clients;
 mod compaction;
 mod connect;
+mod console;
 mod directories;
 mod dump_log;
 mod examples;
@@ -60,6 +61,7 @@ const SCENARIOS: &[Stage] = &[
     Stage { name: "tls", work: security::tls },
     Stage { name: "acls", work: security::acls },
     Stage { name: "securing", work: security::securing },
+    Stage { name: "console", work: |root| console::check(root, &[]) },
 ];
 
 /// The release that some scenarios run besides that of `tests/compat/kafka`.
@@ -100,6 +102,8 @@ const LONG_SCENARIOS: &[Stage] = &[
     Stage { name: "least-privilege", work: frameworks::least_privilege },
     Stage { name: "securing-long", work: security::securing_long },
     Stage { name: "takeover", work: security::takeover },
+    Stage { name: "console-long", work: |root| console::check(root, &["long"]) },
+    Stage { name: "console-kafka", work: |root| console::check(root, &["kafka"]) },
 ];
 
 /// Runs the scenarios of these names, or all if there is none; `--full` adds those that take long.

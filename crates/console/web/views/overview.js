@@ -4,15 +4,16 @@ import { badge, tag } from "../components/badge.js";
 import { brokerBadge, brokerLink, diskCard } from "../components/broker.js";
 import { chart } from "../components/chart.js";
 import { commandBox } from "../components/command.js";
-import { icon } from "../components/icon.js";
+import { findingList } from "../components/findings.js";
 import { card, empty, pageHeader, stats } from "../components/layout.js";
 import { live } from "../components/live.js";
 import { table } from "../components/table.js";
 import { get } from "../lib/api.js";
 import { h, text } from "../lib/dom.js";
-import { UNKNOWN, bytes, count, countOf, rate, sentence } from "../lib/format.js";
+import { UNKNOWN, bytes, count, rate, sentence } from "../lib/format.js";
 
 /** @import { Broker } from "../components/broker.js" */
+/** @import { Finding } from "../components/findings.js" */
 /** @import { TableSpec } from "../components/table.js" */
 
 /**
@@ -26,15 +27,6 @@ import { UNKNOWN, bytes, count, countOf, rate, sentence } from "../lib/format.js
  * @property {number} partitionCount
  * @property {Sample[]} rates
  * @property {string} command
- */
-
-/**
- * @typedef {object} Finding
- * @property {"critical" | "warning" | "info"} severity
- * @property {string} check
- * @property {string} message
- * @property {string} nextStep
- * @property {string | null} command
  */
 
 /** @typedef {{ id: number, role: string, isDown: boolean, lag: string | null }} Member */
@@ -87,7 +79,7 @@ export default (page) => [
 function render(overview) {
   const { brokers, rates } = overview;
   return [
-    findingCard(overview),
+    findingList(overview),
     figures(overview),
     h(
       "div",
@@ -107,51 +99,6 @@ function render(overview) {
     diskCard(brokers),
     commandBox(overview.command),
   ];
-}
-
-/** @param {Overview} overview */
-function findingCard({ findings, isStale }) {
-  const [unchecked, found] = [true, false].map((wanted) =>
-    findings.filter(({ check }) => (check === "not-checked") === wanted),
-  );
-  const items = found.map(({ severity, check, message, nextStep, command }) =>
-    finding(severity, check, text(message), [
-      h("p", null, withCode(nextStep)),
-      command && h("details", null, h("summary", null, "Command"), commandBox(command)),
-    ]),
-  );
-  if (unchecked.length > 0) {
-    const reasons = unchecked.map(({ message }) => h("p", null, text(message)));
-    const title = `${countOf(unchecked.length, "check")} could not run.`;
-    items.push(
-      finding(
-        "neutral",
-        "not-checked",
-        title,
-        h("details", null, h("summary", null, "Reasons"), reasons),
-      ),
-    );
-  } else if (!isStale && found.every(({ severity }) => severity === "info")) {
-    const checked = "Checked: controllers, brokers, replicas, disks and transactions.";
-    items.unshift(finding("ok", "healthy", "The cluster is healthy.", h("p", null, checked)));
-  }
-  return items.length > 0 && h("ul", { class: "card findings", "aria-label": "Findings" }, items);
-}
-
-/**
- * @param {import("../components/badge.js").Tone} tone
- * @param {string} key
- * @param {import("../lib/dom.js").Child} title
- * @param {import("../lib/dom.js").Child} body
- */
-function finding(tone, key, title, body) {
-  const symbol = h("span", { role: "img", "aria-label": tone }, icon(tone));
-  return h("li", { class: tone, key }, symbol, h("div", null, h("strong", null, title), body));
-}
-
-/** @param {string} advice Has commands between backticks. */
-function withCode(advice) {
-  return advice.split("`").map((part, index) => h(index % 2 ? "code" : "span", null, text(part)));
 }
 
 /** @param {Overview} overview */

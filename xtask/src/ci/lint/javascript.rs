@@ -1,4 +1,5 @@
-//! Lints JavaScript files with a pinned ESLint and its recommended rules, installed below `target`.
+//! Lints JavaScript files with a pinned ESLint and its recommended rules, and checks the JSDoc
+//! types of the console's pages with TypeScript. Both are installed below `target`.
 
 use std::fs;
 use std::path::Path;
@@ -8,7 +9,8 @@ use anyhow::{Context, Result};
 
 use crate::workspace;
 
-const PACKAGES: [&str; 3] = ["eslint@9.39.5", "@eslint/js@9.39.5", "globals@17.15.1"];
+const PACKAGES: [&str; 4] =
+    ["eslint@9.39.5", "@eslint/js@9.39.5", "globals@17.15.1", "typescript@5.9.3"];
 
 /// Written next to the packages that it imports. As a tracked file it would need linting itself, so
 /// every CI run would install ESLint.
@@ -17,7 +19,8 @@ import globals from "globals";
 
 export default [
   js.configs.recommended,
-  { languageOptions: { globals: globals.node } },
+  { ignores: ["crates/console/web/**"], languageOptions: { globals: globals.node } },
+  { files: ["**/console/**/*.{js,mjs}"], languageOptions: { globals: globals.browser } },
   { files: ["**/!(*.*)"] }, // Scripts without an extension.
 ];
 "#;
@@ -29,7 +32,9 @@ pub(super) fn lint(root: &Path, paths: &[&str]) -> Result<()> {
     fs::write(&config, CONFIG).with_context(|| format!("write {}", config.display()))?;
     let mut eslint = Command::new(folder.join("node_modules/.bin/eslint"));
     eslint.arg("--config").arg(config).args(["--max-warnings", "0", "--"]);
-    workspace::run(eslint.args(paths).current_dir(root))
+    workspace::run(eslint.args(paths).current_dir(root))?;
+    let mut tsc = Command::new(folder.join("node_modules/.bin/tsc"));
+    workspace::run(tsc.args(["--project", "crates/console/jsconfig.json"]).current_dir(root))
 }
 
 /// Installs the packages, unless an earlier run has completed that for the same versions.

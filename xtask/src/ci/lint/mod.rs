@@ -1,4 +1,4 @@
-//! Lints Python (ruff), Go (go vet) and JavaScript (ESLint) files, except for those in
+//! Lints Python (ruff), Go (go vet) and JavaScript (ESLint, tsc) files, except for those in
 //! `exempt.txt`, which predate this check.
 //!
 //! Invariants:

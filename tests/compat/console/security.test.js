@@ -1,0 +1,154 @@
+// Access control as a browser sees it. The unit tests of the crate try more headers on every route.
+
+import assert from "node:assert/strict";
+import { once } from "node:events";
+import { writeFileSync } from "node:fs";
+import { createServer } from "node:http";
+import { resolve } from "node:path";
+import { test } from "node:test";
+import { checkAccessibility, open, rows, see, visit } from "./browser.js";
+import { act, createTopic, eventually, fixture, startConsole, tool } from "./cluster.js";
+
+const server = await startConsole("--read-only", "--no-records");
+
+function file(name, ...lines) {
+  writeFileSync(resolve(fixture.scratch, name), lines.join("\n"));
+  return name;
+}
+
+/** The file has the credentials of bob. */
+function saslOptions(mechanism = "PLAIN") {
+  const module = "org.apache.kafka.common.security.plain.PlainLoginModule required";
+  const login = `sasl.jaas.config=${module} username="bob" password="bob-secret";`;
+  const config = file(
+    "sasl.properties",
+    "security.protocol=SASL_PLAINTEXT",
+    `sasl.mechanism=${mechanism}`,
+    login,
+  );
+  return ["--bootstrap-server", fixture.saslBootstrap, "--command-config", config];
+}
+
+async function signIn(page, user, password) {
+  await page.getByLabel("User name").fill(user);
+  await page.getByLabel("Password").fill(password);
+  await page.keyboard.press("Enter");
+}
+
+test("the token is exchanged for a cookie that scripts cannot read", async (t) => {
+  const page = await open(t, { url: `${server.origin}/#token=wrong` }, "/acls");
+  await see(page, "The access token is not valid");
+  await checkAccessibility(page);
+  await page.getByLabel("Access token").fill(server.url);
+  await page.keyboard.press("Enter");
+  await see(page, "Read-only");
+  assert.equal(page.url(), `${server.origin}/acls`);
+  const [{ httpOnly, sameSite, value }] = await page.context().cookies();
+  assert.deepEqual([httpOnly, sameSite, server.log().includes(value)], [true, "Strict", false]);
+  await page.getByRole("button", { name: "Sign out" }).click();
+  await see(page, "Access token");
+});
+
+test("every route checks the session, the origin and the options", async (t) => {
+  const { request } = await open(t, server);
+  for (const route of await (await request.get("/api/routes")).json()) {
+    const { method, path } = route;
+    const [own, foreign] = [server.origin, "http://other.example"].map((origin) => ({
+      method,
+      headers: { origin },
+    }));
+    assert.equal((await request.fetch(path, foreign)).status(), 403, path);
+    if (route.class === "signIn") continue;
+    assert.equal((await fetch(server.origin + path, own)).status, 401, path);
+    if (route.class === "view") continue;
+    assert.match(await (await request.fetch(path, own)).text(), /--read-only|--no-records/, path);
+  }
+});
+
+test("the policy rejects markup, and a page on another port cannot use the cookie", async (t) => {
+  const page = await open(t, server);
+  await assert.rejects(
+    page.evaluate(() => (document.body.innerHTML = "<b>")),
+    /TrustedHTML/,
+  );
+  await eventually(() => assert.match(page.faults.pop(), /trusted-types/));
+
+  const other = createServer((_, response) => response.end("other")).listen(0, "127.0.0.1");
+  t.after(() => other.close());
+  await once(other, "listening");
+  await page.goto(`http://127.0.0.1:${other.address().port}/`);
+  assert.match(page.faults.pop(), /request to/);
+  const signOut = (url) => fetch(url, { method: "POST", credentials: "include" });
+  await assert.rejects(page.evaluate(signOut, `${server.origin}/api/session/end`));
+  assert.ok((await page.request.get("/api/routes")).ok());
+});
+
+test("with SASL, people sign in and see what their own ACLs allow", async (t) => {
+  for (const user of ["alice", "bob"]) {
+    await createTopic(`of-${user}`, 1);
+    await tool("acls", "--add", "--allow-principal", `User:${user}`, "--topic", `of-${user}`);
+  }
+  await tool("acls", "--add", "--allow-principal", "User:bob", "--cluster");
+  const secured = await startConsole(...saslOptions(), "--connect", fixture.connectUrl);
+  const pages = {};
+  for (const user of ["bob", "alice"]) {
+    const page = (pages[user] = await open(t, secured, "/topics"));
+    await signIn(page, "bob", 'wrong-secret" x="\\');
+    await see(page, "Authentication failed");
+    await signIn(page, user, `${user}-secret`);
+    assert.deepEqual(
+      (await rows(page, "Topics")).map((row) => row.Topic),
+      [`of-${user}`],
+    );
+  }
+  const { alice, bob } = pages;
+  for (const path of ["acls", "connectors", "node/config?id=1", "topic/config?topic=of-bob"]) {
+    assert.equal((await alice.request.get(`/api/${path}`)).status(), 403, path);
+    assert.equal((await bob.request.get(`/api/${path}`)).status(), 200, path);
+  }
+  await visit(alice, "/");
+  await see(alice, "could not run");
+  for (const path of ["session", "overview", "node/config?id=1&filter=sasl"]) {
+    assert.doesNotMatch(await (await bob.request.get(`/api/${path}`)).text(), /-secret/, path);
+  }
+  assert.match(secured.log(), /signed in as "alice"/);
+  assert.doesNotMatch(secured.log(), /-secret/);
+});
+
+test("the login of the file is shared only on request", async (t) => {
+  await assert.rejects(startConsole(...saslOptions("GSSAPI")), /--shared-login/);
+  await see(await open(t, await startConsole(...saslOptions(), "--shared-login")), "Brokers up");
+});
+
+test("other addresses need TLS or a proxy", async (t) => {
+  await assert.rejects(startConsole("--host", "0.0.0.0"), /--tls-config.*--public-url/);
+  const store = resolve(import.meta.dirname, "../../certificates/node.pem");
+  const tls = file("tls.properties", "ssl.keystore.type=PEM", `ssl.keystore.location=${store}`);
+  const page = await open(t, await startConsole("--tls-config", tls), "/", {
+    ignoreHTTPSErrors: true,
+  });
+  await see(page, "Brokers up");
+  assert.ok((await page.context().cookies())[0].secure);
+
+  const [port, token, origin] = [
+    await act("free_ports", 1),
+    "t".repeat(22),
+    "https://console.example",
+  ];
+  await assert.rejects(startConsole("--token-file", file("token", "short")), /at least 22/);
+  const proxied = await startConsole(
+    "--port",
+    port,
+    "--public-url",
+    origin,
+    "--token-file",
+    file("token", token),
+  );
+  assert.equal(proxied.url, `${origin}/`);
+  const response = await fetch(`http://127.0.0.1:${port}/api/session`, {
+    method: "POST",
+    headers: { origin, "content-type": "application/json" },
+    body: JSON.stringify({ token }),
+  });
+  assert.match(response.headers.get("set-cookie"), /; Secure/);
+});
