@@ -26,7 +26,6 @@ pub(super) async fn describe(caller: Caller) -> Result<Json<Value>> {
             "message": finding.message,
             "nextStep": finding.next_step,
             "command": finding.command,
-            "partitionCount": finding.partitions.len(),
         })
     });
     let (mut brokers, metadata) = (brokers(&topology, &details), caller.clients.cluster.metadata());

@@ -76,12 +76,17 @@ impl Details {
     }
 
     async fn measure(&mut self, probe: &Probe) {
-        let topology = &self.snapshot.topology;
+        let Snapshot { topology, reports, .. } = &self.snapshot;
         let mut requests = Vec::new();
         for (id, address) in self.responding_brokers() {
             requests.push(async move {
                 let offsets = led_offsets(probe, topology, id, address).await;
-                (id, offsets, log_dirs(probe, topology, id, address).await)
+                // A missing permission is a finding, and not a gap in every list.
+                let log_dirs = match reports.get(&id) {
+                    Some(Ok(report)) if report.log_dirs.is_err() => None,
+                    _ => Some(log_dirs(probe, topology, id, address).await),
+                };
+                (id, offsets, log_dirs)
             });
         }
         for (id, offsets, log_dirs) in join_all(requests).await {
@@ -90,8 +95,11 @@ impl Details {
                 Err(error) => self.gaps.push(Gap::new(id, format!("list offsets: {error}"))),
             }
             match log_dirs {
-                Ok(log_dirs) => _ = self.log_dirs.insert(id, log_dirs),
-                Err(reason) => self.gaps.push(Gap::new(id, format!("read log sizes: {reason}"))),
+                None => {}
+                Some(Ok(log_dirs)) => _ = self.log_dirs.insert(id, log_dirs),
+                Some(Err(reason)) => {
+                    self.gaps.push(Gap::new(id, format!("read log sizes: {reason}")))
+                }
             }
         }
     }

@@ -78,9 +78,10 @@ impl Monitor {
             loop {
                 let partition_count = self.poll_details().await.unwrap_or(0);
                 let surcharge = DETAILS_INTERVAL_PER_PARTITION.mul_f64(partition_count as f64);
-                // Bounds the load while the topology keeps changing.
-                sleep(surcharge / 10).await;
-                self.pause(DETAILS_INTERVAL + surcharge, &self.0.details_are_due).await;
+                let interval = DETAILS_INTERVAL + surcharge;
+                // While the topology keeps changing, this bounds the load and the noise in rates.
+                let minimum = sleep(interval / 5);
+                tokio::join!(minimum, self.pause(interval, &self.0.details_are_due));
             }
         };
         tokio::join!(topology, details);
