@@ -11,12 +11,14 @@
 #![forbid(unsafe_code)]
 
 mod api;
+mod audit;
 mod cluster;
 mod connectors;
 mod error;
 mod http;
 mod identity;
 mod json;
+mod records;
 mod settings;
 mod sync;
 

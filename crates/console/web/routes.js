@@ -6,6 +6,7 @@ export const routes = {
   "/node": { section: "/", load: () => import("./views/node.js") },
   "/topics": { section: "/topics", load: () => import("./views/topics.js") },
   "/topic": { section: "/topics", load: () => import("./views/topic.js") },
+  "/topic/records": { section: "/topics", load: () => import("./views/topic-records.js") },
   "/topic/config": { section: "/topics", load: () => import("./views/topic-config.js") },
   "/transactions": { section: "/transactions", load: () => import("./views/transactions.js") },
   "/acls": { section: "/acls", load: () => import("./views/acls.js") },

@@ -15,6 +15,9 @@ from connect_worker import Worker
 from console_nodes import ConsoleNodes
 from waiting import SECONDS_MAX
 
+# The partition and timestamp, if any; then the key, the value and the headers, with bytes in hex.
+HexRecord = tuple[dict[str, int], str | None, str | None, list[tuple[str, str | None]]]
+
 
 class Actions:
     """Arguments and results are JSON."""
@@ -40,6 +43,20 @@ class Actions:
         """Returns when the cluster is healthy again."""
         self.nodes.start(node, self.server)
         self.nodes.wait_until_ready()
+
+    def produce_bytes(self, topic: str, records: list[HexRecord]) -> None:
+        def decode(text: str | None) -> bytes | None:
+            return None if text is None else bytes.fromhex(text)
+
+        producer = Producer(self.nodes.librdkafka_settings() | {"enable.idempotence": True})
+        producer.list_topics(topic, SECONDS_MAX)
+        errors: list[object] = []
+        for place, key, value, headers in records:
+            pairs = [(name, decode(content)) for name, content in headers]
+            options = {"headers": pairs, "on_delivery": lambda error, _: errors.append(error), **place}
+            producer.produce(topic, decode(value), decode(key), **options)
+        producer.flush(SECONDS_MAX)
+        assert errors == [None] * len(records), errors
 
     def begin_transaction(self, transactional_id: str, topic: str, values: list[str]) -> None:
         """Writes the values to partition 0, and leaves the transaction open."""

@@ -7,15 +7,19 @@ mod acls;
 mod configs;
 mod connectors;
 mod overview;
+mod produce;
+mod records;
 mod session;
 mod topics;
 mod transactions;
 
 use axum::Json;
+use axum::handler::Handler;
 
 use crate::http::{Class, Route};
 
 pub(crate) fn routes() -> Vec<Route> {
+    let upload = produce::upload.layer(produce::BODY_LIMIT);
     vec![
         Route::get("/api/session", Class::SignIn, session::describe),
         Route::post("/api/session", Class::SignIn, session::open),
@@ -31,5 +35,12 @@ pub(crate) fn routes() -> Vec<Route> {
         Route::get("/api/acls", Class::View, acls::list),
         Route::get("/api/connectors", Class::View, connectors::list),
         Route::get("/api/connector", Class::View, connectors::describe),
+        Route::post("/api/records/search", Class::Records, records::search),
+        Route::get("/api/records/follow", Class::Records, records::follow),
+        Route::get("/api/records/export", Class::Records, records::export),
+        Route::post("/api/records/produce", Class::RecordsChange, upload),
+        Route::get("/api/record", Class::Records, records::describe),
+        Route::get("/api/record/download", Class::Records, records::download),
+        Route::post("/api/record/replay", Class::RecordsChange, produce::replay),
     ]
 }

@@ -104,7 +104,7 @@ mod tests {
 
     #[test]
     fn the_history_is_bounded() {
-        let poll = |rates, minute| next(&rates, minute * 60_000, &[("a", Some((0, 1)))]);
+        let poll = |rates, minute: i64| next(&rates, minute * 60_000, &[("a", Some((0, 1)))]);
         let rates = (0..100).fold(Rates::default(), poll);
         assert_eq!((rates.cluster.len(), rates.topics["a"].len()), (16, TOPIC_SAMPLE_COUNT));
     }

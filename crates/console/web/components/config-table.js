@@ -2,7 +2,7 @@
 
 import { get } from "../lib/api.js";
 import { h, text } from "../lib/dom.js";
-import { bytes, duration } from "../lib/format.js";
+import { withUnit } from "../lib/format.js";
 import { tag } from "./badge.js";
 import { live } from "./live.js";
 import { filterBox, pagedTable } from "./table.js";
@@ -66,15 +66,4 @@ function sourceCell({ name, value, source, inherited }) {
     tag(SOURCES[source]),
     replaced && h("span", { class: "note" }, "instead of ", text(replaced)),
   ];
-}
-
-/**
- * @param {string} name
- * @param {string} value
- */
-function withUnit(name, value) {
-  const number = Number(value);
-  if (!Number.isSafeInteger(number) || number < 1000) return null;
-  if (name.endsWith(".ms")) return duration(number);
-  return name.endsWith(".bytes") ? bytes(number) : null;
 }

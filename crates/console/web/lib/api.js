@@ -46,9 +46,7 @@ export async function get(path, params, signal) {
  * @param {AbortSignal} [signal]
  */
 export async function post(path, body = {}, signal) {
-  const headers = { "Content-Type": "application/json" };
-  const options = { method: "POST", headers, body: JSON.stringify(body), signal };
-  return (await request(path, options)).json();
+  return (await request(path, { ...posting(body), signal })).json();
 }
 
 /**
@@ -74,12 +72,13 @@ export async function request(address, options) {
  * @param {string} path
  * @param {Params | URLSearchParams} params
  * @param {AbortSignal} signal
+ * @param {object} [body] Makes the request a POST.
  * @returns {AsyncGenerator<ServerEvent>}
  */
-export async function* stream(path, params, signal) {
+export async function* stream(path, params, signal, body) {
   const release = await reserveConnection();
   try {
-    yield* events(url(path, params), signal);
+    yield* events(url(path, params), signal, body && posting(body));
   } finally {
     release();
   }
@@ -89,10 +88,11 @@ export async function* stream(path, params, signal) {
  * Unlike `EventSource`, this reports errors, and reads only as fast as its consumer.
  * @param {string} address
  * @param {AbortSignal} signal
+ * @param {RequestInit} [options]
  * @returns {AsyncGenerator<ServerEvent>}
  */
-export async function* events(address, signal) {
-  const { body } = await request(address, { signal });
+export async function* events(address, signal, options) {
+  const { body } = await request(address, { ...options, signal });
   const reader = body?.pipeThrough(new TextDecoderStream()).getReader();
   try {
     for (let rest = ""; ;) {
@@ -113,6 +113,12 @@ export async function* events(address, signal) {
   } finally {
     reader?.cancel().catch(() => {});
   }
+}
+
+/** @param {unknown} body */
+function posting(body) {
+  const headers = { "Content-Type": "application/json" };
+  return { method: "POST", headers, body: JSON.stringify(body) };
 }
 
 /**

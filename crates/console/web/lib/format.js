@@ -76,3 +76,15 @@ export function sentence(message) {
   const capitalised = message.replace(/^[a-z](?=[a-z]* )/, (letter) => letter.toUpperCase());
   return /[.?!]$/.test(capitalised) ? capitalised : `${capitalised}.`;
 }
+
+/**
+ * The value of a configuration key as a duration or a size, if it is one.
+ * @param {string} name
+ * @param {string} value
+ */
+export function withUnit(name, value) {
+  const number = Number(value);
+  if (!Number.isSafeInteger(number) || number < 1000) return null;
+  if (name.endsWith(".ms")) return duration(number);
+  return name.endsWith(".bytes") ? bytes(number) : null;
+}

@@ -1,0 +1,71 @@
+//! Producing records from a form, a file, or a record that was found.
+
+use axum::Json;
+use axum::extract::{DefaultBodyLimit, Query};
+use bytes::Bytes;
+use serde::Deserialize;
+use tools::measures::count_of;
+
+use super::records::RecordQuery;
+use crate::audit;
+use crate::error::{ApiError, Result};
+use crate::http::Caller;
+use crate::records::{Import, Layout, Produced, produce};
+
+pub(super) const BODY_LIMIT: DefaultBodyLimit = DefaultBodyLimit::max(16 << 20);
+
+#[derive(Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub(super) struct Destination {
+    topic: String,
+    partition: Option<i32>,
+    /// Whether records keep their partitions, rather than being partitioned by key.
+    #[serde(default)]
+    keeps_partitions: bool,
+    /// Off by default, because retention would delete old records at once.
+    #[serde(default)]
+    keeps_timestamps: bool,
+}
+
+#[derive(Deserialize)]
+pub(super) struct LayoutQuery {
+    layout: Layout,
+}
+
+pub(super) async fn upload(
+    caller: Caller,
+    Query(destination): Query<Destination>,
+    Query(LayoutQuery { layout }): Query<LayoutQuery>,
+    body: Bytes,
+) -> Result<Json<Produced>> {
+    let import = Import::parse(&destination.topic, layout, &body).map_err(ApiError::bad_request)?;
+    let action = format!("Produce {}", count_of(import.records.len(), "record"));
+    write(&caller, &action, destination, import).await
+}
+
+/// The record does not pass through the page, which may have shown only its beginning.
+pub(super) async fn replay(
+    caller: Caller,
+    Query(source): Query<RecordQuery>,
+    Json(destination): Json<Destination>,
+) -> Result<Json<Produced>> {
+    let import = Import::of_line(&destination.topic, &source.line(&caller).await?);
+    let action =
+        format!("Replay offset {} of {}-{}", source.offset, source.topic, source.partition);
+    write(&caller, &action, destination, import.map_err(ApiError::bad_request)?).await
+}
+
+async fn write(
+    caller: &Caller,
+    action: &str,
+    Destination { topic, partition, keeps_partitions, keeps_timestamps }: Destination,
+    mut import: Import,
+) -> Result<Json<Produced>> {
+    for record in &mut import.records {
+        record.partition = partition.or(record.partition.filter(|_| keeps_partitions));
+        record.timestamp = record.timestamp.filter(|_| keeps_timestamps);
+    }
+    let (admin, description) = (caller.clients.admin.clone(), format!("{action} to {topic}"));
+    let producing = async move { produce(&admin, &topic, import).await };
+    Ok(Json(audit::logged(caller, &description, producing).await?))
+}

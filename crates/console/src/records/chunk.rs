@@ -1,0 +1,219 @@
+//! The batches that one fetch returned for a partition. Unlike a consumer, the console also visits
+//! aborted records and markers, and labels each record with its state.
+//!
+//! Invariants:
+//! - Records are borrowed, and one batch is decompressed at a time.
+//! - A transactional record is called committed only below the last stable offset.
+
+use std::collections::BTreeSet;
+use std::ops::Range;
+
+use bytes::Bytes;
+use protocol::compression::Decompressor;
+use protocol::generated::fetch_response::AbortedTransaction;
+use protocol::records::{
+    BatchError, BatchHeader, EndTransactionMarker, RecordView, StoredBatch, TransactionResult,
+};
+use serde::{Deserialize, Serialize};
+use thiserror::Error;
+
+/// A batch that decompresses to more is reported as unreadable.
+const INFLATED_BYTES_MAX: usize = 128 << 20;
+
+/// The part of a fetch response for one partition.
+#[derive(Debug, Clone, Default)]
+pub(crate) struct Chunk {
+    pub(crate) partition: i32,
+    /// The fetch offset. The first batch may begin before it.
+    pub(crate) offset: i64,
+    /// Batches, of which the last may be truncated.
+    pub(crate) batches: Bytes,
+    /// Sorted by first offset. None after a `read_uncommitted` fetch, which does not report them.
+    pub(crate) aborted: Option<Vec<AbortedTransaction>>,
+    pub(crate) last_stable_offset: i64,
+    pub(crate) high_watermark: i64,
+}
+
+/// A record in its context.
+pub(crate) struct Entry<'a> {
+    pub(crate) partition: i32,
+    pub(crate) batch: &'a BatchHeader,
+    pub(crate) record: RecordView<'a>,
+    pub(crate) state: State,
+}
+
+/// The role of a record in a transaction.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub(crate) enum State {
+    /// Not part of a transaction.
+    Plain,
+    Committed,
+    Aborted,
+    /// In a transaction whose outcome the fetch did not report.
+    Pending,
+    CommitMarker,
+    AbortMarker,
+    /// Any other control record.
+    Control,
+}
+
+/// The progress made with a chunk.
+#[derive(Debug, Clone, Copy)]
+pub(crate) struct Walked {
+    /// The offset to fetch next.
+    pub(crate) next_offset: i64,
+    /// The size of the batches that were opened.
+    pub(crate) bytes: usize,
+}
+
+#[derive(Debug, Error)]
+pub(crate) enum WalkError {
+    #[error("the batch at offset {offset} is unreadable: {source}")]
+    Corrupt { offset: i64, source: BatchError },
+    #[error("the request was cancelled")]
+    Cancelled,
+}
+
+/// Decodes chunks until the request is cancelled.
+pub(crate) struct Walker<'a> {
+    decompressor: Decompressor,
+    is_cancelled: &'a dyn Fn() -> bool,
+}
+
+impl Chunk {
+    /// The base offset of the first batch; the fetch offset if there is no complete batch.
+    pub(crate) fn base_offset(&self) -> i64 {
+        let first = StoredBatch::parse(&self.batches, self.offset);
+        first.map_or(self.offset, |batch| batch.header().base_offset)
+    }
+
+    /// Whether a walk would neither advance nor fail.
+    pub(crate) fn is_empty(&self) -> bool {
+        let first = StoredBatch::parse(&self.batches, self.offset);
+        self.batches.is_empty() || matches!(first, Err(BatchError::Truncated { .. }))
+    }
+}
+
+impl State {
+    /// Whether a `read_committed` consumer receives the record.
+    pub(crate) const fn is_committed(self) -> bool {
+        matches!(self, Self::Plain | Self::Committed)
+    }
+
+    pub(crate) const fn is_control(self) -> bool {
+        matches!(self, Self::CommitMarker | Self::AbortMarker | Self::Control)
+    }
+
+    fn of_control(record: &RecordView<'_>) -> Self {
+        match EndTransactionMarker::decode(record).map(|marker| marker.result) {
+            Ok(TransactionResult::Commit) => Self::CommitMarker,
+            Ok(TransactionResult::Abort) => Self::AbortMarker,
+            Err(_) => Self::Control,
+        }
+    }
+}
+
+impl<'a> Walker<'a> {
+    pub(crate) fn new(is_cancelled: &'a dyn Fn() -> bool) -> Self {
+        Self { decompressor: Decompressor::new(), is_cancelled }
+    }
+
+    /// Visits the records within `offsets`, in order.
+    pub(crate) fn walk(
+        &mut self,
+        chunk: &Chunk,
+        offsets: Range<i64>,
+        mut visit: impl FnMut(&Entry<'_>),
+    ) -> Result<Walked, WalkError> {
+        let mut walked = Walked { next_offset: chunk.offset, bytes: 0 };
+        let mut aborted = chunk.aborted.iter().flatten().peekable();
+        let mut aborting = BTreeSet::new();
+        while walked.next_offset < offsets.end && walked.bytes < chunk.batches.len() {
+            let offset = walked.next_offset;
+            let corrupt = |source| WalkError::Corrupt { offset, source };
+            let stored = match StoredBatch::parse(&chunk.batches[walked.bytes..], offset) {
+                Err(BatchError::Truncated { .. }) => break,
+                parsed => parsed.map_err(corrupt)?,
+            };
+            let batch = stored.header();
+            walked.next_offset = batch.next_offset().max(offset);
+            if batch.base_offset >= offsets.end {
+                break;
+            }
+            walked.bytes += stored.bytes().len();
+            stored.check_crc().map_err(corrupt)?;
+            while let Some(begun) = aborted.next_if(|it| it.first_offset <= batch.last_offset()) {
+                aborting.insert(begun.producer_id);
+            }
+            let records = stored.records(&mut self.decompressor, INFLATED_BYTES_MAX);
+            for record in records.map_err(corrupt)? {
+                if (self.is_cancelled)() {
+                    return Err(WalkError::Cancelled);
+                }
+                let record = record.map_err(corrupt)?;
+                let state = match batch.attributes {
+                    attributes if attributes.is_control() => State::of_control(&record),
+                    attributes if !attributes.is_transactional() => State::Plain,
+                    _ if chunk.aborted.is_none() => State::Pending,
+                    _ if aborting.contains(&batch.producer_id) => State::Aborted,
+                    _ => State::Committed,
+                };
+                if state == State::AbortMarker {
+                    aborting.remove(&batch.producer_id);
+                }
+                if offsets.contains(&record.offset) {
+                    visit(&Entry { partition: chunk.partition, batch, record, state });
+                }
+            }
+        }
+        Ok(walked)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::records::test_log::{TestLog, walker};
+
+    fn states(chunk: &Chunk) -> Result<Vec<State>, WalkError> {
+        let mut states = Vec::new();
+        walker().walk(chunk, 0..100, |entry| states.push(entry.state)).map(|_| states)
+    }
+
+    #[test]
+    fn an_abort_covers_one_transaction_of_one_producer() {
+        use State::*;
+        let mut log = TestLog::default();
+        log.transactional(7).transactional(8).append(&[(0, "plain")]);
+        log.marker(7, TransactionResult::Abort).transactional(7);
+        let mut chunk = log.marker(7, TransactionResult::Commit).all();
+        let unknown = [Pending, Pending, Plain, AbortMarker, Pending, CommitMarker];
+        assert_eq!(states(&chunk).unwrap(), unknown);
+        chunk.aborted = Some(vec![AbortedTransaction { producer_id: 7, first_offset: 0 }]);
+        let known = [Aborted, Committed, Plain, AbortMarker, Committed, CommitMarker];
+        assert_eq!(states(&chunk).unwrap(), known);
+    }
+
+    #[test]
+    fn a_truncated_batch_is_left_for_the_next_fetch_and_a_corrupt_one_is_named() {
+        let whole = TestLog::default().append(&[(1, "a")]).append(&[(2, "b")]).all();
+        let size = whole.batches.len();
+        for kept in 0..size {
+            let chunk = Chunk { batches: whole.batches.slice(..kept), ..whole.clone() };
+            assert_eq!(states(&chunk).unwrap().len(), kept / (size / 2));
+            assert_eq!(chunk.is_empty(), kept < size / 2);
+        }
+        let mut batches = whole.batches.to_vec();
+        batches[size - 2] ^= 1;
+        let error = states(&Chunk { batches: batches.into(), ..whole }).unwrap_err();
+        assert!(matches!(error, WalkError::Corrupt { offset: 1, .. }), "{error}");
+    }
+
+    #[test]
+    fn a_cancelled_walk_visits_nothing() {
+        let chunk = TestLog::default().append(&[(1, "a")]).all();
+        let walked = Walker::new(&|| true).walk(&chunk, 0..1, |_| panic!("visited"));
+        assert!(matches!(walked, Err(WalkError::Cancelled)));
+    }
+}

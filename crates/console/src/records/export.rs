@@ -1,0 +1,91 @@
+//! Streams the selected records as a file, partition by partition and oldest first.
+//!
+//! Invariant: the stream ends normally only after every selected offset was read. After a failure
+//! it writes the error as its last line and fails, so that the download fails too.
+
+use std::io;
+use std::time::Duration;
+
+use futures_util::{Stream, StreamExt, stream};
+
+use super::filter::Filter;
+use super::formats::Format;
+use super::page::FetchPart;
+use super::ranges::Ranges;
+use super::reader::{Reader, decode};
+use super::selection::Selection;
+use crate::error::{ApiError, Result};
+
+/// Long enough for a failover.
+const RETRY_TIMEOUT: Duration = Duration::from_secs(30);
+/// Small, because the text of compressed records is many times their size.
+const FETCH_BYTES: usize = 256 << 10;
+
+pub(crate) struct Export {
+    reader: Reader,
+    filter: Filter,
+    format: Format,
+    /// No range is empty.
+    unread: Ranges,
+}
+
+impl Export {
+    pub(crate) async fn start(
+        reader: Reader,
+        selection: &Selection,
+        format: Format,
+    ) -> Result<Self> {
+        let filter = selection.filter()?;
+        let (mut unread, mut gaps) = selection.ranges(&reader).await?;
+        if let Some((partition, message)) = gaps.pop_first() {
+            return Err(unreadable(partition, message));
+        }
+        unread.retain(|_, range| !range.is_empty());
+        Ok(Self { reader, filter, format, unread })
+    }
+
+    pub(crate) fn into_stream(self) -> impl Stream<Item = io::Result<Vec<u8>>> {
+        let format = self.format;
+        let pieces = stream::try_unfold(self, Self::next_piece).flat_map(move |piece| {
+            stream::iter(match piece {
+                Ok(piece) => vec![Ok(piece)],
+                Err(error) => {
+                    let message = format!("the export is incomplete: {error}");
+                    vec![Ok(format.failure(&message)), Err(io::Error::other(message))]
+                }
+            })
+        });
+        // The server flushes when the stream is pending, and discards its buffer at an error.
+        stream::iter([Ok(format.heading())]).chain(pieces).then(|piece| async {
+            tokio::task::yield_now().await;
+            piece
+        })
+    }
+
+    async fn next_piece(mut self) -> Result<Option<(Vec<u8>, Self)>> {
+        let Some((partition, mut range)) = self.unread.pop_first() else {
+            return Ok(None);
+        };
+        let part = FetchPart { partition, offset: range.start, bytes_max: FETCH_BYTES };
+        let fetched = self.reader.read(vec![part], RETRY_TIMEOUT).await?;
+        decode(move |walker| {
+            let mut piece = Vec::new();
+            for (_, chunk) in fetched {
+                let chunk = chunk.map_err(|error| unreadable(partition, error))?;
+                let walked = walker.walk(&chunk, range.clone(), |entry| {
+                    if self.filter.matches(entry) {
+                        self.format.write(&self.reader.topic.name, entry, &mut piece);
+                    }
+                });
+                range.start = walked.map_err(|error| unreadable(partition, error))?.next_offset;
+            }
+            self.unread.extend((!range.is_empty()).then_some((partition, range)));
+            Ok(Some((piece, self)))
+        })
+        .await?
+    }
+}
+
+fn unreadable(partition: i32, cause: impl std::fmt::Display) -> ApiError {
+    ApiError::unavailable(format!("read partition {partition}: {cause}"))
+}

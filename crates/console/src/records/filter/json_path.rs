@@ -1,0 +1,118 @@
+//! Paths to JSON fields, such as `order.items[0].sku`, `items[*].sku` and `["a.b"]`.
+//!
+//! Invariant: a lookup builds no tree and converts no number. It passes over the document at most
+//! once per step, and recurses only as deep as the path, however deep the document is.
+
+use std::borrow::Cow;
+use std::fmt;
+
+use serde::de::{IgnoredAny, MapAccess, SeqAccess, Visitor};
+use serde::{Deserialize, Deserializer};
+use serde_json::value::RawValue;
+
+use super::Subject;
+
+const STEP_COUNT_MAX: usize = 16;
+
+/// The empty path selects all bytes, JSON or not.
+#[derive(Debug)]
+pub(super) struct JsonPath(Vec<Step>);
+
+#[derive(Debug)]
+enum Step {
+    Field(String),
+    Index(usize),
+    /// Every element or field.
+    All,
+}
+
+type Test<'a> = &'a dyn Fn(Subject<'_>) -> bool;
+
+/// Applies a step to an object or array.
+struct Descent<'a> {
+    step: &'a Step,
+    rest: &'a [Step],
+    test: Test<'a>,
+}
+
+/// A JSON string, borrowed unless it has escapes.
+#[derive(Deserialize)]
+struct Unescaped<'a>(#[serde(borrow)] Cow<'a, str>);
+
+impl JsonPath {
+    pub(super) fn parse(text: &str) -> Option<Self> {
+        let mut rest = text.strip_prefix("$.").unwrap_or(text);
+        let mut steps = Vec::new();
+        while !rest.is_empty() {
+            let (step, after) = if let Some(quoted) = rest.strip_prefix("[\"") {
+                let (name, after) = quoted.split_once("\"]")?;
+                (Step::Field(name.to_owned()), after)
+            } else if let Some(bracketed) = rest.strip_prefix('[') {
+                let (index, after) = bracketed.split_once(']')?;
+                (if index == "*" { Step::All } else { Step::Index(index.parse().ok()?) }, after)
+            } else {
+                let named = rest.strip_prefix('.').unwrap_or(rest);
+                let (name, after) = named.split_at(named.find(['.', '[']).unwrap_or(named.len()));
+                ((!name.is_empty()).then(|| Step::Field(name.to_owned()))?, after)
+            };
+            steps.push(step);
+            rest = after;
+        }
+        (steps.len() <= STEP_COUNT_MAX).then_some(Self(steps))
+    }
+
+    /// Whether a selected field passes the test.
+    pub(super) fn any(&self, document: &[u8], test: Test<'_>) -> bool {
+        if self.0.is_empty() {
+            return test(Subject::Text(document));
+        }
+        str::from_utf8(document).is_ok_and(|json| any(json, &self.0, test))
+    }
+}
+
+fn any(json: &str, steps: &[Step], test: Test<'_>) -> bool {
+    match (steps, json.trim_ascii_start().as_bytes()) {
+        ([step, rest @ ..], [b'{' | b'[', ..]) => {
+            let mut deserializer = serde_json::Deserializer::from_str(json);
+            deserializer.deserialize_any(Descent { step, rest, test }).unwrap_or(false)
+        }
+        ([_, ..], _) | ([], b"null") => false,
+        ([], [b'"', ..]) => serde_json::from_str(json)
+            .is_ok_and(|Unescaped(text)| test(Subject::Text(text.as_bytes()))),
+        ([], number @ [b'-' | b'0'..=b'9', ..]) => test(Subject::JsonNumber(number)),
+        ([], other) => test(Subject::Text(other)),
+    }
+}
+
+impl<'de> Visitor<'de> for Descent<'_> {
+    type Value = bool;
+
+    fn expecting(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
+        formatter.write_str("an object or an array")
+    }
+
+    fn visit_map<A: MapAccess<'de>>(self, mut fields: A) -> Result<bool, A::Error> {
+        let mut is_found = false;
+        while let Some(Unescaped(key)) = fields.next_key()? {
+            let is_named = matches!(self.step, Step::Field(name) if *name == key);
+            if !is_found && (is_named || matches!(self.step, Step::All)) {
+                is_found = any(fields.next_value::<&RawValue>()?.get(), self.rest, self.test);
+            } else {
+                fields.next_value::<IgnoredAny>()?;
+            }
+        }
+        Ok(is_found)
+    }
+
+    fn visit_seq<A: SeqAccess<'de>>(self, mut elements: A) -> Result<bool, A::Error> {
+        let (mut index, mut is_found) = (0, false);
+        while let Some(element) = elements.next_element::<&RawValue>()? {
+            let is_named = matches!(self.step, Step::Index(wanted) if *wanted == index);
+            if !is_found && (is_named || matches!(self.step, Step::All)) {
+                is_found = any(element.get(), self.rest, self.test);
+            }
+            index += 1;
+        }
+        Ok(is_found)
+    }
+}

@@ -1,0 +1,85 @@
+//! Conditions against records, and conditions that are rejected.
+
+use protocol::records::{Header, NewRecord};
+use serde_json::json;
+
+use super::*;
+use crate::records::test_log::{record, with_entry};
+
+/// Compiles `part[:name] operator [operand]`.
+fn filter(condition: &str) -> Result<Filter, FilterError> {
+    let mut words = condition.splitn(3, ' ');
+    let [part, operator, operand] = [(); 3].map(|()| words.next().unwrap_or_default());
+    let (part, name) = part.split_once(':').unwrap_or((part, ""));
+    let stated = json!([{"part": part, "name": name, "operator": operator, "operand": operand}]);
+    Filter::parse(&stated.to_string(), false)
+}
+
+fn check(record: NewRecord<'_>, holding: &[&str], failing: &[&str]) {
+    for (conditions, expected) in [(holding, true), (failing, false)] {
+        for condition in conditions {
+            let filter = filter(condition).unwrap();
+            assert_eq!(with_entry(record, |entry| filter.matches(entry)), expected, "{condition}");
+        }
+    }
+}
+
+#[test]
+fn text_is_found_in_keys_values_and_headers() {
+    let headers = &[Header { key: b"trace", value: Some(b"\xffabc") }];
+    check(
+        NewRecord { key: Some(b"007"), headers, ..record(0, "Ärger (a+b)") },
+        &["any contains äRGER (a+", "any contains trace", "header:trace matches c$", "key lt 10"],
+        &["key contains abc", "value matches ^är", "header:other contains abc", "key eq 7"],
+    );
+}
+
+#[test]
+fn null_differs_from_empty() {
+    let holding = ["key null", "value notNull", "value eq", "key ne", "key notContains a"];
+    check(record(0, ""), &holding, &["key eq", "value null", "header notNull"]);
+}
+
+#[test]
+fn json_fields_are_compared_without_rounding() {
+    let value = r#" {"id": 9007199254740993, "a.b": true, "n\u0061me": "\u00e9", "none": null,
+        "at": "2026-03-01", "items": [7, {"price": 1.50}, {"price": "20"}], "huge": 1e999}"#;
+    let holding = [
+        "value:id gt 9007199254740992",
+        "value:[\"a.b\"] eq true",
+        "value:$.name eq é",
+        "value:none null",
+        "value:missing null",
+        "value:at ge 2026-02",
+        "value:items[1].price eq 1.5",
+        "value:items[*].price gt 3",
+        "value:huge gt 1",
+    ];
+    let failing = ["value:id eq 9007199254740992", "value:items[1].price gt 3", "value:name gt 3"];
+    check(record(0, value), &holding, &failing);
+}
+
+#[test]
+fn deep_nesting_and_backtracking_patterns_are_harmless() {
+    let deep = format!(r#"{{"a":{}{},"b":1}}"#, "[".repeat(10_000), "]".repeat(10_000));
+    check(record(0, &deep), &["value:b eq 1", "value:a[0][0] notNull"], &["value:a.b notNull"]);
+    check(record(0, &("a".repeat(100_000) + "!")), &[], &["value matches ^(a+)+$", "value:a eq"]);
+}
+
+#[test]
+fn scripts_and_unbounded_conditions_are_rejected() {
+    let (long, deep) = ("a".repeat(1025), "[0]".repeat(17));
+    for condition in [
+        "value script process.exit()",
+        r"value matches (a)\1",
+        "value matches (a{1000}){1000}",
+        "value:a..b null",
+        "value:a[?(@.b)] null",
+        &format!("value eq {long}"),
+        &format!("value:{deep} null"),
+    ] {
+        assert!(filter(condition).is_err(), "{condition}");
+    }
+    let many = json!(vec![json!({"part": "key", "operator": "null"}); 9]).to_string();
+    assert!(matches!(Filter::parse(&many, false), Err(FilterError::TooMany)));
+}

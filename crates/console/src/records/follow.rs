@@ -1,0 +1,184 @@
+//! Follows a topic live, through failovers and added partitions.
+//!
+//! Invariants:
+//! - A partition is in at most one request, and each leader has its own fetch, so a broker that is
+//!   idle or down delays no other.
+//! - Nothing is fetched between steps, so a stalled tab holds at most one response per broker.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
+
+use client::ErrorCode;
+use client::admin::OffsetSpec;
+use serde::Serialize;
+use tokio::task::JoinSet;
+use tokio::time::{Instant, sleep, timeout_at};
+
+use super::page::FetchPart;
+use super::reader::{FetchMode, Fetched, Gaps, Reader, decode, is_denied};
+use super::selection::Selection;
+use super::tail::{Tail, Update};
+use crate::error::Result;
+
+const REPORT_INTERVAL: Duration = Duration::from_millis(250);
+const REFRESH_INTERVAL: Duration = Duration::from_millis(500);
+const FETCH_WAIT_MS: i32 = 400;
+/// The pause before each fetch, so that a busy topic is not fetched batch by batch.
+const FETCH_DELAY: Duration = Duration::from_millis(10);
+const PARTITION_BYTES_MAX: usize = 1 << 20;
+
+pub(crate) struct Follow {
+    reader: Reader,
+    partition: Option<i32>,
+    mode: FetchMode,
+    tail: Tail,
+    tasks: JoinSet<Event>,
+    busy_leaders: BTreeSet<Option<i32>>,
+    fetching: BTreeSet<i32>,
+    /// Partitions that failed, and are fetched again after the next refresh.
+    backing_off: BTreeSet<i32>,
+    /// Partitions without a valid position, which start at their end offset.
+    unplaced: BTreeSet<i32>,
+    gaps: Gaps,
+    /// The number of fetches sent to each leader.
+    fetch_counts: BTreeMap<Option<i32>, usize>,
+}
+
+#[derive(Serialize)]
+pub(crate) struct Report<'a> {
+    #[serde(flatten)]
+    update: Update,
+    gaps: &'a Gaps,
+}
+
+enum Event {
+    Fetched(Option<i32>, Fetched),
+    /// New metadata, and the end offsets of unplaced partitions.
+    Refreshed(Result<Reader>, BTreeMap<i32, i64>),
+}
+
+impl Follow {
+    pub(crate) async fn start(reader: Reader, selection: &Selection) -> Result<Self> {
+        let filter = selection.filter()?;
+        let (ids, mut gaps) = (reader.partitions(selection.partition)?, Gaps::new());
+        let ends = reader.offsets(&ids, OffsetSpec::Latest, &mut gaps).await;
+        let mut follow = Self {
+            reader,
+            partition: selection.partition,
+            mode: FetchMode { is_read_committed: filter.is_committed_only, wait_ms: FETCH_WAIT_MS },
+            tail: Tail::new(filter),
+            tasks: JoinSet::new(),
+            busy_leaders: BTreeSet::new(),
+            fetching: BTreeSet::new(),
+            backing_off: BTreeSet::new(),
+            unplaced: ids.into_iter().collect(),
+            gaps,
+            fetch_counts: BTreeMap::new(),
+        };
+        follow.on_refreshed(ends)?;
+        Ok(follow)
+    }
+
+    /// Reads until the next report is due.
+    pub(crate) async fn step(mut self) -> Result<Self> {
+        let due = Instant::now() + REPORT_INTERVAL;
+        while Instant::now() < due {
+            self.start_fetches();
+            match timeout_at(due, self.tasks.join_next()).await {
+                Ok(Some(Ok(Event::Fetched(leader, fetched)))) => {
+                    self.busy_leaders.remove(&leader);
+                    self = self.on_fetched(fetched).await?;
+                }
+                Ok(Some(Ok(Event::Refreshed(reader, ends)))) => {
+                    self.reader = reader?;
+                    self.on_refreshed(ends)?;
+                }
+                _ => break,
+            }
+        }
+        Ok(self)
+    }
+
+    pub(crate) fn report(&mut self) -> Report<'_> {
+        Report { update: self.tail.flush(), gaps: &self.gaps }
+    }
+
+    fn start_fetches(&mut self) {
+        let waiting = [&self.fetching, &self.backing_off, &self.unplaced];
+        let ready = self.tail.positions.iter();
+        let ready = ready.filter(|(id, _)| !waiting.iter().any(|set| set.contains(id)));
+        let bytes_max = PARTITION_BYTES_MAX;
+        let parts = ready.map(|(&partition, &offset)| FetchPart { partition, offset, bytes_max });
+        for (leader, mut parts) in self.reader.by_leader(parts.collect()) {
+            if !self.busy_leaders.insert(leader) {
+                continue;
+            }
+            // A full response serves its first partitions only.
+            let count = self.fetch_counts.entry(leader).or_default();
+            *count += 1;
+            let first = *count % parts.len();
+            parts.rotate_left(first);
+            self.fetching.extend(parts.iter().map(|part| part.partition));
+            let (reader, mode) = (self.reader.clone(), self.mode);
+            self.tasks.spawn(async move {
+                sleep(FETCH_DELAY).await;
+                Event::Fetched(leader, reader.fetch(parts, mode).await)
+            });
+        }
+    }
+
+    async fn on_fetched(mut self, fetched: Fetched) -> Result<Self> {
+        let mut chunks = Vec::new();
+        for (FetchPart { partition, .. }, chunk) in fetched {
+            self.fetching.remove(&partition);
+            self.gaps.remove(&partition);
+            match chunk {
+                Ok(chunk) => chunks.push(chunk),
+                Err(error) if is_denied(&error) => return Err(error.into()),
+                Err(error) => {
+                    if error.code() == Some(ErrorCode::OFFSET_OUT_OF_RANGE) {
+                        self.unplaced.insert(partition);
+                    }
+                    self.back_off(partition, error.to_string());
+                }
+            }
+        }
+        decode(move |walker| {
+            for chunk in chunks {
+                if let Err(error) = self.tail.take(&chunk, walker) {
+                    self.back_off(chunk.partition, error.to_string());
+                }
+            }
+            self
+        })
+        .await
+    }
+
+    fn back_off(&mut self, partition: i32, message: String) {
+        self.backing_off.insert(partition);
+        self.gaps.insert(partition, message);
+    }
+
+    /// Places partitions, and schedules the next refresh.
+    fn on_refreshed(&mut self, ends: BTreeMap<i32, i64>) -> Result<()> {
+        self.backing_off.clear();
+        for (id, end) in ends {
+            self.unplaced.remove(&id);
+            self.tail.seek(id, end);
+        }
+        for id in self.reader.partitions(self.partition)? {
+            // All records of an added partition are new.
+            if !self.unplaced.contains(&id) {
+                self.tail.positions.entry(id).or_insert(0);
+            }
+        }
+        let (mut reader, unplaced) = (self.reader.clone(), Vec::from_iter(self.unplaced.clone()));
+        self.tasks.spawn(async move {
+            sleep(REFRESH_INTERVAL).await;
+            let refreshed = reader.refresh().await;
+            let ends = reader.offsets(&unplaced, OffsetSpec::Latest, &mut Gaps::new()).await;
+            Event::Refreshed(refreshed.map(|()| reader), ends)
+        });
+        Ok(())
+    }
+}

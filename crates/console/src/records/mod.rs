@@ -1,0 +1,36 @@
+//! Reading, searching, exporting and producing records.
+//!
+//! `chunk`, `filter`, `page`, `tail`, `formats` and `import` are pure. `reader` fetches, and
+//! `search`, `follow` and `export` connect it to them.
+//!
+//! Invariants:
+//! - Reading joins no group and commits no offset. Neither reading nor producing creates a topic.
+//! - Reading stops when its request is dropped, and waits while the browser does not receive.
+
+pub(crate) mod chunk;
+mod export;
+mod filter;
+mod follow;
+mod formats;
+mod import;
+mod page;
+mod produce;
+mod ranges;
+mod reader;
+mod row;
+mod search;
+mod selection;
+mod tail;
+#[cfg(test)]
+pub(crate) mod test_log;
+
+pub(crate) use chunk::Entry;
+pub(crate) use export::Export;
+pub(crate) use follow::Follow;
+pub(crate) use formats::{Format, json_line};
+pub(crate) use import::{Import, Layout};
+pub(crate) use produce::{Produced, produce};
+pub(crate) use reader::Reader;
+pub(crate) use row::Details;
+pub(crate) use search::Search;
+pub(crate) use selection::Selection;

@@ -1,0 +1,297 @@
+//! Fetches the batches of one topic from its leaders. The consumer of `klamm-client` does not serve
+//! here, because it hides markers and aborted records and decodes header names.
+//!
+//! Invariants:
+//! - The topic id is fixed, so a topic that is deleted and created again is not read further.
+//! - A failure of some partitions is returned with the results of the others.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+use std::time::Duration;
+
+use bytes::Bytes;
+use client::admin::OffsetSpec;
+use client::probe::join_all;
+use client::{Admin, Error, ErrorCode, ErrorKind, Purpose, Topic, TopicPartition};
+use protocol::generated::FetchRequest;
+use protocol::generated::fetch_request::{FetchPartition, FetchTopic};
+use protocol::generated::fetch_response::PartitionData;
+use protocol::wire::Records;
+use tokio::sync::oneshot;
+use tokio::time::{Instant, sleep, timeout};
+
+use super::chunk::{Chunk, Entry, Walker};
+use super::page::FetchPart;
+use crate::error::{ApiError, Result};
+
+/// The time after which a partition that keeps failing is reported.
+pub(super) const RETRY_TIMEOUT: Duration = Duration::from_secs(3);
+const RETRY_BACKOFF: Duration = Duration::from_millis(200);
+const FETCH_TIMEOUT: Duration = Duration::from_secs(15);
+/// A broker exceeds it only for a single larger batch.
+const RESPONSE_BYTES_MAX: i32 = 4 << 20;
+/// Stands for a partition that a throttled response omits. It is retried without a timeout.
+const THROTTLED: ErrorCode = ErrorCode::THROTTLING_QUOTA_EXCEEDED;
+const FETCH_VERSION: i16 = 17;
+const FETCH_BY_NAME_VERSION: i16 = 12;
+
+/// The error of each partition that cannot be read.
+pub(super) type Gaps = BTreeMap<i32, String>;
+pub(super) type Fetched = Vec<(FetchPart, client::Result<Chunk>)>;
+
+#[derive(Clone)]
+pub(crate) struct Reader {
+    admin: Admin,
+    connections: Purpose,
+    pub(crate) topic: Arc<Topic>,
+}
+
+#[derive(Clone, Copy)]
+pub(super) struct FetchMode {
+    pub(super) is_read_committed: bool,
+    pub(super) wait_ms: i32,
+}
+
+impl Reader {
+    pub(crate) async fn open(admin: &Admin, name: &str) -> Result<Self> {
+        let missing = || ApiError::not_found(format!("topic {name} does not exist"));
+        let topic = describe(admin, name).await?.ok_or_else(missing)?;
+        let connections = admin.cluster().dedicated();
+        Ok(Self { admin: admin.with_timeout(RETRY_TIMEOUT), connections, topic })
+    }
+
+    /// Applies `convert` to one record.
+    pub(crate) async fn record<T: Send + 'static>(
+        &mut self,
+        (partition, offset): (i32, i64),
+        convert: impl Fn(&Entry<'_>) -> T + Send + 'static,
+    ) -> Result<T> {
+        let ids = self.partitions(Some(partition))?;
+        let missing = || {
+            ApiError::not_found(format!("partition {partition} has no record at offset {offset}"))
+        };
+        let ends = self.offsets(&ids, OffsetSpec::Latest, &mut Gaps::new()).await;
+        if ends.get(&partition).is_some_and(|end| !(0..*end).contains(&offset)) {
+            return Err(missing());
+        }
+        let part = FetchPart { partition, offset, bytes_max: 1 };
+        let chunk = match self.read(vec![part], RETRY_TIMEOUT).await?.pop().ok_or_else(missing)?.1 {
+            Err(error) if error.code() == Some(ErrorCode::OFFSET_OUT_OF_RANGE) => {
+                return Err(missing());
+            }
+            chunk => chunk?,
+        };
+        let found = decode(move |walker| {
+            let (offsets, mut found) = (offset..offset.saturating_add(1), None);
+            walker.walk(&chunk, offsets, |entry| found = Some(convert(entry))).map(|_| found)
+        });
+        found.await?.map_err(ApiError::unavailable)?.ok_or_else(missing)
+    }
+
+    /// Fetches offsets that are known to exist, and retries after a failover.
+    pub(super) async fn read(
+        &mut self,
+        mut parts: Vec<FetchPart>,
+        retry_timeout: Duration,
+    ) -> Result<Fetched> {
+        let (deadline, mut done) = (Instant::now() + retry_timeout, Fetched::new());
+        loop {
+            let requests = self.by_leader(std::mem::take(&mut parts)).into_values();
+            let responses = join_all(requests.map(|parts| self.fetch_labelled(parts))).await;
+            for (part, outcome) in responses.into_iter().flatten() {
+                match outcome {
+                    Err(error) if is_denied(&error) => return Err(error.into()),
+                    Err(error) if error.code() == Some(THROTTLED) => parts.push(part),
+                    Err(error) if error.is_retriable() && Instant::now() < deadline => {
+                        parts.push(part);
+                    }
+                    outcome => done.push((part, outcome)),
+                }
+            }
+            if parts.is_empty() {
+                return Ok(done);
+            }
+            sleep(RETRY_BACKOFF).await;
+            self.refresh().await?;
+        }
+    }
+
+    /// Updates leaders and partitions. Fails only if the topic was deleted.
+    pub(super) async fn refresh(&mut self) -> Result<()> {
+        match describe(&self.admin, &self.topic.name).await {
+            Ok(Some(topic)) if topic.id == self.topic.id => self.topic = topic,
+            Ok(_) => {
+                let message = format!("topic {} was deleted while it was read", self.topic.name);
+                return Err(ApiError::not_found(message));
+            }
+            // Fetches report an unreachable cluster for each partition.
+            Err(_) => {}
+        }
+        Ok(())
+    }
+
+    /// The ids of all partitions, or the selected one if it exists.
+    pub(super) fn partitions(&self, selected: Option<i32>) -> Result<Vec<i32>> {
+        match selected {
+            None => Ok(self.topic.partitions.iter().map(|partition| partition.index).collect()),
+            Some(id) if self.topic.partition(id).is_some() => Ok(vec![id]),
+            Some(id) => {
+                Err(ApiError::not_found(format!("topic {} has no partition {id}", self.topic.name)))
+            }
+        }
+    }
+
+    /// Lists offsets, except for the partitions in `gaps`, to which failures are added.
+    pub(super) async fn offsets(
+        &self,
+        ids: &[i32],
+        spec: OffsetSpec,
+        gaps: &mut Gaps,
+    ) -> BTreeMap<i32, i64> {
+        let offline = ids.iter().filter(|id| self.leader(**id).is_none());
+        gaps.extend(offline.map(|id| (*id, no_leader().to_string())));
+        let online = ids.iter().filter(|id| !gaps.contains_key(id));
+        let online: Vec<_> = online.map(|id| TopicPartition::new(&*self.topic.name, *id)).collect();
+        let mut offsets = BTreeMap::new();
+        for (key, listed) in self.admin.list_offsets(&online, spec).await {
+            match listed {
+                Ok(listed) => offsets.extend(listed.map(|it| (key.partition, it.offset.max(0)))),
+                Err(error) => drop(gaps.insert(key.partition, error.to_string())),
+            }
+        }
+        offsets
+    }
+
+    pub(super) fn by_leader(&self, parts: Vec<FetchPart>) -> BTreeMap<Option<i32>, Vec<FetchPart>> {
+        let mut requests = BTreeMap::<_, Vec<_>>::new();
+        for part in parts {
+            requests.entry(self.leader(part.partition)).or_default().push(part);
+        }
+        requests
+    }
+
+    /// Sends one request for partitions that have the same leader.
+    pub(super) async fn fetch(&self, parts: Vec<FetchPart>, mode: FetchMode) -> Fetched {
+        let sent = timeout(FETCH_TIMEOUT, self.send(&parts, mode)).await;
+        let silent = |_| Err(Error::new(ErrorKind::Timeout, "the leader does not respond"));
+        let failed = |error: Error| parts.iter().map(|part| (*part, Err(error.clone()))).collect();
+        sent.unwrap_or_else(silent).unwrap_or_else(failed)
+    }
+
+    /// Only `read_committed` reports aborted transactions, and only `read_uncommitted` returns
+    /// the records after the last stable offset.
+    async fn fetch_labelled(&self, parts: Vec<FetchPart>) -> Fetched {
+        let mode = |is_read_committed| FetchMode { is_read_committed, wait_ms: 0 };
+        let mut fetched = self.fetch(parts, mode(true)).await;
+        let is_unstable = |chunk: &Chunk| chunk.offset >= chunk.last_stable_offset;
+        let unstable = fetched.extract_if(.., |(_, chunk)| chunk.as_ref().is_ok_and(is_unstable));
+        let unstable: Vec<_> = unstable.map(|(part, _)| part).collect();
+        if !unstable.is_empty() {
+            fetched.extend(self.fetch(unstable, mode(false)).await);
+        }
+        // The size limits never apply to the first batch, so a response without any is a failure.
+        if fetched.iter().all(|(_, chunk)| chunk.as_ref().is_ok_and(Chunk::is_empty)) {
+            let error = Error::new(ErrorKind::Timeout, "the leader returns no records");
+            fetched.iter_mut().for_each(|(_, chunk)| *chunk = Err(error.clone()));
+        }
+        fetched
+    }
+
+    async fn send(&self, parts: &[FetchPart], mode: FetchMode) -> client::Result<Fetched> {
+        let leader =
+            parts.first().and_then(|it| self.leader(it.partition)).ok_or_else(no_leader)?;
+        let connection = self.admin.cluster().connection(leader, self.connections.clone()).await?;
+        let version = if self.topic.id.is_zero() { FETCH_BY_NAME_VERSION } else { FETCH_VERSION };
+        let request = self.request(parts, mode);
+        let received = connection.send(&request, version).await?;
+        let response = received.decode()?;
+        let throttle_ms = u64::try_from(response.throttle_time_ms).unwrap_or_default();
+        connection.throttle(Duration::from_millis(throttle_ms));
+        Error::check(response.error_code, None)?;
+        let partitions = response.responses.into_iter().flat_map(|topic| topic.partitions);
+        let mut partitions: BTreeMap<_, _> =
+            partitions.map(|it| (it.partition_index, it)).collect();
+        let throttled = || Error::broker(THROTTLED, Some("the fetch quota is exceeded"));
+        let chunks = parts.iter().map(|part| {
+            let data = partitions.remove(&part.partition).ok_or_else(throttled);
+            (*part, data.and_then(|data| chunk(part, data, received.bytes(), mode)))
+        });
+        Ok(chunks.collect())
+    }
+
+    fn request(&self, parts: &[FetchPart], mode: FetchMode) -> FetchRequest<'_> {
+        let epoch = |id| self.topic.partition(id).map_or(-1, |partition| partition.leader_epoch);
+        let partitions = parts.iter().map(|part| FetchPartition {
+            partition: part.partition,
+            current_leader_epoch: epoch(part.partition),
+            fetch_offset: part.offset,
+            partition_max_bytes: part.bytes_max.try_into().unwrap_or(RESPONSE_BYTES_MAX),
+            ..FetchPartition::default()
+        });
+        let (topic, topic_id) = ((*self.topic.name).into(), self.topic.id);
+        FetchRequest {
+            replica_id: -1,
+            max_wait_ms: mode.wait_ms,
+            min_bytes: 1,
+            max_bytes: RESPONSE_BYTES_MAX,
+            isolation_level: mode.is_read_committed.into(),
+            topics: vec![FetchTopic { topic, topic_id, partitions: partitions.collect() }],
+            ..FetchRequest::default()
+        }
+    }
+
+    fn leader(&self, partition: i32) -> Option<i32> {
+        self.topic.partition(partition)?.leader
+    }
+}
+
+/// Runs `work` off the threads that serve requests. Dropping the future cancels its walker.
+pub(super) async fn decode<T: Send + 'static>(
+    work: impl FnOnce(&mut Walker<'_>) -> T + Send + 'static,
+) -> Result<T> {
+    let (sender, receiver) = oneshot::channel();
+    tokio::task::spawn_blocking(move || {
+        let result = work(&mut Walker::new(&|| sender.is_closed()));
+        drop(sender.send(result));
+    });
+    receiver.await.map_err(|_| ApiError::unavailable("the console is shutting down"))
+}
+
+pub(super) fn is_denied(error: &Error) -> bool {
+    error.code() == Some(ErrorCode::TOPIC_AUTHORIZATION_FAILED)
+}
+
+async fn describe(admin: &Admin, name: &str) -> Result<Option<Arc<Topic>>> {
+    let metadata = timeout(RETRY_TIMEOUT, admin.cluster().refresh(&[name])).await;
+    let metadata = metadata.map_err(|_| ApiError::unavailable("no broker responds"))??;
+    match metadata.topic_error(name) {
+        Some(ErrorCode::UNKNOWN_TOPIC_OR_PARTITION | ErrorCode::INVALID_TOPIC_EXCEPTION) => {
+            Ok(None)
+        }
+        Some(code) => Err(Error::broker(code, None).into()),
+        None => Ok(metadata.topic(name).cloned()),
+    }
+}
+
+fn chunk(
+    &FetchPart { partition, offset, .. }: &FetchPart,
+    data: PartitionData<'_>,
+    response: &Bytes,
+    mode: FetchMode,
+) -> client::Result<Chunk> {
+    let is_gone = data.error_code == ErrorCode::OFFSET_OUT_OF_RANGE;
+    Error::check(data.error_code, is_gone.then_some("records were deleted before they were read"))?;
+    let batches = match data.records {
+        Some(Records::Inline(records)) => response.slice_ref(records),
+        _ => Bytes::new(),
+    };
+    let mut aborted = data.aborted_transactions.unwrap_or_default();
+    aborted.sort_unstable_by_key(|transaction| transaction.first_offset);
+    let aborted = mode.is_read_committed.then_some(aborted);
+    let (last_stable_offset, high_watermark) = (data.last_stable_offset, data.high_watermark);
+    Ok(Chunk { partition, offset, batches, aborted, last_stable_offset, high_watermark })
+}
+
+fn no_leader() -> Error {
+    Error::broker(ErrorCode::LEADER_NOT_AVAILABLE, Some("no replica is the leader"))
+}

@@ -1,0 +1,78 @@
+//! Fills a page of records from the cluster, in steps between which it reports its progress.
+
+use std::time::Duration;
+
+use serde::Serialize;
+use tokio::time::Instant;
+
+use super::page::{Page, Progress};
+use super::ranges;
+use super::reader::{Gaps, RETRY_TIMEOUT, Reader, decode};
+use super::row::Row;
+use super::selection::Selection;
+use crate::error::Result;
+
+const PAGE_ROW_COUNT: usize = 50;
+const REPORT_INTERVAL: Duration = Duration::from_millis(150);
+
+pub(crate) struct Search {
+    reader: Reader,
+    page: Page,
+    gaps: Gaps,
+}
+
+/// The page so far. It replaces the previous report.
+#[derive(Serialize)]
+#[serde(rename_all = "camelCase")]
+pub(crate) struct Report<'a> {
+    rows: Vec<&'a Row>,
+    progress: Progress,
+    gaps: &'a Gaps,
+    pub(crate) is_complete: bool,
+    /// The cursor of the next page, once this one is complete.
+    cursor: Option<String>,
+}
+
+impl Search {
+    pub(crate) async fn start(reader: Reader, selection: &Selection) -> Result<Self> {
+        let filter = selection.filter()?;
+        let (ranges, gaps) = selection.ranges(&reader).await?;
+        Ok(Self {
+            reader,
+            page: Page::new(ranges, selection.order(), filter, PAGE_ROW_COUNT),
+            gaps,
+        })
+    }
+
+    /// Reads until the next report is due.
+    pub(crate) async fn step(mut self) -> Result<Self> {
+        let due = Instant::now() + REPORT_INTERVAL;
+        while let parts = self.page.fetches()
+            && !parts.is_empty()
+            && Instant::now() < due
+        {
+            let fetched = self.reader.read(parts, RETRY_TIMEOUT).await?;
+            self = decode(move |walker| {
+                for (part, chunk) in fetched {
+                    let taken = chunk.map_err(|error| error.to_string()).and_then(|chunk| {
+                        self.page.take(&chunk, walker).map_err(|error| error.to_string())
+                    });
+                    if let Err(message) = taken {
+                        self.page.abandon(part.partition);
+                        self.gaps.insert(part.partition, message);
+                    }
+                }
+                self
+            })
+            .await?;
+        }
+        Ok(self)
+    }
+
+    pub(crate) fn report(&self) -> Report<'_> {
+        let Self { page, gaps, .. } = self;
+        let is_complete = page.fetches().is_empty();
+        let cursor = is_complete.then(|| ranges::format(&page.rest())).flatten();
+        Report { rows: page.rows(), progress: page.progress(), gaps, is_complete, cursor }
+    }
+}

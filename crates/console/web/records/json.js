@@ -1,0 +1,37 @@
+// Indents JSON token by token. Nothing is parsed, so numbers, escapes, duplicate keys and the order
+// of keys stay as they were written, and the input may be truncated.
+
+/** @typedef {{ kind: "name" | "string" | "literal" | "syntax", text: string }} Token */
+
+const DEPTH_MAX = 32;
+const TOKEN_COUNT_MAX = 8000;
+const TOKEN = /("(?:[^"\\]|\\.)*"?)(?=(\s*:)|)|\{\s*\}|\[\s*\]|[{}[\],:]|([^\s"{}[\],:]+)/gs;
+
+/**
+ * @param {string} json
+ * @returns {{ tokens: Token[], omission: string | null }}
+ */
+export function indent(json) {
+  /** @type {Token[]} */
+  const tokens = [];
+  let depth = 0;
+  let omission = null;
+  const newline = () => `\n${"  ".repeat(Math.max(depth, 0))}`;
+  const syntax = (/** @type {string} */ text) => tokens.push({ kind: "syntax", text });
+  for (const [token, string, colon, literal] of json.matchAll(TOKEN)) {
+    if (tokens.length === TOKEN_COUNT_MAX) return { tokens, omission: "The JSON is truncated." };
+    if (token === "{" || token === "[") {
+      depth += 1;
+      if (depth < DEPTH_MAX) syntax(token + newline());
+      if (depth === DEPTH_MAX) syntax(`${token}…`);
+      if (depth === DEPTH_MAX) omission = `The JSON is truncated below ${DEPTH_MAX} levels.`;
+    } else if (token === "}" || token === "]") {
+      depth -= 1;
+      if (depth < DEPTH_MAX) syntax(depth + 1 === DEPTH_MAX ? token : newline() + token);
+    } else if (depth >= DEPTH_MAX) continue;
+    else if (string) tokens.push({ kind: colon ? "name" : "string", text: token });
+    else if (literal) tokens.push({ kind: "literal", text: token });
+    else syntax({ ",": `,${newline()}`, ":": ": " }[token] ?? token.replace(/\s/g, ""));
+  }
+  return { tokens, omission };
+}

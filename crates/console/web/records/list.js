@@ -1,0 +1,118 @@
+// The table of records, which a page of results and the live view share.
+
+import { badge, tag } from "../components/badge.js";
+import { notice } from "../components/layout.js";
+import { table } from "../components/table.js";
+import { h, text } from "../lib/dom.js";
+import { UNKNOWN, bytes, dateTime, sentence } from "../lib/format.js";
+import { inline } from "./content.js";
+
+/** @import { Child } from "../lib/dom.js" */
+/** @import { Content } from "./content.js" */
+
+/**
+ * @typedef {object} Row
+ * @property {number} partition
+ * @property {string} offset
+ * @property {string} timestamp
+ * @property {keyof typeof STATES} state
+ * @property {string | null} producerId
+ * @property {Content | null} key
+ * @property {Content | null} value
+ * @property {number} headerCount
+ */
+
+/** @typedef {Record<string, string>} Gaps The error of each partition that cannot be read. */
+
+export const STATES = {
+  plain: "None",
+  committed: "Committed",
+  aborted: "Aborted",
+  pending: "Pending",
+  commitMarker: "Commit marker",
+  abortMarker: "Abort marker",
+  control: "Control record",
+};
+
+/** @type {import("../components/table.js").TableSpec<Row>} */
+const RECORDS = {
+  label: "Records",
+  key: placeOf,
+  columns: [
+    { label: "Time", hint: "In your time zone", cell: timeOf },
+    { label: "Partition", numeric: true, cell: (row) => row.partition },
+    { label: "Offset", numeric: true, cell: offsetButton },
+    { label: "Key", cell: (row) => !isControl(row) && inline(row.key) },
+    { label: "Value", cell: valueCell },
+    {
+      label: "Size",
+      numeric: true,
+      hint: "Key and value",
+      cell: (row) => bytes((row.key?.size ?? 0) + (row.value?.size ?? 0)),
+    },
+  ],
+};
+
+/**
+ * @param {{ status: Child, controls: Child, rows: Row[], empty: Child, fraction?: number }} parts
+ * @param {Child} [footer]
+ */
+export function recordList({ status, controls, rows, empty, fraction }, footer) {
+  const style = { "--offset-digits": Math.max(0, ...rows.map((row) => row.offset.length)) };
+  return h(
+    "section",
+    { class: "card records", style },
+    h("header", null, h("p", { class: "muted" }, status), h("div", { class: "actions" }, controls)),
+    fraction !== undefined && h("progress", { "aria-label": "Search progress", value: fraction }),
+    rows.length > 0 ? table(RECORDS, rows) : empty,
+    footer,
+  );
+}
+
+/** @param {Gaps} gaps */
+export function gapNotice(gaps) {
+  const lines = [...Map.groupBy(Object.keys(gaps), (id) => gaps[id])].map(([message, ids]) => {
+    const named =
+      ids.slice(0, 10).join(", ") + (ids.length > 10 ? ` and ${ids.length - 10} more` : "");
+    const subject = `Records of ${ids.length > 1 ? "partitions" : "partition"} ${named} are missing. `;
+    return h("p", null, h("strong", null, subject), text(sentence(message)));
+  });
+  return lines.length > 0 && notice("warning", lines);
+}
+
+/** @param {Row} row */
+export function isControl({ state }) {
+  return state === "commitMarker" || state === "abortMarker" || state === "control";
+}
+
+/** @param {Row} row */
+export function timeOf({ timestamp }) {
+  return h("time", null, timestamp === "-1" ? UNKNOWN : dateTime(timestamp));
+}
+
+/** @param {Row} row */
+function placeOf({ partition, offset }) {
+  return `${partition}:${offset}`;
+}
+
+/** @param {Row} row */
+function offsetButton(row) {
+  const label = `Offset ${row.offset} of partition ${row.partition}`;
+  return h(
+    "button",
+    { type: "button", "data-record": placeOf(row), "aria-label": label },
+    row.offset,
+  );
+}
+
+/** @param {Row} row */
+function valueCell(row) {
+  if (isControl(row)) {
+    return [tag(STATES[row.state]), h("small", { class: "note" }, `producer ${row.producerId}`)];
+  }
+  return [
+    row.state === "aborted" && badge("warning", STATES.aborted),
+    row.state === "pending" && badge("info", STATES.pending),
+    row.value ? inline(row.value) : tag("Tombstone"),
+  ];
+}

@@ -1,0 +1,180 @@
+// The search form. The address holds its state, so every search has a URL.
+
+import {
+  button,
+  checkbox,
+  dependent,
+  numberInput,
+  numberOf,
+  offsetInput,
+  select,
+  textInput,
+  timeInput,
+} from "../components/form.js";
+import { icon, iconButton } from "../components/icon.js";
+import { h } from "../lib/dom.js";
+import { dateTime } from "../lib/format.js";
+
+/** @import { Params } from "../lib/api.js" */
+/** @typedef {Record<"part" | "name" | "operator" | "operand", string>} Condition */
+
+const STARTS = {
+  "": "Newest first",
+  oldest: "Oldest first",
+  offset: "From offset",
+  time: "From time",
+  live: "Follow live",
+};
+const PARTS = { value: "Value", key: "Key", header: "Header", any: "Anywhere" };
+const OPERATORS = {
+  contains: "contains",
+  notContains: "does not contain",
+  matches: "matches regex",
+  eq: "=",
+  ne: "≠",
+  lt: "<",
+  le: "≤",
+  gt: ">",
+  ge: "≥",
+  null: "is null",
+  notNull: "is not null",
+};
+
+/**
+ * @param {URLSearchParams} params
+ * @param {(changes: Params) => void} submit
+ */
+export function queryForm(params, submit) {
+  const bound = (/** @type {string} */ name, /** @type {string} */ label) => ({
+    "aria-label": label,
+    placeholder: label,
+    value: params.get(name),
+  });
+  const localTime = (/** @type {string | number | null} */ ms) => ms && dateTime(ms).slice(0, 19);
+  const search = textInput({ type: "search", ...bound("q", "Search keys, values and headers") });
+  const start = select(STARTS, { "aria-label": "Start", value: params.get("start") });
+  const offset = offsetInput({ ...bound("offset", "Offset"), class: "short" });
+  const since = timeInput({
+    "aria-label": "From",
+    required: true,
+    value: localTime(params.get("since") ?? Date.now() - 3_600_000),
+  });
+  const until = timeInput({ "aria-label": "Until", value: localTime(params.get("until")) });
+  const partition = numberInput(0, {
+    ...bound("partition", "Partition"),
+    placeholder: "All partitions",
+    class: "short",
+  });
+  const committed = checkbox("Committed only", { checked: params.has("committed") });
+  const conditions = h("div", { class: "conditions" }, conditionsOf(params).map(conditionRow));
+  const addCondition = () =>
+    conditions.appendChild(conditionRow({})).querySelector("input")?.focus();
+  const element = h(
+    "form",
+    { class: "query", role: "search" },
+    h(
+      "div",
+      { class: "toolbar" },
+      h("div", { class: "filter" }, icon("search"), search),
+      start,
+      dependent(start, { offset, time: [since, "to", until] }),
+      partition,
+      committed.element,
+      button([icon("plus"), "Condition"], addCondition),
+      h("button", { class: "primary" }, "Search"),
+    ),
+    conditions,
+  );
+  for (const control of [start, committed.input]) {
+    control.addEventListener("change", () => element.checkValidity() && element.requestSubmit());
+  }
+  element.onsubmit = (event) => {
+    event.preventDefault();
+    const stated = [...conditions.querySelectorAll("fieldset")].map(conditionOf);
+    submit({
+      q: search.value,
+      start: start.value,
+      offset: offset.isConnected ? offset.value : null,
+      since: since.isConnected ? numberOf(since) : null,
+      until: until.isConnected ? numberOf(until) : null,
+      partition: numberOf(partition),
+      committed: committed.input.checked || null,
+      where: stated.length > 0 ? JSON.stringify(stated) : null,
+    });
+  };
+  return element;
+}
+
+/**
+ * The parameters of the API for those of the address.
+ * @param {URLSearchParams} params
+ * @returns {Params}
+ */
+export function selectionOf(params) {
+  const [start, operand, conditions] = [params.get("start"), params.get("q"), conditionsOf(params)];
+  if (operand) conditions.push({ part: "any", operator: "contains", operand });
+  return {
+    topic: params.get("topic") ?? "",
+    partition: params.get("partition"),
+    committed: params.has("committed"),
+    filter: conditions.length > 0 ? JSON.stringify(conditions) : null,
+    ...(start === "oldest" && { offset: 0 }),
+    ...(start === "offset" && { offset: params.get("offset") }),
+    ...(start === "time" && { since: params.get("since"), until: params.get("until") }),
+  };
+}
+
+/**
+ * A damaged address yields a condition that the server rejects, rather than a wider search.
+ * @param {URLSearchParams} params
+ * @returns {Partial<Condition>[]}
+ */
+function conditionsOf(params) {
+  try {
+    return JSON.parse(params.get("where") ?? "[]").map(Object);
+  } catch {
+    return [{}];
+  }
+}
+
+/** @param {Partial<Condition>} condition */
+function conditionRow(condition) {
+  const props = (/** @type {keyof Condition} */ name, /** @type {string} */ label) => ({
+    name,
+    "aria-label": label,
+    value: typeof condition[name] === "string" ? condition[name] : "",
+  });
+  const part = select(PARTS, props("part", "Part of the record"));
+  const name = textInput(props("name", "JSON field or header name"));
+  const operator = select(OPERATORS, props("operator", "Operator"));
+  const operand = textInput({ ...props("operand", "Operand"), placeholder: "Text or number" });
+  const adapt = () => {
+    name.disabled = part.value === "any";
+    name.placeholder =
+      { any: "", header: "Name (optional)" }[part.value] ?? "JSON field (optional): items[0].sku";
+    operand.disabled = ["null", "notNull"].includes(operator.value);
+  };
+  const remove = () => {
+    const { form } = row;
+    row.remove();
+    form?.querySelector("input")?.focus();
+    form?.requestSubmit();
+  };
+  const row = h(
+    "fieldset",
+    { class: "toolbar", "aria-label": "Condition", onchange: adapt },
+    part,
+    name,
+    operator,
+    operand,
+  );
+  row.append(iconButton("close", "Remove the condition", { onclick: remove }));
+  adapt();
+  return row;
+}
+
+/** @param {HTMLFieldSetElement} row */
+function conditionOf(row) {
+  const controls = [...row.querySelectorAll("select"), ...row.querySelectorAll("input")];
+  return Object.fromEntries(controls.filter((it) => !it.disabled).map((it) => [it.name, it.value]));
+}
