@@ -2,6 +2,8 @@
 //!
 //! Invariant: if people sign in, the login in the client properties is never used.
 
+use std::sync::{Arc, Mutex};
+
 use client::{Cluster, ClusterBuilder, ErrorKind, SaslMechanism};
 use security::{Secret, SecurityProtocol};
 use serde::{Deserialize, Deserializer};
@@ -10,7 +12,9 @@ use tokio::time::timeout;
 
 use crate::cluster::{CALL_TIMEOUT, Clients, Monitor};
 use crate::error::{ApiError, Result, StartError};
+use crate::groups::Groups;
 use crate::settings::Settings;
+use crate::timeline::{self, Timeline};
 
 /// The state that all sessions and tabs of one principal share.
 pub(crate) struct Identity {
@@ -18,6 +22,8 @@ pub(crate) struct Identity {
     pub user: Option<String>,
     pub clients: Clients,
     pub monitor: Monitor,
+    pub groups: Arc<Groups>,
+    pub timeline: Arc<Mutex<Timeline>>,
     /// The pollers, which end with the identity.
     _tasks: JoinSet<()>,
 }
@@ -34,9 +40,12 @@ impl Identity {
     pub(crate) fn start(user: Option<String>, cluster: &Cluster) -> client::Result<Self> {
         let clients = Clients::new(cluster)?;
         let monitor = Monitor::new(clients.clone());
+        let (groups, timeline) = (Arc::new(Groups::new(&clients, &monitor)), Arc::default());
         let mut tasks = JoinSet::new();
         tasks.spawn(monitor.clone().run());
-        Ok(Self { user, clients, monitor, _tasks: tasks })
+        tasks.spawn(Arc::clone(&groups).run());
+        tasks.spawn(timeline::record(Arc::clone(&timeline), monitor.clone(), cluster.clone()));
+        Ok(Self { user, clients, monitor, groups, timeline, _tasks: tasks })
     }
 }
 

@@ -15,12 +15,16 @@ mod audit;
 mod cluster;
 mod connectors;
 mod error;
+mod groups;
 mod http;
 mod identity;
 mod json;
+mod lag;
 mod records;
+mod replica_map;
 mod settings;
 mod sync;
+mod timeline;
 
 pub use connectors::ConnectCluster;
 pub use error::StartError;

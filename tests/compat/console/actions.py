@@ -13,17 +13,19 @@ from confluent_kafka import Producer
 from cluster import free_ports
 from connect_worker import Worker
 from console_nodes import ConsoleNodes
+from group_actions import GroupActions
 from waiting import SECONDS_MAX
 
 # The partition and timestamp, if any; then the key, the value and the headers, with bytes in hex.
 HexRecord = tuple[dict[str, int], str | None, str | None, list[tuple[str, str | None]]]
 
 
-class Actions:
+class Actions(GroupActions):
     """Arguments and results are JSON."""
 
     def __init__(self, nodes: ConsoleNodes, worker: Worker, server: str) -> None:
-        self.nodes, self.worker, self.server = nodes, worker, server
+        super().__init__(nodes)
+        self.worker, self.server = worker, server
         self.transactions: dict[str, Producer] = {}
 
     def suspend(self, node: int) -> None:
@@ -82,7 +84,7 @@ class Actions:
 
 
 @contextmanager
-def serve(actions: Actions) -> Iterator[str]:
+def serve(actions: GroupActions) -> Iterator[str]:
     """Serves the actions on a free loopback port, and yields the URL."""
 
     class Handler(BaseHTTPRequestHandler):

@@ -7,12 +7,12 @@ rewrites the images of the documentation. Needs Node.js with npm, and `chromium`
 
 import json
 import os
-import shutil
 import subprocess
 import sys
 from pathlib import Path
 
 from actions import Actions, serve
+from chromium import prepare_chromium
 from connect_worker import Worker
 from console_nodes import ConsoleNodes
 
@@ -21,8 +21,7 @@ OPTIONS = ("kafka", "long", "screenshots")
 
 
 def main(klamm: Path, scratch: Path, words: list[str]) -> int:
-    chromium = shutil.which("chromium") or sys.exit("chromium is not on the PATH")
-    install_packages()
+    chromium = prepare_chromium()
     files = [HERE / f"{word}.test.js" for word in words if word not in OPTIONS]
     server = "kafka" if "kafka" in words else "klamm"
     with ConsoleNodes(klamm, scratch, [server] * 3) as nodes:
@@ -45,13 +44,6 @@ def main(klamm: Path, scratch: Path, words: list[str]) -> int:
             command = ["node", "--test", "--test-concurrency=1", "--test-reporter=spec"]
             environment = os.environ | {"CONSOLE_FIXTURE": json.dumps(fixture, default=str)}
             return subprocess.call([*command, *(files or sorted(HERE.glob("*.test.js")))], env=environment)
-
-
-def install_packages() -> None:
-    lock, installed = HERE / "package-lock.json", HERE / "node_modules/installed.json"
-    if not installed.exists() or installed.read_bytes() != lock.read_bytes():
-        subprocess.run(["npm", "ci", "--ignore-scripts", "--no-audit", "--no-fund"], cwd=HERE, check=True)
-        shutil.copy(lock, installed)
 
 
 if __name__ == "__main__":

@@ -6,9 +6,11 @@
 mod acls;
 mod configs;
 mod connectors;
+mod groups;
 mod overview;
 mod produce;
 mod records;
+mod replica_map;
 mod session;
 mod topics;
 mod transactions;
@@ -31,6 +33,9 @@ pub(crate) fn routes() -> Vec<Route> {
         Route::get("/api/topics", Class::View, topics::list),
         Route::get("/api/topic", Class::View, topics::describe),
         Route::get("/api/topic/config", Class::View, configs::of_topic),
+        Route::get("/api/map", Class::View, replica_map::describe),
+        Route::get("/api/groups", Class::View, groups::list),
+        Route::get("/api/group", Class::View, groups::describe),
         Route::get("/api/transactions", Class::View, transactions::list),
         Route::get("/api/acls", Class::View, acls::list),
         Route::get("/api/connectors", Class::View, connectors::list),

@@ -135,6 +135,23 @@ impl Details {
     }
 }
 
+impl Offsets {
+    /// Queries a leader once, unlike the admin client: a partition in a failover is left out.
+    pub(crate) async fn list(
+        probe: &Probe,
+        address: &Address,
+        topics: &[(&str, Vec<i32>)],
+    ) -> Result<Vec<(Partition, Self)>> {
+        let starts = list_offsets(probe, address, topics, EARLIEST).await?;
+        let ends = list_offsets(probe, address, topics, LATEST).await?;
+        let both = ends.into_iter().filter_map(|(partition, end)| {
+            let start = end.min(*starts.get(&partition)?);
+            Some((partition, Self { start, end }))
+        });
+        Ok(both.collect())
+    }
+}
+
 async fn log_dirs(
     probe: &Probe,
     topology: &Topology,
@@ -147,7 +164,6 @@ async fn log_dirs(
     described.map_err(|code| Error::broker(code, None).to_string())
 }
 
-/// Unlike the admin client, this does not retry: a partition in a failover has no offsets for now.
 async fn led_offsets(
     probe: &Probe,
     topology: &Topology,
@@ -156,13 +172,7 @@ async fn led_offsets(
 ) -> Result<Vec<(Partition, Offsets)>> {
     let led = topology.partitions.iter().filter(|(_, state)| state.leader == Some(id));
     let led = by_topic(led.map(|(partition, _)| partition));
-    let starts = list_offsets(probe, address, &led, EARLIEST).await?;
-    let ends = list_offsets(probe, address, &led, LATEST).await?;
-    let both = ends.into_iter().filter_map(|(partition, end)| {
-        let start = end.min(*starts.get(&partition)?);
-        Some((partition, Offsets { start, end }))
-    });
-    Ok(both.collect())
+    Offsets::list(probe, address, &led).await
 }
 
 async fn list_offsets(

@@ -23,7 +23,7 @@ use tools::cluster::SILENCE;
 
 use crate::error::{ApiError, Result};
 
-pub(crate) use details::Details;
+pub(crate) use details::{Details, Offsets};
 pub(crate) use monitor::{ClusterView, Monitor};
 
 /// The timeout of a call that a person waits for, retries included.

@@ -72,6 +72,17 @@ pub(crate) fn partitions<'a>(
     range.map(|(partition, state)| PartitionRow::of(details, partition, state)).collect()
 }
 
+impl Health {
+    pub(crate) fn of(details: &Details, partition: &Partition, state: &PartitionState) -> Self {
+        match condition(&details.snapshot, partition, state) {
+            Condition::Offline => Self::Offline,
+            Condition::UnderMinIsr => Self::UnderMinIsr,
+            Condition::UnderReplicated => Self::UnderReplicated,
+            Condition::InSync => Self::InSync,
+        }
+    }
+}
+
 impl<'a> TopicRow<'a> {
     /// None if the topic does not exist.
     pub(crate) fn of(topology: &Topology, details: &'a Details, name: &'a str) -> Option<Self> {
@@ -98,12 +109,7 @@ impl<'a> PartitionRow<'a> {
         let offsets = details.offsets.get(partition);
         Self {
             index: partition.1,
-            health: match condition(&details.snapshot, partition, state) {
-                Condition::Offline => Health::Offline,
-                Condition::UnderMinIsr => Health::UnderMinIsr,
-                Condition::UnderReplicated => Health::UnderReplicated,
-                Condition::InSync => Health::InSync,
-            },
+            health: Health::of(details, partition, state),
             leader: state.leader,
             replicas: &state.replicas,
             isr: &state.isr,

@@ -54,6 +54,16 @@ impl ListQuery {
 }
 
 impl<T> Page<T> {
+    pub(crate) fn map<U>(mut self, convert: impl FnMut(T) -> U) -> Page<U> {
+        let rows = self.rows.drain(..).map(convert).collect();
+        self.with_rows(rows)
+    }
+
+    pub(crate) fn with_rows<U>(self, rows: Vec<U>) -> Page<U> {
+        let Self { total, offset, limit, gaps, command, .. } = self;
+        Page { rows, total, offset, limit, gaps, command }
+    }
+
     pub(crate) fn with_gaps(self, gaps: Vec<Gap>) -> Self {
         Self { gaps, ..self }
     }

@@ -10,10 +10,11 @@ use std::ops::Range;
 
 use bytes::Bytes;
 use protocol::compression::Decompressor;
-use protocol::generated::fetch_response::AbortedTransaction;
+use protocol::generated::fetch_response::{AbortedTransaction, PartitionData};
 use protocol::records::{
     BatchError, BatchHeader, EndTransactionMarker, RecordView, StoredBatch, TransactionResult,
 };
+use protocol::wire::Records;
 use serde::{Deserialize, Serialize};
 use thiserror::Error;
 
@@ -82,6 +83,29 @@ pub(crate) struct Walker<'a> {
 }
 
 impl Chunk {
+    /// The chunk of a partition that was decoded from `response`.
+    pub(crate) fn of(
+        data: PartitionData<'_>,
+        response: &Bytes,
+        offset: i64,
+        is_read_committed: bool,
+    ) -> Self {
+        let batches = match data.records {
+            Some(Records::Inline(records)) => response.slice_ref(records),
+            _ => Bytes::new(),
+        };
+        let mut aborted = data.aborted_transactions.unwrap_or_default();
+        aborted.sort_unstable_by_key(|transaction| transaction.first_offset);
+        Self {
+            partition: data.partition_index,
+            offset,
+            batches,
+            aborted: is_read_committed.then_some(aborted),
+            last_stable_offset: data.last_stable_offset,
+            high_watermark: data.high_watermark,
+        }
+    }
+
     /// The base offset of the first batch; the fetch offset if there is no complete batch.
     pub(crate) fn base_offset(&self) -> i64 {
         let first = StoredBatch::parse(&self.batches, self.offset);

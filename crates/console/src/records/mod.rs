@@ -30,7 +30,7 @@ pub(crate) use follow::Follow;
 pub(crate) use formats::{Format, json_line};
 pub(crate) use import::{Import, Layout};
 pub(crate) use produce::{Produced, produce};
-pub(crate) use reader::Reader;
+pub(crate) use reader::{Reader, decode};
 pub(crate) use row::Details;
 pub(crate) use search::Search;
 pub(crate) use selection::Selection;

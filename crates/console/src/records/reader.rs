@@ -16,7 +16,6 @@ use client::{Admin, Error, ErrorCode, ErrorKind, Purpose, Topic, TopicPartition}
 use protocol::generated::FetchRequest;
 use protocol::generated::fetch_request::{FetchPartition, FetchTopic};
 use protocol::generated::fetch_response::PartitionData;
-use protocol::wire::Records;
 use tokio::sync::oneshot;
 use tokio::time::{Instant, sleep, timeout};
 
@@ -246,7 +245,7 @@ impl Reader {
 }
 
 /// Runs `work` off the threads that serve requests. Dropping the future cancels its walker.
-pub(super) async fn decode<T: Send + 'static>(
+pub(crate) async fn decode<T: Send + 'static>(
     work: impl FnOnce(&mut Walker<'_>) -> T + Send + 'static,
 ) -> Result<T> {
     let (sender, receiver) = oneshot::channel();
@@ -274,22 +273,14 @@ async fn describe(admin: &Admin, name: &str) -> Result<Option<Arc<Topic>>> {
 }
 
 fn chunk(
-    &FetchPart { partition, offset, .. }: &FetchPart,
+    part: &FetchPart,
     data: PartitionData<'_>,
     response: &Bytes,
     mode: FetchMode,
 ) -> client::Result<Chunk> {
     let is_gone = data.error_code == ErrorCode::OFFSET_OUT_OF_RANGE;
     Error::check(data.error_code, is_gone.then_some("records were deleted before they were read"))?;
-    let batches = match data.records {
-        Some(Records::Inline(records)) => response.slice_ref(records),
-        _ => Bytes::new(),
-    };
-    let mut aborted = data.aborted_transactions.unwrap_or_default();
-    aborted.sort_unstable_by_key(|transaction| transaction.first_offset);
-    let aborted = mode.is_read_committed.then_some(aborted);
-    let (last_stable_offset, high_watermark) = (data.last_stable_offset, data.high_watermark);
-    Ok(Chunk { partition, offset, batches, aborted, last_stable_offset, high_watermark })
+    Ok(Chunk::of(data, response, part.offset, mode.is_read_committed))
 }
 
 fn no_leader() -> Error {

@@ -1,0 +1,150 @@
+//! The requests of a poll. Brokers are queried concurrently, and one that fails leaves a gap.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+
+use client::admin::{GroupListing, GroupType};
+use client::probe::{Probe, join_all};
+use client::{Admin, OffsetAndMetadata, TopicPartition};
+use tools::inspection::{Topology, by_topic};
+use tools::listed_offsets::Partition;
+
+use crate::cluster::{Gap, Offsets};
+use crate::lag::{Lag, Position};
+
+/// The groups in one request, which bounds the size of its response.
+const REQUEST_GROUP_COUNT_MAX: usize = 250;
+const OFFSETS_TOPIC: &str = "__consumer_offsets";
+
+/// A group in the list.
+pub(crate) struct Group {
+    pub listing: GroupListing,
+    /// None if the group could not be described.
+    pub member_count: Option<usize>,
+    /// The lag in each topic with committed offsets; none while a leader is unavailable.
+    pub topics: Vec<(String, Option<Lag>)>,
+    /// The topics that are assigned, but have no committed offset.
+    pub uncommitted_topics: Vec<String>,
+    /// Ordered by partition, and dropped at the end of the poll.
+    pub(super) commits: Vec<Position>,
+}
+
+impl Group {
+    pub(crate) fn lag(&self) -> Option<Lag> {
+        Lag::total(self.topics.iter().map(|(_, lag)| *lag))
+    }
+
+    pub(crate) fn topic_names(&self) -> impl Iterator<Item = &str> {
+        let committed = self.topics.iter().map(|(name, _)| name);
+        committed.chain(&self.uncommitted_topics).map(String::as_str)
+    }
+}
+
+/// All groups with their committed offsets, ordered by id.
+pub(super) async fn groups(admin: &Admin, topology: &Topology, gaps: &mut Vec<Gap>) -> Vec<Group> {
+    let (mut requests, mut groups) = (Vec::new(), Vec::new());
+    for (id, _) in topology.unfenced() {
+        requests.push(async move { (id, coordinated_by(admin, topology, id).await) });
+    }
+    for (id, response) in join_all(requests).await {
+        match response {
+            Ok(coordinated) => groups.extend(coordinated),
+            Err(error) => gaps.push(Gap::new(id, format!("list groups: {error}"))),
+        }
+    }
+    let offline = topology
+        .partitions
+        .iter()
+        .filter(|(it, state)| it.0 == OFFSETS_TOPIC && state.leader.is_none());
+    let hosts: BTreeSet<i32> = offline.flat_map(|(_, state)| state.replicas.clone()).collect();
+    gaps.extend(hosts.into_iter().map(|id| Gap::new(id, "its groups have no coordinator")));
+    groups.sort_unstable_by(|a, b| a.listing.group_id.cmp(&b.listing.group_id));
+    // While a coordinator moves, two brokers may list its groups.
+    groups.dedup_by(|a, b| a.listing.group_id == b.listing.group_id);
+    groups
+}
+
+/// The offsets of those partitions whose leader responds.
+pub(super) async fn offsets(
+    probe: &Probe,
+    topology: &Topology,
+    partitions: &BTreeSet<&Partition>,
+    gaps: &mut Vec<Gap>,
+) -> BTreeMap<Partition, Offsets> {
+    let mut led = BTreeMap::<_, Vec<_>>::new();
+    for &partition in partitions {
+        let leader = topology.partitions.get(partition).and_then(|state| state.leader);
+        led.entry(leader).or_default().push(partition);
+    }
+    let (mut requests, mut offsets) = (Vec::new(), BTreeMap::new());
+    for (id, address) in topology.unfenced() {
+        if let Some(topics) = led.remove(&Some(id)).map(by_topic) {
+            requests.push(async move { (id, Offsets::list(probe, address, &topics).await) });
+        }
+    }
+    for (id, response) in join_all(requests).await {
+        match response {
+            Ok(listed) => offsets.extend(listed),
+            Err(error) => gaps.push(Gap::new(id, format!("list offsets: {error}"))),
+        }
+    }
+    offsets
+}
+
+/// The committed offsets of existing partitions. Equal partitions share an entry of `names`.
+pub(super) fn positions(
+    committed: BTreeMap<TopicPartition, OffsetAndMetadata>,
+    topology: &Topology,
+    names: &mut BTreeSet<Arc<Partition>>,
+) -> Vec<Position> {
+    let mut positions = Vec::with_capacity(committed.len());
+    for (TopicPartition { topic, partition }, OffsetAndMetadata { offset, .. }) in committed {
+        let partition = (topic, partition);
+        if let Some(shared) = names.get(&partition) {
+            positions.push((Arc::clone(shared), offset));
+        } else if topology.partitions.contains_key(&partition) {
+            let shared = Arc::new(partition);
+            names.insert(Arc::clone(&shared));
+            positions.push((shared, offset));
+        }
+    }
+    positions
+}
+
+async fn coordinated_by(admin: &Admin, topology: &Topology, id: i32) -> client::Result<Vec<Group>> {
+    let listed = admin.list_groups_of(&[id]).await.remove(&id).transpose()?.unwrap_or_default();
+    let groups = listed.into_iter().map(|listing| Group {
+        member_count: (listing.state.as_deref() == Some("Empty")).then_some(0),
+        listing,
+        topics: Vec::new(),
+        uncommitted_topics: Vec::new(),
+        commits: Vec::new(),
+    });
+    let (mut groups, mut names) = (Vec::from_iter(groups), BTreeSet::new());
+    for groups in groups.chunks_mut(REQUEST_GROUP_COUNT_MAX) {
+        let all = ids(groups, |group| group.listing.group_type != Some(GroupType::Share));
+        let mut committed = admin.list_offsets_of_groups(&all).await;
+        let active = ids(groups, |group| group.member_count.is_none());
+        let mut described = admin.describe_consumer_groups(&active).await;
+        for group in groups {
+            match committed.remove(&group.listing.group_id) {
+                Some(Ok(offsets)) => group.commits = positions(offsets, topology, &mut names),
+                Some(Err(error)) if error.is_retriable() => return Err(error),
+                // The group was deleted, or may be listed but not described.
+                _ => {}
+            }
+            if let Some(Ok(description)) = described.remove(&group.listing.group_id) {
+                group.member_count = Some(description.members.len());
+                let assigned = description.members.into_iter().filter_map(|it| it.assignment);
+                let mut topics: BTreeSet<_> = assigned.flatten().map(|it| it.topic).collect();
+                group.commits.iter().for_each(|(partition, _)| _ = topics.remove(&partition.0));
+                group.uncommitted_topics = Vec::from_iter(topics);
+            }
+        }
+    }
+    Ok(groups)
+}
+
+fn ids(groups: &[Group], is_wanted: fn(&Group) -> bool) -> Vec<String> {
+    groups.iter().filter(|it| is_wanted(it)).map(|it| it.listing.group_id.clone()).collect()
+}

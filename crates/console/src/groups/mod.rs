@@ -1,0 +1,173 @@
+//! The groups of a cluster with their lag. The list is polled, and a single group is queried on
+//! request.
+//!
+//! Invariants:
+//! - High watermarks are read after the committed offsets, so they are never older.
+//! - The pause between two polls grows with their duration, which bounds the load on the brokers.
+
+mod collect;
+mod detail;
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::{Arc, Mutex};
+use std::time::Duration;
+
+use tokio::sync::{Notify, watch};
+use tokio::time::{Instant, sleep, timeout};
+use tools::cluster::SILENCE;
+
+use crate::cluster::{CALL_TIMEOUT, Clients, Gap, Monitor};
+use crate::error::{ApiError, Result};
+use crate::lag::{Curve, Forecast, Lag, Position, Sample, Scanner};
+use crate::sync::lock;
+
+pub(crate) use collect::Group;
+pub(crate) use detail::PartitionRow;
+
+/// The shortest pause, and the pause per second of polling, while the list is open and otherwise.
+const WATCHED_PAUSE: (Duration, u32) = (Duration::from_secs(2), 2);
+const IDLE_PAUSE: (Duration, u32) = (Duration::from_secs(15), 200);
+const IDLE_PAUSE_MAX: Duration = Duration::from_secs(120);
+const IDLE_TIMEOUT: Duration = Duration::from_secs(10);
+/// The time for which a list that was idle waits for a new poll.
+const REFRESH_TIMEOUT: Duration = Duration::from_millis(400);
+/// The samples of all curves together, and the limits for one.
+const SAMPLE_COUNT: usize = 160_000;
+const CURVE_SAMPLE_COUNTS: (usize, usize) = (16, 256);
+/// A group is missing from the list for a moment when its coordinator moves.
+const CURVE_RETENTION_MS: i64 = 300_000;
+
+pub(crate) struct Groups {
+    clients: Clients,
+    monitor: Monitor,
+    scanner: Scanner,
+    list: watch::Sender<Option<Arc<GroupList>>>,
+    curves: Mutex<BTreeMap<String, Curve>>,
+    /// The groups that pages have shown lately. Their ages are measured first.
+    shown: Mutex<BTreeMap<String, Instant>>,
+    watched_at: Mutex<Option<Instant>>,
+    poll_is_due: Notify,
+}
+
+/// The result of one poll.
+pub(crate) struct GroupList {
+    /// Ordered by id.
+    pub groups: Vec<Group>,
+    pub gaps: Vec<Gap>,
+}
+
+impl Groups {
+    pub(crate) fn new(clients: &Clients, monitor: &Monitor) -> Self {
+        Self {
+            clients: Clients { admin: clients.admin.with_timeout(SILENCE), ..clients.clone() },
+            monitor: monitor.clone(),
+            scanner: Scanner::new(&clients.cluster),
+            list: watch::Sender::default(),
+            curves: Mutex::default(),
+            shown: Mutex::default(),
+            watched_at: Mutex::default(),
+            poll_is_due: Notify::new(),
+        }
+    }
+
+    /// Polls until the future is dropped.
+    pub(crate) async fn run(self: Arc<Self>) {
+        loop {
+            let began = Instant::now();
+            // The monitor reports an unreachable cluster.
+            if let Ok(list) = self.poll().await {
+                self.list.send_replace(Some(Arc::new(list)));
+                self.scanner.evict(began);
+            }
+            let elapsed = began.elapsed();
+            let pause = |(shortest, factor): (Duration, u32)| shortest.max(elapsed * factor);
+            if self.is_watched() {
+                sleep(pause(WATCHED_PAUSE)).await;
+            } else {
+                let pause = pause(IDLE_PAUSE).min(IDLE_PAUSE_MAX);
+                let _ = timeout(pause, self.poll_is_due.notified()).await;
+            }
+        }
+    }
+
+    /// The latest list; waits for the first one.
+    pub(crate) async fn list(&self) -> Result<Arc<GroupList>> {
+        self.monitor.topology().await?;
+        let (mut lists, was_watched) = (self.list.subscribe(), self.is_watched());
+        *lock(&self.watched_at) = Some(Instant::now());
+        if !was_watched {
+            self.poll_is_due.notify_one();
+            let _ = timeout(REFRESH_TIMEOUT, lists.changed()).await;
+        }
+        let _ = timeout(CALL_TIMEOUT, lists.wait_for(Option::is_some)).await;
+        let list = lists.borrow().clone();
+        list.ok_or_else(|| ApiError::unavailable("the coordinators do not respond"))
+    }
+
+    /// The curve and the forecast of a group that a page shows.
+    pub(crate) fn trend(&self, id: &str) -> (Vec<Sample>, Option<Forecast>) {
+        lock(&self.shown).insert(id.to_owned(), Instant::now());
+        let curves = lock(&self.curves);
+        curves.get(id).map(|curve| (curve.samples().to_vec(), curve.forecast())).unwrap_or_default()
+    }
+
+    fn is_watched(&self) -> bool {
+        lock(&self.watched_at).is_some_and(|at| at.elapsed() < IDLE_TIMEOUT)
+    }
+
+    async fn poll(&self) -> Result<GroupList> {
+        let topology = self.monitor.topology().await?;
+        let mut gaps = Vec::new();
+        let mut groups = collect::groups(&self.clients.admin, &topology, &mut gaps).await;
+        let commits = self.by_priority(&groups);
+        let partitions = partitions_of(&commits);
+        let offsets =
+            collect::offsets(&self.clients.probe, &topology, &partitions, &mut gaps).await;
+        self.scanner.scan(&topology, &offsets, &commits).await;
+        for group in &mut groups {
+            let commits = std::mem::take(&mut group.commits);
+            for of_topic in commits.chunk_by(|a, b| a.0.0 == b.0.0) {
+                let lags =
+                    of_topic.iter().map(|it| Some(self.scanner.lag(it, *offsets.get(&*it.0)?)));
+                group.topics.push((of_topic[0].0.0.clone(), Lag::total(lags)));
+            }
+            group.topics.shrink_to_fit();
+            self.add_sample(&group.listing.group_id, group.lag(), &commits);
+        }
+        let oldest_ms = self.clients.cluster.wall_ms() - CURVE_RETENTION_MS;
+        lock(&self.curves)
+            .retain(|_, it| it.samples().last().is_some_and(|it| it.time_ms > oldest_ms));
+        Ok(GroupList { groups, gaps })
+    }
+
+    /// The commits of shown groups, then those of idle groups, whose scans stay valid.
+    fn by_priority<'a>(&self, groups: &'a [Group]) -> Vec<&'a [Position]> {
+        let (curves, mut shown) = (lock(&self.curves), lock(&self.shown));
+        shown.retain(|_, at| at.elapsed() < IDLE_TIMEOUT);
+        let mut groups = Vec::from_iter(groups);
+        groups.sort_by_cached_key(|Group { listing, commits, .. }| {
+            let before = curves.get(&listing.group_id).map(|curve| curve.progress);
+            (!shown.contains_key(&listing.group_id), before != Some(progress(commits)))
+        });
+        groups.into_iter().map(|group| &*group.commits).collect()
+    }
+
+    fn add_sample(&self, id: &str, lag: Option<Lag>, commits: &[Position]) {
+        let (mut curves, (fewest, most)) = (lock(&self.curves), CURVE_SAMPLE_COUNTS);
+        let count_max = match lock(&self.shown).contains_key(id) {
+            true => most,
+            false => (SAMPLE_COUNT / (curves.len() + 1)).clamp(fewest, most),
+        };
+        let curve = curves.entry(id.to_owned()).or_default();
+        curve.push(self.clients.cluster.wall_ms(), lag, progress(commits), count_max);
+    }
+}
+
+fn partitions_of<'a>(commits: &[&'a [Position]]) -> BTreeSet<&'a (String, i32)> {
+    commits.iter().copied().flatten().map(|(partition, _)| &**partition).collect()
+}
+
+/// A number that changes when a group commits.
+fn progress(commits: &[Position]) -> i64 {
+    commits.iter().fold(0, |sum, (_, offset)| sum.wrapping_add(*offset))
+}

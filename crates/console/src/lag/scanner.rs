@@ -1,0 +1,212 @@
+//! Fetches the log at committed offsets, and caches the scans until the offsets move.
+//!
+//! Invariants:
+//! - One pass reads a bounded number of bytes from each broker, in bounded time. Positions that it
+//!   does not reach have no age until a later pass.
+//! - Only counts and timestamps are kept, never the content of a record.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Mutex;
+use std::time::Duration;
+
+use client::probe::join_all;
+use client::{Address, Cluster, ErrorCode, Purpose};
+use protocol::generated::FetchRequest;
+use protocol::generated::fetch_request::{FetchPartition, FetchTopic};
+use tokio::time::{Instant, timeout};
+use tools::cluster::SILENCE;
+use tools::inspection::Topology;
+use tools::listed_offsets::Partition;
+
+use super::scan::Scan;
+use super::{Lag, Position};
+use crate::cluster::Offsets;
+use crate::error::Result;
+use crate::records::chunk::Chunk;
+use crate::records::decode;
+use crate::sync::lock;
+
+/// The last version with topic names.
+const FETCH_VERSION: i16 = 12;
+/// Holds a batch of the default `batch.size`. A partition with larger batches is fetched again.
+const PARTITION_BYTES: i32 = 20 << 10;
+const RESPONSE_BYTES_MAX: i32 = 1 << 20;
+const REQUEST_PARTITION_COUNT_MAX: usize = 50;
+const PASS_BYTES_MAX: usize = 16 << 20;
+/// No request of a pass is sent later than this.
+const PASS_DURATION_MAX: Duration = Duration::from_millis(300);
+const PASS_POSITION_COUNT_MAX: usize = 10_000;
+const CACHED_COUNT_MAX: usize = 50_000;
+/// Each denied fetch is a line in the broker's audit log.
+const DENIED_BACKOFF: Duration = Duration::from_secs(600);
+
+pub(crate) struct Scanner {
+    cluster: Cluster,
+    connections: Purpose,
+    /// Scans by their first offset, with the time of their last use.
+    scans: Mutex<BTreeMap<Position, (Scan, Instant)>>,
+    /// The topics that the identity may not read, with the time of the attempt.
+    denied: Mutex<BTreeMap<String, Instant>>,
+}
+
+/// A scan that needs a fetch.
+struct Job {
+    start: Position,
+    end: i64,
+    scan: Scan,
+    bytes_max: i32,
+}
+
+impl Scanner {
+    pub(crate) fn new(cluster: &Cluster) -> Self {
+        let (cluster, connections) = (cluster.clone(), cluster.dedicated());
+        Self { cluster, connections, scans: Mutex::default(), denied: Mutex::default() }
+    }
+
+    /// Runs one pass over committed offsets, which are in order of priority.
+    pub(crate) async fn scan(
+        &self,
+        topology: &Topology,
+        offsets: &BTreeMap<Partition, Offsets>,
+        commits: &[&[Position]],
+    ) {
+        let mut jobs = self.jobs(topology, offsets, commits);
+        let mut passes = Vec::new();
+        for (id, address) in topology.unfenced() {
+            let jobs = jobs.remove(&Some(id)).unwrap_or_default();
+            passes.push(timeout(SILENCE, self.scan_at(address, jobs)));
+        }
+        // A failure leaves the age unknown. The lookup of offsets reports a broker that is down.
+        join_all(passes).await;
+    }
+
+    /// The lag at a committed offset. Records that retention has deleted are not lag.
+    pub(crate) fn lag(&self, (partition, committed): &Position, offsets: Offsets) -> Lag {
+        let start = (partition.clone(), offsets.start.max(*committed));
+        self.cached(&start).lag(offsets.end, self.cluster.wall_ms())
+    }
+
+    /// Drops the scans that were not used since this time, and any beyond the limit.
+    pub(crate) fn evict(&self, used_since: Instant) {
+        let mut room = 0..CACHED_COUNT_MAX;
+        lock(&self.scans).retain(|_, (_, used)| *used >= used_since && room.next().is_some());
+        lock(&self.denied).retain(|_, at| at.elapsed() < DENIED_BACKOFF);
+    }
+
+    pub(crate) fn is_denied(&self, topic: &str) -> bool {
+        lock(&self.denied).contains_key(topic)
+    }
+
+    fn cached(&self, start: &Position) -> Scan {
+        lock(&self.scans).get_mut(start).map_or(Scan::at(start.1), |(scan, used)| {
+            *used = Instant::now();
+            *scan
+        })
+    }
+
+    /// The jobs of each leader.
+    fn jobs(
+        &self,
+        topology: &Topology,
+        offsets: &BTreeMap<Partition, Offsets>,
+        commits: &[&[Position]],
+    ) -> BTreeMap<Option<i32>, Vec<Job>> {
+        let (mut jobs, mut seen) = (BTreeMap::<_, Vec<_>>::new(), BTreeSet::new());
+        for (partition, committed) in commits.iter().copied().flatten() {
+            let Some(&Offsets { start, end }) = offsets.get(&**partition) else { continue };
+            let start = (partition.clone(), start.max(*committed));
+            let mut scan = self.cached(&start);
+            // The transaction may have ended, or the log was truncated.
+            if scan.is_unstable || scan.next_offset > end {
+                scan = Scan::at(start.1);
+            }
+            if scan.needs_fetch(end) && !self.is_denied(&partition.0) && seen.insert(start.clone())
+            {
+                let leader = topology.partitions.get(&**partition).and_then(|state| state.leader);
+                let job = Job { start, end, scan, bytes_max: PARTITION_BYTES };
+                jobs.entry(leader).or_default().push(job);
+            }
+            if seen.len() == PASS_POSITION_COUNT_MAX {
+                break;
+            }
+        }
+        jobs
+    }
+
+    async fn scan_at(&self, leader: &Address, mut jobs: Vec<Job>) -> Result<()> {
+        let (began, mut bytes) = (Instant::now(), 0);
+        while !jobs.is_empty() && bytes < PASS_BYTES_MAX && began.elapsed() < PASS_DURATION_MAX {
+            let fetched = self.fetch(leader, next_request(&mut jobs)).await?;
+            bytes += fetched.iter().map(|(_, chunk)| chunk.batches.len()).sum::<usize>();
+            let advanced = decode(move |walker| {
+                let scans = fetched.into_iter().filter_map(|(job, chunk)| {
+                    let scan = job.scan.advanced(walker, &chunk, job.end).ok()?;
+                    Some((job, scan))
+                });
+                scans.collect::<Vec<_>>()
+            });
+            let mut unfinished = Vec::new();
+            for (index, (job, scan)) in advanced.await?.into_iter().enumerate() {
+                lock(&self.scans).insert(job.start.clone(), (scan, Instant::now()));
+                // No size limit applies to the first partition, so a retry would not help it.
+                if scan.needs_fetch(job.end) && (index > 0 || scan != job.scan) {
+                    unfinished.push(Job { scan, bytes_max: RESPONSE_BYTES_MAX, ..job });
+                }
+            }
+            jobs.splice(..0, unfinished);
+        }
+        Ok(())
+    }
+
+    /// Returns the jobs in order, without those whose partition failed.
+    async fn fetch(&self, leader: &Address, jobs: Vec<Job>) -> Result<Vec<(Job, Chunk)>> {
+        let is_read_committed = jobs.iter().all(|job| !job.scan.is_unstable);
+        let request = FetchRequest {
+            max_bytes: RESPONSE_BYTES_MAX,
+            isolation_level: is_read_committed.into(),
+            topics: jobs.iter().map(Job::to_request).collect(),
+            ..FetchRequest::default()
+        };
+        let connection = self.cluster.connection_to(leader, self.connections.clone()).await?;
+        let response = connection.send(&request, FETCH_VERSION).await?;
+        let mut partitions = BTreeMap::new();
+        for topic in response.decode()?.responses {
+            for data in topic.partitions {
+                if data.error_code == ErrorCode::NONE {
+                    partitions.insert((topic.topic.to_string(), data.partition_index), data);
+                } else if data.error_code == ErrorCode::TOPIC_AUTHORIZATION_FAILED {
+                    lock(&self.denied).insert(topic.topic.to_string(), Instant::now());
+                }
+            }
+        }
+        let chunks = jobs.into_iter().filter_map(|job| {
+            let data = partitions.remove(&*job.start.0)?;
+            let chunk = Chunk::of(data, response.bytes(), job.scan.next_offset, is_read_committed);
+            Some((job, chunk))
+        });
+        Ok(chunks.collect())
+    }
+}
+
+impl Job {
+    fn to_request(&self) -> FetchTopic<'static> {
+        let (topic, partition) = &*self.start.0;
+        let partitions = vec![FetchPartition {
+            partition: *partition,
+            fetch_offset: self.scan.next_offset,
+            partition_max_bytes: self.bytes_max,
+            ..FetchPartition::default()
+        }];
+        FetchTopic { topic: topic.clone().into(), partitions, ..FetchTopic::default() }
+    }
+}
+
+/// Takes the first jobs that can share a request: one per partition, at one isolation level.
+fn next_request(jobs: &mut Vec<Job>) -> Vec<Job> {
+    let is_unstable = jobs.first().is_some_and(|job| job.scan.is_unstable);
+    let mut partitions = BTreeSet::new();
+    let taken = jobs.extract_if(.., |job| {
+        job.scan.is_unstable == is_unstable && partitions.insert(job.start.0.clone())
+    });
+    taken.take(REQUEST_PARTITION_COUNT_MAX).collect()
+}

@@ -1,0 +1,192 @@
+// The grid of the replica map: a column per node, and a row per topic or partition. A line joins
+// each follower to its leader, and an arrow shows a recent change of leader.
+
+import { url } from "../lib/api.js";
+import { h, plain, text } from "../lib/dom.js";
+import { bytes, countOf } from "../lib/format.js";
+import { badge, tag } from "./badge.js";
+import { brokerBadge } from "./broker.js";
+import { iconButton } from "./icon.js";
+import { ROLES, symbol, tally } from "./replica.js";
+import { healthBadge, topicLink } from "./topic.js";
+
+/** @import { Page } from "../lib/router.js" */
+/** @import { Broker } from "./broker.js" */
+/** @import { Role } from "./replica.js" */
+/** @typedef {{ health: import("./topic.js").Health, isSettled: boolean }} Status */
+/** @typedef {{ node: number, role: Role, isLeaving: boolean, sizeBytes: number | null }} Replica */
+/**
+ * @typedef {Status & { index: number, previousLeader: number | null, replicas: Replica[] }}
+ *   Partition
+ */
+/**
+ * @typedef {Status & {
+ *   name: string,
+ *   partitionCount: number,
+ *   nodes: Record<number, Partial<Record<Role, number>>>,
+ *   partitions: Partition[],
+ * }} Topic
+ */
+
+/**
+ * @param {Page} page
+ * @param {{ nodes: Broker[], controller: number | null }} cluster
+ * @param {Topic[]} topics
+ */
+export function replicaGrid(page, { nodes, controller }, topics) {
+  const head = h(
+    "tr",
+    null,
+    h("th", { scope: "col" }, "Partition"),
+    nodes.map((node) => nodeHeading(node, node.id === controller)),
+    h("th", { scope: "col", class: "state" }, "State"),
+  );
+  return h(
+    "div",
+    { class: "replica-grid", tabindex: 0, role: "group", "aria-label": "Replicas" },
+    h(
+      "table",
+      { "aria-label": "Replicas", style: { "--nodes": nodes.length } },
+      h("thead", null, head),
+      topics.map((topic) => topicRows(page, nodes, topic)),
+    ),
+  );
+}
+
+/**
+ * @param {Broker} node
+ * @param {boolean} isController
+ */
+function nodeHeading(node, isController) {
+  return h(
+    "th",
+    { scope: "col", ...cellProps(node), title: plain(node.address ?? "") },
+    h("a", { href: url("/node", { id: node.id }) }, `Node ${node.id}`),
+    h("div", null, node.state === "up" ? countOf(node.leaderCount, "leader") : brokerBadge(node)),
+    h("div", null, isController && tag("controller"), node.rack && tag(text(node.rack))),
+  );
+}
+
+/**
+ * @param {Page} page
+ * @param {Broker[]} nodes
+ * @param {Topic} topic
+ */
+function topicRows(page, nodes, topic) {
+  const { name, partitions, partitionCount } = topic;
+  const isOpen = partitions.length > 0;
+  const isAlone = page.params.has("topic");
+  const toggle = iconButton("next", `Partitions of ${plain(name)}`, {
+    "aria-expanded": String(isOpen),
+    onclick: () => setOpen(page, name, !isOpen),
+  });
+  const hasTallies = partitions.length < partitionCount;
+  const all = h(
+    "a",
+    { href: url("/map", { topic: name }) },
+    `All ${countOf(partitionCount, "partition")}`,
+  );
+  return h(
+    "tbody",
+    { key: name, "data-topic": name },
+    h(
+      "tr",
+      { class: "topic" },
+      h("th", { scope: "rowgroup" }, h("div", null, !isAlone && toggle, topicLink(name))),
+      nodes.map((node) =>
+        h("td", cellProps(node), hasTallies && tally(topic.nodes[node.id] ?? {})),
+      ),
+      h("td", { class: "state" }, statusBadge(topic)),
+    ),
+    partitions.map((partition) => partitionRow(nodes, partition)),
+    isOpen && hasTallies && !isAlone && h("tr", null, h("td", { colspan: nodes.length + 2 }, all)),
+  );
+}
+
+/**
+ * @param {Page} page
+ * @param {string} topic
+ * @param {boolean} isOpen
+ */
+function setOpen(page, topic, isOpen) {
+  const [open, closed] = ["open", "closed"].map((it) => new Set(page.params.get(it)?.split(",")));
+  (isOpen ? open : closed).add(topic);
+  (isOpen ? closed : open).delete(topic);
+  page.setParams({ open: [...open].join(), closed: [...closed].join() });
+}
+
+/**
+ * @param {Broker[]} nodes
+ * @param {Partition} partition
+ */
+function partitionRow(nodes, partition) {
+  const { index, replicas, previousLeader } = partition;
+  const leader = replicas.find((replica) => replica.role === "leader");
+  const leaderColumn = nodes.findIndex((node) => node.id === leader?.node);
+  const cells = nodes.map((node, column) => {
+    const replica = replicas.find((it) => it.node === node.id);
+    const distance = leader ? leaderColumn - column : 0;
+    const style = { "--span": Math.abs(distance), "--direction": Math.sign(distance) };
+    const move = {
+      class: "leader-move",
+      key: "move",
+      role: "img",
+      "aria-label": "Previous leader",
+    };
+    return h(
+      "td",
+      { ...cellProps(node), title: replica && describe(replica, replica === replicas[0]) },
+      distance !== 0 && [
+        replica && h("span", { class: "wire", key: "wire", "data-to": replica.role, style }),
+        node.id === previousLeader && h("span", { ...move, style }),
+      ],
+      replica && [symbol(replica.role), h("small", null, remark(replica, leader))],
+    );
+  });
+  return h(
+    "tr",
+    { key: index, class: "partition" },
+    h("th", { scope: "row" }, index),
+    cells,
+    h("td", { class: "state" }, partitionState(partition)),
+  );
+}
+
+/** @param {Broker} node */
+function cellProps({ id, state }) {
+  return { key: id, "data-node": id, class: state !== "up" && "down" };
+}
+
+/**
+ * @param {Replica} replica
+ * @param {boolean} isPreferred
+ */
+function describe({ role, sizeBytes }, isPreferred) {
+  const facts = [isPreferred && "preferred leader", sizeBytes !== null && bytes(sizeBytes)];
+  return [ROLES[role].label, ...facts.filter(Boolean)].join(" · ");
+}
+
+/**
+ * @param {Replica} replica
+ * @param {Replica} [leader]
+ */
+function remark({ role, isLeaving, sizeBytes }, leader) {
+  if (isLeaving) return "leaving";
+  const isCopying = role === "moving" || role === "lagging";
+  if (!isCopying || sizeBytes === null || !leader?.sizeBytes) return null;
+  return sizeBytes < leader.sizeBytes && `${Math.floor((100 * sizeBytes) / leader.sizeBytes)} %`;
+}
+
+/** @param {Partition} partition */
+function partitionState(partition) {
+  const { health, isSettled, replicas } = partition;
+  if (health !== "underReplicated")
+    return (health !== "inSync" || !isSettled) && statusBadge(partition);
+  const inSync = replicas.filter(({ role }) => role === "leader" || role === "inSync");
+  return `${inSync.length} of ${replicas.length} in sync`;
+}
+
+/** @param {Status} status */
+function statusBadge({ health, isSettled }) {
+  return health === "inSync" && !isSettled ? badge("info", "Moving") : healthBadge(health);
+}

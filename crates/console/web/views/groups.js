@@ -1,0 +1,64 @@
+// The groups of the cluster or of one topic, with their lag.
+
+import { tag } from "../components/badge.js";
+import { sparkline } from "../components/chart.js";
+import { LAG_COLUMNS, forecastBadge, groupName, stateBadge } from "../components/group.js";
+import { empty, pageHeader } from "../components/layout.js";
+import { live } from "../components/live.js";
+import { filterBox, pagedTable } from "../components/table.js";
+import { topicHeader, topicLink } from "../components/topic.js";
+import { get, url } from "../lib/api.js";
+import { h, text } from "../lib/dom.js";
+import { count } from "../lib/format.js";
+
+/**
+ * @typedef {import("../components/group.js").Progress & {
+ *   id: string,
+ *   type: string | null,
+ *   protocolType: string,
+ *   memberCount: number | null,
+ *   topics: string[],
+ *   topicCount: number,
+ *   curve: number[],
+ * }} Group
+ */
+
+/** @type {import("../components/table.js").TableSpec<Group>} */
+const GROUPS = {
+  label: "Groups",
+  key: (row) => row.id,
+  columns: [
+    { label: "Group", sort: "id", wrap: true, cell: name },
+    { label: "State", sort: "state", cell: (row) => stateBadge(row.state) },
+    { label: "Members", sort: "members", numeric: true, cell: (row) => count(row.memberCount) },
+    { label: "Topics", wrap: true, cell: topicList },
+    ...LAG_COLUMNS,
+    { label: "Trend", cell: (row) => sparkline(row.curve) },
+    { label: "Forecast", cell: forecastBadge },
+  ],
+};
+
+/** @type {import("../lib/router.js").View} */
+export default (page) => {
+  const topic = page.params.get("topic");
+  const load = () => get("/api/groups", page.params, page.signal);
+  const filter = filterBox(page, "Filter groups");
+  const none = () => empty("No groups", "A group appears when a consumer joins it or commits.");
+  return [
+    topic === null ? pageHeader({ title: "Groups", actions: filter }) : topicHeader(topic, filter),
+    live(page, load, (list) => pagedTable(page, { ...GROUPS, empty: none() }, list)),
+  ];
+};
+
+/** @param {Group} group */
+function name({ id, type, protocolType }) {
+  const link = h("a", { href: url("/group", { id }) }, groupName(id));
+  const isOfConsumers = protocolType === "" || protocolType === "consumer";
+  return [type === "Share" ? groupName(id) : link, !isOfConsumers && tag(text(protocolType))];
+}
+
+/** @param {Group} group */
+function topicList({ topics, topicCount }) {
+  const links = topics.map((topic, index) => [index > 0 && ", ", topicLink(topic)]);
+  return [links, topicCount > topics.length && tag(`+${count(topicCount - topics.length)}`)];
+}

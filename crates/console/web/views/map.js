@@ -1,0 +1,73 @@
+// The live replica map, with the timeline beside it.
+
+import { commandBox } from "../components/command.js";
+import { card, empty, pageHeader, stats } from "../components/layout.js";
+import { live } from "../components/live.js";
+import { replicaGrid } from "../components/replica-grid.js";
+import { legend } from "../components/replica.js";
+import { filterBox, pager } from "../components/table.js";
+import { timelineCard } from "../components/timeline.js";
+import { get } from "../lib/api.js";
+import { h, text } from "../lib/dom.js";
+import { count } from "../lib/format.js";
+
+/** @import { Topic } from "../components/replica-grid.js" */
+/**
+ * @typedef {object} Cluster
+ * @property {import("../components/broker.js").Broker[]} nodes
+ * @property {number | null} controller
+ * @property {Partial<Record<import("../components/topic.js").Health, number>>} partitionCounts
+ * @property {boolean} isStale
+ * @property {import("../components/timeline.js").Timeline} timeline
+ * @property {number} nowMs
+ */
+
+/** @type {import("../lib/router.js").View} */
+export default (page) => {
+  const topic = page.params.get("topic");
+  const load = () => get("/api/map", page.params, page.signal);
+  return [
+    topic === null
+      ? pageHeader({ title: "Replica map", actions: filterBox(page, "Filter topics") })
+      : pageHeader({ title: text(topic), parent: { label: "Replica map", href: "/map" } }),
+    live(page, load, (map) => render(page, map)),
+  ];
+};
+
+/**
+ * @param {import("../lib/router.js").Page} page
+ * @param {import("../components/table.js").List<Topic> & { cluster: Cluster }} map
+ */
+function render(page, map) {
+  const { cluster, rows, command } = map;
+  const none = page.params.has("filter")
+    ? empty("No matches", "Try a shorter filter.")
+    : empty("No topics", "Create a topic, and its replicas appear here.");
+  const grid = card(
+    { title: cluster.isStale ? "Last known replicas" : "Replicas", aside: legend() },
+    replicaGrid(page, cluster, rows),
+    rows.length === 0 && none,
+    map.total > map.limit && pager(page, map),
+  );
+  return [
+    !cluster.isStale && figures(cluster),
+    h("div", { class: cluster.isStale ? "map stale" : "map" }, grid, timelineCard(cluster)),
+    command && commandBox(command),
+  ];
+}
+
+/** @param {Cluster} cluster */
+function figures({ nodes, partitionCounts }) {
+  const { inSync = 0, underReplicated = 0, underMinIsr = 0, offline = 0 } = partitionCounts;
+  const total = inSync + underReplicated + underMinIsr + offline;
+  const upCount = nodes.filter((node) => node.state === "up").length;
+  /** @type {(tone: string, value: number) => HTMLElement} */
+  const problem = (tone, value) => h("span", { class: value > 0 && `toned ${tone}` }, count(value));
+  return stats([
+    { label: "Nodes up", value: upCount, note: `of ${nodes.length}` },
+    { label: "Partitions in sync", value: count(inSync), note: `of ${count(total)}` },
+    { label: "Under-replicated", value: problem("warning", underReplicated) },
+    { label: "Below min ISR", value: problem("critical", underMinIsr) },
+    { label: "Offline", value: problem("critical", offline) },
+  ]);
+}

@@ -1,0 +1,72 @@
+"""The actions for the tests of groups: members, commits, and records with chosen timestamps."""
+
+import socket
+import struct
+
+from confluent_kafka import Consumer, ConsumerGroupTopicPartitions, Producer, TopicPartition
+from confluent_kafka.admin import AdminClient
+
+from console_nodes import ConsoleNodes
+from nodes import IDS
+from waiting import SECONDS_MAX
+
+JOIN_GROUP, JOIN_GROUP_WITH_REASON = 11, 8
+
+
+class GroupActions:
+    def __init__(self, nodes: ConsoleNodes) -> None:
+        self.nodes = nodes
+        self.consumers: dict[str, Consumer] = {}
+
+    def produce_at(self, topic: str, partition: int, timestamps_ms: list[int]) -> None:
+        producer = Producer(self.nodes.librdkafka_settings())
+        for timestamp in timestamps_ms:
+            producer.produce(topic, "x" * 100, partition=partition, timestamp=timestamp)
+        assert producer.flush(SECONDS_MAX) == 0
+
+    def commit(self, group: str, topic: str, offsets: list[int]) -> None:
+        """Commits an offset for each partition, through the group's consumer if it has one."""
+        partitions = [TopicPartition(topic, index, offset) for index, offset in enumerate(offsets)]
+        if group in self.consumers:
+            self.consumers[group].commit(offsets=partitions, asynchronous=False)
+            return
+
+        def is_committed(admin: AdminClient) -> bool:
+            futures = admin.alter_consumer_group_offsets([ConsumerGroupTopicPartitions(group, partitions)])
+            return not any(it.error for it in futures[group].result().topic_partitions)
+
+        self.nodes._until_admin("the offsets are committed", is_committed)
+
+    def join(self, group: str, topic: str, protocol: str) -> None:
+        """Starts a consumer that commits nothing by itself, and waits for its assignment."""
+        settings = {"group.id": group, "client.id": f"{group}-1", "group.protocol": protocol}
+        consumer = Consumer(self.nodes.librdkafka_settings() | settings | {"enable.auto.commit": False})
+        self.consumers[group] = consumer
+        consumer.subscribe([topic])
+
+        def is_assigned() -> bool:
+            consumer.poll(0.1)
+            return bool(consumer.assignment())
+
+        self.nodes.until("the consumer has partitions", is_assigned)
+
+    def leave(self, group: str) -> None:
+        self.consumers.pop(group).close()
+
+    def join_with_text(self, text: str) -> None:
+        """Joins with a short text as group id, client id, instance id and reason. No library sends such a reason."""
+
+        def compact(value: bytes) -> bytes:
+            return bytes([len(value) + 1]) + value
+
+        raw = text.encode()
+        header = struct.pack(">hhih", JOIN_GROUP, JOIN_GROUP_WITH_REASON, 0, len(raw)) + raw + b"\0"
+        member = struct.pack(">ii", 300_000, 300_000) + compact(b"") + compact(raw)
+        protocols = compact(b"consumer") + b"\2" + compact(raw) + compact(b"") + b"\0"
+        request = header + compact(raw) + member + protocols + compact(raw) + b"\0"
+        # All but the coordinator reject the request.
+        for node in IDS:
+            address = (self.nodes.HOSTS[node], self.nodes.port(node, "PLAINTEXT"))
+            with socket.create_connection(address, SECONDS_MAX) as connection:
+                connection.sendall(struct.pack(">i", len(request)) + request)
+                assert connection.recv(4096)
