@@ -21,8 +21,11 @@ use crate::sync::lock;
 
 const TOPOLOGY_INTERVAL: Duration = Duration::from_millis(500);
 const DETAILS_INTERVAL: Duration = Duration::from_secs(2);
-/// Added to the interval, which keeps the load on the brokers of a large cluster low.
+/// The intervals grow with the partitions, which keeps the load on the brokers low.
+const TOPOLOGY_INTERVAL_PER_PARTITION: Duration = Duration::from_micros(30);
 const DETAILS_INTERVAL_PER_PARTITION: Duration = Duration::from_millis(1);
+/// Short enough to show a new leader within a second.
+const TOPOLOGY_INTERVAL_MAX: Duration = Duration::from_millis(800);
 /// The factor for both intervals while no page is open.
 const IDLE_FACTOR: u32 = 8;
 const IDLE_TIMEOUT: Duration = Duration::from_secs(15);
@@ -70,15 +73,15 @@ impl Monitor {
         let topology = async {
             loop {
                 self.refresh().await;
-                self.pause(TOPOLOGY_INTERVAL, &self.0.topology_is_due).await;
+                let interval = TOPOLOGY_INTERVAL + self.for_all(TOPOLOGY_INTERVAL_PER_PARTITION);
+                self.pause(interval.min(TOPOLOGY_INTERVAL_MAX), &self.0.topology_is_due).await;
             }
         };
         let details = async {
             self.0.details_are_due.notified().await;
             loop {
-                let partition_count = self.poll_details().await.unwrap_or(0);
-                let surcharge = DETAILS_INTERVAL_PER_PARTITION.mul_f64(partition_count as f64);
-                let interval = DETAILS_INTERVAL + surcharge;
+                self.poll_details().await;
+                let interval = DETAILS_INTERVAL + self.for_all(DETAILS_INTERVAL_PER_PARTITION);
                 // While the topology keeps changing, this bounds the load and the noise in rates.
                 let minimum = sleep(interval / 5);
                 tokio::join!(minimum, self.pause(interval, &self.0.details_are_due));
@@ -145,6 +148,11 @@ impl Monitor {
             .ok_or_else(|| ApiError::unavailable(format!("the cluster is unreachable: {reason}")))
     }
 
+    fn for_all(&self, per_partition: Duration) -> Duration {
+        let count = self.0.view.borrow().topology.as_ref().map_or(0, |it| it.partitions.len());
+        per_partition.mul_f64(count as f64)
+    }
+
     async fn pause(&self, interval: Duration, is_due: &Notify) {
         let factor = if self.is_watched() { 1 } else { IDLE_FACTOR };
         let _ = timeout(interval * factor, is_due.notified()).await;
@@ -174,10 +182,13 @@ impl Monitor {
         }
     }
 
-    /// Returns the number of partitions. The other loop reports an unreachable cluster.
-    async fn poll_details(&self) -> Option<usize> {
+    async fn poll_details(&self) {
         let previous = self.0.view.borrow().details.clone();
-        let details = Arc::new(Details::collect(&self.0.clients, previous.as_deref()).await.ok()?);
+        let Ok(details) = Details::collect(&self.0.clients, previous.as_deref()).await else {
+            // The other loop reports an unreachable cluster.
+            return;
+        };
+        let details = Arc::new(details);
         self.0.view.send_modify(|view| view.details = Some(Arc::clone(&details)));
         let mut source = self.0.source.lock().await;
         let current: Vec<_> = details.brokers_with_current_metadata().collect();
@@ -186,6 +197,5 @@ impl Monitor {
         {
             *source = Some(first.clone());
         }
-        Some(details.snapshot.topology.partitions.len())
     }
 }

@@ -64,7 +64,7 @@ impl Browser {
             .header("host", "localhost")
             .header("origin", "http://localhost")
             .header("content-type", "application/json")
-            .header("cookie", format!("other=ä; {}", self.cookie))
+            .header("cookie", format!("other=ä; {}", self.cookie).into_bytes())
             .extension(SocketAddr::from(([127, 0, 0, 1], 1)))
             .body(Body::empty())
             .unwrap()
