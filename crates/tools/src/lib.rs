@@ -5,7 +5,7 @@
 
 #![forbid(unsafe_code)]
 
-mod administration;
+pub mod administration;
 pub mod call;
 pub mod cluster;
 pub mod commands;

@@ -34,7 +34,7 @@ impl Administration {
         let topics = admin.list_topics().await?;
         let resources = topics.iter().map(|topic| ConfigResource::topic(&*topic.name));
         let mut wanted = Vec::new();
-        for batch in batches::<_, Vec<_>>(resources) {
+        for batch in batches::<_, Vec<_>>(Vec::from_iter(resources)) {
             for (topic, entries) in admin.describe_configs(&batch, false).await {
                 match entries {
                     Ok(entries) => wanted.extend(is_wanted(&entries).then_some(topic.name)),

@@ -20,13 +20,18 @@ use crate::cluster::{self, Bootstrap, FirstCall, SILENCE};
 const CHANGES_PER_REQUEST: usize = 2000;
 
 /// The connection of a tool to brokers or to controllers.
-pub(crate) struct Administration {
+pub struct Administration {
     pub(crate) admin: Admin,
     /// Brokers that did not respond, and are not queried again.
     silent: Mutex<BTreeSet<i32>>,
 }
 
 impl Administration {
+    /// Uses a client that is connected already.
+    pub fn new(admin: Admin) -> Self {
+        Self { admin, silent: Mutex::default() }
+    }
+
     /// Connects.
     ///
     /// # Errors
@@ -36,8 +41,7 @@ impl Administration {
         properties: &Properties,
         first: FirstCall,
     ) -> Result<Self> {
-        let admin = cluster::admin_with_controller(bootstrap, properties, first).await?;
-        Ok(Self { admin, silent: Mutex::default() })
+        Ok(Self::new(cluster::admin_with_controller(bootstrap, properties, first).await?))
     }
 
     /// Sends requests that must not wait for a broker that is down; none for controllers.

@@ -14,20 +14,20 @@ impl Administration {
     ///
     /// # Errors
     /// When the cluster rejects the request.
-    pub(crate) async fn reassignments(&self) -> Result<BTreeMap<Partition, Reassignment>> {
+    pub async fn reassignments(&self) -> Result<BTreeMap<Partition, Reassignment>> {
         Ok(from_client(self.admin.list_partition_reassignments(None).await?))
     }
 
     /// Starts reassignments to these replicas, or cancels them where there are none. Returns the
     /// partitions that failed.
-    pub(crate) async fn reassign<'a>(
+    pub async fn reassign<'a>(
         &self,
         targets: impl IntoIterator<Item = (&'a Partition, Option<Vec<i32>>)>,
         allow_replication_factor_change: bool,
     ) -> BTreeMap<Partition, Exception> {
         let targets = targets.into_iter().map(|(partition, to)| (to_client(partition), to));
         let mut failed = BTreeMap::new();
-        for batch in batches(targets) {
+        for batch in batches(Vec::from_iter(targets)) {
             let outcomes =
                 self.admin.alter_partition_reassignments(&batch, allow_replication_factor_change);
             for (partition, outcome) in from_client(outcomes.await) {

@@ -17,6 +17,7 @@ mod offsets;
 mod options;
 mod plan;
 mod reset;
+mod reset_target;
 mod scope;
 mod states;
 mod summary;
@@ -36,7 +37,9 @@ use crate::shell::output::Output;
 pub(crate) use cluster_groups::ClusterGroups;
 pub(crate) use csv::read as read_plan;
 pub use options::TOOL;
-pub(crate) use reset::{ago_ms, all as all_offsets, moment_ms};
+pub(crate) use reset::{ago_ms, moment_ms};
+pub(crate) use reset_target::all as all_offsets;
+pub use reset_target::{Adjustment, ResetTarget};
 
 /// Runs the tool.
 ///

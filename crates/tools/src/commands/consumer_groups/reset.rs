@@ -1,11 +1,9 @@
 //! `--reset-offsets`: moves the offsets of groups without members, or shows where to.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::io::Write;
 use std::time::Duration;
 
 use anyhow::{Context, Result, anyhow, bail};
-use client::admin::OffsetSpec;
 use client::exception::Exception;
 use protocol::ErrorCode;
 use protocol::time::parse_duration;
@@ -23,6 +21,7 @@ use super::csv;
 use super::failure::{execution_failure, plain_failure, tell_of_group};
 use super::options::SCENARIOS;
 use super::plan::{self, Plan};
+use super::reset_target::{Adjustment, ResetTarget, check_partitions};
 use super::scope::Scope;
 
 pub(super) async fn run(
@@ -102,30 +101,6 @@ async fn partitions(
     Ok(partitions)
 }
 
-/// Checks that each partition exists and has a leader.
-async fn check_partitions(groups: &ClusterGroups, partitions: &BTreeSet<Partition>) -> Result<()> {
-    let names = partitions.iter().map(|(topic, _)| topic.clone()).collect();
-    let topics = groups.topics(&names).await.map_err(execution_failure)?;
-    let mut leaders = BTreeMap::new();
-    for (name, topic) in topics {
-        let of_topic = topic.partitions.into_iter().map(|it| (it.index, it.leader));
-        leaders.extend(of_topic.map(|(id, leader)| ((name.clone(), id), leader)));
-    }
-    let listed = |is_listed: &dyn Fn(&Partition) -> bool| {
-        let listed = partitions.iter().filter(|partition| is_listed(partition));
-        listed.map(name).collect::<Vec<_>>().join(",")
-    };
-    let missing = listed(&|partition| !leaders.contains_key(partition));
-    if !missing.is_empty() {
-        bail!("The partitions \"{missing}\" do not exist");
-    }
-    let leaderless = listed(&|partition| matches!(leaders.get(partition), Some(None)));
-    if !leaderless.is_empty() {
-        bail!("The partitions \"{leaderless}\" have no leader");
-    }
-    Ok(())
-}
-
 async fn new_offsets(
     groups: &ClusterGroups,
     values: &Values,
@@ -133,167 +108,59 @@ async fn new_offsets(
     partitions: &BTreeSet<Partition>,
     out: &mut dyn Output,
 ) -> Result<BTreeMap<Partition, i64>> {
+    let Some(target) = target(values, group)? else {
+        tell_of_group(group, &format!("No reset plan for group {group} found"), out)?;
+        return Ok(BTreeMap::new());
+    };
+    let mut adjustments = Vec::new();
+    let offsets = target.offsets(groups, group, partitions, &mut adjustments).await;
+    for adjustment in adjustments {
+        match adjustment {
+            Adjustment::NoLaterRecord((topic, id)) => writeln!(
+                out,
+                "\nWarn: Partition {id} from topic {topic} is empty. Falling back to latest known \
+                 offset."
+            )?,
+            Adjustment::OutOfRange { partition, offset, nearest } => cluster::warn(format_args!(
+                "New offset ({offset}) is {} offset for topic partition {}. Value will be set to \
+                 {nearest}",
+                if offset > nearest { "higher than latest" } else { "lower than earliest" },
+                name(&partition)
+            )),
+        }
+    }
+    offsets
+}
+
+/// The target that the options name; none if their file has no offsets for the group.
+fn target(values: &Values, group: &str) -> Result<Option<ResetTarget>> {
     let number = |option| values.number::<i64>(option).map_err(Exception::illegal_argument);
-    if let Some(offset) = number("to-offset")? {
-        let wanted = partitions.iter().map(|partition| (partition.clone(), offset));
-        return within_range(groups, wanted.collect()).await;
-    }
-    if values.has("to-earliest") {
-        return all(groups, partitions, OffsetSpec::Earliest, "starting offset").await;
-    }
-    if values.has("to-latest") {
-        return all(groups, partitions, OffsetSpec::Latest, "ending offset").await;
-    }
-    if let Some(count) = number("shift-by")? {
-        return shift(groups, group, partitions, count).await;
-    }
-    if let Some(text) = values.last("to-datetime") {
-        return since(groups, partitions, moment_ms(text)?, out).await;
-    }
-    if let Some(text) = values.last("by-duration") {
-        return since(groups, partitions, ago_ms(text)?, out).await;
-    }
-    if let Some(path) = values.last("from-file") {
+    let target = if let Some(offset) = number("to-offset")? {
+        ResetTarget::Offset(offset)
+    } else if values.has("to-earliest") {
+        ResetTarget::Earliest
+    } else if values.has("to-latest") {
+        ResetTarget::Latest
+    } else if let Some(count) = number("shift-by")? {
+        ResetTarget::Shift(count)
+    } else if let Some(text) = values.last("to-datetime") {
+        ResetTarget::Timestamp(moment_ms(text)?)
+    } else if let Some(text) = values.last("by-duration") {
+        ResetTarget::Timestamp(ago_ms(text)?)
+    } else if let Some(path) = values.last("from-file") {
         let text = text_file::read(path)?;
         let mut given = values.all("group");
         let only_group = given.next().filter(|_| given.next().is_none());
-        return match csv::read(&text, only_group)?.remove(group) {
-            Some(offsets) => within_range(groups, offsets).await,
-            None => {
-                let error = format!("No reset plan for group {group} found");
-                tell_of_group(group, &error, out)?;
-                Ok(BTreeMap::new())
-            }
-        };
-    }
-    if values.has("to-current") {
-        return current(groups, group, partitions).await;
-    }
-    let scenarios = SCENARIOS.map(|scenario| format!("[{scenario}]")).join(", ");
-    Err(Exception::illegal_argument(format!(
-        "Option '[reset-offsets]' requires one of the following scenarios: [{scenarios}]"
-    ))
-    .into())
-}
-
-/// An offset for each partition; `what` names it in the error.
-pub(crate) async fn all(
-    groups: &ClusterGroups,
-    partitions: &BTreeSet<Partition>,
-    spec: OffsetSpec,
-    what: &str,
-) -> Result<BTreeMap<Partition, i64>> {
-    let listed = groups.offsets(partitions, spec).await?;
-    let offsets = partitions.iter().map(|partition| {
-        let offset = listed.get(partition).copied().flatten();
-        let offset = offset.ok_or_else(|| {
-            let name = name(partition);
-            Exception::illegal_argument(format!("Error getting {what} of topic partition: {name}"))
-        })?;
-        Ok((partition.clone(), offset))
-    });
-    offsets.collect()
-}
-
-async fn shift(
-    groups: &ClusterGroups,
-    group: &str,
-    partitions: &BTreeSet<Partition>,
-    count: i64,
-) -> Result<BTreeMap<Partition, i64>> {
-    let committed = groups.committed_offsets(group).await?;
-    let wanted = partitions.iter().map(|partition| {
-        let offset = committed.get(partition).map(|committed| committed.offset);
-        let offset = offset.ok_or_else(|| {
-            let name = name(partition);
-            Exception::illegal_argument(format!(
-                "Cannot shift offset for partition {name} since there is no current committed \
-                 offset"
-            ))
-        })?;
-        Ok((partition.clone(), offset.saturating_add(count)))
-    });
-    within_range(groups, wanted.collect::<Result<_>>()?).await
-}
-
-/// The offset of the first record with this timestamp or a later one; the end offset if there is
-/// none.
-async fn since(
-    groups: &ClusterGroups,
-    partitions: &BTreeSet<Partition>,
-    timestamp_ms: i64,
-    out: &mut dyn Write,
-) -> Result<BTreeMap<Partition, i64>> {
-    let listed = groups.offsets(partitions, OffsetSpec::Timestamp(timestamp_ms)).await?;
-    let mut offsets = BTreeMap::new();
-    let mut without = BTreeSet::new();
-    for (partition, offset) in listed {
-        if let Some(offset) = offset {
-            offsets.insert(partition, offset);
-            continue;
-        }
-        let (topic, id) = &partition;
-        writeln!(
-            out,
-            "\nWarn: Partition {id} from topic {topic} is empty. Falling back to latest known \
-             offset."
-        )?;
-        without.insert(partition);
-    }
-    let what = "offset by timestamp";
-    offsets.extend(all(groups, &without, OffsetSpec::Latest, what).await?);
-    Ok(offsets)
-}
-
-/// The committed offsets; the end offset where there is none.
-async fn current(
-    groups: &ClusterGroups,
-    group: &str,
-    partitions: &BTreeSet<Partition>,
-) -> Result<BTreeMap<Partition, i64>> {
-    let committed = groups.committed_offsets(group).await?;
-    let mut offsets = BTreeMap::new();
-    let mut without = BTreeSet::new();
-    for partition in partitions {
-        match committed.get(partition).map(|committed| committed.offset) {
-            Some(offset) => {
-                offsets.insert(partition.clone(), offset);
-            }
-            None => {
-                without.insert(partition.clone());
-            }
-        }
-    }
-    offsets.extend(all(groups, &without, OffsetSpec::Latest, "ending offset").await?);
-    Ok(offsets)
-}
-
-/// The given offsets, limited to the range of each partition.
-async fn within_range(
-    groups: &ClusterGroups,
-    wanted: BTreeMap<Partition, i64>,
-) -> Result<BTreeMap<Partition, i64>> {
-    let starts = groups.offsets(wanted.keys(), OffsetSpec::Earliest).await?;
-    let ends = groups.offsets(wanted.keys(), OffsetSpec::Latest).await?;
-    let offsets = wanted.into_iter().map(|(partition, offset)| {
-        let end = ends.get(&partition).copied().flatten().filter(|end| offset > *end);
-        let start = starts.get(&partition).copied().flatten().filter(|start| offset < *start);
-        let bound = match (end, start) {
-            (Some(end), _) => Some((end, "higher than latest")),
-            (None, Some(start)) => Some((start, "lower than earliest")),
-            (None, None) => None,
-        };
-        let Some((nearest, why)) = bound else {
-            return (partition, offset);
-        };
-        cluster::warn(format_args!(
-            "New offset ({offset}) is {why} offset for topic partition {}. Value will be set to \
-             {nearest}",
-            name(&partition)
-        ));
-        (partition, nearest)
-    });
-    Ok(offsets.collect())
+        return Ok(csv::read(&text, only_group)?.remove(group).map(ResetTarget::Offsets));
+    } else if values.has("to-current") {
+        ResetTarget::Current
+    } else {
+        let scenarios = SCENARIOS.map(|scenario| format!("[{scenario}]")).join(", ");
+        bail!(Exception::illegal_argument(format!(
+            "Option '[reset-offsets]' requires one of the following scenarios: [{scenarios}]"
+        )));
+    };
+    Ok(Some(target))
 }
 
 pub(crate) fn moment_ms(text: &str) -> Result<i64> {

@@ -28,10 +28,10 @@ pub(super) struct Drain {
 
 /// The new replicas of partitions.
 #[derive(Debug, Default, PartialEq, Eq)]
-struct Proposal {
-    targets: BTreeMap<Partition, Vec<i32>>,
+pub struct Proposal {
+    pub targets: BTreeMap<Partition, Vec<i32>>,
     /// Partitions without a replica on a running broker, from which a new one could copy.
-    sourceless: Vec<Partition>,
+    pub sourceless: Vec<Partition>,
 }
 
 impl Drain {
@@ -50,17 +50,14 @@ impl Drain {
     /// # Errors
     /// When too few brokers remain, a partition is offline, or the cluster refuses.
     pub(super) async fn run(self, cluster: &Administration, out: &mut dyn Output) -> Result<()> {
-        let running = cluster.reassignments().await?;
-        let current = replicas::of_all_topics(cluster).await?;
-        let described = cluster.admin.describe_cluster().await?;
-        let racks = described.nodes.iter().map(|it| (it.id, it.rack.as_deref())).collect();
-        let Proposal { targets, sourceless } = propose(&self.brokers, &racks, &current, &running)?;
+        let Proposal { targets, sourceless } = proposal(cluster, &self.brokers).await?;
         let brokers = id_list("broker", &self.brokers);
         if !targets.is_empty() {
             self.execution.with_proposal(targets).run(cluster, out).await?;
         } else if sourceless.is_empty() {
             writeln!(out, "There are no replicas on {brokers}")?;
-            for id in self.brokers.iter().filter(|id| !racks.contains_key(id)) {
+            let running = cluster.node_ids().await?;
+            for id in self.brokers.iter().filter(|id| !running.contains(id)) {
                 writeln!(out, "Broker {id} is not running; check that the id is right.")?;
             }
         }
@@ -72,6 +69,18 @@ impl Drain {
         );
         Ok(())
     }
+}
+
+/// The moves that empty these brokers.
+///
+/// # Errors
+/// When too few brokers remain, or the cluster rejects a request.
+pub async fn proposal(cluster: &Administration, brokers: &[i32]) -> Result<Proposal> {
+    let running = cluster.reassignments().await?;
+    let current = replicas::of_all_topics(cluster).await?;
+    let described = cluster.admin.describe_cluster().await?;
+    let racks = described.nodes.iter().map(|it| (it.id, it.rack.as_deref())).collect();
+    propose(brokers, &racks, &current, &running)
 }
 
 /// Replaces the replicas on the `drained` brokers. `racks` has the brokers that run.

@@ -8,6 +8,7 @@
 //!   racks.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::io::Write;
 
 use anyhow::{Result, bail};
 
@@ -46,43 +47,56 @@ impl Factor {
     /// When there are too few brokers, one with replicas does not run, the cluster refuses, or
     /// partitions move already.
     pub(super) async fn run(self, cluster: &Administration, out: &mut dyn Output) -> Result<()> {
-        let admin = &cluster.admin;
-        let registered = replicas::of_all_topics(cluster).await?;
-        let mut current = if self.topics.is_empty() {
-            registered.clone()
-        } else {
-            replicas::of_topics(cluster, &self.topics.iter().collect()).await?
-        };
-        let described = admin.describe_cluster().await?;
-        let running = described.nodes.iter().map(|broker| broker.id).collect();
-        if current.values().flatten().any(|broker| !BTreeSet::contains(&running, broker)) {
-            let with_fenced = admin.describe_cluster_with_fenced_brokers().await?;
-            let brokers = with_fenced.nodes.iter().map(|broker| broker.id).collect();
-            let lost = leave_out_removed(&mut current, &running, &brokers)?;
-            if !lost.is_empty() {
-                let lost = lost.iter().map(name).collect::<Vec<_>>().join(",");
-                writeln!(out, "No broker is left that has a replica of {lost}")?;
-            }
-        }
-        if described.nodes.len() < self.count {
-            bail!(
-                "The target replication factor of {} cannot be reached because only {} broker(s) \
-                 are registered.",
-                self.count,
-                described.nodes.len()
-            );
-        }
-        let racks = described.nodes.iter().map(|broker| (broker.id, broker.rack.as_deref()));
-        // The replicas of the other topics count towards the load of each broker.
-        let mut all = registered.clone();
-        all.extend(current.clone());
-        let targets = Spread::new(racks, &all).targets(&registered, &current, self.count);
+        let targets = proposal(cluster, &self.topics, self.count, out).await?;
         if targets.is_empty() {
             let count = self.count;
             return Ok(writeln!(out, "All partitions have {count} replica(s) already")?);
         }
         self.execution.with_proposal(targets).run(cluster, out).await
     }
+}
+
+/// The new replicas of the partitions of these topics, or of all, that do not have `count`.
+/// Partitions that have lost all replicas are reported to `out`.
+///
+/// # Errors
+/// When there are too few brokers, one with replicas is down, or the cluster rejects a request.
+pub async fn proposal(
+    cluster: &Administration,
+    topics: &[String],
+    count: usize,
+    out: &mut (impl Write + ?Sized),
+) -> Result<BTreeMap<Partition, Vec<i32>>> {
+    let admin = &cluster.admin;
+    let registered = replicas::of_all_topics(cluster).await?;
+    let mut current = if topics.is_empty() {
+        registered.clone()
+    } else {
+        replicas::of_topics(cluster, &topics.iter().collect()).await?
+    };
+    let described = admin.describe_cluster().await?;
+    let running = described.nodes.iter().map(|broker| broker.id).collect();
+    if current.values().flatten().any(|broker| !BTreeSet::contains(&running, broker)) {
+        let with_fenced = admin.describe_cluster_with_fenced_brokers().await?;
+        let brokers = with_fenced.nodes.iter().map(|broker| broker.id).collect();
+        let lost = leave_out_removed(&mut current, &running, &brokers)?;
+        if !lost.is_empty() {
+            let lost = lost.iter().map(name).collect::<Vec<_>>().join(",");
+            writeln!(out, "No broker is left that has a replica of {lost}")?;
+        }
+    }
+    if described.nodes.len() < count {
+        bail!(
+            "The target replication factor of {count} cannot be reached because only {} broker(s) \
+             are registered.",
+            described.nodes.len()
+        );
+    }
+    let racks = described.nodes.iter().map(|broker| (broker.id, broker.rack.as_deref()));
+    // The replicas of the other topics count towards the load of each broker.
+    let mut all = registered.clone();
+    all.extend(current.clone());
+    Ok(Spread::new(racks, &all).targets(&registered, &current, count))
 }
 
 /// Leaves out the replicas on brokers that were removed from the cluster, and partitions that have

@@ -9,17 +9,17 @@
 mod assignment;
 mod cancel;
 mod directories;
-mod drain;
+pub mod drain;
 mod execute;
-mod factor;
+pub mod factor;
 mod generate;
 mod options;
 mod plan;
 mod progress;
 mod replica_directories;
-mod replicas;
+pub mod replicas;
 mod spread;
-mod throttles;
+pub mod throttles;
 mod verify;
 mod wait;
 

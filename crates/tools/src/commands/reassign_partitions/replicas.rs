@@ -16,7 +16,7 @@ const UNKNOWN: &str = "UnknownTopicOrPartitionException";
 ///
 /// # Errors
 /// When the cluster refuses.
-pub(super) async fn current(
+pub async fn current(
     cluster: &Administration,
     topics: &BTreeSet<&String>,
 ) -> Result<BTreeMap<Partition, Vec<i32>>> {

@@ -31,12 +31,12 @@ struct Move {
 ///
 /// # Errors
 /// When the cluster refuses.
-pub(super) async fn limit_brokers(
+pub async fn limit_brokers(
     cluster: &Administration,
     (under_way, current): (&BTreeMap<Partition, Reassignment>, &BTreeMap<Partition, Vec<i32>>),
     targets: &BTreeMap<Partition, Vec<i32>>,
     bytes_per_second: i64,
-    out: &mut dyn Write,
+    out: &mut (impl Write + ?Sized),
 ) -> Result<()> {
     let moves = moves(under_way, current, targets);
     cluster.configure(throttled_topics(&moves)).await?;
@@ -95,20 +95,28 @@ pub(super) async fn clear(
 ///
 /// # Errors
 /// When the cluster refuses.
-pub(super) async fn clear_all(cluster: &Administration, out: &mut dyn Write) -> Result<()> {
+pub async fn clear_all(cluster: &Administration, out: &mut (impl Write + ?Sized)) -> Result<()> {
+    let throttled = topics(cluster).await?;
+    clear_for(cluster, cluster.node_ids().await?, throttled.iter().collect(), out).await
+}
+
+/// The topics that list throttled replicas.
+///
+/// # Errors
+/// When the cluster rejects a request.
+pub async fn topics(cluster: &Administration) -> Result<Vec<String>> {
     let lists_replicas = |entry: &ConfigEntry| {
         [LEADER_REPLICAS, FOLLOWER_REPLICAS].contains(&entry.name.as_str())
             && !matches!(entry.value.as_deref(), None | Some("" | "*"))
     };
-    let throttled = cluster.topics_configured(|entries| entries.iter().any(lists_replicas)).await?;
-    clear_for(cluster, cluster.node_ids().await?, throttled.iter().collect(), out).await
+    cluster.topics_configured(|entries| entries.iter().any(lists_replicas)).await
 }
 
 async fn clear_for(
     cluster: &Administration,
     brokers: BTreeSet<i32>,
     topics: BTreeSet<&String>,
-    out: &mut dyn Write,
+    out: &mut (impl Write + ?Sized),
 ) -> Result<()> {
     let brokers = cluster.answering(brokers).await;
     writeln!(
@@ -133,7 +141,7 @@ async fn clear_for(
         let replicas = unset(&[LEADER_REPLICAS, FOLLOWER_REPLICAS]);
         (ConfigResource::topic(topic), replicas)
     });
-    cluster.configure(changes).await?;
+    cluster.configure(Vec::from_iter(changes)).await?;
     of_brokers
 }
 
