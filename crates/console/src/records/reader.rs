@@ -171,10 +171,8 @@ impl Reader {
 
     /// Sends one request for partitions that have the same leader.
     pub(super) async fn fetch(&self, parts: Vec<FetchPart>, mode: FetchMode) -> Fetched {
-        let sent = timeout(FETCH_TIMEOUT, self.send(&parts, mode)).await;
-        let silent = |_| Err(Error::new(ErrorKind::Timeout, "the leader does not respond"));
         let failed = |error: Error| parts.iter().map(|part| (*part, Err(error.clone()))).collect();
-        sent.unwrap_or_else(silent).unwrap_or_else(failed)
+        self.send(&parts, mode).await.unwrap_or_else(failed)
     }
 
     /// Only `read_committed` reports aborted transactions, and only `read_uncommitted` returns
@@ -199,13 +197,17 @@ impl Reader {
     async fn send(&self, parts: &[FetchPart], mode: FetchMode) -> client::Result<Fetched> {
         let leader =
             parts.first().and_then(|it| self.leader(it.partition)).ok_or_else(no_leader)?;
-        let connection = self.admin.cluster().connection(leader, self.connections.clone()).await?;
         let version = if self.topic.id.is_zero() { FETCH_BY_NAME_VERSION } else { FETCH_VERSION };
         let request = self.request(parts, mode);
-        let received = connection.send(&request, version).await?;
+        let connecting = self.admin.cluster().connection(leader, self.connections.clone());
+        let sending = async { connecting.await?.send(&request, version).await };
+        let silent = |_| Error::new(ErrorKind::Timeout, "the leader does not respond");
+        let received = timeout(FETCH_TIMEOUT, sending).await.map_err(silent)??;
         let response = received.decode()?;
-        let throttle_ms = u64::try_from(response.throttle_time_ms).unwrap_or_default();
-        connection.throttle(Duration::from_millis(throttle_ms));
+        // The throttle time must not count towards the timeout of the next fetch.
+        if let Ok(throttle_ms @ 1..) = u64::try_from(response.throttle_time_ms) {
+            sleep(Duration::from_millis(throttle_ms)).await;
+        }
         Error::check(response.error_code, None)?;
         let partitions = response.responses.into_iter().flat_map(|topic| topic.partitions);
         let mut partitions: BTreeMap<_, _> =
@@ -262,7 +264,11 @@ pub(super) fn is_denied(error: &Error) -> bool {
 
 async fn describe(admin: &Admin, name: &str) -> Result<Option<Arc<Topic>>> {
     let metadata = timeout(RETRY_TIMEOUT, admin.cluster().refresh(&[name])).await;
-    let metadata = metadata.map_err(|_| ApiError::unavailable("no broker responds"))??;
+    let metadata = metadata.map_err(|_| ApiError::unavailable("no broker responds"))?;
+    let metadata = metadata.map_err(|error| match error.kind() {
+        ErrorKind::Network => ApiError::unavailable(format!("no broker responds: {error}")),
+        _ => error.into(),
+    })?;
     match metadata.topic_error(name) {
         Some(ErrorCode::UNKNOWN_TOPIC_OR_PARTITION | ErrorCode::INVALID_TOPIC_EXCEPTION) => {
             Ok(None)

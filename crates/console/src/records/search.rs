@@ -3,11 +3,12 @@
 use std::time::Duration;
 
 use serde::Serialize;
-use tokio::time::Instant;
+use tokio::task::JoinSet;
+use tokio::time::{Instant, timeout_at};
 
 use super::page::{Page, Progress};
 use super::ranges;
-use super::reader::{Gaps, RETRY_TIMEOUT, Reader, decode};
+use super::reader::{Fetched, Gaps, RETRY_TIMEOUT, Reader, decode};
 use super::row::Row;
 use super::selection::Selection;
 use crate::error::Result;
@@ -19,6 +20,8 @@ pub(crate) struct Search {
     reader: Reader,
     page: Page,
     gaps: Gaps,
+    /// The round of fetches in flight. It outlasts a step, so a slow broker delays no report.
+    round: JoinSet<(Result<Fetched>, Reader)>,
 }
 
 /// The page so far. It replaces the previous report.
@@ -37,11 +40,8 @@ impl Search {
     pub(crate) async fn start(reader: Reader, selection: &Selection) -> Result<Self> {
         let filter = selection.filter()?;
         let (ranges, gaps) = selection.ranges(&reader).await?;
-        Ok(Self {
-            reader,
-            page: Page::new(ranges, selection.order(), filter, PAGE_ROW_COUNT),
-            gaps,
-        })
+        let page = Page::new(ranges, selection.order(), filter, PAGE_ROW_COUNT);
+        Ok(Self { reader, page, gaps, round: JoinSet::new() })
     }
 
     /// Reads until the next report is due.
@@ -51,7 +51,16 @@ impl Search {
             && !parts.is_empty()
             && Instant::now() < due
         {
-            let fetched = self.reader.read(parts, RETRY_TIMEOUT).await?;
+            if self.round.is_empty() {
+                let mut reader = self.reader.clone();
+                self.round.spawn(async move { (reader.read(parts, RETRY_TIMEOUT).await, reader) });
+            }
+            let Ok(Some(Ok((fetched, reader)))) = timeout_at(due, self.round.join_next()).await
+            else {
+                break;
+            };
+            let fetched = fetched?;
+            self.reader = reader;
             self = decode(move |walker| {
                 for (part, chunk) in fetched {
                     let taken = chunk.map_err(|error| error.to_string()).and_then(|chunk| {

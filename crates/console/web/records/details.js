@@ -4,7 +4,7 @@ import { tag } from "../components/badge.js";
 import { copyButton } from "../components/command.js";
 import { openDialog } from "../components/dialog.js";
 import { button } from "../components/form.js";
-import { icon } from "../components/icon.js";
+import { icon, iconButton } from "../components/icon.js";
 import { failure, loading, notice } from "../components/layout.js";
 import { get, url } from "../lib/api.js";
 import { h, patch } from "../lib/dom.js";
@@ -29,19 +29,41 @@ import { replayDialog } from "./produce.js";
 /** @typedef {import("./list.js").Row & Extras} Details */
 
 /**
- * @param {Place} place
+ * Opens the panel, and returns it with the function that loads a record into it.
+ * @param {(distance: number) => void} step Selects a neighbour in the list.
  * @param {() => void} onProduced
  */
-export function detailsPanel(place, onProduced) {
-  const body = h("div", { class: "stack" }, loading());
-  const dialog = openDialog(`Partition ${place.partition}, offset ${place.offset}`, body);
+export function detailsPanel(step, onProduced) {
+  const body = h("div");
+  const steps = h(
+    "div",
+    { class: "steps" },
+    iconButton("previous", "Previous record (k)", { onclick: () => step(-1) }),
+    iconButton("next", "Next record (j)", { onclick: () => step(1), autofocus: true }),
+  );
+  const dialog = openDialog("Record", steps, body);
   dialog.className = "record";
   dialog.setAttribute("closedby", "any");
-  get("/api/record", place).then(
-    (record) => patch(body, render(place, record, onProduced)),
-    (error) => patch(body, failure(error)),
-  );
-  return dialog;
+  dialog.onkeydown = ({ key, ctrlKey, metaKey }) => {
+    if ((key === "j" || key === "k") && !ctrlKey && !metaKey) step(key === "j" ? 1 : -1);
+  };
+
+  /** @param {Place} place */
+  function load(place) {
+    // Each record has its own element, so a late response cannot replace a later record.
+    const content = h("div", { class: "stack" }, loading());
+    if (body.contains(document.activeElement)) steps.querySelector("button")?.focus();
+    body.replaceChildren(content);
+    dialog
+      .querySelector("h2")
+      ?.replaceChildren(`Partition ${place.partition}, offset ${place.offset}`);
+    get("/api/record", place).then(
+      (record) => patch(content, render(place, record, onProduced)),
+      (error) => patch(content, failure(error)),
+    );
+  }
+
+  return { dialog, load };
 }
 
 /**

@@ -13,7 +13,7 @@ import { gapNotice, recordList } from "./list.js";
 /** @typedef {Pick<Row, "partition" | "producerId" | "state"> & Record<"firstOffset" | "markerOffset", string>} Outcome */
 /** @typedef {{ rows: Row[], outcomes: Outcome[], gaps: Gaps } & Record<"arrived" | "skipped" | "backlog", number>} Update */
 
-const ROW_COUNT_MAX = 100;
+const ROW_COUNT_MAX = 50;
 /** The number of updates over which the rate is measured. */
 const RATE_UPDATE_COUNT = 12;
 

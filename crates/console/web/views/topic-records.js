@@ -18,6 +18,8 @@ export default (page) => {
   const list = h("div", { onclick: openClickedRow });
   const isLive = () => page.params.get("start") === "live";
   const onProduced = () => isLive() || read();
+  /** @type {ReturnType<typeof detailsPanel> | undefined} */
+  let panel;
   let reading = new AbortController();
 
   function read() {
@@ -41,9 +43,29 @@ export default (page) => {
     const [, partition, offset] = /^(\d+):(\d+)$/.exec(record ?? "") ?? [];
     if (!offset) return;
     page.setParams({ record });
-    detailsPanel({ topic, partition, offset }, onProduced).addEventListener("close", () => {
-      if (page.params.get("record") === record) page.setParams({ record: null });
-    });
+    if (!panel?.dialog.open) {
+      panel = detailsPanel(step, onProduced);
+      panel.dialog.addEventListener("close", onClosed);
+    }
+    panel.load({ topic, partition, offset });
+  }
+
+  /** @param {number} distance */
+  function step(distance) {
+    open(neighbour(distance)?.dataset.record);
+  }
+
+  function onClosed() {
+    if (panel?.dialog.open) return;
+    neighbour(0)?.focus();
+    page.setParams({ record: null });
+  }
+
+  /** @param {number} distance From the row of the open record. */
+  function neighbour(distance) {
+    const openers = [...(list.querySelector("tbody")?.querySelectorAll("button") ?? [])];
+    const index = openers.findIndex((it) => it.dataset.record === page.params.get("record"));
+    return openers[index + distance];
   }
 
   read();

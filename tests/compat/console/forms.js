@@ -1,0 +1,31 @@
+// Buttons and fields by their accessible names, and requests that bypass the forms.
+
+export function click(scope, name) {
+  return scope.getByRole("button", { name, exact: true }).click();
+}
+
+export async function fill(scope, values) {
+  for (const [name, value] of Object.entries(values)) {
+    const [select, text, number] = ["combobox", "textbox", "spinbutton"].map((role) =>
+      scope.getByRole(role, { name, exact: true }),
+    );
+    if (await select.count()) await select.selectOption(value);
+    else await text.or(number).fill(String(value));
+  }
+}
+
+/** Sends a request with the page's session, and returns its status with the fields of its body. */
+export function postJson(page, path, body = {}) {
+  const options = {
+    method: "POST",
+    headers: { "Content-Type": "application/json" },
+    body: JSON.stringify(body),
+  };
+  return page.evaluate(
+    async (request) => {
+      const response = await fetch(...request);
+      return { status: response.status, ...(await response.json()) };
+    },
+    [path, options],
+  );
+}
