@@ -12,6 +12,7 @@
 
 mod api;
 mod audit;
+mod changes;
 mod cluster;
 mod connectors;
 mod error;

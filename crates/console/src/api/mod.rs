@@ -4,6 +4,7 @@
 //! would rewrite `..` and `%2F`.
 
 mod acls;
+mod changes;
 mod configs;
 mod connectors;
 mod groups;
@@ -47,5 +48,7 @@ pub(crate) fn routes() -> Vec<Route> {
         Route::get("/api/record", Class::Records, records::describe),
         Route::get("/api/record/download", Class::Records, records::download),
         Route::post("/api/record/replay", Class::RecordsChange, produce::replay),
+        Route::post("/api/changes/preview", Class::Change, changes::preview),
+        Route::post("/api/changes/apply", Class::Change, changes::apply),
     ]
 }

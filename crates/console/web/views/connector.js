@@ -1,5 +1,6 @@
 // A connector: its tasks, and the stack traces of failures.
 
+import { connectorButtons } from "../changes/connectors.js";
 import { commandBox } from "../components/command.js";
 import { stateBadge, taskSummary } from "../components/connector.js";
 import { card, empty, pageHeader, stats } from "../components/layout.js";
@@ -35,6 +36,7 @@ export default (page) => {
 function render({ connector, command }) {
   const { status, tasks } = connector;
   return [
+    h("div", { class: "actions" }, connectorButtons(connector)),
     stats([
       { label: "State", value: stateBadge(status), note: text(status.worker ?? "") },
       { label: "Tasks", value: taskSummary(connector) },

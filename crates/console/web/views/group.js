@@ -1,5 +1,6 @@
 // A group: its lag in time and in records, its partitions, its members and its rebalances.
 
+import { resetOffsetsButton } from "../changes/offsets.js";
 import { badge, tag } from "../components/badge.js";
 import { brokerLink } from "../components/broker.js";
 import { chart } from "../components/chart.js";
@@ -104,7 +105,12 @@ export default (page) => {
   ];
   const load = () => get("/api/group", { ...Object.fromEntries(page.params), tab }, page.signal);
   return [
-    pageHeader({ title: groupName(id), parent: { label: "Groups", href: "/groups" }, tabs }),
+    pageHeader({
+      title: groupName(id),
+      parent: { label: "Groups", href: "/groups" },
+      actions: resetOffsetsButton(id),
+      tabs,
+    }),
     live(page, load, (list) => [figures(list.group), content(page, tab, list)]),
   ];
 };

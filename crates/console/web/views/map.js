@@ -1,5 +1,6 @@
 // The live replica map, with the timeline beside it.
 
+import { electLeadersButton, moveReplicasButton } from "../changes/replicas.js";
 import { commandBox } from "../components/command.js";
 import { card, empty, pageHeader, stats } from "../components/layout.js";
 import { live } from "../components/live.js";
@@ -28,8 +29,15 @@ export default (page) => {
   const load = () => get("/api/map", page.params, page.signal);
   return [
     topic === null
-      ? pageHeader({ title: "Replica map", actions: filterBox(page, "Filter topics") })
-      : pageHeader({ title: text(topic), parent: { label: "Replica map", href: "/map" } }),
+      ? pageHeader({
+          title: "Replica map",
+          actions: [filterBox(page, "Filter topics"), moveReplicasButton(), electLeadersButton()],
+        })
+      : pageHeader({
+          title: text(topic),
+          parent: { label: "Replica map", href: "/map" },
+          actions: [moveReplicasButton({ topic }), electLeadersButton(topic)],
+        }),
     live(page, load, (map) => render(page, map)),
   ];
 };

@@ -1,5 +1,7 @@
 // A broker: its state, its disks and its configuration.
 
+import { configColumns } from "../changes/configs.js";
+import { moveReplicasButton } from "../changes/replicas.js";
 import { brokerBadge, diskCard } from "../components/broker.js";
 import { configTable } from "../components/config-table.js";
 import { pageHeader, stats } from "../components/layout.js";
@@ -13,9 +15,13 @@ export default (page) => {
   const id = page.params.get("id") ?? "";
   const load = () => get("/api/overview", {}, page.signal);
   return [
-    pageHeader({ title: ["Broker ", text(id)], parent: { label: "Overview", href: "/" } }),
+    pageHeader({
+      title: ["Broker ", text(id)],
+      parent: { label: "Overview", href: "/" },
+      actions: moveReplicasButton({ broker: Number(id) }),
+    }),
     live(page, load, (overview) => summary(overview, id)),
-    configTable(page, "/api/node/config"),
+    configTable(page, "/api/node/config", configColumns({ broker: Number(id) })),
   ];
 };
 

@@ -1,5 +1,7 @@
 // A topic: its figures and its partitions.
 
+import { electLeadersButton, moveReplicasButton, partitionColumns } from "../changes/replicas.js";
+import { addPartitionsButton, deleteTopicButton } from "../changes/topics.js";
 import { brokerLink } from "../components/broker.js";
 import { sparkline } from "../components/chart.js";
 import { stats } from "../components/layout.js";
@@ -57,10 +59,18 @@ const PARTITIONS = {
 
 /** @type {import("../lib/router.js").View} */
 export default (page) => {
+  const topic = page.params.get("topic") ?? "";
+  const actions = [
+    addPartitionsButton(topic),
+    moveReplicasButton({ topic }),
+    electLeadersButton(topic),
+    deleteTopicButton(topic),
+  ];
+  const spec = { ...PARTITIONS, columns: [...PARTITIONS.columns, ...partitionColumns(topic)] };
   const load = () => get("/api/topic", page.params, page.signal);
   return [
-    topicHeader(page.params.get("topic") ?? ""),
-    live(page, load, (list) => [figures(list.topic), pagedTable(page, PARTITIONS, list)]),
+    topicHeader(topic, actions),
+    live(page, load, (list) => [figures(list.topic), pagedTable(page, spec, list)]),
   ];
 };
 

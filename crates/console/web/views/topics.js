@@ -1,5 +1,6 @@
 // The list of topics, troubled ones first.
 
+import { createTopicButton } from "../changes/topics.js";
 import { tag } from "../components/badge.js";
 import { sparkline } from "../components/chart.js";
 import { empty, pageHeader } from "../components/layout.js";
@@ -58,7 +59,10 @@ export default (page) => {
   const load = () => get("/api/topics", page.params, page.signal);
   const none = () => empty("No topics", "The cluster has no topic that you may describe.");
   return [
-    pageHeader({ title: "Topics", actions: [filterBox(page, "Filter topics")] }),
+    pageHeader({
+      title: "Topics",
+      actions: [filterBox(page, "Filter topics"), createTopicButton()],
+    }),
     live(page, load, (list) => pagedTable(page, { ...TOPICS, empty: none() }, list)),
   ];
 };

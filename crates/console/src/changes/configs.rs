@@ -1,0 +1,222 @@
+//! Setting and removing the configuration overrides of a topic or a broker.
+//!
+//! Invariant: a value is shown only if the broker describes its key as not sensitive.
+
+use std::collections::BTreeMap;
+
+use client::Error;
+use client::admin::{ConfigEntry, ConfigOp, ConfigResource, ConfigSource};
+use protocol::generated::IncrementalAlterConfigsRequest;
+use protocol::generated::incremental_alter_configs_request::{
+    AlterConfigsResource, AlterableConfig,
+};
+use security::Secret;
+use serde::Deserialize;
+
+use super::plan::{Difference, Plan, Preview};
+use super::requests::{self, only, validate};
+use crate::error::{ApiError, Result};
+use crate::http::Caller;
+use crate::identity::secret;
+
+const HIDDEN: &str = "[hidden]";
+const SET: i8 = 0x00;
+const DELETE: i8 = 0x01;
+
+#[derive(Deserialize)]
+#[serde(deny_unknown_fields)]
+pub(crate) struct Edit {
+    resource: Resource,
+    /// Null removes the override.
+    values: BTreeMap<String, Option<NewValue>>,
+}
+
+#[derive(Deserialize)]
+#[serde(rename_all = "camelCase")]
+enum Resource {
+    Topic(String),
+    Broker(i32),
+}
+
+#[derive(Deserialize)]
+struct NewValue(#[serde(deserialize_with = "secret")] Secret);
+
+/// The edit of one key.
+struct KeyEdit {
+    name: String,
+    current: Option<ConfigEntry>,
+    value: Option<Secret>,
+}
+
+pub(super) async fn edit(caller: &Caller, Edit { resource, values }: Edit) -> Result<Plan> {
+    let (kind, broker, own_source, resource) = match resource {
+        Resource::Topic(name) => {
+            requests::topic(caller, &name).await?;
+            ("topic", None, ConfigSource::DynamicTopic, ConfigResource::topic(name))
+        }
+        Resource::Broker(id) => {
+            ("broker", Some(id), ConfigSource::DynamicBroker, ConfigResource::broker(id))
+        }
+    };
+    if let Some(name) = values.keys().find(|name| is_restricted(name)) {
+        let message = format!("{name} can name a host, a file or a class; use klamm configs");
+        return Err(ApiError::forbidden(message));
+    }
+    let admin = caller.clients.admin.clone();
+    let entries = only(admin.describe_configs(std::slice::from_ref(&resource), true).await)?;
+    let mut edits = Vec::new();
+    for (name, value) in values {
+        let current = entries.iter().find(|entry| entry.name == name).cloned();
+        if value.is_some() || current.as_ref().is_some_and(|entry| entry.source == own_source) {
+            edits.push(KeyEdit { name, current, value: value.map(|value| value.0) });
+        }
+    }
+    if edits.is_empty() {
+        return Err(ApiError::conflict("there is no override to remove"));
+    }
+    check(caller, broker, &resource, &edits).await.map_err(|error| redact(error, &edits))?;
+
+    let rows: Vec<_> = edits.iter().map(KeyEdit::difference).collect();
+    let is_destructive = rows.iter().any(may_lose_records);
+    let command = command(caller, &format!("--{kind}"), &resource.name, &edits);
+    let mut preview = Preview::new(format!("Configure {kind} {}", resource.name), rows, command);
+    if is_destructive {
+        preview.mark_destructive(&resource.name, "This setting can delete existing records.");
+    }
+    let changes = [(resource, edits.iter().map(KeyEdit::operation).collect())];
+    Ok(preview.executed_by(async move {
+        only(admin.incremental_alter_configs(&changes).await).map_err(|error| redact(error, &edits))
+    }))
+}
+
+impl KeyEdit {
+    fn operation(&self) -> ConfigOp {
+        match &self.value {
+            Some(value) => ConfigOp::set(&self.name, value.reveal()),
+            None => ConfigOp::delete(&self.name),
+        }
+    }
+
+    fn difference(&self) -> Difference {
+        let current = self.current.as_ref();
+        let before =
+            current.and_then(|it| if it.is_sensitive { Some(HIDDEN) } else { it.value.as_deref() });
+        let inherited = || {
+            let entry = current?;
+            let synonym = entry.synonyms.iter().find(|synonym| synonym.source != entry.source)?;
+            Some(format!("{} (from {})", self.shown(synonym.value.as_deref()?), synonym.name))
+        };
+        let after = match &self.value {
+            Some(value) => self.shown(value.reveal()).to_owned(),
+            None => inherited().unwrap_or_else(|| "the default".to_owned()),
+        };
+        Difference { before: before.map(str::to_owned), ..Difference::added(&self.name, after) }
+    }
+
+    fn shown<'a>(&self, value: &'a str) -> &'a str {
+        if self.current.as_ref().is_none_or(|entry| entry.is_sensitive) { HIDDEN } else { value }
+    }
+}
+
+/// Has the cluster validate the edits.
+async fn check(
+    caller: &Caller,
+    broker: Option<i32>,
+    resource: &ConfigResource,
+    edits: &[KeyEdit],
+) -> Result<()> {
+    let configs = edits.iter().map(|edit| AlterableConfig {
+        name: edit.name.as_str().into(),
+        config_operation: if edit.value.is_some() { SET } else { DELETE },
+        value: edit.value.as_ref().map(|value| value.reveal().into()),
+    });
+    let resources = vec![AlterConfigsResource {
+        resource_type: resource.resource_type as i8,
+        resource_name: resource.name.as_str().into(),
+        configs: configs.collect(),
+    }];
+    let request = IncrementalAlterConfigsRequest { resources, validate_only: true };
+    for result in validate(caller, broker, &request).await?.decode()?.responses {
+        Error::check(result.error_code, result.error_message.as_deref())?;
+    }
+    Ok(())
+}
+
+fn command(caller: &Caller, option: &str, resource: &str, edits: &[KeyEdit]) -> String {
+    let (mut added, mut deleted) = (Vec::new(), Vec::new());
+    for edit @ KeyEdit { name, value, .. } in edits {
+        match value.as_ref().map(|value| edit.shown(value.reveal())) {
+            Some(value) if value.contains([',', '=']) => added.push(format!("{name}=[{value}]")),
+            Some(value) => added.push(format!("{name}={value}")),
+            None => deleted.push(name.as_str()),
+        }
+    }
+    let lists = [["--add-config", &added.join(",")], ["--delete-config", &deleted.join(",")]];
+    let mut arguments = vec!["--alter", option, resource];
+    arguments.extend(lists.into_iter().filter(|[_, list]| !list.is_empty()).flatten());
+    caller.settings.command("configs", &arguments)
+}
+
+/// A broker's message may quote the value that it rejects.
+fn redact(mut error: ApiError, edits: &[KeyEdit]) -> ApiError {
+    for edit in edits {
+        if let Some(value) = edit.value.as_ref().map(Secret::reveal).filter(|it| !it.is_empty()) {
+            error.message = error.message.replace(value, edit.shown(value));
+        }
+    }
+    error
+}
+
+/// Whether a key can make a broker open a file, load a class or connect to a host.
+fn is_restricted(name: &str) -> bool {
+    let words = "class classes listener listeners location path providers reporters sasl \
+                 ssl url";
+    name.split('.').any(|part| words.split(' ').any(|word| part.trim() == word))
+}
+
+/// Whether retention becomes shorter, or records are removed in another way than before.
+fn may_lose_records(Difference { subject, before, after }: &Difference) -> bool {
+    let limit = |value: &Option<String>| match value.as_deref()?.trim().parse::<i64>().ok()? {
+        -1 => Some(i64::MAX),
+        limit => Some(limit),
+    };
+    if subject.contains("retention.") {
+        return limit(before).zip(limit(after)).is_none_or(|(before, after)| after < before);
+    }
+    let is_risky = subject.ends_with("cleanup.policy")
+        || subject.ends_with("compaction.lag.ms")
+        || subject.ends_with("delete.on.disable")
+        || subject == "unclean.leader.election.enable";
+    is_risky && before != after && after.as_deref() != Some("false")
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn shorter_retention_and_another_cleanup_policy_are_destructive() {
+        let check = |key, before, after| may_lose_records(&Difference::changed(key, before, after));
+        assert!(check("retention.ms", "2000", "1000") && check("log.retention.bytes", "-1", "9"));
+        assert!(check("retention.ms", "-1", "the default"));
+        assert!(check("cleanup.policy", "compact", "delete"));
+        assert!(!check("retention.ms", "1000", "-1") && !check("segment.ms", "2", "1"));
+        assert!(!check("unclean.leader.election.enable", "true", "false"));
+    }
+
+    #[test]
+    fn the_value_of_an_undescribed_key_is_never_shown() {
+        let value = Some(Secret::new("hush".to_owned()));
+        let edit = KeyEdit { name: "plugin.key".to_owned(), current: None, value };
+        assert_eq!(edit.difference().to_string(), "plugin.key: none -> [hidden]");
+        assert_eq!(redact(ApiError::bad_request("bad hush"), &[edit]).message, "bad [hidden]");
+    }
+
+    #[test]
+    fn keys_that_name_hosts_files_or_classes_are_restricted() {
+        let keys =
+            ["metric.reporters", "listener.name.a.plain.sasl.jaas.config", "config.providers"];
+        assert!(keys.into_iter().all(is_restricted));
+        assert!(!is_restricted("num.recovery.threads.per.data.dir"));
+    }
+}

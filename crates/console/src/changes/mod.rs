@@ -1,0 +1,54 @@
+//! Changes of the cluster. Each is planned twice from the cluster's current state: for the preview,
+//! and again when it is confirmed.
+//!
+//! Invariants:
+//! - Planning changes nothing.
+//! - A plan is executed only if its before and after are those that the person has seen.
+
+mod configs;
+mod connectors;
+mod leaders;
+mod offsets;
+mod plan;
+mod replicas;
+mod requests;
+mod topics;
+
+use serde::Deserialize;
+
+use crate::error::Result;
+use crate::http::Caller;
+
+pub(crate) use plan::Plan;
+
+#[derive(Deserialize)]
+#[serde(tag = "kind", rename_all = "camelCase", deny_unknown_fields)]
+pub(crate) enum Change {
+    CreateTopic(topics::Creation),
+    DeleteTopic { topic: String },
+    AddPartitions { topic: String, total: i32 },
+    EditConfig(configs::Edit),
+    ResetOffsets(offsets::Reset),
+    ElectLeaders(leaders::Election),
+    MoveReplicas(replicas::Move),
+    CancelMoves { topic: Option<String> },
+    ClearThrottles,
+    Connector { name: String, action: connectors::Action },
+}
+
+impl Change {
+    pub(crate) async fn plan(self, caller: &Caller) -> Result<Plan> {
+        match self {
+            Self::CreateTopic(creation) => topics::create(caller, creation).await,
+            Self::DeleteTopic { topic } => topics::delete(caller, topic).await,
+            Self::AddPartitions { topic, total } => topics::grow(caller, topic, total).await,
+            Self::EditConfig(edit) => configs::edit(caller, edit).await,
+            Self::ResetOffsets(reset) => offsets::reset(caller, reset).await,
+            Self::ElectLeaders(election) => leaders::elect(caller, election).await,
+            Self::MoveReplicas(request) => replicas::start(caller, request).await,
+            Self::CancelMoves { topic } => replicas::cancel(caller, topic).await,
+            Self::ClearThrottles => replicas::clear_throttles(caller).await,
+            Self::Connector { name, action } => connectors::control(caller, name, action).await,
+        }
+    }
+}

@@ -1,0 +1,155 @@
+//! Resetting the committed offsets of a group.
+//!
+//! Invariant: the offsets in the preview are the ones that are committed, although the end of a log
+//! may have moved since.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use client::{ErrorCode, OffsetAndMetadata, TopicPartition};
+use serde::{Deserialize, Serialize};
+use serde_json::json;
+use tools::cluster::words_of;
+use tools::commands::consumer_groups::{Adjustment, ResetTarget};
+use tools::listed_offsets::{Partition, some_names};
+
+use super::plan::{Difference, Plan, Preview};
+use super::requests::{self, all};
+use crate::error::{ApiError, Result};
+use crate::http::Caller;
+use crate::json::Long;
+
+#[derive(Deserialize)]
+#[serde(deny_unknown_fields)]
+pub(crate) struct Reset {
+    group: String,
+    /// None for all partitions that have a committed offset.
+    topic: Option<String>,
+    /// Empty for all partitions of the topic.
+    #[serde(default)]
+    partitions: Vec<i32>,
+    target: Target,
+}
+
+#[derive(Deserialize, Serialize)]
+#[serde(rename_all = "camelCase")]
+enum Target {
+    Earliest,
+    Latest,
+    Offset(Long),
+    Shift(Long),
+    Timestamp(u64),
+    Offsets(Vec<(Partition, Long)>),
+}
+
+pub(super) async fn reset(caller: &Caller, reset: Reset) -> Result<Plan> {
+    let (admin, group) = (caller.clients.admin.clone(), reset.group.clone());
+    require_inactive(caller, &group).await?;
+    let committed = admin.list_consumer_group_offsets(&group).await?;
+    let partitions = reset.scope(caller, &committed).await?;
+    let command = reset.command(caller);
+    let resolved = ResetTarget::from(reset.target).resolve(&admin, &group, &partitions).await;
+    let (offsets, adjustments) = resolved.map_err(|error| ApiError::conflict(words_of(&error)))?;
+
+    let mut preview = Preview::new(format!("Reset offsets of {group}"), Vec::new(), command);
+    let pinned = offsets.iter().map(|(partition, offset)| (partition.clone(), Long(*offset)));
+    preview.pinned = json!({ "target": Target::Offsets(pinned.collect()) });
+    let (mut commits, mut skipped, mut repeated) = (BTreeMap::new(), 0, 0);
+    for ((topic, index), offset) in offsets {
+        let partition = TopicPartition::new(topic, index);
+        let before = committed.get(&partition).map(|committed| committed.offset);
+        let distance = i128::from(offset) - i128::from(before.unwrap_or(offset));
+        (skipped, repeated) = (skipped + distance.max(0), repeated - distance.min(0));
+        let before = before.map(|offset| offset.to_string());
+        preview.rows.push(Difference { before, ..Difference::added(&partition, offset) });
+        commits.insert(partition, offset.into());
+    }
+    let warning = format!("The group skips {skipped} offsets and reads {repeated} again.");
+    preview.mark_destructive(&group, warning);
+    let adjusted = adjustments.into_iter().map(
+        |(Adjustment::NoLaterRecord(partition) | Adjustment::OutOfRange { partition, .. })| {
+            partition
+        },
+    );
+    if let adjusted @ [_, ..] = &adjusted.collect::<Vec<_>>()[..] {
+        let names = some_names(adjusted);
+        preview.warn(format!("The target is outside {names}, so the nearest offset is used."));
+    }
+    Ok(preview.executed_by(async move {
+        all(admin.alter_consumer_group_offsets(&group, &commits).await)
+    }))
+}
+
+impl Reset {
+    async fn scope(
+        &self,
+        caller: &Caller,
+        committed: &BTreeMap<TopicPartition, OffsetAndMetadata>,
+    ) -> Result<BTreeSet<Partition>> {
+        match (&self.topic, &self.partitions[..]) {
+            (None, []) if committed.is_empty() => {
+                Err(ApiError::conflict("the group has no committed offsets; name a topic"))
+            }
+            (None, []) => Ok(committed.keys().map(|it| (it.topic.clone(), it.partition)).collect()),
+            (None, _) => Err(ApiError::bad_request("name the topic of these partitions")),
+            (Some(name), []) => {
+                let topic = requests::topic(caller, name).await?;
+                Ok(topic.partitions.iter().map(|it| (name.clone(), it.index)).collect())
+            }
+            (Some(name), ids) => Ok(ids.iter().map(|id| (name.clone(), *id)).collect()),
+        }
+    }
+
+    fn command(&self, caller: &Caller) -> String {
+        let ids: Vec<_> = self.partitions.iter().map(i32::to_string).collect();
+        let scope = match &self.topic {
+            None => "--all-topics".to_owned(),
+            Some(topic) if ids.is_empty() => format!("--topic {topic}"),
+            Some(topic) => format!("--topic {topic}:{}", ids.join(",")),
+        };
+        let target = match &self.target {
+            Target::Earliest => "--to-earliest".to_owned(),
+            Target::Latest => "--to-latest".to_owned(),
+            Target::Offset(Long(offset)) => format!("--to-offset {offset}"),
+            Target::Shift(Long(count)) => format!("--shift-by {count}"),
+            Target::Timestamp(at_ms) => {
+                let second = java::calendar::zoned_text(signed(*at_ms) / 1000 * 1000);
+                format!("--to-datetime {}.{:03}", second.trim_end_matches("Z[UTC]"), at_ms % 1000)
+            }
+            Target::Offsets(_) => "--from-file FILE".to_owned(),
+        };
+        let mut arguments = vec!["--reset-offsets", "--group", &self.group];
+        arguments.extend(scope.split(' ').chain(target.split(' ')).chain(["--execute"]));
+        caller.settings.command("consumer-groups", &arguments)
+    }
+}
+
+impl From<Target> for ResetTarget {
+    fn from(target: Target) -> Self {
+        match target {
+            Target::Earliest => Self::Earliest,
+            Target::Latest => Self::Latest,
+            Target::Offset(Long(offset)) => Self::Offset(offset),
+            Target::Shift(Long(count)) => Self::Shift(count),
+            Target::Timestamp(at_ms) => Self::Timestamp(signed(at_ms)),
+            Target::Offsets(offsets) => {
+                Self::Offsets(offsets.into_iter().map(|(key, Long(it))| (key, it)).collect())
+            }
+        }
+    }
+}
+
+async fn require_inactive(caller: &Caller, group: &str) -> Result<()> {
+    match caller.clients.admin.describe_consumer_groups(&[group]).await.remove(group) {
+        Some(Ok(group)) if !matches!(&*group.state, "Empty" | "Dead") => {
+            Err(ApiError::conflict("the group has members; stop its consumers first"))
+        }
+        Some(Err(error)) if error.code() != Some(ErrorCode::GROUP_ID_NOT_FOUND) => {
+            Err(error.into())
+        }
+        _ => Ok(()),
+    }
+}
+
+fn signed(at_ms: u64) -> i64 {
+    at_ms.try_into().unwrap_or(i64::MAX)
+}

@@ -1,0 +1,135 @@
+//! Creating and deleting topics, and adding partitions.
+
+use std::collections::BTreeMap;
+
+use client::Error;
+use client::admin::{NewPartitions, NewTopic};
+use protocol::generated::create_partitions_request::CreatePartitionsTopic;
+use protocol::generated::create_topics_request::{CreatableTopic, CreatableTopicConfig};
+use protocol::generated::{CreatePartitionsRequest, CreateTopicsRequest};
+use serde::Deserialize;
+
+use super::plan::{Difference, Plan, Preview};
+use super::requests::{self, TIMEOUT_MS, only, validate};
+use crate::error::{ApiError, Result};
+use crate::http::Caller;
+
+/// A new topic. Numbers that are absent take the cluster's defaults.
+#[derive(Deserialize)]
+#[serde(rename_all = "camelCase", deny_unknown_fields)]
+pub(crate) struct Creation {
+    topic: String,
+    partitions: Option<i32>,
+    replication_factor: Option<i16>,
+    #[serde(default)]
+    configs: BTreeMap<String, String>,
+}
+
+pub(super) async fn create(caller: &Caller, creation: Creation) -> Result<Plan> {
+    let new = validated(caller, creation).await?;
+    let mut rows = vec![Difference::added("Topic", &new.name)];
+    let mut options = Vec::new();
+    for (subject, option, number) in [
+        ("Partitions", "--partitions", new.partition_count),
+        ("Replication factor", "--replication-factor", new.replication_factor.map(i32::from)),
+    ] {
+        let number = number.map(|number| number.to_string());
+        rows.push(Difference::added(subject, number.as_deref().unwrap_or("the default")));
+        options.extend(number.map(|number| (option, number)));
+    }
+    for (name, value) in &new.configs {
+        rows.push(Difference::added(name, value));
+        options.push(("--config", format!("{name}={value}")));
+    }
+    let mut arguments = vec!["--create", "--topic", &new.name];
+    arguments.extend(options.iter().flat_map(|(option, value)| [*option, value]));
+    let command = caller.settings.command("topics", &arguments);
+    let mut preview = Preview::new(format!("Create topic {}", new.name), rows, command);
+    if new.replication_factor == Some(1) && caller.clients.cluster.metadata().nodes().len() > 1 {
+        preview.warn("With one replica, a partition is offline whenever its broker is down.");
+    }
+    let admin = caller.clients.admin.clone();
+    Ok(preview.executed_by(async move { only(admin.create_topics(&[new]).await) }))
+}
+
+pub(super) async fn delete(caller: &Caller, name: String) -> Result<Plan> {
+    let topic = requests::topic(caller, &name).await?;
+    reject_internal(&topic)?;
+    // The id keeps a confirmation from deleting a later topic of the same name.
+    let rows = vec![
+        Difference::removed("Topic", &name),
+        Difference::removed("Topic id", topic.id),
+        Difference::removed("Partitions", topic.partitions.len()),
+    ];
+    let pattern = as_pattern(&name);
+    let command = caller.settings.command("topics", &["--delete", "--topic", &pattern]);
+    let mut preview = Preview::new(format!("Delete topic {name}"), rows, command);
+    let warning = "All records of the topic, and the offsets that groups have committed for it, are \
+                   deleted. This cannot be undone.";
+    preview.mark_destructive(&name, warning);
+    let admin = caller.clients.admin.clone();
+    Ok(preview.executed_by(async move { only(admin.delete_topics(&[name]).await) }))
+}
+
+pub(super) async fn grow(caller: &Caller, name: String, total: i32) -> Result<Plan> {
+    let topic = requests::topic(caller, &name).await?;
+    reject_internal(&topic)?;
+    let topics =
+        vec![CreatePartitionsTopic { name: name.clone().into(), count: total, assignments: None }];
+    let request = CreatePartitionsRequest { topics, timeout_ms: TIMEOUT_MS, validate_only: true };
+    for result in validate(caller, None, &request).await?.decode()?.results {
+        Error::check(result.error_code, result.error_message.as_deref())?;
+    }
+    let rows = vec![Difference::changed("Partitions", topic.partitions.len(), total)];
+    let arguments = ["--alter", "--topic", &as_pattern(&name), "--partitions", &total.to_string()];
+    let command = caller.settings.command("topics", &arguments);
+    let mut preview = Preview::new(format!("Add partitions to {name}"), rows, command);
+    let warning = "Keys map to other partitions afterwards, so consumers may see the records of a \
+                   key out of order. Partitions cannot be removed.";
+    preview.mark_destructive(&name, warning);
+    let (admin, new) = (caller.clients.admin.clone(), NewPartitions::increase_to(name, total));
+    Ok(preview.executed_by(async move { only(admin.create_partitions(&[new]).await) }))
+}
+
+/// The topic with the defaults that the controller reports for it.
+async fn validated(caller: &Caller, creation: Creation) -> Result<NewTopic> {
+    let Creation { topic: name, partitions, replication_factor, configs } = creation;
+    let mut new = NewTopic {
+        name,
+        partition_count: partitions,
+        replication_factor,
+        configs,
+        assignment: vec![],
+    };
+    let configs = new.configs.clone().into_iter();
+    let configs = configs
+        .map(|(name, value)| CreatableTopicConfig { name: name.into(), value: Some(value.into()) });
+    let topics = vec![CreatableTopic {
+        name: new.name.clone().into(),
+        num_partitions: partitions.unwrap_or(-1),
+        replication_factor: replication_factor.unwrap_or(-1),
+        assignments: Vec::new(),
+        configs: configs.collect(),
+    }];
+    let request = CreateTopicsRequest { topics, timeout_ms: TIMEOUT_MS, validate_only: true };
+    for result in validate(caller, None, &request).await?.decode()?.topics {
+        Error::check(result.error_code, result.error_message.as_deref())?;
+        // They are reported only to a principal that may describe the configuration.
+        if result.num_partitions > 0 {
+            new.partition_count = Some(result.num_partitions);
+            new.replication_factor = Some(result.replication_factor);
+        }
+    }
+    Ok(new)
+}
+
+/// Coordinators find their state by the partition count of their topic.
+fn reject_internal(topic: &client::Topic) -> Result<()> {
+    let message = format!("{} is an internal topic; this change would lose its state", topic.name);
+    if topic.is_internal { Err(ApiError::bad_request(message)) } else { Ok(()) }
+}
+
+/// `topics --delete` and `--alter` take a regular expression, in which `a.b` would match `a-b`.
+fn as_pattern(name: &str) -> String {
+    name.replace('.', "\\.")
+}
