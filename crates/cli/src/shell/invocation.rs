@@ -198,16 +198,15 @@ fn recognise(arguments: &[String]) -> Result<Request> {
 /// have the first word, such as `produce`, in their names.
 fn guess(typed: &str) -> String {
     let names = || COMMANDS.iter().map(|command| command.words.join(" "));
+    let word = typed.split(' ').next().unwrap_or_default();
+    let has_word = |name: &String| {
+        !word.is_empty() && name.split([' ', '-']).any(|part| part.starts_with(word))
+    };
+    let with_word: Vec<_> = names().filter(has_word).collect();
     let names = match nearest(typed, names()) {
-        Some(command) => vec![command],
-        None => {
-            let word = typed.split(' ').next().unwrap_or_default();
-            let has_word = |name: &String| {
-                let mut parts = name.split([' ', '-']);
-                !word.is_empty() && parts.any(|part| part.starts_with(word))
-            };
-            names().filter(has_word).collect()
-        }
+        // `consume` is no misspelling of `console`.
+        Some(command) if with_word.is_empty() || with_word.contains(&command) => vec![command],
+        _ => with_word,
     };
     let names: Vec<_> = names.iter().map(|name| format!("`{name}`")).collect();
     match &names[..] {
@@ -364,6 +363,7 @@ mod tests {
         let consume = "`console-consumer`, `consumer-groups`, `consumer-perf-test` or \
                        `verifiable-consumer`";
         check("klamm consume a", consume);
+        check("klamm consume", consume);
     }
 
     #[test]
