@@ -4,7 +4,8 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use anyhow::Result;
 use client::admin::{
-    ConsumerGroupDescription, GroupListing, GroupType, OffsetSpec, Outcomes, TopicDescription,
+    ConsumerGroupDescription, GroupListing, GroupType, OffsetSpec, Outcomes, Rebalance,
+    TopicDescription,
 };
 use client::{Admin, OffsetAndMetadata};
 use protocol::ErrorCode;
@@ -64,6 +65,14 @@ impl ClusterGroups {
         ids: &[String],
     ) -> Outcomes<String, ConsumerGroupDescription> {
         self.admin.describe_consumer_groups(ids).await
+    }
+
+    /// The rebalance history of each group; none if its coordinator keeps no history.
+    pub(super) async fn rebalances(
+        &self,
+        ids: &[String],
+    ) -> Outcomes<String, Option<Vec<Rebalance>>> {
+        self.admin.describe_rebalances(ids).await
     }
 
     /// The committed offsets of a group.

@@ -11,6 +11,7 @@ mod csv;
 mod delete;
 mod describe;
 mod failure;
+mod history;
 mod list;
 mod members;
 mod offsets;
@@ -97,6 +98,8 @@ fn act(parsed: &Parsed, out: &mut dyn Output) -> Result<()> {
         let groups = ClusterGroups::new(admin.with_timeout(timeout));
         if values.has("list") {
             list::run(&groups, values, out).await
+        } else if values.has("history") {
+            history::run(&groups, values, out).await
         } else if values.has("describe") {
             describe::run(&groups, values, out).await
         } else if values.has("delete") {

@@ -34,6 +34,7 @@ pub const TOOL: Tool = Tool {
         OptionSpec::optional("from-file", "FILE", "Reset offsets to those in a CSV file."),
         OptionSpec::optional("group", "GROUP", "The group id. Can be repeated."),
         OptionSpec::HELP,
+        OptionSpec::flag("history", "Show the causes of the last rebalances. Needs Klamm brokers."),
         OptionSpec::flag("list", "List the consumer groups."),
         OptionSpec::flag("members", "With --describe: show the members."),
         OptionSpec::flag("offsets", "With --describe: show offsets and lag."),
@@ -142,6 +143,13 @@ pub(super) fn check(values: &Values) -> Result<(), String> {
     }
     values.exclude("group", &["all-groups", "list"])?;
     values.exclude("topic", &["list", "describe"])?;
+    if values.has("history") {
+        // Valid with and without --describe.
+        let others = ACTIONS.into_iter().filter(|action| *action != "describe");
+        let others: Vec<_> = others.chain(["members", "offsets", "state", "topic"]).collect();
+        values.exclude("history", &others)?;
+        return check_scope(values, "history");
+    }
     if ACTIONS.iter().filter(|action| values.has(action)).count() != 1 {
         let actions = ACTIONS.map(|action| format!("--{action}")).join(", ");
         return Err(format!("Command must include exactly one action: {actions}"));
@@ -234,6 +242,8 @@ mod tests {
             "--describe --group a --group b",
             "--describe --all-groups --members --verbose",
             "--describe --group a --state",
+            "--history --group a",
+            "--describe --history --all-groups",
             "--reset-offsets --group a --topic t:0,1 --to-offset -3 --dry-run",
             "--reset-offsets --all-groups --all-topics --shift-by -5 --execute --export",
             "--delete --group a --timeout 5",
