@@ -83,7 +83,9 @@ impl Scanner {
     /// The lag at a committed offset. Records that retention has deleted are not lag.
     pub(crate) fn lag(&self, (partition, committed): &Position, offsets: Offsets) -> Lag {
         let start = (partition.clone(), offsets.start.max(*committed));
-        self.cached(&start).lag(offsets.end, self.cluster.wall_ms())
+        // After a truncation, a cached scan may count records that are gone.
+        let scan = if start.1 < offsets.end { self.cached(&start) } else { Scan::at(start.1) };
+        scan.lag(offsets.end, self.cluster.wall_ms())
     }
 
     /// Drops the scans that were not used since this time, and any beyond the limit.

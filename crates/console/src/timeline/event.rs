@@ -29,7 +29,7 @@ pub(super) enum Severity {
     Critical,
 }
 
-/// In the order of the text.
+/// In the order of the text: the consequences of failures, then the changes by administrators.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Change {
     LeaderMoved,
@@ -97,10 +97,14 @@ impl Event {
 
     /// A cause may follow its consequences: a controlled shutdown moves the leaders first.
     pub(super) fn is_continued_by(&self, later: &Self) -> bool {
-        let is_of_topics = |it: &Self| it.counts.keys().any(|it| *it >= Change::TopicCreated);
         (0..MERGE_WINDOW_MS).contains(&(later.time_ms - self.time_ms))
             && (self.causes.is_empty() || later.causes.is_empty())
-            && is_of_topics(self) == is_of_topics(later)
+            && self.operation() == later.operation()
+    }
+
+    /// The change that an administrator made, which is no consequence of a failure.
+    fn operation(&self) -> Option<Change> {
+        self.counts.keys().copied().rfind(|change| *change >= Change::ReplicaAdded)
     }
 
     /// The severity, and phrases such as "node 2 fenced" and "14 leaders moved".

@@ -53,6 +53,19 @@ fn new_and_deleted_partitions_are_no_failover() {
 }
 
 #[test]
+fn a_reassignment_is_not_blamed_on_a_failure_that_follows_it() {
+    let (mut timeline, mut before) = (Timeline::default(), cluster(BrokerState::Up, &[&[1]]));
+    Arc::make_mut(&mut before.topology)
+        .partitions
+        .values_mut()
+        .for_each(|it| it.replicas = vec![1]);
+    timeline.observe(0, before);
+    timeline.observe(1, cluster(BrokerState::Up, &[&[1]]));
+    timeline.observe(2, cluster(BrokerState::Fenced, &[&[1]]));
+    assert_eq!(texts(&timeline), ["1 replica added", "node 2 fenced"]);
+}
+
+#[test]
 fn the_timeline_is_bounded_in_size_and_time() {
     let mut timeline = Timeline::default();
     for second in 0..1_000 {

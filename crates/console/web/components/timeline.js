@@ -68,7 +68,7 @@ function eventItem({ timeMs, severity, phrases: [headline, ...consequences], top
     icon(severity),
     h("strong", null, headline),
     h("time", null, time(timeMs)),
-    h("p", null, consequences.join(", ")),
+    consequences.map((phrase) => h("p", null, phrase)),
     h("small", null, topics && text(topics.join(", "))),
   );
 }
