@@ -57,8 +57,8 @@ test("the overview equals the health check, and marks a broker that is down", as
     await see(page.getByRole("table", { name: "Disks" }), "No data");
     await checkAccessibility(page);
     await visit(page, "/topic", { topic });
-    await see(page, "Data of broker 1 is missing");
-    await see(page, "1 out of sync");
+    await see(page, "No figures from broker 1");
+    await see(page, "1 is out of sync");
     await checkAccessibility(page);
     await visit(page, "/node", { id: 1 });
     await see(page, "Broker 1 is fenced.");
@@ -77,8 +77,8 @@ longTest("a broker that hangs leaves a gap", async (t) => {
   await see(page, "In sync");
   await act("suspend", 1);
   try {
-    await see(page, "Data of broker 1 is missing");
-    await see(page, "1 out of sync");
+    await see(page, "No figures from broker 1");
+    await see(page, "1 is out of sync");
   } finally {
     await act("resume", 1);
   }

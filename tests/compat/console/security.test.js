@@ -7,7 +7,7 @@ import { createServer } from "node:http";
 import { resolve } from "node:path";
 import { test } from "node:test";
 import { checkAccessibility, open, rows, see, visit } from "./browser.js";
-import { act, createTopic, eventually, fixture, startConsole, tool } from "./cluster.js";
+import { act, createTopic, eventually, fixture, produce, startConsole, tool } from "./cluster.js";
 
 const server = await startConsole("--read-only", "--no-records");
 
@@ -88,7 +88,7 @@ test("with SASL, people sign in and see what their own ACLs allow", async (t) =>
     await createTopic(`of-${user}`, 1);
     await tool("acls", "--add", "--allow-principal", `User:${user}`, "--topic", `of-${user}`);
   }
-  await tool("acls", "--add", "--allow-principal", "User:bob", "--cluster");
+  await tool("acls", "--add", "--allow-principal", "User:bob", "--cluster", "--group", "of-bob");
   const secured = await startConsole(...saslOptions(), "--connect", fixture.connectUrl);
   const pages = {};
   for (const user of ["bob", "alice"]) {
@@ -105,6 +105,26 @@ test("with SASL, people sign in and see what their own ACLs allow", async (t) =>
   for (const path of ["acls", "connectors", "node/config?id=1", "topic/config?topic=of-bob"]) {
     assert.equal((await alice.request.get(`/api/${path}`)).status(), 403, path);
     assert.equal((await bob.request.get(`/api/${path}`)).status(), 200, path);
+  }
+  await produce("of-bob", ["private"]);
+  await tool(
+    "consumer-groups",
+    "--group",
+    "of-bob",
+    "--topic",
+    "of-bob",
+    "--reset-offsets",
+    "--to-earliest",
+    "--execute",
+  );
+  for (const [path, content] of [
+    ["map", /of-bob/],
+    ["groups", /of-bob/],
+    ["record?topic=of-bob&partition=0&offset=0", /"value":/],
+  ]) {
+    const read = async (page) => (await page.request.get(`/api/${path}`)).text();
+    await eventually(async () => assert.match(await read(bob), content));
+    assert.doesNotMatch(await read(alice), content);
   }
   await visit(alice, "/");
   await see(alice, "could not run");

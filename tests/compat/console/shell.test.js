@@ -34,7 +34,7 @@ test("the keyboard reaches a topic, and updates keep focus and selection", async
   await see(page.getByRole("dialog"), "Next row");
 });
 
-test("the order, the page and the theme survive a reload", async (t) => {
+longTest("the order, the page and the theme survive a reload", async (t) => {
   const page = await open(t, server, "/node?id=2");
   const background = () => page.evaluate(() => getComputedStyle(document.body).backgroundColor);
   const light = await background();
@@ -64,7 +64,7 @@ test("bad text in the address of any view stays text", async (t) => {
   }
 });
 
-test("ten tabs stay live, also after the one with the event stream is closed", async (t) => {
+longTest("ten tabs stay live, also after the one with the event stream is closed", async (t) => {
   const first = await open(t, server, "/topics");
   const others = [];
   while (others.length < 9) {

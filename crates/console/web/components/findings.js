@@ -58,11 +58,17 @@ function unchecked(findings) {
 }
 
 /** @param {Finding} finding */
-function description({ message, nextStep }) {
+function description({ check, message, nextStep }) {
   const parts = nextStep
     .split("`")
     .map((it, index) => h(index % 2 ? "code" : "span", null, text(it)));
-  return [h("strong", null, text(message)), h("p", null, parts)];
+  const [headline] = message.split(/(?<=[.:]) /);
+  const map = check.endsWith("-partitions") && h("a", { href: "/map" }, "Show the replica map");
+  return [
+    h("strong", null, text(headline)),
+    text(message.slice(headline.length)),
+    h("p", null, parts, " ", map),
+  ];
 }
 
 /**

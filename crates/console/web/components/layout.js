@@ -78,13 +78,13 @@ export function failure(error) {
 }
 
 /**
- * Names the brokers whose data is missing.
+ * Names the brokers whose figures are missing.
  * @param {Gap[]} missing
  */
 export function gaps(missing) {
   const lines = [...Map.groupBy(missing, (gap) => gap.message)].map(([message, alike]) => {
     const ids = alike.map((gap) => gap.node).join(", ");
-    const subject = `Data of ${alike.length > 1 ? "brokers" : "broker"} ${ids} is missing. `;
+    const subject = `No figures from ${alike.length > 1 ? "brokers" : "broker"} ${ids}. `;
     return h("p", null, h("strong", null, subject), text(sentence(message)));
   });
   return lines.length > 0 && notice("warning", lines);

@@ -76,7 +76,7 @@ export default (page) => {
 
 /** @param {import("../components/topic.js").Topic} topic */
 function figures({ partitionCount, replicationFactor, recordCount, sizeBytes, rates }) {
-  const note = `${countOf(replicationFactor, "replica")} each`;
+  const note = `× ${countOf(replicationFactor, "replica")}`;
   return stats([
     { label: "Partitions", value: count(partitionCount), note },
     { label: "Records", value: count(recordCount) },
@@ -90,7 +90,12 @@ function replicaList({ replicas, isr }) {
   return replicas.map((id) => [
     isr.includes(id)
       ? h("span", { class: "broker-id" }, id)
-      : h("span", { class: "broker-id warning" }, `${id} out of sync`),
+      : h(
+          "span",
+          { class: "broker-id warning", title: "Out of sync" },
+          id,
+          h("span", { class: "visually-hidden" }, " is out of sync"),
+        ),
     " ",
   ]);
 }
