@@ -50,7 +50,7 @@ const USAGE: &str = "usage: cargo xtask <chore>
                            ask Apache Kafka what the clients ask Klamm; record what they see
   bench [--rounds N] [--kafka-rounds N] [--only SCENARIO] [--quick] [--page | --program PATH]
         [txn | cluster | rates | failover | tls | acls | client | streams | connect | zookeeper]
-        [--slow-disk | --scale | --recovery | --build | --again]
+        [console | --slow-disk | --scale | --recovery | --build | --again]
                            measure beside Apache Kafka; needs Java 17, Maven, Go
   bench --beside PROGRAM [--rounds N] [--quick]
                            measure beside another build of klamm; needs Go

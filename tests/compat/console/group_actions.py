@@ -29,11 +29,18 @@ class GroupActions:
         partitions = [TopicPartition(topic, index, offset) for index, offset in enumerate(offsets)]
         if group in self.consumers:
             self.consumers[group].commit(offsets=partitions, asynchronous=False)
-            return
+        else:
+            self.commit_all({group: partitions})
+
+    def commit_all(self, offsets: dict[str, list[TopicPartition]]) -> None:
+        """Commits for groups without members. Retries until the coordinators are ready and know the topics."""
 
         def is_committed(admin: AdminClient) -> bool:
-            futures = admin.alter_consumer_group_offsets([ConsumerGroupTopicPartitions(group, partitions)])
-            return not any(it.error for it in futures[group].result().topic_partitions)
+            futures = [
+                admin.alter_consumer_group_offsets([ConsumerGroupTopicPartitions(group, partitions)])[group]
+                for group, partitions in offsets.items()
+            ]
+            return not any(it.error for future in futures for it in future.result().topic_partitions)
 
         self.nodes._until_admin("the offsets are committed", is_committed)
 

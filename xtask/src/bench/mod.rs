@@ -43,7 +43,7 @@ use load::Load;
 use machine::Ticks;
 use options::{Chosen, Options, Size};
 use results::{Measurement, Results};
-use scripts::{CONNECT, ZOOKEEPER};
+use scripts::{CONNECT, CONSOLE, ZOOKEEPER};
 use servers::{Program, Running, Server};
 
 const RESULTS: &str = "docs/performance/results.tsv";
@@ -218,6 +218,10 @@ fn measure_visits(bench: &Bench, options: &Options, record: &mut Record) -> Resu
         Chosen::Connect => {
             let visit = |bench: &Bench, it, keep: Keep| CONNECT.visit(bench, None, it, keep);
             bench.rounds(options, pair, visit, record)?;
+        }
+        Chosen::Console => {
+            let visit = |bench: &Bench, it, keep: Keep| CONSOLE.visit(bench, None, it, keep);
+            bench.rounds(options, [Server::Klamm], visit, record)?;
         }
         Chosen::ZooKeeper => {
             let load = workspace::built_for_release(root, "load-zookeeper")?;

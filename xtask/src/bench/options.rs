@@ -35,6 +35,8 @@ pub(super) enum Chosen {
     Streams,
     /// Connect workers of Klamm and of Kafka, in rounds.
     Connect,
+    /// The web console in Chromium, in rounds.
+    Console,
     /// Ensembles of Klamm and of Apache ZooKeeper, in rounds.
     ZooKeeper,
     /// A clean release build.
@@ -184,6 +186,7 @@ impl Options {
                 "client" => options.choose(Chosen::Clients)?,
                 "streams" => options.choose(Chosen::Streams)?,
                 "connect" => options.choose(Chosen::Connect)?,
+                "console" => options.choose(Chosen::Console)?,
                 "zookeeper" => options.choose(Chosen::ZooKeeper)?,
                 "txn" => options.choose(Chosen::Transactions)?,
                 "cluster" => options.choose(Chosen::Cluster)?,
@@ -210,6 +213,7 @@ impl Options {
         let has_choice = matches!(
             self.chosen,
             Chosen::Connect
+                | Chosen::Console
                 | Chosen::Failover
                 | Chosen::Rates
                 | Chosen::Streams
@@ -218,7 +222,7 @@ impl Options {
         );
         ensure!(
             self.only.is_none() || has_choice,
-            "read --only: it is for connect, failover, rates, streams, txn and zookeeper"
+            "read --only: it is for connect, console, failover, rates, streams, txn and zookeeper"
         );
         let is_small = self.writes_page && self.size == QUICK;
         ensure!(!is_small, "write page: --quick measures too little for it");
@@ -248,7 +252,7 @@ impl Options {
         ensure!(
             is_first,
             "read arguments: one of txn, cluster, rates, failover, tls, acls, client, streams, \
-             connect, zookeeper, --recovery, --slow-disk, --scale, --build, --again"
+             connect, console, zookeeper, --recovery, --slow-disk, --scale, --build, --again"
         );
         self.chosen = chosen;
         Ok(())

@@ -62,6 +62,7 @@ cargo xtask bench tls --page         # transfers and new connections over TLS
 cargo xtask bench acls --page        # 100,000 ACLs, and bursts of logins
 cargo xtask bench client --page      # client libraries
 cargo xtask bench streams --page     # Streams; with --only words,join some scenarios
+cargo xtask bench console --page     # the web console; needs Python, Node.js and Chromium
 cargo xtask bench connect --page     # Connect; needs PostgreSQL and Python
 cargo xtask bench zookeeper --page   # ZooKeeper; needs Python
 cargo xtask bench --slow-disk --page # beside a slow disk

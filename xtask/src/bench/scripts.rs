@@ -1,5 +1,5 @@
-//! `cargo xtask bench connect` and `bench zookeeper`. In the results, the server `kafka` stands for
-//! Java's Connect worker or for Apache ZooKeeper.
+//! `cargo xtask bench connect`, `console` and `zookeeper`. In the results, the server `kafka`
+//! stands for Java's Connect worker or for Apache ZooKeeper.
 //!
 //! The scenarios are in `benches/NAME/main.py`, which starts its processes with the harness of
 //! `tests/compat` and prints a JSON object of figures.
@@ -28,6 +28,15 @@ pub(super) const CONNECT: Script = Script {
         ("files", &["cpu_us", "per_s", "resident_mib"]),
         ("postgres", &["p50_ms", "p99_ms", "cpu_us", "backlog_cpu_us", "per_s", "resident_mib"]),
         ("java", &["cpu_us", "per_s", "resident_mib"]),
+    ],
+};
+
+pub(super) const CONSOLE: Script = Script {
+    name: "console",
+    scenarios: &[
+        ("small", &["start_ms", "paint_ms", "list_ms", "leader_ms", "resident_mib", "cpu_percent"]),
+        ("large", &["paint_ms", "list_ms", "leader_ms", "resident_mib", "cpu_percent"]),
+        ("records", &["search_s", "stop_ms", "record_ms", "key_ms", "per_s"]),
     ],
 };
 

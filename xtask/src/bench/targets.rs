@@ -297,6 +297,46 @@ pub(super) const TARGETS: &[Target] = &[
         outcome: |results| beside_kafka(results, "streams-start", "first_ms", 0.2),
     },
     Target {
+        aim: "Console: responds within 100 ms of its start",
+        outcome: |results| at_most(results, "console-small", "start_ms", 100.0),
+    },
+    Target {
+        aim: "Console: first paint within 300 ms",
+        outcome: |results| at_most(results, "console-small", "paint_ms", 300.0),
+    },
+    Target {
+        aim: "Console: any list within 1,000 ms with 10,000 partitions and 10,000 groups",
+        outcome: |results| at_most(results, "console-large", "list_ms", 1000.0),
+    },
+    Target {
+        aim: "Console: a new leader appears within 1,000 ms",
+        outcome: |results| at_most(results, "console-small", "leader_ms", 1000.0),
+    },
+    Target {
+        aim: "Console: a new record appears within 1,000 ms",
+        outcome: |results| at_most(results, "console-records", "record_ms", 1000.0),
+    },
+    Target {
+        aim: "Console: searches 1 GB within 10 s",
+        outcome: |results| at_most(results, "console-records", "search_s", 10.0),
+    },
+    Target {
+        aim: "Console: stops a search within 200 ms",
+        outcome: |results| at_most(results, "console-records", "stop_ms", 200.0),
+    },
+    Target {
+        aim: "Console: a key press within 100 ms while following 50,000 records/s",
+        outcome: |results| at_most(results, "console-records", "key_ms", 100.0),
+    },
+    Target {
+        aim: "Console: at most 64 MiB with ten tabs",
+        outcome: |results| at_most(results, "console-small", "resident_mib", 64.0),
+    },
+    Target {
+        aim: "Console: at most 1 % of broker CPU for an open overview",
+        outcome: |results| at_most(results, "console-small", "cpu_percent", 1.0),
+    },
+    Target {
         aim: "Connect: REST responds in a tenth of Java's time",
         outcome: |results| beside_kafka(results, "connect-start", "rest_ms", 0.1),
     },
@@ -450,7 +490,8 @@ fn memory(results: &Results) -> Option<Outcome> {
 
 fn at_most(results: &Results, scenario: &str, measure: &str, max: f64) -> Option<Outcome> {
     let median = results.summary(scenario, OURS, measure)?.median;
-    Some(Outcome { measured: format!("{median:.0}"), is_met: median <= max })
+    let decimals = usize::from(max <= 10.0);
+    Some(Outcome { measured: format!("{median:.decimals$}"), is_met: median <= max })
 }
 
 #[cfg(test)]

@@ -26,6 +26,15 @@ const fn plotted(name: &'static str, title: &'static str, decimals: usize) -> Me
     Measure { name, title, decimals, is_plotted: true }
 }
 
+const CONSOLE_PAGES: &[Measure] = &[
+    row("start_ms", "start until it responds, ms", 0),
+    row("paint_ms", "first contentful paint, ms", 0),
+    row("list_ms", "slowest list, ms", 0),
+    row("leader_ms", "a new leader is in the map, ms", 0),
+    row("resident_mib", "resident memory with ten tabs, MiB", 0),
+    row("cpu_percent", "CPU per broker for an open overview, % of a core", 2),
+];
+
 const CONNECT_MEMORY: Measure = row("resident_mib", "resident memory, MiB", 0);
 
 const CONNECT_FILES: &[Measure] = &[
@@ -616,6 +625,37 @@ pub(super) const SECTIONS: &[Section] = &[
             20 kills. The client starts\non each server in turn, and reconnects after 10 ms; \
             Java's client adds up to a second to a reconnect.",
         measures: &[row("median_ms", "median, ms", 0), row("max_ms", "largest, ms", 0)],
+    },
+    Section {
+        scenario: "console-small",
+        title: "Console: 100 partitions and 100 groups",
+        counted: "Three nodes, the console and headless Chromium share the machine. Partitions \
+            have one replica, and each\ngroup lags on ten of them. A list counts from the click \
+            until its rows are in the page. A new leader counts\nfrom the start of \
+            `leader-election`, the slowest of five. Broker CPU is the increase over an idle \
+            cluster.",
+        measures: CONSOLE_PAGES,
+    },
+    Section {
+        scenario: "console-large",
+        title: "Console: 10,000 partitions and 10,000 groups",
+        counted: "The same with 100 topics of 100 partitions.",
+        measures: CONSOLE_PAGES,
+    },
+    Section {
+        scenario: "console-records",
+        title: "Console: records",
+        counted: "A search for an absent text in a million uncompressed records of 1,000 bytes, in \
+            the page cache. A new record\ncounts from the start of `console-producer`, the slowest \
+            of five. A key press counts until the next frame,\nthe slowest of 60, while the page \
+            follows records of 100 bytes.",
+        measures: &[
+            row("search_s", "searching 1 GB, s", 1),
+            row("stop_ms", "Stop is shown, ms", 0),
+            row("record_ms", "a new record is in the page, ms", 0),
+            row("key_ms", "key press while following, ms", 0),
+            row("per_s", "followed records per second", 0),
+        ],
     },
     Section {
         scenario: "ready",
