@@ -236,7 +236,7 @@ mod tests {
         check("klamm --", "--help --version");
         check("klamm brew ", "");
         check("", "");
-        assert!(words("klamm ").starts_with("server cluster storage "));
+        assert!(words("klamm ").starts_with("server cluster console storage "));
     }
 
     #[test]
