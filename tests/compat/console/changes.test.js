@@ -250,14 +250,13 @@ if (fixture.isLong) {
     await begin(page, "Move partition 0", { Brokers: "3, 1", Throttle: 0.001 });
     await apply(page);
     await act("kill", 3);
-    await see(page, "Offline");
+    t.after(() => act("start", 3).then(() => tool("reassign-partitions", "--clear-throttles")));
+    await everywhere("unclean", /Leader: none/, 2);
     await begin(page, "Elect leaders", { "Election type": "unclean" });
     assert.deepEqual(await preview(page), ["unclean-0: – → broker 1"]);
     await apply(page, "unclean");
     await see(page.getByRole("table", { name: "Partitions" }), "Broker 1");
     await tool("topics", "--delete", "--topic", "unclean");
-    await act("start", 3);
-    await tool("reassign-partitions", "--clear-throttles");
   });
 }
 
@@ -270,6 +269,8 @@ async function begin(page, label, values) {
 }
 
 async function preview(page) {
+  await page.locator("dialog :is(table, [role=alert])").waitFor();
+  assert.deepEqual(await page.locator("dialog [role=alert]").allTextContents(), []);
   return (await rows(page, "Before and after")).map(
     (row) => `${row.Item}: ${row.Before} → ${row.After}`,
   );
@@ -290,12 +291,12 @@ async function exists(topic) {
   return JSON.stringify(await tool("topics", "--list")).includes(`"${topic}"`);
 }
 
-/** Waits until the description of a topic matches on every broker. */
-function everywhere(topic, pattern) {
+/** Waits until the description of a topic matches on every broker, or on the first ones. */
+function everywhere(topic, pattern, brokerCount = 3) {
   const describe = (address) =>
     klamm(["topics", "--bootstrap-server", address, "--describe", "--topic", topic]);
   const check = (address) => eventually(async () => assert.match(await describe(address), pattern));
-  return Promise.all(fixture.bootstrap.split(",").map(check));
+  return Promise.all(fixture.bootstrap.split(",", brokerCount).map(check));
 }
 
 /** Runs a command that the console shows. */

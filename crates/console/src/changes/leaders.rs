@@ -45,7 +45,7 @@ pub(super) async fn elect(
         true => (
             ElectionType::Unclean,
             "unclean",
-            "no offline partition has a replica on a running broker",
+            "each partition either has a leader that is not fenced yet, or no running replica",
         ),
     };
     let (mut rows, mut partitions) = (Vec::new(), Vec::new());

@@ -64,8 +64,8 @@ pub(super) async fn delete(caller: &Caller, name: String) -> Result<Plan> {
     let pattern = as_pattern(&name);
     let command = caller.settings.command("topics", &["--delete", "--topic", &pattern]);
     let mut preview = Preview::new(format!("Delete topic {name}"), rows, command);
-    let warning = "All records of the topic, and the offsets that groups have committed for it, are \
-                   deleted. This cannot be undone.";
+    let warning = "All records of the topic, and the offsets that groups have committed for it, \
+                   are deleted. This cannot be undone.";
     preview.mark_destructive(&name, warning);
     let admin = caller.clients.admin.clone();
     Ok(preview.executed_by(async move { only(admin.delete_topics(&[name]).await) }))

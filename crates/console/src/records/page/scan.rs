@@ -33,7 +33,7 @@ pub(crate) struct FetchPart {
     pub(crate) bytes_max: usize,
 }
 
-/// The place of a record in the list. For the newest first, the bits of time and offset are flipped.
+/// The place of a record in the list. For the newest first, time and offset are inverted.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) struct Rank {
     time: i64,
