@@ -16,7 +16,7 @@ import {
   tool,
 } from "./cluster.js";
 
-const topic = "invoices";
+const topic = "receipts";
 await createTopic(topic, 3, "segment.bytes=2097152", "retention.bytes=9007199254740993");
 await produce(
   topic,
