@@ -15,8 +15,8 @@ use crate::cluster::CALL_TIMEOUT;
 use crate::error::{ApiError, Result};
 
 /// Parts of the keys whose values are removed from stack traces. A URL may contain a password.
-const SECRET_KEY_PARTS: [&str; 10] =
-    ["pass", "secret", "token", "credential", "jaas", ".key", "apikey", "user.info", "url", "uri"];
+const SECRET_KEY_PARTS: &str = "pass pwd secret token credential auth jaas .key _key apikey \
+                                user.info url uri connection.string connectionstring headers";
 
 /// The REST API of a worker.
 #[derive(Debug, Clone)]
@@ -83,7 +83,7 @@ impl Connector {
             status: Status::deserialize(&status["connector"]).ok()?,
             tasks: Vec::deserialize(&status["tasks"]).ok()?,
         };
-        let is_secret = |key: &str| SECRET_KEY_PARTS.iter().any(|part| key.contains(part));
+        let is_secret = |key: &str| SECRET_KEY_PARTS.split(' ').any(|part| key.contains(part));
         let secrets = config.iter().filter(|(key, _)| is_secret(&key.to_lowercase()));
         let mut secrets: Vec<_> = secrets.filter_map(|(_, value)| value.as_deref()).collect();
         // The longest first, because one value may contain another.

@@ -187,6 +187,19 @@ test("aborted and pending records and markers are labelled, also live", async (t
   assert.match(String(await values(page)), expected);
   await page.getByLabel("Committed only").check();
   assert.deepEqual(await values(page), ["commit"]);
+  await write("ledger", [{ value: "after the last stable offset" }]);
+  assert.equal(JSON.parse(await content(exportAs(page, "jsonl"))).value, "commit");
+});
+
+test("a range of times finds records whose timestamps are out of order", async (t) => {
+  await createTopic("unordered", 1);
+  await write(
+    "unordered",
+    [900, 2, 0, 1].map((it) => ({ timestamp: START_MS + it, value: `${it}` })),
+  );
+  const range = `start=time&since=${START_MS + 1}&until=${START_MS + 3}`;
+  const page = await open(t, server, `/topic/records?topic=unordered&${range}`);
+  assert.deepEqual(await values(page), ["2", "1"]);
 });
 
 test("the live view counts what it skips, finds new partitions and reports a deletion", async (t) => {

@@ -40,8 +40,8 @@ pub(super) async fn describe(
     let connect = caller.connect(AclOperation::Describe).await?;
     let found = connect.connectors().await?.into_iter().find(|connector| connector.name == name);
     let mut connector = found.ok_or_else(|| ApiError::not_found("the connector does not exist"))?;
-    // A stack trace may quote the record that caused the failure.
-    if !caller.settings.allows_records {
+    // A stack trace may quote a record, or a secret from a configuration provider.
+    if !caller.settings.allows_records || caller.connect(AclOperation::Alter).await.is_err() {
         connector.traces().for_each(|trace| *trace = None);
     }
     let command = format!("klamm connectors status --url {} {}", quote(&connect.url), quote(&name));

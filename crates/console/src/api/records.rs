@@ -3,6 +3,7 @@
 use axum::Json;
 use axum::body::Body;
 use axum::extract::Query;
+use axum::http::Version;
 use axum::http::header::{CONTENT_DISPOSITION, CONTENT_TYPE};
 use axum::response::{IntoResponse, Response};
 use serde::Deserialize;
@@ -78,7 +79,12 @@ pub(super) async fn export(
     caller: Caller,
     Query(selection): Query<Selection>,
     Query(ExportQuery { format }): Query<ExportQuery>,
+    version: Version,
 ) -> Result<Response> {
+    // Without chunks, an interrupted response looks complete.
+    if version == Version::HTTP_10 {
+        return Err(ApiError::bad_request("an export needs HTTP/1.1; configure the proxy for it"));
+    }
     let reader = Reader::open(&caller.clients.admin, &selection.topic).await?;
     let export = Export::start(reader, &selection, format).await?;
     let name = format!("{}.{}", selection.topic, format.extension());

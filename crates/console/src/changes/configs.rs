@@ -177,7 +177,7 @@ fn is_restricted(name: &str) -> bool {
 /// Whether retention becomes shorter, or records are removed in another way than before.
 fn may_lose_records(Difference { subject, before, after }: &Difference) -> bool {
     let limit = |value: &Option<String>| match value.as_deref()?.trim().parse::<i64>().ok()? {
-        -1 => Some(i64::MAX),
+        ..0 => Some(i64::MAX),
         limit => Some(limit),
     };
     if subject.contains("retention.") {
@@ -198,7 +198,7 @@ mod tests {
     fn shorter_retention_and_another_cleanup_policy_are_destructive() {
         let check = |key, before, after| may_lose_records(&Difference::changed(key, before, after));
         assert!(check("retention.ms", "2000", "1000") && check("log.retention.bytes", "-1", "9"));
-        assert!(check("retention.ms", "-1", "the default"));
+        assert!(check("retention.ms", "-1", "the default") && check("retention.bytes", "-2", "9"));
         assert!(check("cleanup.policy", "compact", "delete"));
         assert!(!check("retention.ms", "1000", "-1") && !check("segment.ms", "2", "1"));
         assert!(!check("unclean.leader.election.enable", "true", "false"));

@@ -88,6 +88,10 @@ pub(super) async fn start(caller: &Caller, Move { placement, throttle }: Move) -
     if let Some(rate) = throttle {
         preview.command += &format!(" --throttle {rate}");
         preview.rows.push(Difference::added("Throttle", format!("{rate} B/s")));
+        for partition in running.keys() {
+            preview.rows.push(Difference::changed(name(partition), "moving", "moving, throttled"));
+        }
+        preview.warn("This replaces any earlier throttle of these brokers and topics.");
         preview.warn("The throttle stays until you remove it, which you should do after the move.");
     }
     Ok(preview.executed_by(async move {

@@ -2,17 +2,19 @@
 
 use std::net::SocketAddr;
 use std::sync::Arc;
+use std::time::Duration;
 
 use axum::body::{Body, HttpBody, to_bytes};
 use axum::extract::{Request, State};
 use axum::handler::Handler;
 use axum::http::header::CONTENT_TYPE;
-use axum::middleware::{Next, from_fn_with_state};
+use axum::middleware::{Next, from_fn, from_fn_with_state};
 use axum::response::{IntoResponse, Response};
 use axum::routing::{self, MethodRouter};
 use axum::{Extension, Router};
 use futures_util::{StreamExt, stream};
 use serde::Serialize;
+use tokio::time::timeout;
 use tokio_util::sync::CancellationToken;
 
 use super::{App, Caller, assets, headers};
@@ -20,6 +22,8 @@ use crate::error::{ApiError, Result};
 use crate::settings::Settings;
 
 const REJECTION_BYTES_MAX: usize = 4096;
+const SIGN_IN_BYTES_MAX: usize = 16 << 10;
+const SIGN_IN_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// A row of the route table.
 #[derive(Serialize)]
@@ -83,7 +87,9 @@ impl Class {
 pub(super) fn router(app: Arc<App>, routes: Vec<Route>) -> Router {
     let mut router = Router::new();
     for Route { path, class, mut handler, .. } in routes {
-        if class != Class::SignIn {
+        if class == Class::SignIn {
+            handler = handler.route_layer(from_fn(limit_body));
+        } else {
             handler = handler.route_layer(from_fn_with_state((Arc::clone(&app), class), authorize));
         }
         router = router.route(path, handler);
@@ -101,6 +107,15 @@ async fn guard(State(app): State<Arc<App>>, request: Request, next: Next) -> Res
     };
     headers::secure(response.headers_mut());
     response
+}
+
+/// Bounds the memory and the time that a request without a session can take.
+async fn limit_body(request: Request, next: Next) -> Result<Response> {
+    let (head, body) = request.into_parts();
+    match timeout(SIGN_IN_TIMEOUT, to_bytes(body, SIGN_IN_BYTES_MAX)).await {
+        Ok(Ok(bytes)) => Ok(next.run(Request::from_parts(head, bytes.into())).await),
+        _ => Err(ApiError::bad_request("the request is too large or incomplete")),
+    }
 }
 
 async fn authorize(

@@ -165,3 +165,22 @@ async fn only_the_listed_assets_are_served() {
         assert_eq!(browser.status("GET", path).await, 404, "{path}");
     }
 }
+
+#[tokio::test(start_paused = true)]
+async fn a_sign_in_has_limits_on_size_and_time() {
+    let browser = Browser::new(|_| {});
+    let endless = Body::from_stream(futures_util::stream::pending::<std::io::Result<Vec<u8>>>());
+    for body in [endless, format!(r#"{{"token": "right"{}}}"#, " ".repeat(20_000)).into()] {
+        let request = browser.request("POST", "/api/session").map(|_| body);
+        assert_eq!(browser.send(request).await.status(), 400);
+    }
+}
+
+#[tokio::test]
+async fn an_export_needs_http_1_1() {
+    let browser = Browser::signed_in(|_| {}).await;
+    let mut request = browser.request("GET", "/api/records/export?topic=t&format=csv");
+    *request.version_mut() = axum::http::Version::HTTP_10;
+    let body = to_bytes(browser.send(request).await.into_body(), 1000).await.unwrap();
+    assert!(String::from_utf8_lossy(&body).contains("HTTP/1.1"));
+}

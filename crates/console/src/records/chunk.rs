@@ -150,10 +150,23 @@ impl<'a> Walker<'a> {
         offsets: Range<i64>,
         mut visit: impl FnMut(&Entry<'_>),
     ) -> Result<Walked, WalkError> {
+        self.walk_while(chunk, offsets, |entry| {
+            visit(entry);
+            true
+        })
+    }
+
+    /// Like [`Self::walk`], but ends after the batch in which `visit` returns false.
+    pub(crate) fn walk_while(
+        &mut self,
+        chunk: &Chunk,
+        offsets: Range<i64>,
+        mut visit: impl FnMut(&Entry<'_>) -> bool,
+    ) -> Result<Walked, WalkError> {
         let mut walked = Walked { next_offset: chunk.offset, bytes: 0 };
         let mut aborted = chunk.aborted.iter().flatten().peekable();
-        let mut aborting = BTreeSet::new();
-        while walked.next_offset < offsets.end && walked.bytes < chunk.batches.len() {
+        let (mut aborting, mut continues) = (BTreeSet::new(), true);
+        while continues && walked.next_offset < offsets.end && walked.bytes < chunk.batches.len() {
             let offset = walked.next_offset;
             let corrupt = |source| WalkError::Corrupt { offset, source };
             let stored = match StoredBatch::parse(&chunk.batches[walked.bytes..], offset) {
@@ -187,7 +200,7 @@ impl<'a> Walker<'a> {
                     aborting.remove(&batch.producer_id);
                 }
                 if offsets.contains(&record.offset) {
-                    visit(&Entry { partition: chunk.partition, batch, record, state });
+                    continues &= visit(&Entry { partition: chunk.partition, batch, record, state });
                 }
             }
         }
@@ -232,6 +245,17 @@ mod tests {
         batches[size - 2] ^= 1;
         let error = states(&Chunk { batches: batches.into(), ..whole }).unwrap_err();
         assert!(matches!(error, WalkError::Corrupt { offset: 1, .. }), "{error}");
+    }
+
+    #[test]
+    fn a_walk_that_ends_early_completes_its_batch() {
+        let chunk = TestLog::default().append(&[(1, "a"); 2]).append(&[(2, "b")]).all();
+        let mut count = 0;
+        let walked = walker().walk_while(&chunk, 0..3, |_| {
+            count += 1;
+            false
+        });
+        assert_eq!((walked.unwrap().next_offset, count), (2, 2));
     }
 
     #[test]

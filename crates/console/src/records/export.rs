@@ -20,6 +20,8 @@ use crate::error::{ApiError, Result};
 const RETRY_TIMEOUT: Duration = Duration::from_secs(30);
 /// Small, because the text of compressed records is many times their size.
 const FETCH_BYTES: usize = 256 << 10;
+/// A piece ends with the batch that exceeds this size.
+const PIECE_BYTES: usize = 4 << 20;
 
 pub(crate) struct Export {
     reader: Reader,
@@ -72,10 +74,11 @@ impl Export {
             let mut piece = Vec::new();
             for (_, chunk) in fetched {
                 let chunk = chunk.map_err(|error| unreadable(partition, error))?;
-                let walked = walker.walk(&chunk, range.clone(), |entry| {
+                let walked = walker.walk_while(&chunk, range.clone(), |entry| {
                     if self.filter.matches(entry) {
                         self.format.write(&self.reader.topic.name, entry, &mut piece);
                     }
+                    piece.len() < PIECE_BYTES
                 });
                 range.start = walked.map_err(|error| unreadable(partition, error))?.next_offset;
             }

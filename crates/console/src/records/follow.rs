@@ -37,8 +37,9 @@ pub(crate) struct Follow {
     fetching: BTreeSet<i32>,
     /// Partitions that failed, and are fetched again after the next refresh.
     backing_off: BTreeSet<i32>,
-    /// Partitions without a valid position, which start at their end offset.
+    /// Partitions without a valid position.
     unplaced: BTreeSet<i32>,
+    started_ms: i64,
     gaps: Gaps,
     /// The number of fetches sent to each leader.
     fetch_counts: BTreeMap<Option<i32>, usize>,
@@ -53,7 +54,7 @@ pub(crate) struct Report<'a> {
 
 enum Event {
     Fetched(Option<i32>, Fetched),
-    /// New metadata, and the end offsets of unplaced partitions.
+    /// New metadata, and positions for unplaced partitions.
     Refreshed(Result<Reader>, BTreeMap<i32, i64>),
 }
 
@@ -61,8 +62,9 @@ impl Follow {
     pub(crate) async fn start(reader: Reader, selection: &Selection) -> Result<Self> {
         let filter = selection.filter()?;
         let (ids, mut gaps) = (reader.partitions(selection.partition)?, Gaps::new());
-        let ends = reader.offsets(&ids, OffsetSpec::Latest, &mut gaps).await;
+        let ends = reader.end_offsets(&ids, filter.is_committed_only, &mut gaps).await;
         let mut follow = Self {
+            started_ms: reader.wall_ms(),
             reader,
             partition: selection.partition,
             mode: FetchMode { is_read_committed: filter.is_committed_only, wait_ms: FETCH_WAIT_MS },
@@ -89,9 +91,9 @@ impl Follow {
                     self.busy_leaders.remove(&leader);
                     self = self.on_fetched(fetched).await?;
                 }
-                Ok(Some(Ok(Event::Refreshed(reader, ends)))) => {
+                Ok(Some(Ok(Event::Refreshed(reader, positions)))) => {
                     self.reader = reader?;
-                    self.on_refreshed(ends)?;
+                    self.on_refreshed(positions)?;
                 }
                 _ => break,
             }
@@ -160,11 +162,11 @@ impl Follow {
     }
 
     /// Places partitions, and schedules the next refresh.
-    fn on_refreshed(&mut self, ends: BTreeMap<i32, i64>) -> Result<()> {
+    fn on_refreshed(&mut self, positions: BTreeMap<i32, i64>) -> Result<()> {
         self.backing_off.clear();
-        for (id, end) in ends {
+        for (id, position) in positions {
             self.unplaced.remove(&id);
-            self.tail.seek(id, end);
+            self.tail.seek(id, position);
         }
         for id in self.reader.partitions(self.partition)? {
             // All records of an added partition are new.
@@ -172,13 +174,34 @@ impl Follow {
                 self.tail.positions.entry(id).or_insert(0);
             }
         }
-        let (mut reader, unplaced) = (self.reader.clone(), Vec::from_iter(self.unplaced.clone()));
+        let unplaced = self.unplaced.iter().map(|id| (*id, self.tail.positions.get(id).copied()));
+        let unplaced = unplaced.collect();
+        let (mut reader, mode, started_ms) = (self.reader.clone(), self.mode, self.started_ms);
         self.tasks.spawn(async move {
             sleep(REFRESH_INTERVAL).await;
             let refreshed = reader.refresh().await;
-            let ends = reader.offsets(&unplaced, OffsetSpec::Latest, &mut Gaps::new()).await;
-            Event::Refreshed(refreshed.map(|()| reader), ends)
+            let positions = place(&reader, unplaced, mode, started_ms).await;
+            Event::Refreshed(refreshed.map(|()| reader), positions)
         });
         Ok(())
     }
+}
+
+/// The existing offset that is closest to each position. A partition that was offline at the start
+/// has no position, and begins with its first record since then.
+async fn place(
+    reader: &Reader,
+    positions: BTreeMap<i32, Option<i64>>,
+    mode: FetchMode,
+    started_ms: i64,
+) -> BTreeMap<i32, i64> {
+    let (ids, gaps) = (Vec::from_iter(positions.keys().copied()), &mut Gaps::new());
+    let ends = reader.end_offsets(&ids, mode.is_read_committed, gaps).await;
+    let since = reader.offsets(&ids, OffsetSpec::Timestamp(started_ms), gaps).await;
+    let starts = reader.offsets(&ids, OffsetSpec::Earliest, gaps).await;
+    let placed = positions.into_iter().filter_map(|(id, position)| {
+        let wanted = position.or_else(|| since.get(&id).copied()).unwrap_or(i64::MAX);
+        Some((id, wanted.min(*ends.get(&id)?).max(*starts.get(&id)?)))
+    });
+    placed.collect()
 }

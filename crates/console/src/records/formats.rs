@@ -87,7 +87,7 @@ pub(crate) fn json_line(topic: &str, entry: &Entry<'_>) -> Vec<u8> {
 fn csv_row(entry @ Entry { partition, record, state, .. }: &Entry<'_>) -> String {
     let time = (record.timestamp_ms >= 0).then(|| java::calendar::zoned_text(record.timestamp_ms));
     let time = time.as_deref().unwrap_or_default().trim_end_matches("[UTC]");
-    let headers = json!(headers(entry)).to_string();
+    let headers = serde_json::to_string(&headers(entry)).expect("all keys are strings");
     let [key, value, headers] = [record.key, record.value, Some(headers.as_bytes())]
         .map(|bytes| bytes.map(csv_cell).unwrap_or_default());
     format!("{partition},{},{time},{},{key},{value},{headers}\r\n", record.offset, json!(state))

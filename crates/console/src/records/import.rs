@@ -4,6 +4,7 @@
 //! - The whole input is validated before anything is produced.
 //! - An export yields its records byte for byte, without those that were not committed.
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use base64::prelude::{BASE64_STANDARD, Engine};
@@ -93,6 +94,8 @@ impl Import {
         }
         let text = input.strip_prefix("\u{feff}".as_bytes()).unwrap_or(input);
         let lines = text.split(|it| *it == b'\n').map(|it| it.strip_suffix(b"\r").unwrap_or(it));
+        // A pending transaction may commit later in the file, which would import only its end.
+        let mut unstable = BTreeSet::new();
         for (number, line) in (1..).zip(lines).filter(|(_, line)| !line.is_empty()) {
             let topic = Arc::clone(&topic);
             let (record, state) = match layout {
@@ -101,7 +104,8 @@ impl Import {
                 }
                 _ => (Record::new(topic, input.slice_ref(line)), State::Plain),
             };
-            match state.is_committed() {
+            unstable.extend((state == State::Pending).then_some(record.partition));
+            match state.is_committed() && !unstable.contains(&record.partition) {
                 true if import.records.len() == RECORD_COUNT_MAX => {
                     return Err(ImportError::TooMany);
                 }
@@ -192,6 +196,14 @@ mod tests {
         assert_eq!((import.records.len(), import.uncommitted_count), (1, 1));
         let lines = parse(Layout::Lines, "\u{feff}a\r\n\nb").unwrap().records;
         assert_eq!(lines, [Record::new("t", "a"), Record::new("t", "b")]);
+    }
+
+    #[test]
+    fn a_partition_ends_at_its_first_pending_record() {
+        let lines = [(0, "pending"), (0, "committed"), (1, "committed")]
+            .map(|(id, state)| format!(r#"{{"partition":{id},"state":"{state}","value":""}}"#));
+        let import = parse(Layout::Jsonl, lines.join("\n")).unwrap();
+        assert_eq!((import.records[0].partition, import.uncommitted_count), (Some(1), 2));
     }
 
     #[test]

@@ -1,10 +1,10 @@
 //! Writes records with an idempotent producer and `acks=all`.
 //!
-//! Invariant: success means that every record was acknowledged; a failure says how many were.
+//! Invariant: success means that every record was acknowledged; a failure names the others.
 
 use std::time::Duration;
 
-use client::{Admin, Producer};
+use client::{Admin, ErrorKind, Producer};
 use serde::Serialize;
 
 use super::import::Import;
@@ -50,22 +50,47 @@ pub(crate) async fn produce(admin: &Admin, topic: &str, import: Import) -> Resul
         }
     }
     let mut produced = Produced { uncommitted_count, ..Produced::default() };
-    for delivery in deliveries {
+    let (unsent, mut failed) = (deliveries.len() + 1..=total, Vec::new());
+    for (number, delivery) in (1..).zip(deliveries) {
         match delivery.await {
             Ok(written) => {
                 produced.count += 1;
                 produced.last = Some((written.partition, Long(written.offset)));
             }
-            Err(error) => failure = failure.or(Some(error)),
+            Err(error) => {
+                failed.push(number);
+                failure = failure.or(Some(error));
+            }
         }
     }
-    match failure {
-        None => Ok(produced),
-        Some(error) if total == 1 => Err(error.into()),
-        Some(error) => {
-            let message =
-                format!("{} of {total} records were acknowledged: {error}", produced.count);
-            Err(ApiError { message, ..error.into() })
-        }
+    let Some(error) = failure else { return Ok(produced) };
+    failed.extend(unsent);
+    let mut message = error.to_string();
+    if total > 1 {
+        let (count, failed) = (produced.count, as_ranges(&failed));
+        message =
+            format!("{count} of {total} records were acknowledged, but not {failed}: {error}");
+    }
+    if error.is_retriable() || error.kind() == ErrorKind::Timeout {
+        message += "; an unacknowledged record may still have been written";
+    }
+    Err(ApiError { message, ..error.into() })
+}
+
+fn as_ranges(numbers: &[usize]) -> String {
+    let runs = numbers.chunk_by(|number, next| number + 1 == *next).map(|run| match run {
+        [first, .., last] => format!("{first} to {last}"),
+        _ => run[0].to_string(),
+    });
+    Vec::from_iter(runs).join(", ")
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn consecutive_failures_are_named_as_one_range() {
+        assert_eq!(as_ranges(&[2, 4, 5, 6, 9]), "2, 4 to 6, 9");
     }
 }

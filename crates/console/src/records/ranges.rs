@@ -9,7 +9,8 @@ pub(super) fn parse(text: &str) -> Option<Ranges> {
     let ranges = text.split(',').map(|item| {
         let (partition, range) = item.split_once(':')?;
         let (start, end) = range.split_once('-')?;
-        Some((partition.parse().ok()?, start.parse().ok()?..end.parse().ok()?))
+        let range: Range<i64> = start.parse().ok()?..end.parse().ok()?;
+        Some((partition.parse().ok().filter(|_| !range.is_empty())?, range))
     });
     ranges.collect()
 }

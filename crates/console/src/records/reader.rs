@@ -161,6 +161,35 @@ impl Reader {
         offsets
     }
 
+    /// Lists high watermarks or last stable offsets, as [`Self::offsets`] does. The outcomes of
+    /// later transactions are not known yet, so reading further could return a part of one.
+    pub(super) async fn end_offsets(
+        &self,
+        ids: &[i32],
+        is_read_committed: bool,
+        gaps: &mut Gaps,
+    ) -> BTreeMap<i32, i64> {
+        let mut ends = self.offsets(ids, OffsetSpec::Latest, gaps).await;
+        if !is_read_committed {
+            return ends;
+        }
+        let part = |(partition, offset)| FetchPart { partition, offset, bytes_max: 1 };
+        let requests = self.by_leader(std::mem::take(&mut ends).into_iter().map(part).collect());
+        let mode = FetchMode { is_read_committed, wait_ms: 0 };
+        let responses = join_all(requests.into_values().map(|parts| self.fetch(parts, mode))).await;
+        for (FetchPart { partition, .. }, chunk) in responses.into_iter().flatten() {
+            match chunk {
+                Ok(chunk) => _ = ends.insert(partition, chunk.last_stable_offset),
+                Err(error) => _ = gaps.insert(partition, error.to_string()),
+            }
+        }
+        ends
+    }
+
+    pub(super) fn wall_ms(&self) -> i64 {
+        self.admin.cluster().wall_ms()
+    }
+
     pub(super) fn by_leader(&self, parts: Vec<FetchPart>) -> BTreeMap<Option<i32>, Vec<FetchPart>> {
         let mut requests = BTreeMap::<_, Vec<_>>::new();
         for part in parts {

@@ -16,9 +16,9 @@ pub(crate) struct Selection {
     pub(super) partition: Option<i32>,
     /// The first offset.
     offset: Option<i64>,
-    /// Starts each partition at its first record with at least this timestamp.
+    /// The lowest timestamp.
     since: Option<i64>,
-    /// Ends each partition before its first record with at least this timestamp.
+    /// The lowest excluded timestamp. It bounds no offset, because timestamps are not ordered.
     until: Option<i64>,
     /// The offsets that earlier pages left. It grows with the partitions, so it is not in the URL.
     #[serde(skip)]
@@ -31,8 +31,10 @@ pub(crate) struct Selection {
 
 impl Selection {
     pub(super) fn filter(&self) -> Result<Filter> {
-        Filter::parse(self.filter.as_deref().unwrap_or("[]"), self.committed)
-            .map_err(ApiError::bad_request)
+        let mut filter = Filter::parse(self.filter.as_deref().unwrap_or("[]"), self.committed)
+            .map_err(ApiError::bad_request)?;
+        (filter.since_ms, filter.until_ms) = (self.since, self.until);
+        Ok(filter)
     }
 
     pub(super) const fn order(&self) -> Order {
@@ -49,28 +51,24 @@ impl Selection {
         }
         let ids = reader.partitions(self.partition)?;
         let mut gaps = Gaps::new();
-        let starts = reader.offsets(&ids, OffsetSpec::Earliest, &mut gaps).await;
         let mut selected: Ranges = match &self.cursor {
             Some(cursor) => {
                 ranges::parse(cursor).ok_or_else(|| ApiError::bad_request("invalid cursor"))?
             }
             None => ids.iter().map(|id| (*id, self.offset.unwrap_or(0)..i64::MAX)).collect(),
         };
-        let bounds = [
-            Some((OffsetSpec::Latest, false)),
-            self.since.map(|at_ms| (OffsetSpec::Timestamp(at_ms), true)),
-            self.until.map(|at_ms| (OffsetSpec::Timestamp(at_ms), false)),
-        ];
-        for (spec, is_start) in bounds.into_iter().flatten() {
-            let offsets = reader.offsets(&ids, spec, &mut gaps).await;
-            for (id, range) in &mut selected {
-                let bound = offsets.get(id).copied().unwrap_or(i64::MAX);
-                *range = intersect(range, &if is_start { bound..i64::MAX } else { 0..bound });
+        let start = self.since.map_or(OffsetSpec::Earliest, OffsetSpec::Timestamp);
+        let starts = reader.offsets(&ids, start, &mut gaps).await;
+        let ends = reader.end_offsets(&ids, self.committed, &mut gaps).await;
+        selected.retain(|id, range| match ends.get(id) {
+            Some(&end) => {
+                *range = intersect(range, &(starts.get(id).copied().unwrap_or(end)..end));
+                true
             }
-        }
-        let known = selected.into_iter().filter(|(id, _)| !gaps.contains_key(id));
-        let existing = |(id, range)| Some((id, intersect(&range, &(*starts.get(&id)?..i64::MAX))));
-        Ok((known.filter_map(existing).collect(), gaps))
+            // An earlier page has bounded the range. It is kept, and its fetch reports the gap.
+            None => self.cursor.is_some() && gaps.remove(id).is_some(),
+        });
+        Ok((selected, gaps))
     }
 
     /// The closest arguments of `console-consumer`.

@@ -29,6 +29,8 @@ pub(crate) struct Filter {
     conditions: Vec<Condition>,
     /// Excludes markers, and the records of aborted and open transactions.
     pub(super) is_committed_only: bool,
+    pub(super) since_ms: Option<i64>,
+    pub(super) until_ms: Option<i64>,
 }
 
 #[derive(Debug, Error)]
@@ -124,7 +126,7 @@ impl Filter {
             return Err(FilterError::TooMany);
         }
         let conditions = stated.into_iter().map(Condition::compile).collect::<Result<_, _>>()?;
-        Ok(Self { conditions, is_committed_only })
+        Ok(Self { conditions, is_committed_only, ..Self::default() })
     }
 
     pub(super) const fn has_conditions(&self) -> bool {
@@ -134,6 +136,8 @@ impl Filter {
     /// The key and value of a marker are not user data, so a marker fails every condition.
     pub(super) fn matches(&self, entry: &Entry<'_>) -> bool {
         (!self.is_committed_only || entry.state.is_committed())
+            && self.since_ms.is_none_or(|since_ms| entry.record.timestamp_ms >= since_ms)
+            && self.until_ms.is_none_or(|until_ms| entry.record.timestamp_ms < until_ms)
             && self.conditions.iter().all(|it| !entry.state.is_control() && it.holds(entry))
     }
 }
