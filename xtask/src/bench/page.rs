@@ -141,7 +141,8 @@ fn section_text(results: &Results, section: &Section) -> Result<String> {
     let steal = steal.map(|most| format!("; steal time at most {most:.0} %")).unwrap_or_default();
     writeln!(text, "Measured on {date}; rounds: {klamm}{of_kafka}{steal}.\n")?;
     text.push_str(&table(results, section)?);
-    if section.measures.iter().any(|measure| measure.name == "p99_ms") {
+    let has_p99 = section.measures.iter().any(|measure| measure.name == "p99_ms");
+    if has_p99 && baseline(section.scenario) == "Kafka" {
         text.push_str(&each_round(results, section.scenario)?);
     }
     for measure in section.measures.iter().filter(|each| each.is_plotted) {

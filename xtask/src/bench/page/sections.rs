@@ -593,14 +593,16 @@ pub(super) const SECTIONS: &[Section] = &[
         counted: "Three servers with fsync. `zookeeper` is Apache ZooKeeper 3.9.5 with the heap of \
             its start script (1,000 MB).\nThe client is `benches/zookeeper`: 100 sessions with one \
             request in flight each, or, pipelined, 6 sessions with\n100. They read 10,000 znodes \
-            of 100 bytes, three to six times until the servers are warm. CPU time is the\nsum of \
-            all servers.",
+            of 100 bytes. After six runs as a warm-up, three to six runs follow until\nthe CPU \
+            time is steady. It is the sum of all servers.",
         measures: ZOOKEEPER_REQUESTS,
     },
     Section {
         scenario: "zookeeper-write",
         title: "ZooKeeper: writes",
-        counted: "The same with `setData`.",
+        counted: "The same with `setData`. Klamm's profile is flat (`perf record -g`): 44 % \
+            kernel, mostly sends and fsyncs,\n39 % its own code and 16 % libc. The largest \
+            function is the lookup in the tree, with 7 %.",
         measures: ZOOKEEPER_REQUESTS,
     },
     Section {
