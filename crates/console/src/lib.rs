@@ -5,7 +5,7 @@
 //!
 //! Invariants:
 //! - Hosts and files come from [`Settings`] alone, never from a request.
-//! - Data is cached per identity, and is never shown to another one.
+//! - Data is cached per identity, and is never shown to another identity.
 //! - No response and no log line contains a secret.
 
 #![forbid(unsafe_code)]
