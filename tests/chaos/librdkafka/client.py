@@ -106,9 +106,8 @@ class Chaos:
 
             return said
 
-        consumer.subscribe(
-            [self.topic], on_assign=assigned, on_revoke=given_up("revoked"), on_lost=given_up("lost")
-        )
+        callbacks = {"on_assign": assigned, "on_revoke": given_up("revoked"), "on_lost": given_up("lost")}
+        consumer.subscribe([self.topic], **callbacks)
         committed = 0.0
         while self.reads or positions:
             message = consumer.poll(0.1)
@@ -118,6 +117,10 @@ class Chaos:
                 positions[partition] = offset + 1
             elif message is not None:
                 complain("read:", message.error())
+                # librdkafka has stopped retrying, and starts these partitions only after a rebalance.
+                if "Failed to fetch committed offsets" in message.error().str():
+                    consumer.unsubscribe()
+                    consumer.subscribe([self.topic], **callbacks)
             if positions and time.monotonic() - committed >= COMMIT_EACH_SECONDS:
                 self.commit(consumer, number, positions)
                 positions.clear()
