@@ -3,7 +3,7 @@
 //! Invariants:
 //! - A stream buffers one event, so a slow tab slows its producer down and uses no more memory.
 //! - The producer is dropped when the tab disconnects.
-//! - A stream ends with the event `end` or `failure`, so a page can tell that one was cut off.
+//! - A stream ends with the event `end` or `failure`, so a page can detect an interruption.
 
 use std::convert::Infallible;
 use std::time::Duration;

@@ -1,4 +1,4 @@
-//! The batches that one fetch returned for a partition. Unlike a consumer, the console also visits
+//! The batches of a partition in a fetch response. Unlike a consumer, the console also visits
 //! aborted records and markers, and labels each record with its state.
 //!
 //! Invariants:
