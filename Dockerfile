@@ -1,0 +1,28 @@
+# The image of Klamm: docker build --tag klamm .
+# See docs/operations/containers.md.
+
+FROM docker.io/library/rust:1.95-bookworm AS build
+RUN apt-get update \
+ && apt-get install -y --no-install-recommends busybox ca-certificates libgssapi-krb5-2 netcat-openbsd tzdata
+WORKDIR /source
+COPY . .
+RUN --mount=type=cache,target=/usr/local/cargo/registry \
+    --mount=type=cache,target=/source/target,sharing=locked \
+    cargo build --locked --release --package klamm \
+ && cargo xtask dist licenses \
+ && packaging/image/assemble-root target/release/klamm /image target/dist/THIRD-PARTY-LICENSES
+
+# packaging/image/build runs this stage with a directory in place of the first.
+FROM scratch
+COPY --from=build /image /
+LABEL org.opencontainers.image.title="Klamm" \
+      org.opencontainers.image.description="A replacement for Apache Kafka, Kafka Connect and ZooKeeper"
+ENV PATH=/usr/local/bin:/usr/bin:/opt/kafka/bin LANG=C.UTF-8
+# Numeric, so that Kubernetes can verify runAsNonRoot. Any other id works too.
+USER 1000:1000
+WORKDIR /var/lib/kafka
+# No VOLUME: an anonymous volume would hide from the node that nobody keeps its data.
+EXPOSE 9092
+HEALTHCHECK --interval=5s --timeout=5s --start-period=60s CMD ["klamm", "container", "health"]
+# No ENTRYPOINT: tutorials and Testcontainers replace the whole command.
+CMD ["/etc/kafka/docker/run"]
