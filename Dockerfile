@@ -18,6 +18,8 @@ COPY --from=build /image /
 LABEL org.opencontainers.image.title="Klamm" \
       org.opencontainers.image.description="A replacement for Apache Kafka, Kafka Connect and ZooKeeper"
 ENV PATH=/usr/local/bin:/usr/bin:/opt/kafka/bin LANG=C.UTF-8
+# The replay cache of Kerberos, so that a read-only root needs only /tmp.
+ENV KRB5RCACHEDIR=/tmp
 # Numeric, so that Kubernetes can verify runAsNonRoot. Any other id works too.
 USER 1000:1000
 WORKDIR /var/lib/kafka

@@ -17,6 +17,7 @@ mod ci;
 mod codegen;
 mod compat;
 mod compat_page;
+mod dist;
 mod docs;
 mod fuzz;
 mod mutants;
@@ -37,6 +38,8 @@ const USAGE: &str = "usage: cargo xtask <chore>
   ci                       the whole gate: format, tidy, dependencies, lints, tests, documentation
   codegen [--check]        write the generated code from the message definitions
   docs [--check]           write the pages that are made from the tree
+  dist [--program PATH] [artefact]...
+                           build the image and the packages into target/dist, with checksums
   compat [scenario]...     compare with Apache Kafka itself; needs Java 17, Maven, Python 3, Go,
                            Node.js
   compat --full            the same, and what takes long
@@ -86,6 +89,7 @@ fn run() -> Result<()> {
         ("codegen", rest) => codegen::run(&root, rest),
         ("docs", []) => docs::write(&root),
         ("docs", [check]) if check == "--check" => docs::check(&root),
+        ("dist", arguments) => dist::run(&root, arguments),
         ("fuzz", [target, seconds]) => fuzz::run(&root, target, seconds),
         ("mutants", arguments) => mutants::run(&root, arguments),
         ("replay", arguments) => replay::run(&root, arguments),

@@ -12,6 +12,7 @@ mod examples;
 mod frameworks;
 mod golden;
 mod node;
+mod packaging;
 mod program;
 mod random_topologies;
 mod security;
@@ -64,6 +65,9 @@ const SCENARIOS: &[Stage] = &[
     Stage { name: "console", work: |root| console::check(root, &[]) },
 ];
 
+const DEFAULT_GROUPS: [&[Stage]; 4] =
+    [SCENARIOS, connect::SCENARIOS, zookeeper::SCENARIOS, packaging::SCENARIOS];
+
 /// The release that some scenarios run besides that of `tests/compat/kafka`.
 const NEXT_KAFKA: &str = "4.4.0";
 
@@ -115,7 +119,7 @@ pub(crate) fn run(root: &Path, arguments: &[String]) -> Result<()> {
             program::choose(path)?;
             run(root, rest)
         }
-        [] => stages::run(root, &[SCENARIOS, connect::SCENARIOS, zookeeper::SCENARIOS].concat()),
+        [] => stages::run(root, &DEFAULT_GROUPS.concat()),
         [full] if full == "--full" => stages::run(root, &Vec::from_iter(all().copied())),
         [name, clients @ ..] if name == "clients" && !clients.is_empty() => {
             clients::compare_named(root, clients)
@@ -184,8 +188,13 @@ fn all_names() -> String {
 }
 
 fn all() -> impl Iterator<Item = &'static Stage> {
-    let long = [LONG_SCENARIOS, connect::LONG_SCENARIOS, zookeeper::LONG_SCENARIOS];
-    [SCENARIOS, connect::SCENARIOS, zookeeper::SCENARIOS].into_iter().chain(long).flatten()
+    let long = [
+        LONG_SCENARIOS,
+        connect::LONG_SCENARIOS,
+        zookeeper::LONG_SCENARIOS,
+        packaging::LONG_SCENARIOS,
+    ];
+    DEFAULT_GROUPS.into_iter().chain(long).flatten()
 }
 
 #[cfg(test)]

@@ -1,0 +1,144 @@
+//! `cargo xtask dist`: builds the installable artefacts into `target/dist`. Nothing is published.
+//!
+//! Invariants:
+//! - The folder holds the files of one run only. `SHA256SUMS` lists them all and is written last.
+//! - Every artefact that contains the program also contains the third-party licences.
+
+mod archive;
+mod image;
+mod licenses;
+
+use std::fs;
+use std::path::{Path, PathBuf};
+use std::process::Command;
+
+use anyhow::{Context, Result};
+
+use crate::workspace;
+
+const VERSION: &str = env!("CARGO_PKG_VERSION");
+const CHECKSUMS: &str = "SHA256SUMS";
+
+const ARTEFACTS: &[Artefact] = &[
+    Artefact { name: "licenses", build: |dist| dist.licenses().map(drop) },
+    Artefact { name: "archive", build: archive::build },
+    Artefact { name: "image", build: image::build },
+];
+
+struct Artefact {
+    name: &'static str,
+    /// Writes files, and no directories, into [`Dist::folder`].
+    build: fn(&Dist<'_>) -> Result<()>,
+}
+
+/// The inputs that artefacts share.
+struct Dist<'a> {
+    root: &'a Path,
+    folder: PathBuf,
+    given_program: Option<PathBuf>,
+}
+
+/// Builds the named artefacts, or all if none is named.
+///
+/// # Errors
+/// When an argument is invalid, or a tool is missing or fails.
+pub(crate) fn run(root: &Path, arguments: &[String]) -> Result<()> {
+    let (artefacts, given_program) = parse(arguments)?;
+    let dist = Dist { root, folder: workspace::empty_folder(root, "dist")?, given_program };
+    for artefact in artefacts {
+        println!("=== {}", artefact.name);
+        (artefact.build)(&dist).with_context(|| format!("build artefact `{}`", artefact.name))?;
+    }
+    write_checksums(&dist.folder)
+}
+
+impl Dist<'_> {
+    /// The binary of `--program`, or else a release build. It is not stripped.
+    fn program(&self) -> Result<PathBuf> {
+        match &self.given_program {
+            Some(program) => Ok(program.clone()),
+            None => workspace::built_for_release(self.root, "klamm"),
+        }
+    }
+
+    /// The file with the third-party licences, written on first use.
+    fn licenses(&self) -> Result<PathBuf> {
+        let path = self.folder.join("THIRD-PARTY-LICENSES");
+        if !path.exists() {
+            let text = licenses::collect(self.root)?;
+            fs::write(&path, text).with_context(|| format!("write {}", path.display()))?;
+        }
+        Ok(path)
+    }
+
+    /// An empty folder for intermediate files, valid until the next call.
+    fn scratch(&self) -> Result<PathBuf> {
+        workspace::empty_folder(self.root, "dist-scratch")
+    }
+}
+
+fn parse(arguments: &[String]) -> Result<(Vec<&'static Artefact>, Option<PathBuf>)> {
+    let (mut artefacts, mut program) = (Vec::new(), None);
+    let mut arguments = arguments.iter();
+    while let Some(argument) = arguments.next() {
+        if argument == "--program" {
+            let path = arguments.next().context("read --program: the path is missing")?;
+            program = Some(fs::canonicalize(path).with_context(|| format!("find {path}"))?);
+        } else {
+            artefacts.push(artefact(argument)?);
+        }
+    }
+    if artefacts.is_empty() {
+        artefacts.extend(ARTEFACTS);
+    }
+    Ok((artefacts, program))
+}
+
+fn artefact(name: &str) -> Result<&'static Artefact> {
+    ARTEFACTS.iter().find(|artefact| artefact.name == name).with_context(|| {
+        let names: Vec<_> = ARTEFACTS.iter().map(|artefact| artefact.name).collect();
+        format!("find artefact: `{name}` is not one of {}", names.join(", "))
+    })
+}
+
+fn write_checksums(folder: &Path) -> Result<()> {
+    let mut command = Command::new("sha256sum");
+    for path in sorted_entries(folder)? {
+        let size = fs::metadata(&path).with_context(|| format!("read {}", path.display()))?.len();
+        println!("{size:>12} {}", path.display());
+        command.args(path.file_name());
+    }
+    let checksums = workspace::output(command.current_dir(folder))?;
+    fs::write(folder.join(CHECKSUMS), checksums).with_context(|| format!("write {CHECKSUMS}"))
+}
+
+fn sorted_entries(folder: &Path) -> Result<Vec<PathBuf>> {
+    let paths = fs::read_dir(folder).and_then(|entries| entries.map(|it| Ok(it?.path())).collect());
+    let mut paths: Vec<PathBuf> = paths.with_context(|| format!("list {}", folder.display()))?;
+    paths.sort();
+    Ok(paths)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn chosen(line: &str) -> Result<Vec<&'static str>, String> {
+        let arguments: Vec<String> = line.split_whitespace().map(str::to_owned).collect();
+        let (artefacts, _) = parse(&arguments).map_err(|error| error.to_string())?;
+        Ok(artefacts.iter().map(|artefact| artefact.name).collect())
+    }
+
+    #[test]
+    fn all_artefacts_are_built_unless_some_are_named() {
+        assert_eq!(chosen("--program .").unwrap().len(), ARTEFACTS.len());
+        assert_eq!(chosen("image --program . archive").unwrap(), ["image", "archive"]);
+    }
+
+    #[test]
+    fn invalid_arguments_are_named() {
+        assert!(chosen("rpm").unwrap_err().contains("`rpm` is not one of licenses, archive"));
+        assert_eq!(chosen("--program").unwrap_err(), "read --program: the path is missing");
+        assert_eq!(chosen("--program missing").unwrap_err(), "find missing");
+    }
+}
