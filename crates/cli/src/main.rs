@@ -7,6 +7,7 @@
 
 mod connect;
 mod console;
+mod container;
 mod failure;
 mod node_tools;
 mod server;

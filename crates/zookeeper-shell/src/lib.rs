@@ -16,6 +16,7 @@ mod client;
 mod client_security;
 mod commands;
 mod console;
+mod group;
 mod input;
 mod options;
 mod shell;
@@ -32,6 +33,7 @@ use crate::console::Console;
 use crate::options::Options;
 use crate::shell::Shell;
 
+pub use group::watch_group;
 pub use options::{APACHE_TOOL, GRAMMAR, KAFKA_TOOL};
 
 /// Runs the command in the arguments, or else the lines of standard input.

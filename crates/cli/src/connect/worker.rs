@@ -104,7 +104,32 @@ fn run(command: Command, call: &Call, out: &mut dyn Output) -> Result<ExitCode> 
         connectors: connectors.collect::<Result<_, _>>()?,
         log_filter: server::install_log(&variables, out.objects().is_some())?,
     };
-    let mut presence = Presence::begin(WORKER_PROCESS_NAME, None, &variables);
+    run_until_stopped(setup, starter, &variables)
+}
+
+/// Runs a distributed worker, with the defaults of `connect start`.
+pub(crate) fn run_with_properties(
+    properties: ConfigMap,
+    variables: &[(String, String)],
+    out: &mut dyn Output,
+) -> Result<ExitCode> {
+    let setup = WorkerSetup {
+        mode: WorkerMode::Distributed,
+        properties,
+        uses_local_defaults: true,
+        plugins: super::plugins(),
+        connectors: Vec::new(),
+        log_filter: server::install_log(variables, out.objects().is_some())?,
+    };
+    run_until_stopped(setup, None, variables)
+}
+
+fn run_until_stopped(
+    setup: WorkerSetup,
+    starter: Option<Starter>,
+    variables: &[(String, String)],
+) -> Result<ExitCode> {
+    let mut presence = Presence::begin(WORKER_PROCESS_NAME, None, variables);
     let runtime = tokio::runtime::Runtime::new().context("start runtime")?;
     let stopped = runtime.block_on(serve(setup, starter, &mut presence));
     // A plugin may have blocked a thread.
@@ -134,7 +159,7 @@ async fn serve(
 ) -> Result<StopSignal> {
     let mut signals = server::catch_signals(starter.as_ref())?;
     let mut worker = Worker::bind(setup).await.context("start worker")?;
-    let result = match signals.unless_caught(run_worker(&mut worker, starter)).await {
+    let result = match signals.unless_caught(run_worker(&mut worker, starter, presence)).await {
         Ok(Err(error)) => Err(error).context("start worker"),
         Err(signal) => {
             tracing::info!("stopping on {}", signal.name());
@@ -149,9 +174,14 @@ async fn serve(
 }
 
 /// Keeps the starter waiting during the startup, so that it reports a failure.
-async fn run_worker(worker: &mut Worker, starter: Option<Starter>) -> Result<Infallible> {
+async fn run_worker(
+    worker: &mut Worker,
+    starter: Option<Starter>,
+    presence: &mut Presence,
+) -> Result<Infallible> {
     let ready = format!("the worker is listening at {}", worker.url());
     let (warnings, startup) = (worker.warnings(), worker.wait_for_startup());
+    let started = worker.wait_until_started();
     let mut running = std::pin::pin!(worker.run());
     if let Some(starter) = starter {
         // The starter shows standard error, and not the log.
@@ -163,6 +193,11 @@ async fn run_worker(worker: &mut Worker, starter: Option<Starter>) -> Result<Inf
             problem = startup => problem.iter().for_each(warn),
         }
         starter.release(&ready)?;
+    }
+    tokio::select! {
+        biased;
+        failed = &mut running => return Ok(failed?),
+        () = started => presence.publish_started(),
     }
     Ok(running.await?)
 }

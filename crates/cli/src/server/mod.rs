@@ -23,6 +23,7 @@ mod own_access;
 mod panics;
 mod ports;
 mod presence;
+mod readiness;
 mod replicas;
 mod request_memory;
 mod restart;
@@ -43,18 +44,22 @@ pub(crate) mod takeover;
 mod zookeepers;
 
 pub(crate) use addresses::{addresses, local_brokers};
-pub(crate) use arguments::GRAMMAR as START_GRAMMAR;
+pub(crate) use arguments::{GRAMMAR as START_GRAMMAR, StartArguments};
 pub(crate) use background::{Launch, Starter, catch_signals};
 pub(crate) use c_library::apply_krb5_property;
+pub(crate) use container::MOUNTED_FILE;
 pub(crate) use control::Control;
 pub(crate) use descriptors::raise_limit as raise_descriptor_limit;
 pub(crate) use logging::install as install_log;
+pub(crate) use own_access::own_cluster;
 pub(crate) use panics::abort_at_panics;
 pub(crate) use presence::{
     CONSOLE_PROCESS_NAME, Presence, WORKER_PROCESS_NAME, ZOOKEEPER_PROCESS_NAME,
 };
+pub(crate) use readiness::require_all_ready;
 pub(crate) use restart::{CONTROL as RESTART, run as restart};
-pub(crate) use run::run;
+pub(crate) use run::{run, run_node};
+pub(crate) use standalone::INITIAL_SCRAM_USERS;
 pub(crate) use status::{CONTROL as STATUS, run as status};
 pub(crate) use stop::{CONTROL as STOP, run as stop};
 pub(crate) use zookeepers::RunningZooKeeper;

@@ -3,19 +3,33 @@
 
 use std::sync::Arc;
 
-use anyhow::Result;
+use anyhow::{Context, Result};
 use broker::node::{NodeCredentials, check_identity_providers};
 use client::{Cluster, ClusterBuilder};
-use config::SecurityConfig;
+use config::{BrokerConfig, SecurityConfig};
 use net::transport::tcp::{TcpOptions, TcpTransport};
 use security::tls::Timestamp;
 use tools::system;
 
+use super::running::RunningNode;
 use super::statement::{ListenerStatement, ServingStatement};
 
 pub(super) struct OwnAccess {
     config: SecurityConfig,
     credentials: NodeCredentials,
+}
+
+/// A client of the node in this process, on the listener that other brokers use.
+///
+/// # Errors
+/// When the node is not ready or is no broker, or its stores cannot be used.
+pub(crate) fn own_cluster(config: &BrokerConfig) -> Result<ClusterBuilder> {
+    let node = RunningNode::at(rustix::process::getpid());
+    let serving = node.and_then(|node| node.statement.serving).context("the node is not ready")?;
+    let listener =
+        serving.listeners.iter().find(|it| it.name == config.listeners.inter_broker_name);
+    let listener = listener.context("the node is not a broker")?;
+    Ok(OwnAccess::load(config.security.clone())?.builder(listener))
 }
 
 impl OwnAccess {

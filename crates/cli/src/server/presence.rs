@@ -87,6 +87,11 @@ impl Presence {
         });
     }
 
+    /// The Connect worker has joined its group.
+    pub(crate) fn publish_started(&mut self) {
+        self.change(|statement| statement.phase = Phase::Ready);
+    }
+
     /// The ZooKeeper server has bound this client port.
     pub(crate) fn publish_client_port(&mut self, address: Address, uses_tls: bool) {
         let name = if uses_tls { ZOOKEEPER_TLS_LISTENER } else { "PLAINTEXT" }.to_owned();

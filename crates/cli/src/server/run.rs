@@ -46,15 +46,27 @@ pub(crate) fn run(call: &Call, out: &mut dyn Output) -> Result<ExitCode> {
             return Ok(ExitCode::SUCCESS);
         }
     };
-    let variables = system::variables();
-    let starter = Starter::recognise(&variables)?;
-    let process = Process::begin(&variables, out.objects().is_some())?;
-    let presence = Presence::begin(PROCESS_NAME, arguments.file.as_deref(), &variables);
-    let running = Running { process: &process, presence, starter };
+    run_node(&arguments, &system::variables(), &|_| {}, out)
+}
+
+/// Runs a node in this process until a signal stops it. `on_ready` must not block.
+///
+/// # Errors
+/// When the node fails.
+pub(crate) fn run_node(
+    arguments: &StartArguments,
+    variables: &[(String, String)],
+    on_ready: &dyn Fn(&BrokerConfig),
+    out: &mut dyn Output,
+) -> Result<ExitCode> {
+    let starter = Starter::recognise(variables)?;
+    let process = Process::begin(variables, out.objects().is_some())?;
+    let presence = Presence::begin(PROCESS_NAME, arguments.file.as_deref(), variables);
+    let running = Running { process: &process, presence, on_ready, starter };
     let data = process.runtimes.data.handle().clone();
     let stopped = data.block_on(async {
         let signals = background::catch_signals(running.starter.as_ref())?;
-        running.serve(signals, &arguments, &variables, out).await
+        running.serve(signals, arguments, variables, out).await
     });
     process.runtimes.end();
     if stopped.is_err() {
@@ -67,6 +79,7 @@ pub(crate) fn run(call: &Call, out: &mut dyn Output) -> Result<ExitCode> {
 struct Running<'p> {
     process: &'p Process,
     presence: Presence,
+    on_ready: &'p dyn Fn(&BrokerConfig),
     /// Until the node is ready.
     starter: Option<Starter>,
 }
@@ -88,6 +101,7 @@ impl Running<'_> {
         let mut conditions = node.watch_condition();
         self.presence.publish_condition(conditions.next().await);
         self.presence.publish_ready(&node, &config);
+        (self.on_ready)(&config);
         let line = ready_line(&node, &config, is_new);
         // The output may be closed or full; the node runs without it, as it does without its log.
         let _ = status::print_ready(getpid(), &format!("{line}\n"), out);

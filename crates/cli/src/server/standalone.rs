@@ -20,7 +20,7 @@ use tools::feature_levels::InitialLevels;
 
 use super::bootstrap_servers::has_other_controllers;
 use super::container::variable;
-use crate::node_tools::storage::{FormatPlan, listed_voters, standalone};
+use crate::node_tools::storage::{FormatPlan, listed_voters, scram, standalone};
 
 /// Environment variables for the id of a new cluster, of Apache Kafka's image and of others.
 const CLUSTER_IDS: [&str; 3] = ["CLUSTER_ID", "KAFKA_CLUSTER_ID", "KAFKA_KRAFT_CLUSTER_ID"];
@@ -28,6 +28,8 @@ const CLUSTER_IDS: [&str; 3] = ["CLUSTER_ID", "KAFKA_CLUSTER_ID", "KAFKA_KRAFT_C
 const DEFAULT_CLUSTER_ID: &str = "5L6g3nShT-eMCtK--X86sw";
 /// The variable for `--initial-controllers`, as in Bitnami's image.
 const INITIAL_CONTROLLERS: &str = "KAFKA_INITIAL_CONTROLLERS";
+/// The variable for `--add-scram`, with one argument per line.
+pub(crate) const INITIAL_SCRAM_USERS: &str = "KLAMM_INITIAL_SCRAM_USERS";
 
 /// Formats the directories unless that of the metadata log is formatted, and says whether it did.
 ///
@@ -59,6 +61,12 @@ pub(super) async fn format_if_new(
                  once the cluster runs"
             );
         }
+        if variable(variables, INITIAL_SCRAM_USERS).is_some() {
+            tracing::warn!(
+                "the SCRAM passwords in the environment apply only to a new cluster; change them \
+                 with `klamm configs`"
+            );
+        }
         return Ok(false);
     }
     let formatting = || format!("format log directory {}", directory.display());
@@ -73,7 +81,13 @@ pub(super) async fn format_if_new(
         voters: initial_voters(transport, config, variables).await.with_context(formatting)?,
         ignore_formatted: false,
     };
-    let formatted = quorum::format(disk, &plan.options(random, now_ms)?).await?;
+    let mut options = plan.options(random, now_ms)?;
+    let users = variable(variables, INITIAL_SCRAM_USERS).unwrap_or_default().lines();
+    for user in users.filter(|line| !line.trim().is_empty()) {
+        let record = scram::record(user, random).context(INITIAL_SCRAM_USERS)?;
+        options.bootstrap_records.push(record.to_frame()?);
+    }
+    let formatted = quorum::format(disk, &options).await?;
     for path in &formatted.formatted {
         tracing::info!("formatted {} for cluster {}", path.display(), plan.cluster_id);
     }

@@ -17,10 +17,10 @@ use tools::commands::{
 use tools::shell::arguments::Grammar;
 use tools::shell::output::Output;
 
-use super::{completions, manual};
+use super::{completions, links, manual};
 use crate::connect::{connectors, worker};
 use crate::node_tools::{metadata_shell, storage};
-use crate::{console, server, zookeeper};
+use crate::{console, container, server, zookeeper};
 
 /// A row of the table of commands.
 pub(crate) struct Command {
@@ -532,6 +532,38 @@ pub(crate) const COMMANDS: &[Command] = &[
         grammar: verifiable_consumer::TOOL.grammar(),
         marks_failures: false,
         run: verifiable_consumer::run,
+    },
+    Command {
+        words: &["container", "run"],
+        tool: "kafka-container-run",
+        about: "Start the server that a container's variables describe.",
+        grammar: container::run::CONTROL.grammar(),
+        marks_failures: false,
+        run: container::run::run,
+    },
+    Command {
+        words: &["container", "health"],
+        tool: "kafka-container-health",
+        about: "Check whether a container's server is ready.",
+        grammar: container::health::CONTROL.grammar(),
+        marks_failures: false,
+        run: container::health::run,
+    },
+    Command {
+        words: &["container", "configure"],
+        tool: "kafka-container-configure",
+        about: "Write a container's variables as a properties file.",
+        grammar: container::configure::CONTROL.grammar(),
+        marks_failures: false,
+        run: container::configure::run,
+    },
+    Command {
+        words: &["links"],
+        tool: "kafka-links",
+        about: "Create links with the names of Kafka's tools.",
+        grammar: links::CONTROL.grammar(),
+        marks_failures: false,
+        run: links::run,
     },
     Command {
         words: &["completions"],

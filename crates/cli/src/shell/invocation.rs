@@ -16,14 +16,11 @@ use tools::shell::words::wrap;
 
 use crate::failure::message;
 use crate::shell::commands::{COMMANDS, Command, PROGRAM, file_name, find, find_linked};
-use crate::shell::other_tools::{WITHOUT_ZOOKEEPER, pointer};
+use crate::shell::other_tools::{WITHOUT_ZOOKEEPER, ZOOKEEPER_TOOLS, pointer};
 
 /// Prefixes of the names of Apache Kafka's tools. A link with such a name is meant to be one of
 /// them.
 const TOOL_PREFIXES: [&str; 3] = ["kafka-", "connect-", "zookeeper-"];
-
-/// Tools of older releases of Kafka that scripts call before they start a broker and after it.
-const ZOOKEEPER_TOOLS: [&str; 2] = ["zookeeper-server-start", "zookeeper-server-stop"];
 
 /// The result of reading the program's arguments.
 enum Request {

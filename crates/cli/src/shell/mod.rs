@@ -5,5 +5,6 @@
 mod commands;
 mod completions;
 pub(crate) mod invocation;
+mod links;
 mod manual;
 mod other_tools;

@@ -1,5 +1,8 @@
 //! Pointers for the tools of Apache Kafka that Klamm does not have, and that tutorials use.
 
+/// Tools of older releases of Kafka that scripts call before they start a broker and after it.
+pub(super) const ZOOKEEPER_TOOLS: [&str; 2] = ["zookeeper-server-start", "zookeeper-server-stop"];
+
 pub(super) const WITHOUT_ZOOKEEPER: &str = "ZooKeeper is not needed: nodes keep the metadata of \
     the cluster themselves. `klamm server start` starts one. If another application needs \
     ZooKeeper, run `klamm zookeeper start`.";

@@ -54,8 +54,14 @@ impl Configuration {
 }
 
 pub(super) fn default_file() -> Option<PathBuf> {
-    let named =
-        ["ZOOCFGDIR", "ZOO_CONF_DIR"].into_iter().filter_map(env::var_os).map(PathBuf::from);
+    default_files(|name| env::var_os(name).map(PathBuf::from)).find(|file| file.exists())
+}
+
+/// The paths at which a server without a file argument looks for one, in order.
+pub(crate) fn default_files(
+    variable: impl Fn(&str) -> Option<PathBuf>,
+) -> impl Iterator<Item = PathBuf> {
+    let named = ["ZOOCFGDIR", "ZOO_CONF_DIR"].into_iter().filter_map(variable);
     let directories = named.chain(IMAGE_DIRECTORIES.map(PathBuf::from));
-    directories.map(|directory| directory.join("zoo.cfg")).find(|file| file.exists())
+    directories.map(|directory| directory.join("zoo.cfg"))
 }

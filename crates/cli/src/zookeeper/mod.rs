@@ -9,3 +9,5 @@ pub(crate) mod script;
 pub(crate) mod start;
 pub(crate) mod status;
 pub(crate) mod stop;
+
+pub(crate) use configuration::default_files;

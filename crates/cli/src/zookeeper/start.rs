@@ -26,7 +26,7 @@ use tools::system;
 use tracing::{info, warn};
 use zookeeper::{Config, Environment, ZooKeeper};
 
-use super::configuration::{Configuration, ENVIRONMENT_SCRIPTS, OVERRIDE};
+use super::configuration::{Configuration, ENVIRONMENT_SCRIPTS, OVERRIDE, default_file};
 use crate::server::{self, Control, Launch, Presence, Starter, ZOOKEEPER_PROCESS_NAME};
 
 const DAEMON: OptionSpec =
@@ -64,6 +64,14 @@ pub(crate) fn run(call: &Call, out: &mut dyn Output) -> Result<ExitCode> {
         let _ = writeln!(io::stderr(), "warning: only zkServer.sh reads {}", script.display());
     }
     run_server(&configuration, starter, out)
+}
+
+/// Runs a server as without arguments, but with these environment variables.
+pub(crate) fn run_with_variables(
+    variables: Vec<(String, String)>,
+    out: &mut dyn Output,
+) -> Result<ExitCode> {
+    run_server(&Configuration { file: default_file(), overrides: Vec::new(), variables }, None, out)
 }
 
 /// Runs a server in this process until a signal stops it.

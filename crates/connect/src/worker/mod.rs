@@ -117,6 +117,12 @@ impl Worker {
         }
     }
 
+    /// Completes when [`Self::run`] has started the worker, or when the worker is dropped.
+    pub fn wait_until_started(&self) -> impl Future<Output = ()> + use<> {
+        let mut startup = self.startup.subscribe();
+        async move { _ = startup.wait_for(|it| it.is_complete).await }
+    }
+
     /// Stops all tasks, which commit their offsets, and leaves the group.
     pub async fn stop(self) {
         let services = self.startup.borrow().services.clone();

@@ -1,0 +1,41 @@
+//! `klamm container configure`: the configuration as a file, for the start scripts that pass
+//! cp-kafka's `/etc/kafka/kafka.properties` to `kafka-storage`.
+
+use std::fs::File;
+use std::io::Write;
+use std::os::unix::fs::OpenOptionsExt;
+use std::process::ExitCode;
+
+use anyhow::{Context, Result};
+use tools::call::Call;
+use tools::shell::arguments::OptionSpec;
+use tools::shell::output::Output;
+use tools::system;
+
+use super::machine::RealMachine;
+use super::plan::{Plan, Server};
+use crate::server::Control;
+
+pub(crate) const CONTROL: Control = Control {
+    about: "Writes the properties with which `klamm container run` would start a node, including \
+            passwords, to FILE. For the other roles, it only checks the variables.",
+    options: &[OptionSpec::HELP],
+    operand: "FILE",
+};
+
+pub(crate) fn run(call: &Call, out: &mut dyn Output) -> Result<ExitCode> {
+    let Some((_, files)) = CONTROL.read_with_operands(call, out)? else {
+        return Ok(ExitCode::SUCCESS);
+    };
+    let plan = Plan::new(system::variables(), &RealMachine)?;
+    if let (Server::Node(node), [path]) = (plan.server, &files[..]) {
+        let mut text = String::new();
+        for (key, value) in &node.properties {
+            protocol::properties::append(&mut text, key, value);
+        }
+        let file = File::options().write(true).create(true).truncate(true).mode(0o600).open(path);
+        let written = file.and_then(|mut file| file.write_all(text.as_bytes()));
+        written.with_context(|| format!("write {path}"))?;
+    }
+    Ok(ExitCode::SUCCESS)
+}

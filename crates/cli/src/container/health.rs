@@ -1,0 +1,40 @@
+//! `klamm container health`. It inspects the processes that run, not the variables, so it needs no
+//! credentials and also works with a custom command.
+//!
+//! Invariant: the exit code is 0 or 1, because Docker reserves the others.
+
+use std::fs;
+use std::process::ExitCode;
+
+use anyhow::{Result, ensure};
+use tools::call::Call;
+use tools::shell::arguments::OptionSpec;
+use tools::shell::output::Output;
+
+use crate::server::{self, Control, RunningZooKeeper};
+use crate::zookeeper;
+
+pub(crate) const CONTROL: Control = Control {
+    about: "Exits with 0 if the node, ZooKeeper server or Connect worker of this container is \
+            ready, and with 1 otherwise. Run it as the same user as the server.",
+    options: &[OptionSpec::HELP],
+    operand: "",
+};
+
+pub(crate) fn run(call: &Call, out: &mut dyn Output) -> Result<ExitCode> {
+    if CONTROL.read_with_operands(call, out)?.is_none() {
+        return Ok(ExitCode::SUCCESS);
+    }
+    let ready_count = server::require_all_ready()?;
+    if !RunningZooKeeper::find()?.is_empty() {
+        return zookeeper::status::run(call, out);
+    }
+    ensure!(ready_count > 0 || is_console(), "no server is running");
+    writeln!(out, "ready")?;
+    Ok(ExitCode::SUCCESS)
+}
+
+/// Whether the container's command is `klamm console`, which publishes no state.
+fn is_console() -> bool {
+    fs::read_to_string("/proc/1/cmdline").is_ok_and(|line| line.contains("klamm\0console\0"))
+}

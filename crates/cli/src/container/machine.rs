@@ -1,0 +1,66 @@
+//! The container's files and shell, behind a trait so that plans can be tested without them.
+
+use std::path::Path;
+use std::process::{Command, Stdio};
+use std::{fs, io};
+
+use anyhow::{Context, Result, ensure};
+use rustix::fs::{Access, access};
+
+pub(super) trait Machine {
+    fn read(&self, path: &Path) -> io::Result<Vec<u8>>;
+
+    /// The names in a directory.
+    fn list(&self, path: &Path) -> io::Result<Vec<String>>;
+
+    fn check_writable(&self, path: &Path) -> io::Result<()>;
+
+    /// The owner of a file, as `UID:GID`.
+    fn owner(&self, path: &Path) -> io::Result<String>;
+
+    /// The standard output of a shell command.
+    fn evaluate(&self, command: &str) -> Result<String>;
+
+    /// True also if the file is inaccessible, so that using it fails with the reason.
+    fn may_exist(&self, path: &Path) -> bool {
+        !self.owner(path).is_err_and(|error| is_absent(&error))
+    }
+
+    fn read_text(&self, path: &Path) -> Result<String> {
+        let reading = || format!("read {}", path.display());
+        let bytes = self.read(path).with_context(reading)?;
+        Ok(String::from_utf8_lossy(&config::to_utf8(&bytes).with_context(reading)?).into_owned())
+    }
+}
+
+pub(super) struct RealMachine;
+
+pub(super) fn is_absent(error: &io::Error) -> bool {
+    matches!(error.kind(), io::ErrorKind::NotFound | io::ErrorKind::NotADirectory)
+}
+
+impl Machine for RealMachine {
+    fn read(&self, path: &Path) -> io::Result<Vec<u8>> {
+        fs::read(path)
+    }
+
+    fn list(&self, path: &Path) -> io::Result<Vec<String>> {
+        fs::read_dir(path)?.map(|it| Ok(it?.file_name().to_string_lossy().into_owned())).collect()
+    }
+
+    fn check_writable(&self, path: &Path) -> io::Result<()> {
+        Ok(access(path, Access::WRITE_OK)?)
+    }
+
+    fn owner(&self, path: &Path) -> io::Result<String> {
+        let status = rustix::fs::stat(path)?;
+        Ok(format!("{}:{}", status.st_uid, status.st_gid))
+    }
+
+    fn evaluate(&self, command: &str) -> Result<String> {
+        let output = Command::new("bash").args(["-c", command]).stderr(Stdio::inherit()).output();
+        let output = output.context("start bash")?;
+        ensure!(output.status.success(), "{}", output.status);
+        Ok(String::from_utf8_lossy(&output.stdout).into_owned())
+    }
+}

@@ -1,0 +1,13 @@
+//! `klamm container`: the commands behind the start scripts and the health check of the image.
+//!
+//! `plan` translates the variables and mounts of other images into a configuration. The other
+//! modules carry it out.
+
+pub(crate) mod configure;
+pub(crate) mod health;
+mod init;
+mod machine;
+mod plan;
+pub(crate) mod run;
+mod separate_clusters;
+mod topics;

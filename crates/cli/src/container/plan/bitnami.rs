@@ -1,0 +1,161 @@
+//! The mounted files of Bitnami's image, and its variables for TLS.
+
+use std::path::{Path, PathBuf};
+
+use anyhow::{Context, Result, bail, ensure};
+use security::java_options::{JAAS_FILE, VARIABLE as JAVA_OPTIONS};
+
+use super::environment::Environment;
+use super::node_settings::NodeSettings;
+use super::{bitnami_users, volumes};
+
+const VOLUME: &str = "/bitnami/kafka";
+/// The file that users of wurstmeister's image replace. Unless it is mounted, it is only a sample.
+const SAMPLE_FILE: &str = "/opt/kafka/config/server.properties";
+const CERTIFICATE_PASSWORD: &str = "KAFKA_CERTIFICATE_PASSWORD";
+/// Variables for the choice of ZooKeeper or KRaft, and for the image's own client files.
+const WITHOUT_EFFECT: [&str; 4] = [
+    "KAFKA_CLIENT_LISTENER_NAME",
+    "KAFKA_CLIENT_SASL_MECHANISM",
+    "KAFKA_ENABLE_KRAFT",
+    "KAFKA_MOUNTED_CONF_DIR",
+];
+
+pub(super) fn check_volume(settings: &mut NodeSettings<'_, '_>) -> Result<()> {
+    let (machine, path) = (settings.environment.machine, Path::new(VOLUME));
+    if machine.may_exist(path) && machine.list(path).is_err() {
+        volumes::check(settings.environment, VOLUME)?;
+    }
+    Ok(())
+}
+
+/// Applies a mounted `server.properties`. As in the images, only Bitnami's wins over the variables.
+pub(super) fn apply_file(settings: &mut NodeSettings<'_, '_>) -> Result<()> {
+    let own = find_file(settings.environment, "server.properties");
+    let is_replaced = volumes::is_on_volume(settings.environment.machine, SAMPLE_FILE)
+        && settings.environment.machine.may_exist(Path::new(SAMPLE_FILE));
+    let Some(path) = own.clone().or_else(|| is_replaced.then(|| SAMPLE_FILE.into())) else {
+        return Ok(());
+    };
+    let source = path.display().to_string();
+    ensure!(settings.file.is_none(), "two configuration files are mounted; remove {source}");
+    let reading = || format!("read configuration {source}");
+    let content = settings.environment.machine.read(&path).with_context(reading)?;
+    for (key, mut value) in config::parse_properties(&content).with_context(reading)? {
+        // The lines of a private key would be logged as unknown keys.
+        ensure!(!key.starts_with("-----END"), "{source}: a PEM value spans several lines");
+        if let Some(name) = settings.variable_of(&key).filter(|_| own.is_some()) {
+            settings.supersede(&name, &value, &source)?;
+        }
+        // The image copies the mounted files to this directory.
+        let copied = value.strip_prefix("/opt/bitnami/kafka/config/");
+        if let Some(original) = copied.and_then(|name| find_file(settings.environment, name)) {
+            value = original.display().to_string();
+        }
+        settings.set_default(&key, value);
+    }
+    Ok(())
+}
+
+pub(super) fn apply_security(settings: &mut NodeSettings<'_, '_>) -> Result<()> {
+    check_plaintext_allowed(settings)?;
+    apply_tls(settings)?;
+    let options = settings.environment.get(JAVA_OPTIONS).unwrap_or_default().to_owned();
+    let jaas_file = find_file(settings.environment, "kafka_jaas.conf");
+    if let Some(path) = &jaas_file {
+        settings
+            .environment
+            .set(JAVA_OPTIONS, format!("{options} -D{JAAS_FILE}={}", path.display()));
+    }
+    bitnami_users::apply(settings, jaas_file.is_some())?;
+    for name in WITHOUT_EFFECT {
+        settings.environment.take(name);
+    }
+    Ok(())
+}
+
+fn check_plaintext_allowed(settings: &NodeSettings<'_, '_>) -> Result<()> {
+    let allowed = settings.environment.get("ALLOW_PLAINTEXT_LISTENER").unwrap_or("yes");
+    let is_allowed = ["yes", "true", "1"].contains(&allowed.to_lowercase().as_str());
+    match settings.protocols().into_iter().find(|(_, protocol)| protocol == "PLAINTEXT") {
+        Some((name, _)) if !is_allowed => {
+            bail!("listener {name} is PLAINTEXT, but ALLOW_PLAINTEXT_LISTENER is {allowed}")
+        }
+        _ => Ok(()),
+    }
+}
+
+fn apply_tls(settings: &mut NodeSettings<'_, '_>) -> Result<()> {
+    let mut listeners = settings.protocols();
+    listeners.retain(|_, protocol| protocol.ends_with("SSL"));
+    // A controller often shares its variables with the brokers.
+    let is_broker = settings.has_role("broker");
+    let environment = &mut *settings.environment;
+    let names = ["KAFKA_TLS_", CERTIFICATE_PASSWORD].map(|it| environment.names_with_prefix(it));
+    let names = names.concat();
+    if listeners.is_empty() {
+        for name in names {
+            let is_off = environment.take(&name).is_some_and(|value| value == "none");
+            ensure!(is_off || !is_broker, "{name} is set, but no listener uses SSL or SASL_SSL");
+        }
+        return Ok(());
+    }
+    if names.is_empty() && find_file(environment, "certs").is_none() {
+        return Ok(());
+    }
+    let client_auth = environment.take("KAFKA_TLS_CLIENT_AUTH");
+    settings.set_default("ssl.client.auth", client_auth.as_deref().unwrap_or("required"));
+    for listener in listeners.keys() {
+        let name = format!("KAFKA_TLS_{listener}_CLIENT_AUTH");
+        if let Some(value) = settings.environment.take(&name) {
+            let key = format!("listener.name.{}.ssl.client.auth", listener.to_lowercase());
+            settings.set_default(&key, value);
+        }
+    }
+    apply_stores(settings)
+}
+
+fn apply_stores(settings: &mut NodeSettings<'_, '_>) -> Result<()> {
+    let kind = settings.environment.take("KAFKA_TLS_TYPE").unwrap_or_else(|| "JKS".to_owned());
+    let kind = kind.trim().to_uppercase();
+    ensure!(kind == "JKS" || kind == "PEM", "KAFKA_TLS_TYPE is JKS or PEM, not `{kind}`");
+    if let Some(path) = settings.environment.take("KAFKA_TLS_TRUSTSTORE_FILE") {
+        settings.set_default("ssl.truststore.location", path);
+    }
+    let password = settings.environment.take(CERTIFICATE_PASSWORD);
+    if let Some(password) = &password {
+        settings.set_default("ssl.key.password", password);
+    }
+    for store in ["keystore", "truststore"] {
+        let key = |name: &str| format!("ssl.{store}.{name}");
+        settings.set_default(&key("type"), &kind);
+        if let Some(password) = password.as_ref().filter(|_| kind == "JKS") {
+            settings.set_default(&key("password"), password);
+        }
+        if ["location", "key", "certificates"].iter().any(|it| settings.get(&key(it)).is_some()) {
+            continue;
+        }
+        let find = |extension: &str| {
+            let name = format!("certs/kafka.{store}.{extension}");
+            let path = find_file(settings.environment, &name);
+            path.with_context(|| format!("TLS needs the file {VOLUME}/config/{name}"))
+        };
+        let path = find(&kind.to_lowercase())?;
+        if kind == "PEM" && store == "keystore" {
+            let machine = settings.environment.machine;
+            let private_key = machine.read_text(&find("key")?)?;
+            settings.set("ssl.keystore.key", private_key);
+            settings.set("ssl.keystore.certificate.chain", machine.read_text(&path)?);
+        } else {
+            settings.set(&key("location"), path.display().to_string());
+        }
+    }
+    Ok(())
+}
+
+fn find_file(environment: &Environment<'_>, name: &str) -> Option<PathBuf> {
+    let mounted = environment.get("KAFKA_MOUNTED_CONF_DIR").unwrap_or("/bitnami/kafka/config");
+    let directories = [mounted, "/opt/bitnami/kafka/config"];
+    let mut paths = directories.into_iter().map(|directory| Path::new(directory).join(name));
+    paths.find(|path| environment.machine.may_exist(path))
+}

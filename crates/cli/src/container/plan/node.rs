@@ -1,0 +1,181 @@
+//! The plan for a broker or a controller: the defaults of the image, and its log directory.
+
+use std::collections::BTreeMap;
+use std::path::Path;
+
+use anyhow::{Context, Result, ensure};
+use client::admin::NewTopic;
+
+use super::environment::{Environment, mentions_security};
+use super::node_settings::{NodeSettings, is_broker_key, key_of_variable};
+use super::{bitnami, volumes, wurstmeister};
+
+/// Confluent's, Bitnami's, wurstmeister's without the host name, Apache's two, and that of
+/// `server start`.
+const LOG_DIRECTORIES: [&str; 6] = [
+    "/var/lib/kafka/data",
+    "/bitnami/kafka/data",
+    "/kafka/kafka-logs",
+    "/tmp/kraft-combined-logs",
+    "/tmp/kafka-logs",
+    "/var/lib/kafka/klamm-data",
+];
+const INIT_SCRIPTS: &str = "/docker-entrypoint-initdb.d";
+const AUTHORIZER: &str = "authorizer.class.name";
+const ZOOKEEPER_AUTHORIZERS: [&str; 2] =
+    ["kafka.security.authorizer.AclAuthorizer", "kafka.security.auth.SimpleAclAuthorizer"];
+
+pub(crate) struct NodePlan {
+    /// The keys that no variable of the node's own expresses, as `key=value`.
+    pub(crate) overrides: Vec<String>,
+    /// The complete configuration.
+    pub(crate) properties: BTreeMap<String, String>,
+    pub(crate) topics: Vec<NewTopic>,
+    /// The ZooKeeper in which to look for brokers that were meant to be in the same cluster.
+    pub(crate) zookeeper: Option<String>,
+}
+
+impl NodePlan {
+    pub(super) fn new(environment: &mut Environment<'_>) -> Result<Self> {
+        refuse_init_scripts(environment)?;
+        read_value_files(environment)?;
+        let mut settings = NodeSettings::new(environment)?;
+        // First, so that a volume of another user is reported as such.
+        bitnami::check_volume(&mut settings)?;
+        bitnami::apply_file(&mut settings)?;
+        wurstmeister::apply(&mut settings)?;
+        let topics = wurstmeister::take_topics(settings.environment)?;
+        let zookeeper = replace_zookeeper(&mut settings);
+        listen_on_all_addresses(&mut settings);
+        settings.escape_listener_names();
+        bitnami::apply_security(&mut settings)?;
+        choose_log_directories(&mut settings)?;
+        keep_static_voter(&mut settings);
+        Ok(Self {
+            overrides: settings.overrides(),
+            properties: settings.resolve()?,
+            topics,
+            zookeeper,
+        })
+    }
+}
+
+/// Such scripts edit the generated configuration file, often to add security.
+fn refuse_init_scripts(environment: &Environment<'_>) -> Result<()> {
+    let names = environment.machine.list(Path::new(INIT_SCRIPTS)).unwrap_or_default();
+    let has_scripts = names.iter().any(|name| name.ends_with(".sh"));
+    ensure!(
+        !has_scripts && environment.get("CUSTOM_INIT_SCRIPT").is_none(),
+        "scripts in {INIT_SCRIPTS} and CUSTOM_INIT_SCRIPT are not supported; run them from the \
+         container's command, followed by `exec /etc/kafka/docker/run`"
+    );
+    Ok(())
+}
+
+/// Replaces each `NAME_FILE` by `NAME` with the content of the file, for Docker's secrets.
+fn read_value_files(environment: &mut Environment<'_>) -> Result<()> {
+    for name in ["KAFKA_", "KLAMM_"].map(|it| environment.names_with_prefix(it)).concat() {
+        let Some(target) = name.strip_suffix("_FILE") else { continue };
+        if !target.ends_with("_TLS_TRUSTSTORE") && !is_broker_key(&key_of_variable(&name)) {
+            let path = environment.take(&name).unwrap_or_default();
+            let text = environment.machine.read_text(Path::new(&path)).context(name.clone())?;
+            let value = text.trim_end_matches(['\r', '\n']);
+            ensure!(!value.is_empty(), "{name}: {path} is empty");
+            environment.set(target, value);
+        }
+    }
+    Ok(())
+}
+
+/// Adapts the settings of Kafka with ZooKeeper, and returns [`NodePlan::zookeeper`].
+fn replace_zookeeper(settings: &mut NodeSettings<'_, '_>) -> Option<String> {
+    if settings.get("broker.id") == Some("-1") {
+        settings.take("broker.id");
+    }
+    if settings.get(AUTHORIZER).is_some_and(|class| ZOOKEEPER_AUTHORIZERS.contains(&class)) {
+        settings.set(AUTHORIZER, "org.apache.kafka.metadata.authorizer.StandardAuthorizer");
+        let warning = "using StandardAuthorizer instead of AclAuthorizer: ACLs that are stored in \
+                       ZooKeeper do not apply";
+        settings.environment.warnings.push(warning.to_owned());
+    }
+    let is_secured = settings.get("zookeeper.protocol").is_some_and(mentions_security)
+        || ["zookeeper.ssl.client.enable", "zookeeper.set.acl"]
+            .iter()
+            .any(|key| settings.get(key).is_some_and(|it| it.eq_ignore_ascii_case("true")));
+    let connect_string = settings.get("zookeeper.connect")?.to_owned();
+    (!is_secured && settings.controllers().is_empty()).then_some(connect_string)
+}
+
+/// The node binds the advertised ports on all addresses.
+fn listen_on_all_addresses(settings: &mut NodeSettings<'_, '_>) {
+    if settings.file.is_none() && settings.get("listeners").is_none() && settings.has_role("broker")
+    {
+        // Without peers, the clients are those behind `docker run -p 9092:9092`.
+        let is_alone =
+            settings.controllers().is_empty() && settings.get("zookeeper.connect").is_none();
+        let host = if is_alone { "localhost" } else { "" };
+        settings.set_default("advertised.listeners", format!("PLAINTEXT://{host}:9092"));
+    }
+}
+
+fn choose_log_directories(settings: &mut NodeSettings<'_, '_>) -> Result<()> {
+    let machine = settings.environment.machine;
+    let of_hosts = wurstmeister::log_directories(machine);
+    let candidates = LOG_DIRECTORIES.into_iter().chain(of_hosts.iter().map(String::as_str));
+    let mut candidates = Vec::from_iter(candidates);
+    // Apache's image reads this variable as `log.dir`; for the others it is no data directory.
+    let log_dir = settings.environment.take("KAFKA_LOG_DIR");
+    if let Some(log_dir) = log_dir.as_deref() {
+        let is_formatted = machine.may_exist(&Path::new(log_dir).join("meta.properties"));
+        let is_apache = settings.environment.get("KAFKA_PROCESS_ROLES").is_some();
+        if is_formatted || is_apache && !volumes::has_data(machine, log_dir) {
+            candidates.retain(|it| Path::new(it) != Path::new(log_dir));
+            candidates.insert(0, log_dir);
+        }
+    }
+    let chosen = match settings.get("log.dirs").or(settings.get("log.dir")) {
+        Some(configured) => configured.to_owned(),
+        None => volumes::choose(machine, &candidates, "KAFKA_LOG_DIRS")?.to_owned(),
+    };
+    settings.set_default("log.dirs", &chosen);
+    let mut used = settings.list("log.dirs");
+    let has_spares = used.len() > 1;
+    used.extend(settings.list("metadata.log.dir"));
+    used.dedup();
+    for directory in &used {
+        match volumes::check(settings.environment, directory) {
+            // The node decides whether it can run without one of several disks.
+            Err(error) if has_spares => settings.environment.warnings.push(error.to_string()),
+            checked => checked?,
+        }
+    }
+    candidates.retain(|candidate| !used.iter().any(|it| Path::new(it).starts_with(candidate)));
+    for unused in candidates.into_iter().filter(|it| volumes::has_data(machine, it)) {
+        let warning = format!("{unused} has data that is not used, because log.dirs is {chosen}");
+        settings.environment.warnings.push(warning);
+    }
+    Ok(())
+}
+
+/// Without variables, Apache's and Bitnami's images configure a static quorum of one node. Their
+/// metadata log therefore names no voter.
+fn keep_static_voter(settings: &mut NodeSettings<'_, '_>) {
+    if let Some(id) = sole_static_voter(settings).filter(|_| settings.controllers().is_empty()) {
+        let listeners = settings.list("listeners");
+        let controller = listeners.iter().find(|it| it.starts_with("CONTROLLER:"));
+        let port = controller.and_then(|it| it.rsplit(':').next()).unwrap_or("9093");
+        settings.set("controller.quorum.voters", format!("{id}@localhost:{port}"));
+    }
+}
+
+fn sole_static_voter(settings: &NodeSettings<'_, '_>) -> Option<i64> {
+    let directories = [settings.list("metadata.log.dir"), settings.list("log.dirs")].concat();
+    let path =
+        Path::new(directories.first()?).join(quorum::METADATA_DIRECTORY).join("quorum-state");
+    let state = settings.environment.machine.read(&path).ok()?;
+    let state: serde_json::Value = serde_json::from_slice(&state).ok()?;
+    match &state["currentVoters"].as_array()?[..] {
+        [voter] => voter["voterId"].as_i64(),
+        _ => None,
+    }
+}

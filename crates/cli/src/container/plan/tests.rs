@@ -1,0 +1,185 @@
+//! Plans for given variables and files.
+
+use std::io::{self, ErrorKind};
+use std::path::Path;
+
+use security::jaas::LoginContext;
+
+use super::*;
+
+const MOUNTS: &str = "/proc/self/mounts";
+
+/// Paths with their contents. Directories are implied.
+struct Files<'a>(&'a [(&'a str, &'a str)]);
+
+impl Machine for Files<'_> {
+    fn read(&self, path: &Path) -> io::Result<Vec<u8>> {
+        let file = self.0.iter().find(|(name, _)| Path::new(name) == path);
+        Ok(file.ok_or(ErrorKind::NotFound)?.1.into())
+    }
+
+    fn list(&self, path: &Path) -> io::Result<Vec<String>> {
+        let below = self.0.iter().filter_map(|(name, _)| Path::new(name).strip_prefix(path).ok());
+        Ok(below.filter_map(|rest| Some(rest.iter().next()?.to_str()?.to_owned())).collect())
+    }
+
+    fn check_writable(&self, _: &Path) -> io::Result<()> {
+        Ok(())
+    }
+
+    fn owner(&self, path: &Path) -> io::Result<String> {
+        let exists = self.0.iter().any(|(name, _)| Path::new(name).starts_with(path));
+        exists.then(|| "0:0".to_owned()).ok_or(ErrorKind::NotFound.into())
+    }
+
+    fn evaluate(&self, command: &str) -> Result<String> {
+        Ok(command.replace("echo-", ""))
+    }
+}
+
+/// The role, properties, variables and warnings as lines, or else the error.
+fn describe(variables: &str, files: &[(&str, &str)]) -> String {
+    let pairs = variables.split_whitespace().map(|pair| pair.split_once('=').unwrap());
+    let variables = pairs.map(|(name, value)| (name.to_owned(), value.to_owned())).collect();
+    let plan = match Plan::new(variables, &Files(files)) {
+        Ok(plan) => plan,
+        Err(error) => return format!("error: {error:#}"),
+    };
+    let (role, properties) = match &plan.server {
+        Server::Node(node) => ("node", Vec::from_iter(node.properties.clone())),
+        Server::ZooKeeper => ("zookeeper", Vec::new()),
+        Server::Worker(map) => {
+            ("worker", map.iter().map(|it| (it.0.into(), it.1.into())).collect())
+        }
+    };
+    let lines = properties.iter().chain(&plan.variables).map(|it| format!("{}={}\n", it.0, it.1));
+    format!("role={role}\n{}{}", lines.collect::<String>(), plan.warnings.join("\n"))
+}
+
+#[track_caller]
+fn check_with(variables: &str, files: &[(&str, &str)], expected: &str) {
+    let text = describe(variables, files);
+    assert!(text.contains(expected), "{text}");
+}
+
+#[track_caller]
+fn check(variables: &str, expected: &str) {
+    check_with(variables, &[], expected);
+}
+
+#[test]
+fn the_variables_decide_the_role() {
+    check("", "role=node");
+    check("ZOOKEEPER_CLIENT_PORT=2181 KAFKA_OPTS=-Da=b", "role=zookeeper");
+    check("ALLOW_ANONYMOUS_LOGIN=yes", "role=zookeeper");
+    check("KLAMM_ROLE=zookeeper KAFKA_BROKER_ID=1", "role=zookeeper");
+    check_with("", &[("/conf/zoo.cfg", "")], "role=zookeeper");
+    check("CONNECT_BOOTSTRAP_SERVERS=a:1 CONNECT_REST_PORT=80", "listeners=http://:80\n");
+    check("BOOTSTRAP_SERVERS=a:1 CONFIG_STORAGE_TOPIC=c", "config.storage.topic=c\n");
+    check("CONNECT_GROUP_ID=g", "error: a Connect worker needs");
+    check("ZOOKEEPER_CLIENT_PORT=1 KAFKA_BROKER_ID=1", "node because KAFKA_BROKER_ID is set");
+    check("KLAMM_ROLE=x", "error: KLAMM_ROLE");
+}
+
+#[test]
+fn kubernetes_service_links_configure_nothing() {
+    let links = "CONNECT_SERVICE_HOST=a CONNECT_PORT_8083_TCP_PORT=8083 KAFKA_PORT=tcp://a:1 \
+                 ZOOKEEPER_CLIENT_PORT=tcp://a:2 KAFKA_TLS_SERVICE_PORT=1";
+    check(links, "\nlisteners=PLAINTEXT://:9092,CONTROLLER://127.0.0.1:9093\n");
+}
+
+#[test]
+fn empty_values_and_quotes_are_dropped_unless_they_mean_something() {
+    check("KAFKA_LOG_DIRS= ZOOKEEPER_CLIENT_PORT=''", "log.dirs=/var/lib/kafka/data\n");
+    check("KAFKA_NODE_ID=\"7\"", "node.id=7\n");
+    check("KAFKA_SSL_ENDPOINT_IDENTIFICATION_ALGORITHM=\"\"", "identification.algorithm=\n");
+    check("KAFKA_SSL_KEY_PASSWORD='a'", "ssl.key.password='a'\n");
+}
+
+#[test]
+fn data_wins_over_an_empty_volume_and_is_never_passed_over_silently() {
+    let volume = (MOUNTS, "a / overlay rw\nb /bitnami ext4 rw\nc /tmp tmpfs rw\n");
+    let apache = ("/tmp/kafka-logs/meta.properties", "");
+    let wurstmeister = ("/kafka/kafka-logs-abc/meta.properties", "");
+    let lost = ("/var/lib/kafka/data/lost+found", "");
+    check_with("", &[volume, lost], "log.dirs=/bitnami/kafka/data\n");
+    check_with("", &[volume, apache], "/tmp/kafka-logs is not on a volume");
+    check_with("KAFKA_LOG_DIR=/logs", &[wurstmeister], "log.dirs=/kafka/kafka-logs-abc\n");
+    check_with("KAFKA_LOG_DIR=/a", &[("/a/meta.properties", "")], "log.dirs=/a\n");
+    check_with("", &[apache, wurstmeister], "error: both /tmp/kafka-logs and /kafka/");
+    check_with("KAFKA_LOG_DIRS=/a", &[apache], "/tmp/kafka-logs has data that is not used");
+}
+
+#[test]
+fn a_later_volume_does_not_hide_zookeepers_log() {
+    let volumes = (MOUNTS, "a /data ext4 rw\nb /datalog ext4 rw\n");
+    check_with("ZOO_MY_ID=1", &[volumes], "ZOO_DATA_DIR=/data\nZOO_DATA_LOG_DIR=/datalog\n");
+    check_with("ZOO_MY_ID=1", &[volumes, ("/data/version-2", "")], "ZOO_DATA_LOG_DIR=/data\n");
+}
+
+#[test]
+fn log4j_levels_are_translated() {
+    let levels = "KAFKA_LOG4J_ROOT_LOGLEVEL=DEBUG KAFKA_LOG4J_LOGGERS=kafka.controller=FATAL,a=b";
+    check(levels, "KLAMM_LOG=debug,broker::controller=error\n");
+    check(levels, "invalid log level `a=b`");
+    check("KAFKA_LOG4J_ROOT_LOGLEVEL=DEBUG KLAMM_LOG=warn", "KLAMM_LOG=warn\n");
+}
+
+#[test]
+fn hosts_ports_and_commands_become_settings() {
+    check("KAFKA_ADVERTISED_HOST_NAME=h KAFKA_PORT=1", "advertised.listeners=PLAINTEXT://h:1\n");
+    check("HOSTNAME_COMMAND=echo-h KAFKA_BROKER_RACK=_{HOSTNAME_COMMAND}", "broker.rack=h\n");
+    check("KAFKA_NODE_ID_COMMAND=echo-", "error: run KAFKA_NODE_ID_COMMAND");
+    check("KAFKA_BROKER_ID=-1", "node.id=1\n");
+    check("KAFKA_CREATE_TOPICS=a:1:1,b:x", "error: KAFKA_CREATE_TOPICS: `b:x`");
+}
+
+#[test]
+fn a_security_variable_that_cannot_be_applied_is_refused() {
+    for variables in [
+        "KAFKA_SSL_CLIENT_AUTHENTICATION=required",
+        "KAFKA_LISTENER_NAME_A_B_SSL_CLIENTAUTH=required",
+        "KAFKA_CLIENT_USERS=a KAFKA_CLIENT_PASSWORDS=hunter2",
+        "KAFKA_LISTENERS=SASL_PLAINTEXT://:1 KAFKA_CLIENT_USERS=a KAFKA_CLIENT_PASSWORDS=",
+        "KAFKA_CERTIFICATE_PASSWORD=hunter2",
+        "KAFKA_CLIENT_PASSWORDS_FILE=/missing",
+        "KAFKA_LISTENERS=SSL://:1 KAFKA_TLS_TYPE=PEM",
+        "KAFKA_LISTENERS=PLAINTEXT://:1 KAFKA_CFG_LISTENERS=SSL://:1",
+        "ALLOW_PLAINTEXT_LISTENER=no",
+        "CUSTOM_INIT_SCRIPT=true",
+    ] {
+        let text = describe(variables, &[]);
+        assert!(text.starts_with("error: ") && !text.contains("hunter2"), "{variables}: {text}");
+    }
+    let file = [("/bitnami/kafka/config/server.properties", "ssl.client.auth=none")];
+    check_with("KAFKA_CFG_SSL_CLIENT_AUTH=required", &file, "contradicts /bitnami/kafka/config");
+}
+
+#[test]
+fn underscores_in_a_listeners_name_need_no_escape() {
+    let with = |name| format!("KAFKA_LISTENERS=A://:1,A_SSL://:2 KAFKA_LISTENER_NAME_{name}=x");
+    check(&with("A_SSL_CLIENT_AUTH"), "name.a.ssl.client.auth=x");
+    check(&with("A_SSL_SSL_CLIENT_AUTH"), "name.a_ssl.ssl.client.auth=x");
+    check(&with("A_SSL_SCRAM_SHA_256_SASL_JAAS_CONFIG"), "a_ssl.scram-sha-256.sasl.jaas.config=x");
+}
+
+#[test]
+fn bitnamis_certificates_require_client_authentication_by_default() {
+    let files = [
+        ("/opt/bitnami/kafka/config/certs/kafka.keystore.jks", ""),
+        ("/bitnami/kafka/config/certs/kafka.truststore.jks", ""),
+    ];
+    let variables = "KAFKA_CFG_LISTENERS=SSL://:1";
+    check_with(variables, &files, "ssl.client.auth=required\n");
+    check_with(variables, &files[..1], "error: TLS needs the file");
+}
+
+#[test]
+fn bitnamis_users_keep_their_special_characters() {
+    let variables = "KAFKA_LISTENERS=SASL_PLAINTEXT://:1 KAFKA_CLIENT_USERS=a@b \
+                     KAFKA_CLIENT_PASSWORDS_FILE=/secret";
+    let text = describe(variables, &[("/secret", "p\"\\n\n")]);
+    let jaas = text.lines().find_map(|line| line.split_once(".plain.sasl.jaas.config="));
+    let users = LoginContext::parse(jaas.unwrap().1).unwrap().plain_users();
+    assert_eq!((users.len(), users["a@b"].reveal().as_str()), (1, "p\"\\n"));
+}

@@ -1,0 +1,70 @@
+//! The directories of a ZooKeeper server. The server reads the other variables itself.
+//!
+//! The server takes a directory that exists for a volume, but in the image all of them exist.
+
+use std::path::Path;
+
+use ::zookeeper::{Sources, has_image_variables};
+use anyhow::Result;
+
+use super::environment::Environment;
+use super::volumes;
+use crate::zookeeper::default_files;
+
+const DATA_VARIABLE: &str = "ZOO_DATA_DIR";
+const LOG_VARIABLE: &str = "ZOO_DATA_LOG_DIR";
+/// Confluent's, the official image's, Bitnami's, wurstmeister's, and that of `zookeeper start`.
+const DATA_DIRECTORIES: [&str; 5] = [
+    "/var/lib/zookeeper/data",
+    "/data",
+    "/bitnami/zookeeper/data",
+    "/opt/zookeeper-3.4.13/data",
+    "/var/lib/kafka/klamm-zookeeper-data",
+];
+const LOG_DIRECTORIES: [&str; 2] = ["/var/lib/zookeeper/log", "/datalog"];
+
+pub(super) fn is_configured(environment: &Environment<'_>) -> bool {
+    let variables = &environment.variables();
+    let read = &|path: &Path| environment.machine.read(path);
+    has_file(environment)
+        || has_image_variables(&Sources { file: None, overrides: &[], variables, read })
+}
+
+pub(super) fn choose_directories(environment: &mut Environment<'_>) -> Result<()> {
+    if has_file(environment) {
+        return Ok(());
+    }
+    let machine = environment.machine;
+    let data = match configured(environment, DATA_VARIABLE, "dataDir") {
+        Some(data) => data,
+        None => volumes::choose(machine, &DATA_DIRECTORIES, DATA_VARIABLE)?.to_owned(),
+    };
+    let log = match configured(environment, LOG_VARIABLE, "dataLogDir") {
+        Some(log) => log,
+        None => {
+            let log = volumes::choose(machine, &LOG_DIRECTORIES, LOG_VARIABLE)?;
+            // A volume that is added later must not hide the log in the data directory.
+            let is_new = volumes::is_on_volume(machine, log) && !volumes::has_data(machine, &data);
+            if is_new || volumes::has_data(machine, log) { log.to_owned() } else { data.clone() }
+        }
+    };
+    volumes::check(environment, &data)?;
+    if log != data {
+        volumes::check(environment, &log)?;
+    }
+    environment.set(DATA_VARIABLE, data);
+    environment.set(LOG_VARIABLE, log);
+    Ok(())
+}
+
+fn configured(environment: &Environment<'_>, variable: &str, key: &str) -> Option<String> {
+    let mut extra = environment.get("ZOO_CFG_EXTRA").unwrap_or_default().split_whitespace();
+    let value = extra.find_map(|entry| entry.strip_prefix(key)?.strip_prefix('='));
+    let value = value.or(environment.get(variable)).or(environment.get(&format!("ZOO_CFG_{key}")));
+    value.map(str::to_owned)
+}
+
+fn has_file(environment: &Environment<'_>) -> bool {
+    let mut files = default_files(|name| environment.get(name).map(Into::into));
+    files.any(|file| environment.machine.may_exist(&file))
+}

@@ -1,0 +1,50 @@
+//! Creates the topics of `KAFKA_CREATE_TOPICS` in the background. Existing topics are not changed.
+
+use std::thread;
+use std::time::Duration;
+
+use anyhow::Result;
+use client::Admin;
+use client::admin::NewTopic;
+use config::BrokerConfig;
+use protocol::ErrorCode;
+use tracing::{error, info, warn};
+
+use crate::server;
+
+const BACKOFF_MIN: Duration = Duration::from_millis(250);
+const BACKOFF_MAX: Duration = Duration::from_secs(60);
+
+pub(super) fn start_creation(mut topics: Vec<NewTopic>, config: BrokerConfig) {
+    thread::spawn(move || {
+        let mut backoff = BACKOFF_MIN;
+        while let Err(error) = create(&mut topics, &config) {
+            warn!("create the topics of KAFKA_CREATE_TOPICS: {error:#}; retrying");
+            thread::sleep(backoff);
+            backoff = BACKOFF_MAX.min(backoff * 2);
+        }
+    });
+}
+
+/// Leaves in `topics` those to retry, and fails if there are any.
+fn create(topics: &mut Vec<NewTopic>, config: &BrokerConfig) -> Result<()> {
+    let builder = server::own_cluster(config)?;
+    let outcomes = tools::cluster::run(async {
+        Ok(Admin::new(&builder.connect().await?)?.create_topics(topics).await)
+    })?;
+    let mut result = Ok(());
+    for (name, outcome) in outcomes {
+        match outcome.map_err(|error| (error.code(), error)) {
+            Ok(()) => info!("created topic {name} of KAFKA_CREATE_TOPICS"),
+            Err((Some(ErrorCode::TOPIC_ALREADY_EXISTS), _)) => {}
+            // The other brokers may still be starting.
+            Err((None | Some(ErrorCode::INVALID_REPLICATION_FACTOR), error)) => {
+                result = Err(error.into());
+                continue;
+            }
+            Err((_, error)) => error!("create topic {name} of KAFKA_CREATE_TOPICS: {error}"),
+        }
+        topics.retain(|topic| topic.name != name);
+    }
+    result
+}

@@ -1,0 +1,25 @@
+//! The readiness of the nodes and Connect workers that this user runs, for health checks.
+
+use anyhow::{Result, ensure};
+use tools::system;
+
+use super::presence::{self, PROCESS_NAME, WORKER_PROCESS_NAME};
+use super::running;
+use super::statement::Phase;
+
+/// Returns the number of nodes and workers.
+///
+/// # Errors
+/// When one of them is not ready.
+pub(crate) fn require_all_ready() -> Result<usize> {
+    let scope = presence::scope(&system::variables());
+    let mut count = 0;
+    for (kind, name) in [("node", PROCESS_NAME), ("worker", WORKER_PROCESS_NAME)] {
+        for process in running::find_named(name, &scope)? {
+            let phase = process.statement.phase;
+            ensure!(phase == Phase::Ready, "the {kind} is {phase}");
+            count += 1;
+        }
+    }
+    Ok(count)
+}

@@ -1,0 +1,3 @@
+#!/bin/bash
+# Bitnami's entry point, for custom commands that call it. run.sh needs no setup.
+exec "$@"
