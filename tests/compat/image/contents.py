@@ -1,0 +1,25 @@
+"""The image's configuration, and the files that scripts and health checks expect in it."""
+
+from containers import Engine, Spec
+from waiting import expect
+
+COMMANDS = {
+    "nc -z localhost 9092 && echo open": "open",
+    "</dev/tcp/localhost/9092 && echo open": "open",
+    "TZ=Asia/Tokyo date -d @0 +%H": "09",
+    "word=größe; echo ${#word}": "5",
+    "find /etc /opt /usr -type f -perm /6000": "",
+    "find /usr ! -type l -perm /022": "",
+    "for package in $(ls /var/lib/dpkg/status.d); do test -s /usr/share/doc/$package/copyright || echo $package; done": "",
+}
+TOOLS = ["/bin/kafka-topics", "/opt/kafka/bin/kafka-topics.sh", "/opt/bitnami/kafka/bin/kafka-topics.sh", "kafka-topics.sh"]
+
+
+def check(engine: Engine) -> None:
+    expect("entry point", engine.image.config.get("Entrypoint") or [], [])
+    broker = engine.run(Spec("broker", user="54321"))
+    broker.wait_until_healthy()
+    for command, output in COMMANDS.items():
+        expect(command, broker.exec("sh", "-c", command).strip(), output)
+    for tool in TOOLS:
+        broker.exec(tool, "--bootstrap-server", "localhost:9092", "--list")
