@@ -29,7 +29,6 @@ use crate::append::{
 use crate::config::{ConsumerGroupSettings, GroupConfig};
 use crate::events::{GroupEvents, PatternFailure};
 use crate::group::ClassicGroup;
-use crate::group::state::GroupState;
 use crate::history::Histories;
 use crate::names::GroupId;
 use crate::offsets::deleted_topics::TopicCleanup;
@@ -517,13 +516,7 @@ impl Coordinator {
             }
             Some(_) => {}
         }
-        match self.groups.get(id) {
-            Some(group) if matches!(group.state(), GroupState::Stable | GroupState::Empty) => {
-                self.histories.complete(now, id, group.generation());
-            }
-            Some(_) => {}
-            None => self.update_consumer_history(now, id),
-        }
+        self.update_history(now, id);
     }
 
     /// Creates the live group of one in the replicated state.

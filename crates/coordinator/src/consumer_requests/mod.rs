@@ -19,6 +19,7 @@ use crate::append::Continuation;
 use crate::config::{ConsumerGroupConfig, OwnGroupTimes};
 use crate::consumer_group::draft::Draft;
 use crate::coordinator::Coordinator;
+use crate::group::state::GroupState;
 use crate::names::GroupId;
 use crate::record::Record;
 use crate::response::{Response, Waiter};
@@ -97,7 +98,7 @@ impl Coordinator {
             records
         });
         self.append(now, vec![id.clone()], records, Continuation::Nothing, parked);
-        self.update_consumer_history(now, id);
+        self.update_history(now, id);
     }
 
     fn record_triggers(&mut self, now: Now, id: &GroupId, draft: &mut Draft) {
@@ -106,18 +107,21 @@ impl Coordinator {
         }
     }
 
-    /// Ends the rebalance in the history once all members have reconciled. Drops the history of a
-    /// group whose first records have failed.
-    pub(crate) fn update_consumer_history(&mut self, now: Now, id: &GroupId) {
-        match self.uncommitted.consumer_group(id.as_str()) {
-            Some(group) => {
-                let history = self.histories.in_progress(id);
-                if let Some(epoch) = history.and_then(|it| group.settled_epoch(&mut it.awaited)) {
-                    self.histories.complete(now, id, epoch);
-                }
+    /// Ends the rebalance in the history if the group, of either protocol, is stable or empty.
+    /// Drops the history of a group whose first records have failed.
+    pub(crate) fn update_history(&mut self, now: Now, id: &GroupId) {
+        let epoch = match (self.uncommitted.consumer_group(id.as_str()), self.groups.get(id)) {
+            (Some(group), _) => {
+                self.histories.in_progress(id).and_then(|it| group.settled_epoch(&mut it.awaited))
             }
-            None if self.groups.contains_key(id) => {}
-            None => self.histories.remove(id),
+            (None, Some(group)) => {
+                let is_settled = matches!(group.state(), GroupState::Stable | GroupState::Empty);
+                is_settled.then(|| group.generation())
+            }
+            (None, None) => return self.histories.remove(id),
+        };
+        if let Some(epoch) = epoch {
+            self.histories.complete(now, id, epoch);
         }
     }
 }

@@ -67,6 +67,7 @@ impl Coordinator {
         let records = records.chain([Ok(classic_group)]).collect();
         self.append(now, vec![id.clone()], records, Continuation::Nothing, parked);
         self.revive_group(now, id);
+        self.update_history(now, id);
     }
 
     /// The record of the classic group that follows a decision, if only members with that protocol

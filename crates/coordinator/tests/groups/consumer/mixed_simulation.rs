@@ -400,6 +400,21 @@ fn a_member_that_keeps_its_partitions_when_it_is_removed_gets_in_again() {
     simulation.settle();
 }
 
+#[test]
+fn a_downgrade_to_a_stable_classic_group_ends_the_rebalance_in_the_history() {
+    let restart = |index, is_classic, leaves| Step::Restart { index, is_classic, leaves };
+    let mut simulation = Simulation::new(false);
+    simulation.take(&restart(0, false, false));
+    for index in [0, 1, 1, 0, 0] {
+        simulation.take(&Step::Act(index));
+    }
+    simulation.take(&Step::Move { index: 2, is_written: false });
+    simulation.take(&restart(1, false, true));
+    simulation.take(&restart(0, true, false));
+    simulation.take(&Step::Act(2));
+    simulation.settle();
+}
+
 proptest! {
     #![proptest_config(ProptestConfig {
         cases: 100,
