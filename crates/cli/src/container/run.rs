@@ -39,7 +39,7 @@ pub(crate) fn run(call: &Call, out: &mut dyn Output) -> Result<ExitCode> {
     match server {
         Server::Node(node) => {
             let overrides = node.overrides.clone();
-            let arguments = StartArguments { file: None, overrides, console_port: None };
+            let arguments = StartArguments { overrides, ..StartArguments::default() };
             server::run_node(&arguments, &variables, &|config| complete_start(&node, config), out)
         }
         Server::ZooKeeper => zookeeper::start::run_with_variables(variables, out),

@@ -17,6 +17,7 @@ const OPTIONS: &[OptionSpec] = &[
     ),
     PORT,
     DATA,
+    FORMAT_ONCE,
     CONSOLE,
     CONSOLE_PORT,
     OptionSpec::flag(
@@ -41,6 +42,13 @@ const DATA: OptionSpec = OptionSpec::optional(
     "Without a file: the log directory. Default: ./klamm-data.",
 );
 
+const FORMAT_ONCE: OptionSpec = OptionSpec::optional(
+    "format-once",
+    "MARKER",
+    "For services: unless the file MARKER exists, format empty log directories and create it. A \
+     node that is not its cluster's only controller needs the variable CLUSTER_ID.",
+);
+
 const ABOUT: &str = "Starts a node as a broker, a controller or both. Without a configuration file \
                      or KAFKA_* variables, it is a single node on 127.0.0.1 with its data in \
                      ./klamm-data.";
@@ -56,7 +64,7 @@ pub(crate) enum Parsed {
 }
 
 /// Where the configuration comes from.
-#[derive(Debug, Clone, PartialEq, Eq)]
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub(crate) struct StartArguments {
     /// The `server.properties`, if there is one.
     pub(crate) file: Option<PathBuf>,
@@ -64,6 +72,8 @@ pub(crate) struct StartArguments {
     pub(crate) overrides: Vec<String>,
     /// The port of the web console, if one is to be started.
     pub(crate) console_port: Option<u16>,
+    /// The file of `--format-once`.
+    pub(crate) format_marker: Option<PathBuf>,
 }
 
 pub(crate) const GRAMMAR: Grammar = Grammar::of_options(ABOUT, OPTIONS).with_operands("[FILE]");
@@ -118,7 +128,8 @@ pub(crate) fn parse(program: &str, arguments: &[String]) -> Result<Parsed, Usage
     overrides.extend(parsed.values.all("override").map(str::to_owned));
     let console_port =
         consoles::requested_port(&parsed.values).map_err(|cause| error(cause.to_string()))?;
-    let arguments = StartArguments { file, overrides, console_port };
+    let format_marker = parsed.values.last(FORMAT_ONCE.long).map(PathBuf::from);
+    let arguments = StartArguments { file, overrides, console_port, format_marker };
     Ok(match parsed.values.has("daemon") {
         true => Parsed::Launch(arguments),
         false => Parsed::Start(arguments),
@@ -160,9 +171,9 @@ mod tests {
     fn the_file_may_be_left_out_and_overrides_keep_their_order() {
         let check = |line, file: Option<&str>, overrides: &[&str]| {
             let expected = StartArguments {
-                console_port: None,
                 file: file.map(PathBuf::from),
                 overrides: overrides.iter().map(|text| (*text).to_owned()).collect(),
+                ..StartArguments::default()
             };
             assert_eq!(parse_line(line), Ok(Parsed::Start(expected)), "{line}");
         };
@@ -188,11 +199,7 @@ mod tests {
     #[test]
     fn a_node_is_for_the_background_with_one_dash_or_two() {
         let check = |line| {
-            let expected = StartArguments {
-                console_port: None,
-                file: Some("x".into()),
-                overrides: Vec::new(),
-            };
+            let expected = StartArguments { file: Some("x".into()), ..StartArguments::default() };
             assert_eq!(parse_line(line), Ok(Parsed::Launch(expected)), "{line}");
         };
         check("-daemon x");

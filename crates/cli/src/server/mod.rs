@@ -15,6 +15,7 @@ mod control;
 mod credentials;
 mod descriptors;
 mod draft;
+mod first_start;
 mod host_name;
 mod log_levels;
 mod logging;

@@ -12,6 +12,7 @@ use anyhow::{Context, Result, bail};
 use broker::node::Node;
 use config::BrokerConfig;
 use rustix::process::getpid;
+use sd_notify::NotifyState;
 use tools::call::Call;
 use tools::shell::arguments::KAFKA_VERSION;
 use tools::shell::output::Output;
@@ -105,6 +106,7 @@ impl Running<'_> {
         let line = ready_line(&node, &config, is_new);
         // The output may be closed or full; the node runs without it, as it does without its log.
         let _ = status::print_ready(getpid(), &format!("{line}\n"), out);
+        notify_systemd(&[NotifyState::Ready, NotifyState::Status(&line)]);
         let console =
             arguments.console_port.and_then(|port| self.start_console(&node, &config, port, out));
         if let Some(starter) = self.starter.take() {
@@ -140,6 +142,7 @@ impl Running<'_> {
         };
         drop(conditions);
         self.presence.publish_stopping();
+        notify_systemd(&[NotifyState::Stopping, NotifyState::Status("shutting down")]);
         match &caught {
             Ok(signal) => tracing::info!("stopping on {}", signal.name()),
             Err(failure) => tracing::error!("{failure}; stopping"),
@@ -162,6 +165,9 @@ impl Running<'_> {
         let prepared = self.process.prepare(arguments, variables).await?;
         let Prepared { environment, config, directories, is_new } = prepared;
         self.presence.publish_configuration(&config);
+        notify_systemd(&[NotifyState::Status(
+            "waiting for the controller quorum and log recovery",
+        )]);
         let config = Arc::new(config);
         let node = Node::start(environment, Arc::clone(&config), directories).await;
         Ok(Started { node: node.context("start node")?, config, is_new })
@@ -192,6 +198,13 @@ struct Started {
     config: Arc<BrokerConfig>,
     /// Whether its directories were formatted by this start.
     is_new: bool,
+}
+
+/// Reports to a unit with `Type=notify`. Does nothing without `NOTIFY_SOCKET`.
+fn notify_systemd(states: &[NotifyState<'_>]) {
+    if let Err(error) = sd_notify::notify(states) {
+        tracing::warn!("notify systemd: {error}");
+    }
 }
 
 /// The line that says which node is ready, where it listens, and where its data is.

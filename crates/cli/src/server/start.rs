@@ -28,7 +28,8 @@ use super::bootstrap_servers::has_other_controllers;
 use super::log_levels::LogLevels;
 use super::runtimes::{Handles, Runtimes};
 use super::{
-    c_library, container, descriptors, host_name, logging, panics, request_memory, standalone,
+    c_library, container, descriptors, first_start, host_name, logging, panics, request_memory,
+    standalone,
 };
 use crate::node_tools::storage::check_directory_names;
 
@@ -158,18 +159,26 @@ async fn prepare(
     let random = Random::from_system().context("seed the random source")?;
     let clock = Clock::system();
     let transport = transport(&config);
-    let is_new = match &invocation.arguments.file {
-        Some(_) => false,
-        None => {
-            let now_ms = clock.now().wall_ms;
-            let (disk, variables) = (disk.as_ref(), invocation.variables);
-            standalone::format_if_new(disk, &transport, &config, variables, &random, now_ms).await?
-        }
+    let (arguments, variables) = (invocation.arguments, invocation.variables);
+    let now_ms = clock.now().wall_ms;
+    let missing_marker = match &arguments.format_marker {
+        Some(marker) if first_start::is_due(&*disk, marker).await? => Some(marker),
+        _ => None,
+    };
+    let is_new = if missing_marker.is_some() {
+        first_start::format(&*disk, &transport, &config, variables, &random, now_ms).await?
+    } else if arguments.file.is_none() && arguments.format_marker.is_none() {
+        standalone::format_if_new(&*disk, &transport, &config, variables, &random, now_ms).await?
+    } else {
+        false
     };
     let directories = match NodeDirectories::claim(&disk, &config, &random).await {
         Ok(directories) => directories,
         Err(error) => return Err(refusal(error, invocation, &*disk, &config).await),
     };
+    if let Some(marker) = missing_marker {
+        first_start::complete(&*disk, &invocation.working_directory.join(marker)).await?;
+    }
     let name =
         host_name::advertised(&config.listeners, transport.host_name(), system.canonical_name);
     let environment = Environment {
@@ -204,6 +213,9 @@ async fn refusal(
     config: &BrokerConfig,
 ) -> Error {
     let is_new = matches!(error, DirectoriesError::Claim(ClaimError::NotFormatted { .. }));
+    if let Some(marker) = invocation.arguments.format_marker.as_ref().filter(|_| is_new) {
+        first_start::explain_refusal(disk, marker).await;
+    }
     if is_new && config.node.roles.controller {
         // Do not advise a format command that would be rejected.
         let mut node = config.node.clone();

@@ -20,9 +20,8 @@ const SYSTEM: OperatingSystem = OperatingSystem {
 /// An invocation without a file, with these overrides.
 async fn prepare_with(disk: &Arc<dyn Disk>, overrides: &[&str]) -> Result<Prepared> {
     let arguments = StartArguments {
-        console_port: None,
-        file: None,
         overrides: overrides.iter().map(|text| (*text).to_owned()).collect(),
+        ..StartArguments::default()
     };
     let invocation = Invocation {
         arguments: &arguments,
@@ -127,8 +126,7 @@ async fn check_format_advice(name: &str, content: &str, expected: &str) {
     let common = "node.id=1\nlog.dirs=/data\ncontroller.listener.names=CONTROLLER\n\
                   controller.quorum.bootstrap.servers=127.0.0.1:9093";
     fs::write(&file, format!("{common}{content}")).unwrap();
-    let arguments =
-        StartArguments { console_port: None, file: Some(file.clone()), overrides: Vec::new() };
+    let arguments = StartArguments { file: Some(file.clone()), ..StartArguments::default() };
     let invocation = Invocation {
         arguments: &arguments,
         variables: &[],
@@ -191,7 +189,7 @@ fn a_mounted_file_is_read_if_no_file_is_named_and_hides_no_data() {
                    controller.quorum.voters=1@controller:9093\n";
     fs::write(&file, content).unwrap();
     let invocation = Invocation {
-        arguments: &StartArguments { console_port: None, file: None, overrides: Vec::new() },
+        arguments: &StartArguments::default(),
         variables: &[("KAFKA_NODE_ID".to_owned(), "7".to_owned())],
         data_directory: Path::new("/unused"),
         mounted_file: &file,
@@ -215,9 +213,8 @@ async fn a_configuration_that_is_refused_names_its_source() {
     let expected = "read configuration: Invalid value x for configuration num.partitions: ";
     assert!(error.starts_with(expected), "{error}");
     let arguments = StartArguments {
-        console_port: None,
         file: Some(PathBuf::from("/nowhere/server.properties")),
-        overrides: Vec::new(),
+        ..StartArguments::default()
     };
     let invocation = Invocation {
         arguments: &arguments,

@@ -10,5 +10,6 @@ mod mutations;
 pub(crate) mod process;
 mod records;
 mod requests;
+mod service;
 mod starting;
 mod topics;
