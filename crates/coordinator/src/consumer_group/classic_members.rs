@@ -96,7 +96,8 @@ impl Draft {
     }
 
     /// Has a static member that is away come back with the classic protocol, to what it has left.
-    /// Returns whether it wants the same topics.
+    /// Returns whether it needs no rebalance: its topics are the same, and it owns its target
+    /// assignment, which may have changed in its absence.
     pub(crate) fn change_protocol(
         &mut self,
         id: &MemberId,
@@ -117,7 +118,8 @@ impl Draft {
         self.put_member(id, details);
         let epoch = self.group.target_epoch;
         self.put_assignment(id, &CurrentAssignment { epoch, ..(*member.current).clone() });
-        wants_the_same
+        let target = self.group.targets.get(id).into_iter().flat_map(|target| target.iter());
+        wants_the_same && member.current.owned().eq(target)
     }
 }
 

@@ -52,8 +52,8 @@ impl Coordinator {
         };
         draft.update_epoch(&self.topics, false);
         let classic = classic_metadata(request);
-        let has_other_topics = !draft.change_protocol(&member_id, classic);
-        let is_settled = !has_other_topics && draft.group().state() == ConsumerGroupState::Stable;
+        let is_reconciled = draft.change_protocol(&member_id, classic);
+        let is_settled = is_reconciled && draft.group().state() == ConsumerGroupState::Stable;
         // The leader looks out for new partitions, and no other member would hear that it is one.
         let leader = is_settled.then_some(&member_id);
         if let Some(classic_group) = self.classic_successor(now, &id, &draft, leader) {

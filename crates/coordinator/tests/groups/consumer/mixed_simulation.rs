@@ -369,7 +369,7 @@ impl Simulation {
     /// All processes stay, and every partition is read in the end.
     fn settle(&mut self) {
         for _ in 0..90 {
-            for index in 0..PROCESS_COUNT {
+            for index in 0..self.processes.len() {
                 self.act(index);
                 self.act(index);
                 self.check();
@@ -412,6 +412,21 @@ fn a_downgrade_to_a_stable_classic_group_ends_the_rebalance_in_the_history() {
     simulation.take(&restart(1, false, true));
     simulation.take(&restart(0, true, false));
     simulation.take(&Step::Act(2));
+    simulation.settle();
+}
+
+#[test]
+fn a_downgrade_rebalances_if_the_target_of_the_returning_member_has_grown() {
+    let mut simulation = Simulation::new(false);
+    simulation.take(&Step::Restart { index: 0, is_classic: false, leaves: true });
+    simulation.settle();
+    simulation.take(&Step::Restart { index: 0, is_classic: true, leaves: true });
+    simulation.take(&Step::Restart { index: 1, is_classic: true, leaves: true });
+    simulation.processes.remove(1);
+    for _ in 0..10 {
+        simulation.take(&Step::Act(1));
+        simulation.take(&Step::Pass(300));
+    }
     simulation.settle();
 }
 
