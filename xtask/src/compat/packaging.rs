@@ -5,15 +5,23 @@ use std::path::Path;
 
 use anyhow::Result;
 
-use super::python_check;
+use super::{program, python_check};
 use crate::stages::Stage;
-use crate::workspace;
+use crate::{dist, workspace};
 
 pub(super) const SCENARIOS: &[Stage] =
     &[Stage { name: "image", work: |root| check(root, "image", &[]) }];
 
-pub(super) const LONG_SCENARIOS: &[Stage] =
-    &[Stage { name: "image-long", work: |root| check(root, "image", &["long"]) }];
+pub(super) const LONG_SCENARIOS: &[Stage] = &[
+    Stage { name: "image-long", work: |root| check(root, "image", &["long"]) },
+    Stage { name: "debian", work: debian },
+];
+
+fn debian(root: &Path) -> Result<()> {
+    let program = program::built(root, "klamm")?.display().to_string();
+    dist::run(root, &["debian".to_owned(), "--program".to_owned(), program])?;
+    workspace::run(python_check(root, "debian")?.arg(root.join("target/dist")))
+}
 
 fn check(root: &Path, name: &str, arguments: &[&str]) -> Result<()> {
     workspace::run(python_check(root, name)?.args(arguments))

@@ -5,6 +5,7 @@
 //! - Every artefact that contains the program also contains the third-party licences.
 
 mod archive;
+mod debian;
 mod image;
 mod licenses;
 
@@ -23,6 +24,7 @@ const ARTEFACTS: &[Artefact] = &[
     Artefact { name: "licenses", build: |dist| dist.licenses().map(drop) },
     Artefact { name: "archive", build: archive::build },
     Artefact { name: "image", build: image::build },
+    Artefact { name: "debian", build: debian::build },
 ];
 
 struct Artefact {

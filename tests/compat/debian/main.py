@@ -1,0 +1,113 @@
+"""The Debian package: main.py KLAMM SCRATCH DIST
+
+Checks the package in DIST with lintian, then installs, runs, upgrades and purges it under a real systemd.
+Needs root on Debian, with lintian, mmdebstrap and systemd-container.
+"""
+
+import re
+import shutil
+import sys
+from pathlib import Path
+
+from machine import Machine, booted, run
+from waiting import Failure, expect, until
+
+CONFIG = "/etc/klamm/server.properties"
+TOPIC = "--bootstrap-server 127.0.0.1:9092 --topic orders"
+TOOLS = "/usr/lib/klamm/bin"
+
+
+def write_next_version(package: Path, scratch: Path, path: Path) -> None:
+    tree = scratch / "next"
+    run("dpkg-deb", "--raw-extract", package, tree)
+    control = tree / "DEBIAN/control"
+    control.write_text(re.sub(r"(?m)^Version: .*", r"\g<0>+next", control.read_text()))
+    run("dpkg-deb", "-Znone", "--build", tree, path)
+
+
+def expect_records(machine: Machine) -> None:
+    consume = f"{TOOLS}/kafka-console-consumer {TOPIC} --from-beginning --max-messages 3 --timeout-ms 60000"
+    expect("the records", machine.sh(f"{consume} 2>/dev/null | sort").split(), ["1", "2", "3"])
+
+
+def installation_starts_nothing(machine: Machine) -> None:
+    machine.sh("dpkg --install /root/first.deb")
+    expect("the unit", (machine.unit("ActiveState"), machine.unit("UnitFileState")), ("inactive", "disabled"))
+    owners = machine.sh("stat --format %U:%G:%a /etc/klamm /var/lib/klamm").split()
+    expect("the owners", owners, ["root:klamm:750", "klamm:klamm:750"])
+    expect("systemd's warnings", machine.sh("systemd-analyze verify klamm.service"), "")
+    machine.sh("systemd-analyze security --offline=true --threshold=20 /lib/systemd/system/klamm.service")
+    machine.sh("man --where klamm klamm-topics")
+
+
+def a_started_unit_is_ready(machine: Machine) -> None:
+    machine.sh("systemctl enable --now klamm; runuser --user klamm klamm server status")
+    machine.sh(f"{TOOLS}/kafka-topics.sh {TOPIC} --create; seq 3 | klamm console-producer {TOPIC}")
+    expect_records(machine)
+    expect("warnings", re.findall(".* (?:WARN|ERROR) .*", machine.sh("journalctl --unit klamm")), [])
+
+
+def a_killed_node_is_restarted(machine: Machine) -> None:
+    machine.sh(f"kill -KILL {machine.unit('MainPID')}")
+    until("the restart", lambda: (machine.unit("NRestarts"), machine.unit("ActiveState")) == ("1", "active"))
+    expect_records(machine)
+
+
+def an_upgrade_keeps_process_and_configuration(machine: Machine) -> None:
+    pid = machine.unit("MainPID")
+    machine.sh(f"echo num.io.threads=4 >>{CONFIG}; dpkg --install /root/next.deb")
+    expect("the process", machine.unit("MainPID"), pid)
+    machine.sh(f"grep num.io.threads=4 {CONFIG}; systemctl restart klamm")
+    expect_records(machine)
+
+
+def a_missing_disk_is_not_formatted(machine: Machine) -> None:
+    machine.sh("systemctl stop klamm; mv /var/lib/klamm /srv/disk")
+    expect("the result of the stop", machine.unit("Result"), "success")
+    machine.expect_failed_start("check that its disks are mounted")
+    expect("formatted directories", machine.sh("find /var/lib/klamm -name meta.properties"), "")
+
+
+def other_directories_need_a_drop_in(machine: Machine) -> None:
+    machine.sh(f"sed --in-place s,/var/lib/klamm/,/srv/disk/, {CONFIG}")
+    machine.expect_failed_start("Read-only file system")
+    drop_ins = machine.root / "etc/systemd/system/klamm.service.d"
+    drop_ins.mkdir()
+    (drop_ins / "disks.conf").write_text("[Service]\nReadWritePaths=-/srv/disk\n")
+    machine.sh("systemctl daemon-reload; systemctl reset-failed; systemctl start klamm")
+    expect_records(machine)
+    machine.sh("systemctl stop klamm; rm -r /var/lib/klamm; mv /srv/disk /var/lib/klamm")
+    machine.sh(f"sed --in-place s,/srv/disk/,/var/lib/klamm/, {CONFIG}; systemctl start klamm")
+    shutil.rmtree(drop_ins)
+
+
+def a_purge_keeps_the_data(machine: Machine) -> None:
+    machine.sh("dpkg --purge klamm")
+    expect("the process", machine.unit("MainPID"), "0")
+    expect("what is left", machine.sh("find /etc /usr /var/lib -name '*klamm*' -prune"), "/var/lib/klamm")
+    machine.sh("dpkg --install /root/next.deb; systemctl start klamm")
+    expect_records(machine)
+
+
+def main(scratch: Path, package: Path) -> None:
+    if missing := [tool for tool in ["lintian", "mmdebstrap", "systemd-nspawn"] if not shutil.which(tool)]:
+        raise Failure(f"install {', '.join(missing)}")
+    run("lintian", "--allow-root", "--fail-on", "error,warning", package)
+    with booted(scratch) as machine:
+        shutil.copy(package, machine.root / "root/first.deb")
+        write_next_version(package, scratch, machine.root / "root/next.deb")
+        for check in [
+            installation_starts_nothing,
+            a_started_unit_is_ready,
+            a_killed_node_is_restarted,
+            an_upgrade_keeps_process_and_configuration,
+            a_missing_disk_is_not_formatted,
+            other_directories_need_a_drop_in,
+            a_purge_keeps_the_data,
+        ]:
+            check(machine)
+            print("ok:", check.__name__.replace("_", " "), flush=True)
+
+
+if __name__ == "__main__":
+    main(Path(sys.argv[2]).resolve(), next(Path(sys.argv[3]).resolve().glob("*.deb")))
