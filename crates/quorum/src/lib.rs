@@ -56,6 +56,7 @@ mod log_view;
 mod open;
 mod quorum;
 mod quorum_state;
+mod reachability;
 mod serving;
 mod snapshot_files;
 mod snapshot_reader;

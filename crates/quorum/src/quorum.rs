@@ -334,11 +334,16 @@ impl Quorum {
         self.replica.call(now, |raft, context| raft.missing_vote(context))
     }
 
+    /// Whether this node is the leader, or [`Self::caught_up`] would return at once.
+    pub fn is_caught_up(&self) -> bool {
+        let leader = self.status.borrow().leader;
+        leader.is_some_and(|leader| leader.id == self.local_id()) || !self.raft(is_behind)
+    }
+
     /// Waits until this node has everything that its leader last reported as committed, and no
     /// longer abstains.
     pub async fn caught_up(&self) {
         let mut status = self.status.clone();
-        let is_behind = |raft: &Raft| !raft.has_caught_up() || raft.abstains();
         while self.raft(is_behind) && status.changed().await.is_ok() {}
     }
 
@@ -413,4 +418,8 @@ impl Quorum {
     fn local_id(&self) -> i32 {
         self.raft(|raft| raft.local().key.id)
     }
+}
+
+fn is_behind(raft: &Raft) -> bool {
+    !raft.has_caught_up() || raft.abstains()
 }

@@ -242,7 +242,7 @@ impl BrokerLifecycle {
             let_go = status.wait_for(|status| status.phase == Phase::ShutDown) => {
                 let_go.map(|_| ()).map_err(|_| ControlledShutdownError::Refused)
             }
-            () = self.session_over(asked) => {
+            () = self.unanswered_for(self.session_timeout, asked) => {
                 let session_timeout_ms = self.session_timeout.as_millis();
                 Err(ControlledShutdownError::Unanswered { session_timeout_ms })
             }
@@ -250,11 +250,11 @@ impl BrokerLifecycle {
         }
     }
 
-    /// Waits until no heartbeat has been answered for a session's time since `start`.
-    async fn session_over(&self, start: Instant) {
+    /// Waits until no heartbeat has been answered for `silence` since `start`.
+    pub(crate) async fn unanswered_for(&self, silence: Duration, start: Instant) {
         let end = || {
             let answered = self.status.borrow().answered;
-            answered.map_or(start, |answered| answered.max(start)) + self.session_timeout
+            answered.map_or(start, |answered| answered.max(start)) + silence
         };
         while Instant::now() < end() {
             sleep_until(end()).await;

@@ -29,7 +29,7 @@ use crate::quotas::ClientQuotas;
 use crate::telemetry::gauges::{
     ControllerGauges, MetadataGauges, ProcessGauges, QuorumGauges, WorkerGauges,
 };
-use crate::telemetry::{BrokerState, Telemetry};
+use crate::telemetry::{BrokerState, CatchUp, Telemetry};
 use config::{AdvertisedListener, BrokerConfig};
 use exposition::MetricsEndpoint;
 use metadata::image::{ConfigResource, MetadataImage};
@@ -143,7 +143,7 @@ pub(super) async fn start(
         warn_of_unused_minimum(&starting.config, committed.image());
     }
     bound.retain(|listener| listener.is_controllers || started.broker.is_some());
-    starting.telemetry.set_broker_state(BrokerState::Running);
+    starting.report_running(metadata_log.quorum(), &started);
     // Testcontainers and start scripts wait for this line of Apache Kafka's server.
     info!("[KafkaRaftServer nodeId={}] Kafka Server started", context.identity.node_id);
     Ok(Node {
@@ -312,6 +312,15 @@ impl Starting {
         let directories = data.directories().to_vec();
         let watch = self.watch_directories(directories, start.metadata_directory, Weak::new());
         Ok(StartedRoles { metrics, watch, follower, broker: None, held_data: Some(data), removal })
+    }
+
+    fn report_running(&self, quorum: &Arc<Quorum>, started: &StartedRoles) {
+        if started.metrics.is_some() {
+            let broker_id = started.broker.is_some().then_some(self.config.node.id.0);
+            let catch_up = CatchUp::new(Arc::clone(quorum), Arc::clone(&self.metadata), broker_id);
+            self.telemetry.track_catch_up(catch_up);
+        }
+        self.telemetry.set_broker_state(BrokerState::Running);
     }
 
     /// Checks that the broker may register, unless the node fails first.

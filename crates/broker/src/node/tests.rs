@@ -21,6 +21,7 @@ mod registration;
 mod replicated;
 mod restore;
 mod secured;
+mod shutdown;
 mod slow_directory;
 mod transactions;
 

@@ -15,6 +15,7 @@
 //! - No decision depends on a metric.
 
 mod broker_state;
+mod catch_up;
 mod controller;
 pub(crate) mod families;
 pub(crate) mod gauges;
@@ -29,16 +30,18 @@ mod topics;
 mod verification;
 
 use broker_state::BrokerStateCell;
+use exposition::{Response, Status};
 use listeners::ListenerMetrics;
 use net::request_context::ListenerName;
 use net::server::Observer;
 use observer::ListenerObserver;
 use requests::RequestMetrics;
 use std::collections::BTreeMap;
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::{Arc, Mutex, OnceLock, PoisonError};
 use tokio::task::yield_now;
 
 pub(crate) use broker_state::BrokerState;
+pub(crate) use catch_up::CatchUp;
 pub(crate) use controller::ControllerMetrics;
 pub(crate) use exposition::{Exposition, Family};
 pub(crate) use gauges::GaugeSource;
@@ -52,6 +55,7 @@ pub(crate) struct Telemetry {
     requests: Arc<RequestMetrics>,
     topics: Topics,
     broker_state: BrokerStateCell,
+    catch_up: OnceLock<CatchUp>,
     controller: Arc<ControllerMetrics>,
     replication: Arc<ReplicationMetrics>,
     listeners: Mutex<BTreeMap<ListenerName, Arc<ListenerMetrics>>>,
@@ -87,6 +91,16 @@ impl Telemetry {
             }
             state => Some(state.to_string()),
         }
+    }
+
+    /// Starts to report the progress of the node. Only the first call counts.
+    pub(crate) fn track_catch_up(&self, catch_up: CatchUp) {
+        self.catch_up.get_or_init(|| catch_up);
+    }
+
+    /// The reason why a rolling restart must wait for this node; none if it may continue.
+    pub(crate) fn lag_reason(&self) -> Option<String> {
+        self.unready_reason().or_else(|| self.catch_up.get()?.lag_reason())
     }
 
     /// The counters of the controller.
@@ -141,5 +155,17 @@ impl exposition::Monitored for Telemetry {
 
     fn unready_reason(&self) -> Option<String> {
         Self::unready_reason(self)
+    }
+
+    fn respond<'a>(&'a self, path: &'a str, _query: &'a str) -> net::BoxFuture<'a, Response> {
+        Box::pin(async move {
+            if path != "/caught-up" {
+                return Response::plain(Status::NotFound);
+            }
+            match self.lag_reason() {
+                None => Response::plain(Status::Ok),
+                Some(reason) => Response::unavailable(&reason),
+            }
+        })
     }
 }

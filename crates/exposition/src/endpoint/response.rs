@@ -43,7 +43,7 @@ impl Response {
     }
 
     /// An answer that says why something cannot be done now.
-    pub(super) fn unavailable(reason: &str) -> Self {
+    pub fn unavailable(reason: &str) -> Self {
         Self { body: format!("{reason}\n"), ..Self::plain(Status::ServiceUnavailable) }
     }
 

@@ -10,6 +10,7 @@
 //! - Replaying [`MetadataImage::to_records`] gives an equal image, unless it reports a loss.
 
 mod acls;
+mod catching_up;
 mod client_quotas;
 mod cluster;
 mod configs;

@@ -14,8 +14,9 @@ use tokio::time::timeout;
 
 const COMBINED: &str = "process.roles=broker,controller\n\
                         listeners=PLAINTEXT://{address}:1,CONTROLLER://{address}:2\n";
-const SERVERS: &str = "controller.quorum.bootstrap.servers=10.0.0.1:2,10.0.0.2:2,10.0.0.3:2\n";
-const VOTERS: &str = "controller.quorum.voters=1@10.0.0.1:2,2@10.0.0.2:2,3@10.0.0.3:2\n";
+pub(super) const SERVERS: &str =
+    "controller.quorum.bootstrap.servers=10.0.0.1:2,10.0.0.2:2,10.0.0.3:2\n";
+pub(super) const VOTERS: &str = "controller.quorum.voters=1@10.0.0.1:2,2@10.0.0.2:2,3@10.0.0.3:2\n";
 
 async fn formatted(id: i32, directory: usize, voters: InitialVoters) -> Arc<SimulatedDisk> {
     let log_dirs = vec![("/data".into(), directory_id(directory))];
@@ -23,7 +24,7 @@ async fn formatted(id: i32, directory: usize, voters: InitialVoters) -> Arc<Simu
 }
 
 /// The first `count` nodes as the initial voters of a dynamic quorum.
-fn listed(count: i32) -> InitialVoters {
+pub(super) fn listed(count: i32) -> InitialVoters {
     let voter = |id: i32| Voter {
         key: ReplicaKey { id, directory_id: Some(directory_id(id as usize)) },
         endpoints: vec![Endpoint {
@@ -37,7 +38,7 @@ fn listed(count: i32) -> InitialVoters {
 }
 
 /// Starts the combined nodes 1 to 3; there is a fourth machine.
-async fn three(voters: InitialVoters, keys: &str) -> (Machines, Vec<Node>) {
+pub(super) async fn three(voters: InitialVoters, keys: &str) -> (Machines, Vec<Node>) {
     let mut machines = Machines::new(4).await;
     for id in 1..=3 {
         machines.insert_disk(id, formatted(id, id as usize, voters.clone()).await);

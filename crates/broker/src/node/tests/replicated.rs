@@ -1,6 +1,7 @@
 //! A partition with replicas on three brokers.
 
 mod away;
+mod catch_up;
 mod many_partitions;
 mod metrics;
 mod replaced_disk;
@@ -26,7 +27,7 @@ use storage::log::{AppendOrigin, Codecs};
 /// The nodes of a cluster, with topic `t`, whose partition has a replica on each broker.
 pub(super) struct Cluster {
     pub(super) machines: Machines,
-    controller: Node,
+    pub(super) controller: Node,
     pub(super) brokers: Vec<Node>,
 }
 
