@@ -17,7 +17,7 @@ DEBIAN_PACKAGES = {
     "nc.openbsd": "netcat-openbsd",
     "umoci": "umoci",
 }
-CONDA_PACKAGES = {"helm": "kubernetes-helm"}
+CONDA_PACKAGES = {"helm": "kubernetes-helm", "kube-apiserver": "kubernetes-server"}
 ISOLATED = "KLAMM_SCENARIO_IS_ISOLATED"
 
 

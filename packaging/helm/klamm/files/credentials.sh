@@ -1,0 +1,46 @@
+# Part of start.sh: converts the mounted Secrets to files in $run, which is in memory.
+# No password appears in a command line, a variable of the environment or a message.
+# shellcheck shell=bash disable=SC2154
+
+tls=/etc/klamm/tls
+users=/etc/klamm/users
+plain_module="org.apache.kafka.common.security.plain.PlainLoginModule required"
+
+# A PEM key store is a single file. The node reloads it when its content changes.
+write_key_store() {
+    { cat "$tls/tls.key" && echo && cat "$tls/tls.crt"; } >"$run/node.pem.new" && mv "$run/node.pem.new" "$run/node.pem"
+}
+
+write_logins() {
+    local file user password escaped login mechanism clients=
+    [[ -e $users/$NODE_USER ]] || fail "sasl.existingSecret has no key $NODE_USER, which sasl.nodeUser names"
+    : >"$run/scram-users"
+    for file in "$users"/*; do
+        user=${file##*/} password=$(<"$file")
+        [[ $password && $password != *[$'\r\n']* && $password != *'",'* ]] ||
+            fail "the password of $user is empty, or contains a line break or a double quote before a comma"
+        escaped=${password//\\/\\\\}
+        escaped=${escaped//\"/\\\"}
+        if [[ $user == "$NODE_USER" ]]; then
+            login="$plain_module username=\"$user\" password=\"$escaped\""
+            echo "$login user_$user=\"$escaped\";" >"$run/nodes.jaas"
+            echo "sasl.jaas.config=${login//\\/\\\\};" >>"$run/client.properties"
+            continue
+        fi
+        clients+=" user_$user=\"$escaped\""
+        for mechanism in $SCRAM_MECHANISMS; do
+            echo "$mechanism=[name=$user,password=\"$password\"]" >>"$run/scram-users"
+        done
+    done
+    echo "$plain_module$clients;" >"$run/clients.jaas"
+    [[ ! -s $run/scram-users ]] || format_options+=(--user-file "$run/scram-users")
+}
+
+if [[ -d $users ]]; then
+    write_logins
+fi
+if [[ -d $tls ]]; then
+    write_key_store
+    # Follows a renewed certificate. The loop ends with the container.
+    while sleep 10; do write_key_store || true; done &
+fi

@@ -1,0 +1,107 @@
+{{/* The content of a component's ConfigMap. These templates take root and component. */}}
+
+{{- define "klamm.files" -}}
+{{ (.root.Files.Glob "files/*.sh").AsConfig }}
+server.properties: |
+  {{- $managed := include "klamm.managedConfig" . | fromYaml }}
+  {{- $ofPod := list "node.id" "broker.id" "broker.rack" "process.roles" "listeners" "advertised.listeners" "log.dir" "log.dirs"
+    "metadata.log.dir" "klamm.metrics.listener" "controller.quorum.voters" "controller.quorum.bootstrap.servers" }}
+  {{- $config := include "klamm.defaultConfig" . | fromYaml }}
+  {{- range $key, $value := .root.Values.config }}
+    {{- if or (hasKey $managed $key) (has $key $ofPod) }}
+      {{- fail (printf "config cannot set %s, which the chart derives from its other values" $key) }}
+    {{- end }}
+    {{- $_ := set $config $key $value }}
+  {{- end }}
+  {{- range $key, $value := merge $config $managed }}
+  {{- /* toJson, because Helm would print 1073741824 as 1.073741824e+09. */}}
+  {{ $key }}={{ kindIs "string" $value | ternary $value (toJson $value) | replace "\\" "\\\\" | replace "\n" "\\n" | replace "\r" "\\r" }}
+  {{- end }}
+client.properties: |
+  security.protocol={{ include "klamm.protocol" . }}
+  {{- if .root.Values.sasl.existingSecret }}
+  sasl.mechanism=PLAIN
+  {{- end }}
+  {{- if .root.Values.tls.existingSecret }}
+  {{- include "klamm.stores" . | replace ": " "=" | nindent 2 }}
+  {{- end }}
+{{- end }}
+
+{{/* These do not depend on the number of brokers from three on, so that scaling restarts no pod. */}}
+{{- define "klamm.defaultConfig" -}}
+{{- $factor := min 3 .root.Values.brokers.replicas }}
+{{- $minIsr := max 1 (sub $factor 1) }}
+default.replication.factor: {{ $factor }}
+offsets.topic.replication.factor: {{ $factor }}
+transaction.state.log.replication.factor: {{ $factor }}
+min.insync.replicas: {{ $minIsr }}
+transaction.state.log.min.isr: {{ $minIsr }}
+{{- if or .root.Values.rack.podLabel .root.Values.rack.names }}
+replica.selector.class: org.apache.kafka.common.replica.RackAwareReplicaSelector
+{{- end }}
+{{- end }}
+
+{{- define "klamm.managedConfig" -}}
+{{- $values := .root.Values }}
+{{- $forNodes := list "controller" }}
+{{- $forClients := list }}
+{{- if eq .component "broker" }}
+{{- $forNodes = append $forNodes "internal" }}
+{{- $forClients = $values.external.enabled | ternary (list "client" "external") (list "client") }}
+inter.broker.listener.name: INTERNAL
+{{- end }}
+controller.listener.names: CONTROLLER
+listener.security.protocol.map: {{ range $index, $name := concat $forNodes $forClients }}{{ if $index }},{{ end }}{{ upper $name }}:{{ include "klamm.protocol" $ }}{{ end }}
+config.providers: env,directory
+config.providers.env.class: org.apache.kafka.common.config.provider.EnvVarConfigProvider
+config.providers.directory.class: org.apache.kafka.common.config.provider.DirectoryConfigProvider
+config.providers.directory.param.allowed.paths: /run/klamm
+
+{{- if $values.tls.existingSecret }}
+{{ include "klamm.stores" . }}
+{{- range $forNodes }}
+listener.name.{{ . }}.ssl.client.auth: {{ empty $values.sasl.existingSecret | ternary "required" "none" }}
+{{- end }}
+{{- range $forClients }}
+listener.name.{{ . }}.ssl.client.auth: {{ $values.tls.clientAuth }}
+{{- end }}
+{{- end }}
+
+{{- $superUsers := $values.authorization.superUsers }}
+{{- if $values.sasl.existingSecret }}
+{{- $superUsers = prepend $superUsers (printf "User:%s" $values.sasl.nodeUser) }}
+{{- /* PLAIN, because controllers must connect before they can read SCRAM credentials. */}}
+sasl.mechanism.controller.protocol: PLAIN
+sasl.mechanism.inter.broker.protocol: PLAIN
+{{- range $forNodes }}
+listener.name.{{ . }}.sasl.enabled.mechanisms: PLAIN
+listener.name.{{ . }}.plain.sasl.jaas.config: ${directory:/run/klamm:nodes.jaas}
+{{- end }}
+{{- range $listener := $forClients }}
+listener.name.{{ $listener }}.sasl.enabled.mechanisms: {{ join "," $values.sasl.mechanisms }}
+{{- range $values.sasl.mechanisms }}
+{{- if eq . "PLAIN" }}
+listener.name.{{ $listener }}.plain.sasl.jaas.config: ${directory:/run/klamm:clients.jaas}
+{{- else if hasPrefix "SCRAM" . }}
+listener.name.{{ $listener }}.{{ lower . }}.sasl.jaas.config: org.apache.kafka.common.security.scram.ScramLoginModule required;
+{{- end }}
+{{- end }}
+{{- end }}
+{{- end }}
+
+{{- if $values.authorization.enabled }}
+authorizer.class.name: org.apache.kafka.metadata.authorizer.StandardAuthorizer
+super.users: {{ join ";" $superUsers | quote }}
+{{- end }}
+{{- end }}
+
+{{- define "klamm.protocol" -}}
+{{ if .root.Values.sasl.existingSecret }}SASL_{{ end }}{{ if .root.Values.tls.existingSecret }}SSL{{ else }}PLAINTEXT{{ end }}
+{{- end }}
+
+{{- define "klamm.stores" -}}
+ssl.keystore.type: PEM
+ssl.keystore.location: /run/klamm/node.pem
+ssl.truststore.type: PEM
+ssl.truststore.location: /etc/klamm/tls/ca.crt
+{{- end }}

@@ -1,0 +1,7 @@
+{{- if .Values.serviceAccount.create }}
+{{- $object := include "klamm.metadata" (dict "root" . "annotations" .Values.serviceAccount.annotations) | fromYaml }}
+apiVersion: v1
+kind: ServiceAccount
+metadata: {{- set $object.metadata "name" (include "klamm.serviceAccount" .) | toYaml | nindent 2 }}
+automountServiceAccountToken: false
+{{- end }}

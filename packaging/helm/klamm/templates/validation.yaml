@@ -1,0 +1,38 @@
+{{- /* Rules between values, which values.schema.json cannot explain. Renders nothing. */}}
+{{- with .Values }}
+{{- if and (not .controllers.dedicated) (lt (int .brokers.replicas) (int .controllers.replicas)) }}
+  {{- fail "brokers.replicas is less than controllers.replicas, but the first brokers are the controllers; install a single node with both set to 1" }}
+{{- end }}
+{{- if and .rack.podLabel .rack.names }}
+  {{- fail "set only one of rack.podLabel and rack.names" }}
+{{- end }}
+{{- if and (ne .tls.clientAuth "none") (not .tls.existingSecret) }}
+  {{- fail "tls.clientAuth needs tls.existingSecret" }}
+{{- end }}
+{{- if and .authorization.enabled (not .sasl.existingSecret) (not (and .tls.existingSecret .authorization.superUsers)) }}
+  {{- fail "authorization needs sasl.existingSecret, or tls.existingSecret and the subject of its certificate in authorization.superUsers" }}
+{{- end }}
+{{- if and .metrics.prometheusRule.enabled (not .metrics.podMonitor.enabled) }}
+  {{- fail "metrics.prometheusRule needs metrics.podMonitor, whose job the rules select" }}
+{{- end }}
+{{- if .external.enabled }}
+  {{- if and .external.host .external.hosts }}
+    {{- fail "set only one of external.host and external.hosts" }}
+  {{- else if and .external.hosts (lt (len .external.hosts) (int .brokers.replicas)) }}
+    {{- fail "external.hosts needs an entry for each broker" }}
+  {{- else if eq .external.type "NodePort" }}
+  {{- else if ne (len .external.hosts) (len (uniq .external.hosts)) }}
+    {{- fail "external.hosts has a duplicate, but each broker needs its own address" }}
+  {{- else if not (or .external.hosts (contains "{id}" .external.host)) }}
+    {{- fail "each broker needs its own address: set external.host to a name with {id}, or set external.hosts" }}
+  {{- end }}
+{{- end }}
+{{- end }}
+
+{{- /* Without access to Kubernetes, as in Argo CD, lookup finds nothing. The API server then rejects the changed selector. */}}
+{{- with lookup "apps/v1" "StatefulSet" .Release.Namespace (printf "%s-broker" (include "klamm.fullname" .)) }}
+  {{- $installed := get .spec.selector.matchLabels "klamm/identity" }}
+  {{- if ne $installed (include "klamm.identity" $) }}
+    {{- fail (printf "clusterId, controllers.replicas and controllers.dedicated cannot change: the cluster is %s" $installed) }}
+  {{- end }}
+{{- end }}

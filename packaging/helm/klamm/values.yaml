@@ -1,0 +1,203 @@
+# See docs/operations/kubernetes.md in Klamm's repository.
+
+image:
+  # No image is published. Build it from the repository, and push it to your registry.
+  repository: klamm
+  # Defaults to the chart's appVersion.
+  tag: ""
+  # Takes precedence over the tag.
+  digest: ""
+  pullPolicy: IfNotPresent
+imagePullSecrets: []
+
+nameOverride: ""
+fullnameOverride: ""
+commonLabels: {}
+clusterDomain: cluster.local
+
+# From `klamm storage random-uuid`. Defaults to a hash of the namespace and the release name. Fixed at installation.
+clusterId: ""
+
+brokers:
+  replicas: 3
+  resources:
+    requests:
+      cpu: 250m
+      memory: 1Gi
+    limits:
+      # Includes the page cache, from which consumers read.
+      memory: 1Gi
+  # Fixed at installation.
+  persistence:
+    # If false, a pod loses its data whenever it is replaced.
+    enabled: true
+    size: 20Gi
+    # Empty for the default class, "-" for none.
+    storageClass: ""
+    annotations: {}
+  podAnnotations: {}
+  podLabels: {}
+  nodeSelector: {}
+  tolerations: []
+  # Defaults to a preference for different machines.
+  affinity: {}
+  # The labelSelector defaults to the pods of the StatefulSet.
+  topologySpreadConstraints:
+    - {topologyKey: topology.kubernetes.io/zone, maxSkew: 1, whenUnsatisfiable: ScheduleAnyway}
+
+controllers:
+  # Voters of the quorum: 1, 3, 5 or 7. Fixed at installation.
+  replicas: 3
+  # If false, the first broker pods are also the controllers. Fixed at installation.
+  dedicated: false
+  # The remaining values apply to dedicated controllers.
+  resources:
+    requests:
+      cpu: 100m
+      memory: 256Mi
+    limits:
+      memory: 256Mi
+  persistence:
+    enabled: true
+    size: 4Gi
+    storageClass: ""
+    annotations: {}
+  podAnnotations: {}
+  podLabels: {}
+  nodeSelector: {}
+  tolerations: []
+  affinity: {}
+  topologySpreadConstraints:
+    - {topologyKey: topology.kubernetes.io/zone, maxSkew: 1, whenUnsatisfiable: ScheduleAnyway}
+
+# Keys of server.properties for all nodes, such as `log.retention.hours: 72`. Quote numbers of more than 15 digits.
+# A value can refer to a variable of extraEnv as ${env:NAME}.
+config: {}
+# A level, or levels per module, such as "info,broker=debug".
+logLevel: info
+
+rack:
+  # The pod label that holds broker.rack. Kubernetes 1.35 and later copy topology.kubernetes.io/zone from the machine.
+  podLabel: ""
+  # Alternatively, racks that are assigned to the brokers in turn. Their volumes must pin the pods to these racks.
+  names: []
+
+tls:
+  # A Secret with tls.crt, tls.key and ca.crt. Enables TLS on all listeners.
+  existingSecret: ""
+  # Client certificates on the client and external listeners: none, requested or required.
+  clientAuth: none
+
+sasl:
+  # A Secret whose keys are user names and whose values are passwords. Enables SASL on all listeners.
+  existingSecret: ""
+  # The key of the Secret with which the nodes log in to each other.
+  nodeUser: klamm
+  # For clients: PLAIN, SCRAM-SHA-256 and SCRAM-SHA-512. OAUTHBEARER and GSSAPI take their settings from `config`.
+  mechanisms: [SCRAM-SHA-512]
+
+authorization:
+  enabled: false
+  # Such as User:admin. With TLS and without SASL, include the subject of the nodes' certificate.
+  superUsers: []
+
+# The bootstrap Service for clients inside Kubernetes.
+service:
+  annotations: {}
+
+# A Service per broker, and one for bootstrapping, for clients outside Kubernetes.
+external:
+  enabled: false
+  # LoadBalancer, NodePort, or ClusterIP behind your own gateway.
+  type: LoadBalancer
+  # The advertised host, in which {id} is the broker id: kafka-{id}.example.com. NodePort defaults to the machine's IP address.
+  host: ""
+  # Alternatively, one host per broker.
+  hosts: []
+  # The port of the Services, which is advertised unless the type is NodePort.
+  port: 9095
+  # The node port of the bootstrap Service. Broker 0 has the next one, and so on.
+  firstNodePort: 30090
+  # Annotations of the brokers' Services, in which {id} and {host} are replaced.
+  annotations: {}
+  bootstrapAnnotations: {}
+  externalTrafficPolicy: Cluster
+  loadBalancerClass: ""
+  loadBalancerSourceRanges: []
+
+# Every pod serves metrics on port 9404.
+metrics:
+  # These two need the Prometheus Operator.
+  podMonitor:
+    enabled: false
+    labels: {}
+    interval: 30s
+    metricRelabelings: []
+  prometheusRule:
+    enabled: false
+    labels: {}
+  # A ConfigMap for Grafana's dashboard sidecar. One serves all releases.
+  dashboard:
+    enabled: false
+    labels:
+      grafana_dashboard: "1"
+
+networkPolicy:
+  # Admits only this release's pods to the controller and inter-broker ports.
+  enabled: false
+  # Peers that may reach the client port and the metrics port. An empty list admits all.
+  clientsFrom: []
+  metricsFrom: []
+
+podDisruptionBudget:
+  enabled: true
+  maxUnavailable: 1
+
+# RollingUpdate, or OnDelete to replace the pods yourself.
+updateStrategy: RollingUpdate
+# Lets DNS caches drop the old address of a replaced pod before the next pod stops.
+minReadySeconds: 30
+# A controlled shutdown may take 5 minutes, and the logs are closed after it.
+terminationGracePeriodSeconds: 360
+priorityClassName: ""
+
+startupProbe:
+  periodSeconds: 2
+  timeoutSeconds: 5
+  failureThreshold: 300
+livenessProbe:
+  periodSeconds: 10
+  timeoutSeconds: 10
+  failureThreshold: 6
+readinessProbe:
+  periodSeconds: 2
+  timeoutSeconds: 5
+  failureThreshold: 3
+
+serviceAccount:
+  create: true
+  name: ""
+  annotations: {}
+
+# These meet the Restricted Pod Security Standard. On OpenShift, set the three ids to null.
+podSecurityContext:
+  runAsNonRoot: true
+  runAsUser: 1000
+  runAsGroup: 1000
+  fsGroup: 1000
+  # Otherwise every start changes the owner of every segment.
+  fsGroupChangePolicy: OnRootMismatch
+  seccompProfile:
+    type: RuntimeDefault
+securityContext:
+  allowPrivilegeEscalation: false
+  readOnlyRootFilesystem: true
+  capabilities:
+    drop: [ALL]
+
+extraEnv: []
+extraEnvFrom: []
+extraVolumes: []
+extraVolumeMounts: []
+initContainers: []
+sidecars: []

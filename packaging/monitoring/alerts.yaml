@@ -1,0 +1,1 @@
+../helm/klamm/files/alerts.yaml

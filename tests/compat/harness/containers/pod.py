@@ -1,0 +1,85 @@
+"""A pod as the kubelet runs it: variables, volumes, security context, HTTP probes and the grace period.
+
+It has one container, which is never restarted: an exit fails the test.
+"""
+
+import re
+from contextlib import closing
+from http.client import HTTPConnection
+from pathlib import Path
+from typing import Any
+
+from waiting import Failure
+
+from .container import Mount, Spec
+from .engine import Engine
+
+Object = dict[str, Any]
+
+# Node ports are published on the scenario's loopback.
+MACHINE_ADDRESS = "127.0.0.1"
+PROBE_SECONDS_MAX = 30
+
+
+class Pod:
+    """Has a new IP address. `volumes` has the directory of each volume, or None for an emptyDir."""
+
+    def __init__(self, engine: Engine, name: str, template: Object, labels: dict[str, str], volumes: dict[str, Path | None]) -> None:
+        self.name = name
+        self.template = template
+        self.labels = template["metadata"]["labels"] | labels
+        self.is_ready = False
+        self.host = engine.network.add(name)
+        spec = template["spec"]
+        (self._definition,) = spec["containers"] + spec.get("initContainers", [])
+        self.grace_seconds: int = spec["terminationGracePeriodSeconds"]
+        context = spec["securityContext"] | self._definition["securityContext"]
+        mounts = self._definition["volumeMounts"]
+        container = Spec(
+            name,
+            command=self._definition["command"],
+            environment=self._environment(),
+            mounts=[Mount(volumes[mount["name"]], mount["mountPath"], mount.get("readOnly", False)) for mount in mounts],
+            user=f"{context['runAsUser']}:{context.get('runAsGroup', 0)}",
+            groups=[context["fsGroup"]] if "fsGroup" in context else [],
+            is_read_only=context.get("readOnlyRootFilesystem", False),
+        )
+        self.container = engine.create(container, self.host)
+
+    def probe(self) -> None:
+        """Updates `is_ready`."""
+        if not self.container.is_running:
+            raise Failure(f"pod {self.name} exited with {self.container.exit_code}\n{self.container.log_tail()}")
+        probes = (self._definition[f"{kind}Probe"]["httpGet"] for kind in ("startup", "liveness", "readiness"))
+        try:
+            self.is_ready = all(self.get(probe["port"], probe["path"])[0] == 200 for probe in probes)
+        except OSError:
+            self.is_ready = False
+
+    def get(self, port_name: str, path: str) -> tuple[int, str]:
+        """The status and body of an HTTP response."""
+        with closing(HTTPConnection(self.host.address, self.port(port_name), timeout=PROBE_SECONDS_MAX)) as connection:
+            connection.request("GET", path)
+            response = connection.getresponse()
+            return response.status, response.read().decode()
+
+    def port(self, name: str) -> int:
+        return next(port["containerPort"] for port in self._definition["ports"] if port["name"] == name)
+
+    def matches(self, selector: dict[str, str]) -> bool:
+        return selector.items() <= self.labels.items()
+
+    def _environment(self) -> dict[str, str]:
+        variables: dict[str, str] = {}
+        for variable in self._definition["env"]:
+            if "value" in variable:
+                value = re.sub(r"\$\((\w+)\)", lambda reference: variables.get(reference[1], reference[0]), variable["value"])
+            else:
+                value = self._field(variable["valueFrom"]["fieldRef"]["fieldPath"])
+            variables[variable["name"]] = value
+        return variables
+
+    def _field(self, path: str) -> str:
+        if label := re.fullmatch(r"metadata\.labels\['(.*)'\]", path):
+            return self.labels.get(label[1], "")
+        return {"metadata.name": self.name, "status.podIP": self.host.address, "status.hostIP": MACHINE_ADDRESS}[path]

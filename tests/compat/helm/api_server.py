@@ -1,0 +1,87 @@
+"""Installs and upgrades the chart in a real kube-apiserver, which validates the objects. No pod runs."""
+
+import json
+import secrets
+import ssl
+import subprocess
+from contextlib import closing
+from http.client import HTTPSConnection
+from pathlib import Path
+
+from containers import tool
+from containers.machine import run
+from containers.pod import Object
+from process import Process
+from release import CHART, expect_failure, render
+from rendering import ALL_VALUES, find
+from waiting import NotYet, expect, until
+
+# The scenario has its own network namespace, so these ports are free.
+ETCD = "http://127.0.0.1:2379"
+ADDRESS = "127.0.0.1:6443"
+RESTRICTED = {"pod-security.kubernetes.io/warn": "restricted"}
+
+
+class ApiServer(Process):
+    def __init__(self, folder: Path) -> None:
+        self._token = secrets.token_hex()
+        self._certificate = folder / "apiserver.crt"
+        self._config = folder / "kubeconfig"
+        key = folder / "accounts.key"
+        run("openssl", "genrsa", "-out", key)
+        (folder / "tokens").write_text(f"{self._token},admin,admin,system:masters\n")
+        config = {
+            "clusters": [{"name": "test", "cluster": {"server": f"https://{ADDRESS}", "certificate-authority": str(self._certificate)}}],
+            "users": [{"name": "test", "user": {"token": self._token}}],
+            "contexts": [{"name": "test", "context": {"cluster": "test", "user": "test", "namespace": "test"}}],
+            "current-context": "test",
+        }
+        self._config.touch(0o600)
+        self._config.write_text(json.dumps(config))
+        options = {
+            "etcd-servers": ETCD,
+            "cert-dir": folder,
+            "bind-address": "127.0.0.1",
+            "advertise-address": "127.0.0.1",
+            "endpoint-reconciler-type": "none",
+            "token-auth-file": folder / "tokens",
+            "service-account-issuer": "test",
+            "service-account-key-file": key,
+            "service-account-signing-key-file": key,
+        }
+        super().__init__(folder, "apiserver", [tool("kube-apiserver"), *(f"--{name}={value}" for name, value in options.items())])
+
+    def request(self, method: str, path: str, body: Object | None = None) -> str:
+        self.check()
+        with closing(HTTPSConnection(ADDRESS, context=ssl.create_default_context(cafile=self._certificate))) as connection:
+            connection.request(method, path, body and json.dumps(body), {"Authorization": f"Bearer {self._token}"})
+            response = connection.getresponse()
+            text = response.read().decode()
+        if response.status >= 300:
+            raise NotYet(text)
+        return text
+
+    def upgrade(self, name: str, *options: object) -> None:
+        """Fails on a warning too."""
+        command = [tool("helm"), "--kubeconfig", self._config, "upgrade", "--install", name, CHART, *options]
+        result = subprocess.run(list(map(str, command)), capture_output=True, text=True)
+        expect(f"helm upgrade {options}", (result.returncode, result.stderr), (0, ""))
+
+
+def check(folder: Path) -> None:
+    folder.mkdir()
+    etcd = [tool("etcd"), "--data-dir", folder / "etcd", "--listen-client-urls", ETCD, "--advertise-client-urls", ETCD]
+    with Process(folder, "etcd", etcd), ApiServer(folder) as server:
+        until("the API server is ready", lambda: server.request("GET", "/readyz"), poll_seconds=1)
+        server.request("POST", "/api/v1/namespaces", {"metadata": {"name": "test", "labels": RESTRICTED}})
+        server.upgrade("a" * 53, "--values", ALL_VALUES)
+        server.upgrade("kafka")
+        server.upgrade("kafka", "--set", "brokers.replicas=5,image.tag=next,commonLabels.a=b,external.enabled=true,external.type=NodePort")
+        expect_failure("PodSecurity", server.upgrade, "kafka", "--set", "securityContext.allowPrivilegeEscalation=true")
+        path = "/apis/apps/v1/namespaces/test/statefulsets/kafka-klamm-broker"
+        server.request("PUT", path, find(render({}), "StatefulSet"))
+        for values in [{"controllers": {"replicas": 1}}, {"controllers": {"dedicated": True}}, {"clusterId": "4L6g3nShT-eMCtK--X86sw"}]:
+            (folder / "values.json").write_text(json.dumps(values))
+            expect_failure("cannot change", server.upgrade, "kafka", "--values", folder / "values.json")
+            # Argo CD applies the output of `helm template`.
+            expect_failure("is invalid", server.request, "PUT", path, find(render(values), "StatefulSet", "broker"))

@@ -1,0 +1,128 @@
+"""Installation, rolling update, scaling, lost volumes and reinstallation."""
+
+import re
+import shutil
+
+from containers.machine import run
+from containers.pod import Pod
+from load import TOPIC, Load
+from release import SINGLE_NODE, Release, expect_failure, metadata, render
+from waiting import expect
+
+
+def rolling_update(release: Release) -> None:
+    release.zones = ["east", "north", "west"]
+    values = {"rack": {"podLabel": "topology.kubernetes.io/zone"}}
+    release.upgrade(values)
+    cluster_id = metadata().cluster_id
+    expect("racks", re.findall("east|north|west", release.tool("cluster list-endpoints")), release.zones)
+    release.tool("topics", f"--create --topic {TOPIC} --partitions 6")
+    updated = check_isr_before_updates(release)
+    values |= {"config": {"log.retention.bytes": 10737418240}}
+    with Load() as load:
+        release.apply(render(values))
+        hold_first_update(release, load)
+        expect("pods updated while the first is out of the ISR", updated, ["kafka-klamm-broker-2"])
+        release.wait_for_rollout()
+        release.upgrade(values | {"brokers": {"replicas": 4}})
+        expect("pods updated by the upgrade and the scaling", updated, [f"kafka-klamm-broker-{each}" for each in (2, 1, 0)])
+        load.wait_for_progress()
+    expect("voters", voters(release), [0, 1, 2])
+    expect("cluster", (metadata().cluster_id, sorted(metadata().brokers)), (cluster_id, [0, 1, 2, 3]))
+    expect("the new setting", "retention.bytes=10737418240" in release.tool("configs", f"--describe --all --topic {TOPIC}"), True)
+    release.stop()
+
+
+def hold_first_update(release: Release, load: Load) -> None:
+    """Keeps the first replaced pod from fetching until the rollout has had the chance to continue without it."""
+
+    def change_block(pod: Pod, action: str) -> None:
+        run("nsenter", f"--net={pod.host.namespace}", "ip", "rule", action, "dport", pod.port("internal"), "prohibit")
+
+    release.before_start = lambda pod: change_block(pod, "add")
+    release.reconcile()
+    load.wait_for_progress()
+    release.reconcile()
+    release.before_start = lambda pod: None
+    pod = release.broker(2)
+    pod.container.wait_until("serves clients", lambda: pod.get("metrics", "/ready")[0] == 200)
+    probe = ["sh", "-c", r'printf "GET /caught-up HTTP/1.0\r\n\r\n" | nc localhost 9404']
+    pod.container.wait_until("reports its lag", lambda: f"not in the ISR of {TOPIC}-0 and 5 more" in pod.container.exec(*probe))
+    release.reconcile()
+    change_block(pod, "delete")
+
+
+def dedicated_controllers(release: Release) -> None:
+    values = {"controllers": {"dedicated": True}, "brokers": {"replicas": 4}, "rack": {"names": ["east", "west"]}}
+    release.upgrade(values)
+    expect("racks", re.findall("east|west", release.tool("cluster list-endpoints")), ["east", "west"] * 2)
+    release.tool("topics", f"--create --topic {TOPIC} --partitions 6")
+    updated = check_isr_before_updates(release)
+    values |= {"image": {"tag": "next"}}
+    with Load() as load:
+        release.upgrade(values)
+        release.tool("reassign-partitions", "--drain-broker 3 --wait")
+        release.upgrade(values | {"brokers": {"replicas": 3}})
+        release.tool("cluster unregister", "--id 3")
+        expect("updated pods", len(updated), 7)
+        load.wait_for_progress()
+        release.stop()
+        release.wait_for_rollout()
+        load.wait_for_progress()
+    expect("voters", voters(release), [1000, 1001, 1002])
+
+
+def lost_volumes(release: Release) -> None:
+    """Every node loses its volume in turn. The user id is arbitrary, as on OpenShift."""
+    release.upgrade({"podSecurityContext": {"runAsUser": 1000650000, "runAsGroup": None, "fsGroup": 1000650000}})
+    release.tool("topics", f"--create --topic {TOPIC} --partitions 6")
+    with Load() as load:
+        for pod in list(release.pods.values()):
+            release.delete([pod])
+            shutil.rmtree(release.claim(f"data-{pod.name}"))
+            release.wait_for_rollout()
+            load.wait_for_progress()
+        release.stop()
+        release.wait_for_rollout()
+
+
+def reinstallation(release: Release) -> None:
+    """A pod refuses what would endanger its volume, and the right values find the data again."""
+
+    def refuses(message: str, values: dict[str, object]) -> None:
+        expect_failure(message, release.upgrade, SINGLE_NODE | values)
+        release.delete(release.pods.values())
+
+    refuses("check podSecurityContext.fsGroup", {"podSecurityContext": {"fsGroup": None}})
+    release.upgrade(SINGLE_NODE)
+    release.tool("topics", f"--create --topic {TOPIC}")
+    release.stop()
+    refuses("with 1-combined-controllers, but", {"brokers": {"replicas": 3}, "controllers": {"replicas": 3}})
+    refuses("the volume belongs to cluster", {"clusterId": "4L6g3nShT-eMCtK--X86sw"})
+    refuses("lacks the label of rack.podLabel", {"rack": {"podLabel": "topology.kubernetes.io/zone"}})
+    for external, host in [({"host": "kafka-{id}.example"}, "kafka-0.example"), ({"hosts": ["fd00::1"]}, "fd00::1")]:
+        release.upgrade(SINGLE_NODE | {"external": {"enabled": True, "port": 443} | external})
+        found = metadata(f"{release.broker(0).host.address}:9095")
+        expect("topics and address", (list(found.topics), found.brokers[0].host, found.brokers[0].port), ([TOPIC], host, 443))
+
+
+def check_isr_before_updates(release: Release) -> list[str]:
+    """Returns the list to which the names of replaced pods are added."""
+    updated: list[str] = []
+
+    def check(pod: Pod) -> None:
+        brokers = [name for name in updated if "broker" in name]
+        if brokers and "broker" in pod.name:
+            # The metadata of another broker may be a moment older than that of the last replaced one.
+            last = release.pods[brokers[-1]]
+            partitions = metadata(f"{last.host.address}:9092").topics[TOPIC].partitions.values()
+            expect(f"ISR sizes before {pod.name} stops", {len(each.isrs) for each in partitions}, {3})
+        updated.append(pod.name)
+
+    release.before_update = check
+    return updated
+
+
+def voters(release: Release) -> list[int]:
+    rows = (line.split() for line in release.tool("metadata-quorum", "describe --replication").splitlines())
+    return sorted(int(row[0]) for row in rows if row[-1] in ("Leader", "Follower"))

@@ -1,0 +1,47 @@
+"""The Helm chart: main.py KLAMM SCRATCH [long | CASE...]
+
+The pods that `helm template` renders run in a model of Kubernetes. `long` adds more layouts, and a real API server.
+"""
+
+import sys
+from pathlib import Path
+
+import api_server
+import lifecycle
+import rendering
+import security
+from containers import Engine, isolate, tool
+from release import Release
+
+RELEASES = {
+    "rolling-update": lifecycle.rolling_update,
+    "sasl-over-tls": security.sasl_over_tls,
+    "dedicated-controllers": lifecycle.dedicated_controllers,
+    "lost-volumes": lifecycle.lost_volumes,
+    "reinstallation": lifecycle.reinstallation,
+    "mutual-tls": security.mutual_tls,
+    "late-sasl": security.late_sasl,
+}
+DEFAULT = ["rendering", "rolling-update", "sasl-over-tls"]
+LONG = ["rendering", *RELEASES, "api-server"]
+
+
+def main(klamm: Path, scratch: Path, arguments: list[str]) -> None:
+    cases = LONG if arguments == ["long"] else arguments or DEFAULT
+    if not set(cases) <= set(LONG):
+        sys.exit(f"the cases are {', '.join(LONG)}")
+    for name in ["helm", "etcd", "kube-apiserver"] if "api-server" in cases else ["helm"]:
+        tool(name)
+    isolate()
+    for case in cases:
+        print(case)
+        if case == "rendering":
+            rendering.check(klamm)
+        elif case == "api-server":
+            api_server.check(scratch / case)
+        else:
+            with Engine(klamm, scratch) as engine:
+                RELEASES[case](Release(engine))
+
+
+main(Path(sys.argv[1]).resolve(), Path(sys.argv[2]).resolve(), sys.argv[3:])

@@ -1,0 +1,69 @@
+"""The rendered objects, and the values that the chart rejects."""
+
+from pathlib import Path
+
+from ruamel.yaml import YAML
+
+from containers import tool
+from containers.machine import run
+from containers.pod import Object
+from release import CHART, expect_failure, render
+from waiting import expect
+
+ALL_VALUES = Path(__file__).with_name("all-values.yaml")
+REJECTED = [
+    ("replicaCount", {"replicaCount": 3}),
+    ("clusterId", {"clusterId": "my-cluster"}),
+    ("replicas", {"controllers": {"replicas": 2}}),
+    ("the first brokers are the controllers", {"brokers": {"replicas": 2}}),
+    ("config cannot set listeners", {"config": {"listeners": "PLAINTEXT://:9092"}}),
+    ("config cannot set ssl.keystore.location", {"config": {"ssl.keystore.location": "x"}, "tls": {"existingSecret": "tls"}}),
+    ("log.roll.ms", {"config": {"log.roll.ms": 2**63 - 1}}),
+    ("only one of rack", {"rack": {"podLabel": "zone", "names": ["a"]}}),
+    ("tls.clientAuth needs", {"tls": {"clientAuth": "required"}}),
+    ("authorization needs", {"authorization": {"enabled": True}}),
+    ("needs metrics.podMonitor", {"metrics": {"prometheusRule": {"enabled": True}}}),
+    ("its own address", {"external": {"enabled": True, "host": "kafka.example"}}),
+    ("a duplicate", {"external": {"enabled": True, "hosts": ["a", "b", "a"]}}),
+    ("an entry for each broker", {"external": {"enabled": True, "hosts": ["a", "b"]}}),
+]
+
+
+def check(klamm: Path) -> None:
+    run(tool("helm"), "lint", "--strict", CHART, "--values", ALL_VALUES)
+    chart, version = YAML(typ="safe").load(CHART / "Chart.yaml"), run(klamm, "--version").split()[1]
+    expect("versions in Chart.yaml", (chart["version"], chart["appVersion"]), (version, version))
+    for message, values in REJECTED:
+        expect_failure(message, render, values)
+    check_identity()
+    check_all_values()
+
+
+def check_identity() -> None:
+    objects = render({})
+    expect("a second rendering", render({}), objects)
+    releases = [objects, render({}, name="other"), render({}, namespace="other")]
+    identities = {find(each, "StatefulSet")["spec"]["selector"]["matchLabels"]["klamm/identity"] for each in releases}
+    expect("different cluster ids", len(identities), 3)
+
+
+def check_all_values() -> None:
+    values = YAML(typ="safe").load(ALL_VALUES)
+    values["metrics"] |= {"podMonitor": {"enabled": True}, "prometheusRule": {"enabled": True}}
+    objects = render(values)
+    lines = set(find(objects, "ConfigMap", "broker")["data"]["server.properties"].splitlines())
+    settings = {"auto.create.topics.enable=false", "group.initial.rebalance.delay.ms=0", "min.insync.replicas=1", r"text=a\\b\nc"}
+    expect("missing settings", settings - lines, set())
+    expect("annotations", list(find(objects, "Service", "external-2")["metadata"]["annotations"].values()), ["kafka-2.example"])
+    for component in ("broker", "controller"):
+        labels = find(objects, "StatefulSet", component)["spec"]["template"]["metadata"]["labels"]
+        for selecting in (find(objects, "PodDisruptionBudget", component), find(objects, "PodMonitor")):
+            expect(selecting, selecting["spec"]["selector"]["matchLabels"].items() <= labels.items(), True)
+    job = find(objects, "PodMonitor")["spec"]["podMetricsEndpoints"][0]["relabelings"][0]["replacement"]
+    for rule in find(objects, "PrometheusRule")["spec"]["groups"][0]["rules"]:
+        expect(rule, rule["expr"].count(f'{{job="{job}"}}'), rule["expr"].count("{"))
+    expect("dashboard", find(objects, "ConfigMap", "dashboard")["data"]["klamm.json"], (CHART / "files/dashboard.json").read_text())
+
+
+def find(objects: list[Object], kind: str, suffix: str = "") -> Object:
+    return next(each for each in objects if each["kind"] == kind and each["metadata"]["name"].endswith(suffix))
