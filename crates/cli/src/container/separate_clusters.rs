@@ -38,7 +38,8 @@ fn report(members: &[String]) {
             "the brokers {} name the same ZooKeeper, but each is a separate cluster, because Klamm \
              keeps no metadata in ZooKeeper; to form one cluster, give each its own \
              KAFKA_BROKER_ID, set KAFKA_CONTROLLER_QUORUM_VOTERS=ID@HOST:PORT,... on all of them \
-             with an unused port such as 29093, and start them on empty volumes",
+             with an unused port such as 29093, and start them on empty volumes; with an \
+             authorizer, KAFKA_SUPER_USERS must include the nodes",
             members.join(", ")
         );
     }

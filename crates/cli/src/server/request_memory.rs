@@ -5,8 +5,9 @@ use std::fs;
 
 /// Requests in flight may have the memory divided by this.
 const REQUESTS_DIVISOR: u64 = 4;
-/// At least so much, and so much where nobody tells how much there is.
-const REQUEST_BYTES_MIN: u64 = 64 << 20;
+const REQUEST_BYTES_MIN: u64 = 4 << 20;
+/// The memory that is assumed if the operating system does not report it.
+const DEFAULT_MEMORY_BYTES: u64 = 256 << 20;
 
 /// Bytes that requests in flight may take together.
 pub(super) fn for_requests() -> usize {
@@ -22,7 +23,8 @@ fn requests_of(machine: &str, container: &str) -> usize {
     // Without a limit the file says "max".
     let container_bytes = container.trim().parse::<u64>().ok();
     let bytes = machine_bytes.into_iter().chain(container_bytes).min();
-    let requests = (bytes.unwrap_or(0) / REQUESTS_DIVISOR).max(REQUEST_BYTES_MIN);
+    let requests =
+        (bytes.unwrap_or(DEFAULT_MEMORY_BYTES) / REQUESTS_DIVISOR).max(REQUEST_BYTES_MIN);
     usize::try_from(requests).unwrap_or(usize::MAX)
 }
 
@@ -41,6 +43,6 @@ mod tests {
     #[test]
     fn requests_always_have_something() {
         assert_eq!(requests_of("", ""), 64 << 20);
-        assert_eq!(requests_of(MACHINE, "1000000\n"), 64 << 20);
+        assert_eq!(requests_of(MACHINE, "1000000\n"), 4 << 20);
     }
 }

@@ -5,8 +5,12 @@ use super::role::Role;
 
 const VARIABLE: &str = "KLAMM_LOG";
 /// The modules whose startup lines scripts wait for. The root level does not hide them.
-const STARTUP_MODULES: [&str; 4] =
-    ["broker::node::start", "broker::node::start_broker", "connect::worker", "klamm::container"];
+const STARTUP_MODULES: [&str; 4] = [
+    "broker::node::start",
+    "broker::node::start_broker",
+    "klamm_connect::worker",
+    "klamm::container",
+];
 /// Java loggers with their counterparts. Other names are kept, such as `kafka.authorizer.logger`.
 const LOGGERS: [(&str, &str); 13] = [
     ("kafka", "broker"),
@@ -16,8 +20,8 @@ const LOGGERS: [(&str, &str); 13] = [
     ("kafka.network", "net"),
     ("kafka.server", "broker"),
     ("org.apache.kafka", "broker"),
-    ("org.apache.kafka.connect", "connect"),
-    ("org.apache.kafka.connect.runtime.rest", "connect::rest"),
+    ("org.apache.kafka.connect", "klamm_connect"),
+    ("org.apache.kafka.connect.runtime.rest", "klamm_connect::rest"),
     ("org.apache.kafka.controller", "broker::controller"),
     ("org.apache.kafka.raft", "quorum"),
     ("org.apache.zookeeper", "zookeeper"),

@@ -20,6 +20,9 @@ const LOG_DIRECTORIES: [&str; 6] = [
     "/tmp/kafka-logs",
     "/var/lib/kafka/klamm-data",
 ];
+/// The files of cgroups v2 and v1.
+const MEMORY_LIMIT_FILES: [&str; 2] =
+    ["/sys/fs/cgroup/memory.max", "/sys/fs/cgroup/memory/memory.limit_in_bytes"];
 const INIT_SCRIPTS: &str = "/docker-entrypoint-initdb.d";
 const AUTHORIZER: &str = "authorizer.class.name";
 const ZOOKEEPER_AUTHORIZERS: [&str; 2] =
@@ -51,6 +54,8 @@ impl NodePlan {
         bitnami::apply_security(&mut settings)?;
         choose_log_directories(&mut settings)?;
         keep_static_voter(&mut settings);
+        limit_cleaner_memory(&mut settings);
+        apply_provider_variables(&mut settings);
         Ok(Self {
             overrides: settings.overrides(),
             properties: settings.resolve()?,
@@ -76,7 +81,11 @@ fn refuse_init_scripts(environment: &Environment<'_>) -> Result<()> {
 fn read_value_files(environment: &mut Environment<'_>) -> Result<()> {
     for name in ["KAFKA_", "KLAMM_"].map(|it| environment.names_with_prefix(it)).concat() {
         let Some(target) = name.strip_suffix("_FILE") else { continue };
-        if !target.ends_with("_TLS_TRUSTSTORE") && !is_broker_key(&key_of_variable(&name)) {
+        let is_setting = is_broker_key(&key_of_variable(target))
+            || mentions_security(target)
+            || ["_CLUSTER_ID", "_OPTS", "_USER"].iter().any(|end| target.ends_with(end));
+        let is_path = target.ends_with("_TLS_TRUSTSTORE") || target.contains("_ASSERTION");
+        if is_setting && !is_path {
             let path = environment.take(&name).unwrap_or_default();
             let text = environment.machine.read_text(Path::new(&path)).context(name.clone())?;
             let value = text.trim_end_matches(['\r', '\n']);
@@ -155,6 +164,28 @@ fn choose_log_directories(settings: &mut NodeSettings<'_, '_>) -> Result<()> {
         settings.environment.warnings.push(warning);
     }
     Ok(())
+}
+
+/// The default buffer of 128 MiB alone would exceed a small memory limit.
+fn limit_cleaner_memory(settings: &mut NodeSettings<'_, '_>) {
+    let read = |path| settings.environment.machine.read_text(Path::new(path)).ok();
+    let limit = MEMORY_LIMIT_FILES.into_iter().find_map(read);
+    let limit_bytes = limit.and_then(|text| text.trim().parse::<u64>().ok());
+    if let Some(bytes) = limit_bytes.filter(|bytes| *bytes < 1 << 30) {
+        settings.set_default("log.cleaner.dedupe.buffer.size", (bytes / 8).to_string());
+    }
+}
+
+/// The node takes only known keys from its variables, and a provider's keys contain its name.
+fn apply_provider_variables(settings: &mut NodeSettings<'_, '_>) {
+    let names = settings.environment.names_with_prefix("KAFKA_");
+    for key in names.iter().map(|name| key_of_variable(name)) {
+        if key.starts_with("config.providers.")
+            && let Some(value) = settings.take(&key)
+        {
+            settings.set(&key, value);
+        }
+    }
 }
 
 /// Without variables, Apache's and Bitnami's images configure a static quorum of one node. Their

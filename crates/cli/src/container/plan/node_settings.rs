@@ -152,7 +152,7 @@ impl<'a, 'm> NodeSettings<'a, 'm> {
             let is_for_others = CLIENT_KEYS.contains(&key.as_str())
                 || ["rest.", "zookeeper."].iter().any(|prefix| key.starts_with(prefix));
             if mentions_security(&key) && !is_for_others && !self.is_referenced(&key) {
-                bail!("refusing to ignore a security setting: {warning}");
+                bail!("a security setting would be ignored, so correct or remove it: {warning}");
             }
         }
         let keys = config::broker_keys().map(|key| key.name.to_owned());

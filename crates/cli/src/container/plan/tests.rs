@@ -74,6 +74,7 @@ fn the_variables_decide_the_role() {
     check("ALLOW_ANONYMOUS_LOGIN=yes", "role=zookeeper");
     check("KLAMM_ROLE=zookeeper KAFKA_BROKER_ID=1", "role=zookeeper");
     check_with("", &[("/conf/zoo.cfg", "")], "role=zookeeper");
+    check_with("", &[("/data/version-2", "")], "role=zookeeper");
     check("CONNECT_BOOTSTRAP_SERVERS=a:1 CONNECT_REST_PORT=80", "listeners=http://:80\n");
     check("BOOTSTRAP_SERVERS=a:1 CONFIG_STORAGE_TOPIC=c", "config.storage.topic=c\n");
     check("CONNECT_GROUP_ID=g", "error: a Connect worker needs");
@@ -115,6 +116,20 @@ fn a_later_volume_does_not_hide_zookeepers_log() {
     let volumes = (MOUNTS, "a /data ext4 rw\nb /datalog ext4 rw\n");
     check_with("ZOO_MY_ID=1", &[volumes], "ZOO_DATA_DIR=/data\nZOO_DATA_LOG_DIR=/datalog\n");
     check_with("ZOO_MY_ID=1", &[volumes, ("/data/version-2", "")], "ZOO_DATA_LOG_DIR=/data\n");
+}
+
+#[test]
+fn the_cleaners_buffer_fits_the_memory_limit() {
+    check_with("", &[("/sys/fs/cgroup/memory.max", "67108864\n")], "dedupe.buffer.size=8388608\n");
+}
+
+#[test]
+fn values_come_from_files_and_providers() {
+    check_with("KAFKA_NODE_ID_FILE=/id KAFKA_CONF_FILE=/none", &[("/id", "4\n")], "node.id=4\n");
+    let variables = "KAFKA_CONFIG_PROVIDERS=env KAFKA_MY_PASSWORD=a \
+        KAFKA_CONFIG_PROVIDERS_ENV_CLASS=org.apache.kafka.common.config.provider.\
+        EnvVarConfigProvider KAFKA_SSL_KEY_PASSWORD=${env:KAFKA_MY_PASSWORD}";
+    check(variables, "ssl.key.password=a\n");
 }
 
 #[test]

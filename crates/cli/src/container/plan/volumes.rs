@@ -34,7 +34,7 @@ pub(super) fn check(environment: &mut Environment<'_>, directory: &str) -> Resul
     }
     // A directory that everybody can write may still hold the files of another user.
     for name in machine.list(path).unwrap_or_default() {
-        if [".lock", quorum::METADATA_DIRECTORY, "version-2"].contains(&name.as_str()) {
+        if [".lock", quorum::METADATA_DIRECTORY, "klamm"].contains(&name.as_str()) {
             check_writable(machine, &path.join(name), directory)?;
         }
     }

@@ -26,7 +26,11 @@ const LOG_DIRECTORIES: [&str; 2] = ["/var/lib/zookeeper/log", "/datalog"];
 pub(super) fn is_configured(environment: &Environment<'_>) -> bool {
     let variables = &environment.variables();
     let read = &|path: &Path| environment.machine.read(path);
+    // The official image and wurstmeister's run without any variable.
+    let has_snapshots =
+        |directory| environment.machine.owner(&Path::new(directory).join("version-2")).is_ok();
     has_file(environment)
+        || DATA_DIRECTORIES.into_iter().any(has_snapshots)
         || has_image_variables(&Sources { file: None, overrides: &[], variables, read })
 }
 
