@@ -9,11 +9,16 @@ use super::{program, python_check};
 use crate::stages::Stage;
 use crate::{dist, workspace};
 
-pub(super) const SCENARIOS: &[Stage] =
-    &[Stage { name: "image", work: |root| check(root, "image", &[]) }];
+pub(super) const SCENARIOS: &[Stage] = &[
+    Stage { name: "image", work: |root| check(root, "image", &[]) },
+    Stage { name: "helm", work: |root| check(root, "helm", &[]) },
+    Stage { name: "monitoring", work: |root| check(root, "monitoring", &[]) },
+];
 
 pub(super) const LONG_SCENARIOS: &[Stage] = &[
     Stage { name: "image-long", work: |root| check(root, "image", &["long"]) },
+    Stage { name: "helm-long", work: |root| check(root, "helm", &["long"]) },
+    Stage { name: "monitoring-long", work: |root| check(root, "monitoring", &["long"]) },
     Stage { name: "debian", work: debian },
 ];
 

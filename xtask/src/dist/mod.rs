@@ -6,8 +6,10 @@
 
 mod archive;
 mod debian;
+mod helm;
 mod image;
 mod licenses;
+mod monitoring;
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -25,6 +27,8 @@ const ARTEFACTS: &[Artefact] = &[
     Artefact { name: "archive", build: archive::build },
     Artefact { name: "image", build: image::build },
     Artefact { name: "debian", build: debian::build },
+    Artefact { name: "helm", build: helm::build },
+    Artefact { name: "monitoring", build: monitoring::build },
 ];
 
 struct Artefact {
