@@ -11,12 +11,14 @@ use crate::{dist, workspace};
 
 pub(super) const SCENARIOS: &[Stage] = &[
     Stage { name: "image", work: |root| check(root, "image", &[]) },
+    Stage { name: "image-variables", work: |root| check(root, "image-variables", &[]) },
     Stage { name: "helm", work: |root| check(root, "helm", &[]) },
     Stage { name: "monitoring", work: |root| check(root, "monitoring", &[]) },
 ];
 
 pub(super) const LONG_SCENARIOS: &[Stage] = &[
     Stage { name: "image-long", work: |root| check(root, "image", &["long"]) },
+    Stage { name: "image-variables-long", work: |root| check(root, "image-variables", &["long"]) },
     Stage { name: "helm-long", work: |root| check(root, "helm", &["long"]) },
     Stage { name: "monitoring-long", work: |root| check(root, "monitoring", &["long"]) },
     Stage { name: "debian", work: debian },
