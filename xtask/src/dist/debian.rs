@@ -21,6 +21,7 @@ pub(super) fn build(dist: &Dist<'_>) -> Result<()> {
     let klamm =
         |line: &str| output(Command::new(&program).args(line.split(' ')).current_dir(&files));
     klamm("man --directory man")?;
+    run(Command::new("gzip").args(["-9", "--no-name", "--recursive", "man"]).current_dir(&files))?;
     klamm("links --target ../../../bin/klamm links")?;
     klamm("links --target ../../../bin/klamm --suffix .sh --zookeeper links")?;
     for shell in ["bash", "fish", "zsh"] {

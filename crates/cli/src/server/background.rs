@@ -98,6 +98,9 @@ impl Launch {
             words.push("--output=json".into());
         }
         words.extend(arguments.console_port.map(|port| format!("--console-port={port}").into()));
+        if let Some(marker) = &arguments.format_marker {
+            words.extend(["--format-once".into(), marker.into()]);
+        }
         for text in &arguments.overrides {
             words.push("--override".into());
             words.push(text.into());
