@@ -9,14 +9,14 @@ use super::{program, python_check};
 use crate::stages::Stage;
 use crate::{dist, workspace};
 
-pub(super) const SCENARIOS: &[Stage] = &[
+pub(super) const SCENARIOS: &[Stage] =
+    &[Stage { name: "monitoring", work: |root| check(root, "monitoring", &[]) }];
+
+/// The first three are short, but need root. `.ci/run` names them.
+pub(super) const LONG_SCENARIOS: &[Stage] = &[
     Stage { name: "image", work: |root| check(root, "image", &[]) },
     Stage { name: "image-variables", work: |root| check(root, "image-variables", &[]) },
     Stage { name: "helm", work: |root| check(root, "helm", &[]) },
-    Stage { name: "monitoring", work: |root| check(root, "monitoring", &[]) },
-];
-
-pub(super) const LONG_SCENARIOS: &[Stage] = &[
     Stage { name: "image-long", work: |root| check(root, "image", &["long"]) },
     Stage { name: "image-variables-long", work: |root| check(root, "image-variables", &["long"]) },
     Stage { name: "helm-long", work: |root| check(root, "helm", &["long"]) },
