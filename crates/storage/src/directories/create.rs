@@ -115,6 +115,17 @@ pub enum CreateError {
         /// The directory of that name.
         path: PathBuf,
     },
+    /// The file system ignores case, and another partition has the same name in another case.
+    #[error(
+        "create partition {topic_partition}: it collides with {found}, because the file system \
+         ignores case; use another topic name, or a case-sensitive volume"
+    )]
+    CaseCollision {
+        /// The partition.
+        topic_partition: TopicPartition,
+        /// The partition that has the directory.
+        found: TopicPartition,
+    },
     /// It could not be created in any directory; this is why not in one that is full, or in the
     /// last one.
     #[error("create partition {topic_partition}: {source}")]
@@ -158,6 +169,7 @@ impl CreateError {
             | Self::Offline(_)
             | Self::PerhapsOffline { .. }
             | Self::Occupied { .. }
+            | Self::CaseCollision { .. }
             | Self::Log { .. } => ErrorCode::KAFKA_STORAGE_ERROR,
         }
     }
@@ -355,6 +367,7 @@ impl LogDirectories {
                 return Err(failed(error.into()));
             }
             Ok(_) => {
+                self.check_case(directory, topic_partition).await?;
                 return Err(CreateError::Occupied {
                     topic_partition: topic_partition.clone(),
                     path,
@@ -375,6 +388,28 @@ impl LogDirectories {
         let partition =
             PartitionLog::new(name, topic_id, directory.clone(), log, None, new.is_incomplete);
         Ok(Arc::new(partition))
+    }
+
+    /// Checks that the file system does not confuse `name` with a partition in `directory`.
+    pub(super) async fn check_case(
+        &self,
+        directory: &Arc<LogDirectory>,
+        name: &TopicPartition,
+    ) -> Result<(), CreateError> {
+        let partitions = self.table().all();
+        let similar = partitions.into_iter().find(|partition| {
+            let other = partition.topic_partition();
+            other.partition == name.partition
+                && other.topic.as_str().eq_ignore_ascii_case(name.topic.as_str())
+                && Arc::ptr_eq(&partition.directory(), directory)
+        });
+        if let Some(similar) = similar
+            && self.disk.list(&directory.path().join(name.to_string())).await.is_ok()
+        {
+            let found = similar.topic_partition().clone();
+            return Err(CreateError::CaseCollision { topic_partition: name.clone(), found });
+        }
+        Ok(())
     }
 
     async fn create_log(

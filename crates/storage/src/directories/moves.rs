@@ -148,6 +148,7 @@ impl LogDirectories {
         }
         partition.directory().check_online()?;
         destination.check_online()?;
+        self.check_case(destination, &topic_partition).await?;
         let name = PartitionDirectoryName {
             topic_partition: topic_partition.clone(),
             stage: PartitionDirectoryStage::Future(unique),
@@ -221,6 +222,7 @@ impl LogDirectories {
         let (source, destination) = (partition.directory(), copy.directory());
         source.check_online()?;
         destination.check_online()?;
+        self.check_case(&destination, &topic_partition).await?;
         let exchanged = self.exchange(partition, copy, high_watermarks, now_ms);
         let gone = exchanged.await.map_err(|source| copy_failed(partition, source))?;
         self.remove_later(gone, source, now_ms);

@@ -20,7 +20,8 @@ pub(super) struct Reservations {
 
 #[derive(Debug, Default)]
 struct Held {
-    names: BTreeSet<TopicPartition>,
+    /// Directory names in lowercase: on macOS, names that differ in case are one directory.
+    names: BTreeSet<String>,
     ids: BTreeSet<TopicIdPartition>,
 }
 
@@ -28,7 +29,7 @@ struct Held {
 #[derive(Debug)]
 pub(super) struct Reservation<'a> {
     reservations: &'a Reservations,
-    name: TopicPartition,
+    name: String,
     id: Option<TopicIdPartition>,
 }
 
@@ -40,21 +41,22 @@ impl Reservations {
         name: &TopicPartition,
         id: Option<TopicIdPartition>,
     ) -> Reservation<'_> {
+        let name = name.to_string().to_ascii_lowercase();
         loop {
             let changed = self.changed.notified();
-            if self.try_reserve(name, id) {
-                return Reservation { reservations: self, name: name.clone(), id };
+            if self.try_reserve(&name, id) {
+                return Reservation { reservations: self, name, id };
             }
             changed.await;
         }
     }
 
-    fn try_reserve(&self, name: &TopicPartition, id: Option<TopicIdPartition>) -> bool {
+    fn try_reserve(&self, name: &str, id: Option<TopicIdPartition>) -> bool {
         let mut held = self.lock();
         let has_id = id.is_some_and(|id| held.ids.contains(&id));
         let is_free = !held.names.contains(name) && !has_id;
         if is_free {
-            held.names.insert(name.clone());
+            held.names.insert(name.to_owned());
             held.ids.extend(id);
         }
         is_free

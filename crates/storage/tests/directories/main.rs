@@ -3,6 +3,7 @@
 
 #![expect(clippy::unwrap_used, reason = "a test, and what it is made of, fails by panicking")]
 
+mod case;
 mod crash;
 mod failures;
 mod lost_logs;
