@@ -10,6 +10,7 @@ mod console;
 mod container;
 mod failure;
 mod node_tools;
+mod platform;
 mod server;
 mod shell;
 mod zookeeper;

@@ -17,6 +17,7 @@
 mod child;
 mod jvm;
 mod parent;
+mod platform;
 mod routing;
 mod wire;
 

@@ -8,6 +8,7 @@ mod clock;
 mod config;
 mod connector;
 mod events;
+mod platform;
 mod position;
 mod schemas;
 mod server;

@@ -6,6 +6,7 @@
 
 mod endpoint;
 mod histogram;
+mod platform;
 mod process;
 mod text;
 

@@ -19,17 +19,8 @@ use std::sync::atomic::{AtomicU64, Ordering};
 
 use security::sasl::kerberos::{ContextStep, GssError, SecurityContext};
 
-const FILE_NAMES: &[&str] = if cfg!(target_os = "macos") {
-    &[
-        "libgssapi_krb5.2.dylib",
-        "/opt/homebrew/opt/krb5/lib/libgssapi_krb5.2.dylib",
-        "/usr/local/opt/krb5/lib/libgssapi_krb5.2.dylib",
-    ]
-} else if cfg!(unix) {
-    &["libgssapi_krb5.so.2"]
-} else {
-    &[]
-};
+use crate::platform::FILE_NAMES;
+
 const MISSING: &str = "GSSAPI needs MIT's Kerberos library on Linux or macOS; install the package \
     libgssapi-krb5-2 (Debian, Ubuntu), krb5-libs (RHEL, Fedora) or krb5 (Homebrew)";
 

@@ -13,6 +13,7 @@
 #![deny(unsafe_code)]
 
 mod ffi;
+mod platform;
 
 use std::fs;
 use std::net::IpAddr;

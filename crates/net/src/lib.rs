@@ -16,6 +16,8 @@ mod blocking;
 pub mod byte_budget;
 pub mod clock;
 pub mod connector;
+#[cfg(unix)]
+pub mod descriptor_limit;
 pub mod file_slice;
 pub mod frame_budget;
 pub mod framing;
@@ -23,6 +25,7 @@ pub mod kerberos;
 mod nonce;
 pub mod oauth;
 pub mod peer;
+mod platform;
 pub mod random;
 pub mod request_connection;
 pub mod request_context;

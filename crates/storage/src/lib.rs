@@ -19,6 +19,7 @@ pub mod disk;
 pub mod leader_epochs;
 pub mod log;
 pub mod names;
+mod platform;
 pub mod producer_state;
 mod segment;
 pub mod transaction_index;

@@ -18,6 +18,7 @@ pub mod json_line;
 pub mod listed_offsets;
 pub mod measures;
 pub mod node_files;
+mod platform;
 mod producing;
 pub mod shell;
 pub mod signals;

@@ -6,13 +6,14 @@
 //! that `nohup` has started. A terminal that is closed sends several, from the shell and from the
 //! kernel, so that none of them interrupts a stop.
 
-use std::fs;
 use std::future;
 use std::io;
 use std::time::Duration;
 
 use tokio::signal::unix::{Signal, SignalKind, signal};
 use tokio::time::Instant;
+
+use crate::platform::ignores_hangup;
 
 /// The time within which a signal of the same kind is the same signal. Nobody presses Ctrl+C twice
 /// as fast.
@@ -129,16 +130,6 @@ impl StopSignal {
             Self::Hangup => "SIGHUP",
         }
     }
-}
-
-/// Whether this process was started with SIGHUP ignored.
-fn ignores_hangup() -> bool {
-    let status = fs::read_to_string("/proc/self/status").unwrap_or_default();
-    let mut lines = status.lines();
-    let ignored = lines.find_map(|line| line.strip_prefix("SigIgn:"));
-    let ignored = ignored.and_then(|hex| u64::from_str_radix(hex.trim(), 16).ok());
-    // The signals are bits, and SIGHUP is the first.
-    ignored.is_some_and(|bits| bits & 1 == 1)
 }
 
 #[cfg(test)]

@@ -3,16 +3,16 @@
 //!
 //! Invariant: the exit code is 0 or 1, because Docker reserves the others.
 
-use std::fs;
 use std::process::ExitCode;
 
 use anyhow::{Result, ensure};
+use rustix::process::Pid;
 use tools::call::Call;
 use tools::shell::arguments::OptionSpec;
 use tools::shell::output::Output;
 
 use crate::server::{self, Control, RunningZooKeeper};
-use crate::zookeeper;
+use crate::{platform, zookeeper};
 
 pub(crate) const CONTROL: Control = Control {
     about: "Exits with 0 if the node, ZooKeeper server or Connect worker of this container is \
@@ -36,5 +36,7 @@ pub(crate) fn run(call: &Call, out: &mut dyn Output) -> Result<ExitCode> {
 
 /// Whether the container's command is `klamm console`, which publishes no state.
 fn is_console() -> bool {
-    fs::read_to_string("/proc/1/cmdline").is_ok_and(|line| line.contains("klamm\0console\0"))
+    let arguments = platform::arguments(Pid::INIT).unwrap_or_default();
+    let mut pairs = arguments.windows(2);
+    pairs.any(|pair| pair[0].as_encoded_bytes().ends_with(b"klamm") && pair[1] == "console")
 }

@@ -288,11 +288,11 @@ pub(crate) fn catch_signals(starter: Option<&Starter>) -> Result<Signals> {
 /// may have been interrupted, and the reason of a failure belongs into the log then.
 pub(super) fn keep_errors() {
     let errors = io::stderr();
-    let mut watched = [PollFd::new(&errors, PollFlags::empty())];
+    let mut watched = [PollFd::new(&errors, PollFlags::OUT)];
     let at_once = Timespec { tv_sec: 0, tv_nsec: 0 };
     let is_known = poll(&mut watched, Some(&at_once)).is_ok();
-    // So the operating system marks a pipe without a reader.
-    if is_known && watched[0].revents().contains(PollFlags::ERR) {
+    // A pipe without a reader: Linux reports ERR; macOS reports HUP, if any event is requested.
+    if is_known && watched[0].revents().intersects(PollFlags::ERR | PollFlags::HUP) {
         // Without it they are lost as before.
         let _ = rustix::stdio::dup2_stderr(io::stdout());
     }

@@ -6,6 +6,7 @@
 
 use std::ffi::OsString;
 use std::io::{self, Read};
+use std::os::unix::process::CommandExt;
 use std::path::Path;
 use std::process::{Child, Command, Stdio};
 
@@ -115,6 +116,8 @@ impl NodeConsole {
              with --bootstrap-server and --command-config",
         )?;
         let child = Command::new(std::env::current_exe().context("find program")?)
+            // On macOS the path may be a link such as `kafka-server-start`.
+            .arg0("klamm")
             .args(arguments(&listener.address.to_string(), port))
             .arg("--stop-on-eof")
             .args(is_json.then_some("--output=json"))

@@ -2,19 +2,15 @@
 
 use std::num::NonZeroUsize;
 
-use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
+use rustix::process::{Resource, getrlimit};
 
 /// Stands for no limit: more than a node needs, and a bounded table.
 const UNLIMITED: u64 = 1 << 20;
 
-/// Raises the soft limit to the hard one, and says what it is then. A refusal leaves it.
+/// Raises the soft limit and returns it. A refusal leaves it.
 pub(crate) fn raise_limit() -> u64 {
-    let before = getrlimit(Resource::Nofile);
-    if before.current != before.maximum {
-        let raised = Rlimit { current: before.maximum, maximum: before.maximum };
-        if let Err(error) = setrlimit(Resource::Nofile, raised) {
-            tracing::warn!("raise the limit of open files: {error}");
-        }
+    if let Err(error) = net::descriptor_limit::raise() {
+        tracing::warn!("raise the limit of open files: {error}");
     }
     let after = getrlimit(Resource::Nofile).current;
     after.map_or(UNLIMITED, |limit| limit.min(UNLIMITED))
@@ -41,6 +37,7 @@ mod tests {
     use super::*;
 
     #[test]
+    #[cfg(not(feature = "portable"))]
     fn the_limit_is_raised_as_far_as_it_goes() {
         let maximum = getrlimit(Resource::Nofile).maximum;
         let limit = raise_limit();

@@ -1,30 +1,24 @@
-//! Lets a node be found: it keeps its statement in a nameless file in memory, which the kernel
-//! shows to its own user below `/proc/PID/fd` for as long as the process lives.
+//! Lets a node be found: it keeps its statement in a file that its own user can read for as long as
+//! the process lives.
 //!
-//! Not the job of this module: the reading side (`running`).
-//!
-//! Nothing is left behind, whatever end the process comes to, and no directory has to be agreed
-//! upon, cleared or trusted: files in a runtime directory go with the last login, those in `/tmp`
-//! when they are old, and a pid in either may be somebody else's by then.
+//! Not the job of this module: the reading side (`running`), and where the file is (`platform`).
 //!
 //! Invariants:
 //! - Lines are only ever added, each by one write; the last complete one holds.
 //! - The file is closed in whatever program the process may start.
 
-use std::fs::{self, File};
-use std::io::{self, Write};
+use std::fs::File;
+use std::io::Write;
 use std::path::{Path, PathBuf, absolute};
 
 use anyhow::{Context, Result};
 use broker::node::{Condition, Node};
 use config::BrokerConfig;
 use net::transport::Address;
-use rustix::fs::{MemfdFlags, memfd_create};
-use rustix::io::Errno;
 use tools::system;
 
-use super::running::begin_ticks;
 use super::statement::{ListenerStatement, NodeStatement, Phase, ServingStatement, Statement};
+use crate::platform;
 
 /// The environment variable that keeps the nodes of one purpose apart from those of another: a
 /// command sees the nodes that have the same value, or like itself none.
@@ -43,9 +37,6 @@ pub(crate) const CONSOLE_PROCESS_NAME: &str = "klamm-console";
 /// The name of a ZooKeeper server.
 pub(crate) const ZOOKEEPER_PROCESS_NAME: &str = "klamm-zookeeper";
 pub(super) const ZOOKEEPER_TLS_LISTENER: &str = "SSL";
-
-/// The name of the file.
-pub(super) const FILE_NAME: &str = "klamm-node";
 
 /// The statement of this process. A node runs all the same where it cannot be made, and says so in
 /// its log.
@@ -135,28 +126,23 @@ impl Published {
         variables: &[(String, String)],
     ) -> Result<Self> {
         let config_file = config_file.map(absolute).transpose();
-        let published = Self {
-            statement: Statement {
-                phase: Phase::Starting,
-                scope: scope(variables),
-                begin_ticks: begin_ticks(Path::new("/proc/self")).context("read start time")?,
-                started_ms: system::wall_ms().try_into().unwrap_or_default(),
-                config_file: config_file.context("read working directory")?,
-                node: None,
-                serving: None,
-                condition: None,
-            },
-            file: create_file().context("create file in memory")?,
+        let statement = Statement {
+            phase: Phase::Starting,
+            scope: scope(variables),
+            begin_ticks: platform::own_begin_ticks().context("read start time")?,
+            started_ms: system::wall_ms().try_into().unwrap_or_default(),
+            config_file: config_file.context("read working directory")?,
+            node: None,
+            serving: None,
+            condition: None,
         };
-        published.publish()?;
-        fs::write("/proc/self/comm", name).context("name process")?;
-        Ok(published)
+        Ok(Self { file: platform::publish(name, &statement.to_line())?, statement })
     }
 
     fn publish(&self) -> Result<()> {
         let line = self.statement.to_line();
         let written = (&self.file).write_all(line.as_bytes());
-        written.context("write file in memory")
+        written.context("write statement")
     }
 }
 
@@ -164,22 +150,6 @@ impl Published {
 pub(super) fn scope(variables: &[(String, String)]) -> String {
     let given = variables.iter().find(|(name, _)| name == SCOPE);
     given.map_or_else(String::new, |(_, scope)| scope.clone())
-}
-
-/// The target of a link below `/proc/PID/fd` to the file.
-pub(super) fn link_target() -> PathBuf {
-    format!("/memfd:{FILE_NAME} (deleted)").into()
-}
-
-fn create_file() -> io::Result<File> {
-    // A hardened system refuses files in memory that might be executed; an old one does not know
-    // that they can be kept from that.
-    let sealed = memfd_create(FILE_NAME, MemfdFlags::CLOEXEC | MemfdFlags::NOEXEC_SEAL);
-    let file = match sealed {
-        Err(Errno::INVAL) => memfd_create(FILE_NAME, MemfdFlags::CLOEXEC)?,
-        sealed => sealed?,
-    };
-    Ok(file.into())
 }
 
 fn node_statement(config: &BrokerConfig) -> NodeStatement {

@@ -3,13 +3,12 @@
 //!
 //! Not the job of this module: damage in its logs, which only a start finds.
 
-use std::fs::{self, File};
-use std::io::{self, ErrorKind, Write};
+use std::fs;
+use std::io::{ErrorKind, Write};
 use std::path::Path;
 
 use anyhow::{Context, Result, bail};
 use config::BrokerConfig;
-use rustix::fs::{Mode, OFlags, open};
 use storage::directories::{ClaimError, LOCK_FILE};
 use storage::disk::{DiskError, DiskErrorKind};
 use tools::system;
@@ -18,6 +17,7 @@ use super::arguments::{self, Parsed};
 use super::own_access::OwnAccess;
 use super::running::{Invocation, RunningNode};
 use super::{occupants, ports, start, takeover};
+use crate::platform;
 
 /// A node that stops and starts writes less than this to the directory of its metadata log.
 const ROOM_BYTES: usize = 1 << 20;
@@ -34,9 +34,9 @@ pub(super) fn check(
 ) -> Result<OwnAccess> {
     let config = check_start(invocation)?;
     check_locks(node, &config)?;
-    // A starting node holds ports on which it does not listen yet, and /proc does not show those.
+    // A starting node holds ports on which it does not listen yet, and those cannot be seen.
     let is_starting = node.statement.serving.is_none();
-    ports::check_listeners(&config, |port| is_starting || occupants::listens(node.pid, port))?;
+    ports::check_listeners(&config, |port| is_starting || platform::listens(node.pid, port))?;
     check_room(&config.node.metadata_log_dir)?;
     // The settings of other nodes are only assumed, so the operator can overrule this.
     if !is_confirmed
@@ -79,7 +79,7 @@ fn check_locks(node: &RunningNode, config: &BrokerConfig) -> Result<()> {
     let directories = config.node.log_dirs.iter().chain([&config.node.metadata_log_dir]);
     for directory in directories {
         let lock = directory.join(LOCK_FILE);
-        if occupants::lock_holder(&lock).is_some_and(|holder| holder != node.pid) {
+        if platform::lock_holder(&lock).is_some_and(|holder| holder != node.pid) {
             let source = DiskError::new("lock", &lock, DiskErrorKind::Locked);
             let error = ClaimError::InUse { path: directory.clone(), source };
             return Err(occupants::name_occupant(error.into(), true));
@@ -91,7 +91,8 @@ fn check_locks(node: &RunningNode, config: &BrokerConfig) -> Result<()> {
 /// Whether there is room for a start, which writes to the metadata log before the node serves. One
 /// that runs serves reads on a full disk, too.
 fn check_room(directory: &Path) -> Result<()> {
-    match write_nameless(directory, &vec![0xff; ROOM_BYTES]) {
+    let file = platform::create_nameless(directory);
+    match file.and_then(|mut file| file.write_all(&vec![0xff; ROOM_BYTES])) {
         Err(error) if matches!(error.kind(), ErrorKind::StorageFull | ErrorKind::QuotaExceeded) => {
             let context = || format!("check for free disk space in {}", directory.display());
             Err(error).with_context(context)
@@ -99,13 +100,6 @@ fn check_room(directory: &Path) -> Result<()> {
         // Not every file system has files without a name.
         _ => Ok(()),
     }
-}
-
-/// Writes to a file that nobody sees and that is gone afterwards.
-fn write_nameless(directory: &Path, bytes: &[u8]) -> io::Result<()> {
-    let flags = OFlags::TMPFILE | OFlags::WRONLY | OFlags::CLOEXEC;
-    let file = open(directory, flags, Mode::RUSR | Mode::WUSR)?;
-    File::from(file).write_all(bytes)
 }
 
 #[cfg(test)]

@@ -15,7 +15,7 @@ pub(super) struct Statement {
     pub(super) phase: Phase,
     /// Which commands it is for, see [`super::presence::SCOPE`].
     pub(super) scope: String,
-    /// When the process began, in the unit and by the clock of `/proc/PID/stat`: together with the
+    /// When the process began, in a unit that depends on the operating system: together with the
     /// pid, nothing else has that.
     pub(super) begin_ticks: u64,
     /// When the process began, in milliseconds since 1970.
@@ -39,7 +39,7 @@ pub(super) enum Phase {
     /// know that and take it for ready.
     Unregistered,
     Stopping,
-    /// Held by SIGSTOP or Ctrl+Z. It cannot say so itself: the commands see it in `/proc`.
+    /// Held by SIGSTOP or Ctrl+Z. It cannot say so itself: the commands ask the system.
     Suspended,
 }
 

@@ -11,6 +11,7 @@ use std::{env, fs};
 use anyhow::{Context, Result, bail};
 use net::transport::Transport;
 use net::transport::tcp::{TcpOptions, TcpTransport};
+use rustix::process::Pid;
 use tools::call::Call;
 use tools::shell::arguments::OptionSpec;
 use tools::shell::output::Output;
@@ -19,6 +20,7 @@ use tools::shell::words::quote;
 use super::configuration::Configuration;
 use super::status::ClientPort;
 use super::{installation, start};
+use crate::platform;
 use crate::server::{Control, Launch, RunningZooKeeper, Starter, ZOOKEEPER_PROCESS_NAME};
 
 const CONFIG: OptionSpec = OptionSpec::optional(
@@ -155,12 +157,13 @@ impl Script {
 
     /// The pid in the pid file, if a server of either kind may still have it.
     fn recorded_pid(&self) -> Option<i32> {
-        let pid = fs::read_to_string(self.pid_file().ok()?).ok()?.trim().parse().ok()?;
-        let read = |name: &str| fs::read(format!("/proc/{pid}/{name}")).ok();
-        let (name, arguments) = (read("comm")?, read("cmdline")?);
+        let number = fs::read_to_string(self.pid_file().ok()?).ok()?.trim().parse().ok();
+        let pid = Pid::from_raw(number.filter(|number| *number > 0)?)?;
+        let arguments = platform::arguments(pid).ok()?;
         // A zombie has a name, but no arguments.
-        let is_klamm = name.starts_with(ZOOKEEPER_PROCESS_NAME.as_bytes()) && !arguments.is_empty();
-        (is_klamm || String::from_utf8_lossy(&arguments).contains("QuorumPeerMain")).then_some(pid)
+        let is_klamm = platform::has_name(pid, ZOOKEEPER_PROCESS_NAME) && !arguments.is_empty();
+        let is_java = arguments.iter().any(|it| it.to_string_lossy().contains("QuorumPeerMain"));
+        number.filter(|_| is_klamm || is_java)
     }
 
     fn pid_file(&self) -> Result<PathBuf> {

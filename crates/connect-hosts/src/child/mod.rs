@@ -24,6 +24,7 @@ use rustix::process::{Signal, getpid, kill_process};
 use tokio::process::Command;
 use tokio::sync::mpsc;
 
+use crate::platform;
 use crate::wire::{Channel, Reply, Setup, ToChild, ToWorker};
 
 const ARGUMENT: &str = "--connect-host";
@@ -45,11 +46,10 @@ pub(crate) fn is_child() -> bool {
 }
 
 /// Runs the current program as a child. `label` identifies it in a list of processes.
-pub(crate) fn command(label: &str) -> Command {
-    // Unlike the program's path, this is still the worker's version after an upgrade.
-    let mut command = Command::new("/proc/self/exe");
+pub(crate) fn command(label: &str) -> io::Result<Command> {
+    let mut command = Command::new(platform::own_program()?);
     command.arg0(env::args_os().next().unwrap_or_default()).args([ARGUMENT, label]);
-    command
+    Ok(command)
 }
 
 /// The environment variables that are valid Unicode, which a child inherits from its worker.
@@ -89,7 +89,10 @@ fn serve(new_host: impl NewHost) -> io::Result<()> {
     channel.receive(socket.try_clone()?, |request, reply| {
         if let ToChild::Setup(setup) = &request {
             let timeout = setup.session_timeout_ms.map(Duration::from_millis);
-            socket.set_read_timeout(timeout).expect("the timeout is not zero");
+            // macOS refuses options on a socket whose peer has closed it.
+            if let Err(error) = socket.set_read_timeout(timeout) {
+                exit(&format!("communicate with the worker: {error}"));
+            }
         }
         _ = requests.send((request, reply));
     })

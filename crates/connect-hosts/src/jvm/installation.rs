@@ -7,6 +7,8 @@ use std::{env, fs};
 
 use connect_api::ConfigMap;
 
+use crate::platform;
+
 const JAVA_HOME_KEY: &str = "klamm.java.home";
 const KAFKA_HOME_KEY: &str = "klamm.java.kafka.home";
 const USUAL_KAFKA_HOMES: [&str; 4] =
@@ -49,7 +51,7 @@ fn find_java(home: Named<'_>, path: &str) -> Result<PathBuf, String> {
         Some((name, home)) => Some(Path::new(home).join("bin/java"))
             .filter(|java| java.is_file())
             .ok_or_else(|| format!("{name} is {home}, which has no bin/java")),
-        None => find_program("java", path).ok_or_else(|| {
+        None => platform::default_java(find_program("java", path)).ok_or_else(|| {
             format!(
                 "there is no java on PATH; set {JAVA_HOME_KEY} or JAVA_HOME to Java 17 or later"
             )
@@ -73,6 +75,7 @@ fn find_libs(home: Named<'_>, path: &str) -> Result<PathBuf, String> {
         let mut homes = on_path.into_iter().chain(USUAL_KAFKA_HOMES.map(Path::new));
         homes
             .find_map(libs_of)
+            .or_else(|| platform::kafka_homes().find_map(|home| libs_of(&home)))
             .ok_or_else(|| format!("Kafka's libraries were not found; {advice}"))?
     };
     if release < RELEASE_MIN {

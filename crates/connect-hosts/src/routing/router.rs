@@ -132,7 +132,7 @@ impl Router {
             Route::Child(class) => {
                 let (label, setup) = (label(class), self.setup.clone());
                 self.pool.child(&format!("process of {label}"), move || {
-                    let (command, setup) = (child::command(&label), setup.clone());
+                    let (command, setup) = (child::command(&label)?, setup.clone());
                     Ok(Launch { command, setup, startup_files: Vec::new() })
                 })?
             }

@@ -76,8 +76,7 @@ async fn open_socket(host: &str, port: u16) -> io::Result<TcpStream> {
         .with_time(ConnectionSettings::KEEPALIVE_IDLE)
         .with_interval(ConnectionSettings::KEEPALIVE_INTERVAL);
     SockRef::from(&socket).set_tcp_keepalive(&keepalive)?;
-    #[cfg(target_os = "linux")]
-    SockRef::from(&socket).set_tcp_user_timeout(Some(ConnectionSettings::TCP_USER_TIMEOUT))?;
+    crate::platform::limit_silence(&SockRef::from(&socket))?;
     Ok(socket)
 }
 

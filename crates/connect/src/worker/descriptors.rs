@@ -5,7 +5,7 @@ use std::convert::Infallible;
 use std::time::Duration;
 
 use rustix::io::Errno;
-use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
+use rustix::process::{Resource, getrlimit};
 use tracing::warn;
 
 const CHECK_INTERVAL: Duration = Duration::from_secs(5);
@@ -17,10 +17,8 @@ pub(super) struct Usage {
     pub limit: u64,
 }
 
-/// Raises the soft limit to the hard limit. Child processes inherit it.
 pub(super) fn raise_limit() {
-    let Rlimit { maximum, .. } = getrlimit(Resource::Nofile);
-    if let Err(error) = setrlimit(Resource::Nofile, Rlimit { current: maximum, maximum }) {
+    if let Err(error) = net::descriptor_limit::raise() {
         warn!("raise the limit of open files: {error}");
     }
 }
@@ -41,10 +39,10 @@ pub(super) async fn monitor() -> Infallible {
     }
 }
 
-/// Returns `None` without a limit or without `/proc`.
+/// Returns `None` without a limit or without `/dev/fd`.
 pub(super) fn usage() -> Option<Usage> {
     let limit = getrlimit(Resource::Nofile).current?;
-    let open_count = match std::fs::read_dir("/proc/self/fd") {
+    let open_count = match std::fs::read_dir("/dev/fd") {
         Ok(entries) => entries.count() as u64,
         Err(error) if Errno::from_io_error(&error) == Some(Errno::MFILE) => limit,
         Err(_) => return None,

@@ -280,6 +280,8 @@ fn assert_lock_from_outside(path: &Path, is_held: bool) {
     let expected = if is_held { Err(Errno::AGAIN) } else { Ok(()) };
     let operation = FlockOperation::NonBlockingLockExclusive;
     assert_eq!(rustix::fs::fcntl_lock(&file, operation), expected);
+    // The portable side takes only the record lock.
+    let expected = if cfg!(feature = "portable") { Ok(()) } else { expected };
     assert_eq!(rustix::fs::flock(&file, operation), expected);
 }
 

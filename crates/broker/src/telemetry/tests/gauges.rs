@@ -248,7 +248,7 @@ async fn the_process_has_a_version_and_on_linux_a_size_and_an_age() {
     let metrics = scrape(&telemetry).await;
     let version = [("version", env!("CARGO_PKG_VERSION"))];
     assert_eq!(metrics.value("klamm_build_info", &version), Some(1.0));
-    if cfg!(target_os = "linux") {
+    if cfg!(all(target_os = "linux", not(feature = "portable"))) {
         for (name, min) in [
             ("process_cpu_seconds_total", 0.0),
             ("process_resident_memory_bytes", 4096.0),

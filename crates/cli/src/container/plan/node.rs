@@ -9,6 +9,7 @@ use client::admin::NewTopic;
 use super::environment::{Environment, mentions_security};
 use super::node_settings::{NodeSettings, is_broker_key, key_of_variable};
 use super::{bitnami, volumes, wurstmeister};
+use crate::platform::MEMORY_LIMIT_FILES;
 
 /// Confluent's, Bitnami's, wurstmeister's without the host name, Apache's two, and that of
 /// `server start`.
@@ -20,9 +21,6 @@ const LOG_DIRECTORIES: [&str; 6] = [
     "/tmp/kafka-logs",
     "/var/lib/kafka/klamm-data",
 ];
-/// The files of cgroups v2 and v1.
-const MEMORY_LIMIT_FILES: [&str; 2] =
-    ["/sys/fs/cgroup/memory.max", "/sys/fs/cgroup/memory/memory.limit_in_bytes"];
 const INIT_SCRIPTS: &str = "/docker-entrypoint-initdb.d";
 const AUTHORIZER: &str = "authorizer.class.name";
 const ZOOKEEPER_AUTHORIZERS: [&str; 2] =

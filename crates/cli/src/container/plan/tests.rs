@@ -6,8 +6,7 @@ use std::path::Path;
 use security::jaas::LoginContext;
 
 use super::*;
-
-const MOUNTS: &str = "/proc/self/mounts";
+use crate::platform::MOUNT_TABLE;
 
 /// Paths with their contents. Directories are implied.
 struct Files<'a>(&'a [(&'a str, &'a str)]);
@@ -99,7 +98,7 @@ fn empty_values_and_quotes_are_dropped_unless_they_mean_something() {
 
 #[test]
 fn data_wins_over_an_empty_volume_and_is_never_passed_over_silently() {
-    let volume = (MOUNTS, "a / overlay rw\nb /bitnami ext4 rw\nc /tmp tmpfs rw\n");
+    let volume = (MOUNT_TABLE, "a / overlay rw\nb /bitnami ext4 rw\nc /tmp tmpfs rw\n");
     let apache = ("/tmp/kafka-logs/meta.properties", "");
     let wurstmeister = ("/kafka/kafka-logs-abc/meta.properties", "");
     let lost = ("/var/lib/kafka/data/lost+found", "");
@@ -113,7 +112,7 @@ fn data_wins_over_an_empty_volume_and_is_never_passed_over_silently() {
 
 #[test]
 fn a_later_volume_does_not_hide_zookeepers_log() {
-    let volumes = (MOUNTS, "a /data ext4 rw\nb /datalog ext4 rw\n");
+    let volumes = (MOUNT_TABLE, "a /data ext4 rw\nb /datalog ext4 rw\n");
     check_with("ZOO_MY_ID=1", &[volumes], "ZOO_DATA_DIR=/data\nZOO_DATA_LOG_DIR=/datalog\n");
     check_with("ZOO_MY_ID=1", &[volumes, ("/data/version-2", "")], "ZOO_DATA_LOG_DIR=/data\n");
 }

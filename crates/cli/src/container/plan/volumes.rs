@@ -9,6 +9,7 @@ use anyhow::{Result, bail};
 
 use super::environment::Environment;
 use crate::container::machine::{Machine, is_absent};
+use crate::platform::MOUNT_TABLE;
 
 /// The candidate with data, or else the first on a volume, or else the first.
 pub(super) fn choose<'a>(
@@ -56,7 +57,7 @@ pub(super) fn has_data(machine: &dyn Machine, directory: &str) -> bool {
 
 /// Whether the directory is on a mount other than the container's root and a tmpfs.
 pub(super) fn is_on_volume(machine: &dyn Machine, directory: &str) -> bool {
-    let table = machine.read_text(Path::new("/proc/self/mounts")).unwrap_or_default();
+    let table = machine.read_text(Path::new(MOUNT_TABLE)).unwrap_or_default();
     let mounts = table.lines().filter_map(|line| {
         let mut fields = line.split(' ').skip(1);
         Some((fields.next()?.replace("\\040", " "), fields.next()?))

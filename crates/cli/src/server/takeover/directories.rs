@@ -13,7 +13,7 @@ use tools::node_files;
 
 use super::report::{Area, Report};
 use crate::failure::message;
-use crate::server::occupants;
+use crate::platform;
 
 pub(super) async fn check(disk: &dyn Disk, config: &BrokerConfig, report: &mut Report) {
     let area = &mut report.of("log directories");
@@ -48,7 +48,7 @@ async fn check_one(disk: &dyn Disk, config: &BrokerConfig, path: &Path, area: &m
     if let Err(error) = access(path, Access::WRITE_OK) {
         return report_offline(config, path, &format!("this user cannot write: {error}"), area);
     }
-    let holder = occupants::lock_holder(&path.join(LOCK_FILE));
+    let holder = platform::lock_holder(&path.join(LOCK_FILE));
     let holder = holder.map(|pid| format!("; process {} must stop first", pid.as_raw_pid()));
     area.ok(format_args!(
         "{shown} is formatted for cluster {}{}",

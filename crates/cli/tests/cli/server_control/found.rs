@@ -164,7 +164,9 @@ fn a_process_that_only_looks_like_a_node_is_neither_shown_nor_touched() {
     };
     // Only with this is it one: what follows would see nothing otherwise.
     state(own);
-    assert_eq!(stage.nodes()[0]["pid"], impostor.id());
+    // The portable side ignores files in memory.
+    let expected = (!cfg!(feature = "portable")).then(|| json!(impostor.id()));
+    assert_eq!(stage.nodes().first().map(|node| &node["pid"]), expected.as_ref());
     state(own + 1);
     assert_eq!(stage.server("status").code, Some(3));
     assert_eq!(stage.script(&[]).code, Some(1));

@@ -6,6 +6,7 @@
 
 use super::{TcpTransport, into_connection, without_address};
 use crate::BoxFuture;
+use crate::platform::would_shadow_listener;
 use crate::transport::{Acceptor, Address, Binding, Connection};
 use std::io::{self, ErrorKind};
 use std::net::SocketAddr;
@@ -49,7 +50,7 @@ fn bind_exclusively(transport: &TcpTransport, address: SocketAddr) -> io::Result
     // it, even after it is turned off.
     match socket.bind(address) {
         // Connections of a restarted node may still linger on the port.
-        Err(error) if error.kind() == ErrorKind::AddrInUse => {
+        Err(error) if error.kind() == ErrorKind::AddrInUse && !would_shadow_listener(address) => {
             socket.set_reuseaddr(true)?;
             socket.bind(address)?;
             socket.set_reuseaddr(false)?;

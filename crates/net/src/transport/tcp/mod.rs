@@ -4,22 +4,19 @@
 
 mod listen;
 mod resolver;
-#[cfg(target_os = "linux")]
-mod send_file;
 
 use super::{Address, Binding, Connection, Transport, WriteHalf};
 use crate::BoxFuture;
 use crate::file_slice::FileSlice;
+use crate::platform;
 use resolver::Resolver;
 use std::io::{self, ErrorKind, IoSlice};
 use std::net::{IpAddr, SocketAddr};
 use std::pin::Pin;
 use std::task::{Context, Poll};
-use tokio::io::{AsyncWrite, AsyncWriteExt};
+use tokio::io::AsyncWrite;
 use tokio::net::tcp::OwnedWriteHalf;
 use tokio::net::{TcpSocket, TcpStream, lookup_host};
-
-const COPY_BYTES_MAX: usize = 256 << 10;
 
 #[derive(Debug, Clone)]
 pub struct TcpTransport {
@@ -105,11 +102,7 @@ impl Transport for TcpTransport {
 
 impl WriteHalf for TcpWriteHalf {
     fn send_file<'a>(&'a mut self, slice: &'a FileSlice) -> BoxFuture<'a, io::Result<usize>> {
-        #[cfg(target_os = "linux")]
-        let sending = send_file::send(&mut self.stream, slice);
-        #[cfg(not(target_os = "linux"))]
-        let sending = send_copy(&mut self.stream, slice);
-        Box::pin(sending)
+        Box::pin(platform::send_file(&mut self.stream, slice))
     }
 }
 
@@ -141,13 +134,6 @@ impl AsyncWrite for TcpWriteHalf {
     fn poll_shutdown(mut self: Pin<&mut Self>, context: &mut Context<'_>) -> Poll<io::Result<()>> {
         Pin::new(&mut self.stream).poll_shutdown(context)
     }
-}
-
-/// Sends the first bytes of a slice through a buffer, and returns how many.
-async fn send_copy(stream: &mut OwnedWriteHalf, slice: &FileSlice) -> io::Result<usize> {
-    let bytes = slice.copy(COPY_BYTES_MAX).await?;
-    stream.write_all(&bytes).await?;
-    Ok(bytes.len())
 }
 
 #[cfg(unix)]

@@ -22,12 +22,11 @@ use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex, MutexGuard, RwLock};
 use std::time::Instant;
 
-use nix::sys::resource::{UsageWho, getrusage};
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 
 use super::super::dedicated_threads;
 use super::pace::Pace;
-use crate::workers;
+use crate::{platform, workers};
 
 /// A device does not get faster by being asked for more at a time.
 pub(super) const AWAY_MAX: usize = 16;
@@ -107,9 +106,9 @@ impl Device {
     /// Runs an operation here, and has the device suspected when it takes its time.
     pub(super) fn watched<T>(&self, operation: impl FnOnce() -> T) -> T {
         let begun = self.pace.begin(self.now());
-        let sleeps_before = sleeps();
+        let has_slept = platform::watch_sleeps();
         let outcome = operation();
-        self.pace.end(begun, self.now(), || sleeps() != sleeps_before);
+        self.pace.end(begun, self.now(), has_slept);
         outcome
     }
 
@@ -120,13 +119,6 @@ impl Device {
     fn now(&self) -> u64 {
         u64::try_from(self.epoch.elapsed().as_nanos()).unwrap_or(u64::MAX)
     }
-}
-
-/// The number of times that this thread has slept. When it loses its processor to another thread it
-/// does not sleep.
-fn sleeps() -> i64 {
-    let usage = getrusage(UsageWho::RUSAGE_THREAD);
-    usage.expect("a thread may always ask for its own usage").voluntary_context_switches()
 }
 
 // === impl Devices ===

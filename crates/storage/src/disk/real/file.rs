@@ -3,19 +3,19 @@
 //! Not the job of this module: descriptors and names.
 
 use std::fs;
-use std::io::{self, IoSlice, IoSliceMut};
-use std::num::NonZeroU64;
+use std::io::{self, IoSlice};
 use std::os::unix::fs::FileExt;
 use std::sync::Arc;
 use std::time::{Duration, UNIX_EPOCH};
 
-use rustix::fs::{Advice, SeekFrom, fadvise, seek};
-use rustix::io::{Errno, ReadWriteFlags, preadv2};
+use rustix::fs::{SeekFrom, seek};
+use rustix::io::Errno;
 
 use super::super::{DiskError, DiskErrorKind, DiskFile, DiskFuture};
 use super::blocking;
 use super::device::Kind;
 use super::live_files::LiveFile;
+use crate::platform::{self, Cached};
 
 /// A file as one who opened it holds it.
 #[derive(Debug)]
@@ -57,7 +57,7 @@ impl DiskFile for RealFile {
             let device = self.live.device();
             let cached = device.run(|| {
                 let descriptor = self.live.descriptor("read", false)?;
-                let cached = read_cached_at(&descriptor, buffer, position);
+                let cached = platform::read_cached_at(&descriptor, buffer, position);
                 Ok((descriptor, cached))
             });
             let (descriptor, cached) = cached.await?;
@@ -111,8 +111,7 @@ impl DiskFile for RealFile {
             let (live, path) = (Arc::clone(&self.live), self.live.path());
             let write_out = move || {
                 let descriptor = live.descriptor("write out", false)?;
-                // A file system that does not take advice writes when it wants to.
-                let _ = fadvise(&descriptor, position, NonZeroU64::new(size), Advice::DontNeed);
+                platform::write_out(&descriptor, position, size);
                 Ok(())
             };
             blocking::run(self.live.device(), "write out", path, write_out).await
@@ -150,36 +149,6 @@ impl DiskFile for RealFile {
         let open = || self.live.descriptor("open", false).map(Some);
         Box::pin(self.live.device().run(open))
     }
-}
-
-/// The number of bytes read without waiting for the device, and the state of the rest.
-enum Cached {
-    /// There is none, or the file ends before it.
-    All(usize),
-    /// It is not in the page cache, or reading it fails.
-    Part(usize),
-    /// The file system cannot tell.
-    Unknown(usize),
-}
-
-fn read_cached_at(descriptor: &fs::File, buffer: &mut [u8], position: u64) -> Cached {
-    let mut read = 0;
-    while read < buffer.len() {
-        let position = position.saturating_add(read as u64);
-        if i64::try_from(position).is_err() {
-            break;
-        }
-        let part = &mut [IoSliceMut::new(&mut buffer[read..])];
-        match preadv2(descriptor, part, position, ReadWriteFlags::NOWAIT) {
-            Ok(0) => break,
-            Ok(count) => read += count,
-            Err(Errno::INTR) => {}
-            Err(Errno::OPNOTSUPP | Errno::NOSYS) => return Cached::Unknown(read),
-            // An error, if it is one, comes again where it is reported.
-            Err(_) => return Cached::Part(read),
-        }
-    }
-    Cached::All(read)
 }
 
 /// Reads on from the first `read` bytes, and returns how many there are then.

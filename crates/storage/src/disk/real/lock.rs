@@ -1,10 +1,9 @@
 //! Locks against other processes.
 //!
-//! A file is locked twice. The record lock by `fcntl` on all of the file is what Java's
-//! `FileChannel.tryLock` takes, so Apache Kafka and Klamm keep each other out of a log directory.
-//! It belongs to the process, which has two consequences: the same process may take it again, and
-//! it is gone as soon as the process closes *any* descriptor of the file. The lock by `flock`
-//! belongs to the descriptor and is not lost that way.
+//! The record lock by `fcntl` on all of the file is what Java's `FileChannel.tryLock` takes, so
+//! Apache Kafka and Klamm keep each other out of a log directory. It belongs to the process, which
+//! has two consequences: the same process may take it again, and it is gone as soon as the process
+//! closes *any* descriptor of the file. On Linux an `flock` is added, which is not lost that way.
 //!
 //! Invariants:
 //! - A locked file is opened once in this process, by [`RealLock::acquire`]; a registry of the
@@ -18,11 +17,11 @@ use std::fs::{self, File, OpenOptions};
 use std::path::Path;
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
-use rustix::fs::FlockOperation;
 use rustix::io::Errno;
 
 use super::super::{DiskError, DiskErrorKind, DiskLock};
 use super::live_files::FileIdentity;
+use crate::platform;
 
 /// The files this process has locked, with their names when they were.
 static LOCKED: Mutex<BTreeMap<FileIdentity, OsString>> = Mutex::new(BTreeMap::new());
@@ -46,13 +45,10 @@ impl RealLock {
         let mut options = OpenOptions::new();
         options.read(true).write(true).create(true).truncate(false);
         let descriptor = options.open(path).map_err(failed)?;
-        let operation = FlockOperation::NonBlockingLockExclusive;
-        rustix::fs::fcntl_lock(&descriptor, operation)
-            .and_then(|()| rustix::fs::flock(&descriptor, operation))
-            .map_err(|errno| match errno {
-                Errno::AGAIN | Errno::ACCESS => taken(),
-                _ => failed(errno.into()),
-            })?;
+        platform::lock(&descriptor).map_err(|errno| match errno {
+            Errno::AGAIN | Errno::ACCESS => taken(),
+            _ => failed(errno.into()),
+        })?;
         let metadata = descriptor.metadata().map_err(failed)?;
         let identity = FileIdentity::of(&metadata);
         locked.insert(identity, path.file_name().unwrap_or_default().to_owned());
@@ -66,12 +62,8 @@ impl Drop for RealLock {
     fn drop(&mut self) {
         let mut locked = lock_registry();
         if let Some(descriptor) = self.descriptor.take() {
-            // A child process that is being started holds copies of all descriptors for a moment,
-            // and closing ours alone would not release the lock. Should unlocking fail, closing
-            // is what is left.
-            let _ = rustix::fs::flock(&descriptor, FlockOperation::Unlock);
             // Closed before it leaves the registry, or a new lock could be lost by the closing.
-            drop(descriptor);
+            platform::unlock(descriptor);
         }
         locked.remove(&self.identity);
     }

@@ -7,6 +7,7 @@
 //! Not the job of this file: more than one step of a slice.
 
 use crate::file_slice::FileSlice;
+use crate::platform::copy::send_copy;
 use rustix::fs::{Advice, fadvise, fstatfs, sendfile};
 use rustix::io::{Errno, ReadWriteFlags, pread, preadv2};
 use std::collections::BTreeMap;
@@ -29,10 +30,10 @@ const READS_MAX: usize = 32;
 const SCRATCH_BYTES: usize = 64 << 10;
 
 /// Sends the first bytes of `slice` and returns how many.
-pub(super) async fn send(stream: &mut OwnedWriteHalf, slice: &FileSlice) -> io::Result<usize> {
+pub(crate) async fn send_file(stream: &mut OwnedWriteHalf, slice: &FileSlice) -> io::Result<usize> {
     let size = slice.size.min(STEP_BYTES_MAX);
     let Some(file) = slice.source.system_file().await? else {
-        return super::send_copy(stream, slice).await;
+        return send_copy(stream, slice).await;
     };
     if !is_cached(&file, slice.position, size)? {
         read_into_cache(Arc::clone(&file), slice.position, size).await?;

@@ -1,0 +1,18 @@
+//! Processes and resources of this machine, on Linux and on other systems. Both sides export the
+//! same items.
+
+#[cfg(all(target_os = "linux", not(feature = "portable")))]
+mod linux;
+#[cfg(any(not(target_os = "linux"), feature = "portable"))]
+mod portable;
+
+#[cfg(all(target_os = "linux", not(feature = "portable")))]
+pub(crate) use linux::*;
+#[cfg(any(not(target_os = "linux"), feature = "portable"))]
+pub(crate) use portable::*;
+
+/// The mounts of a container, which always runs Linux. Elsewhere the file is missing.
+pub(crate) const MOUNT_TABLE: &str = "/proc/self/mounts";
+/// The memory limit of a container, in cgroups v2 and v1.
+pub(crate) const MEMORY_LIMIT_FILES: [&str; 2] =
+    ["/sys/fs/cgroup/memory.max", "/sys/fs/cgroup/memory/memory.limit_in_bytes"];
