@@ -2,6 +2,7 @@
 //! most ten minutes on two cores.
 
 mod lint;
+mod macos;
 
 use std::path::Path;
 
@@ -24,9 +25,28 @@ const STAGES: &[Stage] = &[
     Stage { name: "fuzz targets", work: check_fuzz_targets },
 ];
 
+/// Added by `--full`: each compiles most of the workspace again.
+const LONG_STAGES: &[Stage] = &[
+    Stage { name: "macOS target", work: macos::check_target },
+    Stage { name: "portable side", work: macos::test_portable_side },
+];
+
 /// Runs all stages up to the first that fails.
 pub(crate) fn run(root: &Path) -> Result<()> {
     stages::run(root, STAGES)
+}
+
+/// As [`run`], with the long stages.
+pub(crate) fn run_full(root: &Path) -> Result<()> {
+    stages::run(root, &[STAGES, LONG_STAGES].concat())
+}
+
+/// Runs one stage, long or not.
+pub(crate) fn run_only(root: &Path, name: &str) -> Result<()> {
+    let all = [STAGES, LONG_STAGES].concat();
+    let names: Vec<_> = all.iter().map(|stage| stage.name).collect();
+    let stage = all.iter().find(|stage| stage.name == name);
+    stages::run(root, &[*stage.with_context(|| format!("find stage {name:?} among {names:?}"))?])
 }
 
 fn check_format(root: &Path) -> Result<()> {

@@ -36,6 +36,8 @@ use anyhow::{Result, bail};
 const USAGE: &str = "usage: cargo xtask <chore>
   tidy                     check what no compiler checks: layers, fences, sizes, names, pages
   ci                       the whole gate: format, tidy, dependencies, lints, tests, documentation
+  ci --full                the same, then a check for macOS and the tests of the portable side
+  ci --only STAGE          one of these stages
   codegen [--check]        write the generated code from the message definitions
   docs [--check]           write the pages that are made from the tree
   dist [--program PATH] [artefact]...
@@ -86,6 +88,8 @@ fn run() -> Result<()> {
     match (chore.as_str(), rest) {
         ("tidy", []) => tidy::run(&root),
         ("ci", []) => ci::run(&root),
+        ("ci", [full]) if full == "--full" => ci::run_full(&root),
+        ("ci", [only, stage]) if only == "--only" => ci::run_only(&root, stage),
         ("codegen", rest) => codegen::run(&root, rest),
         ("docs", []) => docs::write(&root),
         ("docs", [check]) if check == "--check" => docs::check(&root),

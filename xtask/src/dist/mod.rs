@@ -7,6 +7,7 @@
 mod archive;
 mod debian;
 mod helm;
+mod homebrew;
 mod image;
 mod licenses;
 mod monitoring;
@@ -26,6 +27,7 @@ const ARTEFACTS: &[Artefact] = &[
     Artefact { name: "licenses", build: |dist| dist.licenses().map(drop) },
     Artefact { name: "archive", build: archive::build },
     Artefact { name: "image", build: image::build },
+    Artefact { name: "homebrew", build: homebrew::build },
     Artefact { name: "debian", build: debian::build },
     Artefact { name: "helm", build: helm::build },
     Artefact { name: "monitoring", build: monitoring::build },
@@ -108,7 +110,7 @@ fn artefact(name: &str) -> Result<&'static Artefact> {
 }
 
 fn write_checksums(folder: &Path) -> Result<()> {
-    let mut command = Command::new("sha256sum");
+    let mut command = sha256_command();
     for path in sorted_entries(folder)? {
         let size = fs::metadata(&path).with_context(|| format!("read {}", path.display()))?.len();
         println!("{size:>12} {}", path.display());
@@ -116,6 +118,16 @@ fn write_checksums(folder: &Path) -> Result<()> {
     }
     let checksums = workspace::output(command.current_dir(folder))?;
     fs::write(folder.join(CHECKSUMS), checksums).with_context(|| format!("write {CHECKSUMS}"))
+}
+
+/// Older releases of macOS have no `sha256sum`.
+fn sha256_command() -> Command {
+    if cfg!(target_os = "linux") {
+        return Command::new("sha256sum");
+    }
+    let mut command = Command::new("shasum");
+    command.args(["-a", "256"]);
+    command
 }
 
 fn sorted_entries(folder: &Path) -> Result<Vec<PathBuf>> {

@@ -13,6 +13,7 @@ pub(crate) mod files;
 mod layers;
 mod naming;
 mod pages;
+mod platform;
 mod source;
 mod wording;
 
@@ -39,6 +40,7 @@ const FILE_RULES: &[FileRule] = &[
     files::path_of_one_machine,
     naming::banned_name,
     pages::one_title,
+    platform::linux_only,
     source::long_file,
     source::long_line,
     source::missing_header,

@@ -95,7 +95,7 @@ pub(super) fn sleeping_test(file: &TrackedFile) -> Vec<Finding> {
 }
 
 /// The index of the line from which on a file holds tests.
-fn first_test_line(file: &TrackedFile) -> Option<usize> {
+pub(super) fn first_test_line(file: &TrackedFile) -> Option<usize> {
     if file.is_test() {
         return Some(0);
     }
