@@ -314,6 +314,24 @@ test("exported, replayed and typed records keep their bytes, and CSV has no form
   assert.doesNotMatch(server.log(), /9007199254740993/);
 });
 
+test("JSON with a schema id is found and shown, and a replay can keep its place", async (t) => {
+  await createTopic("framed", 3);
+  const value = Buffer.from('\0\0\x01\x86\xa1{"city":"K\\u00f6ln"}', "latin1");
+  // Java's partitioner puts this key in partition 1.
+  await write("framed", [{ partition: 2, timestamp: START_MS, key: "a", value }]);
+  const page = await open(t, server, "/topic/records?topic=framed&q=köln");
+  assert.deepEqual(await values(page), ['schema 100001 {"city":"K\\u00f6ln"}']);
+  await click(page, "Offset 0 of partition 2");
+  await see(page.locator("pre.json"), '"city"');
+  await click(page, "Replay");
+  await page.getByLabel("Keep the original partition").check();
+  await page.getByLabel("Keep the original timestamp").check();
+  await page.keyboard.press("Enter");
+  await see(page, "partition 2 at offset 1");
+  const [original, copy] = await consume("framed", 2, 2);
+  assert.deepEqual(copy, { ...original, offset: 1 });
+});
+
 if (fixture.isLong) {
   test("the live view survives a failover, and an offline partition leaves a gap", async (t) => {
     await tool("topics", "--create", "--topic", "fragile", "--replica-assignment", "1,3");

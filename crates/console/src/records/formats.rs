@@ -48,7 +48,8 @@ impl Format {
     pub(super) fn heading(self) -> Vec<u8> {
         match self {
             Self::Jsonl => Vec::new(),
-            Self::Csv => b"partition,offset,timestamp,state,key,value,headers\r\n".to_vec(),
+            // Excel reads a file without a byte-order mark in the system's code page.
+            Self::Csv => "\u{feff}partition,offset,timestamp,state,key,value,headers\r\n".into(),
         }
     }
 
@@ -86,7 +87,8 @@ pub(crate) fn json_line(topic: &str, entry: &Entry<'_>) -> Vec<u8> {
 /// Null is an empty cell without quotes, as in PostgreSQL's CSV.
 fn csv_row(entry @ Entry { partition, record, state, .. }: &Entry<'_>) -> String {
     let time = (record.timestamp_ms >= 0).then(|| java::calendar::zoned_text(record.timestamp_ms));
-    let time = time.as_deref().unwrap_or_default().trim_end_matches("[UTC]");
+    // A year after 9999 has a plus sign.
+    let time = without_formulas(time.as_deref().unwrap_or_default().trim_end_matches("[UTC]"));
     let headers = serde_json::to_string(&headers(entry)).expect("all keys are strings");
     let [key, value, headers] = [record.key, record.value, Some(headers.as_bytes())]
         .map(|bytes| bytes.map(csv_cell).unwrap_or_default());
@@ -96,10 +98,22 @@ fn csv_row(entry @ Entry { partition, record, state, .. }: &Entry<'_>) -> String
 fn csv_cell(bytes: &[u8]) -> String {
     let encoded = |_| Cow::Owned(format!("base64:{}", BASE64_STANDARD.encode(bytes)));
     let text = str::from_utf8(bytes).map_or_else(encoded, Cow::Borrowed);
-    // Spreadsheets skip blanks and control characters before a formula.
-    let visible = text.trim_start_matches(|it: char| it.is_whitespace() || it.is_control());
-    let is_formula = visible.starts_with(['=', '+', '-', '@', '＝', '＋', '－', '＠']);
-    format!("\"{}{}\"", if is_formula { "'" } else { "" }, text.replace('"', "\"\""))
+    format!("\"{}\"", without_formulas(&text).replace('"', "\"\""))
+}
+
+/// Puts an apostrophe before each formula. A spreadsheet that splits at semicolons or tabs ignores
+/// our quotes, so it also starts a cell after these characters and after a line break.
+fn without_formulas(text: &str) -> String {
+    let (mut safe, mut starts_cell) = (String::with_capacity(text.len()), true);
+    for character in text.chars() {
+        if starts_cell && "=+-@＝＋－＠".contains(character) {
+            safe.push('\'');
+        }
+        let is_skipped = character.is_whitespace() || character.is_control() || character == '"';
+        starts_cell = matches!(character, ';' | '\t' | '\r' | '\n') || (starts_cell && is_skipped);
+        safe.push(character);
+    }
+    safe
 }
 
 fn headers<'a>(entry: &Entry<'a>) -> Vec<Pair<'a>> {
@@ -128,8 +142,11 @@ mod tests {
 
     #[test]
     fn formulas_are_neutralised_and_stay_in_their_cell() {
-        for formula in ["=1+1", "+1", "-1", "@SUM(A1)", "\t=1", "\r\n =1", "\0=1", "＝1"] {
-            assert_eq!(csv_cell(formula.as_bytes()), format!("\"'{formula}\""));
+        for before in ["", "\t", "\r\n ", "\0", "a;", "a\t", "a\n", "a; \""] {
+            for formula in ["=1+1", "+1", "-1", "@SUM(A1)", "＝1"] {
+                let safe = without_formulas(&format!("{before}{formula}"));
+                assert_eq!(safe, format!("{before}'{formula}"));
+            }
         }
         assert_eq!(csv_cell(b"a\",=1"), r#""a"",=1""#);
         assert_eq!(csv_cell(b"\xf8"), r#""base64:+A==""#);
@@ -143,5 +160,6 @@ mod tests {
             "0,9007199254740993,1970-01-01T00:00:00.001Z,\"plain\",,\"\",\"[]\"\r\n"
         );
         assert!(row(-1).contains("993,,") && row(i64::MAX).contains("Z,"));
+        assert!(!row(i64::MAX).contains(",+"));
     }
 }

@@ -10,6 +10,7 @@ use std::sync::Arc;
 use base64::prelude::{BASE64_STANDARD, Engine};
 use bytes::Bytes;
 use client::{Header, Record};
+use security::text_file::{MalformedUtf16, to_utf8};
 use serde::{Deserialize, Deserializer};
 use thiserror::Error;
 
@@ -44,6 +45,8 @@ pub(crate) enum ImportError {
     TooMany,
     #[error("the file has no committed records")]
     Empty,
+    #[error(transparent)]
+    Encoding(#[from] MalformedUtf16),
 }
 
 #[derive(Debug, Error)]
@@ -92,6 +95,11 @@ impl Import {
             import.records.push(Record::new(topic, input.clone()));
             return Ok(import);
         }
+        // Only a byte-order mark indicates UTF-16, because a value may contain zero bytes.
+        let input = match input[..] {
+            [0xff, 0xfe, ..] | [0xfe, 0xff, ..] => &Bytes::from(to_utf8(input)?.into_owned()),
+            _ => input,
+        };
         let text = input.strip_prefix("\u{feff}".as_bytes()).unwrap_or(input);
         let lines = text.split(|it| *it == b'\n').map(|it| it.strip_suffix(b"\r").unwrap_or(it));
         // A pending transaction may commit later in the file, which would import only its end.
@@ -196,6 +204,15 @@ mod tests {
         assert_eq!((import.records.len(), import.uncommitted_count), (1, 1));
         let lines = parse(Layout::Lines, "\u{feff}a\r\n\nb").unwrap().records;
         assert_eq!(lines, [Record::new("t", "a"), Record::new("t", "b")]);
+    }
+
+    #[test]
+    fn lines_in_utf_16_are_converted_but_a_whole_file_is_not() {
+        let file = Vec::from_iter("\u{feff}ä\r\n上\r\n".encode_utf16().flat_map(u16::to_le_bytes));
+        let records = |layout| parse(layout, file.clone()).unwrap().records;
+        assert_eq!(records(Layout::Lines), [Record::new("t", "ä"), Record::new("t", "上")]);
+        assert_eq!(records(Layout::Whole), [Record::new("t", file.clone())]);
+        assert!(parse(Layout::Lines, file[..5].to_vec()).is_err());
     }
 
     #[test]

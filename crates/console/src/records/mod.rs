@@ -13,6 +13,7 @@ mod filter;
 mod follow;
 mod formats;
 mod import;
+mod json_text;
 mod page;
 mod produce;
 mod ranges;

@@ -5,9 +5,9 @@
 use base64::prelude::{BASE64_STANDARD, Engine};
 use protocol::records::TimestampType;
 use serde::Serialize;
-use serde::de::IgnoredAny;
 
 use super::chunk::{Entry, State};
+use super::json_text::{is_json, split_prefix};
 use crate::json::Long;
 
 const PREVIEW_BYTES: usize = 240;
@@ -45,9 +45,13 @@ pub(crate) struct Details {
 
 /// The first bytes of a key, value or header.
 #[derive(Debug, Serialize)]
+#[serde(rename_all = "camelCase")]
 struct Content {
     size: usize,
     base64: String,
+    /// Set if the content is JSON in the wire format of a schema registry.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    schema_id: Option<u32>,
 }
 
 impl Row {
@@ -91,14 +95,12 @@ impl Details {
 impl Content {
     fn new(bytes: &[u8], bytes_max: usize) -> Self {
         let shown = bytes.get(..bytes_max).unwrap_or(bytes);
-        Self { size: bytes.len(), base64: BASE64_STANDARD.encode(shown) }
+        Self {
+            size: bytes.len(),
+            base64: BASE64_STANDARD.encode(shown),
+            schema_id: split_prefix(bytes).0,
+        }
     }
-}
-
-/// Whether the bytes are a JSON object or array. The check does not recurse.
-fn is_json(bytes: &[u8]) -> bool {
-    matches!(bytes.trim_ascii_start(), [b'{' | b'[', ..])
-        && str::from_utf8(bytes).is_ok_and(|text| serde_json::from_str::<IgnoredAny>(text).is_ok())
 }
 
 #[cfg(test)]

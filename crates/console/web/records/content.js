@@ -5,18 +5,26 @@ import { h, text } from "../lib/dom.js";
 import { indent } from "./json.js";
 
 /** @import { Child } from "../lib/dom.js" */
-/** @typedef {{ size: number, base64: string }} Content The first bytes, and the size of all. */
+/**
+ * @typedef {object} Content
+ * @property {number} size That of all bytes.
+ * @property {string} base64 The first bytes.
+ * @property {number} [schemaId] Set for JSON in the wire format of a schema registry.
+ */
 /** @typedef {ReturnType<typeof decode>} Decoded */
 /** @typedef {"JSON" | "Text" | "Hex"} Notation */
 
+const SCHEMA_PREFIX_BYTES = 5;
+
 /** @param {Content} content */
-export function decode({ size, base64 }) {
+export function decode({ size, base64, schemaId }) {
   const binary = atob(base64);
   const bytes = new Uint8Array(binary.length).map((_, index) => binary.charCodeAt(index));
   const isTruncated = bytes.length < size;
+  const payload = bytes.subarray(schemaId === undefined ? 0 : SCHEMA_PREFIX_BYTES);
   // As a stream, the decoder drops a character that the truncation has split.
   const read = (/** @type {boolean} */ fatal) =>
-    new TextDecoder("utf-8", { fatal, ignoreBOM: true }).decode(bytes, { stream: isTruncated });
+    new TextDecoder("utf-8", { fatal, ignoreBOM: true }).decode(payload, { stream: isTruncated });
   try {
     return { bytes, isTruncated, string: read(true), isText: true };
   } catch {
@@ -33,7 +41,13 @@ export function inline(content) {
   if (!content?.size) return tag(content ? "empty" : "null");
   const { bytes, isTruncated, string, isText } = decode(content);
   const shown = h("code", null, isText ? text(string) : hex(bytes), isTruncated && "…");
-  return isText ? shown : [tag("binary"), " ", shown];
+  const label = isText ? schemaTag(content) : tag("binary");
+  return label ? [label, " ", shown] : shown;
+}
+
+/** @param {Content} content */
+export function schemaTag({ schemaId }) {
+  return schemaId !== undefined && tag(`schema ${schemaId}`);
 }
 
 /**

@@ -10,7 +10,7 @@ import { get, url } from "../lib/api.js";
 import { h, patch } from "../lib/dom.js";
 import { bytes, count } from "../lib/format.js";
 import { session } from "../lib/session.js";
-import { block, decode, inline } from "./content.js";
+import { block, decode, inline, schemaTag } from "./content.js";
 import { STATES, isControl, timeOf } from "./list.js";
 import { replayDialog } from "./produce.js";
 
@@ -183,6 +183,7 @@ function viewer(title, content, isJson, href) {
         "header",
         null,
         h("h3", null, title),
+        isText && schemaTag(content),
         h("small", null, bytes(content.size), !isText && " · not UTF-8"),
         h("div", { class: "segmented" }, choices),
         isText && !isTruncated && copyButton(`Copy the ${name}`, string),

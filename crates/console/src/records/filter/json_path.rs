@@ -1,16 +1,16 @@
 //! Paths to JSON fields, such as `order.items[0].sku`, `items[*].sku` and `["a.b"]`.
 //!
 //! Invariant: a lookup builds no tree and converts no number. It passes over the document at most
-//! once per step, and recurses only as deep as the path, however deep the document is.
+//! twice per step, and recurses only as deep as the path, however deep the document is.
 
-use std::borrow::Cow;
 use std::fmt;
 
+use serde::Deserializer;
 use serde::de::{IgnoredAny, MapAccess, SeqAccess, Visitor};
-use serde::{Deserialize, Deserializer};
 use serde_json::value::RawValue;
 
 use super::Subject;
+use crate::records::json_text::{self, Unescaped};
 
 const STEP_COUNT_MAX: usize = 16;
 
@@ -34,10 +34,6 @@ struct Descent<'a> {
     rest: &'a [Step],
     test: Test<'a>,
 }
-
-/// A JSON string, borrowed unless it has escapes.
-#[derive(Deserialize)]
-struct Unescaped<'a>(#[serde(borrow)] Cow<'a, str>);
 
 impl JsonPath {
     pub(super) fn parse(text: &str) -> Option<Self> {
@@ -63,18 +59,22 @@ impl JsonPath {
 
     /// Whether a selected field passes the test.
     pub(super) fn any(&self, document: &[u8], test: Test<'_>) -> bool {
-        if self.0.is_empty() {
-            return test(Subject::Text(document));
-        }
-        str::from_utf8(document).is_ok_and(|json| any(json, &self.0, test))
+        let [step, rest @ ..] = &self.0[..] else { return test(Subject::Text(document)) };
+        json_text::read(document, |json| Descent { step, rest, test }.apply(json)) == Some(true)
+    }
+}
+
+impl Descent<'_> {
+    /// None if the JSON is invalid.
+    fn apply(self, json: &str) -> Option<bool> {
+        serde_json::Deserializer::from_str(json).deserialize_any(self).ok()
     }
 }
 
 fn any(json: &str, steps: &[Step], test: Test<'_>) -> bool {
     match (steps, json.trim_ascii_start().as_bytes()) {
         ([step, rest @ ..], [b'{' | b'[', ..]) => {
-            let mut deserializer = serde_json::Deserializer::from_str(json);
-            deserializer.deserialize_any(Descent { step, rest, test }).unwrap_or(false)
+            Descent { step, rest, test }.apply(json) == Some(true)
         }
         ([_, ..], _) | ([], b"null") => false,
         ([], [b'"', ..]) => serde_json::from_str(json)

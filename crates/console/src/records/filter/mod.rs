@@ -15,6 +15,7 @@ use serde::Deserialize;
 use thiserror::Error;
 
 use super::chunk::Entry;
+use super::json_text::unescaped;
 use decimal::Decimal;
 use json_path::JsonPath;
 
@@ -199,7 +200,9 @@ impl Test {
             None => Some(bytes.cmp(operand.as_bytes())),
         };
         match (self, subject) {
-            (Self::Pattern(pattern), _) => pattern.is_match(bytes),
+            (Self::Pattern(pattern), _) => {
+                pattern.is_match(bytes) || unescaped(bytes).is_some_and(|it| pattern.is_match(&it))
+            }
             // The key 007 is not the key 7.
             (Self::Equals(operand), Subject::Text(_)) => bytes == operand.as_bytes(),
             (Self::Equals(operand), _) => compare(operand).is_some_and(Ordering::is_eq),

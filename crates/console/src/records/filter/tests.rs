@@ -83,3 +83,28 @@ fn scripts_and_unbounded_conditions_are_rejected() {
     let many = json!(vec![json!({"part": "key", "operator": "null"}); 9]).to_string();
     assert!(matches!(Filter::parse(&many, false), Err(FilterError::TooMany)));
 }
+
+#[test]
+fn text_is_found_however_json_escapes_it() {
+    let value = r#"{"a":"K\u00F6ln \u4e2d \ud83d\ude00","b":"x\/y\u0026\"z\"","c":"\\u0041B"}"#;
+    let holding = [
+        r#"any contains "a":"KÖLN 中 😀""#,
+        r#"value contains x/y&"z""#,
+        r"any contains K\u00F6",
+        "value matches ö.*中",
+    ];
+    check(record(0, value), &holding, &["value notContains köln", "any contains AB"]);
+    check(record(0, r"C:\u0041B"), &[], &["any contains AB"]);
+}
+
+#[test]
+fn fields_are_found_after_a_schema_id_or_a_byte_order_mark_and_next_to_nan() {
+    for value in [
+        &b"\0\0\x01\x86\xa1{\"a\":\"a NaN\"}"[..],
+        b"\xef\xbb\xbf{\"a\":\"a NaN\"}",
+        br#"{"b":NaN,"a":"a NaN","c":[-Infinity]}"#,
+    ] {
+        let record = NewRecord { value: Some(value), ..record(0, "") };
+        check(record, &["value:a eq a NaN"], &["value:a null", "value:b gt 0"]);
+    }
+}
