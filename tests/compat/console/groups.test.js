@@ -13,7 +13,16 @@ import {
   shown,
   visit,
 } from "./browser.js";
-import { act, createTopic, eventually, fixture, klamm, startConsole, tool } from "./cluster.js";
+import {
+  act,
+  createTopic,
+  eventually,
+  fixture,
+  klamm,
+  longTest,
+  startConsole,
+  tool,
+} from "./cluster.js";
 
 const HOUR_MS = 3_600_000;
 const RECORD_COUNT = 900;
@@ -98,6 +107,28 @@ test("markers and aborted records are not lag, and an open transaction is named"
   await expectColumns(page, "Partitions", ["End offset", "Lag", "Oldest unread"], [[5, 0, "none"]]);
   await visit(page, "/groups", { filter: "auditing" });
   await expectColumns(page, "Groups", ["Lag", "Forecast"], [[0, "Caught up"]]);
+});
+
+longTest("lag follows a recreated topic, deleted records and an offset past the end", async (t) => {
+  const create = async (ageMs) => {
+    await createTopic("reused", 1);
+    await act("produce_at", "reused", 0, Array(10).fill(Date.now() - ageMs));
+    await act("commit", "reusing", "reused", [0]);
+  };
+  await create(5.5 * HOUR_MS);
+  const page = await open(t, server, "/group?id=reusing");
+  await see(page.getByRole("table"), /^5 h/);
+  await tool("topics", "--delete", "--topic", "reused");
+  await create(1.5 * HOUR_MS);
+  await see(page.getByRole("table"), /^1 h/);
+
+  const partitions = [{ topic: "reused", partition: 0, offset: 4 }];
+  await writeFile(`${fixture.scratch}/reused.json`, JSON.stringify({ version: 1, partitions }));
+  await tool("delete-records", "--offset-json-file", "reused.json");
+  const expectRow = (...row) => expectColumns(page, "Partitions", ["Partition", "Lag"], [row]);
+  await expectRow("0 Offset below the log start", 6);
+  await act("commit", "reusing", "reused", [99]);
+  await expectRow("0 Offset beyond the log end", 0);
 });
 
 test("the page and the tool show why a group rebalanced", async (t) => {

@@ -1,6 +1,7 @@
 //! One group, queried on request: its members, the lag of each partition, and its rebalances.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
 
 use client::ErrorCode;
 use client::admin::{ConsumerGroupDescription, Rebalance};
@@ -12,6 +13,8 @@ use crate::cluster::Gap;
 use crate::error::{ApiError, Result};
 use crate::json::Long;
 use crate::lag::Lag;
+
+const SCAN_AGE_MAX: Duration = Duration::from_secs(10);
 
 pub(crate) struct GroupDetail {
     /// None for a streams group of Apache Kafka, which only has its offsets here.
@@ -63,7 +66,7 @@ impl Groups {
         let (partitions, mut gaps) = (rows.keys().collect(), Vec::new());
         let offsets =
             collect::offsets(&self.clients.probe, &topology, &partitions, &mut gaps).await;
-        self.scanner.scan(&topology, &offsets, &[&commits]).await;
+        self.scanner.scan(&topology, &offsets, &[&commits], SCAN_AGE_MAX).await;
         let partitions = rows.into_iter().map(|(key, row)| {
             let offsets = offsets.get(&key).copied();
             let commit = row.committed_offset.map(|offset| (key.clone().into(), offset.0));

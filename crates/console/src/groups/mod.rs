@@ -36,6 +36,7 @@ const SAMPLE_COUNT: usize = 160_000;
 const CURVE_SAMPLE_COUNTS: (usize, usize) = (16, 256);
 /// A group is missing from the list for a moment when its coordinator moves.
 const CURVE_RETENTION_MS: i64 = 300_000;
+const SCAN_AGE_MAX: Duration = Duration::from_secs(120);
 
 pub(crate) struct Groups {
     clients: Clients,
@@ -123,7 +124,7 @@ impl Groups {
         let partitions = partitions_of(&commits);
         let offsets =
             collect::offsets(&self.clients.probe, &topology, &partitions, &mut gaps).await;
-        self.scanner.scan(&topology, &offsets, &commits).await;
+        self.scanner.scan(&topology, &offsets, &commits, SCAN_AGE_MAX).await;
         for group in &mut groups {
             let commits = std::mem::take(&mut group.commits);
             for of_topic in commits.chunk_by(|a, b| a.0.0 == b.0.0) {

@@ -3,6 +3,8 @@
 //! Invariants:
 //! - One pass reads a bounded number of bytes from each broker, in bounded time. Positions that it
 //!   does not reach have no age until a later pass.
+//! - Scans expire, because compaction, truncation or a recreated topic changes the records at an
+//!   offset. An expired scan is used until a pass has room to repeat it.
 //! - Only counts and timestamps are kept, never the content of a record.
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -43,10 +45,16 @@ const DENIED_BACKOFF: Duration = Duration::from_secs(600);
 pub(crate) struct Scanner {
     cluster: Cluster,
     connections: Purpose,
-    /// Scans by their first offset, with the time of their last use.
-    scans: Mutex<BTreeMap<Position, (Scan, Instant)>>,
+    /// Scans by their first offset.
+    scans: Mutex<BTreeMap<Position, Cached>>,
     /// The topics that the identity may not read, with the time of the attempt.
     denied: Mutex<BTreeMap<String, Instant>>,
+}
+
+struct Cached {
+    scan: Scan,
+    began: Instant,
+    used: Instant,
 }
 
 /// A scan that needs a fetch.
@@ -54,6 +62,7 @@ struct Job {
     start: Position,
     end: i64,
     scan: Scan,
+    began: Instant,
     bytes_max: i32,
 }
 
@@ -69,8 +78,9 @@ impl Scanner {
         topology: &Topology,
         offsets: &BTreeMap<Partition, Offsets>,
         commits: &[&[Position]],
+        age_max: Duration,
     ) {
-        let mut jobs = self.jobs(topology, offsets, commits);
+        let mut jobs = self.jobs(topology, offsets, commits, age_max);
         let mut passes = Vec::new();
         for (id, address) in topology.unfenced() {
             let jobs = jobs.remove(&Some(id)).unwrap_or_default();
@@ -84,14 +94,14 @@ impl Scanner {
     pub(crate) fn lag(&self, (partition, committed): &Position, offsets: Offsets) -> Lag {
         let start = (partition.clone(), offsets.start.max(*committed));
         // After a truncation, a cached scan may count records that are gone.
-        let scan = if start.1 < offsets.end { self.cached(&start) } else { Scan::at(start.1) };
+        let scan = if start.1 < offsets.end { self.cached(&start).0 } else { Scan::at(start.1) };
         scan.lag(offsets.end, self.cluster.wall_ms())
     }
 
     /// Drops the scans that were not used since this time, and any beyond the limit.
     pub(crate) fn evict(&self, used_since: Instant) {
         let mut room = 0..CACHED_COUNT_MAX;
-        lock(&self.scans).retain(|_, (_, used)| *used >= used_since && room.next().is_some());
+        lock(&self.scans).retain(|_, it| it.used >= used_since && room.next().is_some());
         lock(&self.denied).retain(|_, at| at.elapsed() < DENIED_BACKOFF);
     }
 
@@ -99,38 +109,47 @@ impl Scanner {
         lock(&self.denied).contains_key(topic)
     }
 
-    fn cached(&self, start: &Position) -> Scan {
-        lock(&self.scans).get_mut(start).map_or(Scan::at(start.1), |(scan, used)| {
-            *used = Instant::now();
-            *scan
+    /// The scan from a position, and the time at which it began.
+    fn cached(&self, start: &Position) -> (Scan, Instant) {
+        let now = Instant::now();
+        lock(&self.scans).get_mut(start).map_or((Scan::at(start.1), now), |cached| {
+            cached.used = now;
+            (cached.scan, cached.began)
         })
     }
 
-    /// The jobs of each leader.
+    /// The jobs of each leader; those that repeat an expired scan come last.
     fn jobs(
         &self,
         topology: &Topology,
         offsets: &BTreeMap<Partition, Offsets>,
         commits: &[&[Position]],
+        age_max: Duration,
     ) -> BTreeMap<Option<i32>, Vec<Job>> {
-        let (mut jobs, mut seen) = (BTreeMap::<_, Vec<_>>::new(), BTreeSet::new());
+        let (mut due, mut expired, mut seen) = (Vec::new(), Vec::new(), BTreeSet::new());
         for (partition, committed) in commits.iter().copied().flatten() {
             let Some(&Offsets { start, end }) = offsets.get(&**partition) else { continue };
             let start = (partition.clone(), start.max(*committed));
-            let mut scan = self.cached(&start);
-            // The transaction may have ended, or the log was truncated.
-            if scan.is_unstable || scan.next_offset > end {
-                scan = Scan::at(start.1);
-            }
-            if scan.needs_fetch(end) && !self.is_denied(&partition.0) && seen.insert(start.clone())
+            let (cached, anew) = (self.cached(&start), (Scan::at(start.1), Instant::now()));
+            let (queue, (scan, began)) = match cached {
+                // The transaction may have ended, or the log was truncated.
+                (scan, _) if scan.is_unstable || scan.next_offset > end => (&mut due, anew),
+                (scan, _) if scan.needs_fetch(end) => (&mut due, cached),
+                (_, began) if began.elapsed() > age_max => (&mut expired, anew),
+                _ => continue,
+            };
+            if queue.len() < PASS_POSITION_COUNT_MAX
+                && scan.needs_fetch(end)
+                && !self.is_denied(&partition.0)
+                && seen.insert(start.clone())
             {
-                let leader = topology.partitions.get(&**partition).and_then(|state| state.leader);
-                let job = Job { start, end, scan, bytes_max: PARTITION_BYTES };
-                jobs.entry(leader).or_default().push(job);
+                queue.push(Job { start, end, scan, began, bytes_max: PARTITION_BYTES });
             }
-            if seen.len() == PASS_POSITION_COUNT_MAX {
-                break;
-            }
+        }
+        let mut jobs = BTreeMap::<_, Vec<_>>::new();
+        for job in due.into_iter().chain(expired) {
+            let leader = topology.partitions.get(&*job.start.0).and_then(|state| state.leader);
+            jobs.entry(leader).or_default().push(job);
         }
         jobs
     }
@@ -149,7 +168,10 @@ impl Scanner {
             });
             let mut unfinished = Vec::new();
             for (index, (job, scan)) in advanced.await?.into_iter().enumerate() {
-                lock(&self.scans).insert(job.start.clone(), (scan, Instant::now()));
+                if scan != job.scan {
+                    let cached = Cached { scan, began: job.began, used: Instant::now() };
+                    lock(&self.scans).insert(job.start.clone(), cached);
+                }
                 // No size limit applies to the first partition, so a retry would not help it.
                 if scan.needs_fetch(job.end) && (index > 0 || scan != job.scan) {
                     unfinished.push(Job { scan, bytes_max: RESPONSE_BYTES_MAX, ..job });
