@@ -22,16 +22,19 @@ pub enum StartError {
     Listen { address: Address, source: io::Error },
     #[error(
         "listen on {0}: other machines would reach the console without encryption; use \
-         --tls-config, or name a proxy that terminates TLS with --public-url"
+         --tls-config, or name a proxy that terminates TLS with --public-url. In a container \
+         whose port is published on 127.0.0.1, use --public-url http://localhost:PORT"
     )]
     Unencrypted(Address),
-    #[error("--public-url must be https://HOST[:PORT], without a path")]
-    PublicUrl,
+    #[error("invalid --public-url: {0}")]
+    PublicUrl(&'static str),
     #[error(
-        "sasl.mechanism {0} has no passwords to sign in with; use PLAIN or SCRAM, or give \
-         everyone the login of --command-config with --shared-login"
+        "people cannot sign in with {0}; set sasl.mechanism to PLAIN, SCRAM-SHA-256 or \
+         SCRAM-SHA-512, or give everyone the login of --command-config with --shared-login"
     )]
-    Mechanism(String),
+    Mechanism(&'static str),
+    #[error(transparent)]
+    Setting(#[from] security::SettingError),
     #[error(transparent)]
     Client(#[from] client::Error),
 }

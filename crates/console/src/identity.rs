@@ -5,6 +5,8 @@
 use std::sync::{Arc, Mutex};
 
 use client::{Cluster, ClusterBuilder, ErrorKind, SaslMechanism};
+use security::sasl::Mechanism;
+use security::sasl::oauth::TOKEN_URL;
 use security::{Secret, SecurityProtocol};
 use serde::{Deserialize, Deserializer};
 use tokio::task::JoinSet;
@@ -36,6 +38,14 @@ pub(crate) struct Credentials {
     pub password: Secret,
 }
 
+/// The meaning of a person's [`Credentials`].
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum SignInMethod {
+    Password(SaslMechanism),
+    /// A client id and secret, which the identity provider exchanges for an OAuth token.
+    ClientSecret,
+}
+
 impl Identity {
     pub(crate) fn start(user: Option<String>, cluster: &Cluster) -> client::Result<Self> {
         let clients = Clients::new(cluster)?;
@@ -54,9 +64,14 @@ impl Credentials {
     pub(crate) async fn connect(
         &self,
         settings: &Settings,
-        mechanism: SaslMechanism,
+        method: SignInMethod,
     ) -> Result<Cluster> {
-        let builder = builder(settings).sasl(mechanism, &self.user, self.password.reveal());
+        // For a blank client id or secret, the client would use that of `sasl.jaas.config`.
+        let is_blank = |text: &str| text.chars().all(|it| it.is_whitespace() || it.is_control());
+        if is_blank(&self.user) || is_blank(self.password.reveal()) {
+            return Err(ApiError::unauthorized("the credentials must not be blank"));
+        }
+        let builder = method.builder(settings, &self.user, self.password.reveal());
         let connected = timeout(CALL_TIMEOUT, builder.connect()).await;
         let connected = connected.map_err(|_| ApiError::unavailable("no broker responds"))?;
         connected.map_err(|error| match error.kind() {
@@ -66,29 +81,47 @@ impl Credentials {
     }
 }
 
+impl SignInMethod {
+    /// The method that the client properties select; none if people share an identity.
+    pub(crate) fn of(settings: &Settings) -> Result<Option<Self>, StartError> {
+        let property = |name| settings.client_properties.get(name).map(str::trim);
+        let protocol = property("security.protocol").and_then(SecurityProtocol::from_name);
+        if settings.shares_login || !protocol.is_some_and(|protocol| protocol.uses_sasl()) {
+            return Ok(None);
+        }
+        let key = "sasl.mechanism";
+        let method = match Mechanism::of_setting(key, property(key).unwrap_or("GSSAPI"))?.name() {
+            "PLAIN" => Self::Password(SaslMechanism::Plain),
+            "SCRAM-SHA-256" => Self::Password(SaslMechanism::ScramSha256),
+            "SCRAM-SHA-512" => Self::Password(SaslMechanism::ScramSha512),
+            // A token in a file would admit any credentials.
+            "OAUTHBEARER" => match property(TOKEN_URL).is_none_or(|url| url.starts_with("http")) {
+                true => Self::ClientSecret,
+                false => return Err(StartError::Mechanism("an OAuth token in a file")),
+            },
+            _ => return Err(StartError::Mechanism("GSSAPI, the default mechanism")),
+        };
+        // Invalid properties fail the start, rather than every sign-in.
+        method.builder(settings, "user", "password").build()?;
+        Ok(Some(method))
+    }
+
+    fn builder(self, settings: &Settings, user: &str, password: &str) -> ClusterBuilder {
+        match self {
+            Self::Password(mechanism) => builder(settings).sasl(mechanism, user, password),
+            // The login module stays, because it may have the scope and extensions.
+            Self::ClientSecret => builder(settings)
+                .property("sasl.oauthbearer.client.credentials.client.id", user)
+                .property("sasl.oauthbearer.client.credentials.client.secret", password),
+        }
+    }
+}
+
 /// A client with the properties from the command line.
 pub(crate) fn builder(settings: &Settings) -> ClusterBuilder {
     let mut properties = settings.client_properties.clone();
     properties.set_default("client.id", "klamm-console");
     Cluster::builder(&settings.bootstrap_servers).properties(&properties)
-}
-
-/// The mechanism with which people sign in; none if they share an identity.
-pub(crate) fn sign_in_mechanism(settings: &Settings) -> Result<Option<SaslMechanism>, StartError> {
-    let property = |name| settings.client_properties.get(name).map(str::trim);
-    let protocol = property("security.protocol").and_then(SecurityProtocol::from_name);
-    if settings.shares_login || !protocol.is_some_and(|protocol| protocol.uses_sasl()) {
-        return Ok(None);
-    }
-    let mechanism = match property("sasl.mechanism").unwrap_or("GSSAPI") {
-        "PLAIN" => SaslMechanism::Plain,
-        "SCRAM-SHA-256" => SaslMechanism::ScramSha256,
-        "SCRAM-SHA-512" => SaslMechanism::ScramSha512,
-        other => return Err(StartError::Mechanism(other.to_owned())),
-    };
-    // Invalid properties fail the start, rather than every sign-in.
-    builder(settings).sasl(mechanism, "user", "password").build()?;
-    Ok(Some(mechanism))
 }
 
 /// Reads a secret. Serde's own error would quote a value of the wrong type.

@@ -2,7 +2,8 @@
 
 Starts three nodes and a Connect worker, and runs the files SUBJECT.test.js one after another; by
 default all of them. `kafka` uses Apache Kafka's nodes, `long` adds the slow tests, and `screenshots`
-rewrites the images of the documentation. Needs Node.js with npm, and `chromium` on the PATH.
+rewrites the images of the documentation. Needs Node.js with npm, and `chromium` on the PATH;
+`long` also needs `nginx`.
 """
 
 import json

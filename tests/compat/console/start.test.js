@@ -4,7 +4,7 @@ import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { resolve } from "node:path";
 import { test } from "node:test";
-import { open, see } from "./browser.js";
+import { open, see, visit } from "./browser.js";
 import { act, fixture, klamm, printedUrl, startConsole, startProcess } from "./cluster.js";
 
 // Hides the shared cluster from the commands that look for local nodes.
@@ -27,6 +27,9 @@ test("a node's console ends with it, and another console reports the outage", as
   await see(separate, "Brokers up");
   const late = await open(t, await startConsole("--bootstrap-server", `127.0.0.1:${port}`));
   await see(late, "The cluster is unreachable");
+
+  await visit(separate, "/topic/records", { topic: "any" });
+  await see(separate, "No broker responds");
 
   const restarted = await start();
   await see(late, "Brokers up");

@@ -83,7 +83,9 @@ pub(super) async fn export(
 ) -> Result<Response> {
     // Without chunks, an interrupted response looks complete.
     if version == Version::HTTP_10 {
-        return Err(ApiError::bad_request("an export needs HTTP/1.1; configure the proxy for it"));
+        return Err(ApiError::bad_request(
+            "an export needs HTTP/1.1; configure the proxy (nginx: proxy_http_version 1.1)",
+        ));
     }
     let reader = Reader::open(&caller.clients.admin, &selection.topic).await?;
     let export = Export::start(reader, &selection, format).await?;

@@ -1,6 +1,5 @@
 //! Signing in and out.
 
-use std::net::SocketAddr;
 use std::sync::Arc;
 
 use axum::extract::State;
@@ -12,15 +11,18 @@ use serde_json::{Value, json};
 use tracing::{info, warn};
 
 use crate::error::Result;
-use crate::http::{App, Caller, SignIn};
+use crate::http::{App, Caller, Peer, SignIn};
+use crate::identity::SignInMethod;
 
 /// Without a session, this reveals only the kind of sign-in.
 pub(super) async fn describe(State(app): State<Arc<App>>, headers: HeaderMap) -> Json<Value> {
     let settings = &app.settings;
     Json(match app.sessions.find(&headers) {
-        None => {
-            json!({ "isSignedIn": false, "needsCredentials": app.sessions.needs_credentials() })
-        }
+        None => json!({
+            "isSignedIn": false,
+            "needsCredentials": app.sessions.method().is_some(),
+            "usesOAuth": app.sessions.method() == Some(SignInMethod::ClientSecret),
+        }),
         Some((identity, _)) => json!({
             "isSignedIn": true,
             "user": identity.user,
@@ -35,11 +37,12 @@ pub(super) async fn describe(State(app): State<Arc<App>>, headers: HeaderMap) ->
 
 pub(super) async fn open(
     State(app): State<Arc<App>>,
-    Extension(peer): Extension<SocketAddr>,
+    Extension(peer): Extension<Peer>,
+    headers: HeaderMap,
     Json(sign_in): Json<SignIn>,
 ) -> Result<impl IntoResponse> {
     let user = as_user(sign_in.credentials.as_ref().map(|it| &it.user));
-    let cookie = app.sessions.open(sign_in).await;
+    let cookie = app.sessions.open(sign_in, &headers).await;
     // Without the name, which may be a password that was typed into the wrong field.
     let cookie = cookie.inspect_err(|error| warn!("{peer} failed to sign in: {}", error.status))?;
     info!("{peer} signed in{user}");

@@ -2,12 +2,15 @@
 //! them; debug builds read them from the source tree.
 
 use std::hash::{DefaultHasher, Hasher};
+use std::sync::Arc;
 
+use axum::extract::State;
 use axum::http::header::{CACHE_CONTROL, CONTENT_TYPE, ETAG, IF_NONE_MATCH};
 use axum::http::{HeaderMap, StatusCode, Uri};
 use axum::response::{IntoResponse, Response};
 use rust_embed::Embed;
 
+use super::App;
 use crate::error::{ApiError, Result};
 
 #[derive(Embed)]
@@ -15,12 +18,16 @@ use crate::error::{ApiError, Result};
 struct Web;
 
 /// Any path outside `/api` and `/assets` gets the page, whose router picks the view.
-pub(super) async fn serve(uri: Uri, headers: HeaderMap) -> Result<Response> {
+pub(super) async fn serve(
+    State(app): State<Arc<App>>,
+    uri: Uri,
+    headers: HeaderMap,
+) -> Result<Response> {
     let (content_type, content) = match uri.path().strip_prefix("/assets/") {
         Some("styles.css") => ("text/css", Some(style_sheet())),
         Some(name) if name.ends_with(".js") => ("text/javascript", file(name)),
         Some(name) if name.ends_with(".svg") => ("image/svg+xml", file(name)),
-        None if !uri.path().starts_with("/api/") => ("text/html", file("index.html")),
+        None if !uri.path().starts_with("/api/") => ("text/html", page(app.origins.path())),
         _ => ("", None),
     };
     let content = content.ok_or_else(|| ApiError::not_found("there is no such route"))?;
@@ -28,11 +35,17 @@ pub(super) async fn serve(uri: Uri, headers: HeaderMap) -> Result<Response> {
     hasher.write(&content);
     let tag = format!("\"{:x}\"", hasher.finish());
     let caching = [(ETAG, tag.as_str()), (CACHE_CONTROL, "no-cache")];
-    if headers.get(IF_NONE_MATCH).is_some_and(|cached| *cached == tag) {
+    // A proxy that compresses a response puts `W/` before its tag.
+    if headers.get(IF_NONE_MATCH).is_some_and(|it| it.as_bytes().ends_with(tag.as_bytes())) {
         return Ok((StatusCode::NOT_MODIFIED, caching).into_response());
     }
     let content_type = [(CONTENT_TYPE, format!("{content_type}; charset=utf-8"))];
     Ok((caching, content_type, content).into_response())
+}
+
+fn page(public_path: &str) -> Option<Vec<u8>> {
+    let page = String::from_utf8(file("index.html")?).ok()?;
+    Some(page.replace("/assets/", &format!("{public_path}/assets/")).into())
 }
 
 /// Only a listed name is looked up, so no path of a request reaches the file system.

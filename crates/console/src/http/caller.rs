@@ -1,6 +1,5 @@
 //! The sender of a request that has a session.
 
-use std::net::SocketAddr;
 use std::ops::Deref;
 use std::sync::Arc;
 
@@ -8,6 +7,7 @@ use axum::extract::FromRequestParts;
 use axum::http::request::Parts;
 use client::admin::AclOperation;
 
+use super::Peer;
 use crate::connectors::ConnectCluster;
 use crate::error::{ApiError, Result};
 use crate::identity::Identity;
@@ -18,7 +18,7 @@ use crate::settings::Settings;
 pub(crate) struct Caller {
     pub identity: Arc<Identity>,
     pub settings: Arc<Settings>,
-    pub peer: SocketAddr,
+    pub peer: Peer,
 }
 
 impl Caller {

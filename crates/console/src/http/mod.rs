@@ -9,6 +9,7 @@ pub(crate) mod events;
 mod headers;
 pub(crate) mod list;
 mod origin;
+mod proxy;
 mod route;
 mod server;
 mod sessions;
@@ -21,6 +22,7 @@ use std::sync::Arc;
 use crate::settings::Settings;
 
 pub(crate) use caller::Caller;
+pub(crate) use proxy::Peer;
 pub(crate) use route::{Class, Route};
 pub use server::Server;
 pub(crate) use sessions::SignIn;

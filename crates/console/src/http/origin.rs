@@ -8,6 +8,7 @@ use axum::http::uri::Authority;
 use axum::http::{HeaderMap, Method};
 use client::Address;
 
+use super::proxy::{PublicUrl, is_loopback};
 use crate::error::{ApiError, Result, StartError};
 
 /// The names by which browsers reach the console.
@@ -15,8 +16,7 @@ use crate::error::{ApiError, Result, StartError};
 pub(super) struct Origins {
     scheme: &'static str,
     listener: Address,
-    /// The host and port of `--public-url`, as browsers write them.
-    public: Option<Authority>,
+    public: Option<PublicUrl>,
 }
 
 impl Origins {
@@ -25,50 +25,58 @@ impl Origins {
         uses_tls: bool,
         public_url: Option<&str>,
     ) -> Result<Self, StartError> {
-        let public = public_url.map(|url| {
-            let url = url.to_ascii_lowercase();
-            let rest = url.strip_prefix("https://").map(|rest| rest.trim_end_matches('/'));
-            let rest = rest.map(|rest| rest.strip_suffix(":443").unwrap_or(rest));
-            rest.and_then(authority).ok_or(StartError::PublicUrl)
-        });
         let scheme = if uses_tls { "https" } else { "http" };
-        Ok(Self { scheme, listener, public: public.transpose()? })
+        Ok(Self { scheme, listener, public: public_url.map(str::parse).transpose()? })
     }
 
     /// The URL to print, without a trailing slash.
     pub(super) fn url(&self) -> String {
         match &self.public {
-            Some(public) => format!("https://{public}"),
+            Some(public) => format!("{}{}", public.origin, public.path),
             None => format!("{}://{}", self.scheme, self.listener),
         }
     }
 
+    /// The path of [`Self::url`].
+    pub(super) fn path(&self) -> &str {
+        self.public.as_ref().map_or("", |public| &public.path)
+    }
+
     /// Whether browsers use HTTPS.
     pub(super) fn is_secure(&self) -> bool {
-        self.public.is_some() || self.scheme == "https"
+        self.public.as_ref().map_or(self.scheme == "https", |public| public.is_secure)
     }
 
     /// Other sites may link to a page, which holds no data, but not to the API.
     pub(super) fn check(&self, method: &Method, headers: &HeaderMap, is_api: bool) -> Result<()> {
         let host = headers.get(HOST).and_then(|host| authority(host.to_str().ok()?));
         let Some(host) = host.filter(|host| self.is_own(host.host())) else {
-            return Err(ApiError::forbidden("unknown Host header; see the option --public-url"));
+            return Err(ApiError::forbidden(
+                "unknown Host header; name the host with --public-url, and make a proxy pass the \
+                 header on (nginx: proxy_set_header Host $host)",
+            ));
         };
+        let public = self.public.as_ref();
+        let allows_host = public.is_none_or(|it| !it.is_secure && is_loopback(host.host()));
         let is_own_origin = match headers.get(ORIGIN) {
-            Some(origin) if self.public.is_some() => *origin == self.url(),
-            Some(origin) => *origin == format!("{}://{host}", self.scheme),
+            Some(origin) if public.is_some_and(|public| *origin == public.origin) => true,
+            Some(origin) => allows_host && *origin == format!("{}://{host}", self.scheme),
             None => matches!(*method, Method::GET | Method::HEAD),
         };
         let site = headers.get("sec-fetch-site").filter(|_| is_api);
         if is_own_origin && site.is_none_or(|site| site == "same-origin" || site == "none") {
             return Ok(());
         }
-        Err(ApiError::forbidden("the request is not from the console's own origin"))
+        Err(ApiError::forbidden(format!(
+            "the request is not from the console's own origin; open {}/, or name another address \
+             with --public-url",
+            self.url()
+        )))
     }
 
     /// Any port is accepted, for tunnels, and any IP address, which DNS cannot rebind.
     fn is_own(&self, host: &str) -> bool {
-        let public = self.public.as_ref().map(Authority::host);
+        let public = self.public.as_ref().map(|public| public.host.as_str());
         let mut names = ["localhost", &self.listener.host].into_iter().chain(public);
         names.any(|name| name.eq_ignore_ascii_case(host))
             || host.trim_matches(['[', ']']).parse::<IpAddr>().is_ok()
@@ -112,8 +120,15 @@ mod tests {
         assert!(admits(&proxied, "console.example", "https://console.example"));
         assert!(admits(&proxied, "127.0.0.1:9080", "https://console.example"));
         assert!(!admits(&proxied, "console.example", "http://console.example"));
-        for url in ["http://console.example", "https://console.example/path", "https://"] {
-            assert!(origins(Some(url)).is_err(), "{url}");
+    }
+
+    #[test]
+    fn a_published_port_is_used_without_tls_only_through_loopback() {
+        let published = origins(Some("http://localhost:8080")).unwrap();
+        for host in ["localhost:8080", "127.0.0.1:8080"] {
+            assert!(admits(&published, host, &format!("http://{host}")), "{host}");
         }
+        assert!(!admits(&published, "localhost:8080", "http://localhost:8081"));
+        assert!(!admits(&published, "192.0.2.1:8080", "http://192.0.2.1:8080"));
     }
 }

@@ -8,7 +8,7 @@ use axum::body::{Body, HttpBody, to_bytes};
 use axum::extract::{Request, State};
 use axum::handler::Handler;
 use axum::http::header::CONTENT_TYPE;
-use axum::middleware::{Next, from_fn, from_fn_with_state};
+use axum::middleware::{Next, from_fn, from_fn_with_state, map_request_with_state};
 use axum::response::{IntoResponse, Response};
 use axum::routing::{self, MethodRouter};
 use axum::{Extension, Router};
@@ -17,7 +17,7 @@ use serde::Serialize;
 use tokio::time::timeout;
 use tokio_util::sync::CancellationToken;
 
-use super::{App, Caller, assets, headers};
+use super::{App, Caller, Peer, assets, headers, proxy};
 use crate::error::{ApiError, Result};
 use crate::settings::Settings;
 
@@ -95,7 +95,24 @@ pub(super) fn router(app: Arc<App>, routes: Vec<Route>) -> Router {
         router = router.route(path, handler);
     }
     let router = router.fallback(routing::get(assets::serve));
-    router.layer(from_fn_with_state(Arc::clone(&app), guard)).with_state(app)
+    let router = router.layer(from_fn_with_state(Arc::clone(&app), guard));
+    // A layer runs after the routing, so only an outer router can change the path.
+    let outer = Router::new().fallback_service(router.with_state(Arc::clone(&app)));
+    outer.layer(map_request_with_state(app, resolve_proxy))
+}
+
+/// Removes the public path from a request, and adds its [`Peer`].
+async fn resolve_proxy(
+    State(app): State<Arc<App>>,
+    Extension(address): Extension<SocketAddr>,
+    mut request: Request,
+) -> Request {
+    if let Some(target) = proxy::local_target(request.uri(), app.origins.path()) {
+        *request.uri_mut() = target;
+    }
+    let peer = Peer::new(address, request.headers(), app.settings.public_url.is_some());
+    request.extensions_mut().insert(peer);
+    request
 }
 
 /// Checks the origin of every request, and adds the security headers to every response.
@@ -120,7 +137,7 @@ async fn limit_body(request: Request, next: Next) -> Result<Response> {
 
 async fn authorize(
     State((app, class)): State<(Arc<App>, Class)>,
-    Extension(peer): Extension<SocketAddr>,
+    Extension(peer): Extension<Peer>,
     mut request: Request,
     next: Next,
 ) -> Result<Response> {

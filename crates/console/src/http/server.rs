@@ -2,7 +2,7 @@
 //! hours, and a request is cancelled when its client disconnects.
 //!
 //! Invariants:
-//! - A listener that other machines can reach has TLS, or a proxy in front of it.
+//! - A listener that other machines can reach has TLS, or `--public-url` names its proxy.
 //! - The number of connections is bounded, and so is the wait for a handshake or a request head.
 
 use std::convert::Infallible;
@@ -58,12 +58,12 @@ impl Server {
         let host = if ip.is_unspecified() { transport.host_name() } else { address.host.clone() };
         let (uses_tls, public_url) = (settings.tls.is_some(), settings.public_url.as_deref());
         let origins = Origins::new(Address::new(host, port), uses_tls, public_url)?;
-        if !origins.is_secure() && !ip.to_canonical().is_loopback() {
+        if !uses_tls && public_url.is_none() && !ip.to_canonical().is_loopback() {
             return Err(StartError::Unencrypted(address));
         }
         let acceptor = binding.listen().map_err(failed)?;
         let settings = Arc::new(settings);
-        let sessions = Sessions::new(Arc::clone(&settings), port, origins.is_secure())?;
+        let sessions = Sessions::new(Arc::clone(&settings), &origins)?;
         let app = Arc::new(App { settings, sessions, origins });
         Ok(Self { acceptor, router: route::router(Arc::clone(&app), routes), app })
     }

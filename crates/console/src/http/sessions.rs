@@ -11,15 +11,15 @@ use std::time::Duration;
 
 use aws_lc_rs::digest::{SHA256, digest};
 use axum::http::HeaderMap;
-use axum::http::header::COOKIE;
-use client::SaslMechanism;
+use axum::http::header::{COOKIE, ORIGIN};
 use security::Secret;
 use serde::Deserialize;
 use tokio::time::Instant;
 use tokio_util::sync::CancellationToken;
 
+use super::origin::Origins;
 use crate::error::{ApiError, Result, StartError};
-use crate::identity::{self, Credentials, Identity};
+use crate::identity::{self, Credentials, Identity, SignInMethod};
 use crate::settings::Settings;
 use crate::sync::lock;
 
@@ -29,9 +29,8 @@ const SESSION_COUNT_MAX: usize = 1000;
 pub(crate) struct Sessions {
     settings: Arc<Settings>,
     login: Login,
-    /// Has the port, because browsers share the cookies of a host between its ports.
-    cookie_name: String,
-    cookie_attributes: &'static str,
+    cookie_prefix: &'static str,
+    cookie_attributes: String,
     by_digest: Mutex<HashMap<Vec<u8>, Session>>,
 }
 
@@ -45,7 +44,7 @@ pub(crate) struct SignIn {
 
 enum Login {
     Shared(Arc<Identity>),
-    Personal(SaslMechanism),
+    Personal(SignInMethod),
 }
 
 struct Session {
@@ -56,32 +55,37 @@ struct Session {
 }
 
 impl Sessions {
-    pub(super) fn new(
-        settings: Arc<Settings>,
-        port: u16,
-        is_secure: bool,
-    ) -> Result<Self, StartError> {
-        let login = match identity::sign_in_mechanism(&settings)? {
-            Some(mechanism) => Login::Personal(mechanism),
+    pub(super) fn new(settings: Arc<Settings>, origins: &Origins) -> Result<Self, StartError> {
+        let login = match SignInMethod::of(&settings)? {
+            Some(method) => Login::Personal(method),
             None => {
                 let cluster = identity::builder(&settings).build()?;
                 Login::Shared(Arc::new(Identity::start(None, &cluster)?))
             }
         };
-        let (prefix, cookie_attributes) = match is_secure {
-            true => ("__Host-", "Path=/; HttpOnly; SameSite=Strict; Secure"),
-            false => ("", "Path=/api; HttpOnly; SameSite=Strict"),
+        let (cookie_prefix, scope) = match (origins.is_secure(), origins.path()) {
+            (true, "") => ("__Host-klamm-console", "Path=/; Secure".to_owned()),
+            (true, path) => ("__Secure-klamm-console", format!("Path={path}/api; Secure")),
+            (false, path) => ("klamm-console", format!("Path={path}/api")),
         };
-        let cookie_name = format!("{prefix}klamm-console-{port}");
-        Ok(Self { settings, login, cookie_name, cookie_attributes, by_digest: Mutex::default() })
+        let cookie_attributes = format!("{scope}; HttpOnly; SameSite=Strict");
+        Ok(Self { settings, login, cookie_prefix, cookie_attributes, by_digest: Mutex::default() })
     }
 
-    pub(crate) const fn needs_credentials(&self) -> bool {
-        matches!(self.login, Login::Personal(_))
+    /// The method with which people sign in; none if the token is enough.
+    pub(crate) const fn method(&self) -> Option<SignInMethod> {
+        match self.login {
+            Login::Shared(_) => None,
+            Login::Personal(method) => Some(method),
+        }
     }
 
     /// Opens a session, and returns the value of `Set-Cookie`.
-    pub(crate) async fn open(&self, SignIn { token, credentials }: SignIn) -> Result<Secret> {
+    pub(crate) async fn open(
+        &self,
+        SignIn { token, credentials }: SignIn,
+        headers: &HeaderMap,
+    ) -> Result<Secret> {
         if digest_of(token.reveal()) != digest_of(self.settings.token.reveal()) {
             let message =
                 "the access token is not valid; open the address that the console printed";
@@ -92,7 +96,7 @@ impl Sessions {
             (Login::Shared(_), Some(_)) => {
                 return Err(ApiError::bad_request("this console takes no user name"));
             }
-            (Login::Personal(mechanism), Some(given)) => self.identify(*mechanism, given).await?,
+            (Login::Personal(method), Some(given)) => self.identify(*method, given).await?,
             (Login::Personal(_), None) => {
                 return Err(ApiError::unauthorized("a user name and a password are required"));
             }
@@ -105,7 +109,7 @@ impl Sessions {
         let (id, expires_at) = (net::nonce(), Instant::now() + LIFETIME);
         let ended = CancellationToken::new();
         sessions.insert(digest_of(&id), Session { identity, credentials, expires_at, ended });
-        Ok(Secret::new(format!("{}={id}; {}", self.cookie_name, self.cookie_attributes)))
+        Ok(Secret::new(format!("{}={id}; {}", self.cookie_name(headers), self.cookie_attributes)))
     }
 
     /// Ends the session of a request, and returns the value of `Set-Cookie`.
@@ -113,7 +117,7 @@ impl Sessions {
         for key in self.keys(headers) {
             lock(&self.by_digest).remove(&key);
         }
-        format!("{}=; Max-Age=0; {}", self.cookie_name, self.cookie_attributes)
+        format!("{}=; Max-Age=0; {}", self.cookie_name(headers), self.cookie_attributes)
     }
 
     /// The identity of a request, and a token that is cancelled when its session ends.
@@ -131,10 +135,10 @@ impl Sessions {
 
     async fn identify(
         &self,
-        mechanism: SaslMechanism,
+        method: SignInMethod,
         credentials: &Credentials,
     ) -> Result<Arc<Identity>> {
-        let cluster = credentials.connect(&self.settings, mechanism).await?;
+        let cluster = credentials.connect(&self.settings, method).await?;
         let sessions = lock(&self.by_digest);
         match sessions.values().find(|session| session.credentials.as_ref() == Some(credentials)) {
             Some(session) => Ok(Arc::clone(&session.identity)),
@@ -142,12 +146,22 @@ impl Sessions {
         }
     }
 
+    /// Browsers share the cookies of a host between its ports, so the name has the port. It is the
+    /// browser's port: consoles in containers or behind tunnels all listen on the same one.
+    fn cookie_name(&self, headers: &HeaderMap) -> String {
+        let origin = headers.get(ORIGIN).and_then(|origin| origin.to_str().ok());
+        let port = origin.and_then(|origin| origin.rsplit(':').next()?.parse::<u16>().ok());
+        format!("{}{}", self.cookie_prefix, port.map(|it| format!("-{it}")).unwrap_or_default())
+    }
+
     /// Other programs on the host may have set cookies that are not text.
     fn keys(&self, headers: &HeaderMap) -> impl Iterator<Item = Vec<u8>> {
         let lines = headers.get_all(COOKIE).into_iter();
         let cookies = lines.flat_map(|line| line.as_bytes().split(|byte| *byte == b';'));
         let cookies = cookies.filter_map(|it| str::from_utf8(it).ok()?.trim().split_once('='));
-        cookies.filter(|(name, _)| *name == self.cookie_name).map(|(_, id)| digest_of(id))
+        cookies
+            .filter(|(name, _)| name.starts_with(self.cookie_prefix))
+            .map(|(_, id)| digest_of(id))
     }
 }
 

@@ -40,7 +40,7 @@ impl Browser {
         configure(&mut settings);
         let settings = Arc::new(settings);
         let origins = origin::Origins::new(settings.listen.clone(), false, None).unwrap();
-        let sessions = sessions::Sessions::new(Arc::clone(&settings), 80, false).unwrap();
+        let sessions = sessions::Sessions::new(Arc::clone(&settings), &origins).unwrap();
         let router = route::router(Arc::new(App { settings, sessions, origins }), routes());
         Self { router, cookie: String::new(), _cluster: cluster }
     }
@@ -183,4 +183,14 @@ async fn an_export_needs_http_1_1() {
     *request.version_mut() = axum::http::Version::HTTP_10;
     let body = to_bytes(browser.send(request).await.into_body(), 1000).await.unwrap();
     assert!(String::from_utf8_lossy(&body).contains("HTTP/1.1"));
+}
+
+#[tokio::test]
+async fn an_asset_that_a_proxy_compressed_is_not_sent_again() {
+    let browser = Browser::new(|_| {});
+    let response = browser.send(browser.request("GET", "/assets/main.js")).await;
+    let weak = format!("W/{}", response.headers()["etag"].to_str().unwrap());
+    let mut request = browser.request("GET", "/assets/main.js");
+    request.headers_mut().insert("if-none-match", weak.parse().unwrap());
+    assert_eq!(browser.send(request).await.status(), 304);
 }

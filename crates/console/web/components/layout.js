@@ -1,5 +1,6 @@
 // The building blocks of a view: its header, cards, figures, and messages.
 
+import { localPath } from "../lib/base.js";
 import { h, text } from "../lib/dom.js";
 import { sentence } from "../lib/format.js";
 import { icon } from "./icon.js";
@@ -14,7 +15,7 @@ import { icon } from "./icon.js";
  */
 export function pageHeader({ title, subtitle, parent, actions, tabs }) {
   const links = tabs?.map(({ label, href }) => {
-    const isCurrent = href.split("?")[0] === location.pathname;
+    const isCurrent = href.split("?")[0] === localPath(location);
     return h("a", { href, "aria-current": isCurrent && "page" }, label);
   });
   return h(

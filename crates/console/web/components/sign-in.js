@@ -49,7 +49,10 @@ function ask(token, error) {
     h("h1", null, "Sign in"),
     h("p", { class: "muted" }, advice),
     message,
-    session.needsCredentials && [field("User name", user), field("Password", password)],
+    session.needsCredentials && [
+      field(session.usesOAuth ? "Client id" : "User name", user),
+      field(session.usesOAuth ? "Client secret" : "Password", password),
+    ],
     !token && field("Access token", tokenInput, "The printed address, or the token at its end."),
     button,
   );

@@ -1,11 +1,19 @@
 // Requests to the console's server. Every failure becomes an error with a message for people.
 
+import { BASE } from "./base.js";
+
 /** @typedef {Record<string, string | number | boolean | null | undefined>} Params */
 /** @typedef {{ event: string, data: any }} ServerEvent */
 
 /** Of a browser's six connections to a server, one carries updates and two stay free. */
 const STREAM_COUNT_MAX = 3;
 const STREAM_WAIT_MS = 2000;
+/** @type {Record<number, string>} The meaning of a status in a proxy's own response. */
+const PROXY_ERRORS = {
+  413: "the proxy rejects a request of this size (nginx: client_max_body_size)",
+  502: "the proxy cannot reach the console; check that it is still running",
+  504: "the proxy timed out; a change may still have been applied",
+};
 
 export class ApiError extends Error {
   /**
@@ -56,7 +64,7 @@ export async function post(path, body = {}, signal) {
  */
 export async function request(address, options) {
   // Without `no-store`, the browser's cache makes tabs that request one address wait in line.
-  const response = await fetch(address, { cache: "no-store", ...options }).catch(() => {
+  const response = await fetch(BASE + address, { cache: "no-store", ...options }).catch(() => {
     options.signal?.throwIfAborted();
     throw new ApiError("the console does not respond; check that it is still running");
   });
@@ -64,7 +72,8 @@ export async function request(address, options) {
   // The session has ended, and a new page shows the sign-in.
   if (response.status === 401 && address !== "/api/session") location.reload();
   const body = await response.json().catch(() => null);
-  throw new ApiError(body?.error ?? `the request failed: HTTP ${response.status}`, response.status);
+  const message = body?.error ?? PROXY_ERRORS[response.status];
+  throw new ApiError(message ?? `the request failed: HTTP ${response.status}`, response.status);
 }
 
 /**

@@ -1,5 +1,7 @@
 // Builds and updates the DOM from elements and text nodes. Nothing is ever parsed as markup.
 
+import { BASE } from "./base.js";
+
 /** @typedef {Node | string | number | false | null | undefined | Children} Child */
 /** @typedef {ReadonlyArray<Child>} Children */
 
@@ -118,8 +120,16 @@ function applyProps(element, props) {
     else if (name === "value") Reflect.set(element, name, value ?? "");
     else if (name === "style") applyStyle(element.style, value ?? {});
     else if (value == null || value === false) element.removeAttribute(name);
-    else element.setAttribute(name, String(value));
+    else element.setAttribute(name, attributeValue(name, String(value)));
   }
+}
+
+/**
+ * @param {string} name
+ * @param {string} value
+ */
+function attributeValue(name, value) {
+  return (name === "href" || name === "src") && value.startsWith("/") ? BASE + value : value;
 }
 
 /**

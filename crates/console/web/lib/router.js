@@ -1,6 +1,7 @@
 // Shows the view of the address, and follows links without loading a new page.
 
 import { url } from "./api.js";
+import { BASE, localPath } from "./base.js";
 import { h } from "./dom.js";
 import { refresh } from "./updates.js";
 
@@ -16,7 +17,8 @@ import { refresh } from "./updates.js";
 
 /** @param {string} address */
 export function navigate(address) {
-  if (address !== location.pathname + location.search) history.pushState(null, "", address);
+  const target = BASE + address;
+  if (target !== location.pathname + location.search) history.pushState(null, "", target);
   dispatchEvent(new PopStateEvent("popstate"));
 }
 
@@ -33,7 +35,7 @@ export function startRouter(routes, outlet, markSection) {
     visit.abort();
     visit = new AbortController();
     const page = newPage(visit.signal);
-    const route = routes[location.pathname] ?? routes["*"];
+    const route = routes[localPath(location)] ?? routes["*"];
     markSection(route.section);
     const module = await route.load().catch(() => null);
     if (page.signal.aborted) return;
@@ -79,7 +81,7 @@ function followLink(event) {
   const link = event.target instanceof Element && event.target.closest("a");
   const hasModifier = event.ctrlKey || event.metaKey || event.shiftKey || event.altKey;
   if (!link || hasModifier || event.defaultPrevented || link.hasAttribute("download")) return;
-  if (link.origin !== location.origin || link.pathname.startsWith("/api/")) return;
+  if (link.origin !== location.origin || localPath(link).startsWith("/api/")) return;
   event.preventDefault();
-  navigate(link.pathname + link.search);
+  navigate(localPath(link) + link.search);
 }

@@ -5,6 +5,7 @@ import { get } from "./api.js";
 export const session = {
   isSignedIn: false,
   needsCredentials: false,
+  usesOAuth: false,
   /** @type {string | null} */
   user: null,
   bootstrapServers: "",

@@ -2,6 +2,7 @@
 // tab holds the event stream and passes its events to the others. Hidden tabs load nothing.
 
 import { events } from "./api.js";
+import { BASE } from "./base.js";
 
 /**
  * @typedef {object} Status
@@ -14,8 +15,10 @@ import { events } from "./api.js";
 const RECONNECT_BACKOFF_MS = 1000;
 /** The server sends an event every three seconds. After this long, the stream's tab has stalled. */
 const SILENCE_MS = 10_000;
+/** The consoles of several clusters may share an origin. */
+const NAME = `updates${BASE}`;
 
-const channel = new BroadcastChannel("updates");
+const channel = new BroadcastChannel(NAME);
 /** @type {Set<(status: Status) => void>} */
 const listeners = new Set();
 /** @type {Status} */
@@ -58,7 +61,7 @@ function compete({ steal }) {
   resetWatchdog();
   channel.postMessage("hello");
   navigator.locks
-    .request("updates", steal ? { steal } : { signal }, () => relay(signal))
+    .request(NAME, steal ? { steal } : { signal }, () => relay(signal))
     .catch(() => signal.aborted || compete({ steal: false }));
 }
 

@@ -18,6 +18,7 @@ import { REBALANCES, causeLabel } from "../components/rebalances.js";
 import { pagedTable } from "../components/table.js";
 import { topicLink } from "../components/topic.js";
 import { get, url } from "../lib/api.js";
+import { localPath } from "../lib/base.js";
 import { h, plain, text } from "../lib/dom.js";
 import { UNKNOWN, count, duration } from "../lib/format.js";
 
@@ -97,7 +98,7 @@ const MEMBERS = {
 /** @type {import("../lib/router.js").View} */
 export default (page) => {
   const id = page.params.get("id") ?? "";
-  const tab = location.pathname.split("/")[2] ?? "partitions";
+  const tab = localPath(location).split("/")[2] ?? "partitions";
   const tabs = [
     { label: "Lag", href: url("/group", { id }) },
     { label: "Members", href: url("/group/members", { id }) },
