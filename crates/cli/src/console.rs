@@ -8,8 +8,10 @@ use std::{env, fs, io, thread};
 
 use anyhow::{Context, Result, ensure};
 use client::Address;
+use client::properties::librdkafka_hint;
 use connect::{RestClient, https_acceptor, read_properties};
 use console::{ConnectCluster, Settings};
+use security::text_file::to_utf8;
 use security::{ConfigMap, Secret};
 use tools::call::Call;
 use tools::shell::arguments::{OptionSpec, Values};
@@ -82,7 +84,8 @@ const TLS_CONFIG: OptionSpec = OptionSpec::optional(
 const PUBLIC_URL: OptionSpec = OptionSpec::optional(
     "public-url",
     "URL",
-    "The https:// address that browsers use, such as that of a proxy that terminates TLS.",
+    "The address that browsers use: https://HOST[:PORT][/PATH] of a proxy that terminates TLS, or \
+     http://localhost:PORT for the published port of a container.",
 );
 const TOKEN_FILE: OptionSpec = OptionSpec::optional(
     "token-file",
@@ -144,6 +147,12 @@ fn settings(values: &Values) -> Result<Settings> {
     let text = |option: OptionSpec| values.last(option.long).map(str::to_owned);
     let command_config = text(OptionSpec::COMMAND_CONFIG);
     let properties = tools::cluster::properties(command_config.as_deref(), std::iter::empty())?;
+    // An application's file has many properties that the console has no use for.
+    for name in properties.unread() {
+        if let Some(hint) = librdkafka_hint(name) {
+            tracing::warn!("unknown property {name}{hint}");
+        }
+    }
     let in_file = properties.get("bootstrap.servers").map(str::to_owned);
     let bootstrap_servers = match text(BOOTSTRAP_SERVER).or(in_file) {
         Some(servers) => servers,
@@ -170,7 +179,9 @@ fn token(path: Option<&str>) -> Result<Secret> {
     let Some(path) = path else {
         return Ok(Secret::new(net::nonce()));
     };
-    let text = fs::read_to_string(path).with_context(|| format!("read {path}"))?;
+    let bytes = fs::read(path).with_context(|| format!("read {path}"))?;
+    let bytes = to_utf8(&bytes).with_context(|| format!("read {path}"))?;
+    let text = String::from_utf8_lossy(&bytes);
     let token = text.trim();
     ensure!(
         token.len() >= TOKEN_LENGTH_MIN

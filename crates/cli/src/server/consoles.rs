@@ -13,6 +13,7 @@ use std::process::{Child, Command, Stdio};
 use anyhow::{Context, Result, anyhow};
 use broker::node::Node;
 use config::BrokerConfig;
+use security::SecurityProtocol;
 use tools::json_line::Object;
 use tools::shell::arguments::{OptionSpec, Values};
 use tools::shell::output::Output;
@@ -30,6 +31,8 @@ pub(super) const CONSOLE_PORT: OptionSpec = OptionSpec::optional(
     "Like --console, on this port of 127.0.0.1 instead of 9080.",
 );
 
+/// Names the `--command-config` of a node's console.
+const CONFIG_VARIABLE: &str = "KLAMM_CONSOLE_CONFIG";
 const DEFAULT_PORT: u16 = 9080;
 const ANNOUNCEMENT: &str = "the console is at ";
 
@@ -108,17 +111,13 @@ impl NodeConsole {
         port: u16,
         is_json: bool,
     ) -> Result<Self> {
-        let listeners = advertised_listeners(node, config);
-        let mut listeners = listeners.iter().filter(|listener| !listener.is_for_controllers);
-        let listener = listeners.find(|it| !config.security.listeners.contains_key(&it.name));
-        let listener = listener.context(
-            "start console: the node has no PLAINTEXT listener for clients; run `klamm console` \
-             with --bootstrap-server and --command-config",
-        )?;
+        let file = std::env::var(CONFIG_VARIABLE).ok().filter(|file| !file.is_empty());
+        let servers = bootstrap_servers(node, config, file.as_deref()).context("start console")?;
         let child = Command::new(std::env::current_exe().context("find program")?)
             // On macOS the path may be a link such as `kafka-server-start`.
             .arg0("klamm")
-            .args(arguments(&listener.address.to_string(), port))
+            .args(arguments(&servers, port))
+            .args(file.iter().flat_map(|file| ["--command-config", file.as_str()]))
             .arg("--stop-on-eof")
             .args(is_json.then_some("--output=json"))
             .env(STARTER, std::process::id().to_string())
@@ -142,6 +141,27 @@ impl Drop for NodeConsole {
     }
 }
 
+/// The `bootstrap.servers` of the file, or else the first listener with its `security.protocol`.
+fn bootstrap_servers(node: &Node, config: &BrokerConfig, file: Option<&str>) -> Result<String> {
+    let properties = tools::cluster::properties(file, std::iter::empty())?;
+    if let Some(servers) = properties.get("bootstrap.servers") {
+        return Ok(servers.to_owned());
+    }
+    let name = properties.get("security.protocol").unwrap_or("PLAINTEXT").trim();
+    let wanted = SecurityProtocol::from_name(name).map(|it| (it.uses_tls(), it.uses_sasl()));
+    let listener = advertised_listeners(node, config).into_iter().find(|listener| {
+        let security = config.security.listeners.get(&listener.name);
+        let uses = security.map_or((false, false), |it| (it.tls.is_some(), it.sasl.is_some()));
+        !listener.is_for_controllers && wanted == Some(uses)
+    });
+    listener.map(|listener| listener.address.to_string()).with_context(|| {
+        format!(
+            "the node has no {name} listener for clients; set {CONFIG_VARIABLE} to a file with \
+             the client properties for one of its listeners"
+        )
+    })
+}
+
 fn arguments(servers: &str, port: u16) -> [OsString; 5] {
     ["console", "--bootstrap-server", servers, "--port", &port.to_string()].map(Into::into)
 }
@@ -149,6 +169,7 @@ fn arguments(servers: &str, port: u16) -> [OsString; 5] {
 fn failure(complaint: &str) -> anyhow::Error {
     match complaint.trim_end() {
         "" => anyhow!("start console: it exited before it was ready"),
-        complaint => anyhow!("{complaint} (see --console-port)"),
+        complaint if complaint.contains("listen on") => anyhow!("{complaint} (see --console-port)"),
+        complaint => anyhow!("{complaint}"),
     }
 }
