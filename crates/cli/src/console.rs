@@ -4,12 +4,12 @@
 //! written to the log file of a background process.
 
 use std::process::ExitCode;
-use std::{env, fs, io, thread};
+use std::{fs, io, thread};
 
 use anyhow::{Context, Result, ensure};
 use client::Address;
 use client::properties::librdkafka_hint;
-use connect::{RestClient, https_acceptor, read_properties};
+use connect::{https_acceptor, read_properties};
 use console::{ConnectCluster, Settings};
 use security::text_file::to_utf8;
 use security::{ConfigMap, Secret};
@@ -18,6 +18,7 @@ use tools::shell::arguments::{OptionSpec, Values};
 use tools::shell::output::Output;
 use tools::system;
 
+use crate::connect::endpoint;
 use crate::server::{self, CONSOLE_PROCESS_NAME, Control, Presence, Starter, consoles};
 
 pub(crate) const CONTROL: Control = Control {
@@ -195,11 +196,8 @@ fn token(path: Option<&str>) -> Result<Secret> {
 fn connect_cluster(url: String, values: &Values) -> Result<ConnectCluster> {
     // Pages show the URL.
     ensure!(!url.contains('@'), "--connect takes no credentials; set KLAMM_CONNECT_USER instead");
-    let url = if url.contains("://") { url } else { format!("http://{url}") };
-    let mut client = RestClient::new(file(values, CONNECT_CONFIG.long)?.unwrap_or_default());
-    if let Ok(credentials) = env::var("KLAMM_CONNECT_USER") {
-        client = client.with_credentials(&Secret::new(credentials));
-    }
+    let tls = file(values, CONNECT_CONFIG.long)?.unwrap_or_default();
+    let (url, client) = endpoint::resolve(url, tls, None);
     Ok(ConnectCluster { url, client })
 }
 

@@ -3,6 +3,7 @@
 //! Not the job of this module: what a worker does; that is the crate `connect`.
 
 pub(crate) mod connectors;
+pub(crate) mod endpoint;
 pub(crate) mod worker;
 
 use connect::api::Plugins;

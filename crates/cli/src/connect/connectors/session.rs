@@ -5,7 +5,6 @@ use std::time::{Duration, Instant};
 use std::{env, io, thread};
 
 use anyhow::{Context, Result, bail};
-use connect::api::Secret;
 use connect::{DEFAULT_URL, Method, RestClient, RestRequest, StatusCode, path_segment};
 use serde_json::Value;
 use tools::call::Call;
@@ -14,6 +13,7 @@ use tools::shell::arguments::{OptionSpec, Values};
 use tools::shell::output::{Format, Output};
 use tools::shell::terminal::{self, Style};
 
+use crate::connect::endpoint;
 use crate::server::Control;
 
 pub(super) const URL: OptionSpec = OptionSpec::optional(
@@ -105,20 +105,14 @@ pub(super) fn optional<T>(result: Result<T>) -> Result<Option<T>> {
 
 impl Session {
     fn new(values: Values, operands: Vec<String>) -> Result<Self> {
-        let setting = |option: OptionSpec, variable| {
-            values.last(option.long).map(str::to_owned).or_else(|| env::var(variable).ok())
-        };
-        let url = setting(URL, "KLAMM_CONNECT_URL").unwrap_or_else(|| DEFAULT_URL.to_owned());
-        let url = if url.contains("://") { url } else { format!("http://{url}") };
+        let default = || env::var("KLAMM_CONNECT_URL").unwrap_or_else(|_| DEFAULT_URL.to_owned());
+        let url = values.last(URL.long).map_or_else(default, str::to_owned);
         let tls = values.last(TLS_CONFIG.long).map(|file| connect::read_properties(file.as_ref()));
         let mut tls = tls.transpose()?.unwrap_or_default();
         if let Some(file) = values.last(CA_FILE.long) {
             tls.set("ssl.truststore.location", file);
         }
-        let mut client = RestClient::new(tls);
-        if let Some(credentials) = setting(USER, "KLAMM_CONNECT_USER") {
-            client = client.with_credentials(&Secret::new(credentials));
-        }
+        let (url, client) = endpoint::resolve(url, tls, values.last(USER.long));
         if operands.iter().any(String::is_empty) {
             bail!("an argument is empty");
         }
