@@ -39,11 +39,9 @@ pub(crate) async fn list(probe: &Probe, details: &Details) -> (Vec<TransactionRo
     let (mut open, mut coordinated, mut gaps) = (Vec::new(), Vec::new(), details.gaps.clone());
     let requests: Vec<_> =
         brokers.iter().map(|it| idle_at(probe, topology, *it, i64::MAX)).collect();
-    for (response, (id, _)) in join_all(requests).await.into_iter().zip(&brokers) {
-        match collected(response) {
-            Ok(found) => open.extend(found),
-            Err(reason) => gaps.push(Gap::new(*id, format!("describe producers: {reason}"))),
-        }
+    for ((found, reason), (id, _)) in join_all(requests).await.into_iter().zip(&brokers) {
+        open.extend(found);
+        gaps.extend(reason.map(|reason| Gap::new(*id, format!("describe producers: {reason}"))));
     }
     if open.is_empty() {
         return (Vec::new(), gaps);

@@ -7,7 +7,8 @@ use client::admin::Reassignment;
 use client::exception::Exception;
 use client::probe::Probe;
 use net::transport::Address;
-use protocol::generated::ListPartitionReassignmentsRequest;
+use protocol::ErrorCode;
+use protocol::generated::{ListPartitionReassignmentsRequest, MetadataRequest};
 
 use super::{
     Collected, Destination, LogDir, OpenTransaction, Topology, Transactions, Transfer, collected,
@@ -38,7 +39,7 @@ pub struct Snapshot {
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct BrokerReport {
     pub log_dirs: Collected<Vec<LogDir>>,
-    /// The reason why its open transactions are not known.
+    /// The reason why its open transactions are not all known.
     pub producers_error: Option<String>,
     pub quorum: QuorumState,
 }
@@ -93,7 +94,7 @@ impl Snapshot {
         let reassignments = if quorum == QuorumState::Missing {
             Err("there is no active controller".to_owned())
         } else {
-            collected(reassignments(probe, &source).await)
+            collected(reassignments(probe, &topology, &source).await)
         };
         let is_responding = |id: i32| reports.get(&id).is_some_and(Result::is_ok);
         let mut destinations = reassignments.as_ref().map(Destination::all_of).unwrap_or_default();
@@ -127,22 +128,31 @@ async fn report(
     let local = async {
         let log_dirs = log_dirs::describe(probe, address, &BTreeSet::new()).await?;
         let idle = transactions::idle_at(probe, topology, broker, idle_since_ms).await;
-        anyhow::Ok((log_dirs, collected(idle)))
+        anyhow::Ok((log_dirs, idle))
     };
     let (local, quorum) = tokio::join!(local, QuorumState::describe(probe, address));
-    let (log_dirs, idle) = local?;
+    let (log_dirs, (idle, producers_error)) = local?;
     let report = BrokerReport {
         log_dirs: log_dirs.map_err(|code| Exception::of_code(code.0, None).message),
-        producers_error: idle.as_ref().err().cloned(),
+        producers_error,
         quorum,
     };
-    Ok((report, idle.unwrap_or_default()))
+    Ok((report, idle))
 }
 
 async fn reassignments(
     probe: &Probe,
+    topology: &Topology,
     address: &Address,
 ) -> Result<BTreeMap<Partition, Reassignment>> {
-    let response = probe.send(address, &ListPartitionReassignmentsRequest::default()).await?;
+    let request = ListPartitionReassignmentsRequest::default();
+    let mut response = probe.send(address, &request).await?;
+    // A broker in ZooKeeper mode does not forward the request.
+    if response.decode()?.error_code == ErrorCode::NOT_CONTROLLER {
+        let no_topics = MetadataRequest { topics: Some(Vec::new()), ..Default::default() };
+        let id = probe.send(address, &no_topics).await?.decode()?.controller_id;
+        let controller = topology.brokers.get(&id).context("there is no active controller")?;
+        response = probe.send(&controller.address, &request).await?;
+    }
     Ok(from_client(Reassignment::all_of(response.decode()?)?))
 }

@@ -1,8 +1,11 @@
 //! Transactions that have been open for long, and what their coordinators know of them (KIP-664).
+//!
+//! A leader reports the timestamp of a producer's last record, so a healthy transaction that writes
+//! old timestamps looks idle too. Aborting it would break its atomicity.
 
 use std::collections::BTreeSet;
 
-use anyhow::{Context, Result};
+use anyhow::{Context, Result, ensure};
 use client::Error;
 use client::probe::Probe;
 use net::transport::Address;
@@ -15,6 +18,9 @@ use protocol::generated::{
 use super::{Collected, Topology, by_topic, collected, join_all};
 use crate::listed_offsets::Partition;
 
+/// A transactional id that only the ACLs for all ids match.
+const ANY_ID: &str = "*";
+
 /// The transactions that may hang.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Transactions {
@@ -26,7 +32,7 @@ pub struct Transactions {
 }
 
 /// An open transaction in one partition.
-#[derive(Debug, Clone, PartialEq, Eq)]
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
 pub struct OpenTransaction {
     pub partition: Partition,
     pub producer_id: i64,
@@ -45,27 +51,35 @@ pub struct CoordinatedTransaction {
 }
 
 /// The open transactions without a write since `since_ms`, in the partitions that a broker leads.
-///
-/// # Errors
-/// When the broker does not respond, or denies access to a topic.
+/// The list may be incomplete, and then comes with the reason.
 pub async fn idle_at(
+    probe: &Probe,
+    topology: &Topology,
+    broker: (i32, &Address),
+    since_ms: i64,
+) -> (Vec<OpenTransaction>, Option<String>) {
+    let described = collected(describe_producers(probe, topology, broker, since_ms).await);
+    described.unwrap_or_else(|reason| (Vec::new(), Some(reason)))
+}
+
+async fn describe_producers(
     probe: &Probe,
     topology: &Topology,
     (id, address): (i32, &Address),
     since_ms: i64,
-) -> Result<Vec<OpenTransaction>> {
+) -> Result<(Vec<OpenTransaction>, Option<String>)> {
     let led = topology.partitions.iter().filter(|(_, state)| state.leader == Some(id));
     let topics = by_topic(led.map(|(partition, _)| partition)).into_iter();
     let topics = topics
         .map(|(name, partition_indexes)| TopicRequest { name: name.into(), partition_indexes });
     let request = DescribeProducersRequest { topics: topics.collect() };
     let response = probe.send(address, &request).await?;
-    let mut idle = Vec::new();
+    let (mut idle, mut denied) = (Vec::new(), None);
     for topic in response.decode()?.topics {
         for partition in topic.partitions {
             // Other errors mean that the leader has just changed.
             if partition.error_code == ErrorCode::TOPIC_AUTHORIZATION_FAILED {
-                Error::check(partition.error_code, None)?;
+                denied.get_or_insert_with(|| format!("no Read permission on topic {}", topic.name));
             }
             let producers = partition.active_producers.iter();
             let open = producers.filter(|producer| producer.current_txn_start_offset >= 0);
@@ -78,28 +92,66 @@ pub async fn idle_at(
             ));
         }
     }
-    Ok(idle)
+    Ok((idle, denied))
 }
 
 impl Transactions {
     /// Asks all coordinators about these transactions.
-    pub(super) async fn of(probe: &Probe, topology: &Topology, idle: Vec<OpenTransaction>) -> Self {
-        let producer_ids: BTreeSet<i64> = idle.iter().map(|open| open.producer_id).collect();
-        let producer_ids = &producer_ids;
-        let brokers = topology.unfenced().filter(|_| !idle.is_empty());
-        let requests = brokers.map(|(id, address)| async move {
-            let coordinated = coordinated_at(probe, address, producer_ids).await;
-            coordinated.with_context(|| format!("list the transactions of broker {id}"))
-        });
-        let responses: Result<Vec<_>> = join_all(requests).await.into_iter().collect();
-        let coordinated = collected(responses).map(|all| {
-            let keys = all.into_iter().flatten().flat_map(|it| {
-                it.partitions.into_iter().map(move |partition| (it.producer_id, partition))
-            });
-            keys.collect()
-        });
+    pub(super) async fn of(
+        probe: &Probe,
+        topology: &Topology,
+        mut idle: Vec<OpenTransaction>,
+    ) -> Self {
+        let coordinated = collected(coordinated(probe, topology, &idle).await);
+        if let Ok(known) = &coordinated
+            && idle.iter().any(|open| !known.contains(&(open.producer_id, open.partition.clone())))
+        {
+            // The transaction may have ended between the responses of leader and coordinator.
+            let requests = topology.unfenced().map(|it| idle_at(probe, topology, it, i64::MAX));
+            let responses = join_all(Vec::from_iter(requests)).await;
+            let still_open: BTreeSet<_> =
+                responses.into_iter().flat_map(|(open, _)| open).collect();
+            idle.retain(|open| still_open.contains(open));
+        }
         Self { idle, coordinated }
     }
+}
+
+async fn coordinated(
+    probe: &Probe,
+    topology: &Topology,
+    idle: &[OpenTransaction],
+) -> Result<BTreeSet<(i64, Partition)>> {
+    let producer_ids: &BTreeSet<i64> = &idle.iter().map(|open| open.producer_id).collect();
+    let brokers = topology.unfenced().filter(|_| !idle.is_empty());
+    let requests = brokers.map(|(id, address)| async move {
+        let coordinated = coordinated_at(probe, address, producer_ids).await;
+        coordinated.with_context(|| format!("list the transactions of broker {id}"))
+    });
+    let (mut keys, mut unlisted) = (BTreeSet::new(), producer_ids.clone());
+    for response in join_all(requests).await {
+        for CoordinatedTransaction { producer_id, partitions, .. } in response? {
+            unlisted.remove(&producer_id);
+            keys.extend(partitions.into_iter().map(|partition| (producer_id, partition)));
+        }
+    }
+    let broker = topology.unfenced().next().filter(|_| !unlisted.is_empty());
+    if let Some((_, address)) = broker {
+        require_all_ids(probe, address).await?;
+    }
+    Ok(keys)
+}
+
+/// ListTransactions omits the ids that the client may not describe, without an error.
+async fn require_all_ids(probe: &Probe, address: &Address) -> Result<()> {
+    let request = DescribeTransactionsRequest { transactional_ids: vec![ANY_ID.into()] };
+    for state in probe.send(address, &request).await?.decode()?.transaction_states {
+        ensure!(
+            state.error_code != ErrorCode::TRANSACTIONAL_ID_AUTHORIZATION_FAILED,
+            "this needs Describe permission on all transactional ids"
+        );
+    }
+    Ok(())
 }
 
 /// The transactions of these producers that the broker at this address coordinates.
