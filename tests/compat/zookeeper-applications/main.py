@@ -5,8 +5,10 @@ leader repeatedly. `patroni` needs Debian's patroni, python3-kazoo and postgresq
 """
 
 import sys
+from functools import partial
 from pathlib import Path
 
+import console
 import curator
 import kafka
 import patroni
@@ -18,6 +20,7 @@ RUNS = {
     "curator": (curator.run, 3),
     "kafka-standalone": (kafka.run, 1),
     "kafka": (kafka.run, 3),
+    "console": (partial(console.run, sys.argv[1]), 1),
     "patroni": (patroni.run, 3),
 }
 

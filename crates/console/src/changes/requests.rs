@@ -5,7 +5,7 @@ use std::fmt::Display;
 use std::sync::Arc;
 
 use client::admin::Outcomes;
-use client::{Response, Topic};
+use client::{Error, ErrorCode, Response, Topic};
 use protocol::api_key::Request;
 use serde_json::Value;
 use tokio::time::timeout;
@@ -24,8 +24,8 @@ pub(super) async fn topic(caller: &Caller, name: &str) -> Result<Arc<Topic>> {
     Ok(Reader::open(&caller.clients.admin, name).await?.topic)
 }
 
-/// Sends a request with `validate_only` to this broker, or to any. It waits for the controller, so
-/// it has its own connection.
+/// Sends a request with `validate_only` to this broker, or to the controller: in ZooKeeper mode, no
+/// other broker accepts it. It may wait for the quorum, so it has its own connection.
 pub(super) async fn validate<'a, R: Request<'a>>(
     caller: &Caller,
     broker: Option<i32>,
@@ -33,13 +33,19 @@ pub(super) async fn validate<'a, R: Request<'a>>(
 ) -> Result<Response<R>> {
     let cluster = &caller.clients.cluster;
     let sending = async {
+        let absent = || Error::broker(ErrorCode::NOT_CONTROLLER, Some("there is no controller"));
+        let id = match broker {
+            Some(id) => id,
+            None => cluster.refresh(&[]).await?.controller_id().ok_or_else(absent)?,
+        };
         let purpose = cluster.dedicated();
-        let connection = match broker {
-            Some(id) => cluster.connection(id, purpose.clone()).await?,
-            None => {
+        let connection = match cluster.connection(id, purpose.clone()).await {
+            // KRaft names a random broker as the controller, and any other forwards too.
+            Err(_) if broker.is_none() => {
                 let any = cluster.any_connection().await?;
                 cluster.connection_to(any.address(), purpose.clone()).await?
             }
+            connection => connection?,
         };
         connection.send(request, i16::MAX).await
     };
