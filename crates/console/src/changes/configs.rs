@@ -49,19 +49,18 @@ struct KeyEdit {
 }
 
 pub(super) async fn edit(caller: &Caller, Edit { resource, values }: Edit) -> Result<Plan> {
+    let mut has_empty_isr = false;
     let (kind, broker, own_source, resource) = match resource {
         Resource::Topic(name) => {
-            requests::topic(caller, &name).await?;
+            let topic = requests::topic(caller, &name).await?;
+            has_empty_isr = topic.partitions.iter().any(|partition| partition.isr.is_empty());
             ("topic", None, ConfigSource::DynamicTopic, ConfigResource::topic(name))
         }
         Resource::Broker(id) => {
             ("broker", Some(id), ConfigSource::DynamicBroker, ConfigResource::broker(id))
         }
     };
-    if let Some(name) = values.keys().find(|name| is_restricted(name)) {
-        let message = format!("{name} can name a host, a file or a class; use klamm configs");
-        return Err(ApiError::forbidden(message));
-    }
+    values.iter().try_for_each(|(name, value)| reject_restricted(name, value.as_ref()))?;
     let admin = caller.clients.admin.clone();
     let entries = only(admin.describe_configs(std::slice::from_ref(&resource), true).await)?;
     let mut edits = Vec::new();
@@ -82,6 +81,11 @@ pub(super) async fn edit(caller: &Caller, Edit { resource, values }: Edit) -> Re
     let mut preview = Preview::new(format!("Configure {kind} {}", resource.name), rows, command);
     if is_destructive {
         preview.mark_destructive(&resource.name, "This setting can delete existing records.");
+    }
+    if has_empty_isr && edits.iter().any(|edit| edit.name == "min.insync.replicas") {
+        let warning = "This change clears the eligible leader replicas of the topic. Its offline \
+                       partitions then need an unclean election, even if their brokers return.";
+        preview.mark_destructive(&resource.name, warning);
     }
     let changes = [(resource, edits.iter().map(KeyEdit::operation).collect())];
     Ok(preview.executed_by(async move {
@@ -167,10 +171,21 @@ fn redact(mut error: ApiError, edits: &[KeyEdit]) -> ApiError {
     error
 }
 
+/// A broker replaces `${provider:path:key}` in a value, and quotes the result if it is invalid.
+fn reject_restricted(name: &str, value: Option<&NewValue>) -> Result<()> {
+    let subject = match value {
+        _ if is_restricted(name) => name,
+        Some(NewValue(value)) if value.reveal().contains("${") => "a variable",
+        _ => return Ok(()),
+    };
+    let message = format!("{subject} can name a host, a file or a class; use klamm configs");
+    Err(ApiError::forbidden(message))
+}
+
 /// Whether a key can make a broker open a file, load a class or connect to a host.
-fn is_restricted(name: &str) -> bool {
-    let words = "class classes listener listeners location path providers reporters sasl \
-                 ssl url";
+pub(crate) fn is_restricted(name: &str) -> bool {
+    let words = "class classes dirs listener listeners location overrides path providers \
+                 reporters sasl ssl url";
     name.split('.').any(|part| words.split(' ').any(|word| part.trim() == word))
 }
 

@@ -19,6 +19,7 @@ use serde::Deserialize;
 use crate::error::Result;
 use crate::http::Caller;
 
+pub(crate) use configs::is_restricted;
 pub(crate) use plan::Plan;
 
 #[derive(Deserialize)]

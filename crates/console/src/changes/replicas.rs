@@ -107,7 +107,9 @@ pub(super) async fn start(caller: &Caller, Move { placement, throttle }: Move) -
 pub(super) async fn cancel(caller: &Caller, topic: Option<String>) -> Result<Plan> {
     let cluster = Administration::new(caller.clients.admin.clone());
     let running = of_tool!(cluster.reassignments())?;
-    let (mut rows, mut targets) = (Vec::new(), Assignment::new());
+    caller.monitor.refresh().await;
+    let topology = caller.monitor.topology().await?;
+    let (mut rows, mut targets, mut unclean) = (Vec::new(), Assignment::new(), Vec::new());
     for (partition, moving) in running {
         if topic.as_ref().is_none_or(|topic| *topic == partition.0) {
             let without = |ids: &[i32]| {
@@ -116,6 +118,10 @@ pub(super) async fn cancel(caller: &Caller, topic: Option<String>) -> Result<Pla
             let (target, original) = (without(&moving.removing), without(&moving.adding));
             let before = format!("moving to {}", list(&target));
             rows.push(Difference::changed(name(&partition), before, list(&original)));
+            let state = topology.partitions.get(&partition);
+            if state.is_some_and(|state| !original.iter().any(|id| state.isr.contains(id))) {
+                unclean.push(partition.clone());
+            }
             targets.insert(partition, target);
         }
     }
@@ -123,7 +129,16 @@ pub(super) async fn cancel(caller: &Caller, topic: Option<String>) -> Result<Pla
         return Err(ApiError::conflict("no replica is moving"));
     }
     let command = plan_command(caller, "--cancel", &targets) + " --preserve-throttles";
-    Ok(Preview::new("Cancel moves", rows, command).executed_by(async move {
+    let mut preview = Preview::new("Cancel moves", rows, command);
+    if let Some((topic, _)) = unclean.first() {
+        let warning = format!(
+            "No original replica of {} is in sync, so this is an unclean election. It can lose \
+             acknowledged records, and fails without unclean.leader.election.enable.",
+            some_names(&unclean)
+        );
+        preview.mark_destructive(topic, warning);
+    }
+    Ok(preview.executed_by(async move {
         let cancellations = targets.keys().map(|partition| (partition, None)).collect();
         reassign(&cluster, cancellations).await
     }))

@@ -10,7 +10,8 @@ import { changeButton, changeColumns } from "./review.js";
 
 /** @param {{ topic: string } | { broker: number }} resource */
 export function configColumns(resource) {
-  return changeColumns((/** @type {Config} */ { name, value, isSensitive, source }) => {
+  return changeColumns((/** @type {Config} */ { name, value, isSensitive, isEditable, source }) => {
+    if (!isEditable) return null;
     const setTo = (/** @type {string | null} */ to) => ({
       kind: "editConfig",
       resource,

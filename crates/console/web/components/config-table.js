@@ -14,6 +14,7 @@ import { filterBox, pagedTable } from "./table.js";
  * @property {string} name
  * @property {string | null} value
  * @property {boolean} isSensitive
+ * @property {boolean} isEditable
  * @property {keyof typeof SOURCES | "default"} source
  * @property {string | null} inherited
  */
