@@ -1,10 +1,12 @@
 """The operations that tests request with `act(NAME, ARGUMENT...)`: faults, and real clients."""
 
+import itertools
 import json
 import signal
 import threading
 import traceback
 from collections.abc import Iterator
+from concurrent.futures import ThreadPoolExecutor
 from contextlib import contextmanager
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 
@@ -60,14 +62,14 @@ class Actions(GroupActions):
         producer.flush(SECONDS_MAX)
         assert errors == [None] * len(records), errors
 
-    def begin_transaction(self, transactional_id: str, topic: str, values: list[str]) -> None:
-        """Writes the values to partition 0, and leaves the transaction open."""
+    def begin_transaction(self, transactional_id: str, topic: str, values: list[str], timestamp_ms: int = 0) -> None:
+        """Writes the values to partition 0, by default with the current time, and leaves the transaction open."""
         settings = {"transactional.id": transactional_id, "transaction.timeout.ms": 600_000}
         producer = self.transactions[transactional_id] = Producer(self.nodes.librdkafka_settings() | settings)
         producer.init_transactions(SECONDS_MAX)
         producer.begin_transaction()
         for value in values:
-            producer.produce(topic, value, partition=0)
+            producer.produce(topic, value, partition=0, timestamp=timestamp_ms)
         producer.flush(SECONDS_MAX)
 
     def commit_transaction(self, transactional_id: str) -> None:
@@ -75,6 +77,20 @@ class Actions(GroupActions):
 
     def abort_transaction(self, transactional_id: str) -> None:
         self.transactions.pop(transactional_id).abort_transaction(SECONDS_MAX)
+
+    def check_health_during_transactions(self, topic: str, timestamp_ms: int) -> list[str]:
+        """Commits to three partitions in turn, and returns the findings of the health checks meanwhile."""
+        self.begin_transaction(topic, topic, ["first"])
+        producer, partitions = self.transactions.pop(topic), itertools.cycle(range(3))
+        producer.commit_transaction(SECONDS_MAX)
+        health = ["cluster", "health", "--bootstrap-server", self.nodes.addresses("PLAINTEXT"), "--output", "json"]
+        with ThreadPoolExecutor(1) as pool:
+            runs = [pool.submit(self.nodes.run, *health) for _ in range(40)]
+            while not runs[-1].done():
+                producer.begin_transaction()
+                producer.produce(topic, "next", partition=next(partitions), timestamp=timestamp_ms)
+                producer.commit_transaction(SECONDS_MAX)
+        return [finding["check"] for run in runs for finding in json.loads(run.result().stdout)["findings"]]
 
     def put_connector(self, name: str, config: dict[str, str]) -> None:
         self.worker.put(name, config)

@@ -11,6 +11,7 @@ from nodes import IDS
 from waiting import SECONDS_MAX
 
 JOIN_GROUP, JOIN_GROUP_WITH_REASON = 11, 8
+STREAMS_GROUP_HEARTBEAT = 88
 
 
 class GroupActions:
@@ -62,18 +63,30 @@ class GroupActions:
 
     def join_with_text(self, text: str) -> None:
         """Joins with a short text as group id, client id, instance id and reason. No library sends such a reason."""
-
-        def compact(value: bytes) -> bytes:
-            return bytes([len(value) + 1]) + value
-
         raw = text.encode()
         header = struct.pack(">hhih", JOIN_GROUP, JOIN_GROUP_WITH_REASON, 0, len(raw)) + raw + b"\0"
         member = struct.pack(">ii", 300_000, 300_000) + compact(b"") + compact(raw)
         protocols = compact(b"consumer") + b"\2" + compact(raw) + compact(b"") + b"\0"
-        request = header + compact(raw) + member + protocols + compact(raw) + b"\0"
-        # All but the coordinator reject the request.
+        self._send_to_all(header + compact(raw) + member + protocols + compact(raw) + b"\0")
+
+    def join_streams_group(self, group: str, topic: str) -> None:
+        """Sends the first heartbeat of a member whose topology reads one topic (KIP-1071)."""
+        null, empty, one, no_tags = b"\0", b"\1", b"\2", b"\0"
+        header = struct.pack(">hhih", STREAMS_GROUP_HEARTBEAT, 0, 0, 0) + no_tags
+        member = compact(b"member") + struct.pack(">ii", 0, 0) + null * 2 + struct.pack(">i", 300_000)
+        subtopology = compact(b"0") + one + compact(topic.encode()) + empty * 5 + no_tags
+        topology = struct.pack(">bi", 1, 0) + one + subtopology + no_tags
+        process = empty * 3 + compact(b"process") + b"\xff" + empty + null * 2 + b"\0"
+        self._send_to_all(header + compact(group.encode()) + member + topology + process + no_tags)
+
+    def _send_to_all(self, request: bytes) -> None:
+        """All but the coordinator reject the request."""
         for node in IDS:
             address = (self.nodes.HOSTS[node], self.nodes.port(node, "PLAINTEXT"))
             with socket.create_connection(address, SECONDS_MAX) as connection:
                 connection.sendall(struct.pack(">i", len(request)) + request)
                 assert connection.recv(4096)
+
+
+def compact(value: bytes) -> bytes:
+    return bytes([len(value) + 1]) + value

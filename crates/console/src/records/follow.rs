@@ -200,8 +200,26 @@ async fn place(
     let since = reader.offsets(&ids, OffsetSpec::Timestamp(started_ms), gaps).await;
     let starts = reader.offsets(&ids, OffsetSpec::Earliest, gaps).await;
     let placed = positions.into_iter().filter_map(|(id, position)| {
-        let wanted = position.or_else(|| since.get(&id).copied()).unwrap_or(i64::MAX);
-        Some((id, wanted.min(*ends.get(&id)?).max(*starts.get(&id)?)))
+        let wanted = position.or_else(|| since.get(&id).copied());
+        Some((id, closest(wanted, *starts.get(&id)?, *ends.get(&id)?)))
     });
     placed.collect()
+}
+
+/// The start is listed after the end, so retention may have moved it beyond the end.
+fn closest(wanted: Option<i64>, start: i64, end: i64) -> i64 {
+    wanted.unwrap_or(end).min(end).max(start)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_position_outside_the_log_skips_no_retained_record() {
+        let (deleted, retained, truncated) = (Some(3), Some(15), Some(25));
+        let placed = [deleted, retained, truncated, None].map(|wanted| closest(wanted, 10, 20));
+        assert_eq!(placed, [10, 15, 20, 20]);
+        assert_eq!(closest(deleted, 30, 20), 30);
+    }
 }
