@@ -16,10 +16,10 @@ pub use connect_api as api;
 pub use connect_hosts::run_if_child;
 pub use connect_tasks::WorkerMode;
 pub use properties_file::read_properties;
-#[doc(hidden)]
-pub use rest::https_acceptor;
 pub use rest::{
     ConnectorDefinition, LogFilter, Method, RestClient, RestRequest, RestResponse, StatusCode,
     path_segment,
 };
+#[doc(hidden)]
+pub use rest::{accept_connections, https_acceptor};
 pub use worker::{DEFAULT_URL, Worker, WorkerSetup, plugins_with, run_with};

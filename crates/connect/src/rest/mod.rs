@@ -4,6 +4,7 @@
 //!
 //! Invariant: bodies and credentials are never logged.
 
+mod accept;
 mod api;
 mod authentication;
 mod client;
@@ -13,7 +14,6 @@ mod listeners;
 mod loggers;
 mod peers;
 mod request;
-mod reserve;
 mod response;
 mod routes;
 mod server;
@@ -22,6 +22,7 @@ mod service;
 mod tests;
 mod tls;
 
+pub use accept::accept_connections;
 pub(crate) use api::{Api, Services, Startup};
 pub use client::{RestClient, RestRequest, RestResponse, path_segment};
 pub use definition::ConnectorDefinition;

@@ -1,9 +1,7 @@
-//! Accepts the connections of the REST API.
+//! Serves the connections of the REST API.
 //!
-//! Invariants:
-//! - A listener has at most 1,024 connections; others wait in the backlog.
-//! - A connection is closed after 90 s without a request in progress. This bounds the handshake,
-//!   the request head, idle time and the reading of a response.
+//! Invariant: a connection is closed after 90 s without a request in progress. This bounds the
+//! handshake, the request head, idle time and the reading of a response.
 
 use std::convert::Infallible;
 use std::pin::pin;
@@ -24,14 +22,13 @@ use tokio::time::timeout;
 use tokio_util::sync::CancellationToken;
 use tracing::debug;
 
+use super::accept::accept_connections;
 use super::api::Api;
 use super::client::RestClient;
 use super::listeners::{self, Listener};
-use super::reserve::Reserve;
 use super::routes;
 use super::service::{Policy, Service};
 
-const CONNECTION_COUNT_MAX: usize = 1024;
 const HEAD_BYTES_MAX: usize = 64 << 10;
 const IDLE_TIMEOUT: Duration = Duration::from_secs(90);
 const LINGER_TIMEOUT: Duration = Duration::from_secs(2);
@@ -104,17 +101,10 @@ impl RestServer {
 
 impl Endpoint {
     async fn accept(self: Arc<Self>, listener: Listener) {
-        let (mut connections, mut reserve) = (JoinSet::new(), Reserve::default());
-        loop {
-            let has_room = connections.len() < CONNECTION_COUNT_MAX;
-            tokio::select! {
-                () = self.stopping.cancelled() => break,
-                Some(_) = connections.join_next() => {}
-                connection = reserve.accept(&*listener.acceptor), if has_room => {
-                    connections.spawn(Arc::clone(&self).serve_until_idle(connection));
-                }
-            }
-        }
+        let mut connections = JoinSet::new();
+        let serve = |connection| Arc::clone(&self).serve_until_idle(connection);
+        let accepting = accept_connections(&*listener.acceptor, &mut connections, serve);
+        self.stopping.run_until_cancelled(accepting).await;
         drop(listener);
         connections.join_all().await;
     }

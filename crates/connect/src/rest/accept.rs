@@ -1,19 +1,43 @@
-//! File descriptors that a listener holds back, so that its API responds when tasks use all others.
+//! The accept loop of an HTTP listener, for the REST API and the web console.
+//!
+//! Invariant: a listener has at most 1,024 connections; others wait in the backlog.
 
+use std::convert::Infallible;
 use std::fs::File;
 use std::iter;
 use std::time::Duration;
 
 use futures_util::FutureExt;
 use net::transport::{Acceptor, Connection};
+use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep};
 
+const CONNECTION_COUNT_MAX: usize = 1024;
 const DESCRIPTOR_COUNT: usize = 8;
 const ACCEPT_BACKOFF: Duration = Duration::from_millis(100);
 const WARNING_INTERVAL: Duration = Duration::from_secs(60);
 
+/// Serves each connection in a task of `connections`, until the future is dropped.
+pub async fn accept_connections<F: Future<Output = ()> + Send + 'static>(
+    acceptor: &dyn Acceptor,
+    connections: &mut JoinSet<()>,
+    serve: impl Fn(Connection) -> F,
+) -> Infallible {
+    let mut reserve = Reserve::default();
+    loop {
+        let has_room = connections.len() < CONNECTION_COUNT_MAX;
+        tokio::select! {
+            Some(_) = connections.join_next() => {}
+            connection = reserve.accept(acceptor), if has_room => {
+                connections.spawn(serve(connection));
+            }
+        }
+    }
+}
+
+/// File descriptors that a listener holds back, so that it responds when all others are in use.
 #[derive(Default)]
-pub(super) struct Reserve {
+struct Reserve {
     descriptors: Vec<File>,
     warned_at: Option<Instant>,
 }
@@ -21,7 +45,7 @@ pub(super) struct Reserve {
 impl Reserve {
     /// Retries until it has a connection. Cancel safe; a call after a connection has closed takes
     /// its descriptor back.
-    pub(super) async fn accept(&mut self, acceptor: &dyn Acceptor) -> Connection {
+    async fn accept(&mut self, acceptor: &dyn Acceptor) -> Connection {
         loop {
             self.refill();
             let error = match acceptor.accept().await {
@@ -30,7 +54,7 @@ impl Reserve {
             };
             if self.warned_at.is_none_or(|at| at.elapsed() >= WARNING_INTERVAL) {
                 self.warned_at = Some(Instant::now());
-                tracing::warn!("accept REST connection: {error}");
+                tracing::warn!("accept HTTP connection: {error}");
             }
             // No wait here: a task would take the free descriptor.
             self.descriptors.pop();
