@@ -126,6 +126,8 @@ impl Probe {
         }
         while let Some(attempt) = attempts.join_next().await {
             if let Ok(Some(address)) = attempt {
+                // A cancelled request would close its connection.
+                attempts.detach_all();
                 return Some(address);
             }
         }
