@@ -16,6 +16,7 @@ use tokio::time::{Instant, sleep};
 use super::failover::Exchange;
 use super::{Cluster, Connection, Metadata, Node};
 use crate::error::{Error, ErrorKind, Result, Severity};
+use crate::probe::join_all;
 use crate::properties::PropertyError;
 use crate::sync::lock;
 
@@ -26,6 +27,8 @@ const FIND_COORDINATOR_VERSION: i16 = 6;
 const FIND_COORDINATOR_BATCHED: i16 = 4;
 /// The number of keys in one FindCoordinator request.
 const LOOKUP_KEY_COUNT_MAX: usize = 500;
+/// The number of concurrent requests to a broker that takes one key in each.
+const LOOKUP_IN_FLIGHT_COUNT_MAX: usize = 64;
 /// The endpoint type of controllers in DescribeCluster.
 const CONTROLLER_ENDPOINTS: i8 = 2;
 
@@ -266,12 +269,23 @@ async fn find_coordinators(
         }
     }
     let mut nodes = Vec::with_capacity(keys.len());
-    for key in keys {
-        nodes.push(match found.remove(*key) {
-            Some(node) => node,
-            None if is_encodable(key) => find_coordinator(connection.clone(), kind, key).await?,
-            None => Err(Error::new(ErrorKind::InvalidArgument, "an id is too long")),
-        });
+    for keys in keys.chunks(LOOKUP_IN_FLIGHT_COUNT_MAX) {
+        let mut lookups = Vec::with_capacity(keys.len());
+        for &key in keys {
+            let (found, connection) = (found.remove(key), &connection);
+            lookups.push(async move {
+                match found {
+                    Some(node) => Ok(node),
+                    None if is_encodable(key) => {
+                        find_coordinator(connection.clone(), kind, key).await
+                    }
+                    None => Ok(Err(Error::new(ErrorKind::InvalidArgument, "an id is too long"))),
+                }
+            });
+        }
+        for node in join_all(lookups).await {
+            nodes.push(node?);
+        }
     }
     Ok(nodes)
 }

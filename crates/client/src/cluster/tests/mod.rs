@@ -1,6 +1,7 @@
 //! The cluster against scripted nodes, on the memory transport and in paused time.
 
 mod connections;
+mod coordinators;
 mod failover;
 mod malformed;
 mod metadata;
