@@ -46,12 +46,12 @@ pub struct GroupListing {
     pub state: Option<String>,
 }
 
-/// A classic group or a consumer group.
+/// A classic group, a consumer group or a streams group.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct ConsumerGroupDescription {
     /// Its id.
     pub group_id: String,
-    /// `Classic` or `Consumer`.
+    /// `Classic`, `Consumer` or `Streams`.
     pub group_type: GroupType,
     /// Such as `consumer` or `connect`; empty for a group that only has offsets.
     pub protocol_type: String,

@@ -24,6 +24,7 @@ mod replicas;
 mod retry;
 mod routes;
 mod scram;
+mod streams_groups;
 #[cfg(test)]
 mod tests;
 mod tokens;
