@@ -11,6 +11,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use axum::Router;
+use connect::accept_connections;
 use hyper::body::Incoming;
 use hyper::server::conn::http1;
 use hyper::service::{Service, service_fn};
@@ -22,8 +23,8 @@ use net::transport::tcp::{TcpOptions, TcpTransport};
 use net::transport::{Acceptor, Address, Connection, Transport};
 use security::Secret;
 use tokio::task::JoinSet;
-use tokio::time::{interval, sleep, timeout};
-use tracing::{debug, warn};
+use tokio::time::{sleep, timeout};
+use tracing::debug;
 
 use super::origin::Origins;
 use super::sessions::Sessions;
@@ -32,10 +33,8 @@ use super::{App, Route, route};
 use crate::error::StartError;
 use crate::settings::Settings;
 
-const CONNECTION_COUNT_MAX: usize = 1024;
 const BUFFER_BYTES_MAX: usize = 256 << 10;
 const HEAD_TIMEOUT: Duration = Duration::from_secs(30);
-const ACCEPT_BACKOFF: Duration = Duration::from_secs(1);
 const EXPIRY_INTERVAL: Duration = Duration::from_secs(60);
 
 /// A console whose port is open.
@@ -81,22 +80,17 @@ impl Server {
     /// Serves until the future is dropped.
     pub async fn run(self) -> Infallible {
         let tls = self.app.settings.tls.clone().map(|tls| (tls, Timers::start()));
-        let (mut connections, mut expiry) = (JoinSet::new(), interval(EXPIRY_INTERVAL));
-        loop {
-            let has_room = connections.len() < CONNECTION_COUNT_MAX;
-            tokio::select! {
-                _ = expiry.tick() => self.app.sessions.expire(),
-                Some(_) = connections.join_next() => {}
-                accepted = self.acceptor.accept(), if has_room => match accepted {
-                    Ok(connection) => {
-                        connections.spawn(serve(connection, tls.clone(), self.router.clone()));
-                    }
-                    Err(error) => {
-                        warn!("accept connection: {error}");
-                        sleep(ACCEPT_BACKOFF).await;
-                    }
-                },
+        let mut connections = JoinSet::new();
+        let start = |connection| serve(connection, tls.clone(), self.router.clone());
+        let expiry = async {
+            loop {
+                sleep(EXPIRY_INTERVAL).await;
+                self.app.sessions.expire();
             }
+        };
+        tokio::select! {
+            never = accept_connections(&*self.acceptor, &mut connections, start) => never,
+            never = expiry => never,
         }
     }
 }

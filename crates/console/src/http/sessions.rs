@@ -122,9 +122,9 @@ impl Sessions {
 
     /// The identity of a request, and a token that is cancelled when its session ends.
     pub(crate) fn find(&self, headers: &HeaderMap) -> Option<(Arc<Identity>, CancellationToken)> {
-        self.expire();
         let sessions = lock(&self.by_digest);
-        let session = self.keys(headers).find_map(|key| sessions.get(&key))?;
+        let mut found = self.keys(headers).filter_map(|key| sessions.get(&key));
+        let session = found.find(|session| session.expires_at > Instant::now())?;
         Some((Arc::clone(&session.identity), session.ended.clone()))
     }
 
