@@ -88,8 +88,12 @@ pub(super) async fn describe(
             (list.page(newest_first, |_, _| Ordering::Equal).map(rebalance_row), &["--history"])
         }
     };
-    let command =
+    let mut command =
         caller.settings.command("consumer-groups", &[options, &["--group", &id]].concat());
+    // Only Apache Kafka has streams groups, and a tool that describes them.
+    if options[0] == "--describe" && group.is_some_and(|it| it.group_type == GroupType::Streams) {
+        command = command.replacen("klamm consumer-groups", "kafka-streams-groups.sh", 1);
+    }
     let mut response = json!(page.with_gaps(detail.gaps).with_command(command));
     response["group"] = json!({
         "state": group.map(|it| &it.state),

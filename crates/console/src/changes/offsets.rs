@@ -15,6 +15,7 @@ use tools::listed_offsets::{Partition, some_names};
 use super::plan::{Difference, Plan, Preview};
 use super::requests::{self, all};
 use crate::error::{ApiError, Result};
+use crate::groups::describe_groups;
 use crate::http::Caller;
 use crate::json::Long;
 
@@ -139,7 +140,7 @@ impl From<Target> for ResetTarget {
 }
 
 async fn require_inactive(caller: &Caller, group: &str) -> Result<()> {
-    match caller.clients.admin.describe_consumer_groups(&[group]).await.remove(group) {
+    match describe_groups(&caller.clients.admin, &[group]).await.remove(group) {
         Some(Ok(group)) if !matches!(&*group.state, "Empty" | "Dead") => {
             Err(ApiError::conflict("the group has members; stop its consumers first"))
         }

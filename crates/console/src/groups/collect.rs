@@ -9,6 +9,7 @@ use client::{Admin, OffsetAndMetadata, TopicPartition};
 use tools::inspection::{Topology, by_topic};
 use tools::listed_offsets::Partition;
 
+use super::descriptions::describe_groups;
 use crate::cluster::{Gap, Offsets};
 use crate::lag::{Lag, Position};
 
@@ -125,7 +126,7 @@ async fn coordinated_by(admin: &Admin, topology: &Topology, id: i32) -> client::
         let all = ids(groups, |group| group.listing.group_type != Some(GroupType::Share));
         let mut committed = admin.list_offsets_of_groups(&all).await;
         let active = ids(groups, |group| group.member_count.is_none());
-        let mut described = admin.describe_consumer_groups(&active).await;
+        let mut described = describe_groups(admin, &active).await;
         for group in groups {
             match committed.remove(&group.listing.group_id) {
                 Some(Ok(offsets)) => group.commits = positions(offsets, topology, &mut names),

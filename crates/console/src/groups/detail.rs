@@ -4,10 +4,11 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use client::ErrorCode;
-use client::admin::{ConsumerGroupDescription, Rebalance};
+use client::admin::{ConsumerGroupDescription, GroupType, Rebalance};
 use serde::Serialize;
 use tools::listed_offsets::Partition;
 
+use super::descriptions::describe_groups;
 use super::{Groups, collect};
 use crate::cluster::Gap;
 use crate::error::{ApiError, Result};
@@ -17,7 +18,7 @@ use crate::lag::Lag;
 const SCAN_AGE_MAX: Duration = Duration::from_secs(10);
 
 pub(crate) struct GroupDetail {
-    /// None for a streams group of Apache Kafka, which only has its offsets here.
+    /// None if the coordinator returns the offsets, but does not describe the group.
     pub description: Option<ConsumerGroupDescription>,
     pub partitions: Vec<PartitionRow>,
     pub lag: Option<Lag>,
@@ -47,7 +48,7 @@ impl Groups {
         let (admin, ids) = (&self.clients.admin, [id]);
         let topology = self.monitor.topology().await?;
         let (mut described, committed, mut histories) = tokio::join!(
-            admin.describe_consumer_groups(&ids),
+            describe_groups(admin, &ids),
             admin.list_consumer_group_offsets(id),
             admin.describe_rebalances(&ids),
         );
@@ -60,6 +61,10 @@ impl Groups {
             return Err(ApiError::not_found("there is no consumer group with this id"));
         }
         let mut rows = assigned(description.as_ref());
+        // The input topics of a streams task may differ in their partition counts.
+        if description.as_ref().is_some_and(|group| group.group_type == GroupType::Streams) {
+            rows.retain(|partition, _| topology.partitions.contains_key(partition));
+        }
         for (partition, offset) in &commits {
             rows.entry((**partition).clone()).or_default().committed_offset = Some(Long(*offset));
         }

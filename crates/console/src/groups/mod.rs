@@ -6,6 +6,7 @@
 //! - The pause between two polls grows with their duration, which bounds the load on the brokers.
 
 mod collect;
+mod descriptions;
 mod detail;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -22,6 +23,7 @@ use crate::lag::{Curve, Forecast, Lag, Position, Sample, Scanner};
 use crate::sync::lock;
 
 pub(crate) use collect::Group;
+pub(crate) use descriptions::describe_groups;
 pub(crate) use detail::PartitionRow;
 
 /// The shortest pause, and the pause per second of polling, while the list is open and otherwise.
