@@ -39,6 +39,7 @@ pub mod consumer;
 mod error;
 pub mod exception;
 pub mod group;
+mod join;
 pub mod metrics;
 #[cfg(test)]
 mod mock_node;

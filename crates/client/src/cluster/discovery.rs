@@ -16,7 +16,7 @@ use tokio::time::{Instant, sleep};
 use super::failover::Exchange;
 use super::{Cluster, Connection, Metadata, Node};
 use crate::error::{Error, ErrorKind, Result, Severity};
-use crate::probe::join_all;
+use crate::join::join_all;
 use crate::properties::PropertyError;
 use crate::sync::lock;
 
