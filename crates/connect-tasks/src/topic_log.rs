@@ -16,13 +16,16 @@ use connect_api::{Bytes, Error, Result};
 use futures_util::StreamExt;
 use tokio::sync::watch;
 use tokio::task::JoinSet;
+use tokio::time::Instant;
 
-use crate::kafka::{RETRY_BACKOFF, connect, ensure_topic, kafka_error};
+use crate::kafka::{RETRY_BACKOFF, connect, ensure_topic, kafka_error, retry_unknown_topic};
 use crate::log_writer::LogWriter;
 use crate::worker_config::WorkerConfig;
 
 /// The time for a created topic to appear in the metadata.
 const METADATA_TIMEOUT: Duration = Duration::from_secs(60);
+/// The time for all brokers to learn of a topic that one of them lists.
+const PROPAGATION_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// The topic of a [`TopicLog`], and the properties of its clients.
 #[derive(Debug, Clone)]
@@ -40,6 +43,7 @@ pub struct TopicLogSettings {
 pub struct TopicLog {
     topic: String,
     partitions: Vec<TopicPartition>,
+    opened: Instant,
     admin: Admin,
     writer: LogWriter,
     progress: watch::Receiver<Progress>,
@@ -97,7 +101,15 @@ impl TopicLog {
         }
         let (sender, progress) = watch::channel(Ok(BTreeMap::new()));
         let follower = JoinSet::from_iter([follow(name.clone(), consumer, apply, sender)]);
-        Ok(Self { topic: topic.name, partitions, admin, writer, progress, _follower: follower })
+        Ok(Self {
+            topic: topic.name,
+            partitions,
+            opened: Instant::now(),
+            admin,
+            writer,
+            progress,
+            _follower: follower,
+        })
     }
 
     pub fn topic(&self) -> &str {
@@ -118,9 +130,8 @@ impl TopicLog {
     pub async fn read_to_end(&self) -> Result<()> {
         let failed = || kafka_error(format!("read topic '{}'", self.topic));
         let mut progress = self.progress.clone();
-        for (partition, end) in self.admin.list_offsets(&self.partitions, OffsetSpec::Latest).await
-        {
-            let end = end.map_err(failed())?.map_or(0, |listed| listed.offset);
+        let ends = retry_unknown_topic(self.opened + PROPAGATION_TIMEOUT, || self.end_offsets());
+        for (partition, end) in ends.await.map_err(failed())? {
             let is_decided = |progress: &Progress| match progress {
                 Ok(positions) => positions.get(&partition).map_or(0, |it| it.offset) >= end,
                 Err(error) => !error.is_retriable(),
@@ -137,6 +148,11 @@ impl TopicLog {
     /// dropped, they are not retried and concurrent writes fail; a sent request may still arrive.
     pub async fn write(&self, entries: Vec<(Bytes, Option<Bytes>)>) -> Result<()> {
         self.writer.write(entries).await
+    }
+
+    async fn end_offsets(&self) -> client::Result<Vec<(TopicPartition, i64)>> {
+        let listed = self.admin.list_offsets(&self.partitions, OffsetSpec::Latest).await;
+        listed.into_iter().map(|(key, end)| Ok((key, end?.map_or(0, |it| it.offset)))).collect()
     }
 }
 
