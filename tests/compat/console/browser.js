@@ -96,7 +96,9 @@ export async function checkAccessibility(page) {
   }
   const viewport = page.viewportSize();
   await page.setViewportSize({ width: 360, height: 740 });
-  const width = await page.evaluate(() => document.documentElement.scrollWidth);
+  const width = await page
+    .locator("html, main .table")
+    .evaluateAll((all) => Math.max(...all.map((it) => it.scrollWidth)));
   assert.ok(width <= 360, `${page.url()} is ${width} px wide`);
   await page.setViewportSize(viewport);
 }

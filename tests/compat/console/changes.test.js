@@ -1,20 +1,9 @@
 // Changes: each shows before and after, takes effect as the tools report it, and is logged.
 
 import assert from "node:assert/strict";
-import { execFileSync } from "node:child_process";
 import { writeFile } from "node:fs/promises";
-import { dirname } from "node:path";
 import { test } from "node:test";
-import {
-  BAD_TEXTS,
-  checkAccessibility,
-  open,
-  rows,
-  screenshot,
-  see,
-  shown,
-  visit,
-} from "./browser.js";
+import { BAD_TEXTS, checkAccessibility, open, screenshot, see, shown, visit } from "./browser.js";
 import {
   act,
   createTopic,
@@ -22,10 +11,11 @@ import {
   fixture,
   klamm,
   produce,
+  shell,
   startConsole,
   tool,
 } from "./cluster.js";
-import { click, fill, postJson } from "./forms.js";
+import { begin, click, fill, postJson, preview } from "./forms.js";
 
 const server = await startConsole("--connect", fixture.connectUrl);
 
@@ -122,7 +112,7 @@ test("offsets are reset to those of the preview, for any group id", async (t) =>
     const { rows, command } = (await plan({ kind: "resetOffsets", group, target })).preview;
     assert.deepEqual(rows, [{ subject: "rewound-0", before: "5", after }]);
     assert.match(
-      shell(command.replace("--execute", "--dry-run")),
+      await shell(command.replace("--execute", "--dry-run")),
       new RegExp(`rewound +0 +${after}`),
     );
   }
@@ -152,7 +142,7 @@ test("replicas move, leaders are elected, and a throttled move is cancelled", as
   const command = await page.locator("dialog .command code").textContent();
   await apply(page);
   await everywhere("moved", /Leader: 3/);
-  assert.match(shell(command), /already elected/);
+  assert.match(await shell(command), /already elected/);
   await begin(page, "Move replicas", { "Replication factor": 1 });
   await apply(page, "moved");
   await everywhere("moved", /Replicas: 3\t/);
@@ -161,6 +151,7 @@ test("replicas move, leaders are elected, and a throttled move is cancelled", as
   await begin(page, "Move partition 0", { Brokers: "2", Throttle: 0.001 });
   await apply(page);
   await everywhere("moved", /throttled.*Replicas: 2,3/s);
+  if (fixture.isLong) await see(page, "Moving");
   await begin(page, "Move replicas", { Action: "cancelMoves" });
   assert.deepEqual(await preview(page), ["moved-0: moving to 2 → 3"]);
   await apply(page);
@@ -260,22 +251,6 @@ if (fixture.isLong) {
   });
 }
 
-/** Opens the dialog of a change, and submits its form if it has one. */
-async function begin(page, label, values) {
-  await click(page, label);
-  if (!values) return;
-  await fill(page.getByRole("dialog"), values);
-  await click(page, "Review");
-}
-
-async function preview(page) {
-  await page.locator("dialog :is(table, [role=alert])").waitFor();
-  assert.deepEqual(await page.locator("dialog [role=alert]").allTextContents(), []);
-  return (await rows(page, "Before and after")).map(
-    (row) => `${row.Item}: ${row.Before} → ${row.After}`,
-  );
-}
-
 /** Confirms a change, which must ask for a name exactly if one is given. */
 async function apply(page, name) {
   const title = await page.locator("dialog .card h2").textContent();
@@ -297,15 +272,4 @@ function everywhere(topic, pattern, brokerCount = 3) {
     klamm(["topics", "--bootstrap-server", address, "--describe", "--topic", topic]);
   const check = (address) => eventually(async () => assert.match(await describe(address), pattern));
   return Promise.all(fixture.bootstrap.split(",", brokerCount).map(check));
-}
-
-/** Runs a command that the console shows. */
-function shell(command) {
-  const env = { PATH: `${dirname(fixture.klamm)}:${process.env.PATH}` };
-  return execFileSync("sh", ["-c", command], {
-    env,
-    cwd: fixture.scratch,
-    encoding: "utf8",
-    stdio: "pipe",
-  });
 }

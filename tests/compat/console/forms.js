@@ -1,5 +1,8 @@
 // Buttons and fields by their accessible names, and requests that bypass the forms.
 
+import assert from "node:assert/strict";
+import { rows } from "./browser.js";
+
 export function click(scope, name) {
   return scope.getByRole("button", { name, exact: true }).click();
 }
@@ -27,5 +30,21 @@ export function postJson(page, path, body = {}) {
       return { status: response.status, ...(await response.json()) };
     },
     [path, options],
+  );
+}
+
+/** Opens the dialog of a change, and submits its form if it has one. */
+export async function begin(page, label, values) {
+  await click(page, label);
+  if (!values) return;
+  await fill(page.getByRole("dialog"), values);
+  await click(page, "Review");
+}
+
+export async function preview(page) {
+  await page.locator("dialog :is(table, [role=alert])").waitFor();
+  assert.deepEqual(await page.locator("dialog [role=alert]").allTextContents(), []);
+  return (await rows(page, "Before and after")).map(
+    (row) => `${row.Item}: ${row.Before} → ${row.After}`,
   );
 }

@@ -53,16 +53,15 @@ function expectRoles(page, topic, expected) {
 function expectToolOutput(page, downNode) {
   return eventually(async () => {
     const [{ partitions }] = await tool("topics", "--describe", "--topic", "shop.orders");
-    const expected = partitions
-      .map(({ leader, isr }) => {
-        assert.deepEqual(
-          isr.toSorted(),
-          NODES.filter((node) => node !== downNode),
-        );
-        return NODES.map((node) =>
-          node === leader ? "Leader" : isr.includes(node) ? "In sync" : "Offline",
-        );
-      });
+    const expected = partitions.map(({ leader, isr }) => {
+      assert.deepEqual(
+        isr.toSorted(),
+        NODES.filter((node) => node !== downNode),
+      );
+      return NODES.map((node) =>
+        node === leader ? "Leader" : isr.includes(node) ? "In sync" : "Offline",
+      );
+    });
     assert.equal(expected.length, 6);
     assert.deepEqual(await roles(page, "shop.orders"), expected);
   });
@@ -93,7 +92,7 @@ test("the map follows a reassignment, and a node that is killed and returns", as
   await act("kill", 2);
   let restarted;
   try {
-    await see(events, "node 2 fenced");
+    await see(events, "broker 2 fenced");
     await see(events, /\d+ leaders moved/);
     await expectToolOutput(page, 2);
     assert.equal(
@@ -109,7 +108,7 @@ test("the map follows a reassignment, and a node that is killed and returns", as
     await throttle(false);
     await (restarted ?? act("start", 2));
   }
-  await see(events, "node 2 up");
+  await see(events, "broker 2 up");
   await expectToolOutput(page);
   await expectRoles(page, "shop.stock", [["", "", "Leader"]]);
   await page

@@ -159,7 +159,8 @@ test("a failed task shows its trace, and no secret", async (t) => {
   t.after(() => act("delete_connector", name));
   await see(page, "1 of 1 failed");
   assert.equal((await shownCommand(page)).length, (await rows(page, "Connectors")).length);
-  await page.getByRole("link", { name }).click();
+  await visit(page, "/");
+  await page.getByRole("alert").getByRole("link", { name }).click();
   await see(page, "missing/[hidden]");
   assert.equal((await shownCommand(page))[0].name, name);
   await checkAccessibility(page);

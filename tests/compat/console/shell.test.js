@@ -15,7 +15,7 @@ test("the keyboard reaches a topic, and updates keep focus and selection", async
   await see(page, "keys-b");
   await page.keyboard.type("/KEYS-");
   await page.waitForFunction(() => document.querySelectorAll("tbody tr").length === 1);
-  await page.keyboard.press("Tab");
+  await page.keyboard.press("ArrowDown");
   await page.keyboard.press("j");
   await page.evaluate(() => getSelection().selectAllChildren(document.activeElement));
   await createTopic("keys-a", 1);

@@ -107,7 +107,7 @@ impl Event {
         self.counts.keys().copied().rfind(|change| *change >= Change::ReplicaAdded)
     }
 
-    /// The severity, and phrases such as "node 2 fenced" and "14 leaders moved".
+    /// The severity, and phrases such as "broker 2 fenced" and "14 leaders moved".
     pub(super) fn describe(&self) -> (Severity, Vec<String>) {
         let counts = self.counts.iter().map(|(change, count)| change.describe(*count));
         let controller = self.controller.map(|controller| match controller {

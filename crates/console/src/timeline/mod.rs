@@ -58,6 +58,8 @@ struct Observation {
     is_reachable: bool,
     topology: Arc<Topology>,
     brokers: BTreeMap<i32, BrokerState>,
+    /// The number of offline log directories of each broker that has described them.
+    failed_disks: BTreeMap<i32, usize>,
     /// The active controller, if there is one. The outer value is none if that is unknown.
     controller: Option<Option<i32>>,
 }
@@ -84,7 +86,12 @@ impl Observation {
             QuorumState::Missing => Some(None),
             QuorumState::Unknown(_) => None,
         };
-        Some(Self { is_reachable, brokers: brokers.collect(), topology, controller })
+        let failed_disks = details
+            .log_dirs
+            .iter()
+            .map(|(id, all)| (*id, all.iter().filter(|it| it.is_offline).count()))
+            .collect();
+        Some(Self { is_reachable, brokers: brokers.collect(), failed_disks, topology, controller })
     }
 
     fn is_down(&self, node: i32) -> bool {
@@ -188,7 +195,12 @@ fn node_changes(now_ms: i64, before: &Observation, now: &Observation) -> Event {
             (_, Some(BrokerState::Fenced)) => (Severity::Critical, "fenced"),
             (_, Some(BrokerState::Missing)) => (Severity::Critical, "down"),
         };
-        event.add_cause(severity, format!("node {id} {verb}"));
+        event.add_cause(severity, format!("broker {id} {verb}"));
+    }
+    for (id, count) in &now.failed_disks {
+        if before.failed_disks.get(id).is_some_and(|old| old < count) {
+            event.add_cause(Severity::Critical, format!("disk of broker {id} failed"));
+        }
     }
     event.controller =
         now.controller.filter(|new| before.controller.is_some_and(|old| old != *new));

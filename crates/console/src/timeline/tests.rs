@@ -12,6 +12,7 @@ fn cluster(second: BrokerState, isrs: &[&[i32]]) -> Observation {
         is_reachable: true,
         topology: Arc::new(Topology { partitions: partitions.collect(), ..Topology::default() }),
         brokers: [(1, BrokerState::Up), (2, second)].into(),
+        failed_disks: [(1, 0)].into(),
         controller: None,
     }
 }
@@ -31,13 +32,26 @@ fn the_steps_of_a_failover_make_one_event_and_the_return_another() {
     timeline.observe(2_000, Observation { controller: Some(Some(1)), ..failed });
     timeline.observe(2_500, cluster(BrokerState::Up, &[&[1, 2], &[1], &[2]]));
     let expected = [
-        "node 2 fenced, 2 leaders moved, 1 partition offline, 3 replicas out of sync, node 1 \
+        "broker 2 fenced, 2 leaders moved, 1 partition offline, 3 replicas out of sync, node 1 \
          elected controller",
-        "node 2 up, 1 partition back online, 2 replicas caught up",
+        "broker 2 up, 1 partition back online, 2 replicas caught up",
     ];
     assert_eq!(texts(&timeline), expected);
     assert_eq!(timeline.outages, [Outage { node: 2, from_ms: 1_500, to_ms: Some(2_500) }]);
     assert_eq!(timeline.previous_leader(&("t".to_owned(), 0)), Some(2));
+}
+
+#[test]
+fn a_failed_disk_is_the_cause_of_its_failover() {
+    let mut timeline = Timeline::default();
+    timeline.observe(0, cluster(BrokerState::Up, &[&[1, 2]]));
+    let failed = Observation { failed_disks: [(1, 1)].into(), ..cluster(BrokerState::Up, &[&[2]]) };
+    timeline.observe(1_000, failed.clone());
+    timeline.observe(9_000, failed);
+    assert_eq!(
+        texts(&timeline),
+        ["disk of broker 1 failed, 1 leader moved, 1 replica out of sync"]
+    );
 }
 
 #[test]
@@ -62,7 +76,7 @@ fn a_reassignment_is_not_blamed_on_a_failure_that_follows_it() {
     timeline.observe(0, before);
     timeline.observe(1, cluster(BrokerState::Up, &[&[1]]));
     timeline.observe(2, cluster(BrokerState::Fenced, &[&[1]]));
-    assert_eq!(texts(&timeline), ["1 replica added", "node 2 fenced"]);
+    assert_eq!(texts(&timeline), ["1 replica added", "broker 2 fenced"]);
 }
 
 #[test]

@@ -1,9 +1,11 @@
 // The buttons that pause, resume and restart a connector.
 
+import { hasFailed } from "../components/connector.js";
 import { changeButton } from "./review.js";
 
 /** @param {import("../components/connector.js").Connector} connector */
-export function connectorButtons({ name, status, tasks }) {
+export function connectorButtons(connector) {
+  const { name, status } = connector;
   const control = (/** @type {string} */ label, /** @type {string} */ action) =>
     changeButton(label, () => ({ request: () => ({ kind: "connector", name, action }) }));
   return [
@@ -11,7 +13,6 @@ export function connectorButtons({ name, status, tasks }) {
       ? control("Resume", "resume")
       : control("Pause", "pause"),
     control("Restart", "restart"),
-    [status, ...tasks].some((it) => it.state === "FAILED") &&
-      control("Restart failed", "restartFailed"),
+    hasFailed(connector) && control("Restart failed", "restartFailed"),
   ];
 }

@@ -39,6 +39,7 @@ const ROW_COUNT_MAX = 1000;
 const DIFFERENCES = {
   label: "Before and after",
   key: (row) => row.subject,
+  keepsColumns: true,
   columns: [
     { label: "Item", wrap: true, cell: (row) => text(row.subject) },
     {
@@ -80,7 +81,10 @@ export function changeColumns(cell) {
 /** @param {Change & { title: string }} change */
 function changeDialog({ title, fields, request, onApplied }) {
   const cancel = () => button("Cancel", () => dialog.close());
-  const editor = form(review, fields, [cancel(), h("button", { class: "primary" }, "Review")]);
+  const editor = form(review, fields, [
+    cancel(),
+    h("button", { class: "primary" }, fields ? "Review" : "Check again"),
+  ]);
   const body = h("div", { class: "change" }, editor);
   // The confirmation of the previous change could be mistaken for that of this one.
   document.querySelector(".toast")?.remove();
@@ -122,8 +126,10 @@ function confirmationForm({ title, rows, warnings, confirmation, command }, appl
   const isConfirmed = () => typed.value.trim() === plain(confirmation ?? "").trim();
   typed.oninput = () => (submit.disabled = !isConfirmed());
   submit.disabled = !isConfirmed();
+  // The table scrolls, so its visible rows may be only the first of many.
+  const aside = rows.length > 1 && `${count(rows.length)} items`;
   const fields = [
-    card({ title: plain(title) }, table(DIFFERENCES, rows.slice(0, ROW_COUNT_MAX))),
+    card({ title: plain(title), aside }, table(DIFFERENCES, rows.slice(0, ROW_COUNT_MAX))),
     rows.length > ROW_COUNT_MAX && h("p", null, `And ${count(rows.length - ROW_COUNT_MAX)} more.`),
     warnings.length > 0 &&
       notice(

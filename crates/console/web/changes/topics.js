@@ -2,13 +2,13 @@
 
 import { field } from "../components/dialog.js";
 import { fieldRow, numberInput, numberOf, pairsOf, textInput } from "../components/form.js";
-import { url } from "../lib/api.js";
 import { h } from "../lib/dom.js";
 import { navigate } from "../lib/router.js";
 import { changeButton } from "./review.js";
 
-export function createTopicButton() {
-  return changeButton("Create topic", creation, { class: "primary" });
+/** @param {(topic: string) => void} [onCreated] */
+export function createTopicButton(onCreated) {
+  return changeButton("Create topic", () => creation(onCreated), { class: "primary" });
 }
 
 /** @param {string} topic */
@@ -19,18 +19,22 @@ export function deleteTopicButton(topic) {
   });
 }
 
-/** @param {string} topic */
-export function addPartitionsButton(topic) {
+/**
+ * @param {string} topic
+ * @param {number} partitionCount
+ */
+export function addPartitionsButton(topic, partitionCount) {
   return changeButton("Add partitions", () => {
-    const total = numberInput(2, { required: true });
+    const total = numberInput(partitionCount + 1, { required: true });
     return {
-      fields: field("Total number of partitions", total),
+      fields: field("Total number of partitions", total, `The topic has ${partitionCount} now.`),
       request: () => ({ kind: "addPartitions", topic, total: numberOf(total) }),
     };
   });
 }
 
-function creation() {
+/** @param {(topic: string) => void} [onCreated] */
+function creation(onCreated) {
   const name = textInput({ required: true });
   const partitions = numberInput(1, { placeholder: "Cluster default" });
   const factor = numberInput(1, { placeholder: "Cluster default", max: 32767 });
@@ -52,6 +56,6 @@ function creation() {
       replicationFactor: numberOf(factor),
       configs: Object.fromEntries(pairsOf(configs).map(([key, value]) => [key, value.trim()])),
     }),
-    onApplied: () => navigate(url("/topic", { topic: name.value })),
+    onApplied: () => onCreated?.(name.value),
   };
 }

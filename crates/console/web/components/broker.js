@@ -59,9 +59,21 @@ export function brokerLink(id) {
 }
 
 /** @param {Broker} broker */
-export function brokerBadge({ state }) {
-  const [tone, label] = STATES[state];
+export function brokerBadge(broker) {
+  if (broker.state === "up" && !isHealthy(broker)) return badge("critical", "Disk failed");
+  const [tone, label] = STATES[broker.state];
   return badge(tone, label);
+}
+
+/** @param {Broker} broker */
+export function isHealthy({ state, disks }) {
+  return state === "up" && !disks?.some((disk) => disk.isOffline);
+}
+
+/** @param {Broker[]} brokers */
+export function brokersUp(brokers) {
+  const value = brokers.filter((broker) => broker.state === "up").length;
+  return { label: "Brokers up", value, note: `of ${brokers.length}` };
 }
 
 /** @param {Broker[]} brokers */
@@ -75,5 +87,5 @@ function usage({ isOffline, totalBytes, usableBytes }) {
   if (isOffline) return badge("critical", "Offline");
   if (!totalBytes || usableBytes === null) return UNKNOWN;
   const used = 1 - usableBytes / totalBytes;
-  return [`${Math.round(100 * used)} %`, meter(used, used > 0.9 ? "warning" : "neutral")];
+  return meter(used, used > 0.9 ? "warning" : "neutral");
 }

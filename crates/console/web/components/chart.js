@@ -45,12 +45,13 @@ export function sparkline(values) {
 }
 
 /**
- * A horizontal bar. Its figure must stand beside it as text.
+ * A percentage with a horizontal bar.
  * @param {number} fraction
  * @param {import("./badge.js").Tone} [tone]
  */
 export function meter(fraction, tone = "neutral") {
-  return h("span", { class: `meter ${tone}`, style: { "--filled": `${100 * fraction}%` } });
+  const bar = h("span", { class: `meter ${tone}`, style: { "--filled": `${100 * fraction}%` } });
+  return [`${Math.round(100 * fraction)} %`, bar];
 }
 
 /** @param {Point[]} points */

@@ -8,11 +8,17 @@ import { toast } from "./toast.js";
 export function commandBox(command) {
   // A pasted control character would act on the terminal, whatever quotes surround it.
   const pasteable = command.split("\n").map(plain).join("\n");
+  // A line must not break at the hyphens of an option.
+  const parts = command
+    .split(/(?<= )(--[a-z-]{1,30})/)
+    .map((part, index) =>
+      index % 2 ? h("span", { class: "option" }, part) : text(part, { multiline: true }),
+    );
   return h(
     "div",
     { class: "command", key: "command" },
     icon("terminal"),
-    h("code", null, text(command, { multiline: true })),
+    h("code", null, parts),
     copyButton("Copy the command", pasteable),
   );
 }

@@ -1,7 +1,11 @@
 // The parts that the views of connectors share.
 
-import { text } from "../lib/dom.js";
+import { get, url } from "../lib/api.js";
+import { h, text } from "../lib/dom.js";
+import { sentence } from "../lib/format.js";
 import { badge } from "./badge.js";
+import { notice } from "./layout.js";
+import { live } from "./live.js";
 
 /** @typedef {{ id: number, state: string, worker: string | null, trace: string | null }} Status */
 
@@ -24,9 +28,44 @@ export function stateBadge({ state }) {
 }
 
 /** @param {Connector} connector */
-export function taskSummary({ tasks }) {
+export function taskSummary({ status, tasks }) {
   const inState = (/** @type {string} */ state) => tasks.filter((it) => it.state === state).length;
-  return inState("FAILED") > 0
-    ? badge("critical", `${inState("FAILED")} of ${tasks.length} failed`)
-    : `${inState("RUNNING")} of ${tasks.length} running`;
+  const [failed, running] = [inState("FAILED"), inState("RUNNING")];
+  if (failed > 0) return badge("critical", `${failed} of ${tasks.length} failed`);
+  const isIdle = status.state !== "RUNNING" || tasks.length === 0;
+  const tone = isIdle ? "neutral" : running < tasks.length ? "warning" : "ok";
+  return badge(tone, `${running} of ${tasks.length} running`);
+}
+
+/** @param {Connector} connector */
+export function connectorLink({ name }) {
+  return h("a", { href: url("/connector", { name }) }, text(name));
+}
+
+/** @param {Connector} connector */
+export function hasFailed({ status, tasks }) {
+  return [status, ...tasks].some((it) => it.state === "FAILED");
+}
+
+/**
+ * A notice of failed connectors, which the health check of the cluster does not cover.
+ * @param {import("../lib/router.js").Page} page
+ */
+export function failedConnectors(page) {
+  const load = () => get("/api/connectors", {}, page.signal).catch((error) => ({ error }));
+  const element = live(page, load, failureNotice);
+  // Usually there is nothing to report, so "Loading…" would only shift the page.
+  element.replaceChildren();
+  return element;
+}
+
+/** @param {{ rows?: Connector[], error?: import("../lib/api.js").ApiError }} response */
+function failureNotice({ rows = [], error }) {
+  if (error && error.status >= 500) {
+    const title = h("strong", null, "The connectors could not be checked. ");
+    return notice("warning", title, text(sentence(error.message)));
+  }
+  const links = rows.filter(hasFailed).map((it, index) => [index > 0 && ", ", connectorLink(it)]);
+  const title = h("strong", null, "Failed connectors: ");
+  return links.length > 0 && notice("critical", h("p", null, title, links));
 }

@@ -63,7 +63,8 @@ function description({ check, message, nextStep }) {
     .split("`")
     .map((it, index) => h(index % 2 ? "code" : "span", null, text(it)));
   const [headline] = message.split(/(?<=[.:]) /);
-  const map = check.endsWith("-partitions") && h("a", { href: "/map" }, "Show the replica map");
+  const map =
+    /-partitions$|reassign/.test(check) && h("a", { href: "/map" }, "Show the replica map");
   return [
     h("strong", null, text(headline)),
     text(message.slice(headline.length)),

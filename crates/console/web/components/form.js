@@ -1,6 +1,8 @@
 // Form controls, and the submission of a form to the server.
 
 import { h, patch } from "../lib/dom.js";
+import { openDialog } from "./dialog.js";
+import { icon } from "./icon.js";
 import { failure } from "./layout.js";
 import { toast } from "./toast.js";
 
@@ -34,6 +36,19 @@ export function form(submit, fields, buttons) {
 }
 
 /**
+ * Opens a dialog with a form, and closes it when the submission has succeeded.
+ * @param {{ title: string, verb: string }} labels
+ * @param {Child} fields
+ * @param {() => Promise<void>} submit
+ */
+export function formDialog({ title, verb }, fields, submit) {
+  const close = () => dialog.close();
+  const buttons = [button("Cancel", close), h("button", { class: "primary" }, verb)];
+  const content = form(() => submit().then(close), fields, buttons);
+  const dialog = openDialog(title, content);
+}
+
+/**
  * A button that does not submit its form.
  * @param {Child} label
  * @param {() => unknown} onclick
@@ -46,6 +61,15 @@ export function button(label, onclick, props) {
 /** @param {Props} [props] */
 export function textInput(props) {
   return h("input", { autocomplete: "off", autocapitalize: "off", spellcheck: "false", ...props });
+}
+
+/**
+ * @param {string} label
+ * @param {string | null} value
+ */
+export function searchField(label, value) {
+  const input = textInput({ type: "search", "aria-label": label, placeholder: label, value });
+  return { input, element: h("div", { class: "filter" }, icon("search"), input) };
 }
 
 /**

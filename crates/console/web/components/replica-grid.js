@@ -1,11 +1,11 @@
-// The grid of the replica map: a column per node, and a row per topic or partition. A line joins
+// The grid of the replica map: a column per broker, and a row per topic or partition. A line joins
 // each follower to its leader, and an arrow shows a recent change of leader.
 
 import { url } from "../lib/api.js";
 import { h, plain, text } from "../lib/dom.js";
 import { bytes, countOf } from "../lib/format.js";
-import { badge, tag } from "./badge.js";
-import { brokerBadge } from "./broker.js";
+import { tag } from "./badge.js";
+import { brokerBadge, brokerLink, isHealthy } from "./broker.js";
 import { iconButton } from "./icon.js";
 import { ROLES, symbol, tally } from "./replica.js";
 import { healthBadge, topicLink } from "./topic.js";
@@ -46,7 +46,7 @@ export function replicaGrid(page, { nodes, controller }, topics) {
     { class: "replica-grid", tabindex: 0, role: "group", "aria-label": "Replicas" },
     h(
       "table",
-      { "aria-label": "Replicas", style: { "--nodes": nodes.length } },
+      { "aria-label": "Replicas" },
       h("thead", null, head),
       topics.map((topic) => topicRows(page, nodes, topic)),
     ),
@@ -61,8 +61,8 @@ function nodeHeading(node, isController) {
   return h(
     "th",
     { scope: "col", ...cellProps(node), title: plain(node.address ?? "") },
-    h("a", { href: url("/node", { id: node.id }) }, `Node ${node.id}`),
-    h("div", null, node.state === "up" ? countOf(node.leaderCount, "leader") : brokerBadge(node)),
+    brokerLink(node.id),
+    h("div", null, isHealthy(node) ? countOf(node.leaderCount, "leader") : brokerBadge(node)),
     h("div", null, isController && tag("controller"), node.rack && tag(text(node.rack))),
   );
 }
@@ -91,12 +91,12 @@ function topicRows(page, nodes, topic) {
     { key: name, "data-topic": name },
     h(
       "tr",
-      { class: "topic" },
+      { class: hasTallies ? "topic tallied" : "topic" },
       h("th", { scope: "rowgroup" }, h("div", null, !isAlone && toggle, topicLink(name))),
       nodes.map((node) =>
         h("td", cellProps(node), hasTallies && tally(topic.nodes[node.id] ?? {})),
       ),
-      h("td", { class: "state" }, statusBadge(topic)),
+      h("td", { class: "state" }, healthBadge(topic)),
     ),
     partitions.map((partition) => partitionRow(nodes, partition)),
     isOpen && hasTallies && !isAlone && h("tr", null, h("td", { colspan: nodes.length + 2 }, all)),
@@ -181,12 +181,7 @@ function remark({ role, isLeaving, sizeBytes }, leader) {
 function partitionState(partition) {
   const { health, isSettled, replicas } = partition;
   if (health !== "underReplicated")
-    return (health !== "inSync" || !isSettled) && statusBadge(partition);
+    return (health !== "inSync" || !isSettled) && healthBadge(partition);
   const inSync = replicas.filter(({ role }) => role === "leader" || role === "inSync");
   return `${inSync.length} of ${replicas.length} in sync`;
-}
-
-/** @param {Status} status */
-function statusBadge({ health, isSettled }) {
-  return health === "inSync" && !isSettled ? badge("info", "Moving") : healthBadge(health);
 }

@@ -30,7 +30,7 @@ export function shell() {
     account(),
   );
   onUpdate((status) => {
-    patch(health, healthBadge(status));
+    patch(health, h("a", { href: "/" }, healthBadge(status)));
     patch(banner, outage(status));
   });
   addEventListener("keydown", handleShortcut);

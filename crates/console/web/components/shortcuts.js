@@ -10,6 +10,11 @@ let isAfterG = false;
 /** @param {KeyboardEvent} event */
 export function handleShortcut(event) {
   const { key, target } = event;
+  const isInFilter = target instanceof Element && target.matches("[type=search]");
+  if (isInFilter && key === "ArrowDown" && !event.isComposing) {
+    event.preventDefault();
+    return moveInRows(1);
+  }
   const isTyping = target instanceof Element && target.closest("input, textarea, select, dialog");
   if (isTyping || event.ctrlKey || event.metaKey || event.altKey) return;
   const section = isAfterG && sections.find((it) => it.key === key);
@@ -26,6 +31,7 @@ export function showShortcuts() {
   const shortcuts = [
     ...sections.map(({ label, key }) => [label, "g", key]),
     ["Filter or search", "/"],
+    ["From the filter to the first row", "↓"],
     ["Next row", "j"],
     ["Previous row", "k"],
     ["Show these shortcuts", "?"],

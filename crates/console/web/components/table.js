@@ -1,10 +1,14 @@
 // Tables. The server filters, sorts and pages a list; the address holds that state.
 
+import { get } from "../lib/api.js";
 import { h } from "../lib/dom.js";
 import { count } from "../lib/format.js";
 import { commandBox } from "./command.js";
-import { icon, iconButton } from "./icon.js";
-import { card, empty, gaps } from "./layout.js";
+import { searchField } from "./form.js";
+import { gaps } from "./gaps.js";
+import { iconButton } from "./icon.js";
+import { card, empty } from "./layout.js";
+import { live } from "./live.js";
 
 /** @import { Child } from "../lib/dom.js" */
 /** @import { Page } from "../lib/router.js" */
@@ -27,6 +31,7 @@ import { card, empty, gaps } from "./layout.js";
  * @property {Column<T>[]} columns
  * @property {(row: T) => string | number} key
  * @property {Child} [empty] Shown instead of a table without rows.
+ * @property {boolean} [keepsColumns] By default, a phone shows each row as a labelled block.
  */
 
 /**
@@ -36,7 +41,7 @@ import { card, empty, gaps } from "./layout.js";
  * @property {number} total
  * @property {number} offset
  * @property {number} limit
- * @property {import("./layout.js").Gap[]} gaps
+ * @property {import("./gaps.js").Gap[]} gaps
  * @property {string | null} command
  */
 
@@ -51,13 +56,20 @@ export function table(spec, rows, page) {
   const { label, columns, key } = spec;
   const head = columns.map((column) => heading(column, page));
   const body = rows.map((row) => {
-    const cells = columns.map((column) => h("td", { class: classOf(column) }, column.cell(row)));
+    const cells = columns.map((column) =>
+      h("td", { class: classOf(column), "data-label": column.label }, column.cell(row)),
+    );
     return h("tr", { key: key(row) }, cells);
   });
-  // A narrow screen scrolls the table, which must work with the keyboard too.
+  // A wide table scrolls, which must work with the keyboard too.
   return h(
     "div",
-    { class: "table", tabindex: 0, role: "group", "aria-label": label },
+    {
+      class: spec.keepsColumns ? "table" : "table stacking",
+      tabindex: 0,
+      role: "group",
+      "aria-label": label,
+    },
     h(
       "table",
       { "aria-label": label },
@@ -68,6 +80,21 @@ export function table(spec, rows, page) {
 }
 
 /**
+ * A paged table that follows the list at `path`.
+ * @template T
+ * @param {Page} page
+ * @param {string} path
+ * @param {TableSpec<T>} spec
+ * @param {(list: any) => Child} none Explains a list without rows.
+ */
+export function liveTable(page, path, spec, none) {
+  const partial = () => empty("Nothing found", "The list is incomplete; see the warning above.");
+  const render = (/** @type {List<T>} */ list) =>
+    pagedTable(page, { ...spec, empty: list.gaps.length > 0 ? partial() : none(list) }, list);
+  return live(page, () => get(path, page.params, page.signal), render);
+}
+
+/**
  * A list with its gaps, its pager and its command. Load it with `page.params` as the query.
  * @template T
  * @param {Page} page
@@ -75,13 +102,17 @@ export function table(spec, rows, page) {
  * @param {List<T>} list
  */
 export function pagedTable(page, spec, list) {
-  const noMatch = page.params.has("filter") && empty("No matches", "Try a shorter filter.");
-  const content = table({ ...spec, empty: noMatch || spec.empty }, list.rows, page);
+  const content = table({ ...spec, empty: noMatches(page) || spec.empty }, list.rows, page);
   return [
     gaps(list.gaps),
     card({}, content, list.total > list.limit && pager(page, list)),
     list.command && commandBox(list.command),
   ];
+}
+
+/** @param {Page} page */
+export function noMatches(page) {
+  return page.params.has("filter") && empty("No matches", "Try a shorter filter.");
 }
 
 /**
@@ -90,11 +121,9 @@ export function pagedTable(page, spec, list) {
  * @param {string} label
  */
 export function filterBox(page, label) {
-  const value = page.params.get("filter");
-  const input = h("input", { type: "search", "aria-label": label, placeholder: label, value });
-  input.spellcheck = false;
+  const { input, element } = searchField(label, page.params.get("filter"));
   input.oninput = () => page.setParams({ filter: input.value, offset: null });
-  return h("div", { class: "filter" }, icon("search"), input);
+  return element;
 }
 
 /**

@@ -1,4 +1,4 @@
-// The last hour of the cluster: the availability of each node, and the events.
+// The last hour of the cluster: the availability of each broker, and the events.
 
 import { h, text } from "../lib/dom.js";
 import { duration, time } from "../lib/format.js";
@@ -15,7 +15,7 @@ import { card, empty } from "./layout.js";
 /** @typedef {{ node: number, fromMs: number, toMs: number | null }} Outage */
 /** @typedef {{ sinceMs: number | null, events: ClusterEvent[], outages: Outage[] }} Timeline */
 
-/** With more nodes, only those with an outage get a lane. */
+/** With more brokers, only those with an outage get a lane. */
 const LANE_COUNT_MAX = 8;
 
 /** @param {{ timeline: Timeline, nodes: { id: number }[], nowMs: number }} cluster */
@@ -55,7 +55,7 @@ function lane(id, outages, startMs, nowMs) {
   });
   const label = bars.map((bar) => bar.title).join("; ") || "Always up";
   return [
-    h("span", null, `Node ${id}`),
+    h("span", null, `Broker ${id}`),
     h("div", { class: "lane", role: "img", "aria-label": label }, bars),
   ];
 }

@@ -1,9 +1,11 @@
 // The parts that the views of topics share.
 
 import { url } from "../lib/api.js";
-import { h, text } from "../lib/dom.js";
+import { h, plain, text } from "../lib/dom.js";
+import { bytes, count, rate } from "../lib/format.js";
 import { session } from "../lib/session.js";
 import { badge } from "./badge.js";
+import { sparkline } from "./chart.js";
 import { pageHeader } from "./layout.js";
 
 const HEALTH = /** @type {const} */ ({
@@ -27,8 +29,23 @@ const HEALTH = /** @type {const} */ ({
  * @property {number[]} rates
  */
 
-export const RECORDS_HINT = "End offset minus start offset; includes markers and compacted records";
-export const SIZE_HINT = "The size on the leaders, without the other replicas";
+/** @type {import("./table.js").Column<Pick<Topic, "recordCount" | "sizeBytes">>[]} */
+export const VOLUME_COLUMNS = [
+  {
+    label: "Records",
+    sort: "records",
+    numeric: true,
+    hint: "End offset minus start offset; includes markers and compacted records",
+    cell: (row) => count(row.recordCount),
+  },
+  {
+    label: "Size",
+    sort: "size",
+    numeric: true,
+    hint: "The size on the leaders, without the other replicas",
+    cell: (row) => bytes(row.sizeBytes),
+  },
+];
 
 /**
  * @param {string} topic
@@ -51,11 +68,31 @@ export function topicHeader(topic, actions) {
 
 /** @param {string} topic */
 export function topicLink(topic) {
-  return h("a", { href: url("/topic", { topic }) }, text(topic));
+  // A long name wraps between its words.
+  const words = plain(topic).split(/(?<=[^._][._])/);
+  const name = words.map((word, index) => [index > 0 && h("wbr"), word]);
+  return h("a", { href: url("/topic", { topic }) }, name);
 }
 
-/** @param {Health} health */
-export function healthBadge(health) {
+/**
+ * An offset, as a link to the records from there on.
+ * @param {{ topic: string, partition: number }} place
+ * @param {string | null} offset
+ */
+export function offsetLink({ topic, partition }, offset) {
+  if (offset === null || !session.canReadRecords) return count(offset);
+  const href = url("/topic/records", { topic, partition, start: "offset", offset });
+  return h("a", { href, title: "Read from this offset" }, count(offset));
+}
+
+/** @param {Topic} topic */
+export function recordRate({ rates }) {
+  return [rate(rates.at(-1)), sparkline(rates)];
+}
+
+/** @param {{ health: Health, isSettled?: boolean }} status A reassignment is not settled. */
+export function healthBadge({ health, isSettled = true }) {
+  if (health === "inSync" && !isSettled) return badge("info", "Moving");
   const [tone, label] = HEALTH[health];
   return badge(tone, label);
 }

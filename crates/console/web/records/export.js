@@ -1,7 +1,7 @@
 // The export dialog. The browser streams the file to disk, and marks an interrupted one as failed.
 
-import { field, openDialog } from "../components/dialog.js";
-import { dependent, form, select } from "../components/form.js";
+import { field } from "../components/dialog.js";
+import { dependent, formDialog, select } from "../components/form.js";
 import { request, url } from "../lib/api.js";
 import { h } from "../lib/dom.js";
 
@@ -20,16 +20,12 @@ export function exportDialog(selection) {
     ),
     field("Format", format, advice),
   ];
-  const dialog = openDialog(
-    "Export records",
-    form(download, fields, h("button", { class: "primary" }, "Download")),
-  );
+  formDialog({ title: "Export records", verb: "Download" }, fields, download);
 
   async function download() {
     const href = url("/api/records/export", { ...selection, format: format.value });
     // A download that is rejected would not show the server's reason.
     await (await request(href, {})).body?.cancel();
     h("a", { href, download: "" }).click();
-    dialog.close();
   }
 }

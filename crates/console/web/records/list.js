@@ -1,10 +1,10 @@
 // The table of records, which a page of results and the live view share.
 
 import { badge, tag } from "../components/badge.js";
-import { notice } from "../components/layout.js";
+import { missingNotice } from "../components/gaps.js";
 import { table } from "../components/table.js";
-import { h, text } from "../lib/dom.js";
-import { UNKNOWN, bytes, dateTime, sentence } from "../lib/format.js";
+import { h } from "../lib/dom.js";
+import { UNKNOWN, bytes, dateTime } from "../lib/format.js";
 import { inline } from "./content.js";
 
 /** @import { Child } from "../lib/dom.js" */
@@ -38,6 +38,7 @@ export const STATES = {
 const RECORDS = {
   label: "Records",
   key: placeOf,
+  keepsColumns: true,
   columns: [
     { label: "Time", hint: "In your time zone", cell: timeOf },
     { label: "Partition", numeric: true, cell: (row) => row.partition },
@@ -71,13 +72,8 @@ export function recordList({ status, controls, rows, empty, fraction }, footer) 
 
 /** @param {Gaps} gaps */
 export function gapNotice(gaps) {
-  const lines = [...Map.groupBy(Object.keys(gaps), (id) => gaps[id])].map(([message, ids]) => {
-    const named =
-      ids.slice(0, 10).join(", ") + (ids.length > 10 ? ` and ${ids.length - 10} more` : "");
-    const subject = `Records of ${ids.length > 1 ? "partitions" : "partition"} ${named} are missing. `;
-    return h("p", null, h("strong", null, subject), text(sentence(message)));
-  });
-  return lines.length > 0 && notice("warning", lines);
+  const reasons = new Map(Object.entries(gaps));
+  return missingNotice("partition", reasons, (named) => `Records of ${named} are missing.`);
 }
 
 /** @param {Row} row */

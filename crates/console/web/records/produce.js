@@ -1,11 +1,11 @@
 // The dialogs that write records: a typed one, a file, or a copy of one that was found.
 
-import { field, openDialog } from "../components/dialog.js";
+import { field } from "../components/dialog.js";
 import {
   checkbox,
   dependent,
   fieldRow,
-  form,
+  formDialog,
   numberInput,
   numberOf,
   pairsOf,
@@ -52,10 +52,7 @@ export function produceDialog(topic, onProduced) {
       jsonl: [upload, placement.originals],
     }),
   ];
-  const dialog = openDialog(
-    `Produce to ${plain(topic)}`,
-    form(submit, fields, h("button", { class: "primary" }, "Produce")),
-  );
+  formDialog({ title: `Produce to ${plain(topic)}`, verb: "Produce" }, fields, submit);
 
   function typedRecord() {
     const pairs = pairsOf(headers).map(([name, content]) => ({ key: name, value: content }));
@@ -72,7 +69,6 @@ export function produceDialog(topic, onProduced) {
     }
     const params = { topic, layout: isTyped ? "jsonl" : source.value, ...placement.read() };
     const response = await request(url("/api/records/produce", params), { method: "POST", body });
-    dialog.close();
     report(await response.json());
     onProduced();
   }
@@ -90,17 +86,13 @@ export function replayDialog(place, onProduced) {
     fieldRow(field("Topic", topic), placement.partition),
     placement.originals,
   ];
-  const dialog = openDialog(
-    "Replay the record",
-    form(submit, fields, h("button", { class: "primary" }, "Replay")),
-  );
+  formDialog({ title: "Replay the record", verb: "Replay" }, fields, submit);
 
   async function submit() {
     const produced = await post(url("/api/record/replay", place), {
       topic: topic.value,
       ...placement.read(),
     });
-    dialog.close();
     report(produced);
     if (topic.value === place.topic) onProduced();
   }

@@ -7,6 +7,7 @@ import {
   numberInput,
   numberOf,
   offsetInput,
+  searchField,
   select,
   textInput,
   timeInput,
@@ -51,7 +52,7 @@ export function queryForm(params, submit) {
     value: params.get(name),
   });
   const localTime = (/** @type {string | number | null} */ ms) => ms && dateTime(ms).slice(0, 19);
-  const search = textInput({ type: "search", ...bound("q", "Search keys, values and headers") });
+  const search = searchField("Search keys, values and headers", params.get("q"));
   const start = select(STARTS, { "aria-label": "Start", value: params.get("start") });
   const offset = offsetInput({ ...bound("offset", "Offset"), class: "short" });
   const since = timeInput({
@@ -75,7 +76,7 @@ export function queryForm(params, submit) {
     h(
       "div",
       { class: "toolbar" },
-      h("div", { class: "filter" }, icon("search"), search),
+      search.element,
       start,
       dependent(start, { offset, time: [since, "to", until] }),
       partition,
@@ -92,7 +93,7 @@ export function queryForm(params, submit) {
     event.preventDefault();
     const stated = [...conditions.querySelectorAll("fieldset")].map(conditionOf);
     submit({
-      q: search.value,
+      q: search.input.value,
       start: start.value,
       offset: offset.isConnected ? offset.value : null,
       since: since.isConnected ? numberOf(since) : null,

@@ -2,9 +2,7 @@
 
 import { badge, tag } from "../components/badge.js";
 import { empty, pageHeader } from "../components/layout.js";
-import { live } from "../components/live.js";
-import { filterBox, pagedTable } from "../components/table.js";
-import { get } from "../lib/api.js";
+import { filterBox, liveTable } from "../components/table.js";
 import { text } from "../lib/dom.js";
 
 /**
@@ -42,10 +40,9 @@ const ACLS = {
 
 /** @type {import("../lib/router.js").View} */
 export default (page) => {
-  const load = () => get("/api/acls", page.params, page.signal);
   return [
     pageHeader({ title: "ACLs", actions: filterBox(page, "Filter by principal or resource") }),
-    live(page, load, (list) => pagedTable(page, { ...ACLS, empty: none(list) }, list)),
+    liveTable(page, "/api/acls", ACLS, none),
   ];
 };
 

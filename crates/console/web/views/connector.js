@@ -7,7 +7,7 @@ import { card, empty, pageHeader, stats } from "../components/layout.js";
 import { live } from "../components/live.js";
 import { table } from "../components/table.js";
 import { get } from "../lib/api.js";
-import { h, text } from "../lib/dom.js";
+import { h, patch, text } from "../lib/dom.js";
 import { UNKNOWN } from "../lib/format.js";
 
 /** @import { Connector, Status } from "../components/connector.js" */
@@ -16,6 +16,7 @@ import { UNKNOWN } from "../lib/format.js";
 const TASKS = {
   label: "Tasks",
   key: (row) => row.id,
+  keepsColumns: true,
   columns: [
     { label: "Task", cell: (row) => row.id },
     { label: "State", cell: stateBadge },
@@ -26,9 +27,18 @@ const TASKS = {
 /** @type {import("../lib/router.js").View} */
 export default (page) => {
   const name = page.params.get("name") ?? "";
+  const actions = h("div", { class: "actions" });
+  const load = () => get("/api/connector", { name }, page.signal);
   return [
-    pageHeader({ title: text(name), parent: { label: "Connectors", href: "/connectors" } }),
-    live(page, () => get("/api/connector", { name }, page.signal), render),
+    pageHeader({
+      title: text(name),
+      parent: { label: "Connectors", href: "/connectors" },
+      actions,
+    }),
+    live(page, load, (response) => {
+      patch(actions, connectorButtons(response.connector));
+      return render(response);
+    }),
   ];
 };
 
@@ -36,11 +46,14 @@ export default (page) => {
 function render({ connector, command }) {
   const { status, tasks } = connector;
   return [
-    h("div", { class: "actions" }, connectorButtons(connector)),
     stats([
       { label: "State", value: stateBadge(status), note: text(status.worker ?? "") },
       { label: "Tasks", value: taskSummary(connector) },
-      { label: "Type", value: text(connector.kind), note: text(connector.class ?? "") },
+      {
+        label: "Type",
+        value: h("span", { class: "badge" }, text(connector.kind)),
+        note: text(connector.class ?? ""),
+      },
     ]),
     card({ title: "Tasks" }, table({ ...TASKS, empty: empty("No tasks") }, tasks)),
     traceCard("Failure of the connector", status),

@@ -1,11 +1,9 @@
 // The list of connectors, failed ones first.
 
 import { commandBox } from "../components/command.js";
-import { stateBadge, taskSummary } from "../components/connector.js";
+import { connectorLink, stateBadge, taskSummary } from "../components/connector.js";
 import { card, empty, pageHeader } from "../components/layout.js";
-import { live } from "../components/live.js";
-import { filterBox, pagedTable } from "../components/table.js";
-import { get, url } from "../lib/api.js";
+import { filterBox, liveTable } from "../components/table.js";
 import { h, text } from "../lib/dom.js";
 import { UNKNOWN } from "../lib/format.js";
 import { session } from "../lib/session.js";
@@ -17,12 +15,7 @@ const CONNECTORS = {
   label: "Connectors",
   key: (row) => row.name,
   columns: [
-    {
-      label: "Connector",
-      sort: "name",
-      wrap: true,
-      cell: ({ name }) => h("a", { href: url("/connector", { name }) }, text(name)),
-    },
+    { label: "Connector", sort: "name", wrap: true, cell: connectorLink },
     { label: "State", sort: "state", cell: (row) => stateBadge(row.status) },
     { label: "Tasks", cell: taskSummary },
     { label: "Type", cell: (row) => text(row.kind) },
@@ -36,15 +29,16 @@ export default (page) => {
   if (!session.hasConnect) {
     return [
       pageHeader({ title: "Connectors" }),
-      card({}, empty("No Connect cluster", "Start the console with the URL of a Connect worker.")),
-      commandBox(`klamm console ${session.connectionOptions} --connect http://127.0.0.1:8083`),
+      card({}, empty("No Connect cluster", "Start a console with the URL of a Connect worker.")),
+      commandBox(
+        `klamm console ${session.connectionOptions} --port 0 --connect http://127.0.0.1:8083`,
+      ),
     ];
   }
-  const load = () => get("/api/connectors", page.params, page.signal);
   const none = () =>
     empty("No connectors", "Create one with ", h("code", null, "klamm connectors apply"), ".");
   return [
     pageHeader({ title: "Connectors", actions: filterBox(page, "Filter connectors") }),
-    live(page, load, (list) => pagedTable(page, { ...CONNECTORS, empty: none() }, list)),
+    liveTable(page, "/api/connectors", CONNECTORS, none),
   ];
 };

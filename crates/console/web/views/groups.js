@@ -4,10 +4,9 @@ import { tag } from "../components/badge.js";
 import { sparkline } from "../components/chart.js";
 import { LAG_COLUMNS, forecastBadge, groupName, stateBadge } from "../components/group.js";
 import { empty, pageHeader } from "../components/layout.js";
-import { live } from "../components/live.js";
-import { filterBox, pagedTable } from "../components/table.js";
+import { filterBox, liveTable } from "../components/table.js";
 import { topicHeader, topicLink } from "../components/topic.js";
-import { get, url } from "../lib/api.js";
+import { url } from "../lib/api.js";
 import { h, text } from "../lib/dom.js";
 import { count } from "../lib/format.js";
 
@@ -41,12 +40,11 @@ const GROUPS = {
 /** @type {import("../lib/router.js").View} */
 export default (page) => {
   const topic = page.params.get("topic");
-  const load = () => get("/api/groups", page.params, page.signal);
   const filter = filterBox(page, "Filter groups");
   const none = () => empty("No groups", "A group appears when a consumer joins it or commits.");
   return [
     topic === null ? pageHeader({ title: "Groups", actions: filter }) : topicHeader(topic, filter),
-    live(page, load, (list) => pagedTable(page, { ...GROUPS, empty: none() }, list)),
+    liveTable(page, "/api/groups", GROUPS, none),
   ];
 };
 

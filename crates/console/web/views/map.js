@@ -1,12 +1,14 @@
 // The live replica map, with the timeline beside it.
 
 import { electLeadersButton, moveReplicasButton } from "../changes/replicas.js";
+import { createTopicButton } from "../changes/topics.js";
+import { brokersUp } from "../components/broker.js";
 import { commandBox } from "../components/command.js";
 import { card, empty, pageHeader, stats } from "../components/layout.js";
 import { live } from "../components/live.js";
 import { replicaGrid } from "../components/replica-grid.js";
 import { legend } from "../components/replica.js";
-import { filterBox, pager } from "../components/table.js";
+import { filterBox, noMatches, pager } from "../components/table.js";
 import { timelineCard } from "../components/timeline.js";
 import { get } from "../lib/api.js";
 import { h, text } from "../lib/dom.js";
@@ -48,9 +50,9 @@ export default (page) => {
  */
 function render(page, map) {
   const { cluster, rows, command } = map;
-  const none = page.params.has("filter")
-    ? empty("No matches", "Try a shorter filter.")
-    : empty("No topics", "Create a topic, and its replicas appear here.");
+  const advice = "Create a topic, and its replicas appear here.";
+  const none = noMatches(page) || empty("No topics", advice, createTopicButton());
+  const style = { "--nodes": cluster.nodes.length };
   const grid = card(
     { title: cluster.isStale ? "Last known replicas" : "Replicas", aside: legend() },
     replicaGrid(page, cluster, rows),
@@ -59,7 +61,7 @@ function render(page, map) {
   );
   return [
     !cluster.isStale && figures(cluster),
-    h("div", { class: cluster.isStale ? "map stale" : "map" }, grid, timelineCard(cluster)),
+    h("div", { class: cluster.isStale ? "map stale" : "map", style }, grid, timelineCard(cluster)),
     command && commandBox(command),
   ];
 }
@@ -68,11 +70,10 @@ function render(page, map) {
 function figures({ nodes, partitionCounts }) {
   const { inSync = 0, underReplicated = 0, underMinIsr = 0, offline = 0 } = partitionCounts;
   const total = inSync + underReplicated + underMinIsr + offline;
-  const upCount = nodes.filter((node) => node.state === "up").length;
   /** @type {(tone: string, value: number) => HTMLElement} */
   const problem = (tone, value) => h("span", { class: value > 0 && `toned ${tone}` }, count(value));
   return stats([
-    { label: "Nodes up", value: upCount, note: `of ${nodes.length}` },
+    brokersUp(nodes),
     { label: "Partitions in sync", value: count(inSync), note: `of ${count(total)}` },
     { label: "Under-replicated", value: problem("warning", underReplicated) },
     { label: "Below min ISR", value: problem("critical", underMinIsr) },

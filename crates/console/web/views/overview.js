@@ -1,9 +1,10 @@
 // The first screen: problems with their next steps, then nodes, the quorum, rates and disks.
 
 import { badge, tag } from "../components/badge.js";
-import { brokerBadge, brokerLink, diskCard } from "../components/broker.js";
+import { brokerBadge, brokerLink, brokersUp, diskCard } from "../components/broker.js";
 import { chart } from "../components/chart.js";
 import { commandBox } from "../components/command.js";
+import { failedConnectors } from "../components/connector.js";
 import { findingList } from "../components/findings.js";
 import { card, empty, pageHeader, stats } from "../components/layout.js";
 import { live } from "../components/live.js";
@@ -11,6 +12,7 @@ import { table } from "../components/table.js";
 import { get } from "../lib/api.js";
 import { h, text } from "../lib/dom.js";
 import { UNKNOWN, bytes, count, rate, sentence } from "../lib/format.js";
+import { session } from "../lib/session.js";
 
 /** @import { Broker } from "../components/broker.js" */
 /** @import { Finding } from "../components/findings.js" */
@@ -56,6 +58,7 @@ const BROKERS = {
 const QUORUM = {
   label: "Controller quorum",
   key: (row) => row.id,
+  keepsColumns: true,
   columns: [
     { label: "Node", cell: (row) => row.id },
     { label: "Role", cell: (row) => row.role },
@@ -72,6 +75,7 @@ const QUORUM = {
 /** @type {import("../lib/router.js").View} */
 export default (page) => [
   pageHeader({ title: "Overview" }),
+  session.hasConnect && failedConnectors(page),
   live(page, () => get("/api/overview", {}, page.signal), render),
 ];
 
@@ -103,12 +107,11 @@ function render(overview) {
 
 /** @param {Overview} overview */
 function figures({ brokers, topicCount, partitionCount }) {
-  const upCount = brokers.filter((broker) => broker.state === "up").length;
   const disks = brokers.flatMap((broker) => broker.disks ?? []);
   const stored = disks.length > 0 ? disks.reduce((sum, disk) => sum + disk.logBytes, 0) : null;
   const isComplete = brokers.every((broker) => broker.disks);
   return stats([
-    { label: "Brokers up", value: upCount, note: `of ${brokers.length}` },
+    brokersUp(brokers),
     { label: "Topics", value: count(topicCount) },
     { label: "Partitions", value: count(partitionCount) },
     { label: "Stored", value: bytes(stored), note: isComplete ? "all replicas" : "incomplete" },

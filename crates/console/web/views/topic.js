@@ -3,19 +3,20 @@
 import { electLeadersButton, moveReplicasButton, partitionColumns } from "../changes/replicas.js";
 import { addPartitionsButton, deleteTopicButton } from "../changes/topics.js";
 import { brokerLink } from "../components/broker.js";
-import { sparkline } from "../components/chart.js";
 import { stats } from "../components/layout.js";
 import { live } from "../components/live.js";
 import { pagedTable } from "../components/table.js";
-import { RECORDS_HINT, SIZE_HINT, healthBadge, topicHeader } from "../components/topic.js";
-import { get } from "../lib/api.js";
-import { h } from "../lib/dom.js";
-import { bytes, count, countOf, rate } from "../lib/format.js";
+import { VOLUME_COLUMNS, healthBadge, recordRate, topicHeader } from "../components/topic.js";
+import { get, url } from "../lib/api.js";
+import { h, patch } from "../lib/dom.js";
+import { bytes, count, countOf } from "../lib/format.js";
+
+/** @import { Health, Topic } from "../components/topic.js" */
 
 /**
  * @typedef {object} Partition
  * @property {number} index
- * @property {import("../components/topic.js").Health} health
+ * @property {Health} health
  * @property {number | null} leader
  * @property {number[]} replicas
  * @property {number[]} isr
@@ -31,7 +32,12 @@ const PARTITIONS = {
   key: (row) => row.index,
   columns: [
     { label: "Partition", sort: "index", cell: (row) => row.index },
-    { label: "State", sort: "health", cell: (row) => healthBadge(row.health) },
+    {
+      label: "State",
+      sort: "health",
+      cell: ({ health, isr, replicas }) =>
+        healthBadge({ health, isSettled: isr.length === replicas.length }),
+    },
     {
       label: "Leader",
       sort: "leader",
@@ -40,48 +46,43 @@ const PARTITIONS = {
     { label: "Replicas", hint: "The first is the preferred leader", cell: replicaList },
     { label: "Start offset", numeric: true, cell: (row) => count(row.startOffset) },
     { label: "End offset", numeric: true, cell: (row) => count(row.endOffset) },
-    {
-      label: "Records",
-      sort: "records",
-      numeric: true,
-      hint: RECORDS_HINT,
-      cell: (row) => count(row.recordCount),
-    },
-    {
-      label: "Size",
-      sort: "size",
-      numeric: true,
-      hint: SIZE_HINT,
-      cell: (row) => bytes(row.sizeBytes),
-    },
+    ...VOLUME_COLUMNS,
   ],
 };
 
 /** @type {import("../lib/router.js").View} */
 export default (page) => {
   const topic = page.params.get("topic") ?? "";
-  const actions = [
-    addPartitionsButton(topic),
-    moveReplicasButton({ topic }),
-    electLeadersButton(topic),
-    deleteTopicButton(topic),
-  ];
+  const actions = h("div", { class: "actions" });
   const spec = { ...PARTITIONS, columns: [...PARTITIONS.columns, ...partitionColumns(topic)] };
   const load = () => get("/api/topic", page.params, page.signal);
-  return [
-    topicHeader(topic, actions),
-    live(page, load, (list) => [figures(list.topic), pagedTable(page, spec, list)]),
-  ];
+  const content = live(page, load, (list) => {
+    patch(actions, buttons(list.topic));
+    return [figures(list.topic), pagedTable(page, spec, list)];
+  });
+  return [topicHeader(topic, actions), content];
 };
 
-/** @param {import("../components/topic.js").Topic} topic */
-function figures({ partitionCount, replicationFactor, recordCount, sizeBytes, rates }) {
-  const note = `× ${countOf(replicationFactor, "replica")}`;
+/** @param {Topic} topic */
+function buttons({ name, isInternal, partitionCount }) {
+  return [
+    !isInternal && addPartitionsButton(name, partitionCount),
+    moveReplicasButton({ topic: name }),
+    electLeadersButton(name),
+    !isInternal && deleteTopicButton(name),
+  ];
+}
+
+/** @param {Topic} topic */
+function figures(topic) {
+  const { name, partitionCount, replicationFactor, recordCount, sizeBytes } = topic;
+  const map = { href: url("/map", { topic: name }), title: "Show the replica map" };
+  const note = h("a", map, `× ${countOf(replicationFactor, "replica")}`);
   return stats([
     { label: "Partitions", value: count(partitionCount), note },
     { label: "Records", value: count(recordCount) },
     { label: "Size", value: bytes(sizeBytes) },
-    { label: "Records/s", value: [rate(rates.at(-1)), sparkline(rates)] },
+    { label: "Records/s", value: recordRate(topic) },
   ]);
 }
 

@@ -2,13 +2,12 @@
 
 import { createTopicButton } from "../changes/topics.js";
 import { tag } from "../components/badge.js";
-import { sparkline } from "../components/chart.js";
 import { empty, pageHeader } from "../components/layout.js";
-import { live } from "../components/live.js";
-import { filterBox, pagedTable } from "../components/table.js";
-import { RECORDS_HINT, SIZE_HINT, healthBadge, topicLink } from "../components/topic.js";
-import { get } from "../lib/api.js";
-import { bytes, count, rate } from "../lib/format.js";
+import { filterBox, liveTable } from "../components/table.js";
+import { VOLUME_COLUMNS, healthBadge, recordRate, topicLink } from "../components/topic.js";
+import { url } from "../lib/api.js";
+import { count } from "../lib/format.js";
+import { navigate } from "../lib/router.js";
 
 /** @import { Topic } from "../components/topic.js" */
 
@@ -23,7 +22,7 @@ const TOPICS = {
       wrap: true,
       cell: (row) => [topicLink(row.name), row.isInternal && tag("internal")],
     },
-    { label: "State", sort: "health", cell: (row) => healthBadge(row.health) },
+    { label: "State", sort: "health", cell: healthBadge },
     {
       label: "Partitions",
       sort: "partitions",
@@ -31,38 +30,22 @@ const TOPICS = {
       cell: (row) => count(row.partitionCount),
     },
     { label: "Replicas", sort: "replication", numeric: true, cell: (row) => row.replicationFactor },
-    {
-      label: "Records",
-      sort: "records",
-      numeric: true,
-      hint: RECORDS_HINT,
-      cell: (row) => count(row.recordCount),
-    },
-    {
-      label: "Size",
-      sort: "size",
-      numeric: true,
-      hint: SIZE_HINT,
-      cell: (row) => bytes(row.sizeBytes),
-    },
-    {
-      label: "Records/s",
-      sort: "rate",
-      numeric: true,
-      cell: (row) => [rate(row.rates.at(-1)), sparkline(row.rates)],
-    },
+    ...VOLUME_COLUMNS,
+    { label: "Records/s", sort: "rate", numeric: true, cell: recordRate },
   ],
 };
 
 /** @type {import("../lib/router.js").View} */
 export default (page) => {
-  const load = () => get("/api/topics", page.params, page.signal);
-  const none = () => empty("No topics", "The cluster has no topic that you may describe.");
+  const none = () => empty("No topics", "None has been created yet, or your ACLs hide them.");
   return [
     pageHeader({
       title: "Topics",
-      actions: [filterBox(page, "Filter topics"), createTopicButton()],
+      actions: [
+        filterBox(page, "Filter topics"),
+        createTopicButton((topic) => navigate(url("/topic", { topic }))),
+      ],
     }),
-    live(page, load, (list) => pagedTable(page, { ...TOPICS, empty: none() }, list)),
+    liveTable(page, "/api/topics", TOPICS, none),
   ];
 };

@@ -2,10 +2,8 @@
 
 import { badge } from "../components/badge.js";
 import { empty, pageHeader } from "../components/layout.js";
-import { live } from "../components/live.js";
-import { filterBox, pagedTable } from "../components/table.js";
-import { topicLink } from "../components/topic.js";
-import { get } from "../lib/api.js";
+import { filterBox, liveTable } from "../components/table.js";
+import { offsetLink, topicLink } from "../components/topic.js";
 import { h, text } from "../lib/dom.js";
 import { UNKNOWN, count, duration } from "../lib/format.js";
 
@@ -39,7 +37,7 @@ const TRANSACTIONS = {
     { label: "Open for", sort: "start", hint: "The age and the timeout", cell: age },
     { label: "Topic", sort: "partition", wrap: true, cell: (row) => topicLink(row.topic) },
     { label: "Partition", numeric: true, cell: (row) => row.partition },
-    { label: "From offset", numeric: true, cell: (row) => count(row.startOffset) },
+    { label: "From offset", numeric: true, cell: (row) => offsetLink(row, row.startOffset) },
     {
       label: "Blocked",
       sort: "blocked",
@@ -52,7 +50,6 @@ const TRANSACTIONS = {
 
 /** @type {import("../lib/router.js").View} */
 export default (page) => {
-  const load = () => get("/api/transactions", page.params, page.signal);
   const none = () =>
     empty("No open transactions", "A transaction is listed from its first record.");
   return [
@@ -61,13 +58,16 @@ export default (page) => {
       subtitle: "A read_committed consumer cannot read past the start of an open transaction.",
       actions: filterBox(page, "Filter by id or topic"),
     }),
-    live(page, load, (list) => pagedTable(page, { ...TRANSACTIONS, empty: none() }, list)),
+    liveTable(page, "/api/transactions", TRANSACTIONS, none),
   ];
 };
 
 /** @param {Transaction} transaction */
 function stateBadge({ isHanging, state }) {
-  if (isHanging) return badge("critical", "Hanging");
+  if (isHanging) {
+    const link = { href: "/", title: "The overview has the command that aborts it" };
+    return h("a", link, badge("critical", "Hanging"));
+  }
   return state ? badge("info", text(state)) : badge("neutral", "Unknown");
 }
 
