@@ -10,7 +10,7 @@ from acl_sets import SUPER_USER, Acl, acl_filter, creation
 from node import CLUSTER_ID
 from outcome import error_codes
 from server import BROKER, CONSUMER_GROUP, CONTROLLER, DOOMED_TOPIC, EXISTING, UNKNOWN_TOPIC
-from wire import batch, encode_request
+from wire_format import batch, encode_request
 
 # `is_open`: the request needs no ACL. `undo` gets the server and the response.
 Request = namedtuple(

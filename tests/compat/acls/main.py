@@ -14,7 +14,7 @@ from outcome import outcome
 from sequences import sequences
 from tool import transcript
 from waiting import Failure
-from wire import versions
+from wire_format import versions
 
 FULL_CELL_COUNT_MIN = 20_000
 SHOWN_DIFFERENCES_MAX = 30

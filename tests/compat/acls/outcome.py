@@ -1,6 +1,6 @@
 """The part of a response that authorisation decides: error codes, and which entries it has."""
 
-from wire import NO_ID
+from wire_format import NO_ID
 
 KEPT = {
     *("Name", "Topic", "TopicName", "GroupId", "TransactionalId", "Key", "ResourceName", "User"),

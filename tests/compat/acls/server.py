@@ -10,7 +10,7 @@ from cluster import free_ports
 from node import PLAIN_MODULE, STANDARD_AUTHORIZER, formatted_node, prefixed
 from outcome import error_codes
 from waiting import Failure, NotYet, until
-from wire import Connection, batch
+from wire_format import Connection, batch
 
 BROKER, CONTROLLER = LISTENERS = ["BROKER", "CONTROLLER"]
 USERS = ["node", "admin", "alice", "bob"]

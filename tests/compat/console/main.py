@@ -19,16 +19,20 @@ from console_nodes import ConsoleNodes
 
 HERE = Path(__file__).resolve().parent
 OPTIONS = ("kafka", "long", "screenshots")
+LONG_FILES = ("incidents.test.js",)
 
 
 def main(klamm: Path, scratch: Path, words: list[str]) -> int:
     chromium = prepare_chromium()
     files = [HERE / f"{word}.test.js" for word in words if word not in OPTIONS]
+    files = files or [it for it in sorted(HERE.glob("*.test.js")) if "long" in words or it.name not in LONG_FILES]
     server = "kafka" if "kafka" in words else "klamm"
     with ConsoleNodes(klamm, scratch, [server] * 3) as nodes:
         bootstrap = nodes.addresses("PLAINTEXT")
         nodes.wait_until_ready()
-        worker = Worker(klamm, scratch, "worker", {"bootstrap.servers": bootstrap}, standalone=[])
+        # A failed task must stay failed while a test looks at it.
+        settings = {"bootstrap.servers": bootstrap, "klamm.auto.restart.enable": "false"}
+        worker = Worker(klamm, scratch, "worker", settings, standalone=[])
         with worker, serve(Actions(nodes, worker, server)) as actions_url:
             fixture = {
                 "klamm": klamm,
@@ -44,7 +48,7 @@ def main(klamm: Path, scratch: Path, words: list[str]) -> int:
             }
             command = ["node", "--test", "--test-concurrency=1", "--test-reporter=spec"]
             environment = os.environ | {"CONSOLE_FIXTURE": json.dumps(fixture, default=str)}
-            return subprocess.call([*command, *(files or sorted(HERE.glob("*.test.js")))], env=environment)
+            return subprocess.call([*command, *files], env=environment)
 
 
 if __name__ == "__main__":

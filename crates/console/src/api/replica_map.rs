@@ -10,6 +10,7 @@ use axum::Json;
 use axum::extract::Query;
 use serde::Deserialize;
 use serde_json::{Value, json};
+use tools::cluster::quorum::QuorumState;
 
 use crate::cluster::nodes::{BrokerState, brokers};
 use crate::cluster::topics::is_internal;
@@ -47,8 +48,10 @@ pub(super) async fn describe(
     let timeline = &*lock(&caller.timeline);
     let map = ReplicaMap { topology: &topology, details: &details, timeline, live_brokers };
     let (topics, mut counts) = (map.topics(), BTreeMap::<_, usize>::new());
+    let mut moving_count = 0;
     for partition in topics.iter().flat_map(|topic| &topic.partitions) {
         *counts.entry(partition.status.health).or_default() += 1;
+        moving_count += usize::from(!partition.status.is_settled);
     }
     let mut arguments = vec!["--describe"];
     let page = match &query.topic {
@@ -68,6 +71,8 @@ pub(super) async fn describe(
         "nodes": nodes,
         "controller": details.snapshot.quorum.active().map(|quorum| quorum.leader_id),
         "partitionCounts": counts,
+        "movingCount": moving_count,
+        "isQuorumLost": matches!(details.snapshot.quorum, QuorumState::Missing),
         "isStale": caller.monitor.subscribe().borrow().error.is_some(),
         "timeline": timeline,
         "nowMs": caller.clients.cluster.wall_ms(),

@@ -7,7 +7,6 @@ import { icon } from "./icon.js";
 
 /** @import { Child } from "../lib/dom.js" */
 /** @typedef {{ label: string, href: string }} Link */
-/** @typedef {{ node: number, message: string }} Gap */
 
 /**
  * The title also becomes that of the browser tab.
@@ -76,19 +75,6 @@ export function notice(tone, ...children) {
 /** @param {unknown} error */
 export function failure(error) {
   return notice("critical", text(sentence(error instanceof Error ? error.message : String(error))));
-}
-
-/**
- * Names the brokers whose figures are missing.
- * @param {Gap[]} missing
- */
-export function gaps(missing) {
-  const lines = [...Map.groupBy(missing, (gap) => gap.message)].map(([message, alike]) => {
-    const ids = alike.map((gap) => gap.node).join(", ");
-    const subject = `No figures from ${alike.length > 1 ? "brokers" : "broker"} ${ids}. `;
-    return h("p", null, h("strong", null, subject), text(sentence(message)));
-  });
-  return lines.length > 0 && notice("warning", lines);
 }
 
 /**

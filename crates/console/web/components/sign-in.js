@@ -1,11 +1,15 @@
 // The sign-in: the token of the printed address and, on a SASL cluster, a user name and password.
 
 import { post } from "../lib/api.js";
+import { BASE } from "../lib/base.js";
 import { h, patch } from "../lib/dom.js";
 import { loadSession, session } from "../lib/session.js";
 import { field } from "./dialog.js";
 import { failure } from "./layout.js";
 import { brand } from "./shell.js";
+
+/** Tabs share the cookie, so one sign-in serves all that are waiting. */
+const signIns = new BroadcastChannel(`sign-in${BASE}`);
 
 /** Resolves when there is a session. */
 export async function signIn() {
@@ -23,6 +27,8 @@ async function open(body) {
   await post("/api/session", body);
   await loadSession();
   if (!session.isSignedIn) throw new Error("the browser rejects the console's cookie");
+  signIns.onmessage = null;
+  signIns.postMessage(null);
 }
 
 /**
@@ -42,7 +48,7 @@ function ask(token, error) {
   const button = h("button", { class: "primary" }, "Sign in");
   const advice = session.needsCredentials
     ? "Use your Kafka credentials. Your ACLs decide what you can see and change."
-    : "Open the address that the console printed when it started, or paste it here.";
+    : "Open the address that the console printed at its latest start, or paste it here.";
   const form = h(
     "form",
     { class: "card stack" },
@@ -58,6 +64,7 @@ function ask(token, error) {
   );
   document.body.replaceChildren(h("main", { class: "sign-in" }, brand(), form));
   form.querySelector("input")?.focus();
+  signIns.onmessage = () => location.reload();
   return new Promise((resolve) => {
     form.onsubmit = async (event) => {
       event.preventDefault();

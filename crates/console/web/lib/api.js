@@ -5,8 +5,8 @@ import { BASE } from "./base.js";
 /** @typedef {Record<string, string | number | boolean | null | undefined>} Params */
 /** @typedef {{ event: string, data: any }} ServerEvent */
 
-/** Of a browser's six connections to a server, one carries updates and two stay free. */
-const STREAM_COUNT_MAX = 3;
+/** Of a browser's six HTTP/1.1 connections to a server, one carries updates and one stays free. */
+const STREAM_COUNT_MAX = 4;
 const STREAM_WAIT_MS = 2000;
 /** @type {Record<number, string>} The meaning of a status in a proxy's own response. */
 const PROXY_ERRORS = {
@@ -85,11 +85,13 @@ export async function request(address, options) {
  * @returns {AsyncGenerator<ServerEvent>}
  */
 export async function* stream(path, params, signal, body) {
-  const release = await reserveConnection();
+  // Following never ends, so it leaves a connection for searches.
+  const lockCount = STREAM_COUNT_MAX - (path.endsWith("/follow") ? 1 : 0);
+  const release = isMultiplexed() ? null : await reserveConnection(lockCount);
   try {
     yield* events(url(path, params), signal, body && posting(body));
   } finally {
-    release();
+    release?.();
   }
 }
 
@@ -130,13 +132,20 @@ function posting(body) {
   return { method: "POST", headers, body: JSON.stringify(body) };
 }
 
+/** Whether a proxy serves the console with HTTP/2 or HTTP/3. */
+function isMultiplexed() {
+  const [entry] = performance.getEntriesByType("navigation");
+  return entry instanceof PerformanceResourceTiming && /^h[23]/.test(entry.nextHopProtocol);
+}
+
 /**
- * Takes the first free one of the locks that all tabs share, and returns its release.
+ * Takes the last free one of the locks that all tabs share, and returns its release.
+ * @param {number} lockCount
  * @returns {Promise<() => void>}
  */
-function reserveConnection() {
+function reserveConnection(lockCount) {
   const signal = AbortSignal.timeout(STREAM_WAIT_MS);
-  const busy = `${STREAM_COUNT_MAX} other tabs are reading records; stop one of them, and try again`;
+  const busy = `${lockCount} other tabs are reading records; stop one of them, and try again`;
   return new Promise((resolve, reject) => {
     let isSettled = false;
     const hold = () => {
@@ -144,8 +153,8 @@ function reserveConnection() {
       isSettled = true;
       return new Promise((release) => resolve(() => release(null)));
     };
-    const names = Array.from({ length: STREAM_COUNT_MAX }, (_, index) => `stream-${index}`);
-    const requests = names.map((name) => navigator.locks.request(name, { signal }, hold));
+    const names = Array.from({ length: lockCount }, (_, index) => `stream-${index}`);
+    const requests = names.reverse().map((name) => navigator.locks.request(name, { signal }, hold));
     Promise.any(requests).catch(() => reject(new ApiError(busy)));
   });
 }

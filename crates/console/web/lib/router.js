@@ -3,7 +3,7 @@
 import { url } from "./api.js";
 import { BASE, localPath } from "./base.js";
 import { h } from "./dom.js";
-import { refresh } from "./updates.js";
+import { onUpdate, refresh } from "./updates.js";
 
 /**
  * @typedef {object} Page One visit of a view.
@@ -40,7 +40,7 @@ export function startRouter(routes, outlet, markSection) {
     const module = await route.load().catch(() => null);
     if (page.signal.aborted) return;
     for (const dialog of document.querySelectorAll("dialog")) dialog.close();
-    const content = module?.default(page) ?? h("p", null, "Loading failed. Reload the page.");
+    const content = module?.default(page) ?? reloadWhenConnected(page);
     outlet.replaceChildren(h("div", { class: "stack" }, content));
     const heading = outlet.querySelector("h1");
     document.title = heading ? `${heading.textContent} · Klamm` : "Klamm";
@@ -74,6 +74,21 @@ function newPage(signal) {
       refresh();
     },
   };
+}
+
+/**
+ * A browser never retries a module that has failed to load, so only a new page can show the view.
+ * @param {Page} page
+ */
+function reloadWhenConnected({ signal }) {
+  let wasDisconnected = false;
+  onUpdate(({ isDisconnected = false }) => {
+    if (wasDisconnected && !isDisconnected) location.reload();
+    wasDisconnected = isDisconnected;
+  }, signal);
+  refresh();
+  const reload = h("button", { onclick: () => location.reload() }, "Reload");
+  return h("div", { class: "card empty" }, "This view could not be loaded.", reload);
 }
 
 /** @param {MouseEvent} event */

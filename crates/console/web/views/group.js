@@ -1,9 +1,9 @@
 // A group: its lag in time and in records, its partitions, its members and its rebalances.
 
-import { resetOffsetsButton } from "../changes/offsets.js";
+import { resetOffsetsButton, skipColumns } from "../changes/offsets.js";
 import { badge, tag } from "../components/badge.js";
 import { brokerLink } from "../components/broker.js";
-import { chart } from "../components/chart.js";
+import { chart, meter } from "../components/chart.js";
 import {
   LAG_COLUMNS,
   forecastBadge,
@@ -16,7 +16,7 @@ import { card, empty, notice, pageHeader, stats } from "../components/layout.js"
 import { live } from "../components/live.js";
 import { REBALANCES, causeLabel } from "../components/rebalances.js";
 import { pagedTable } from "../components/table.js";
-import { topicLink } from "../components/topic.js";
+import { offsetLink, topicLink } from "../components/topic.js";
 import { get, url } from "../lib/api.js";
 import { localPath } from "../lib/base.js";
 import { h, plain, text } from "../lib/dom.js";
@@ -71,7 +71,11 @@ const PARTITIONS = {
       cell: ({ memberId, clientId }) =>
         memberId ? h("span", { title: plain(memberId) }, text(clientId || memberId)) : UNKNOWN,
     },
-    { label: "Committed offset", numeric: true, cell: (row) => count(row.committedOffset) },
+    {
+      label: "Committed offset",
+      numeric: true,
+      cell: (row) => offsetLink(row, row.committedOffset),
+    },
     { label: "End offset", numeric: true, cell: (row) => count(row.endOffset) },
     ...LAG_COLUMNS,
   ],
@@ -136,11 +140,28 @@ function content(page, tab, list) {
   const none = empty("No partitions", "The group has no assignment and no committed offset.");
   const denied =
     "Lag in time needs Read permission on the topic. Without it, markers count as lag.";
+  const columns = [
+    ...PARTITIONS.columns,
+    shareColumn(group),
+    ...skipColumns(page.params.get("id") ?? ""),
+  ];
   return [
     group.isReadDenied && notice("info", denied),
     list.total > 0 && curves(group),
-    pagedTable(page, { ...PARTITIONS, empty: none }, list),
+    pagedTable(page, { ...PARTITIONS, columns, empty: none }, list),
   ];
+}
+
+/**
+ * Makes a partition that is stuck stand out.
+ * @param {Group} group
+ */
+function shareColumn(group) {
+  const cell = (/** @type {Partition} */ { lag }) => {
+    const share = Number(lag?.records) / Number(group.lag?.records);
+    return Number.isFinite(share) ? meter(share) : UNKNOWN;
+  };
+  return { label: "Share of lag", numeric: true, cell };
 }
 
 /** @param {Group} group */

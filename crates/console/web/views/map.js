@@ -4,7 +4,7 @@ import { electLeadersButton, moveReplicasButton } from "../changes/replicas.js";
 import { createTopicButton } from "../changes/topics.js";
 import { brokersUp } from "../components/broker.js";
 import { commandBox } from "../components/command.js";
-import { card, empty, pageHeader, stats } from "../components/layout.js";
+import { card, empty, notice, pageHeader, stats } from "../components/layout.js";
 import { live } from "../components/live.js";
 import { replicaGrid } from "../components/replica-grid.js";
 import { legend } from "../components/replica.js";
@@ -20,6 +20,8 @@ import { count } from "../lib/format.js";
  * @property {import("../components/broker.js").Broker[]} nodes
  * @property {number | null} controller
  * @property {Partial<Record<import("../components/topic.js").Health, number>>} partitionCounts
+ * @property {number} movingCount
+ * @property {boolean} isQuorumLost
  * @property {boolean} isStale
  * @property {import("../components/timeline.js").Timeline} timeline
  * @property {number} nowMs
@@ -60,14 +62,19 @@ function render(page, map) {
     map.total > map.limit && pager(page, map),
   );
   return [
-    !cluster.isStale && figures(cluster),
+    !cluster.isStale && [cluster.isQuorumLost && quorumNotice(), figures(cluster)],
     h("div", { class: cluster.isStale ? "map stale" : "map", style }, grid, timelineCard(cluster)),
     command && commandBox(command),
   ];
 }
 
+function quorumNotice() {
+  const title = h("strong", null, "There is no active controller. ");
+  return notice("critical", title, "Leaders cannot fail over, and the ISRs below may be stale.");
+}
+
 /** @param {Cluster} cluster */
-function figures({ nodes, partitionCounts }) {
+function figures({ nodes, partitionCounts, movingCount }) {
   const { inSync = 0, underReplicated = 0, underMinIsr = 0, offline = 0 } = partitionCounts;
   const total = inSync + underReplicated + underMinIsr + offline;
   /** @type {(tone: string, value: number) => HTMLElement} */
@@ -75,6 +82,7 @@ function figures({ nodes, partitionCounts }) {
   return stats([
     brokersUp(nodes),
     { label: "Partitions in sync", value: count(inSync), note: `of ${count(total)}` },
+    { label: "Moving", value: problem("info", movingCount) },
     { label: "Under-replicated", value: problem("warning", underReplicated) },
     { label: "Below min ISR", value: problem("critical", underMinIsr) },
     { label: "Offline", value: problem("critical", offline) },
