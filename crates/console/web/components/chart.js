@@ -12,6 +12,7 @@ import { time } from "../lib/format.js";
 export function chart({ label, points, format }) {
   const values = points.flatMap(([, value]) => value ?? []);
   if (values.length < 2) return h("div", { class: "chart waiting" }, "Waiting for samples…");
+  points = points.slice(points.findIndex(([, value]) => value !== null));
   const [start, end] = [points[0][0], points[points.length - 1][0]];
   const peak = Math.max(...values);
 
