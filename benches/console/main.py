@@ -28,8 +28,8 @@ GROUP_PARTITIONS = 10
 
 
 class BenchActions(GroupActions):
-    def cpu_seconds_per_broker(self) -> float:
-        return cpu_seconds(list(self.nodes.processes.values())) / len(IDS)
+    def broker_cpu_seconds(self) -> list[float]:
+        return [cpu_seconds([process]) for process in self.nodes.processes.values()]
 
     def fill(self, count: int) -> None:
         """Creates `count` partitions with a record each, and as many groups that have not read it."""

@@ -16,9 +16,26 @@ import {
 } from "../../tests/compat/console/cluster.js";
 
 const REPEAT_COUNT = 5;
-const TAB_COUNT = 10;
+const ORDER_BYTES = 1000;
 const FOLLOWED_PER_SECOND = 50_000;
 const FRAME = { polling: "raf" };
+const TABS = [
+  "/",
+  "/map",
+  "/topics",
+  "/topic?topic=topic-0",
+  "/groups",
+  "/group?id=group-0",
+  "/transactions",
+  "/topic/records?topic=orders&start=live",
+  "/topic/records?topic=orders&q=no-such-text",
+];
+/** No order meets these conditions. */
+const SEARCHES = {
+  text_s: { part: "any", operator: "contains", operand: "no-such-text" },
+  regex_s: { part: "value", operator: "matches", operand: String.raw`\b\w+@example\.(org|net)\b` },
+  json_s: { part: "value", name: "items[*].price", operator: "gt", operand: "100" },
+};
 
 test(fixture.scenario, async (t) => {
   const figures = await { small, large, records }[fixture.scenario](t);
@@ -45,45 +62,62 @@ async function large(t) {
 
 async function cluster(t, groupCount) {
   await tool("topics", "--create", "--topic", "watched", "--replica-assignment", "1:2:3");
-  const idlePercent = await brokerCpuPercent();
+  await createOrders(groupCount * 5);
+  const seconds = fixture.seconds * (fixture.scenario === "large" ? 4 : 1);
+  // From the start, so that it includes the first poll of all groups.
+  const measuring = brokerCpuPercents(seconds);
   const server = await startConsole();
   const page = await open(t, server);
-  const paint = await page.waitForFunction(
-    () => performance.getEntriesByName("first-contentful-paint")[0]?.startTime,
-  );
-  const paint_ms = await paint.jsonValue();
-  await page.locator("tbody tr").first().waitFor();
-  const cpu_percent = Math.max(0, (await brokerCpuPercent()) - idlePercent);
-  const lists = [];
-  for (const path of ["/topics", "/groups", "/map", "/transactions"])
-    lists.push(await listMs(page, path));
-  const listed = await page.evaluate(async () => (await fetch("/api/groups")).json());
-  assert.equal(listed.total, groupCount);
-  const leader_ms = await leaderMs(page);
-  return {
-    paint_ms,
-    cpu_percent,
-    list_ms: Math.max(...lists),
-    leader_ms,
+  await appearance(page, "tbody tr");
+  const busy = await measuring;
+  const figures = {
+    ...(await firstVisits(t, server)),
+    list_ms: await slowestListMs(page, groupCount),
+    leader_ms: await leaderMs(page),
     resident_mib: await tabsMib(page, server),
   };
+  await page.context().close();
+  await server.kill();
+  // Last, because the brokers may still be busy just after the topics were created.
+  const idle = await brokerCpuPercents(fixture.seconds);
+  return { ...figures, cpu_percent: Math.max(0, ...busy.map((it, index) => it - idle[index])) };
 }
 
-async function brokerCpuPercent() {
-  // Long enough to include the slowest poller of the console.
-  const seconds = fixture.seconds * (fixture.scenario === "large" ? 8 : 2);
-  const before = await act("cpu_seconds_per_broker");
+async function brokerCpuPercents(seconds) {
+  const before = await act("broker_cpu_seconds");
   await setTimeout(seconds * 1000);
-  return (100 * ((await act("cpu_seconds_per_broker")) - before)) / seconds;
+  const after = await act("broker_cpu_seconds");
+  return after.map((it, index) => (100 * (it - before[index])) / seconds);
 }
 
-async function listMs(page, path) {
-  const startMs = Date.now();
-  await page.evaluate((href) => {
-    document.querySelector("h1").closest(".stack").remove();
-    document.querySelector(`nav a[href="${href}"]`).click();
-  }, path);
-  return (await appearance(page, "main .card")) - startMs;
+/** The median times to the first paint and to the overview's data, with an empty cache. */
+async function firstVisits(t, server) {
+  const [paints, overviews] = [[], []];
+  for (let index = 0; index < REPEAT_COUNT; index++) {
+    const page = await open(t, server);
+    const shownMs = await appearance(page, "tbody tr");
+    overviews.push(shownMs - (await page.evaluate(() => performance.timeOrigin)));
+    const paint = () => performance.getEntriesByName("first-contentful-paint")[0]?.startTime;
+    paints.push(await (await page.waitForFunction(paint)).jsonValue());
+    await page.context().close();
+  }
+  return { paint_ms: median(paints), overview_ms: median(overviews) };
+}
+
+async function slowestListMs(page, groupCount) {
+  const texts = { topics: "topic-0", groups: "group-", map: "topic-0", transactions: "", acls: "" };
+  const times = [];
+  for (const [name, text] of Object.entries(texts)) {
+    const startMs = await page.evaluate((href) => {
+      document.querySelector("h1").closest(".stack").remove();
+      document.querySelector(`nav a[href="${href}"]`).click();
+      return Date.now();
+    }, `/${name}`);
+    times.push((await appearance(page, "main:has(.card)", text)) - startMs);
+  }
+  const listed = await page.evaluate(async () => (await fetch("/api/groups")).json());
+  assert.equal(listed.total, groupCount);
+  return Math.max(...times);
 }
 
 /** The longest time from the start of a leader election until the map shows its result. */
@@ -97,6 +131,8 @@ async function leaderMs(page) {
       JSON.stringify({ version: 1, partitions: [{ topic: "watched", partition: 0, replicas }] }),
     );
     await tool("reassign-partitions", "--execute", "--reassignment-json-file", plan);
+    // Spreads the elections over the interval between two polls.
+    await setTimeout(index * 130);
     const startMs = Date.now();
     const shown = appearance(page, `[data-node="${replicas[0]}"] [data-role="leader"]`);
     await tool(
@@ -113,29 +149,29 @@ async function leaderMs(page) {
   return Math.max(...times);
 }
 
+/** The peak of the console's resident memory, after nine more tabs were opened. */
 async function tabsMib(page, server) {
-  const paths = ["/", "/map", "/topics", "/groups", "/group?id=group-0"];
-  for (let index = 1; index < TAB_COUNT; index++) {
+  for (const path of TABS) {
     const tab = await page.context().newPage();
-    await tab.goto(paths[index % paths.length]);
-    await appearance(tab, "tbody tr");
+    await tab.goto(path);
+    await appearance(tab, "main .card");
   }
-  await setTimeout(fixture.seconds * 2000);
+  await setTimeout(fixture.seconds * 1000);
   const status = await readFile(`/proc/${server.pid}/status`, "utf8");
-  return /VmRSS:\s+(\d+)/.exec(status)[1] / 1024;
+  return /VmHWM:\s+(\d+)/.exec(status)[1] / 1024;
 }
 
 async function records(t) {
-  await tool("topics", "--create", "--topic", "searched", "--replica-assignment", "1,2,3,1,2,3");
+  await createOrders(fixture.records);
   await createTopic("followed", 3);
-  await load("searched", fixture.records, 1000, -1);
   const page = await open(t, await startConsole());
-  await visit(page, "/topic/records", { topic: "searched" });
-  await page.getByRole("searchbox").fill("no-such-text");
-  const startMs = Date.now();
-  await page.keyboard.press("Enter");
-  const search_s = ((await appearance(page, "main", "No matches")) - startMs) / 1000;
-  await see(page, `searched ${fixture.records.toLocaleString("en")} records`);
+  const figures = {};
+  for (const [name, condition] of Object.entries(SEARCHES)) {
+    const startMs = Date.now();
+    await visit(page, "/topic/records", { topic: "orders", where: JSON.stringify([condition]) });
+    figures[name] = ((await appearance(page, "main", "No matches")) - startMs) / 1000;
+    await see(page, `searched ${fixture.records.toLocaleString("en")} records`);
+  }
   const stop_ms = await stopMs(page);
 
   await visit(page, "/topic/records", { topic: "followed", start: "live" });
@@ -146,7 +182,7 @@ async function records(t) {
     await produce("followed", [`probe-${index}`]);
     times.push((await shown) - sentMs);
   }
-  return { search_s, stop_ms, record_ms: Math.max(...times), ...(await typing(page)) };
+  return { ...figures, stop_ms, record_ms: Math.max(...times), ...(await typing(page)) };
 }
 
 /** Repeats the search, and stops it after 50 ms. */
@@ -172,15 +208,33 @@ async function typing(page) {
     });
   });
   const [startMs, count] = [Date.now(), FOLLOWED_PER_SECOND * fixture.seconds];
-  const loaded = load("followed", count, 100, FOLLOWED_PER_SECOND).then(Date.now);
+  const loaded = load("followed", count, FOLLOWED_PER_SECOND, "--record-size", 100).then(Date.now);
   await see(page, /\d skipped/);
   await page.keyboard.type("x".repeat(fixture.seconds * 4), { delay: 170 });
   const per_s = (1000 * count) / ((await loaded) - startMs);
   return { key_ms: await page.evaluate(() => Math.max(...window.delays)), per_s };
 }
 
-function load(topic, count, size, perSecond) {
-  const workload = ["--num-records", count, "--record-size", size, "--throughput", perSecond];
+/** Creates a topic of JSON documents. */
+async function createOrders(count) {
+  const orders = Array.from({ length: 1000 }, (_, id) => {
+    const items = Array.from({ length: 12 }, (_, index) => ({
+      sku: `sku-${(id + index) * 7919}`,
+      name: "Grüner Tee",
+      quantity: index + 1,
+      price: ((id * index) % 10_000) / 100,
+    }));
+    const order = { id, items, customer: { email: `user${id}@example.com` }, note: "" };
+    order.note = "x".repeat(ORDER_BYTES - Buffer.byteLength(JSON.stringify(order)));
+    return JSON.stringify(order);
+  });
+  await writeFile(`${fixture.scratch}/orders.jsonl`, orders.join("\n"));
+  await tool("topics", "--create", "--topic", "orders", "--replica-assignment", "1,2,3,1,2,3");
+  await load("orders", count, -1, "--payload-file", "orders.jsonl");
+}
+
+function load(topic, count, perSecond, ...payload) {
+  const workload = ["--num-records", count, "--throughput", perSecond, ...payload];
   return klamm([
     "producer-perf-test",
     "--bootstrap-server",

@@ -35,7 +35,7 @@ pub(super) enum Chosen {
     Streams,
     /// Connect workers of Klamm and of Kafka, in rounds.
     Connect,
-    /// The web console in Chromium, in rounds.
+    /// The web console in Chromium.
     Console,
     /// Ensembles of Klamm and of Apache ZooKeeper, in rounds.
     ZooKeeper,
@@ -200,8 +200,9 @@ impl Options {
                 other => bail!("read arguments: `{other}` is unknown"),
             }
         }
-        // Each of them has many faults.
-        let usual = if options.chosen == Chosen::Failover { 1 } else { options.rounds };
+        // These repeat their measurements within a round.
+        let repeats = matches!(options.chosen, Chosen::Failover | Chosen::Console);
+        let usual = if repeats { 1 } else { options.rounds };
         options.rounds = rounds.unwrap_or(usual);
         ensure!(options.rounds > 0, "read --rounds: at least one is needed");
         options.check()?;

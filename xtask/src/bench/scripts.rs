@@ -34,9 +34,23 @@ pub(super) const CONNECT: Script = Script {
 pub(super) const CONSOLE: Script = Script {
     name: "console",
     scenarios: &[
-        ("small", &["start_ms", "paint_ms", "list_ms", "leader_ms", "resident_mib", "cpu_percent"]),
-        ("large", &["paint_ms", "list_ms", "leader_ms", "resident_mib", "cpu_percent"]),
-        ("records", &["search_s", "stop_ms", "record_ms", "key_ms", "per_s"]),
+        (
+            "small",
+            &[
+                "start_ms",
+                "paint_ms",
+                "overview_ms",
+                "list_ms",
+                "leader_ms",
+                "resident_mib",
+                "cpu_percent",
+            ],
+        ),
+        (
+            "large",
+            &["paint_ms", "overview_ms", "list_ms", "leader_ms", "resident_mib", "cpu_percent"],
+        ),
+        ("records", &["text_s", "regex_s", "json_s", "stop_ms", "record_ms", "key_ms", "per_s"]),
     ],
 };
 

@@ -309,16 +309,24 @@ pub(super) const TARGETS: &[Target] = &[
         outcome: |results| at_most(results, "console-large", "list_ms", 1000.0),
     },
     Target {
-        aim: "Console: a new leader appears within 1,000 ms",
-        outcome: |results| at_most(results, "console-small", "leader_ms", 1000.0),
+        aim: "Console: a new leader appears within 1,000 ms, among 10,000 partitions",
+        outcome: |results| at_most(results, "console-large", "leader_ms", 1000.0),
     },
     Target {
         aim: "Console: a new record appears within 1,000 ms",
         outcome: |results| at_most(results, "console-records", "record_ms", 1000.0),
     },
     Target {
-        aim: "Console: searches 1 GB within 10 s",
-        outcome: |results| at_most(results, "console-records", "search_s", 10.0),
+        aim: "Console: searches 1 GB for a text within 10 s",
+        outcome: |results| at_most(results, "console-records", "text_s", 10.0),
+    },
+    Target {
+        aim: "Console: searches 1 GB with a regular expression within 10 s",
+        outcome: |results| at_most(results, "console-records", "regex_s", 10.0),
+    },
+    Target {
+        aim: "Console: searches 1 GB by a JSON field within 10 s",
+        outcome: |results| at_most(results, "console-records", "json_s", 10.0),
     },
     Target {
         aim: "Console: stops a search within 200 ms",
@@ -329,12 +337,12 @@ pub(super) const TARGETS: &[Target] = &[
         outcome: |results| at_most(results, "console-records", "key_ms", 100.0),
     },
     Target {
-        aim: "Console: at most 64 MiB with ten tabs",
-        outcome: |results| at_most(results, "console-small", "resident_mib", 64.0),
+        aim: "Console: at most 64 MiB with ten tabs, 10,000 partitions and 10,000 groups",
+        outcome: |results| at_most(results, "console-large", "resident_mib", 64.0),
     },
     Target {
-        aim: "Console: at most 1 % of broker CPU for an open overview",
-        outcome: |results| at_most(results, "console-small", "cpu_percent", 1.0),
+        aim: "Console: at most 1 % of broker CPU for an open overview of that cluster",
+        outcome: |results| at_most(results, "console-large", "cpu_percent", 1.0),
     },
     Target {
         aim: "Connect: REST responds in a tenth of Java's time",

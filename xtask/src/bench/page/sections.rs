@@ -29,10 +29,11 @@ const fn plotted(name: &'static str, title: &'static str, decimals: usize) -> Me
 const CONSOLE_PAGES: &[Measure] = &[
     row("start_ms", "start until it responds, ms", 0),
     row("paint_ms", "first contentful paint, ms", 0),
+    row("overview_ms", "the overview has its data, ms", 0),
     row("list_ms", "slowest list, ms", 0),
     row("leader_ms", "a new leader is in the map, ms", 0),
-    row("resident_mib", "resident memory with ten tabs, MiB", 0),
-    row("cpu_percent", "CPU per broker for an open overview, % of a core", 2),
+    row("resident_mib", "peak resident memory with ten tabs, MiB", 0),
+    row("cpu_percent", "CPU of the busiest broker for an open overview, % of a core", 2),
 ];
 
 const CONNECT_MEMORY: Measure = row("resident_mib", "resident memory, MiB", 0);
@@ -634,25 +635,29 @@ pub(super) const SECTIONS: &[Section] = &[
         counted: "Three nodes, the console and headless Chromium share the machine. Partitions \
             have one replica, and each\ngroup lags on ten of them. A list counts from the click \
             until its rows are in the page. A new leader counts\nfrom the start of \
-            `leader-election`, the slowest of five. Broker CPU is the increase over an idle \
-            cluster.",
+            `leader-election`, the slowest of five. Start and first visit are medians of five, \
+            with an empty\nbrowser cache. One of the ten tabs searches records, and one follows a \
+            topic. Broker CPU is the increase over an\nidle cluster in the console's first 15 \
+            seconds.",
         measures: CONSOLE_PAGES,
     },
     Section {
         scenario: "console-large",
         title: "Console: 10,000 partitions and 10,000 groups",
-        counted: "The same with 100 topics of 100 partitions.",
+        counted: "The same with 100 topics of 100 partitions, and broker CPU in the first minute.",
         measures: CONSOLE_PAGES,
     },
     Section {
         scenario: "console-records",
         title: "Console: records",
-        counted: "A search for an absent text in a million uncompressed records of 1,000 bytes, in \
-            the page cache. A new record\ncounts from the start of `console-producer`, the slowest \
-            of five. A key press counts until the next frame,\nthe slowest of 60, while the page \
-            follows records of 100 bytes.",
+        counted: "Searches without a match in a million uncompressed JSON documents of 1,000 \
+            bytes, in the page cache. A new record\ncounts from the start of `console-producer`, \
+            the slowest of five. A key press counts until the next frame,\nthe slowest of 60, \
+            while the page follows records of 100 bytes.",
         measures: &[
-            row("search_s", "searching 1 GB, s", 1),
+            row("text_s", "searching 1 GB for a text, s", 1),
+            row("regex_s", "with a regular expression, s", 1),
+            row("json_s", "by `items[*].price > 100`, s", 1),
             row("stop_ms", "Stop is shown, ms", 0),
             row("record_ms", "a new record is in the page, ms", 0),
             row("key_ms", "key press while following, ms", 0),
