@@ -103,6 +103,7 @@ pub(crate) fn run(call: &Call, out: &mut dyn Output) -> Result<ExitCode> {
     let Some((values, _)) = CONTROL.read_with_operands(call, out)? else {
         return Ok(ExitCode::SUCCESS);
     };
+    server::c_library::conserve_memory();
     let variables = system::variables();
     let starter = Starter::recognise(&variables)?;
     server::install_log(&variables, out.objects().is_some())?;

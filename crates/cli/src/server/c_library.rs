@@ -25,20 +25,35 @@ pub(crate) fn apply_krb5_property() {
 /// requests, up to a mebibyte each, stay in the one of the thread that had them. Disk operations
 /// come with threads of their own, so a node of two processors kept six times what it used.
 #[cfg(target_env = "gnu")]
-#[expect(unsafe_code, reason = "the C library has no safe call for its settings")]
 pub(crate) fn share_heaps() {
     let processors = std::thread::available_parallelism().map_or(1, |count| count.get());
-    let heaps = i32::try_from(processors).unwrap_or(i32::MAX);
+    set_malloc_option(libc::M_ARENA_MAX, i32::try_from(processors).unwrap_or(i32::MAX));
+}
+
+/// Uses a single heap, and returns large buffers to the system when they are freed. Must be called
+/// before there are other threads.
+#[cfg(target_env = "gnu")]
+pub(crate) fn conserve_memory() {
+    set_malloc_option(libc::M_ARENA_MAX, 1);
+    // Unless it is set, glibc raises this threshold to the largest buffer that was freed.
+    set_malloc_option(libc::M_MMAP_THRESHOLD, 128 << 10);
+}
+
+#[cfg(target_env = "gnu")]
+#[expect(unsafe_code, reason = "the C library has no safe call for its settings")]
+fn set_malloc_option(option: i32, value: i32) {
     // SAFETY: `mallopt` takes two numbers and touches nothing of ours; there is no other thread.
-    let is_set = unsafe { libc::mallopt(libc::M_ARENA_MAX, heaps) };
-    if is_set == 0 {
-        tracing::warn!("share heaps: the C library refuses");
+    if unsafe { libc::mallopt(option, value) } == 0 {
+        tracing::warn!("set malloc option {option}: the C library refuses");
     }
 }
 
 /// Other C libraries have one heap for all.
 #[cfg(not(target_env = "gnu"))]
 pub(crate) fn share_heaps() {}
+
+#[cfg(not(target_env = "gnu"))]
+pub(crate) fn conserve_memory() {}
 
 /// The canonical name of a host, as `hostname --fqdn` prints it. Blocks during the lookup.
 #[expect(unsafe_code, reason = "the standard library does not return canonical names")]

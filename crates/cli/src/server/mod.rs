@@ -6,7 +6,7 @@ mod addresses;
 mod arguments;
 mod background;
 mod bootstrap_servers;
-mod c_library;
+pub(crate) mod c_library;
 mod catching_up;
 pub(crate) mod cluster;
 pub(crate) mod consoles;
