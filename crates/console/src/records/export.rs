@@ -3,11 +3,13 @@
 //! Invariant: the stream ends normally only after every selected offset was read. After a failure
 //! it writes the error as its last line and fails, so that the download fails too.
 
+use std::collections::BTreeMap;
 use std::io;
 use std::time::Duration;
 
 use futures_util::{Stream, StreamExt, stream};
 
+use super::chunk::Chunk;
 use super::filter::Filter;
 use super::formats::Format;
 use super::page::FetchPart;
@@ -18,8 +20,12 @@ use crate::error::{ApiError, Result};
 
 /// Long enough for a failover.
 const RETRY_TIMEOUT: Duration = Duration::from_secs(30);
-/// Small, because the text of compressed records is many times their size.
-const FETCH_BYTES: usize = 256 << 10;
+/// A fetch is sized to fill one piece; the text of compressed records is many times their size.
+const FETCH_BYTES_MIN: usize = 256 << 10;
+const FETCH_BYTES_MAX: usize = 2 << 20;
+/// The first batches of the next partitions share a fetch, so a small one costs no round trip.
+const PREFETCH_PARTITION_COUNT: usize = 64;
+const PREFETCH_BYTES: usize = 32 << 10;
 /// A piece ends with the batch that exceeds this size.
 const PIECE_BYTES: usize = 4 << 20;
 
@@ -29,6 +35,9 @@ pub(crate) struct Export {
     format: Format,
     /// No range is empty.
     unread: Ranges,
+    /// Chunks at the start of unread ranges.
+    fetched: BTreeMap<i32, Chunk>,
+    fetch_bytes: usize,
 }
 
 impl Export {
@@ -43,7 +52,14 @@ impl Export {
             return Err(unreadable(partition, message));
         }
         unread.retain(|_, range| !range.is_empty());
-        Ok(Self { reader, filter, format, unread })
+        Ok(Self {
+            reader,
+            filter,
+            format,
+            unread,
+            fetched: BTreeMap::new(),
+            fetch_bytes: FETCH_BYTES_MIN,
+        })
     }
 
     pub(crate) fn into_stream(self) -> impl Stream<Item = io::Result<Vec<u8>>> {
@@ -68,24 +84,40 @@ impl Export {
         let Some((partition, mut range)) = self.unread.pop_first() else {
             return Ok(None);
         };
-        let part = FetchPart { partition, offset: range.start, bytes_max: FETCH_BYTES };
-        let fetched = self.reader.read(vec![part], RETRY_TIMEOUT).await?;
+        if !self.fetched.contains_key(&partition) {
+            self.fetch(partition, range.start).await?;
+        }
         decode(move |walker| {
             let mut piece = Vec::new();
-            for (_, chunk) in fetched {
-                let chunk = chunk.map_err(|error| unreadable(partition, error))?;
+            if let Some(chunk) = self.fetched.remove(&partition).filter(|it| !it.is_empty()) {
                 let walked = walker.walk_while(&chunk, range.clone(), |entry| {
                     if self.filter.matches(entry) {
                         self.format.write(&self.reader.topic.name, entry, &mut piece);
                     }
                     piece.len() < PIECE_BYTES
                 });
-                range.start = walked.map_err(|error| unreadable(partition, error))?.next_offset;
+                let walked = walked.map_err(|error| unreadable(partition, error))?;
+                range.start = walked.next_offset;
+                let fitting = walked.bytes.saturating_mul(PIECE_BYTES) / piece.len().max(1);
+                self.fetch_bytes = fitting.clamp(FETCH_BYTES_MIN, FETCH_BYTES_MAX);
             }
             self.unread.extend((!range.is_empty()).then_some((partition, range)));
             Ok(Some((piece, self)))
         })
         .await?
+    }
+
+    async fn fetch(&mut self, partition: i32, offset: i64) -> Result<()> {
+        let mut parts = vec![FetchPart { partition, offset, bytes_max: self.fetch_bytes }];
+        if self.fetched.is_empty() {
+            for (&partition, range) in self.unread.iter().take(PREFETCH_PARTITION_COUNT) {
+                parts.push(FetchPart { partition, offset: range.start, bytes_max: PREFETCH_BYTES });
+            }
+        }
+        for (FetchPart { partition, .. }, chunk) in self.reader.read(parts, RETRY_TIMEOUT).await? {
+            self.fetched.insert(partition, chunk.map_err(|error| unreadable(partition, error))?);
+        }
+        Ok(())
     }
 }
 

@@ -9,6 +9,7 @@
 
 pub(crate) mod chunk;
 mod export;
+mod fetch_limit;
 mod filter;
 mod follow;
 mod formats;

@@ -6,7 +6,7 @@
 //! - A failure of some partitions is returned with the results of the others.
 
 use std::collections::BTreeMap;
-use std::sync::Arc;
+use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use bytes::Bytes;
@@ -20,15 +20,15 @@ use tokio::sync::oneshot;
 use tokio::time::{Instant, sleep, timeout};
 
 use super::chunk::{Chunk, Entry, Walker};
+use super::fetch_limit::FetchLimit;
 use super::page::FetchPart;
 use crate::error::{ApiError, Result};
+use crate::sync::lock;
 
 /// The time after which a partition that keeps failing is reported.
 pub(super) const RETRY_TIMEOUT: Duration = Duration::from_secs(3);
 const RETRY_BACKOFF: Duration = Duration::from_millis(200);
 const FETCH_TIMEOUT: Duration = Duration::from_secs(15);
-/// A broker exceeds it only for a single larger batch.
-const RESPONSE_BYTES_MAX: i32 = 4 << 20;
 /// Stands for a partition that a throttled response omits. It is retried without a timeout.
 const THROTTLED: ErrorCode = ErrorCode::THROTTLING_QUOTA_EXCEEDED;
 const FETCH_VERSION: i16 = 17;
@@ -42,6 +42,8 @@ pub(super) type Fetched = Vec<(FetchPart, client::Result<Chunk>)>;
 pub(crate) struct Reader {
     admin: Admin,
     connections: Purpose,
+    /// The limit of each leader.
+    limits: Arc<Mutex<BTreeMap<i32, FetchLimit>>>,
     pub(crate) topic: Arc<Topic>,
 }
 
@@ -56,7 +58,12 @@ impl Reader {
         let missing = || ApiError::not_found(format!("topic {name} does not exist"));
         let topic = describe(admin, name).await?.ok_or_else(missing)?;
         let connections = admin.cluster().dedicated();
-        Ok(Self { admin: admin.with_timeout(RETRY_TIMEOUT), connections, topic })
+        Ok(Self {
+            admin: admin.with_timeout(RETRY_TIMEOUT),
+            connections,
+            limits: Arc::default(),
+            topic,
+        })
     }
 
     /// Applies `convert` to one record.
@@ -227,11 +234,15 @@ impl Reader {
         let leader =
             parts.first().and_then(|it| self.leader(it.partition)).ok_or_else(no_leader)?;
         let version = if self.topic.id.is_zero() { FETCH_BY_NAME_VERSION } else { FETCH_VERSION };
-        let request = self.request(parts, mode);
+        let limit = *lock(&self.limits).entry(leader).or_default();
+        let (request, began) = (self.request(parts, mode, limit), Instant::now());
         let connecting = self.admin.cluster().connection(leader, self.connections.clone());
         let sending = async { connecting.await?.send(&request, version).await };
         let silent = |_| Error::new(ErrorKind::Timeout, "the leader does not respond");
-        let received = timeout(FETCH_TIMEOUT, sending).await.map_err(silent)??;
+        let received = timeout(FETCH_TIMEOUT, sending).await.map_err(silent).flatten();
+        let bytes = received.as_ref().map_or(0, |it| it.bytes().len());
+        lock(&self.limits).insert(leader, limit.after(bytes, began.elapsed()));
+        let received = received?;
         let response = received.decode()?;
         // The throttle time must not count towards the timeout of the next fetch.
         if let Ok(throttle_ms @ 1..) = u64::try_from(response.throttle_time_ms) {
@@ -249,13 +260,13 @@ impl Reader {
         Ok(chunks.collect())
     }
 
-    fn request(&self, parts: &[FetchPart], mode: FetchMode) -> FetchRequest<'_> {
+    fn request(&self, parts: &[FetchPart], mode: FetchMode, limit: FetchLimit) -> FetchRequest<'_> {
         let epoch = |id| self.topic.partition(id).map_or(-1, |partition| partition.leader_epoch);
         let partitions = parts.iter().map(|part| FetchPartition {
             partition: part.partition,
             current_leader_epoch: epoch(part.partition),
             fetch_offset: part.offset,
-            partition_max_bytes: part.bytes_max.try_into().unwrap_or(RESPONSE_BYTES_MAX),
+            partition_max_bytes: part.bytes_max.try_into().unwrap_or(limit.bytes),
             ..FetchPartition::default()
         });
         let (topic, topic_id) = ((*self.topic.name).into(), self.topic.id);
@@ -263,7 +274,7 @@ impl Reader {
             replica_id: -1,
             max_wait_ms: mode.wait_ms,
             min_bytes: 1,
-            max_bytes: RESPONSE_BYTES_MAX,
+            max_bytes: limit.bytes,
             isolation_level: mode.is_read_committed.into(),
             topics: vec![FetchTopic { topic, topic_id, partitions: partitions.collect() }],
             ..FetchRequest::default()

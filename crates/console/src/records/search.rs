@@ -20,15 +20,19 @@ pub(crate) struct Search {
     reader: Reader,
     page: Page,
     gaps: Gaps,
+    /// The partitions and offsets of the rows that were last reported.
+    reported: Vec<(i32, i64)>,
     /// The round of fetches in flight. It outlasts a step, so a slow broker delays no report.
     round: JoinSet<(Result<Fetched>, Reader)>,
 }
 
-/// The page so far. It replaces the previous report.
+/// The page so far. Its fields replace those of the previous report.
 #[derive(Serialize)]
 #[serde(rename_all = "camelCase")]
 pub(crate) struct Report<'a> {
-    rows: Vec<&'a Row>,
+    /// Omitted from a report of progress if they are unchanged.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    rows: Option<Vec<&'a Row>>,
     progress: Progress,
     gaps: &'a Gaps,
     pub(crate) is_complete: bool,
@@ -41,7 +45,7 @@ impl Search {
         let filter = selection.filter()?;
         let (ranges, gaps) = selection.ranges(&reader).await?;
         let page = Page::new(ranges, selection.order(), filter, PAGE_ROW_COUNT);
-        Ok(Self { reader, page, gaps, round: JoinSet::new() })
+        Ok(Self { reader, page, gaps, reported: Vec::new(), round: JoinSet::new() })
     }
 
     /// Reads until the next report is due.
@@ -78,10 +82,13 @@ impl Search {
         Ok(self)
     }
 
-    pub(crate) fn report(&self) -> Report<'_> {
-        let Self { page, gaps, .. } = self;
+    pub(crate) fn report(&mut self) -> Report<'_> {
+        let Self { page, gaps, reported, .. } = self;
         let is_complete = page.fetches().is_empty();
         let cursor = is_complete.then(|| ranges::format(&page.rest())).flatten();
-        Report { rows: page.rows(), progress: page.progress(), gaps, is_complete, cursor }
+        let places = page.rows().iter().map(|row| (row.partition, row.offset.0)).collect();
+        let has_changed = std::mem::replace(reported, places) != *reported;
+        let rows = (has_changed || is_complete).then_some(page.rows());
+        Report { rows, progress: page.progress(), gaps, is_complete, cursor }
     }
 }

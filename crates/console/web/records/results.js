@@ -58,7 +58,7 @@ export function results(selection, signal) {
         if (event !== "page") continue;
         // A cursor omits a partition that was unavailable, so later pages lack it too.
         const gaps = { ...previous.gaps, ...data.gaps };
-        pages[index] = { ...data, gaps, elapsedMs: Date.now() - startMs };
+        pages[index] = { ...pages[index], ...data, gaps, elapsedMs: Date.now() - startMs };
         if (!data.isComplete) render();
       }
     } catch (cause) {

@@ -5,12 +5,12 @@
 
 mod decimal;
 mod json_path;
+mod pattern;
 #[cfg(test)]
 mod tests;
 
 use std::cmp::Ordering;
 
-use regex::bytes::{Regex, RegexBuilder};
 use serde::Deserialize;
 use thiserror::Error;
 
@@ -18,11 +18,10 @@ use super::chunk::Entry;
 use super::json_text::unescaped;
 use decimal::Decimal;
 use json_path::JsonPath;
+use pattern::Pattern;
 
 const CONDITION_COUNT_MAX: usize = 8;
 const OPERAND_BYTES_MAX: usize = 1024;
-/// Bounds the work per byte of a record.
-const COMPILED_BYTES_MAX: usize = 2 << 20;
 
 /// Conditions that must all hold.
 #[derive(Debug, Default)]
@@ -106,7 +105,7 @@ enum Part {
 
 #[derive(Debug)]
 enum Test {
-    Pattern(Regex),
+    Pattern(Pattern),
     Equals(String),
     Orders(fn(Ordering) -> bool, String),
     Exists,
@@ -156,9 +155,7 @@ impl Condition {
             StatedPart::Header if name.is_empty() => Part::Headers,
             StatedPart::Header => Part::Header(name),
         };
-        let pattern = |source: &str| {
-            RegexBuilder::new(source).size_limit(COMPILED_BYTES_MAX).build().map(Test::Pattern)
-        };
+        let pattern = |source: &str| Pattern::compile(source).map(Test::Pattern);
         let test = match operator {
             Operator::Contains | Operator::NotContains => {
                 pattern(&format!("(?i){}", regex::escape(&operand)))?
