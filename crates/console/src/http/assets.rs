@@ -1,5 +1,8 @@
 //! The files of the folder `web`, which hold no data and need no session. Release builds embed
 //! them; debug builds read them from the source tree.
+//!
+//! The page loads them from `/assets-VERSION/`, where the version is a hash of all files. Browsers
+//! cache these addresses without revalidation, which would cost a round trip per module.
 
 use std::hash::{DefaultHasher, Hasher};
 use std::sync::Arc;
@@ -23,7 +26,8 @@ pub(super) async fn serve(
     uri: Uri,
     headers: HeaderMap,
 ) -> Result<Response> {
-    let (content_type, content) = match uri.path().strip_prefix("/assets/") {
+    let asset = uri.path().strip_prefix("/assets").and_then(|rest| rest.split_once('/'));
+    let (content_type, content) = match asset.map(|(_, name)| name) {
         Some("styles.css") => ("text/css", Some(style_sheet())),
         Some(name) if name.ends_with(".js") => ("text/javascript", file(name)),
         Some(name) if name.ends_with(".svg") => ("image/svg+xml", file(name)),
@@ -34,7 +38,9 @@ pub(super) async fn serve(
     let mut hasher = DefaultHasher::new();
     hasher.write(&content);
     let tag = format!("\"{:x}\"", hasher.finish());
-    let caching = [(ETAG, tag.as_str()), (CACHE_CONTROL, "no-cache")];
+    let has_version = asset.is_some_and(|(version, _)| !version.is_empty());
+    let policy = if has_version { "max-age=31536000, immutable" } else { "no-cache" };
+    let caching = [(ETAG, tag.as_str()), (CACHE_CONTROL, policy)];
     // A proxy that compresses a response puts `W/` before its tag.
     if headers.get(IF_NONE_MATCH).is_some_and(|it| it.as_bytes().ends_with(tag.as_bytes())) {
         return Ok((StatusCode::NOT_MODIFIED, caching).into_response());
@@ -45,7 +51,12 @@ pub(super) async fn serve(
 
 fn page(public_path: &str) -> Option<Vec<u8>> {
     let page = String::from_utf8(file("index.html")?).ok()?;
-    Some(page.replace("/assets/", &format!("{public_path}/assets/")).into())
+    let mut version = DefaultHasher::new();
+    for file in Web::iter().filter_map(|name| Web::get(&name)) {
+        version.write(&file.metadata.sha256_hash());
+    }
+    let folder = format!("{public_path}/assets-{:x}/", version.finish());
+    Some(page.replace("/assets/", &folder).into())
 }
 
 /// Only a listed name is looked up, so no path of a request reaches the file system.

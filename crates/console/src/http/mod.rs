@@ -5,6 +5,7 @@
 
 mod assets;
 mod caller;
+mod compression;
 pub(crate) mod events;
 mod headers;
 pub(crate) mod list;

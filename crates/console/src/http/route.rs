@@ -17,7 +17,7 @@ use serde::Serialize;
 use tokio::time::timeout;
 use tokio_util::sync::CancellationToken;
 
-use super::{App, Caller, Peer, assets, headers, proxy};
+use super::{App, Caller, Peer, assets, compression, headers, proxy};
 use crate::error::{ApiError, Result};
 use crate::settings::Settings;
 
@@ -94,7 +94,7 @@ pub(super) fn router(app: Arc<App>, routes: Vec<Route>) -> Router {
         }
         router = router.route(path, handler);
     }
-    let router = router.fallback(routing::get(assets::serve));
+    let router = router.fallback(routing::get(assets::serve)).layer(from_fn(compression::compress));
     let router = router.layer(from_fn_with_state(Arc::clone(&app), guard));
     // A layer runs after the routing, so only an outer router can change the path.
     let outer = Router::new().fallback_service(router.with_state(Arc::clone(&app)));
