@@ -47,13 +47,19 @@ pub(crate) enum SignInMethod {
 }
 
 impl Identity {
-    pub(crate) fn start(user: Option<String>, cluster: &Cluster) -> client::Result<Self> {
+    /// Pages use `cluster`, and each poller gets a client from `builder`.
+    pub(crate) fn start(
+        user: Option<String>,
+        cluster: &Cluster,
+        builder: impl Fn() -> ClusterBuilder,
+    ) -> client::Result<Self> {
         let clients = Clients::new(cluster)?;
-        let monitor = Monitor::new(clients.clone());
+        let for_poller = || clients.for_poller(&builder().build()?);
+        let monitor = Monitor::new(clients.clone(), for_poller()?);
         let (groups, timeline) = (Arc::new(Groups::new(&clients, &monitor)), Arc::default());
         let mut tasks = JoinSet::new();
-        tasks.spawn(monitor.clone().run());
-        tasks.spawn(Arc::clone(&groups).run());
+        tasks.spawn(monitor.clone().run(for_poller()?));
+        tasks.spawn(Arc::clone(&groups).run(for_poller()?));
         tasks.spawn(timeline::record(Arc::clone(&timeline), monitor.clone(), cluster.clone()));
         Ok(Self { user, clients, monitor, groups, timeline, _tasks: tasks })
     }
@@ -106,7 +112,7 @@ impl SignInMethod {
         Ok(Some(method))
     }
 
-    fn builder(self, settings: &Settings, user: &str, password: &str) -> ClusterBuilder {
+    pub(crate) fn builder(self, settings: &Settings, user: &str, password: &str) -> ClusterBuilder {
         match self {
             Self::Password(mechanism) => builder(settings).sasl(mechanism, user, password),
             // The login module stays, because it may have the scope and extensions.

@@ -37,6 +37,15 @@ class Actions(GroupActions):
         self.nodes.processes[node].child.send_signal(signal.SIGCONT)
         self.nodes.wait_until_ready()
 
+    def shape_links(self, round_trip_seconds: float, bytes_per_second: float) -> str:
+        """Returns the bootstrap servers. Each node is farther away than the one before."""
+        for node, link in self.nodes.links.items():
+            link.round_trip_seconds, link.bytes_per_second = node * round_trip_seconds, bytes_per_second
+        return ",".join(f"127.0.0.1:{link.port}" for link in self.nodes.links.values())
+
+    def link_request_count(self, api_key: int) -> int:
+        return sum(len(link.kafka_requests(api_key)) for link in self.nodes.links.values())
+
     def free_ports(self, count: int) -> int:
         return free_ports(count)
 

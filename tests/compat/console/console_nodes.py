@@ -1,5 +1,8 @@
 """The cluster of the tests. Clients of PLAINTEXT are super users; those of SASL need ACLs."""
 
+from functools import cached_property
+
+from link import Link
 from node import PLAIN_MODULE, STANDARD_AUTHORIZER, prefixed
 from nodes import IDS, Nodes
 
@@ -7,12 +10,21 @@ USERS = 'user_alice="alice-secret" user_bob="bob-secret"'
 
 
 class ConsoleNodes(Nodes):
-    LISTENERS = ("PLAINTEXT", "SASL", "CONTROLLER")
+    LISTENERS = ("PLAINTEXT", "SASL", "DISTANT", "CONTROLLER")
+
+    @cached_property
+    def links(self) -> dict[int, Link]:
+        """The links through which clients reach the listener DISTANT."""
+        return {node: Link(self.port(node, "DISTANT"), 0, 1e9) for node in IDS}
 
     def properties(self, node: int) -> dict[str, object]:
+        listeners = ",".join(f"{name}://{self.address(node, name)}" for name in self.LISTENERS)
+        link = f"127.0.0.1:{self.links[node].port}"
+        protocols = dict.fromkeys(self.LISTENERS, "PLAINTEXT") | {"SASL": "SASL_PLAINTEXT"}
         return super().properties(node) | {
-            "listeners": ",".join(f"{name}://{self.address(node, name)}" for name in self.LISTENERS),
-            "listener.security.protocol.map": "PLAINTEXT:PLAINTEXT,SASL:SASL_PLAINTEXT,CONTROLLER:PLAINTEXT",
+            "listeners": listeners,
+            "advertised.listeners": listeners.replace(self.address(node, "DISTANT"), link),
+            "listener.security.protocol.map": ",".join(map(":".join, protocols.items())),
             "controller.listener.names": "CONTROLLER",
             "controller.quorum.bootstrap.servers": self.addresses("CONTROLLER"),
             "authorizer.class.name": STANDARD_AUTHORIZER,

@@ -38,6 +38,7 @@ pub(super) async fn describe(
     Query(query): Query<MapQuery>,
     Query(list): Query<ListQuery>,
 ) -> Result<Json<Value>> {
+    caller.monitor.mark_leaders_watched();
     let (details, topology) = (caller.monitor.details().await?, caller.monitor.topology().await?);
     let (mut nodes, metadata) = (brokers(&topology, &details), caller.clients.cluster.metadata());
     for node in &mut nodes {

@@ -39,6 +39,7 @@ pub(super) async fn describe(
     Query(TopicQuery { topic }): Query<TopicQuery>,
     Query(list): Query<ListQuery>,
 ) -> Result<Json<Value>> {
+    caller.monitor.mark_leaders_watched();
     let (details, topology) = (caller.monitor.details().await?, caller.monitor.topology().await?);
     let summary = TopicRow::of(&topology, &details, &topic).ok_or_else(|| {
         ApiError::not_found("the topic does not exist, or you may not describe it")

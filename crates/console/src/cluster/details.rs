@@ -15,8 +15,8 @@ use tools::inspection::{
 use tools::listed_offsets::Partition;
 
 use super::rates::{Growth, Rates};
-use super::{Clients, Gap};
-use crate::error::Result;
+use super::{CALL_TIMEOUT, Clients, Gap};
+use crate::error::{ApiError, Result};
 
 /// Kafka's default of `transaction.max.timeout.ms`. A transaction that is idle for longer may hang.
 const TRANSACTION_TIMEOUT_MS: i64 = 15 * 60_000;
@@ -50,7 +50,7 @@ impl Details {
         // The client learns the other brokers, in case the bootstrap servers go down.
         let (snapshot, _) = tokio::join!(snapshot, timeout(SILENCE, cluster.refresh(&[])));
         let mut details = Self::of(collected(snapshot)?);
-        details.measure(probe).await;
+        details.measure(clients).await;
         if let Some(previous) = previous {
             let elapsed = details.measured_at - previous.measured_at;
             let growths = details.growths_since(previous);
@@ -75,17 +75,20 @@ impl Details {
         }
     }
 
-    async fn measure(&mut self, probe: &Probe) {
+    async fn measure(&mut self, clients: &Clients) {
         let Snapshot { topology, reports, .. } = &self.snapshot;
         let mut requests = Vec::new();
         for (id, address) in self.responding_brokers() {
             requests.push(async move {
-                let offsets = led_offsets(probe, topology, id, address).await;
+                let offsets = led_offsets(clients, topology, id, address);
                 // A missing permission is a finding, and not a gap in every list.
-                let log_dirs = match reports.get(&id) {
-                    Some(Ok(report)) if report.log_dirs.is_err() => None,
-                    _ => Some(log_dirs(probe, topology, id, address).await),
+                let log_dirs = async {
+                    match reports.get(&id) {
+                        Some(Ok(report)) if report.log_dirs.is_err() => None,
+                        _ => Some(log_dirs(clients, topology, id, address).await),
+                    }
                 };
+                let (offsets, log_dirs) = tokio::join!(offsets, log_dirs);
                 (id, offsets, log_dirs)
             });
         }
@@ -138,12 +141,14 @@ impl Details {
 impl Offsets {
     /// Queries a leader once, unlike the admin client: a partition in a failover is left out.
     pub(crate) async fn list(
-        probe: &Probe,
+        clients: &Clients,
         address: &Address,
         topics: &[(&str, Vec<i32>)],
     ) -> Result<Vec<(Partition, Self)>> {
-        let starts = list_offsets(probe, address, topics, EARLIEST).await?;
-        let ends = list_offsets(probe, address, topics, LATEST).await?;
+        let probe = clients.probe.with_timeout_min(CALL_TIMEOUT);
+        let list = |timestamp| list_offsets(&probe, address, topics, timestamp);
+        let listing = async { tokio::try_join!(list(EARLIEST), list(LATEST)) };
+        let (starts, ends) = clients.while_responding(address, listing).await?;
         let both = ends.into_iter().filter_map(|(partition, end)| {
             let start = end.min(*starts.get(&partition)?);
             Some((partition, Self { start, end }))
@@ -153,26 +158,30 @@ impl Offsets {
 }
 
 async fn log_dirs(
-    probe: &Probe,
+    clients: &Clients,
     topology: &Topology,
     id: i32,
     address: &Address,
-) -> Collected<Vec<LogDir>> {
+) -> Result<Vec<LogDir>> {
     let hosted = topology.partitions.iter().filter(|(_, state)| state.replicas.contains(&id));
     let hosted: BTreeSet<_> = hosted.map(|(partition, _)| partition).collect();
-    let described = collected(describe_log_dirs(probe, address, &hosted).await)?;
-    described.map_err(|code| Error::broker(code, None).to_string())
+    let probe = clients.probe.with_timeout_min(CALL_TIMEOUT);
+    let describing = async {
+        collected(describe_log_dirs(&probe, address, &hosted).await).map_err(ApiError::unavailable)
+    };
+    let described = clients.while_responding(address, describing).await?;
+    described.map_err(|code| Error::broker(code, None).into())
 }
 
 async fn led_offsets(
-    probe: &Probe,
+    clients: &Clients,
     topology: &Topology,
     id: i32,
     address: &Address,
 ) -> Result<Vec<(Partition, Offsets)>> {
     let led = topology.partitions.iter().filter(|(_, state)| state.leader == Some(id));
     let led = by_topic(led.map(|(partition, _)| partition));
-    Offsets::list(probe, address, &led).await
+    Offsets::list(clients, address, &led).await
 }
 
 async fn list_offsets(

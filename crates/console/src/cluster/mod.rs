@@ -3,8 +3,11 @@
 //! Invariants:
 //! - The number of requests grows with the brokers, not with the partitions or the open tabs.
 //! - A broker that fails leaves a [`Gap`]; the data of the others is still returned.
+//! - Each poller has its own connections, so on a slow link its large responses delay no request
+//!   of a page or of another poller.
 
 mod details;
+mod interest;
 mod monitor;
 pub(crate) mod nodes;
 mod rates;
@@ -16,25 +19,32 @@ use std::time::Duration;
 
 use client::admin::AclOperation;
 use client::probe::Probe;
-use client::{Admin, Cluster};
-use protocol::generated::DescribeClusterRequest;
+use client::{Address, Admin, Cluster};
+use protocol::generated::{DescribeClusterRequest, MetadataRequest};
 use serde::Serialize;
+use tokio::time::sleep;
 use tools::cluster::SILENCE;
 
 use crate::error::{ApiError, Result};
 
 pub(crate) use details::{Details, Offsets};
+pub(crate) use interest::Interest;
 pub(crate) use monitor::{ClusterView, Monitor};
 
 /// The timeout of a call that a person waits for, retries included.
 pub(crate) const CALL_TIMEOUT: Duration = Duration::from_secs(10);
+/// The time for which a page waits for the first result of a poller.
+pub(crate) const FIRST_POLL_TIMEOUT: Duration = Duration::from_secs(30);
+const LIVENESS_INTERVAL: Duration = Duration::from_millis(500);
 
-/// The clients of one identity.
+/// The clients for the requests of an identity's pages, or for one of its pollers.
 #[derive(Debug, Clone)]
 pub(crate) struct Clients {
     pub cluster: Cluster,
     pub admin: Admin,
     pub probe: Probe,
+    /// Uses the connections of the pages.
+    liveness: Probe,
 }
 
 /// Data that is missing from a response, and the reason.
@@ -50,7 +60,42 @@ impl Clients {
             cluster: cluster.clone(),
             admin: Admin::new(cluster)?.with_timeout(CALL_TIMEOUT),
             probe: Probe::new(cluster, SILENCE),
+            liveness: Probe::new(cluster, SILENCE),
         })
+    }
+
+    /// The clients of a poller, which has `cluster` to itself.
+    pub(crate) fn for_poller(&self, cluster: &Cluster) -> client::Result<Self> {
+        Ok(Self { liveness: self.liveness.clone(), ..Self::new(cluster)? })
+    }
+
+    /// Runs a transfer while its broker responds to small requests. A timeout alone could not tell
+    /// a slow link from a broker that hangs.
+    pub(crate) async fn while_responding<T>(
+        &self,
+        address: &Address,
+        transfer: impl Future<Output = Result<T>>,
+    ) -> Result<T> {
+        let silence = async {
+            loop {
+                sleep(LIVENESS_INTERVAL).await;
+                let (probe, address) = (self.liveness.clone(), address.clone());
+                // A task of its own, because a cancelled request closes its connection.
+                let checked = tokio::spawn(async move {
+                    let no_topics =
+                        MetadataRequest { topics: Some(Vec::new()), ..Default::default() };
+                    probe.send(&address, &no_topics).await.err()
+                });
+                if let Ok(Some(error)) = checked.await {
+                    return error;
+                }
+            }
+        };
+        tokio::select! {
+            biased;
+            result = transfer => result,
+            error = silence => Err(error.into()),
+        }
     }
 
     /// Fails unless the ACLs allow this operation on the cluster.

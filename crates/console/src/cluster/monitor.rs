@@ -6,7 +6,7 @@
 //!   different times, so alternating between them would show changes that never happened.
 //! - While the cluster is unreachable, the last state is kept, with the error.
 
-use std::sync::{Arc, Mutex};
+use std::sync::Arc;
 use std::time::Duration;
 
 use client::Address;
@@ -15,20 +15,18 @@ use tokio::time::{Instant, sleep, timeout};
 use tools::cluster::SILENCE;
 use tools::inspection::{Collected, Topology, collected};
 
-use super::{CALL_TIMEOUT, Clients, Details};
+use super::{Clients, Details, FIRST_POLL_TIMEOUT, Interest};
 use crate::error::{ApiError, Result};
-use crate::sync::lock;
 
 const TOPOLOGY_INTERVAL: Duration = Duration::from_millis(500);
 const DETAILS_INTERVAL: Duration = Duration::from_secs(2);
 /// The intervals grow with the partitions, which keeps the load on the brokers low.
-const TOPOLOGY_INTERVAL_PER_PARTITION: Duration = Duration::from_micros(30);
+const TOPOLOGY_INTERVAL_PER_PARTITION: Duration = Duration::from_micros(250);
 const DETAILS_INTERVAL_PER_PARTITION: Duration = Duration::from_millis(1);
-/// Short enough to show a new leader within a second.
-const TOPOLOGY_INTERVAL_MAX: Duration = Duration::from_millis(800);
+/// Applies while a page shows leaders: a new one appears within a second among 10,000 partitions.
+const LEADERS_INTERVAL_PER_PARTITION: Duration = Duration::from_micros(10);
 /// The factor for both intervals while no page is open.
 const IDLE_FACTOR: u32 = 8;
-const IDLE_TIMEOUT: Duration = Duration::from_secs(15);
 
 /// The cached state of the cluster. Clones share it.
 #[derive(Clone)]
@@ -48,39 +46,53 @@ pub(crate) struct ClusterView {
 
 struct Shared {
     clients: Clients,
+    topology_clients: Clients,
     view: watch::Sender<ClusterView>,
     /// The broker that serves the topology; locked during a poll.
     source: tokio::sync::Mutex<Option<Address>>,
-    watched_at: Mutex<Instant>,
+    pages: Interest,
+    leaders: Interest,
     topology_is_due: Notify,
     details_are_due: Notify,
 }
 
 impl Monitor {
-    pub(crate) fn new(clients: Clients) -> Self {
+    pub(crate) fn new(clients: Clients, topology_clients: Clients) -> Self {
         Self(Arc::new(Shared {
             clients,
+            topology_clients,
             view: watch::Sender::default(),
             source: tokio::sync::Mutex::default(),
-            watched_at: Mutex::new(Instant::now()),
+            pages: Interest::default(),
+            leaders: Interest::default(),
             topology_is_due: Notify::new(),
             details_are_due: Notify::new(),
         }))
     }
 
     /// Polls until the future is dropped.
-    pub(crate) async fn run(self) {
+    pub(crate) async fn run(self, details_clients: Clients) {
+        self.0.pages.renew();
         let topology = async {
+            let mut durations = [Duration::ZERO; 2];
             loop {
+                let began = Instant::now();
                 self.refresh().await;
-                let interval = TOPOLOGY_INTERVAL + self.for_all(TOPOLOGY_INTERVAL_PER_PARTITION);
-                self.pause(interval.min(TOPOLOGY_INTERVAL_MAX), &self.0.topology_is_due).await;
+                durations = [durations[1], began.elapsed()];
+                let per_partition = match self.0.leaders.is_active() {
+                    true => LEADERS_INTERVAL_PER_PARTITION,
+                    false => TOPOLOGY_INTERVAL_PER_PARTITION,
+                };
+                let interval = TOPOLOGY_INTERVAL + self.for_all(per_partition);
+                // Polls use at most half of a slow link. A single slow poll may be a failover.
+                let interval = interval.max(durations[0].min(durations[1]));
+                self.pause(interval, &self.0.topology_is_due).await;
             }
         };
         let details = async {
             self.0.details_are_due.notified().await;
             loop {
-                self.poll_details().await;
+                self.poll_details(&details_clients).await;
                 let interval = DETAILS_INTERVAL + self.for_all(DETAILS_INTERVAL_PER_PARTITION);
                 // While the topology keeps changing, this bounds the load and the noise in rates.
                 let minimum = sleep(interval / 5);
@@ -127,25 +139,30 @@ impl Monitor {
 
     /// Records that a page is open.
     pub(crate) fn mark_watched(&self) {
-        if !self.is_watched() {
+        if self.0.pages.renew() {
             self.0.topology_is_due.notify_one();
             self.0.details_are_due.notify_one();
         }
-        *lock(&self.0.watched_at) = Instant::now();
     }
 
-    pub(crate) fn is_watched(&self) -> bool {
-        lock(&self.0.watched_at).elapsed() < IDLE_TIMEOUT
+    /// Records that a page shows the leaders of partitions.
+    pub(crate) fn mark_leaders_watched(&self) {
+        if self.0.leaders.renew() {
+            self.0.topology_is_due.notify_one();
+        }
     }
 
     async fn latest<T>(&self, part: fn(&ClusterView) -> Option<T>) -> Result<T> {
         let mut views = self.subscribe();
         let polled = views.wait_for(|view| part(view).is_some() || view.error.is_some());
-        let _ = timeout(CALL_TIMEOUT, polled).await;
+        let _ = timeout(FIRST_POLL_TIMEOUT, polled).await;
         let view = views.borrow();
-        let reason = view.error.as_deref().unwrap_or("no broker responds");
-        part(&view)
-            .ok_or_else(|| ApiError::unavailable(format!("the cluster is unreachable: {reason}")))
+        part(&view).ok_or_else(|| match &view.error {
+            Some(reason) => ApiError::unavailable(format!("the cluster is unreachable: {reason}")),
+            None => {
+                ApiError::unavailable("the cluster responds slowly; its state is still loading")
+            }
+        })
     }
 
     fn for_all(&self, per_partition: Duration) -> Duration {
@@ -154,22 +171,30 @@ impl Monitor {
     }
 
     async fn pause(&self, interval: Duration, is_due: &Notify) {
-        let factor = if self.is_watched() { 1 } else { IDLE_FACTOR };
+        let factor = if self.0.pages.is_active() { 1 } else { IDLE_FACTOR };
         let _ = timeout(interval * factor, is_due.notified()).await;
     }
 
     async fn collect_topology(&self, source: &mut Option<Address>) -> Collected<Topology> {
-        let probe = &self.0.clients.probe;
         if let Some(address) = source
-            && let Ok(Ok(topology)) = timeout(SILENCE, Topology::collect(probe, address)).await
+            && let Ok(topology) = self.topology_at(address).await
         {
             return Ok(topology);
         }
-        *source = probe.responding_broker().await;
+        *source = self.0.clients.probe.responding_broker().await;
         match source {
-            Some(address) => collected(Topology::collect(probe, address).await),
+            Some(address) => self.topology_at(address).await.map_err(|error| error.message),
             None => Err(self.connection_error().await),
         }
+    }
+
+    async fn topology_at(&self, address: &Address) -> Result<Topology> {
+        let clients = &self.0.topology_clients;
+        let collecting = async {
+            collected(Topology::collect(&clients.probe, address).await)
+                .map_err(ApiError::unavailable)
+        };
+        clients.while_responding(address, collecting).await
     }
 
     async fn connection_error(&self) -> String {
@@ -182,9 +207,12 @@ impl Monitor {
         }
     }
 
-    async fn poll_details(&self) {
+    async fn poll_details(&self, clients: &Clients) {
         let previous = self.0.view.borrow().details.clone();
-        let Ok(details) = Details::collect(&self.0.clients, previous.as_deref()).await else {
+        // Pages need the racks, and the other brokers in case the bootstrap servers go down.
+        let brokers = timeout(SILENCE, self.0.clients.cluster.refresh(&[]));
+        let (details, _) = tokio::join!(Details::collect(clients, previous.as_deref()), brokers);
+        let Ok(details) = details else {
             // The other loop reports an unreachable cluster.
             return;
         };

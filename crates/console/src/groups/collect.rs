@@ -1,20 +1,25 @@
 //! The requests of a poll. Brokers are queried concurrently, and one that fails leaves a gap.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::sync::Arc;
+use std::sync::{Arc, Mutex};
 
 use client::admin::{GroupListing, GroupType};
-use client::probe::{Probe, join_all};
+use client::probe::join_all;
 use client::{Admin, OffsetAndMetadata, TopicPartition};
+use futures_util::{StreamExt, TryStreamExt, stream};
 use tools::inspection::{Topology, by_topic};
 use tools::listed_offsets::Partition;
 
 use super::descriptions::describe_groups;
-use crate::cluster::{Gap, Offsets};
+use crate::cluster::{Clients, Gap, Offsets};
+use crate::error::Result;
 use crate::lag::{Lag, Position};
+use crate::sync::lock;
 
 /// The groups in one request, which bounds the size of its response.
 const REQUEST_GROUP_COUNT_MAX: usize = 250;
+/// The requests in flight to one coordinator, which share their round trips.
+const IN_FLIGHT_COUNT_MAX: usize = 4;
 const OFFSETS_TOPIC: &str = "__consumer_offsets";
 
 /// A group in the list.
@@ -42,10 +47,15 @@ impl Group {
 }
 
 /// All groups with their committed offsets, ordered by id.
-pub(super) async fn groups(admin: &Admin, topology: &Topology, gaps: &mut Vec<Gap>) -> Vec<Group> {
+pub(super) async fn groups(
+    clients: &Clients,
+    topology: &Topology,
+    gaps: &mut Vec<Gap>,
+) -> Vec<Group> {
     let (mut requests, mut groups) = (Vec::new(), Vec::new());
-    for (id, _) in topology.unfenced() {
-        requests.push(async move { (id, coordinated_by(admin, topology, id).await) });
+    for (id, address) in topology.unfenced() {
+        let listing = coordinated_by(&clients.admin, topology, id);
+        requests.push(async move { (id, clients.while_responding(address, listing).await) });
     }
     for (id, response) in join_all(requests).await {
         match response {
@@ -67,7 +77,7 @@ pub(super) async fn groups(admin: &Admin, topology: &Topology, gaps: &mut Vec<Ga
 
 /// The offsets of those partitions whose leader responds.
 pub(super) async fn offsets(
-    probe: &Probe,
+    clients: &Clients,
     topology: &Topology,
     partitions: &BTreeSet<&Partition>,
     gaps: &mut Vec<Gap>,
@@ -80,7 +90,7 @@ pub(super) async fn offsets(
     let (mut requests, mut offsets) = (Vec::new(), BTreeMap::new());
     for (id, address) in topology.unfenced() {
         if let Some(topics) = led.remove(&Some(id)).map(by_topic) {
-            requests.push(async move { (id, Offsets::list(probe, address, &topics).await) });
+            requests.push(async move { (id, Offsets::list(clients, address, &topics).await) });
         }
     }
     for (id, response) in join_all(requests).await {
@@ -112,7 +122,7 @@ pub(super) fn positions(
     positions
 }
 
-async fn coordinated_by(admin: &Admin, topology: &Topology, id: i32) -> client::Result<Vec<Group>> {
+async fn coordinated_by(admin: &Admin, topology: &Topology, id: i32) -> Result<Vec<Group>> {
     let listed = admin.list_groups_of(&[id]).await.remove(&id).transpose()?.unwrap_or_default();
     let groups = listed.into_iter().map(|listing| Group {
         member_count: (listing.state.as_deref() == Some("Empty")).then_some(0),
@@ -121,29 +131,43 @@ async fn coordinated_by(admin: &Admin, topology: &Topology, id: i32) -> client::
         uncommitted_topics: Vec::new(),
         commits: Vec::new(),
     });
-    let (mut groups, mut names) = (Vec::from_iter(groups), BTreeSet::new());
+    let (mut groups, names, mut requests) = (Vec::from_iter(groups), Mutex::default(), Vec::new());
     for groups in groups.chunks_mut(REQUEST_GROUP_COUNT_MAX) {
-        let all = ids(groups, |group| group.listing.group_type != Some(GroupType::Share));
-        let mut committed = admin.list_offsets_of_groups(&all).await;
-        let active = ids(groups, |group| group.member_count.is_none());
-        let mut described = describe_groups(admin, &active).await;
-        for group in groups {
-            match committed.remove(&group.listing.group_id) {
-                Some(Ok(offsets)) => group.commits = positions(offsets, topology, &mut names),
-                Some(Err(error)) if error.is_retriable() => return Err(error),
-                // The group was deleted, or may be listed but not described.
-                _ => {}
-            }
-            if let Some(Ok(description)) = described.remove(&group.listing.group_id) {
-                group.member_count = Some(description.members.len());
-                let assigned = description.members.into_iter().filter_map(|it| it.assignment);
-                let mut topics: BTreeSet<_> = assigned.flatten().map(|it| it.topic).collect();
-                group.commits.iter().for_each(|(partition, _)| _ = topics.remove(&partition.0));
-                group.uncommitted_topics = Vec::from_iter(topics);
-            }
+        requests.push(describe(admin, topology, groups, &names));
+    }
+    stream::iter(requests).buffer_unordered(IN_FLIGHT_COUNT_MAX).try_collect::<()>().await?;
+    Ok(groups)
+}
+
+/// Adds the committed offsets and the members.
+async fn describe(
+    admin: &Admin,
+    topology: &Topology,
+    groups: &mut [Group],
+    names: &Mutex<BTreeSet<Arc<Partition>>>,
+) -> client::Result<()> {
+    let all = ids(groups, |group| group.listing.group_type != Some(GroupType::Share));
+    let mut committed = admin.list_offsets_of_groups(&all).await;
+    for group in &mut *groups {
+        match committed.remove(&group.listing.group_id) {
+            Some(Ok(offsets)) => group.commits = positions(offsets, topology, &mut lock(names)),
+            Some(Err(error)) if error.is_retriable() => return Err(error),
+            // The group was deleted, or may be listed but not described.
+            _ => {}
         }
     }
-    Ok(groups)
+    let active = ids(groups, |group| group.member_count.is_none());
+    let mut described = describe_groups(admin, &active).await;
+    for group in groups {
+        if let Some(Ok(description)) = described.remove(&group.listing.group_id) {
+            group.member_count = Some(description.members.len());
+            let assigned = description.members.into_iter().filter_map(|it| it.assignment);
+            let mut topics: BTreeSet<_> = assigned.flatten().map(|it| it.topic).collect();
+            group.commits.iter().for_each(|(partition, _)| _ = topics.remove(&partition.0));
+            group.uncommitted_topics = Vec::from_iter(topics);
+        }
+    }
+    Ok(())
 }
 
 fn ids(groups: &[Group], is_wanted: fn(&Group) -> bool) -> Vec<String> {

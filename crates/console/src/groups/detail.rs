@@ -6,6 +6,7 @@ use std::time::Duration;
 use client::ErrorCode;
 use client::admin::{ConsumerGroupDescription, GroupType, Rebalance};
 use serde::Serialize;
+use tools::cluster::SILENCE;
 use tools::listed_offsets::Partition;
 
 use super::descriptions::describe_groups;
@@ -45,7 +46,7 @@ pub(crate) struct PartitionRow {
 
 impl Groups {
     pub(crate) async fn describe(&self, id: &str) -> Result<GroupDetail> {
-        let (admin, ids) = (&self.clients.admin, [id]);
+        let (admin, ids) = (&self.clients.admin.with_timeout(SILENCE), [id]);
         let topology = self.monitor.topology().await?;
         let (mut described, committed, mut histories) = tokio::join!(
             describe_groups(admin, &ids),
@@ -69,8 +70,7 @@ impl Groups {
             rows.entry((**partition).clone()).or_default().committed_offset = Some(Long(*offset));
         }
         let (partitions, mut gaps) = (rows.keys().collect(), Vec::new());
-        let offsets =
-            collect::offsets(&self.clients.probe, &topology, &partitions, &mut gaps).await;
+        let offsets = collect::offsets(&self.clients, &topology, &partitions, &mut gaps).await;
         self.scanner.scan(&topology, &offsets, &[&commits], SCAN_AGE_MAX).await;
         let partitions = rows.into_iter().map(|(key, row)| {
             let offsets = offsets.get(&key).copied();

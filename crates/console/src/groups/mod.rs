@@ -15,9 +15,8 @@ use std::time::Duration;
 
 use tokio::sync::{Notify, watch};
 use tokio::time::{Instant, sleep, timeout};
-use tools::cluster::SILENCE;
 
-use crate::cluster::{CALL_TIMEOUT, Clients, Gap, Monitor};
+use crate::cluster::{Clients, FIRST_POLL_TIMEOUT, Gap, Interest, Monitor};
 use crate::error::{ApiError, Result};
 use crate::lag::{Curve, Forecast, Lag, Position, Sample, Scanner};
 use crate::sync::lock;
@@ -48,7 +47,7 @@ pub(crate) struct Groups {
     curves: Mutex<BTreeMap<String, Curve>>,
     /// The groups that pages have shown lately. Their ages are measured first.
     shown: Mutex<BTreeMap<String, Instant>>,
-    watched_at: Mutex<Option<Instant>>,
+    interest: Interest,
     poll_is_due: Notify,
 }
 
@@ -62,29 +61,29 @@ pub(crate) struct GroupList {
 impl Groups {
     pub(crate) fn new(clients: &Clients, monitor: &Monitor) -> Self {
         Self {
-            clients: Clients { admin: clients.admin.with_timeout(SILENCE), ..clients.clone() },
+            clients: clients.clone(),
             monitor: monitor.clone(),
             scanner: Scanner::new(&clients.cluster),
             list: watch::Sender::default(),
             curves: Mutex::default(),
             shown: Mutex::default(),
-            watched_at: Mutex::default(),
+            interest: Interest::default(),
             poll_is_due: Notify::new(),
         }
     }
 
     /// Polls until the future is dropped.
-    pub(crate) async fn run(self: Arc<Self>) {
+    pub(crate) async fn run(self: Arc<Self>, clients: Clients) {
         loop {
             let began = Instant::now();
             // The monitor reports an unreachable cluster.
-            if let Ok(list) = self.poll().await {
+            if let Ok(list) = self.poll(&clients).await {
                 self.list.send_replace(Some(Arc::new(list)));
                 self.scanner.evict(began);
             }
             let elapsed = began.elapsed();
             let pause = |(shortest, factor): (Duration, u32)| shortest.max(elapsed * factor);
-            if self.is_watched() {
+            if self.interest.is_active() {
                 sleep(pause(WATCHED_PAUSE)).await;
             } else {
                 let pause = pause(IDLE_PAUSE).min(IDLE_PAUSE_MAX);
@@ -96,15 +95,14 @@ impl Groups {
     /// The latest list; waits for the first one.
     pub(crate) async fn list(&self) -> Result<Arc<GroupList>> {
         self.monitor.topology().await?;
-        let (mut lists, was_watched) = (self.list.subscribe(), self.is_watched());
-        *lock(&self.watched_at) = Some(Instant::now());
-        if !was_watched {
+        let mut lists = self.list.subscribe();
+        if self.interest.renew() {
             self.poll_is_due.notify_one();
             let _ = timeout(REFRESH_TIMEOUT, lists.changed()).await;
         }
-        let _ = timeout(CALL_TIMEOUT, lists.wait_for(Option::is_some)).await;
+        let _ = timeout(FIRST_POLL_TIMEOUT, lists.wait_for(Option::is_some)).await;
         let list = lists.borrow().clone();
-        list.ok_or_else(|| ApiError::unavailable("the coordinators do not respond"))
+        list.ok_or_else(|| ApiError::unavailable("the groups are still loading"))
     }
 
     /// The curve and the forecast of a group that a page shows.
@@ -114,18 +112,13 @@ impl Groups {
         curves.get(id).map(|curve| (curve.samples().to_vec(), curve.forecast())).unwrap_or_default()
     }
 
-    fn is_watched(&self) -> bool {
-        lock(&self.watched_at).is_some_and(|at| at.elapsed() < IDLE_TIMEOUT)
-    }
-
-    async fn poll(&self) -> Result<GroupList> {
+    async fn poll(&self, clients: &Clients) -> Result<GroupList> {
         let topology = self.monitor.topology().await?;
         let mut gaps = Vec::new();
-        let mut groups = collect::groups(&self.clients.admin, &topology, &mut gaps).await;
+        let mut groups = collect::groups(clients, &topology, &mut gaps).await;
         let commits = self.by_priority(&groups);
         let partitions = partitions_of(&commits);
-        let offsets =
-            collect::offsets(&self.clients.probe, &topology, &partitions, &mut gaps).await;
+        let offsets = collect::offsets(clients, &topology, &partitions, &mut gaps).await;
         self.scanner.scan(&topology, &offsets, &commits, SCAN_AGE_MAX).await;
         for group in &mut groups {
             let commits = std::mem::take(&mut group.commits);

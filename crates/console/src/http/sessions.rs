@@ -59,8 +59,8 @@ impl Sessions {
         let login = match SignInMethod::of(&settings)? {
             Some(method) => Login::Personal(method),
             None => {
-                let cluster = identity::builder(&settings).build()?;
-                Login::Shared(Arc::new(Identity::start(None, &cluster)?))
+                let builder = || identity::builder(&settings);
+                Login::Shared(Arc::new(Identity::start(None, &builder().build()?, builder)?))
             }
         };
         let (cookie_prefix, scope) = match (origins.is_secure(), origins.path()) {
@@ -139,10 +139,12 @@ impl Sessions {
         credentials: &Credentials,
     ) -> Result<Arc<Identity>> {
         let cluster = credentials.connect(&self.settings, method).await?;
+        let Credentials { user, password } = credentials;
+        let builder = || method.builder(&self.settings, user, password.reveal());
         let sessions = lock(&self.by_digest);
         match sessions.values().find(|session| session.credentials.as_ref() == Some(credentials)) {
             Some(session) => Ok(Arc::clone(&session.identity)),
-            None => Ok(Arc::new(Identity::start(Some(credentials.user.clone()), &cluster)?)),
+            None => Ok(Arc::new(Identity::start(Some(user.clone()), &cluster, builder)?)),
         }
     }
 
