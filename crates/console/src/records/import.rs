@@ -4,13 +4,14 @@
 //! - The whole input is validated before anything is produced.
 //! - An export yields its records byte for byte, without those that were not committed.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use base64::prelude::{BASE64_STANDARD, Engine};
 use bytes::Bytes;
 use client::{Header, Record};
 use security::text_file::{MalformedUtf16, to_utf8};
+use serde::de::IgnoredAny;
 use serde::{Deserialize, Deserializer};
 use thiserror::Error;
 
@@ -57,6 +58,8 @@ pub(crate) enum LineError {
     Base64(#[from] base64::DecodeError),
     #[error("the field \"value\" is missing; write null for a tombstone")]
     NoValue,
+    #[error("unknown field \"{0:.100}\"")]
+    UnknownField(String),
     #[error("a header name must be UTF-8 text")]
     HeaderName,
     #[error("the file is from an export that failed")]
@@ -75,6 +78,9 @@ struct Line {
     headers: Vec<Pair>,
     #[serde(flatten)]
     content: Pair,
+    /// Checked, so that a misspelt `key` does not write a null key.
+    #[serde(flatten)]
+    others: BTreeMap<String, IgnoredAny>,
 }
 
 #[derive(Deserialize)]
@@ -134,7 +140,7 @@ impl Import {
 }
 
 fn parse_line(topic: Arc<str>, line: &[u8]) -> Result<(Record, State), LineError> {
-    let Line { partition, timestamp, state, error, headers, content } =
+    let Line { partition, timestamp, state, error, headers, content, others } =
         serde_json::from_slice(line)?;
     if error.is_some() {
         return Err(LineError::IncompleteExport);
@@ -146,6 +152,9 @@ fn parse_line(topic: Arc<str>, line: &[u8]) -> Result<(Record, State), LineError
     });
     let headers = headers.collect::<Result<_, LineError>>()?;
     let ([key, value], timestamp) = (content.decode()?, timestamp.filter(|at_ms| *at_ms >= 0));
+    if let Some(name) = others.into_keys().find(|name| name != "topic" && name != "offset") {
+        return Err(LineError::UnknownField(name));
+    }
     Ok((Record { topic, partition, timestamp, key, value, headers }, state.unwrap_or(State::Plain)))
 }
 
@@ -234,6 +243,7 @@ mod tests {
             );
         };
         check(br#"{"key":"k","vaule":"v"}"#, "tombstone");
+        check(br#"{"Key":"k","value":"v"}"#, "unknown field \"Key\"");
         check(br#"{"valueBase64":"?"}"#, "base64");
         check(br#"{"value":"","headers":[{"keyBase64":"/w==","value":""}]}"#, "header name");
         check(format!("{{\"a\":{}", "[".repeat(10_000)).as_bytes(), "recursion");
