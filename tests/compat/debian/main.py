@@ -31,7 +31,7 @@ def expect_records(machine: Machine) -> None:
 
 
 def installation_starts_nothing(machine: Machine) -> None:
-    machine.sh("dpkg --install /root/first.deb")
+    machine.sh("dpkg --install /opt/first.deb")
     expect("the unit", (machine.unit("ActiveState"), machine.unit("UnitFileState")), ("inactive", "disabled"))
     owners = machine.sh("stat --format %U:%G:%a /etc/klamm /var/lib/klamm").split()
     expect("the owners", owners, ["root:klamm:750", "klamm:klamm:750"])
@@ -55,7 +55,7 @@ def a_killed_node_is_restarted(machine: Machine) -> None:
 
 def an_upgrade_keeps_process_and_configuration(machine: Machine) -> None:
     pid = machine.unit("MainPID")
-    machine.sh(f"echo num.io.threads=4 >>{CONFIG}; dpkg --install /root/next.deb")
+    machine.sh(f"echo num.io.threads=4 >>{CONFIG}; dpkg --install /opt/next.deb")
     expect("the process", machine.unit("MainPID"), pid)
     machine.sh(f"grep num.io.threads=4 {CONFIG}; systemctl restart klamm")
     expect_records(machine)
@@ -85,7 +85,7 @@ def a_purge_keeps_the_data(machine: Machine) -> None:
     machine.sh("dpkg --purge klamm")
     expect("the process", machine.unit("MainPID"), "0")
     expect("what is left", machine.sh("find /etc /usr /var/lib -name '*klamm*' -prune"), "/var/lib/klamm")
-    machine.sh("dpkg --install /root/next.deb; systemctl start klamm")
+    machine.sh("dpkg --install /opt/next.deb; systemctl start klamm")
     expect_records(machine)
 
 
@@ -94,8 +94,8 @@ def main(scratch: Path, package: Path) -> None:
         raise Failure(f"install {', '.join(missing)}")
     run("lintian", "--allow-root", "--fail-on", "error,warning", package)
     with booted(scratch) as machine:
-        shutil.copy(package, machine.root / "root/first.deb")
-        write_next_version(package, scratch, machine.root / "root/next.deb")
+        shutil.copy(package, machine.root / "opt/first.deb")
+        write_next_version(package, scratch, machine.root / "opt/next.deb")
         for check in [
             installation_starts_nothing,
             a_started_unit_is_ready,
