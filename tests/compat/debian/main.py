@@ -55,7 +55,8 @@ def a_killed_node_is_restarted(machine: Machine) -> None:
 
 def an_upgrade_keeps_process_and_configuration(machine: Machine) -> None:
     pid = machine.unit("MainPID")
-    machine.sh(f"echo num.io.threads=4 >>{CONFIG}; dpkg --install /opt/next.deb")
+    machine.sh(f"echo num.io.threads=4 >>{CONFIG}")
+    expect("the advice", "systemctl restart" in machine.sh("dpkg --install /opt/next.deb"), True)
     expect("the process", machine.unit("MainPID"), pid)
     machine.sh(f"grep num.io.threads=4 {CONFIG}; systemctl restart klamm")
     expect_records(machine)
@@ -81,12 +82,38 @@ def other_directories_need_a_drop_in(machine: Machine) -> None:
     shutil.rmtree(drop_ins)
 
 
+def a_reinstallation_says_how_to_start(machine: Machine) -> None:
+    machine.sh("dpkg --remove klamm")
+    expect("the advice", "systemctl enable --now" in machine.sh("dpkg --install /opt/next.deb"), True)
+    machine.sh(f"grep num.io.threads=4 {CONFIG}; systemctl enable --now klamm")
+    expect_records(machine)
+
+
 def a_purge_keeps_the_data(machine: Machine) -> None:
     machine.sh("dpkg --purge klamm")
     expect("the process", machine.unit("MainPID"), "0")
-    expect("what is left", machine.sh("find /etc /usr /var/lib -name '*klamm*' -prune"), "/var/lib/klamm")
-    machine.sh("dpkg --install /opt/next.deb; systemctl start klamm")
+    left = machine.sh("find /etc /usr /var/lib -name '*klamm*' -prune | sort").split()
+    expect("what is left", left, ["/var/lib/klamm", "/var/lib/klamm-service"])
+    machine.sh("dpkg --install /opt/next.deb")
+    a_missing_disk_is_not_formatted(machine)
+    machine.sh("rm -r /var/lib/klamm; mv /srv/disk /var/lib/klamm; systemctl start klamm")
     expect_records(machine)
+
+
+def an_emptied_node_starts_a_secured_cluster(machine: Machine) -> None:
+    """The steps of docs/operations/debian.md."""
+    machine.sh("""
+        systemctl stop klamm
+        rm -r /var/lib/klamm/data /var/lib/klamm-service/formatted
+        cd /root
+        klamm security setup secured --node 1@127.0.0.1 >steps
+        mv secured/node-1 /etc/klamm
+        chown -R klamm: /etc/klamm/node-1
+        cp /etc/klamm/node-1/server.properties /etc/klamm
+        runuser --user klamm -- sh -c "$(grep '^klamm storage format' steps)"
+        systemctl enable --now klamm
+        klamm topics --bootstrap-server 127.0.0.1:9092 --command-config secured/admin.properties --list
+    """)
 
 
 def main(scratch: Path, package: Path) -> None:
@@ -103,8 +130,12 @@ def main(scratch: Path, package: Path) -> None:
             an_upgrade_keeps_process_and_configuration,
             a_missing_disk_is_not_formatted,
             other_directories_need_a_drop_in,
+            a_reinstallation_says_how_to_start,
             a_purge_keeps_the_data,
+            an_emptied_node_starts_a_secured_cluster,
         ]:
+            # The checks together could exceed the limit of five starts in 10 s.
+            machine.sh("systemctl reset-failed")
             check(machine)
             print("ok:", check.__name__.replace("_", " "), flush=True)
 
