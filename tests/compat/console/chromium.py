@@ -12,6 +12,8 @@ def prepare_chromium() -> str:
     """Installs the npm packages that drive Chromium, and returns its path."""
     lock, installed = HERE / "package-lock.json", HERE / "node_modules/installed.json"
     if not installed.exists() or installed.read_bytes() != lock.read_bytes():
-        subprocess.run(["npm", "ci", "--ignore-scripts", "--no-audit", "--no-fund"], cwd=HERE, check=True)
+        # The benchmark prints its figures on standard output.
+        install = ["npm", "ci", "--ignore-scripts", "--no-audit", "--no-fund"]
+        subprocess.run(install, cwd=HERE, stdout=sys.stderr, check=True)
         shutil.copy(lock, installed)
     return shutil.which("chromium") or sys.exit("chromium is not on the PATH")
