@@ -32,6 +32,14 @@ pub(super) fn check(
     invocation: &Invocation,
     is_confirmed: bool,
 ) -> Result<OwnAccess> {
+    // Children of a unit inherit the variable, so only the pid identifies its main process.
+    let main_process = ("SYSTEMD_EXEC_PID".into(), node.pid.as_raw_pid().to_string().into());
+    if invocation.variables.contains(&main_process) {
+        bail!("systemd manages it; use `systemctl restart`");
+    }
+    if invocation.arguments.ends_with(&["container".into(), "run".into()]) {
+        bail!("it is the container's command; restart the container");
+    }
     let config = check_start(invocation)?;
     check_locks(node, &config)?;
     // A starting node holds ports on which it does not listen yet, and those cannot be seen.
