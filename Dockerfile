@@ -6,8 +6,8 @@ RUN apt-get update \
  && apt-get install -y --no-install-recommends busybox ca-certificates libgssapi-krb5-2 netcat-openbsd tzdata
 WORKDIR /source
 COPY . .
+# No cache for target: Cargo trusts modification times, and would reuse the code of a newer checkout.
 RUN --mount=type=cache,target=/usr/local/cargo/registry \
-    --mount=type=cache,target=/source/target,sharing=locked \
     cargo build --locked --release --package klamm \
  && cargo xtask dist licenses \
  && packaging/image/assemble-root target/release/klamm /image target/dist/THIRD-PARTY-LICENSES
@@ -23,7 +23,8 @@ ENV KRB5RCACHEDIR=/tmp
 # Numeric, so that Kubernetes can verify runAsNonRoot. Any other id works too.
 USER 1000:1000
 WORKDIR /var/lib/kafka
-# No VOLUME: an anonymous volume would hide from the node that nobody keeps its data.
+# The paths of Apache's and Confluent's images. Compose keeps an anonymous volume only if the new image declares it too.
+VOLUME ["/var/lib/kafka/data", "/var/lib/zookeeper/data", "/var/lib/zookeeper/log"]
 EXPOSE 9092
 HEALTHCHECK --interval=5s --timeout=5s --start-period=60s CMD ["klamm", "container", "health"]
 # No ENTRYPOINT: tutorials and Testcontainers replace the whole command.

@@ -23,7 +23,7 @@ def empty_and_quoted_variables_without_a_volume(engine: Engine) -> None:
     empty = ["KAFKA_LISTENERS", "KAFKA_LOG_DIRS", "CLUSTER_ID", "KLAMM_LOG", "ZOOKEEPER_CLIENT_PORT", "CONNECT_GROUP_ID"]
     kafka = start(engine, Spec("kafka", environment=dict.fromkeys(empty, "") | {"KAFKA_NODE_ID": "'3'"}))
     kafka.wait_for_log("node 3 of cluster")
-    expect_text(kafka.logs(), "/var/lib/kafka/data is not on a volume")
+    expect_text(kafka.logs(), "/var/lib/kafka/data is on an anonymous volume")
     produce_and_consume(kafka, f"127.0.0.1:{kafka.host.publish(9092, 9092)}")
     expect_refusal(engine, Spec("malformed", environment={"KAFKA_NODE_ID": '"3'}), "node.id")
 
@@ -45,6 +45,12 @@ def servers_without_their_peers_are_unhealthy_and_can_be_stopped(engine: Engine)
         ({"ZOOKEEPER_SERVER_ID": 1, "ZOO_PORT": 2181, "ZOOKEEPER_SERVERS": "localhost:2888:3888;localhost:2889:3889"}, "majority"),
     ]:
         check_unhealthy(engine, Spec("alone", environment=environment), state)
+
+
+def an_idle_client_is_healthy_unlike_a_failed_background_server(engine: Engine) -> None:
+    start(engine, Spec("client", ["sleep", "infinity"], {"KAFKA_BROKER_ID": "ignored"}))
+    failed = engine.run(Spec("failed", ["sleep", "infinity"], {"CONNECT_GROUP_ID": "workers"}))
+    expect("health", failed.is_healthy(), False)
 
 
 def check_unhealthy(engine: Engine, spec: Spec, state: str) -> None:
@@ -88,5 +94,6 @@ CHECKS = [
     empty_and_quoted_variables_without_a_volume,
     process_1_reaps_orphans_and_reports_the_servers_end,
     servers_without_their_peers_are_unhealthy_and_can_be_stopped,
+    an_idle_client_is_healthy_unlike_a_failed_background_server,
     load_fits_in_64_mib,
 ]

@@ -66,7 +66,7 @@ def wurstmeister(engine: Engine) -> None:
     project.down()
     for container in project.up().containers.values():
         container.wait_until_healthy()
-        expect_text(container.logs(), "not on a volume", is_present=False)
+        expect_text(container.logs(), "is lost", is_present=False)
     expect_record(project["kafka"])
     project["zookeeper"].exec("zkCli.sh", "stat", "/kept")
 

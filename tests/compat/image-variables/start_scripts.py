@@ -4,7 +4,7 @@ from collections.abc import Mapping
 
 from confluent_kafka import Consumer, Producer
 from containers import Container, Engine, Spec
-from steps import expect_text
+from steps import LOCAL, expect_text, start
 from waiting import expect
 
 SCRIPTS = "/etc/confluent/docker"
@@ -60,6 +60,18 @@ def testcontainers_for_python(engine: Engine) -> None:
     kafka.wait_for_log(f"{CLUSTER_ID} is ready")
 
 
+def edits_of_confluents_file_and_scripts_take_effect(engine: Engine) -> None:
+    edit = "echo broker.rack=edited >>/etc/kafka/kafka.properties"
+    by_command = start(engine, Spec("command", ["sh", "-c", f"{SCRIPTS}/configure; {edit}; exec {SCRIPTS}/launch"]))
+    by_script = engine.create(Spec("script"))
+    by_script.write(f"{SCRIPTS}/ensure", edit)
+    by_script.start()
+    by_script.wait_until_healthy()
+    for kafka in (by_command, by_script):
+        expect_text(kafka.exec("kafka-broker-api-versions", *LOCAL), "rack: edited")
+    start(engine, Spec("unedited")).exec("test", "!", "-e", "/etc/kafka/kafka.properties")
+
+
 def append_format(cluster_id: str) -> list[str]:
     command = f'kafka-storage format --ignore-formatted -t "{cluster_id}" -c /etc/kafka/kafka.properties'
     return [f"sed -i /KAFKA_ZOOKEEPER_CONNECT/d {SCRIPTS}/configure", f"echo '{command}' >>{SCRIPTS}/configure"]
@@ -90,4 +102,4 @@ def produce_and_consume(kafka: Container, address: str) -> None:
     consumer.close()
 
 
-CHECKS = [testcontainers_for_java, testcontainers_for_go, testcontainers_for_python]
+CHECKS = [testcontainers_for_java, testcontainers_for_go, testcontainers_for_python, edits_of_confluents_file_and_scripts_take_effect]

@@ -38,6 +38,22 @@ def data_is_found_where_each_image_left_it(engine: Engine) -> None:
     expect_refusal(engine, Spec("read-only", mounts=[Mount(data, DATA, True)]), "read-only; mount a writable volume")
 
 
+def a_recreated_container_keeps_the_data_of_its_anonymous_volume(engine: Engine) -> None:
+    kafka = start(engine, Spec("kafka"))
+    write_record(kafka)
+    kafka.stop()
+    # Compose passes on the volumes that the image declares.
+    expect_record(start(engine, Spec("kafka", mounts=kafka.spec.mounts)))
+
+
+def a_volume_above_the_anonymous_volume_gets_the_data(engine: Engine) -> None:
+    spec = Spec("kafka", mounts=[Mount(engine.volume("parent"), "/var/lib/kafka")])
+    kafka = start(engine, spec)
+    write_record(kafka)
+    kafka.stop()
+    expect_record(start(engine, spec))
+
+
 def data_of_kafka_with_zookeeper_is_refused_and_kept(engine: Engine) -> None:
     files = {"meta.properties": f"version=0\nbroker.id=1001\ncluster.id={CLUSTER_ID}\n".encode()}
     data = folder_with(engine, files)
@@ -47,7 +63,7 @@ def data_of_kafka_with_zookeeper_is_refused_and_kept(engine: Engine) -> None:
 
 
 def unusable_volumes_are_refused(engine: Engine) -> None:
-    expect_refusal(engine, Spec("no-volume", is_read_only=True), "read-only; mount a writable volume")
+    expect_refusal(engine, Spec("no-volume", environment={"KAFKA_LOG_DIRS": "/tmp/kafka-logs"}, is_read_only=True), "read-only; mount a writable volume")
     folder = folder_with(engine, {})
     shutil.chown(folder, 1001, 0)
     for mode in (0o755, 0o700):
@@ -63,7 +79,7 @@ def new_file_system_with_any_user_and_a_read_only_root(engine: Engine) -> None:
         (folder / "lost+found").mkdir(0o700)
         spec = Spec(role, ["/etc/confluent/docker/run"], {"KLAMM_ROLE": role}, [Mount(folder, path)], "1000620000", is_read_only=True)
         container = start(engine, spec)
-        expect_text(container.logs(), "not on a volume", is_present=False)
+        expect_text(container.logs(), "is lost", is_present=False)
         container.kill()
         container.start()
         container.wait_until_healthy()
@@ -95,6 +111,8 @@ def download_apache_kafka() -> None:
 
 CHECKS = [
     data_is_found_where_each_image_left_it,
+    a_recreated_container_keeps_the_data_of_its_anonymous_volume,
+    a_volume_above_the_anonymous_volume_gets_the_data,
     data_of_kafka_with_zookeeper_is_refused_and_kept,
     unusable_volumes_are_refused,
     new_file_system_with_any_user_and_a_read_only_root,

@@ -1,8 +1,7 @@
-# In the style of wurstmeister's image, with Bitnami's ZooKeeper.
+# In the style of wurstmeister's image, whose ZooKeeper has no variables. Its volume is at Bitnami's path.
 services:
   zookeeper:
     image: klamm
-    environment: [ALLOW_ANONYMOUS_LOGIN=yes]
     volumes: ["znodes:/bitnami"]
   kafka:
     image: klamm

@@ -6,6 +6,9 @@ from waiting import expect
 COMMANDS = {
     "nc -z localhost 9092 && echo open": "open",
     "</dev/tcp/localhost/9092 && echo open": "open",
+    "test -w /opt/bitnami/kafka/config && echo writable": "writable",
+    "grep ^log.dirs /opt/kafka/config/server.properties": "log.dirs=/var/lib/kafka/data",
+    "klamm server restart 2>&1 | grep -o 'restart the container'": "restart the container",
     "TZ=Asia/Tokyo date -d @0 +%H": "09",
     "word=größe; echo ${#word}": "5",
     "find /etc /opt /usr -type f -perm /6000": "",

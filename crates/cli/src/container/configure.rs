@@ -1,5 +1,5 @@
-//! `klamm container configure`: the configuration as a file, for the start scripts that pass
-//! cp-kafka's `/etc/kafka/kafka.properties` to `kafka-storage`.
+//! `klamm container configure`: the configuration as a file, for the start scripts that edit
+//! cp-kafka's `/etc/kafka/kafka.properties` or pass it to `kafka-storage`.
 
 use std::fs::File;
 use std::io::Write;
@@ -13,12 +13,13 @@ use tools::shell::output::Output;
 use tools::system;
 
 use super::machine::RealMachine;
-use super::plan::{Plan, Server};
+use super::plan::{COPY_SUFFIX, Plan, Server};
 use crate::server::Control;
 
 pub(crate) const CONTROL: Control = Control {
     about: "Writes the properties with which `klamm container run` would start a node, including \
-            passwords, to FILE. For the other roles, it only checks the variables.",
+            passwords, to FILE and FILE.generated. For the other roles, it only checks the \
+            variables.",
     options: &[OptionSpec::HELP],
     operand: "FILE",
 };
@@ -33,9 +34,12 @@ pub(crate) fn run(call: &Call, out: &mut dyn Output) -> Result<ExitCode> {
         for (key, value) in &node.properties {
             protocol::properties::append(&mut text, key, value);
         }
-        let file = File::options().write(true).create(true).truncate(true).mode(0o600).open(path);
-        let written = file.and_then(|mut file| file.write_all(text.as_bytes()));
-        written.with_context(|| format!("write {path}"))?;
+        for path in [path, &format!("{path}{COPY_SUFFIX}")] {
+            let file =
+                File::options().write(true).create(true).truncate(true).mode(0o600).open(path);
+            let written = file.and_then(|mut file| file.write_all(text.as_bytes()));
+            written.with_context(|| format!("write {path}"))?;
+        }
     }
     Ok(ExitCode::SUCCESS)
 }

@@ -1,8 +1,9 @@
-//! `klamm container health`. It inspects the processes that run, not the variables, so it needs no
-//! credentials and also works with a custom command.
+//! `klamm container health`. It inspects the processes that run, so it needs no credentials and
+//! also works with a custom command.
 //!
 //! Invariant: the exit code is 0 or 1, because Docker reserves the others.
 
+use std::path::Path;
 use std::process::ExitCode;
 
 use anyhow::{Result, ensure};
@@ -10,6 +11,7 @@ use rustix::process::Pid;
 use tools::call::Call;
 use tools::shell::arguments::OptionSpec;
 use tools::shell::output::Output;
+use tools::system;
 
 use crate::server::{self, Control, RunningZooKeeper};
 use crate::{platform, zookeeper};
@@ -29,7 +31,7 @@ pub(crate) fn run(call: &Call, out: &mut dyn Output) -> Result<ExitCode> {
     if !RunningZooKeeper::find()?.is_empty() {
         return zookeeper::status::run(call, out);
     }
-    ensure!(ready_count > 0 || is_console(), "no server is running");
+    ensure!(ready_count > 0 || is_console() || is_idle_client(), "no server is running");
     writeln!(out, "ready")?;
     Ok(ExitCode::SUCCESS)
 }
@@ -39,4 +41,21 @@ fn is_console() -> bool {
     let arguments = platform::arguments(Pid::INIT).unwrap_or_default();
     let mut pairs = arguments.windows(2);
     pairs.any(|pair| pair[0].as_encoded_bytes().ends_with(b"klamm") && pair[1] == "console")
+}
+
+/// Whether the container only waits for `docker exec`. With a server's variables, it may instead
+/// have started one in the background, which has failed.
+fn is_idle_client() -> bool {
+    let arguments = platform::arguments(Pid::INIT).unwrap_or_default();
+    let is_idle = match arguments.first().and_then(|it| Path::new(it).file_name()?.to_str()) {
+        Some("cat" | "sleep" | "tail") => true,
+        Some("bash" | "sh") => arguments.iter().skip(1).all(|it| it.is_empty()),
+        _ => false,
+    };
+    // Confluent's examples give their clients `KAFKA_BROKER_ID: ignored`.
+    let has_settings = system::variables().iter().any(|(name, value)| {
+        let prefixes = ["KAFKA_", "CONNECT_", "ZOO", "KLAMM_ROLE"];
+        value != "ignored" && prefixes.iter().any(|prefix| name.starts_with(prefix))
+    });
+    is_idle && !has_settings
 }

@@ -1,11 +1,17 @@
-//! The container's files and shell, behind a trait so that plans can be tested without them.
+//! The container's files, names and shell, behind a trait so that plans can be tested without them.
 
+use std::net::{ToSocketAddrs, UdpSocket};
 use std::path::Path;
 use std::process::{Command, Stdio};
-use std::{fs, io};
+use std::sync::mpsc;
+use std::time::Duration;
+use std::{fs, io, thread};
 
 use anyhow::{Context, Result, ensure};
 use rustix::fs::{Access, access};
+
+/// Docker answers for its containers at once, but forwards other names.
+const LOOKUP_TIMEOUT: Duration = Duration::from_secs(1);
 
 pub(super) trait Machine {
     fn read(&self, path: &Path) -> io::Result<Vec<u8>>;
@@ -20,6 +26,9 @@ pub(super) trait Machine {
 
     /// The standard output of a shell command.
     fn evaluate(&self, command: &str) -> Result<String>;
+
+    /// Whether other containers reach this one under the host name.
+    fn has_name(&self, name: &'static str) -> bool;
 
     /// True also if the file is inaccessible, so that using it fails with the reason.
     fn may_exist(&self, path: &Path) -> bool {
@@ -62,5 +71,13 @@ impl Machine for RealMachine {
         let output = output.context("start bash")?;
         ensure!(output.status.success(), "{}", output.status);
         Ok(String::from_utf8_lossy(&output.stdout).into_owned())
+    }
+
+    fn has_name(&self, name: &'static str) -> bool {
+        let (sender, receiver) = mpsc::channel();
+        thread::spawn(move || _ = sender.send((name, 0).to_socket_addrs()));
+        let Ok(Ok(addresses)) = receiver.recv_timeout(LOOKUP_TIMEOUT) else { return false };
+        let mut remote = addresses.filter(|it| !it.ip().is_loopback() && !it.ip().is_unspecified());
+        remote.any(|address| UdpSocket::bind(address).is_ok())
     }
 }

@@ -117,6 +117,6 @@ class Project:
         if volume["type"] == "bind":
             source = Path(volume["source"])
         elif volume["type"] == "volume":
-            name = self._model["volumes"][volume["source"]]["name"] if "source" in volume else secrets.token_hex(6)
+            name = self._model["volumes"][volume["source"]]["name"] if "source" in volume else secrets.token_hex(32)
             source = self._engine.volume(name) / volume.get("volume", {}).get("subpath", "")
         return Mount(source, volume["target"], volume.get("read_only", False))

@@ -1,12 +1,14 @@
 """The image, network, volumes and containers of a test."""
 
+import secrets
 import sys
 import tempfile
+from dataclasses import replace
 from pathlib import Path
 
 from waiting import Failure
 
-from .container import Container, Spec
+from .container import Container, Mount, Spec
 from .image import Image
 from .machine import is_isolated, run
 from .network import Host, Network
@@ -50,6 +52,8 @@ class Engine:
             if (previous := self._own_hosts.get(spec.name)) in self.network.hosts:
                 self.network.remove(previous)
             host = self._own_hosts[spec.name] = self.network.add(spec.name)
+        unmounted = self.image.config["Volumes"].keys() - {mount.target for mount in spec.mounts}
+        spec = replace(spec, mounts=[*spec.mounts, *(Mount(self.volume(secrets.token_hex(32)), path) for path in unmounted)])
         for mount in spec.mounts:
             # As in Docker, an empty named volume gets the content, owner and mode of its mount point.
             original = self.image.root / mount.target.lstrip("/")

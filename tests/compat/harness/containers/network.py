@@ -51,8 +51,8 @@ class Network:
         folder.mkdir(parents=True)
         self.hosts_file.touch()
         self.write_names()
-        # Nothing listens there, so the lookup of an unknown name fails at once.
-        self.resolver_file.write_text("nameserver 127.0.0.1\n")
+        # Docker's address. Nothing listens there, so the lookup of an unknown name fails at once.
+        self.resolver_file.write_text("nameserver 127.0.0.11\n")
         # Without a fixed MAC address, a bridge changes its own as ports come and go.
         commands = f"""link add name {self._bridge} address 02:00:00:00:00:{number:02x} up type bridge
             address add {self.gateway}/16 dev {self._bridge}"""

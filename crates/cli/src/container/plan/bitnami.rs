@@ -2,21 +2,24 @@
 
 use std::path::{Path, PathBuf};
 
-use anyhow::{Context, Result, bail, ensure};
+use anyhow::{Context, Result, ensure};
 use security::java_options::{JAAS_FILE, VARIABLE as JAVA_OPTIONS};
 
 use super::environment::Environment;
-use super::node_settings::NodeSettings;
-use super::{bitnami_users, volumes};
+use super::node_settings::{NodeSettings, read_properties};
+use super::{bitnami_names, bitnami_users, volumes};
 
 const VOLUME: &str = "/bitnami/kafka";
+/// The directory to which the image copies the mounted files.
+const COPIES: &str = "/opt/bitnami/kafka/config/";
 /// The file that users of wurstmeister's image replace. Unless it is mounted, it is only a sample.
 const SAMPLE_FILE: &str = "/opt/kafka/config/server.properties";
 const CERTIFICATE_PASSWORD: &str = "KAFKA_CERTIFICATE_PASSWORD";
 /// Variables for the choice of ZooKeeper or KRaft, and for the image's own client files.
-const WITHOUT_EFFECT: [&str; 4] = [
+const WITHOUT_EFFECT: [&str; 5] = [
     "KAFKA_CLIENT_LISTENER_NAME",
     "KAFKA_CLIENT_SASL_MECHANISM",
+    "KAFKA_CLIENT_SASL_MECHANISMS",
     "KAFKA_ENABLE_KRAFT",
     "KAFKA_MOUNTED_CONF_DIR",
 ];
@@ -39,50 +42,70 @@ pub(super) fn apply_file(settings: &mut NodeSettings<'_, '_>) -> Result<()> {
     };
     let source = path.display().to_string();
     ensure!(settings.file.is_none(), "two configuration files are mounted; remove {source}");
-    let reading = || format!("read configuration {source}");
-    let content = settings.environment.machine.read(&path).with_context(reading)?;
-    for (key, mut value) in config::parse_properties(&content).with_context(reading)? {
-        // The lines of a private key would be logged as unknown keys.
-        ensure!(!key.starts_with("-----END"), "{source}: a PEM value spans several lines");
+    for (key, value) in read_properties(settings.environment.machine, &path)? {
+        let value = redirect(settings.environment, &value);
         if let Some(name) = settings.variable_of(&key).filter(|_| own.is_some()) {
             settings.supersede(&name, &value, &source)?;
         }
-        // The image copies the mounted files to this directory.
-        let copied = value.strip_prefix("/opt/bitnami/kafka/config/");
-        if let Some(original) = copied.and_then(|name| find_file(settings.environment, name)) {
-            value = original.display().to_string();
-        }
         settings.set_default(&key, value);
+    }
+    if has_complete_file(settings.environment) {
+        bitnami_names::ignore_variables(settings, &source)?;
     }
     Ok(())
 }
 
+pub(super) fn redirect_variables(environment: &mut Environment<'_>) {
+    for (name, value) in environment.variables() {
+        if name.starts_with("KAFKA_") {
+            let value = redirect(environment, &value);
+            environment.set(&name, value);
+        }
+    }
+}
+
 pub(super) fn apply_security(settings: &mut NodeSettings<'_, '_>) -> Result<()> {
-    check_plaintext_allowed(settings)?;
-    apply_tls(settings)?;
     let options = settings.environment.get(JAVA_OPTIONS).unwrap_or_default().to_owned();
     let jaas_file = find_file(settings.environment, "kafka_jaas.conf");
-    if let Some(path) = &jaas_file {
-        settings
-            .environment
-            .set(JAVA_OPTIONS, format!("{options} -D{JAAS_FILE}={}", path.display()));
+    let options = match &jaas_file {
+        Some(path) => format!("{options} -D{JAAS_FILE}={}", path.display()),
+        // Older images generated this file from the variables for users.
+        None if settings.environment.get("KAFKA_CLIENT_PASSWORDS").is_some() => {
+            options.replace(&format!("-D{JAAS_FILE}={COPIES}kafka_jaas.conf"), "")
+        }
+        None => options,
+    };
+    if settings.environment.take(JAVA_OPTIONS).is_some() || jaas_file.is_some() {
+        settings.environment.set(JAVA_OPTIONS, options);
     }
-    bitnami_users::apply(settings, jaas_file.is_some())?;
+    if !has_complete_file(settings.environment) {
+        apply_tls(settings)?;
+        bitnami_users::apply(settings, jaas_file.is_some())?;
+    }
     for name in WITHOUT_EFFECT {
         settings.environment.take(name);
     }
     Ok(())
 }
 
-fn check_plaintext_allowed(settings: &NodeSettings<'_, '_>) -> Result<()> {
-    let allowed = settings.environment.get("ALLOW_PLAINTEXT_LISTENER").unwrap_or("yes");
-    let is_allowed = ["yes", "true", "1"].contains(&allowed.to_lowercase().as_str());
-    match settings.protocols().into_iter().find(|(_, protocol)| protocol == "PLAINTEXT") {
-        Some((name, _)) if !is_allowed => {
-            bail!("listener {name} is PLAINTEXT, but ALLOW_PLAINTEXT_LISTENER is {allowed}")
+/// Whether `server.properties` is mounted where it makes the image skip variables and defaults.
+fn has_complete_file(environment: &Environment<'_>) -> bool {
+    find_file(environment, "server.properties").is_some_and(|path| !path.starts_with(COPIES))
+}
+
+/// Replaces each path in [`COPIES`] by that of the mounted file.
+fn redirect(environment: &Environment<'_>, value: &str) -> String {
+    let mut parts = value.split(COPIES);
+    let mut text = parts.next().unwrap_or_default().to_owned();
+    for part in parts {
+        let end = part.find([' ', '\n', '"', '\'', ',', ';', ':']).unwrap_or(part.len());
+        let (name, rest) = part.split_at(end);
+        match find_file(environment, name) {
+            Some(path) => text.extend([&*path.to_string_lossy(), rest]),
+            None => text.extend([COPIES, part]),
         }
-        _ => Ok(()),
     }
+    text
 }
 
 fn apply_tls(settings: &mut NodeSettings<'_, '_>) -> Result<()> {
@@ -155,7 +178,7 @@ fn apply_stores(settings: &mut NodeSettings<'_, '_>) -> Result<()> {
 
 fn find_file(environment: &Environment<'_>, name: &str) -> Option<PathBuf> {
     let mounted = environment.get("KAFKA_MOUNTED_CONF_DIR").unwrap_or("/bitnami/kafka/config");
-    let directories = [mounted, "/opt/bitnami/kafka/config"];
+    let directories = [mounted, COPIES];
     let mut paths = directories.into_iter().map(|directory| Path::new(directory).join(name));
     paths.find(|path| environment.machine.may_exist(path))
 }

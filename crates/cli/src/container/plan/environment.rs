@@ -57,9 +57,9 @@ impl<'a> Environment<'a> {
                 value = inner;
             }
         }
-        let is_unset =
-            value.trim().is_empty() && !KEPT_IF_EMPTY.iter().any(|end| name.ends_with(end));
-        (!is_unset).then_some(value)
+        let may_be_empty =
+            KEPT_IF_EMPTY.iter().any(|end| name.ends_with(end)) && !name.starts_with("KAFKA_TLS_");
+        (may_be_empty || !value.trim().is_empty()).then_some(value)
     }
 
     /// The trimmed value, unless it is a link to a service.

@@ -6,11 +6,14 @@
 //! - No message contains a secret. The types that hold secrets do not implement `Debug`.
 
 mod bitnami;
+mod bitnami_names;
 mod bitnami_users;
+mod confluent;
 mod environment;
 mod log_levels;
 mod node;
 mod node_settings;
+mod plaintext;
 mod role;
 #[cfg(test)]
 mod tests;
@@ -26,6 +29,7 @@ use super::machine::Machine;
 use environment::Environment;
 use role::Role;
 
+pub(super) use confluent::COPY_SUFFIX;
 pub(super) use node::NodePlan;
 
 pub(super) struct Plan {
@@ -45,6 +49,7 @@ impl Plan {
     pub(super) fn new(variables: Vec<(String, String)>, machine: &dyn Machine) -> Result<Self> {
         let mut environment = Environment::new(variables, machine);
         let role = Role::choose(&mut environment)?;
+        confluent::refuse_unread_files(&environment, role)?;
         log_levels::translate(&mut environment, role);
         let server = match role {
             Role::Node => Server::Node(NodePlan::new(&mut environment)?),

@@ -8,7 +8,7 @@ use client::admin::NewTopic;
 
 use super::environment::{Environment, mentions_security};
 use super::node_settings::{NodeSettings, is_broker_key, key_of_variable};
-use super::{bitnami, volumes, wurstmeister};
+use super::{bitnami, bitnami_names, confluent, plaintext, volumes, wurstmeister};
 use crate::platform::MEMORY_LIMIT_FILES;
 
 /// Confluent's, Bitnami's, wurstmeister's without the host name, Apache's two, and that of
@@ -39,27 +39,29 @@ pub(crate) struct NodePlan {
 impl NodePlan {
     pub(super) fn new(environment: &mut Environment<'_>) -> Result<Self> {
         refuse_init_scripts(environment)?;
+        bitnami::redirect_variables(environment);
         read_value_files(environment)?;
         let mut settings = NodeSettings::new(environment)?;
         // First, so that a volume of another user is reported as such.
         bitnami::check_volume(&mut settings)?;
+        bitnami_names::merge_spellings(&mut settings)?;
         bitnami::apply_file(&mut settings)?;
+        confluent::apply_edits(&mut settings)?;
         wurstmeister::apply(&mut settings)?;
         let topics = wurstmeister::take_topics(settings.environment)?;
         let zookeeper = replace_zookeeper(&mut settings);
+        require_listener_names(&settings)?;
         listen_on_all_addresses(&mut settings);
         settings.escape_listener_names();
         bitnami::apply_security(&mut settings)?;
         choose_log_directories(&mut settings)?;
+        bitnami_names::ignore_shorter_names(&mut settings);
         keep_static_voter(&mut settings);
         limit_cleaner_memory(&mut settings);
         apply_provider_variables(&mut settings);
-        Ok(Self {
-            overrides: settings.overrides(),
-            properties: settings.resolve()?,
-            topics,
-            zookeeper,
-        })
+        let properties = settings.resolve()?;
+        plaintext::check(&settings, &properties)?;
+        Ok(Self { overrides: settings.overrides(), properties, topics, zookeeper })
     }
 }
 
@@ -113,6 +115,17 @@ fn replace_zookeeper(settings: &mut NodeSettings<'_, '_>) -> Option<String> {
     (!is_secured && settings.controllers().is_empty()).then_some(connect_string)
 }
 
+/// The node would take the host for a name, and report listeners that the user never wrote.
+fn require_listener_names(settings: &NodeSettings<'_, '_>) -> Result<()> {
+    for entry in settings.list("advertised.listeners") {
+        ensure!(
+            entry.contains("://") || entry.contains("${"),
+            "advertised listener `{entry}` is not NAME://HOST:PORT, such as PLAINTEXT://kafka:9092"
+        );
+    }
+    Ok(())
+}
+
 /// The node binds the advertised ports on all addresses.
 fn listen_on_all_addresses(settings: &mut NodeSettings<'_, '_>) {
     if settings.file.is_none() && settings.get("listeners").is_none() && settings.has_role("broker")
@@ -130,14 +143,17 @@ fn choose_log_directories(settings: &mut NodeSettings<'_, '_>) -> Result<()> {
     let of_hosts = wurstmeister::log_directories(machine);
     let candidates = LOG_DIRECTORIES.into_iter().chain(of_hosts.iter().map(String::as_str));
     let mut candidates = Vec::from_iter(candidates);
-    // Apache's image reads this variable as `log.dir`; for the others it is no data directory.
-    let log_dir = settings.environment.take("KAFKA_LOG_DIR");
-    if let Some(log_dir) = log_dir.as_deref() {
-        let is_formatted = machine.may_exist(&Path::new(log_dir).join("meta.properties"));
-        let is_apache = settings.environment.get("KAFKA_PROCESS_ROLES").is_some();
-        if is_formatted || is_apache && !volumes::has_data(machine, log_dir) {
-            candidates.retain(|it| Path::new(it) != Path::new(log_dir));
-            candidates.insert(0, log_dir);
+    // Only Apache's image reads the first as a data directory, and only Bitnami's the second.
+    let [log_dir, data_dir] =
+        ["KAFKA_LOG_DIR", "KAFKA_DATA_DIR"].map(|it| settings.environment.take(it));
+    let is_apache = settings.environment.get("KAFKA_PROCESS_ROLES").is_some();
+    let is_mounted = data_dir.as_ref().is_some_and(|it| volumes::is_on_volume(machine, it));
+    for (directory, is_meant) in [(&log_dir, is_apache), (&data_dir, is_mounted)] {
+        let Some(directory) = directory.as_deref() else { continue };
+        let is_formatted = machine.may_exist(&Path::new(directory).join("meta.properties"));
+        if is_formatted || is_meant && !volumes::has_data(machine, directory) {
+            candidates.retain(|it| Path::new(it) != Path::new(directory));
+            candidates.insert(0, directory);
         }
     }
     let chosen = match settings.get("log.dirs").or(settings.get("log.dir")) {

@@ -7,6 +7,7 @@ use anyhow::{Context, Result, bail, ensure};
 use config::{Base, ConfigWarning, Settings, Sources};
 
 use super::environment::{Environment, key_of, mentions_security};
+use crate::container::machine::Machine;
 use crate::server::MOUNTED_FILE;
 
 const PREFIXES: [&str; 2] = ["KAFKA_CFG_", "KAFKA_"];
@@ -29,15 +30,7 @@ impl<'a, 'm> NodeSettings<'a, 'm> {
         let file = file.transpose().with_context(reading)?;
         let file_values = config::parse_properties(file.as_deref().unwrap_or_default());
         let file_values = file_values.with_context(reading)?;
-        let mut settings = Self { environment, file, file_values, overrides: BTreeMap::new() };
-        // As in Bitnami's image, the shorter name wins.
-        for name in settings.environment.names_with_prefix(PREFIXES[0]) {
-            let alias = name.replacen(PREFIXES[0], PREFIXES[1], 1);
-            if let Some(value) = settings.environment.get(&alias).map(str::to_owned) {
-                settings.supersede(&name, &value, &alias)?;
-            }
-        }
-        Ok(settings)
+        Ok(Self { environment, file, file_values, overrides: BTreeMap::new() })
     }
 
     pub(super) fn set(&mut self, key: &str, value: impl Into<String>) {
@@ -117,15 +110,18 @@ impl<'a, 'm> NodeSettings<'a, 'm> {
 
     /// The security protocols of the listeners in use, by name; all in upper case.
     pub(super) fn protocols(&self) -> BTreeMap<String, String> {
-        let map = self.get("listener.security.protocol.map").unwrap_or_default().to_uppercase();
-        let pairs = map.split(',').filter_map(|pair| pair.split_once(':'));
-        let map = BTreeMap::from_iter(pairs.map(|(name, protocol)| (name.trim(), protocol.trim())));
+        let map = self.protocol_map();
         let keys = ["listeners", "advertised.listeners", "controller.listener.names"];
         let entries = keys.into_iter().flat_map(|key| self.list(key));
         let names = entries.filter_map(|entry| entry.split(':').next().map(str::to_uppercase));
-        names
-            .map(|name| (name.clone(), map.get(&*name).map_or(&*name, |it| it).to_owned()))
-            .collect()
+        names.map(|name| (name.clone(), map.get(&name).cloned().unwrap_or(name))).collect()
+    }
+
+    /// The given `listener.security.protocol.map`, in upper case.
+    pub(super) fn protocol_map(&self) -> BTreeMap<String, String> {
+        let map = self.get("listener.security.protocol.map").unwrap_or_default().to_uppercase();
+        let pairs = map.split(',').filter_map(|pair| pair.split_once(':'));
+        pairs.map(|(name, protocol)| (name.trim().to_owned(), protocol.trim().to_owned())).collect()
     }
 
     pub(super) fn overrides(&self) -> Vec<String> {
@@ -150,6 +146,7 @@ impl<'a, 'm> NodeSettings<'a, 'm> {
                 _ => continue,
             };
             let is_for_others = CLIENT_KEYS.contains(&key.as_str())
+                || key.starts_with("listener.name.") && key.ends_with(".sasl.mechanism")
                 || ["rest.", "zookeeper."].iter().any(|prefix| key.starts_with(prefix));
             if mentions_security(&key) && !is_for_others && !self.is_referenced(&key) {
                 bail!("a security setting would be ignored, so correct or remove it: {warning}");
@@ -162,12 +159,25 @@ impl<'a, 'm> NodeSettings<'a, 'm> {
     }
 
     /// Whether a value refers to the variable for `key`, as in `${env:KAFKA_ADMIN_PASSWORD}`.
-    fn is_referenced(&self, key: &str) -> bool {
+    pub(super) fn is_referenced(&self, key: &str) -> bool {
         let reference = format!(":{}}}", self.variable_of(key).unwrap_or_default());
         let variables = self.environment.variables();
         let values = variables.iter().map(|(_, value)| value).chain(self.file_values.values());
         values.chain(self.overrides.values()).any(|value| value.contains(&reference))
     }
+}
+
+pub(super) fn read_properties(
+    machine: &dyn Machine,
+    path: &Path,
+) -> Result<BTreeMap<String, String>> {
+    let reading = || format!("read configuration {}", path.display());
+    let content = machine.read(path).with_context(reading)?;
+    let properties = config::parse_properties(&content).with_context(reading)?;
+    // The lines of a private key would be logged as unknown keys.
+    let has_pem_lines = properties.keys().any(|key| key.starts_with("-----END"));
+    ensure!(!has_pem_lines, "{}: a PEM value spans several lines", path.display());
+    Ok(properties)
 }
 
 pub(super) fn key_of_variable(name: &str) -> String {

@@ -31,6 +31,10 @@ impl Machine for Files<'_> {
         exists.then(|| "0:0".to_owned()).ok_or(ErrorKind::NotFound.into())
     }
 
+    fn has_name(&self, name: &'static str) -> bool {
+        self.0.contains(&("/etc/hostname", name))
+    }
+
     fn evaluate(&self, command: &str) -> Result<String> {
         Ok(command.replace("echo-", ""))
     }
@@ -66,6 +70,18 @@ fn check(variables: &str, expected: &str) {
     check_with(variables, &[], expected);
 }
 
+/// The mount table of a container with the image's anonymous volumes and these named ones.
+fn mounts(named: &[&str]) -> String {
+    let line = |name: &str, point: &str| {
+        format!("3 1 8:1 /docker/volumes/{name}/_data {point} rw master:1 - ext4 /dev/a rw\n")
+    };
+    let mut table = "1 0 0:1 / / rw - overlay a rw\n2 1 0:2 / /tmp rw - tmpfs b rw\n".to_owned();
+    let anonymous = ["/var/lib/kafka/data", "/var/lib/zookeeper/data", "/var/lib/zookeeper/log"];
+    table.extend(anonymous.map(|point| line(&"0f".repeat(32), point)));
+    table.extend(named.iter().map(|point| line("named", point)));
+    table
+}
+
 #[test]
 fn the_variables_decide_the_role() {
     check("", "role=node");
@@ -98,7 +114,8 @@ fn empty_values_and_quotes_are_dropped_unless_they_mean_something() {
 
 #[test]
 fn data_wins_over_an_empty_volume_and_is_never_passed_over_silently() {
-    let volume = (MOUNT_TABLE, "a / overlay rw\nb /bitnami ext4 rw\nc /tmp tmpfs rw\n");
+    let table = mounts(&["/bitnami"]);
+    let volume = (MOUNT_TABLE, table.as_str());
     let apache = ("/tmp/kafka-logs/meta.properties", "");
     let wurstmeister = ("/kafka/kafka-logs-abc/meta.properties", "");
     let lost = ("/var/lib/kafka/data/lost+found", "");
@@ -112,7 +129,8 @@ fn data_wins_over_an_empty_volume_and_is_never_passed_over_silently() {
 
 #[test]
 fn a_later_volume_does_not_hide_zookeepers_log() {
-    let volumes = (MOUNT_TABLE, "a /data ext4 rw\nb /datalog ext4 rw\n");
+    let table = mounts(&["/data", "/datalog"]);
+    let volumes = (MOUNT_TABLE, table.as_str());
     check_with("ZOO_MY_ID=1", &[volumes], "ZOO_DATA_DIR=/data\nZOO_DATA_LOG_DIR=/datalog\n");
     check_with("ZOO_MY_ID=1", &[volumes, ("/data/version-2", "")], "ZOO_DATA_LOG_DIR=/data\n");
 }
@@ -196,4 +214,118 @@ fn bitnamis_users_keep_their_special_characters() {
     let jaas = text.lines().find_map(|line| line.split_once(".plain.sasl.jaas.config="));
     let users = LoginContext::parse(jaas.unwrap().1).unwrap().plain_users();
     assert_eq!((users.len(), users["a@b"].reveal().as_str()), (1, "p\"\\n"));
+}
+
+#[test]
+fn an_anonymous_volume_is_used_only_for_its_data_or_as_the_last_resort() {
+    check_with("", &[(MOUNT_TABLE, &mounts(&[]))], "/var/lib/kafka/data is on an anonymous volume");
+    let table = mounts(&["/var/lib/kafka", "/var/lib/zookeeper"]);
+    let parents = (MOUNT_TABLE, table.as_str());
+    check_with("", &[parents], "log.dirs=/var/lib/kafka/klamm-data\n");
+    check_with("", &[parents, ("/var/lib/kafka/data/meta.properties", "")], "which hides");
+    check_with("ZOO_MY_ID=1", &[parents], "ZOO_DATA_LOG_DIR=/var/lib/zookeeper/klamm-data\n");
+}
+
+#[test]
+fn edits_of_confluents_file_are_applied_at_launch() {
+    let files = [
+        ("/etc/kafka/kafka.properties.generated", "node.id=2\nbroker.rack=a\nlog.retention.ms=1"),
+        ("/etc/kafka/kafka.properties", "node.id=2\nlog.retention.ms=1\nlog.retention.ms=-1"),
+    ];
+    let variables = "KAFKA_NODE_ID=3 KAFKA_BROKER_RACK=a KAFKA_LOG_RETENTION_MS=1";
+    check_with(variables, &files, "log.retention.ms=1\n");
+    let launch = format!("{variables} KLAMM_CONFLUENT_LAUNCH=true");
+    check_with(&launch, &files, "log.retention.ms=-1\n");
+    check_with(&launch, &files, "node.id=3\n");
+    check_with(&launch, &files[1..], "node.id=2\n");
+    assert!(!describe(&launch, &files).contains("broker.rack"));
+}
+
+#[test]
+fn a_file_that_only_another_image_reads_is_refused() {
+    for (variables, path) in [
+        ("", "/etc/confluent/docker/kafka.properties.template"),
+        ("", "/etc/kafka/docker/server.properties"),
+        ("ZOO_MY_ID=1 KLAMM_CONFLUENT_LAUNCH=true", "/etc/kafka/zookeeper.properties"),
+        ("KLAMM_ROLE=connect", "/etc/confluent/docker/kafka-connect.properties.template"),
+    ] {
+        check_with(variables, &[(path, "")], &format!("error: {path} would be ignored"));
+    }
+}
+
+#[test]
+fn a_secured_cluster_gets_no_open_controller_by_default() {
+    let voters = "KAFKA_BROKER_ID=1 KAFKA_CONTROLLER_QUORUM_VOTERS=1@a:2,2@b:2";
+    let secured = "KAFKA_LISTENERS=A://:1 KAFKA_LISTENER_SECURITY_PROTOCOL_MAP=A:SASL_SSL";
+    let strict = "ALLOW_PLAINTEXT_LISTENER=no";
+    check(&format!("{voters} {secured}"), "error: listener CONTROLLER would accept");
+    check(&format!("{voters} {secured},CONTROLLER:PLAINTEXT"), "role=node");
+    check(&format!("{secured} {strict}"), "CONTROLLER://127.0.0.1:9093");
+    check(&format!("{voters} {strict} KAFKA_PROCESS_ROLES=controller"), "CONTROLLER is PLAINTEXT");
+}
+
+#[test]
+fn variables_that_bitnami_ignored_neither_delete_data_nor_grant_access() {
+    let file = [("/bitnami/kafka/config/server.properties", "listeners=SASL_PLAINTEXT://:1")];
+    let data = [("/bitnami/kafka/data/meta.properties", "")];
+    for (name, files) in [("KAFKA_CFG_LOG_RETENTION_MS", file), ("KAFKA_LOG_RETENTION_MS", data)] {
+        let text = describe(&format!("{name}=1"), &files);
+        assert!(text.starts_with("role=") && !text.contains("log.retention.ms"), "{text}");
+        assert!(text.contains(&format!("{name} ")), "{text}");
+    }
+    for name in ["KAFKA_CFG_ALLOW_EVERYONE_IF_NO_ACL_FOUND", "KAFKA_CLIENT_PASSWORDS"] {
+        check_with(&format!("{name}=true"), &file, &format!("error: {name} has no effect"));
+    }
+    let both = |value| format!("KAFKA_CFG_LOG_RETENTION_MS=-1 KAFKA_LOG_RETENTION_MS={value}");
+    check_with(&both(-1), &data, "log.retention.ms=-1\n");
+    check(&both(1), "error: KAFKA_CFG_LOG_RETENTION_MS contradicts");
+}
+
+#[test]
+fn bitnamis_older_names_are_known() {
+    check("KAFKA_LOGS_DIRS=/a", "log.dirs=/a\n");
+    check("KAFKA_SEGMENT_BYTES=2000000", "log.segment.bytes=2000000\n");
+    check("KAFKA_MAX_MESSAGE_BYTES=5", "message.max.bytes=5\n");
+    let user = "KAFKA_LISTENERS=SASL_PLAINTEXT://:1 KAFKA_BROKER_USER=a KAFKA_BROKER_PASSWORD=b";
+    check(user, r#""user_a"="b""#);
+    check_with("KAFKA_DATA_DIR=/a", &[("/a/meta.properties", "")], "log.dirs=/a\n");
+    check_with("KAFKA_DATA_DIR=/a", &[(MOUNT_TABLE, &mounts(&["/a"]))], "log.dirs=/a\n");
+}
+
+#[test]
+fn bitnamis_tls_paths_and_defaults_are_those_of_the_image() {
+    let files = [
+        ("/bitnami/kafka/config/certs/kafka.keystore.jks", ""),
+        ("/bitnami/kafka/config/a.jks", ""),
+        ("/bitnami/kafka/config/server.properties", "listeners=SSL://:1"),
+    ];
+    let variables = "KAFKA_CFG_LISTENERS=SSL://:1 KAFKA_TLS_SSL_CLIENT_AUTH= \
+                     KAFKA_TLS_TRUSTSTORE_FILE=/opt/bitnami/kafka/config/a.jks \
+                     KAFKA_OPTS=-Da=/opt/bitnami/kafka/config/a.jks";
+    check_with(variables, &files[..2], "truststore.location=/bitnami/kafka/config/a.jks\n");
+    check_with(variables, &files[..2], "-Da=/bitnami/kafka/config/a.jks\n");
+    assert!(!describe(variables, &files[..2]).contains("name.ssl.ssl.client.auth"));
+    let text = describe("", &files);
+    assert!(text.starts_with("role=") && !text.contains("client.auth"), "{text}");
+}
+
+#[test]
+fn a_service_named_zookeeper_needs_no_variable() {
+    let files = [("/etc/resolv.conf", "nameserver 127.0.0.11\n"), ("/etc/hostname", "zookeeper")];
+    check_with("", &files, "role=zookeeper");
+    check_with("", &files[..1], "role=node");
+    check_with("KAFKA_NUM_PARTITIONS=2", &files, "role=node");
+}
+
+#[test]
+fn leftovers_that_secure_nothing_are_accepted() {
+    let variables = "KAFKA_LISTENERS=SASL_PLAINTEXT://:1 KAFKA_CLIENT_PASSWORDS=a \
+        KAFKA_CLIENT_SASL_MECHANISMS=PLAIN KAFKA_LISTENER_NAME_A_SASL_MECHANISM=PLAIN \
+        KAFKA_OPTS=-Djava.security.auth.login.config=/opt/bitnami/kafka/config/kafka_jaas.conf";
+    check(variables, "KAFKA_OPTS=\n");
+}
+
+#[test]
+fn an_advertised_listener_needs_a_name() {
+    check("KAFKA_ADVERTISED_LISTENERS=localhost:9092", "`localhost:9092` is not NAME://HOST:PORT");
 }

@@ -11,6 +11,16 @@ use super::environment::Environment;
 use crate::container::machine::{Machine, is_absent};
 use crate::platform::MOUNT_TABLE;
 
+#[derive(PartialEq, Eq)]
+enum Storage {
+    /// The container's own layer, or a tmpfs.
+    Temporary,
+    /// A volume that the engine created for the Dockerfile's `VOLUME`.
+    Anonymous,
+    /// A named volume or a bind mount.
+    Volume,
+}
+
 /// The candidate with data, or else the first on a volume, or else the first.
 pub(super) fn choose<'a>(
     machine: &dyn Machine,
@@ -39,11 +49,23 @@ pub(super) fn check(environment: &mut Environment<'_>, directory: &str) -> Resul
             check_writable(machine, &path.join(name), directory)?;
         }
     }
-    if path.is_absolute() && !is_on_volume(machine, directory) {
-        environment.warnings.push(format!(
-            "{directory} is not on a volume: its data is lost when the container is removed"
-        ));
-    }
+    let problem = match storage(machine, path) {
+        Storage::Temporary if path.is_absolute() => {
+            "is not on a volume: its data is lost when the container is removed"
+        }
+        Storage::Anonymous
+            if path.ancestors().any(|it| storage(machine, it) == Storage::Volume) =>
+        {
+            "is on an anonymous volume, which hides that part of the volume above it and is lost \
+             with the container; mount a volume at this exact path"
+        }
+        Storage::Anonymous => {
+            "is on an anonymous volume: its data is lost after `docker rm` or `docker compose \
+             down`; mount a named volume there"
+        }
+        Storage::Temporary | Storage::Volume => return Ok(()),
+    };
+    environment.warnings.push(format!("{directory} {problem}"));
     Ok(())
 }
 
@@ -55,16 +77,35 @@ pub(super) fn has_data(machine: &dyn Machine, directory: &str) -> bool {
     }
 }
 
-/// Whether the directory is on a mount other than the container's root and a tmpfs.
+/// Whether the directory is on a named volume or a bind mount.
 pub(super) fn is_on_volume(machine: &dyn Machine, directory: &str) -> bool {
+    storage(machine, Path::new(directory)) == Storage::Volume
+}
+
+fn storage(machine: &dyn Machine, path: &Path) -> Storage {
     let table = machine.read_text(Path::new(MOUNT_TABLE)).unwrap_or_default();
     let mounts = table.lines().filter_map(|line| {
-        let mut fields = line.split(' ').skip(1);
-        Some((fields.next()?.replace("\\040", " "), fields.next()?))
+        let mut fields = line.split(' ').skip(3);
+        let (source, point) = (fields.next()?, fields.next()?.replace("\\040", " "));
+        let kind = fields.skip_while(|field| *field != "-").nth(1)?;
+        path.starts_with(&point).then_some((source, point, kind))
     });
-    let above = mounts.filter(|(point, _)| Path::new(directory).starts_with(point));
-    let nearest = above.max_by_key(|(point, _)| point.len());
-    nearest.is_some_and(|(point, kind)| point != "/" && kind != "tmpfs")
+    match mounts.max_by_key(|(_, point, _)| point.len()) {
+        Some((source, point, kind)) if point != "/" && kind != "tmpfs" => {
+            if is_anonymous(source) {
+                Storage::Anonymous
+            } else {
+                Storage::Volume
+            }
+        }
+        _ => Storage::Temporary,
+    }
+}
+
+/// Engines name such a volume with 64 hexadecimal digits. Docker and Podman append `/_data`.
+fn is_anonymous(source: &str) -> bool {
+    let name = source.trim_end_matches("/_data").rsplit('/').next().unwrap_or_default();
+    name.len() == 64 && name.bytes().all(|byte| byte.is_ascii_hexdigit())
 }
 
 fn check_writable(machine: &dyn Machine, path: &Path, directory: &str) -> Result<()> {

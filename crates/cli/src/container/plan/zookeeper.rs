@@ -13,12 +13,14 @@ use crate::zookeeper::default_files;
 
 const DATA_VARIABLE: &str = "ZOO_DATA_DIR";
 const LOG_VARIABLE: &str = "ZOO_DATA_LOG_DIR";
-/// Confluent's, the official image's, Bitnami's, wurstmeister's, and that of `zookeeper start`.
-const DATA_DIRECTORIES: [&str; 5] = [
+/// Confluent's, the official image's, Bitnami's, wurstmeister's, one for a volume above Confluent's
+/// anonymous volumes, and that of `zookeeper start`.
+const DATA_DIRECTORIES: [&str; 6] = [
     "/var/lib/zookeeper/data",
     "/data",
     "/bitnami/zookeeper/data",
     "/opt/zookeeper-3.4.13/data",
+    "/var/lib/zookeeper/klamm-data",
     "/var/lib/kafka/klamm-zookeeper-data",
 ];
 const LOG_DIRECTORIES: [&str; 2] = ["/var/lib/zookeeper/log", "/datalog"];
@@ -32,6 +34,7 @@ pub(super) fn is_configured(environment: &Environment<'_>) -> bool {
     has_file(environment)
         || DATA_DIRECTORIES.into_iter().any(has_snapshots)
         || has_image_variables(&Sources { file: None, overrides: &[], variables, read })
+        || is_named_zookeeper(environment)
 }
 
 pub(super) fn choose_directories(environment: &mut Environment<'_>) -> Result<()> {
@@ -59,6 +62,15 @@ pub(super) fn choose_directories(environment: &mut Environment<'_>) -> Result<()
     environment.set(DATA_VARIABLE, data);
     environment.set(LOG_VARIABLE, log);
     Ok(())
+}
+
+/// Whether this is a Compose service named `zookeeper`. Without Docker's own DNS server, the lookup
+/// would only delay the start of a broker.
+fn is_named_zookeeper(environment: &Environment<'_>) -> bool {
+    let resolver = environment.machine.read_text(Path::new("/etc/resolv.conf")).unwrap_or_default();
+    resolver.contains("nameserver 127.0.0.11")
+        && environment.names_with_prefix("KAFKA_").is_empty()
+        && environment.machine.has_name("zookeeper")
 }
 
 fn configured(environment: &Environment<'_>, variable: &str, key: &str) -> Option<String> {

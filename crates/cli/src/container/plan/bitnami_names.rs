@@ -1,0 +1,93 @@
+//! The spellings of a variable in Bitnami's image, and the variables that the image ignores.
+//!
+//! A variable that had no effect there could delete existing data or grant access here.
+
+use anyhow::{Result, ensure};
+
+use super::environment::mentions_security;
+use super::node_settings::{NodeSettings, is_broker_key, key_of_variable};
+
+/// Older names with their current ones.
+const ALIASES: [(&str, &str); 5] = [
+    ("KAFKA_BROKER_PASSWORD", "KAFKA_CLIENT_PASSWORDS"),
+    ("KAFKA_BROKER_USER", "KAFKA_CLIENT_USERS"),
+    ("KAFKA_LOGS_DIRS", "KAFKA_CFG_LOG_DIRS"),
+    ("KAFKA_MAX_MESSAGE_BYTES", "KAFKA_CFG_MESSAGE_MAX_BYTES"),
+    ("KAFKA_SEGMENT_BYTES", "KAFKA_CFG_LOG_SEGMENT_BYTES"),
+];
+/// Common keys for which `KAFKA_` wins over `KAFKA_CFG_` in every image.
+const SHORTER_NAME_WINS: [&str; 7] = [
+    "advertised.listeners",
+    "broker.id",
+    "listeners",
+    "log.segment.bytes",
+    "message.max.bytes",
+    "node.id",
+    "zookeeper.connect",
+];
+/// Settings that delete data or grant access, and that the image reads only after `KAFKA_CFG_`.
+const NEED_LONGER_NAME: [&str; 5] = [
+    "ALLOW_EVERYONE_IF_NO_ACL_FOUND",
+    "LOG_CLEANUP_POLICY",
+    "LOG_RETENTION_MINUTES",
+    "LOG_RETENTION_MS",
+    "OFFSETS_RETENTION_MINUTES",
+];
+
+/// Leaves one variable for each setting.
+pub(super) fn merge_spellings(settings: &mut NodeSettings<'_, '_>) -> Result<()> {
+    for (alias, name) in ALIASES {
+        if !settings.is_referenced(&key_of_variable(alias))
+            && let Some(value) = settings.environment.take(alias)
+        {
+            settings.supersede(name, &value, alias)?;
+            settings.environment.set(name, value);
+        }
+    }
+    for name in settings.environment.names_with_prefix("KAFKA_CFG_") {
+        let shorter = name.replacen("_CFG", "", 1);
+        let Some(value) = settings.environment.get(&shorter).map(str::to_owned) else { continue };
+        let is_equal = settings.environment.get(&name) == Some(value.as_str());
+        ensure!(
+            is_equal || SHORTER_NAME_WINS.contains(&key_of_variable(&name).as_str()),
+            "{name} contradicts {shorter}; remove one of the two settings"
+        );
+        if NEED_LONGER_NAME.iter().any(|end| name.ends_with(end)) {
+            settings.environment.take(&shorter);
+        } else {
+            settings.supersede(&name, &value, &shorter)?;
+        }
+    }
+    Ok(())
+}
+
+/// Removes the remaining settings among the variables, because the file `source` replaces them all.
+pub(super) fn ignore_variables(settings: &mut NodeSettings<'_, '_>, source: &str) -> Result<()> {
+    for name in settings.environment.names_with_prefix("KAFKA_") {
+        let key = key_of_variable(&name);
+        let is_setting =
+            is_broker_key(&key) || name.starts_with("KAFKA_CFG_") || mentions_security(&name);
+        if !is_setting || key.starts_with("klamm.") || settings.is_referenced(&key) {
+            continue;
+        }
+        let value = settings.environment.take(&name).unwrap_or_default();
+        let problem = format!("{name} has no effect beside {source}; move it there, or remove it");
+        let is_security = mentions_security(&name) || mentions_security(&value);
+        ensure!(!is_security || key.starts_with("zookeeper."), problem);
+        settings.environment.warnings.push(problem);
+    }
+    Ok(())
+}
+
+pub(super) fn ignore_shorter_names(settings: &mut NodeSettings<'_, '_>) {
+    if !settings.list("log.dirs").iter().any(|directory| directory.starts_with("/bitnami/")) {
+        return;
+    }
+    for name in NEED_LONGER_NAME {
+        if settings.environment.take(&format!("KAFKA_{name}")).is_some() {
+            settings.environment.warnings.push(format!(
+                "KAFKA_{name} is ignored, as in Bitnami's image; rename it to KAFKA_CFG_{name}"
+            ));
+        }
+    }
+}
