@@ -6,7 +6,7 @@
 
 use std::path::Path;
 
-use anyhow::{Context, Result};
+use anyhow::{Context, Result, bail};
 use broker::random::Random;
 use config::BrokerConfig;
 use net::transport::Transport;
@@ -46,6 +46,27 @@ pub(super) async fn format(
         variables.push((CLUSTER_ID.to_owned(), random.uuid().to_string()));
     }
     format_if_new(disk, transport, config, &variables, random, now_ms).await
+}
+
+/// Rejects data of another cluster than `CLUSTER_ID`. A former single node would otherwise keep its
+/// own quorum, and accept the records that are meant for the configured cluster.
+pub(super) async fn check_cluster(
+    disk: &dyn Disk,
+    config: &BrokerConfig,
+    variables: &[(String, String)],
+) -> Result<()> {
+    let directory = &config.node.metadata_log_dir;
+    if let Some(wanted) = variable(variables, CLUSTER_ID)
+        && let Some(meta) = read_meta_properties(disk, directory).await?
+        && let Some(found) = meta.cluster_id.filter(|found| found != wanted)
+    {
+        bail!(
+            "check {CLUSTER_ID}={wanted}: {} belongs to cluster {found}; a node can join another \
+             cluster only with empty log directories",
+            directory.display()
+        );
+    }
+    Ok(())
 }
 
 /// Creates the marker durably. Called before the node accepts any record.

@@ -161,6 +161,9 @@ async fn prepare(
     let transport = transport(&config);
     let (arguments, variables) = (invocation.arguments, invocation.variables);
     let now_ms = clock.now().wall_ms;
+    if arguments.format_marker.is_some() {
+        first_start::check_cluster(&*disk, &config, variables).await?;
+    }
     let missing_marker = match &arguments.format_marker {
         Some(marker) if first_start::is_due(&*disk, marker).await? => Some(marker),
         _ => None,

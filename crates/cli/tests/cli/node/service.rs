@@ -55,6 +55,15 @@ fn a_cluster_member_does_not_generate_a_cluster_id() {
 }
 
 #[test]
+fn data_of_another_cluster_prevents_the_start() {
+    let directory = TestDirectory::new("format-once-other-cluster", "data");
+    Node::start_as(service(&directory, &[])).stop();
+    let output = service(&directory, &[]).env("CLUSTER_ID", CLUSTER_ID).output().unwrap();
+    assert_eq!(output.status.code(), Some(1), "{output:?}");
+    assert!(String::from_utf8_lossy(&output.stderr).contains("belongs to cluster"), "{output:?}");
+}
+
+#[test]
 fn systemd_is_notified_of_readiness_and_shutdown() {
     let directory = TestDirectory::new("notify", "data");
     // The path of a socket is limited to about 100 bytes.
