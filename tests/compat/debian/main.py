@@ -47,6 +47,12 @@ def a_started_unit_is_ready(machine: Machine) -> None:
     expect("warnings", re.findall(".* (?:WARN|ERROR) .*", machine.sh("journalctl --unit klamm")), [])
 
 
+def a_node_is_not_restarted_outside_its_unit(machine: Machine) -> None:
+    pid = machine.unit("MainPID")
+    refusal = machine.sh("! runuser --user klamm klamm server restart")
+    expect(refusal, ("systemctl restart" in refusal, machine.unit("MainPID")), (True, pid))
+
+
 def a_killed_node_is_restarted(machine: Machine) -> None:
     machine.sh(f"kill -KILL {machine.unit('MainPID')}")
     until("the restart", lambda: (machine.unit("NRestarts"), machine.unit("ActiveState")) == ("1", "active"))
@@ -60,6 +66,12 @@ def an_upgrade_keeps_process_and_configuration(machine: Machine) -> None:
     expect("the process", machine.unit("MainPID"), pid)
     machine.sh(f"grep num.io.threads=4 {CONFIG}; systemctl restart klamm")
     expect_records(machine)
+
+
+def another_cluster_id_prevents_the_start(machine: Machine) -> None:
+    machine.sh("systemctl stop klamm; echo CLUSTER_ID=$(klamm storage random-uuid) >>/etc/default/klamm")
+    machine.expect_failed_start("belongs to cluster")
+    machine.sh("sed --in-place /^CLUSTER_ID/d /etc/default/klamm; systemctl start klamm")
 
 
 def a_missing_disk_is_not_formatted(machine: Machine) -> None:
@@ -126,8 +138,10 @@ def main(scratch: Path, package: Path) -> None:
         for check in [
             installation_starts_nothing,
             a_started_unit_is_ready,
+            a_node_is_not_restarted_outside_its_unit,
             a_killed_node_is_restarted,
             an_upgrade_keeps_process_and_configuration,
+            another_cluster_id_prevents_the_start,
             a_missing_disk_is_not_formatted,
             other_directories_need_a_drop_in,
             a_reinstallation_says_how_to_start,
