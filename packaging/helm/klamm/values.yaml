@@ -85,7 +85,7 @@ rack:
 tls:
   # A Secret with tls.crt, tls.key and ca.crt. Enables TLS on all listeners.
   existingSecret: ""
-  # Client certificates on the client and external listeners: none, requested or required.
+  # Client certificates on the client and external listeners: none, requested or required. With required, also between nodes.
   clientAuth: none
 
 sasl:
@@ -155,8 +155,8 @@ podDisruptionBudget:
 
 # RollingUpdate, or OnDelete to replace the pods yourself.
 updateStrategy: RollingUpdate
-# Lets DNS caches drop the old address of a replaced pod before the next pod stops.
-minReadySeconds: 30
+# Evictions ignore this, and so do rolling updates in older Kubernetes versions. Prefer readinessProbe.initialDelaySeconds.
+minReadySeconds: 0
 # A controlled shutdown may take 5 minutes, and the logs are closed after it.
 terminationGracePeriodSeconds: 360
 priorityClassName: ""
@@ -170,6 +170,8 @@ livenessProbe:
   timeoutSeconds: 10
   failureThreshold: 6
 readinessProbe:
+  # Lets DNS caches drop the old address of a replaced pod before the next pod stops. A single node can use 0.
+  initialDelaySeconds: 30
   periodSeconds: 2
   timeoutSeconds: 5
   failureThreshold: 3

@@ -75,6 +75,7 @@ def check(folder: Path) -> None:
         until("the API server is ready", lambda: server.request("GET", "/readyz"), poll_seconds=1)
         server.request("POST", "/api/v1/namespaces", {"metadata": {"name": "test", "labels": RESTRICTED}})
         server.upgrade("a" * 53, "--values", ALL_VALUES)
+        check_unready_pods(server)
         server.upgrade("kafka")
         server.upgrade("kafka", "--set", "brokers.replicas=5,image.tag=next,commonLabels.a=b,external.enabled=true,external.type=NodePort")
         expect_failure("PodSecurity", server.upgrade, "kafka", "--set", "securityContext.allowPrivilegeEscalation=true")
@@ -85,3 +86,21 @@ def check(folder: Path) -> None:
             expect_failure("cannot change", server.upgrade, "kafka", "--values", folder / "values.json")
             # Argo CD applies the output of `helm template`.
             expect_failure("is invalid", server.request, "PUT", path, find(render(values), "StatefulSet", "broker"))
+
+
+def check_unready_pods(server: ApiServer) -> None:
+    """No rolling update starts while a pod is down, but the documented repair does."""
+
+    def set_ready(component: str, count: int) -> None:
+        path = f"/apis/apps/v1/namespaces/test/statefulsets/large-klamm-{component}/status"
+        found = json.loads(server.request("GET", path))
+        server.request("PUT", path, found | {"status": {"replicas": found["spec"]["replicas"], "readyReplicas": count}})
+
+    release = ["large", "--set", "brokers.replicas=30,controllers.dedicated=true"]
+    server.upgrade(*release)
+    for component, count in [("broker", 30), ("controller", 3)]:
+        set_ready(component, count - 1)
+        expect_failure(f"only {count - 1} of {count} pods of large-klamm-{component}", server.upgrade, *release)
+        server.upgrade(*release, "--set", "updateStrategy=OnDelete")
+        set_ready(component, count)
+        server.upgrade(*release)

@@ -86,6 +86,20 @@ def lost_volumes(release: Release) -> None:
         release.wait_for_rollout()
 
 
+def repair(release: Release) -> None:
+    """With OnDelete, only the deleted pod gets a change. The other pods follow in a later rolling update."""
+    release.upgrade({})
+    release.tool("topics", f"--create --topic {TOPIC} --partitions 6")
+    updated = check_isr_before_updates(release)
+    values = {"image": {"tag": "next"}}
+    with Load():
+        release.delete([release.broker(0)])
+        release.upgrade(values | {"updateStrategy": "OnDelete"})
+        expect("pods stopped during the repair", updated, [])
+        release.upgrade(values)
+    expect("updated pods", updated, ["kafka-klamm-broker-2", "kafka-klamm-broker-1"])
+
+
 def reinstallation(release: Release) -> None:
     """A pod refuses what would endanger its volume, and the right values find the data again."""
 

@@ -9,6 +9,7 @@ from pathlib import Path
 import api_server
 import lifecycle
 import rendering
+import scale
 import security
 from containers import Engine, isolate, tool
 from release import Release
@@ -18,9 +19,14 @@ RELEASES = {
     "sasl-over-tls": security.sasl_over_tls,
     "dedicated-controllers": lifecycle.dedicated_controllers,
     "lost-volumes": lifecycle.lost_volumes,
+    "repair": lifecycle.repair,
     "reinstallation": lifecycle.reinstallation,
     "mutual-tls": security.mutual_tls,
+    "sasl-over-mutual-tls": security.sasl_over_mutual_tls,
     "late-sasl": security.late_sasl,
+    "twelve-brokers": scale.twelve_brokers,
+    "slow-link": scale.slow_link,
+    "small-memory": scale.small_memory,
 }
 DEFAULT = ["rendering", "rolling-update", "sasl-over-tls"]
 LONG = ["rendering", *RELEASES, "api-server"]

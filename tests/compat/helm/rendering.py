@@ -19,6 +19,7 @@ REJECTED = [
     ("config cannot set listeners", {"config": {"listeners": "PLAINTEXT://:9092"}}),
     ("config cannot set ssl.keystore.location", {"config": {"ssl.keystore.location": "x"}, "tls": {"existingSecret": "tls"}}),
     ("log.roll.ms", {"config": {"log.roll.ms": 2**63 - 1}}),
+    ("must not contain a tag", {"image": {"repository": "registry.example:5000/klamm:1.0"}}),
     ("only one of rack", {"rack": {"podLabel": "zone", "names": ["a"]}}),
     ("tls.clientAuth needs", {"tls": {"clientAuth": "required"}}),
     ("authorization needs", {"authorization": {"enabled": True}}),
@@ -35,8 +36,10 @@ def check(klamm: Path) -> None:
     expect("versions in Chart.yaml", (chart["version"], chart["appVersion"]), (version, version))
     for message, values in REJECTED:
         expect_failure(message, render, values)
+    render({"image": {"repository": "registry.example:5000/klamm"}})
     check_identity()
     check_all_values()
+    check_thirty_brokers()
 
 
 def check_identity() -> None:
@@ -63,6 +66,15 @@ def check_all_values() -> None:
     for rule in find(objects, "PrometheusRule")["spec"]["groups"][0]["rules"]:
         expect(rule, rule["expr"].count(f'{{job="{job}"}}'), rule["expr"].count("{"))
     expect("dashboard", find(objects, "ConfigMap", "dashboard")["data"]["klamm.json"], (CHART / "files/dashboard.json").read_text())
+
+
+def check_thirty_brokers() -> None:
+    values = {"external": {"enabled": True, "type": "NodePort"}}
+    few, many = (render(values | {"brokers": {"replicas": count}}, name="a" * 53) for count in (3, 30))
+    expect("the pod template after scaling", *(find(each, "StatefulSet")["spec"]["template"] for each in (many, few)))
+    ports = [find(many, "Service", f"external-{each}")["spec"]["ports"][0]["nodePort"] for each in range(30)]
+    expect("node ports", ports, list(range(30091, 30121)))
+    expect("overlong names", [each["metadata"]["name"] for each in many if len(each["metadata"]["name"]) > 63], [])
 
 
 def find(objects: list[Object], kind: str, suffix: str = "") -> Object:

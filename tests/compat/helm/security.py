@@ -54,6 +54,17 @@ def mutual_tls(release: Release) -> None:
         until("the renewed certificate is served", lambda: ssl.get_server_certificate(address) == renewed, poll_seconds=1)
 
 
+def sasl_over_mutual_tls(release: Release) -> None:
+    """No listener accepts a password without a certificate."""
+    trust = {"ssl.ca.pem": issue_certificate(release)["ca.crt"]}
+    release.set_secret("users", USERS)
+    release.upgrade({"tls": {"existingSecret": "tls", "clientAuth": "required"}, "sasl": {"existingSecret": "users"}})
+    release.tool("topics", f"--create --topic {TOPIC}")
+    expect_rejected(BOOTSTRAP, trust | login("SCRAM-SHA-512", "admin", AWKWARD))
+    for port in (9093, 9094):
+        expect_rejected(f"{release.broker(0).name}.{POD_DOMAIN}:{port}", trust | login("PLAIN", "klamm", USERS["klamm"]))
+
+
 def late_sasl(release: Release) -> None:
     """Invalid Secrets are refused, and a cluster that was formatted without SCRAM users gets them from the tool."""
     values = SINGLE_NODE | {"sasl": {"existingSecret": "users"}}

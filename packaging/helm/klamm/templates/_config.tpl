@@ -60,7 +60,7 @@ config.providers.directory.param.allowed.paths: /run/klamm
 {{- if $values.tls.existingSecret }}
 {{ include "klamm.stores" . }}
 {{- range $forNodes }}
-listener.name.{{ . }}.ssl.client.auth: {{ empty $values.sasl.existingSecret | ternary "required" "none" }}
+listener.name.{{ . }}.ssl.client.auth: {{ or (empty $values.sasl.existingSecret) (eq $values.tls.clientAuth "required") | ternary "required" "none" }}
 {{- end }}
 {{- range $forClients }}
 listener.name.{{ . }}.ssl.client.auth: {{ $values.tls.clientAuth }}

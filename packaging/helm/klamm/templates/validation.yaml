@@ -3,6 +3,9 @@
 {{- if and (not .controllers.dedicated) (lt (int .brokers.replicas) (int .controllers.replicas)) }}
   {{- fail "brokers.replicas is less than controllers.replicas, but the first brokers are the controllers; install a single node with both set to 1" }}
 {{- end }}
+{{- if regexMatch ":[^/]*$" .image.repository }}
+  {{- fail "image.repository must not contain a tag or digest; set image.tag or image.digest" }}
+{{- end }}
 {{- if and .rack.podLabel .rack.names }}
   {{- fail "set only one of rack.podLabel and rack.names" }}
 {{- end }}
@@ -35,4 +38,17 @@
   {{- if ne $installed (include "klamm.identity" $) }}
     {{- fail (printf "clusterId, controllers.replicas and controllers.dedicated cannot change: the cluster is %s" $installed) }}
   {{- end }}
+{{- end }}
+
+{{- /* A rolling update stops the highest outdated pod even if a lower one is down, and ignores the disruption budget. */}}
+{{- if eq .Values.updateStrategy "RollingUpdate" }}
+{{- range $component := include "klamm.components" . | splitList " " }}
+{{- with lookup "apps/v1" "StatefulSet" $.Release.Namespace (printf "%s-%s" (include "klamm.fullname" $) $component) }}
+  {{- $ready := dig "status" "readyReplicas" 0 . | int }}
+  {{- /* Without any ready pod, as after an installation with a wrong image, no client can bootstrap anyway. */}}
+  {{- if and $ready (lt $ready (int .spec.replicas)) }}
+    {{- fail (printf "only %d of %d pods of %s are ready, and a rolling update could stop another; wait, or set updateStrategy=OnDelete and delete the pods that need the change" $ready (int .spec.replicas) .metadata.name) }}
+  {{- end }}
+{{- end }}
+{{- end }}
 {{- end }}

@@ -1,7 +1,8 @@
 """A model of a Kubernetes namespace, which runs the StatefulSets that `helm template` renders.
 
 Nothing happens between calls of `reconcile`. A Service's name resolves to its pods, without a cluster IP or a DNS cache.
-Scheduling, load balancers, network policies, evictions and `minReadySeconds` are not modelled.
+Scheduling, load balancers, network policies, evictions, the timing of probes and `minReadySeconds` are not modelled.
+Updates follow the StatefulSet controller without the feature gate MaxUnavailableStatefulSet: they ignore unready lower ordinals.
 """
 
 import os
@@ -72,22 +73,25 @@ class Namespace:
 
     def _reconcile(self, stateful_set: Object) -> bool:
         spec = stateful_set["spec"]
-        expect("the modelled policies", (spec["podManagementPolicy"], spec["updateStrategy"]["type"]), ("Parallel", "RollingUpdate"))
+        expect("the modelled policies", (spec["podManagementPolicy"], list(spec["updateStrategy"])), ("Parallel", ["type"]))
+        is_rolling = spec["updateStrategy"]["type"] == "RollingUpdate"
         names = [f"{stateful_set['metadata']['name']}-{ordinal}" for ordinal in range(spec["replicas"])]
         self.delete(pod for pod in self.pods.values() if pod.matches(spec["selector"]["matchLabels"]) and pod.name not in names)
+        outdated = [self.pods[name] for name in names if name in self.pods and self.pods[name].template != spec["template"]]
         for ordinal, name in enumerate(names):
             if name not in self.pods:
-                self._start(name, ordinal, spec)
+                # Without a partition, an ordinal below `status.currentReplicas` is recreated with the old template.
+                is_old = is_rolling and ordinal < len(outdated)
+                self._start(name, ordinal, spec, outdated[0].template if is_old else spec["template"])
         for pod in (self.pods[name] for name in reversed(names)):
-            if pod.template != spec["template"]:
+            if is_rolling and pod.template != spec["template"]:
                 self.before_update(pod)
                 self.delete([pod])
             if not pod.is_ready:
                 return False
         return True
 
-    def _start(self, name: str, ordinal: int, spec: Object) -> None:
-        template = spec["template"]
+    def _start(self, name: str, ordinal: int, spec: Object, template: Object) -> None:
         labels = {"statefulset.kubernetes.io/pod-name": name}
         if self.zones:
             labels["topology.kubernetes.io/zone"] = self.zones[ordinal % len(self.zones)]

@@ -43,6 +43,7 @@ class Pod:
             user=f"{context['runAsUser']}:{context.get('runAsGroup', 0)}",
             groups=[context["fsGroup"]] if "fsGroup" in context else [],
             is_read_only=context.get("readOnlyRootFilesystem", False),
+            memory_bytes=self._memory_bytes(),
         )
         self.container = engine.create(container, self.host)
 
@@ -74,10 +75,16 @@ class Pod:
         for variable in self._definition["env"]:
             if "value" in variable:
                 value = re.sub(r"\$\((\w+)\)", lambda reference: variables.get(reference[1], reference[0]), variable["value"])
+            elif variable["valueFrom"].get("resourceFieldRef") == {"resource": "limits.memory", "divisor": "1"}:
+                value = str(self._memory_bytes())
             else:
                 value = self._field(variable["valueFrom"]["fieldRef"]["fieldPath"])
             variables[variable["name"]] = value
         return variables
+
+    def _memory_bytes(self) -> int:
+        limit = self._definition["resources"]["limits"]["memory"]
+        return int(limit[:-2]) << {"Mi": 20, "Gi": 30}[limit[-2:]]
 
     def _field(self, path: str) -> str:
         if label := re.fullmatch(r"metadata\.labels\['(.*)'\]", path):
