@@ -147,6 +147,8 @@ test("replicas move, leaders are elected, and a throttled move is cancelled", as
   await apply(page, "moved");
   await everywhere("moved", /Replicas: 3\t/);
 
+  // Otherwise the added replica raises the effective minimum, and the state is "Below min ISR".
+  await tool("configs", "--alter", "--topic", "moved", "--add-config", "min.insync.replicas=1");
   await produce("moved", Array(6000).fill("x".repeat(1000)));
   await begin(page, "Move partition 0", { Brokers: "2", Throttle: 0.001 });
   await apply(page);

@@ -8,8 +8,8 @@ import { act, createTopic, eventually, longTest, startConsole, tool } from "./cl
 const [FETCH, API_VERSIONS, LIST_REASSIGNMENTS] = [1, 18, 46];
 const PARTITION_COUNT = 70;
 
-await createTopic("wide", PARTITION_COUNT);
-after(() => tool("topics", "--delete", "--topic", "wide"));
+await createTopic("distant", PARTITION_COUNT);
+after(() => tool("topics", "--delete", "--topic", "distant"));
 
 async function openDistant(t, bytesPerSecond) {
   const bootstrap = await act("shape_links", 0.02, bytesPerSecond);
@@ -45,9 +45,9 @@ test("round trips", async (t) => {
     );
     const hex = values.map((value) => Buffer.from(value).toString("hex"));
     const records = hex.map((value, partition) => [{ partition }, null, value, []]);
-    await act("produce_bytes", "wide", records);
+    await act("produce_bytes", "distant", records);
     const count = await requestCount(FETCH, async () => {
-      const lines = (await get(page, "/api/records/export?topic=wide&format=jsonl")).split("\n");
+      const lines = (await get(page, "/api/records/export?topic=distant&format=jsonl")).split("\n");
       const exported = lines.filter(Boolean).map((line) => JSON.parse(line).value);
       assert.deepEqual(exported, values);
     });
@@ -72,7 +72,7 @@ test("round trips", async (t) => {
 });
 
 longTest("brokers are not reported as down while their metadata is in transit", async (t) => {
-  await act("commit", "distant", "wide", [0]);
+  await act("commit", "distant", "distant", [0]);
   t.after(() => tool("consumer-groups", "--delete", "--group", "distant"));
   const near = await open(t, await startConsole());
   const { partitionCount } = JSON.parse(await get(near, "/api/overview"));
