@@ -34,7 +34,8 @@ pub(super) fn check(
 ) -> Result<OwnAccess> {
     // Children of a unit inherit the variable, so only the pid identifies its main process.
     let main_process = ("SYSTEMD_EXEC_PID".into(), node.pid.as_raw_pid().to_string().into());
-    if invocation.variables.contains(&main_process) {
+    let is_notify_unit = invocation.variables.iter().any(|(name, _)| name == "NOTIFY_SOCKET");
+    if is_notify_unit && invocation.variables.contains(&main_process) {
         bail!("systemd manages it; use `systemctl restart`");
     }
     if invocation.arguments.ends_with(&["container".into(), "run".into()]) {
