@@ -63,7 +63,7 @@ pub(super) fn recognise(variable: &str) -> Variable {
     if is_script || is_service || is_image_variable(variable) {
         return Variable::Foreign;
     }
-    Variable::Unknown(spelt_out(rest))
+    Variable::Unknown(decode_variable_name(rest))
 }
 
 /// Whether Kubernetes has set this variable for a service such as `kafka-headless`.
@@ -78,7 +78,7 @@ fn known_key(rest: &str) -> Option<String> {
     if let Some(name) = names.find(|name| self::words(name) == words) {
         return Some(name.to_owned());
     }
-    let name = spelt_out(rest);
+    let name = decode_variable_name(rest);
     (base_name(&name) != name).then_some(name)
 }
 
@@ -88,7 +88,8 @@ fn words(text: &str) -> String {
     parts.collect::<Vec<_>>().join(".").to_ascii_lowercase()
 }
 
-fn spelt_out(rest: &str) -> String {
+/// The key for a variable's name without its prefix: `_` is a dot, `__` is `_`, and `___` is `-`.
+pub fn decode_variable_name(rest: &str) -> String {
     let lower = rest.to_ascii_lowercase();
     let dashed = lower.replace("___", "-");
     let marked = dashed.replace("__", "\0").replace('_', ".");

@@ -83,11 +83,6 @@ pub(super) fn mentions_security(text: &str) -> bool {
     words.any(|word| SECURITY_WORDS.split(' ').any(|it| it.eq_ignore_ascii_case(word)))
 }
 
-/// The key for a variable's name without its prefix: `_` is a dot, `__` is `_`, and `___` is `-`.
-pub(super) fn key_of(name: &str) -> String {
-    name.to_ascii_lowercase().replace('_', ".").replace("...", "-").replace("..", "_")
-}
-
 /// Whether Kubernetes has set the variable for a service, as in `KAFKA_PORT=tcp://10.0.0.1:9092`.
 fn is_service_link(name: &str, value: &str) -> bool {
     name.ends_with("_SERVICE_HOST")

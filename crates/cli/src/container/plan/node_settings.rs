@@ -6,7 +6,7 @@ use std::path::Path;
 use anyhow::{Context, Result, bail, ensure};
 use config::{Base, ConfigWarning, Settings, Sources};
 
-use super::environment::{Environment, key_of, mentions_security};
+use super::environment::{Environment, mentions_security};
 use crate::container::machine::Machine;
 use crate::server::MOUNTED_FILE;
 
@@ -71,7 +71,7 @@ impl<'a, 'm> NodeSettings<'a, 'm> {
                 let mut rest = name[prefix.len()..].replace("_SCRAM_SHA_", "_SCRAM___SHA___");
                 let listener = listeners.iter().find(|listener| {
                     let key = rest.strip_prefix(&format!("{listener}_"));
-                    key.is_some_and(|key| is_listener_key(&key_of(key)))
+                    key.is_some_and(|key| is_listener_key(&config::decode_variable_name(key)))
                 });
                 if let Some(listener) = listener {
                     rest = rest.replacen(listener, &listener.replace('_', "__"), 1);
@@ -181,7 +181,9 @@ pub(super) fn read_properties(
 }
 
 pub(super) fn key_of_variable(name: &str) -> String {
-    key_of(PREFIXES.iter().find_map(|prefix| name.strip_prefix(prefix)).unwrap_or_default())
+    config::decode_variable_name(
+        PREFIXES.iter().find_map(|prefix| name.strip_prefix(prefix)).unwrap_or_default(),
+    )
 }
 
 pub(super) fn is_broker_key(key: &str) -> bool {

@@ -3,7 +3,7 @@
 use anyhow::{Result, ensure};
 use connect::api::ConfigMap;
 
-use super::environment::{Environment, key_of};
+use super::environment::Environment;
 
 const PREFIX: &str = "CONNECT_";
 /// The variables that Debezium's image also accepts without the prefix.
@@ -31,7 +31,7 @@ pub(super) fn properties(environment: &Environment<'_>) -> Result<ConfigMap> {
     );
     let mut names = Vec::from(UNPREFIXED.map(|(name, key)| (name.to_owned(), key.to_owned())));
     for name in environment.names_with_prefix(PREFIX) {
-        let key = key_of(&name[PREFIX.len()..]);
+        let key = config::decode_variable_name(&name[PREFIX.len()..]);
         if !key.starts_with("log4j.") && !key.starts_with("cub.") {
             names.push((name, key));
         }
