@@ -24,7 +24,7 @@ use crate::worker_config::WorkerConfig;
 
 /// The time for a created topic to appear in the metadata.
 const METADATA_TIMEOUT: Duration = Duration::from_secs(60);
-/// The time for all brokers to learn of a topic that one of them lists.
+/// The timeout for a new topic's metadata to propagate to all brokers.
 const PROPAGATION_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// The topic of a [`TopicLog`], and the properties of its clients.

@@ -130,12 +130,12 @@ impl Scanner {
         for (partition, committed) in commits.iter().copied().flatten() {
             let Some(&Offsets { start, end }) = offsets.get(&**partition) else { continue };
             let start = (partition.clone(), start.max(*committed));
-            let (cached, anew) = (self.cached(&start), (Scan::at(start.1), Instant::now()));
+            let (cached, fresh) = (self.cached(&start), (Scan::at(start.1), Instant::now()));
             let (queue, (scan, began)) = match cached {
                 // The transaction may have ended, or the log was truncated.
-                (scan, _) if scan.is_unstable || scan.next_offset > end => (&mut due, anew),
+                (scan, _) if scan.is_unstable || scan.next_offset > end => (&mut due, fresh),
                 (scan, _) if scan.needs_fetch(end) => (&mut due, cached),
-                (_, began) if began.elapsed() > age_max => (&mut expired, anew),
+                (_, began) if began.elapsed() > age_max => (&mut expired, fresh),
                 _ => continue,
             };
             if queue.len() < PASS_POSITION_COUNT_MAX
