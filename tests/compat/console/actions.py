@@ -87,19 +87,19 @@ class Actions(GroupActions):
     def abort_transaction(self, transactional_id: str) -> None:
         self.transactions.pop(transactional_id).abort_transaction(SECONDS_MAX)
 
-    def check_health_during_transactions(self, topic: str, timestamp_ms: int) -> list[str]:
-        """Commits to three partitions in turn, and returns the findings of the health checks meanwhile."""
+    def run_during_transactions(self, command: str, topic: str, timestamp_ms: int) -> list[str]:
+        """Commits to three partitions in turn, and returns the outputs of 40 runs. `{}` stands for the brokers."""
         self.begin_transaction(topic, topic, ["first"])
         producer, partitions = self.transactions.pop(topic), itertools.cycle(range(3))
         producer.commit_transaction(SECONDS_MAX)
-        health = ["cluster", "health", "--bootstrap-server", self.nodes.addresses("PLAINTEXT"), "--output", "json"]
+        words = command.format(self.nodes.addresses("PLAINTEXT")).split()
         with ThreadPoolExecutor(1) as pool:
-            runs = [pool.submit(self.nodes.run, *health) for _ in range(40)]
+            runs = [pool.submit(self.nodes.run, *words) for _ in range(40)]
             while not runs[-1].done():
                 producer.begin_transaction()
                 producer.produce(topic, "next", partition=next(partitions), timestamp=timestamp_ms)
                 producer.commit_transaction(SECONDS_MAX)
-        return [finding["check"] for run in runs for finding in json.loads(run.result().stdout)["findings"]]
+        return [run.result().stdout for run in runs]
 
     def put_connector(self, name: str, config: dict[str, str]) -> None:
         self.worker.put(name, config)

@@ -58,6 +58,19 @@ export async function signInAs(t, user, ...options) {
   return signIn(server, user);
 }
 
+/** The options with which a tool logs in as this user. */
+export async function connectionOf(user) {
+  const file = `${user}-login.properties`;
+  const login = "org.apache.kafka.common.security.plain.PlainLoginModule required";
+  const properties = [
+    "security.protocol=SASL_PLAINTEXT",
+    "sasl.mechanism=PLAIN",
+    `sasl.jaas.config=${login} username="${user}" password="${user}-secret";`,
+  ];
+  await writeFile(`${fixture.scratch}/${file}`, properties.join("\n"));
+  return ["--bootstrap-server", fixture.saslBootstrap, "--command-config", file];
+}
+
 /** Adds an ACL until the end of the test. */
 export function allow(t, user, operation, ...resources) {
   const acl = ["--allow-principal", `User:${user}`, "--operation", operation, ...resources];

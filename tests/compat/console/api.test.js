@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { allow, signIn, signInAs } from "./api.js";
+import { allow, connectionOf, signIn, signInAs } from "./api.js";
 import {
   act,
   createTopic,
@@ -10,6 +10,7 @@ import {
   fixture,
   longTest,
   produce,
+  shell,
   startConsole,
   tool,
 } from "./cluster.js";
@@ -42,11 +43,7 @@ test("a transaction that the ACLs hide in part is listed, and is not called hang
   t.after(() => act("abort_transaction", "replayer"));
   await allow(t, "alice", "Read", "--topic", "replayed");
   const alice = await signInAs(t, "alice");
-  const finding = await eventually(async () => {
-    const { findings } = await alice.request("overview");
-    return findings.find((it) => /hanging transaction/i.test(it.message)).message;
-  });
-  assert.match(finding, /could not be checked.*all transactional ids/);
+  assert.match(await hangingFinding(alice), /could not be checked.*all transactional ids/);
 
   await create(t, "unreadable", "1");
   await allow(t, "alice", "Describe", "--topic", "unreadable");
@@ -60,10 +57,31 @@ test("a transaction that the ACLs hide in part is listed, and is not called hang
   });
 });
 
-longTest("a transaction that ends during a health check is not called hanging", async (t) => {
+test("a transaction whose id a Deny ACL hides is not called hanging", async (t) => {
+  await create(t, "payroll", "1");
+  await act("begin_transaction", "hidden-1", "payroll", ["a"], HOUR_AGO_MS);
+  t.after(() => act("abort_transaction", "hidden-1"));
+  const deny = "--deny-principal User:bob --transactional-id hid --resource-pattern-type prefixed";
+  await tool("acls", "--add", ...deny.split(" "));
+  t.after(() => tool("acls", "--remove", "--force", ...deny.split(" ")));
+  await allow(t, "bob", "Describe", "--cluster", "--transactional-id", "*");
+  await allow(t, "bob", "Read", "--topic", "payroll");
+  const bob = await signInAs(t, "bob");
+  assert.match(await hangingFinding(bob), /could not be checked.*all transactional ids/);
+
+  const connection = (await connectionOf("bob")).join(" ");
+  const printed = await shell(`klamm transactions ${connection} find-hanging --topic payroll 2>&1`);
+  assert.match(printed, /may be healthy.*all transactional ids/);
+});
+
+longTest("a transaction that ends during a check is not called hanging", async (t) => {
   await create(t, "reprocessed", "1,2,3");
-  const checks = await act("check_health_during_transactions", "reprocessed", HOUR_AGO_MS);
-  assert.ok(!checks.includes("hanging-transactions"));
+  const run = (line) => act("run_during_transactions", line, "reprocessed", HOUR_AGO_MS);
+  for (const output of await run("cluster health --bootstrap-server {} --output json")) {
+    assert.ok(JSON.parse(output).findings.every((it) => it.check !== "hanging-transactions"));
+  }
+  const find = "transactions --bootstrap-server {} find-hanging --topic reprocessed";
+  for (const output of await run(find)) assert.match(output, /^Topic.*\n$/);
 });
 
 test("the stack traces and the changes of connectors need Alter on the cluster", async (t) => {
@@ -181,4 +199,11 @@ async function startSlowMove(t, topic, replicas) {
   await produce(topic, BACKLOG);
   t.after(() => tool("reassign-partitions", "--clear-throttles"));
   await api.apply(slowMove(topic, replicas));
+}
+
+function hangingFinding(session) {
+  return eventually(async () => {
+    const { findings } = await session.request("overview");
+    return findings.find((it) => /hanging transaction/i.test(it.message)).message;
+  });
 }

@@ -3,6 +3,7 @@
 import assert from "node:assert/strict";
 import { writeFile } from "node:fs/promises";
 import { test } from "node:test";
+import { allow, connectionOf } from "./api.js";
 import {
   BAD_TEXTS,
   checkAccessibility,
@@ -204,33 +205,8 @@ if (fixture.isLong) {
   });
 
   test("the ACLs decide which groups and ages a user sees", async (t) => {
-    const acl = [
-      "--allow-principal",
-      "User:bob",
-      "--operation",
-      "Describe",
-      "--topic",
-      "invoices",
-      "--group",
-      "accounting",
-    ];
-    await tool("acls", "--add", ...acl);
-    t.after(() => tool("acls", "--remove", "--force", ...acl));
-    const file = `${fixture.scratch}/groups-bob.properties`;
-    const login = "org.apache.kafka.common.security.plain.PlainLoginModule required";
-    const properties = [
-      "security.protocol=SASL_PLAINTEXT",
-      "sasl.mechanism=PLAIN",
-      `sasl.jaas.config=${login} username="bob" password="bob-secret";`,
-    ];
-    await writeFile(file, properties.join("\n"));
-    const bob = await startConsole(
-      "--bootstrap-server",
-      fixture.saslBootstrap,
-      "--command-config",
-      file,
-      "--shared-login",
-    );
+    await allow(t, "bob", "Describe", "--topic", "invoices", "--group", "accounting");
+    const bob = await startConsole(...(await connectionOf("bob")), "--shared-login");
     const page = await open(t, bob, "/groups");
     await expectColumns(
       page,

@@ -19,6 +19,7 @@ use client::probe::join_all;
 pub use log_dirs::{LogDir, describe as describe_log_dirs};
 pub use snapshot::{BrokerReport, Snapshot};
 pub use topology::{Broker, PartitionState, Topology};
+pub(crate) use transactions::require_all_ids;
 pub use transactions::{
     CoordinatedTransaction, OpenTransaction, Transactions, coordinated_at, idle_at,
 };

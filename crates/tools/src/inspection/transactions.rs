@@ -3,6 +3,7 @@
 //! A leader reports the timestamp of a producer's last record, so a healthy transaction that writes
 //! old timestamps looks idle too. Aborting it would break its atomicity.
 
+use std::borrow::Cow;
 use std::collections::BTreeSet;
 
 use anyhow::{Context, Result, ensure};
@@ -12,8 +13,10 @@ use net::transport::Address;
 use protocol::ErrorCode;
 use protocol::generated::describe_producers_request::TopicRequest;
 use protocol::generated::{
-    DescribeProducersRequest, DescribeTransactionsRequest, ListTransactionsRequest,
+    DescribeAclsRequest, DescribeProducersRequest, DescribeTransactionsRequest,
+    ListTransactionsRequest,
 };
+use security::acl::{ANY_CODE, ResourceType};
 
 use super::{Collected, Topology, by_topic, collected, join_all};
 use crate::listed_offsets::Partition;
@@ -143,8 +146,33 @@ async fn coordinated(
 }
 
 /// ListTransactions omits the ids that the client may not describe, without an error.
-async fn require_all_ids(probe: &Probe, address: &Address) -> Result<()> {
-    let request = DescribeTransactionsRequest { transactional_ids: vec![ANY_ID.into()] };
+///
+/// # Errors
+/// When the ACLs may hide an id from the client.
+pub(crate) async fn require_all_ids(probe: &Probe, address: &Address) -> Result<()> {
+    require_ids(probe, address, vec![ANY_ID.into()]).await?;
+    // An ACL for one id or prefix can override the permission for all ids.
+    let request = DescribeAclsRequest {
+        resource_type_filter: ResourceType::TransactionalId.code(),
+        resource_name_filter: None,
+        pattern_type_filter: ANY_CODE,
+        principal_filter: None,
+        host_filter: None,
+        operation: ANY_CODE,
+        permission_type: ANY_CODE,
+    };
+    let response = probe.send(address, &request).await?;
+    let acls = response.decode()?;
+    if acls.error_code == ErrorCode::SECURITY_DISABLED {
+        return Ok(());
+    }
+    Error::check(acls.error_code, None).context("list the ACLs of transactional ids")?;
+    let names = acls.resources.into_iter().map(|resource| resource.resource_name).collect();
+    require_ids(probe, address, names).await
+}
+
+async fn require_ids(probe: &Probe, address: &Address, ids: Vec<Cow<'_, str>>) -> Result<()> {
+    let request = DescribeTransactionsRequest { transactional_ids: ids };
     for state in probe.send(address, &request).await?.decode()?.transaction_states {
         ensure!(
             state.error_code != ErrorCode::TRANSACTIONAL_ID_AUTHORIZATION_FAILED,

@@ -1,14 +1,19 @@
 //! `find-hanging`: open transactions in partitions that no coordinator will end. They hold back the
 //! last stable offset, so that `read_committed` consumers stand still.
+//!
+//! Departure from Kafka: a transaction that ends during the search is not listed, and there is a
+//! warning if the ACLs may hide a coordinator's transactions.
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use anyhow::{Result, bail};
+use anyhow::{Context, Result, bail};
 use client::admin::{ActiveProducer, DescribedTransaction, TopicDescription, TransactionFilter};
+use client::probe::Probe;
 use client::{Admin, Properties, TopicPartition};
 use protocol::ErrorCode;
 
-use crate::cluster;
+use crate::cluster::{self, SILENCE};
+use crate::inspection::{collected, require_all_ids};
 
 use super::{connect, failed};
 
@@ -33,6 +38,13 @@ pub(super) struct Search {
 pub(super) struct Candidate {
     pub(super) partition: TopicPartition,
     pub(super) producer: ActiveProducer,
+}
+
+impl Candidate {
+    /// The position of the first record, which identifies the transaction.
+    const fn start(&self) -> (&TopicPartition, Option<i64>) {
+        (&self.partition, self.producer.transaction_start)
+    }
 }
 
 impl Search {
@@ -87,19 +99,42 @@ impl Search {
             }
         }
         let partitions = self.partitions(&admin).await?;
+        let mut candidates = self.idle_since(&admin, &partitions, now_ms - self.timeout_ms).await?;
+        if candidates.is_empty() {
+            return Ok(candidates);
+        }
+        let known = known_transactions(&admin, &candidates).await?;
+        candidates.retain(|candidate| is_hanging(candidate, &known));
+
+        // A transaction may have ended between the responses of leader and coordinator.
+        let mut partitions = Vec::from_iter(candidates.iter().map(|it| it.partition.clone()));
+        partitions.dedup();
+        let still_open = self.idle_since(&admin, &partitions, i64::MAX).await?;
+        let still_open = BTreeSet::from_iter(still_open.iter().map(Candidate::start));
+        candidates.retain(|candidate| still_open.contains(&candidate.start()));
+
+        if candidates.iter().any(|candidate| !known.contains_key(&candidate.producer.id))
+            && let Err(reason) = collected(check_permissions(&admin).await)
+        {
+            cluster::warn(format_args!("the listed transactions may be healthy: {reason}"));
+        }
+        Ok(candidates)
+    }
+
+    async fn idle_since(
+        &self,
+        admin: &Admin,
+        partitions: &[TopicPartition],
+        since_ms: i64,
+    ) -> Result<Vec<Candidate>> {
         let mut candidates = Vec::new();
         for batch in partitions.chunks(BATCH_COUNT) {
             let producers = admin.describe_producers(batch, self.broker_id).await.into_iter();
             let producers: client::Result<_> = producers.map(|(key, it)| Ok((key, it?))).collect();
             let producers =
                 producers.map_err(|error| self.undescribed(batch.len(), &error.into()))?;
-            candidates.extend(open_for_long(producers, now_ms - self.timeout_ms));
+            candidates.extend(open_for_long(producers, since_ms));
         }
-        if candidates.is_empty() {
-            return Ok(candidates);
-        }
-        let known = known_transactions(&admin, &candidates).await?;
-        candidates.retain(|candidate| is_hanging(candidate, &known));
         Ok(candidates)
     }
 
@@ -186,6 +221,11 @@ async fn known_transactions(
         }
     }
     Ok(known)
+}
+
+async fn check_permissions(admin: &Admin) -> Result<()> {
+    let probe = Probe::new(admin.cluster(), SILENCE);
+    require_all_ids(&probe, &probe.responding_broker().await.context("no broker responds")?).await
 }
 
 /// Whether no coordinator will end it: one that does names the partitions that miss the end.
