@@ -143,6 +143,9 @@ test("replicas move, leaders are elected, and a throttled move is cancelled", as
   await apply(page);
   await everywhere("moved", /Leader: 3/);
   assert.match(await shell(command), /already elected/);
+  await begin(page, "Elect leaders", {});
+  await see(page.getByRole("dialog").getByRole("status"), "is the leader already");
+  await page.keyboard.press("Escape");
   await begin(page, "Move replicas", { "Replication factor": 1 });
   await apply(page, "moved");
   await everywhere("moved", /Replicas: 3\t/);

@@ -6,6 +6,7 @@ import { test } from "node:test";
 import { fileURLToPath } from "node:url";
 import { checkAccessibility, open, rows, see, visit } from "./browser.js";
 import {
+  TIMEOUT_MS,
   act,
   createTopic,
   eventually,
@@ -86,6 +87,25 @@ test("a failed task is restarted after its repair", async (t) => {
   await mkdir(folder);
   await click(page, "Apply");
   await see(page, "1 of 1 running");
+  assert.deepEqual(await page.locator(":focus").allTextContents(), ["Pause"]);
+});
+
+test("the overview names a stalled group, but not one without members", async (t) => {
+  await createTopic("unread", 1);
+  await produce("unread", ["a"]);
+  for (const group of ["abandoned", "stuck"]) await act("commit", group, "unread", [0]);
+  await act("join", "stuck", "unread", "consumer");
+  t.after(() => act("leave", "stuck"));
+  const page = await open(t, server, "/topic/groups?topic=unread");
+  await page.getByText("Stalled for").waitFor({ timeout: 2 * TIMEOUT_MS });
+  await visit(page, "/");
+  await see(page, /^Stalled groups: stuck$/);
+  await checkAccessibility(page);
+  await act("commit", "stuck", "unread", [1]);
+  await page.getByRole("link", { name: "stuck" }).click();
+  await see(page, "Caught up");
+  await visit(page, "/");
+  await page.getByText("Stalled groups").waitFor({ state: "hidden" });
 });
 
 test("a tab recovers from a network outage, and from a restart of the console", async (t) => {

@@ -66,6 +66,8 @@ test("the overview equals the health check, and marks a broker that is down", as
     await act("start", 1);
   }
   await see(page, "Broker file");
+  await visit(page, "/node", { id: "x" });
+  await see(page, "The cluster lists no broker x.");
 });
 
 longTest("a broker that hangs leaves a gap", async (t) => {

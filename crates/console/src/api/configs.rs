@@ -18,7 +18,7 @@ use crate::http::list::{ListQuery, Page};
 
 #[derive(Deserialize)]
 pub(super) struct BrokerQuery {
-    id: i32,
+    id: String,
 }
 
 #[derive(Serialize)]
@@ -58,9 +58,11 @@ pub(super) async fn of_broker(
     Query(BrokerQuery { id }): Query<BrokerQuery>,
     Query(list): Query<ListQuery>,
 ) -> Result<Json<Page<ConfigRow>>> {
+    let unknown = || ApiError::not_found(format!("the cluster lists no broker {id}"));
+    let id: i32 = id.parse().map_err(|_| unknown())?;
     // The admin client would wait for the broker until its timeout.
     let read_only = match caller.monitor.topology().await?.brokers.get(&id) {
-        None => Err(ApiError::not_found(format!("the cluster lists no broker {id}"))),
+        None => Err(unknown()),
         Some(it) if it.is_fenced => Err(ApiError::unavailable(format!("broker {id} is fenced"))),
         Some(it) => read_only_keys(&caller, id, &it.address).await,
     };

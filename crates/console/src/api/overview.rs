@@ -15,6 +15,7 @@ use crate::http::{Caller, events};
 
 /// The longest time between two events. Pages also show data that the monitor does not poll.
 const EVENT_INTERVAL_MAX: Duration = Duration::from_secs(3);
+const LISTED_GROUP_COUNT: usize = 5;
 
 pub(super) async fn describe(caller: Caller) -> Result<Json<Value>> {
     let (details, topology) = (caller.monitor.details().await?, caller.monitor.topology().await?);
@@ -32,10 +33,13 @@ pub(super) async fn describe(caller: Caller) -> Result<Json<Value>> {
     for broker in &mut brokers {
         broker.rack = metadata.node(broker.id).and_then(|node| node.rack.clone());
     }
+    let stalled = caller.groups.stalled();
     Ok(Json(json!({
         "clusterId": topology.cluster_id,
         "isStale": caller.monitor.subscribe().borrow().error.is_some(),
         "findings": findings.collect::<Vec<_>>(),
+        "stalledGroups": Vec::from_iter(stalled.iter().take(LISTED_GROUP_COUNT)),
+        "stalledGroupCount": stalled.len(),
         "brokers": brokers,
         "quorum": QuorumSummary::of(&details.snapshot.quorum),
         "topicCount": topics::names(&topology).len(),

@@ -71,7 +71,7 @@ pub(super) async fn edit(caller: &Caller, Edit { resource, values }: Edit) -> Re
         }
     }
     if edits.is_empty() {
-        return Err(ApiError::conflict("there is no override to remove"));
+        return Ok(Plan::unneeded("there is no override to remove"));
     }
     check(caller, broker, &resource, &edits).await.map_err(|error| redact(error, &edits))?;
 

@@ -39,7 +39,7 @@ pub(super) async fn control(caller: &Caller, name: String, action: Action) -> Re
     });
     let rows: Vec<_> = rows.collect();
     if rows.is_empty() {
-        return Err(ApiError::conflict(format!("there is nothing to {}", verb.to_lowercase())));
+        return Ok(Plan::unneeded(format!("there is nothing to {}", verb.to_lowercase())));
     }
     let command =
         format!("klamm connectors {command} --url {} {}", quote(&connect.url), quote(&name));

@@ -62,7 +62,7 @@ pub(super) async fn elect(
         }
     }
     if rows.is_empty() {
-        return Err(ApiError::conflict(needless));
+        return Ok(Plan::unneeded(needless));
     }
     let scope = if topic.is_some() { "--path-to-json-file" } else { "--all-topic-partitions" };
     let command = caller.settings.command("leader-election", &["--election-type", name, scope]);

@@ -39,6 +39,13 @@ pub(super) struct Difference {
     pub after: Option<String>,
 }
 
+impl Plan {
+    /// The plan of a change whose goal is already reached. Its preview has no rows.
+    pub(super) fn unneeded(reason: impl Display) -> Self {
+        Preview::new(reason, Vec::new(), String::new()).executed_by(async { Ok(()) })
+    }
+}
+
 impl Preview {
     pub(super) fn new(title: impl Display, rows: Vec<Difference>, command: String) -> Self {
         Self { title: title.to_string(), rows, command, ..Self::default() }

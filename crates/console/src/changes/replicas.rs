@@ -63,8 +63,10 @@ pub(super) async fn start(caller: &Caller, Move { placement, throttle }: Move) -
     let running = of_tool!(cluster.reassignments())?;
     targets.retain(|partition, target| current.get(partition) != Some(target));
     if targets.is_empty() {
-        let reason = preview.warnings.pop();
-        return Err(ApiError::conflict(reason.as_deref().unwrap_or("no replica has to move")));
+        return match preview.warnings.pop() {
+            Some(obstacle) => Err(ApiError::conflict(obstacle)),
+            None => Ok(Plan::unneeded("no replica has to move")),
+        };
     }
     let moving: Vec<_> = targets.keys().filter(|it| running.contains_key(it)).cloned().collect();
     if !moving.is_empty() {
@@ -126,7 +128,7 @@ pub(super) async fn cancel(caller: &Caller, topic: Option<String>) -> Result<Pla
         }
     }
     if rows.is_empty() {
-        return Err(ApiError::conflict("no replica is moving"));
+        return Ok(Plan::unneeded("no replica is moving"));
     }
     let command = plan_command(caller, "--cancel", &targets) + " --preserve-throttles";
     let mut preview = Preview::new("Cancel moves", rows, command);
@@ -151,7 +153,7 @@ pub(super) async fn clear_throttles(caller: &Caller) -> Result<Plan> {
     }
     let topics = of_tool!(throttles::topics(&cluster))?;
     if topics.is_empty() {
-        return Err(ApiError::conflict("no topic has throttled replicas"));
+        return Ok(Plan::unneeded("no topic has throttled replicas"));
     }
     let rows = topics.iter().map(|it| Difference::changed(it, "throttled", "not throttled"));
     let command = caller.settings.command(TOOL, &["--clear-throttles"]);

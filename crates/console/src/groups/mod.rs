@@ -112,6 +112,14 @@ impl Groups {
         curves.get(id).map(|curve| (curve.samples().to_vec(), curve.forecast())).unwrap_or_default()
     }
 
+    /// The ids of the stalled groups that have members. Unlike [`Self::list`], it causes no poll.
+    pub(crate) fn stalled(&self) -> Vec<String> {
+        let (list, curves) = (self.list.borrow().clone(), lock(&self.curves));
+        let groups = list.iter().flat_map(|list| &list.groups);
+        let ids = groups.filter(|it| it.member_count > Some(0)).map(|it| &it.listing.group_id);
+        ids.filter(|id| curves.get(*id).and_then(Curve::stalled_ms).is_some()).cloned().collect()
+    }
+
     async fn poll(&self, clients: &Clients) -> Result<GroupList> {
         let topology = self.monitor.topology().await?;
         let mut gaps = Vec::new();

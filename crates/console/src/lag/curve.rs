@@ -74,12 +74,19 @@ impl Curve {
         &self.samples
     }
 
+    /// The time for which the group has had lag without committing, once that is a whole window.
+    pub(crate) fn stalled_ms(&self) -> Option<i64> {
+        Some(self.samples.last()?.time_ms - self.waiting_since_ms?).filter(|ms| *ms >= WINDOW_MS)
+    }
+
     /// None while there are too few samples.
     pub(crate) fn forecast(&self) -> Option<Forecast> {
         let last = self.samples.last().filter(|last| !last.records.is_nan())?;
-        let Some(since_ms) = self.waiting_since_ms else { return Some(Forecast::CaughtUp) };
-        if last.time_ms - since_ms >= WINDOW_MS {
-            return Some(Forecast::Stalled { for_ms: last.time_ms - since_ms });
+        if self.waiting_since_ms.is_none() {
+            return Some(Forecast::CaughtUp);
+        }
+        if let Some(for_ms) = self.stalled_ms() {
+            return Some(Forecast::Stalled { for_ms });
         }
         let known = self.samples.iter().rev().filter(|it| !it.records.is_nan()).enumerate();
         let window = known.take_while(|(index, it)| {

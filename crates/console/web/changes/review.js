@@ -8,7 +8,7 @@ import { table } from "../components/table.js";
 import { toast } from "../components/toast.js";
 import { post } from "../lib/api.js";
 import { h, plain, text } from "../lib/dom.js";
-import { UNKNOWN, count, withUnit } from "../lib/format.js";
+import { UNKNOWN, count, sentence, withUnit } from "../lib/format.js";
 import { session } from "../lib/session.js";
 import { refresh } from "../lib/updates.js";
 
@@ -18,7 +18,7 @@ import { refresh } from "../lib/updates.js";
 /**
  * @typedef {object} Preview
  * @property {string} title
- * @property {Difference[]} rows
+ * @property {Difference[]} rows Empty if there is nothing to change; the title then says why.
  * @property {string[]} warnings
  * @property {string | null} confirmation
  * @property {string} command
@@ -109,7 +109,10 @@ function changeDialog({ title, fields, request, onApplied }) {
       dialog.close();
       toast("Applied: ", text(preview.title));
     };
-    show(confirmationForm(preview, apply, fields ? button("Back", () => show(editor)) : cancel()));
+    const back = fields ? button("Back", () => show(editor)) : cancel();
+    if (preview.rows.length > 0) return show(confirmationForm(preview, apply, back));
+    const reason = notice("info", text(sentence(preview.title)));
+    show(form(review, reason, [back, h("button", null, "Check again")]));
   }
 }
 

@@ -1,5 +1,6 @@
 // The parts that the views of groups share: states, lag and forecasts.
 
+import { url } from "../lib/api.js";
 import { h, text } from "../lib/dom.js";
 import { UNKNOWN, count, duration, rate } from "../lib/format.js";
 import { badge } from "./badge.js";
@@ -40,6 +41,11 @@ export const LAG_COLUMNS = [
 /** @param {string} id */
 export function groupName(id) {
   return id.trim() ? text(id) : h("em", null, id ? text(`"${id}"`) : "empty id");
+}
+
+/** @param {string} id */
+export function groupLink(id) {
+  return h("a", { href: url("/group", { id }) }, groupName(id));
 }
 
 /** @param {string | null} state */

@@ -36,7 +36,10 @@ export default (page) => {
       actions,
     }),
     live(page, load, (response) => {
+      const hadFocus = actions.matches(":focus-within");
       patch(actions, connectorButtons(response.connector));
+      // "Restart failed" disappears when it succeeds.
+      if (hadFocus && !actions.matches(":focus-within")) actions.querySelector("button")?.focus();
       return render(response);
     }),
   ];

@@ -2,12 +2,17 @@
 
 import { tag } from "../components/badge.js";
 import { sparkline } from "../components/chart.js";
-import { LAG_COLUMNS, forecastBadge, groupName, stateBadge } from "../components/group.js";
+import {
+  LAG_COLUMNS,
+  forecastBadge,
+  groupLink,
+  groupName,
+  stateBadge,
+} from "../components/group.js";
 import { empty, pageHeader } from "../components/layout.js";
 import { filterBox, liveTable } from "../components/table.js";
 import { topicHeader, topicLink } from "../components/topic.js";
-import { url } from "../lib/api.js";
-import { h, text } from "../lib/dom.js";
+import { text } from "../lib/dom.js";
 import { count } from "../lib/format.js";
 
 /**
@@ -50,9 +55,9 @@ export default (page) => {
 
 /** @param {Group} group */
 function name({ id, type, protocolType }) {
-  const link = h("a", { href: url("/group", { id }) }, groupName(id));
+  const label = type === "Share" ? groupName(id) : groupLink(id);
   const isOfConsumers = protocolType === "" || protocolType === "consumer";
-  return [type === "Share" ? groupName(id) : link, !isOfConsumers && tag(text(protocolType))];
+  return [label, !isOfConsumers && tag(text(protocolType))];
 }
 
 /** @param {Group} group */

@@ -6,7 +6,8 @@ import { chart } from "../components/chart.js";
 import { commandBox } from "../components/command.js";
 import { failedConnectors } from "../components/connector.js";
 import { findingList } from "../components/findings.js";
-import { card, empty, pageHeader, stats } from "../components/layout.js";
+import { groupLink } from "../components/group.js";
+import { card, empty, notice, pageHeader, stats } from "../components/layout.js";
 import { live } from "../components/live.js";
 import { table } from "../components/table.js";
 import { get } from "../lib/api.js";
@@ -23,6 +24,8 @@ import { session } from "../lib/session.js";
  * @property {string} clusterId
  * @property {boolean} isStale
  * @property {Finding[]} findings
+ * @property {string[]} stalledGroups The first few ids.
+ * @property {number} stalledGroupCount
  * @property {Broker[]} brokers
  * @property {{ epoch: number, members: Member[] } | { error: string }} quorum
  * @property {number} topicCount
@@ -84,6 +87,7 @@ function render(overview) {
   const { brokers, rates } = overview;
   return [
     findingList(overview),
+    stalledNotice(overview),
     figures(overview),
     h(
       "div",
@@ -103,6 +107,19 @@ function render(overview) {
     diskCard(brokers),
     commandBox(overview.command),
   ];
+}
+
+/** @param {Overview} overview */
+function stalledNotice({ stalledGroups, stalledGroupCount }) {
+  if (stalledGroupCount === 0) return null;
+  const links = stalledGroups.map((id, index) => [index > 0 && ", ", groupLink(id)]);
+  const restCount = stalledGroupCount - stalledGroups.length;
+  const rest = restCount > 0 && [" and ", h("a", { href: "/groups" }, `${count(restCount)} more`)];
+  return notice(
+    "warning",
+    h("p", null, h("strong", null, "Stalled groups: "), links, rest),
+    h("p", null, "They have members and unread records, but have committed nothing for a minute."),
+  );
 }
 
 /** @param {Overview} overview */
