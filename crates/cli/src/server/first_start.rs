@@ -14,8 +14,7 @@ use storage::directories::read_meta_properties;
 use storage::disk::{Disk, OpenMode, if_there, replace_whole};
 
 use super::bootstrap_servers::has_other_controllers;
-use super::container::variable;
-use super::standalone::format_if_new;
+use super::standalone::{format_if_new, wanted_cluster_id};
 
 const CLUSTER_ID: &str = "CLUSTER_ID";
 const MARKER_TEXT: &[u8] = b"While this file exists, a start formats no log directory.\n";
@@ -35,7 +34,7 @@ pub(super) async fn format(
     now_ms: i64,
 ) -> Result<bool> {
     let mut variables = variables.to_vec();
-    if variable(&variables, CLUSTER_ID).is_none() {
+    if wanted_cluster_id(&variables).is_none() {
         let is_alone = config.node.roles.controller
             && config.quorum.voters.len() <= 1
             && !has_other_controllers(transport, config).await;
@@ -56,12 +55,12 @@ pub(super) async fn check_cluster(
     variables: &[(String, String)],
 ) -> Result<()> {
     let directory = &config.node.metadata_log_dir;
-    if let Some(wanted) = variable(variables, CLUSTER_ID)
+    if let Some((name, wanted)) = wanted_cluster_id(variables)
         && let Some(meta) = read_meta_properties(disk, directory).await?
         && let Some(found) = meta.cluster_id.filter(|found| found != wanted)
     {
         bail!(
-            "check {CLUSTER_ID}={wanted}: {} belongs to cluster {found}; a node can join another \
+            "check {name}={wanted}: {} belongs to cluster {found}; a node can join another \
              cluster only with empty log directories",
             directory.display()
         );

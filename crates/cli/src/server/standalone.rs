@@ -44,7 +44,7 @@ pub(super) async fn format_if_new(
     random: &Random,
     now_ms: i64,
 ) -> Result<bool> {
-    let wanted = CLUSTER_IDS.into_iter().find_map(|name| Some((name, variable(variables, name)?)));
+    let wanted = wanted_cluster_id(variables);
     let directory = &config.node.metadata_log_dir;
     NodeDirectories::check_location(disk, config).await?;
     // Two nodes that begin at once must not both write.
@@ -99,6 +99,11 @@ pub(super) async fn format_if_new(
         );
     }
     Ok(true)
+}
+
+/// The name and the value of the variable that sets the cluster id.
+pub(super) fn wanted_cluster_id(variables: &[(String, String)]) -> Option<(&'static str, &str)> {
+    CLUSTER_IDS.into_iter().find_map(|name| Some((name, variable(variables, name)?)))
 }
 
 /// The cluster id of a node without `CLUSTER_ID`: random only if no other node can be meant to

@@ -58,9 +58,14 @@ fn a_cluster_member_does_not_generate_a_cluster_id() {
 fn data_of_another_cluster_prevents_the_start() {
     let directory = TestDirectory::new("format-once-other-cluster", "data");
     Node::start_as(service(&directory, &[])).stop();
-    let output = service(&directory, &[]).env("CLUSTER_ID", CLUSTER_ID).output().unwrap();
-    assert_eq!(output.status.code(), Some(1), "{output:?}");
-    assert!(String::from_utf8_lossy(&output.stderr).contains("belongs to cluster"), "{output:?}");
+    for name in ["CLUSTER_ID", "KAFKA_CLUSTER_ID"] {
+        let output = service(&directory, &[]).env(name, CLUSTER_ID).output().unwrap();
+        assert_eq!(output.status.code(), Some(1), "{output:?}");
+        assert!(
+            String::from_utf8_lossy(&output.stderr).contains("belongs to cluster"),
+            "{output:?}"
+        );
+    }
 }
 
 #[test]
