@@ -107,6 +107,22 @@ impl BrokerConfig {
         Self::load(&sources).map(|(config, _)| config)
     }
 
+    /// Lowers the log cleaner's default buffer, which alone would exceed a small memory limit.
+    ///
+    /// # Errors
+    /// As [`BrokerConfig::load`].
+    pub fn fit_to_memory(mut self, memory_bytes: u64) -> Result<Self, ConfigError> {
+        const KEY: &str = "log.cleaner.dedupe.buffer.size";
+        let thread_count: u64 = self.settings.number("log.cleaner.threads")?;
+        // Each thread needs more than 1 MiB.
+        let bytes = (memory_bytes / 8).max((thread_count + 1) << 20);
+        if self.settings.given(KEY).is_some() || bytes >= self.compaction.map_bytes {
+            return Ok(self);
+        }
+        self.settings.replace(KEY, &bytes.to_string());
+        Self::from_settings(self.settings)
+    }
+
     /// The configuration that settings make up.
     ///
     /// # Errors

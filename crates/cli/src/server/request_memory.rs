@@ -1,8 +1,6 @@
 //! Memory for requests: a part of what the operating system says there is, to the machine, or to
 //! the container, if that has a limit.
 
-use crate::platform;
-
 /// Requests in flight may have the memory divided by this.
 const REQUESTS_DIVISOR: u64 = 4;
 const REQUEST_BYTES_MIN: u64 = 4 << 20;
@@ -10,13 +8,9 @@ const REQUEST_BYTES_MIN: u64 = 4 << 20;
 const DEFAULT_MEMORY_BYTES: u64 = 256 << 20;
 
 /// Bytes that requests in flight may take together.
-pub(super) fn for_requests() -> usize {
-    requests_of(platform::memory_bytes())
-}
-
-fn requests_of(bytes: Option<u64>) -> usize {
+pub(super) fn for_requests(memory_bytes: Option<u64>) -> usize {
     let requests =
-        (bytes.unwrap_or(DEFAULT_MEMORY_BYTES) / REQUESTS_DIVISOR).max(REQUEST_BYTES_MIN);
+        (memory_bytes.unwrap_or(DEFAULT_MEMORY_BYTES) / REQUESTS_DIVISOR).max(REQUEST_BYTES_MIN);
     usize::try_from(requests).unwrap_or(usize::MAX)
 }
 
@@ -26,13 +20,13 @@ mod tests {
 
     #[test]
     fn requests_have_a_quarter_of_what_there_is() {
-        assert_eq!(requests_of(Some(4 << 30)), 1 << 30);
-        assert_eq!(requests_of(Some(1 << 30)), 256 << 20);
+        assert_eq!(for_requests(Some(4 << 30)), 1 << 30);
+        assert_eq!(for_requests(Some(1 << 30)), 256 << 20);
     }
 
     #[test]
     fn requests_always_have_something() {
-        assert_eq!(requests_of(None), 64 << 20);
-        assert_eq!(requests_of(Some(1_000_000)), 4 << 20);
+        assert_eq!(for_requests(None), 64 << 20);
+        assert_eq!(for_requests(Some(1_000_000)), 4 << 20);
     }
 }

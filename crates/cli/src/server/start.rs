@@ -32,6 +32,7 @@ use super::{
     standalone,
 };
 use crate::node_tools::storage::check_directory_names;
+use crate::platform;
 
 /// A process that is fit for a node.
 #[derive(Debug)]
@@ -91,7 +92,7 @@ impl Process {
         let loggers = self.log_levels.clone();
         let system = OperatingSystem {
             connections_max: descriptors::for_connections(self.descriptors_max),
-            request_bytes_max: request_memory::for_requests(),
+            memory_bytes: platform::memory_bytes(),
             canonical_name: c_library::canonical_name,
         };
         prepare(&invocation, Arc::new(disk), system, self.runtimes.handles(), loggers).await
@@ -143,7 +144,7 @@ struct Invocation<'a> {
 /// The limits of the process, and the resolver for the name of its machine.
 struct OperatingSystem {
     connections_max: usize,
-    request_bytes_max: usize,
+    memory_bytes: Option<u64>,
     canonical_name: fn(&str) -> Option<String>,
 }
 
@@ -154,7 +155,8 @@ async fn prepare(
     Handles { control, tls }: Handles,
     loggers: Arc<dyn Loggers>,
 ) -> Result<Prepared> {
-    let config = invocation.load_config()?;
+    let config =
+        invocation.load_config()?.fit_to_memory(system.memory_bytes.unwrap_or(u64::MAX))?;
     check_directory_names(&config)?;
     let random = Random::from_system().context("seed the random source")?;
     let clock = Clock::system();
@@ -187,7 +189,7 @@ async fn prepare(
     let environment = Environment {
         disk,
         connections_max: system.connections_max,
-        request_bytes_max: system.request_bytes_max,
+        request_bytes_max: request_memory::for_requests(system.memory_bytes),
         transport: Arc::new(transport.with_host_name(name.await)),
         clock,
         random,

@@ -16,11 +16,6 @@ fail() {
     exit 1
 }
 
-# The cleaner's default buffer of 128 MiB alone would exceed a small memory limit. A later line from `config` overrides this one.
-default_properties() {
-    ((MEMORY_BYTES >= 1 << 30)) || echo "log.cleaner.dedupe.buffer.size=$((MEMORY_BYTES / 8))"
-}
-
 node_properties() {
     local roles=() listeners=() advertised=() any_address=0.0.0.0 IFS=,
     [[ $POD_IP != *:* ]] || any_address="[::]"
@@ -70,7 +65,7 @@ check_volume() {
 }
 
 check_volume
-{ default_properties && cat "$chart/server.properties" && echo; } >"$run/server.properties"
+{ cat "$chart/server.properties" && echo; } >"$run/server.properties"
 node_properties >>"$run/server.properties"
 { cat "$chart/client.properties" && echo; } >"$run/client.properties"
 format_options=(--config "$run/server.properties" --cluster-id="$CLUSTER_ID")

@@ -26,9 +26,6 @@ env:
     value: {{ include "klamm.quorum" .root }}
   - name: VOTERS
     value: {{ include "klamm.voters" .root | quote }}
-  # Without a limit, Kubernetes reports the machine's allocatable memory.
-  - name: MEMORY_BYTES
-    valueFrom: {resourceFieldRef: {resource: limits.memory, divisor: "1"}}
   - name: KLAMM_LOG
     value: {{ quote $values.logLevel }}
   {{- if $values.sasl.existingSecret }}

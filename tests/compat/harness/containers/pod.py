@@ -75,8 +75,6 @@ class Pod:
         for variable in self._definition["env"]:
             if "value" in variable:
                 value = re.sub(r"\$\((\w+)\)", lambda reference: variables.get(reference[1], reference[0]), variable["value"])
-            elif variable["valueFrom"].get("resourceFieldRef") == {"resource": "limits.memory", "divisor": "1"}:
-                value = str(self._memory_bytes())
             else:
                 value = self._field(variable["valueFrom"]["fieldRef"]["fieldPath"])
             variables[variable["name"]] = value

@@ -13,7 +13,7 @@ use tokio::runtime::Handle;
 
 const SYSTEM: OperatingSystem = OperatingSystem {
     connections_max: usize::MAX,
-    request_bytes_max: 64 << 20,
+    memory_bytes: Some(256 << 20),
     canonical_name: |_| Some("kafka-0.kafka.svc".to_owned()),
 };
 
@@ -68,6 +68,18 @@ async fn without_a_file_an_empty_directory_becomes_that_of_a_new_cluster() {
 async fn a_listener_without_a_host_gets_the_canonical_name_of_the_machine() {
     let prepared = prepare_with(&empty_disk(), &["listeners=PLAINTEXT://:9092"]).await.unwrap();
     assert_eq!(prepared.environment.transport.host_name(), "kafka-0.kafka.svc");
+}
+
+#[tokio::test]
+async fn the_cleaners_default_buffer_fits_the_memory() {
+    for (setting, mebibytes) in [
+        ("log.cleaner.threads=1", 32),
+        ("log.cleaner.threads=40", 41),
+        ("log.cleaner.dedupe.buffer.size=134217728", 128),
+    ] {
+        let prepared = prepare_with(&empty_disk(), &[setting]).await.unwrap();
+        assert_eq!(prepared.config.compaction.map_bytes, mebibytes << 20, "{setting}");
+    }
 }
 
 #[tokio::test]
