@@ -23,8 +23,8 @@ ENV KRB5RCACHEDIR=/tmp
 # Numeric, so that Kubernetes can verify runAsNonRoot. Any other id works too.
 USER 1000:1000
 WORKDIR /var/lib/kafka
-# The paths of Apache's and Confluent's images. Compose keeps an anonymous volume only if the new image declares it too.
-VOLUME ["/var/lib/kafka/data", "/var/lib/zookeeper/data", "/var/lib/zookeeper/log"]
+# The paths of Apache's, Confluent's and ZooKeeper's images. Compose keeps an anonymous volume only if the new image declares it too.
+VOLUME ["/var/lib/kafka/data", "/var/lib/zookeeper/data", "/var/lib/zookeeper/log", "/data", "/datalog"]
 EXPOSE 9092
 HEALTHCHECK --interval=5s --timeout=5s --start-period=60s CMD ["klamm", "container", "health"]
 # No ENTRYPOINT: tutorials and Testcontainers replace the whole command.

@@ -66,8 +66,8 @@ pub(super) fn recognise(variable: &str) -> Variable {
     Variable::Unknown(decode_variable_name(rest))
 }
 
-/// Whether Kubernetes has set this variable for a service such as `kafka-headless`.
-pub(super) fn is_service_link(variable: &str, value: &str) -> bool {
+/// Whether Kubernetes has set this variable for a service, as in `KAFKA_PORT=tcp://10.0.0.1:9092`.
+pub fn is_service_link(variable: &str, value: &str) -> bool {
     ["_SERVICE_HOST", "_SERVICE_PORT"].iter().any(|part| variable.contains(part))
         || variable.contains("_PORT") && (variable.contains("_TCP") || value.starts_with("tcp://"))
 }

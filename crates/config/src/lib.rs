@@ -71,7 +71,7 @@ pub use coordinators::{
 pub use describe::{ConfigEntry, ConfigSource, ConfigSynonym};
 pub use dynamic::{DynamicConfig, Scope, layers};
 pub use endpoint::{AdvertisedListener, HostPort};
-pub use environment::decode_variable_name;
+pub use environment::{decode_variable_name, is_service_link};
 pub use error::{ConfigError, ConfigWarning};
 pub use key::{ConfigKey, DefaultValue, Kind, Reason, Support, UpdateMode, Valid};
 pub use keys::{broker_keys, client_metrics_keys, group_keys, topic_keys};

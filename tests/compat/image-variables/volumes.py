@@ -46,12 +46,29 @@ def a_recreated_container_keeps_the_data_of_its_anonymous_volume(engine: Engine)
     expect_record(start(engine, Spec("kafka", mounts=kafka.spec.mounts)))
 
 
+def the_anonymous_volumes_of_the_official_zookeeper_image_are_kept(engine: Engine) -> None:
+    directories = {"ZOO_DATA_DIR": "/data", "ZOO_DATA_LOG_DIR": "/datalog"}
+    first = start(engine, Spec("first", environment=directories | {"ZOO_MY_ID": "1"}))
+    first.exec("zookeeper-shell", "localhost:2181", "create", "/kept", "content")
+    first.stop()
+    recreated = start(engine, Spec("recreated", environment={"ZOO_MY_ID": "1"}, mounts=first.spec.mounts))
+    expect_text(recreated.exec("zookeeper-shell", "localhost:2181", "get", "/kept"), "content")
+
+
 def a_volume_above_the_anonymous_volume_gets_the_data(engine: Engine) -> None:
     spec = Spec("kafka", mounts=[Mount(engine.volume("parent"), "/var/lib/kafka")])
     kafka = start(engine, spec)
     write_record(kafka)
     kafka.stop()
     expect_record(start(engine, spec))
+
+
+def a_former_single_node_warns_that_new_voters_are_ignored(engine: Engine) -> None:
+    single = start(engine, Spec("kafka"))
+    single.stop()
+    environment = {"KAFKA_NODE_ID": "1", "KAFKA_CONTROLLER_QUORUM_VOTERS": "1@kafka:9093,2@kafka:9094,3@kafka:9095"}
+    member = start(engine, Spec("kafka", environment=environment, mounts=single.spec.mounts))
+    expect_text(member.logs(), "controller.quorum.voters is ignored")
 
 
 def data_of_kafka_with_zookeeper_is_refused_and_kept(engine: Engine) -> None:
@@ -112,7 +129,9 @@ def download_apache_kafka() -> None:
 CHECKS = [
     data_is_found_where_each_image_left_it,
     a_recreated_container_keeps_the_data_of_its_anonymous_volume,
+    the_anonymous_volumes_of_the_official_zookeeper_image_are_kept,
     a_volume_above_the_anonymous_volume_gets_the_data,
+    a_former_single_node_warns_that_new_voters_are_ignored,
     data_of_kafka_with_zookeeper_is_refused_and_kept,
     unusable_volumes_are_refused,
     new_file_system_with_any_user_and_a_read_only_root,

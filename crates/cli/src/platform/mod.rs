@@ -13,6 +13,3 @@ pub(crate) use portable::*;
 
 /// The mounts of a container, which always runs Linux. Elsewhere the file is missing.
 pub(crate) const MOUNT_TABLE: &str = "/proc/self/mountinfo";
-/// The memory limit of a container, in cgroups v2 and v1.
-pub(crate) const MEMORY_LIMIT_FILES: [&str; 2] =
-    ["/sys/fs/cgroup/memory.max", "/sys/fs/cgroup/memory/memory.limit_in_bytes"];

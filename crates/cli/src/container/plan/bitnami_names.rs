@@ -1,12 +1,14 @@
-//! The spellings of a variable in Bitnami's image, and the variables that the image ignores.
+//! Bitnami's spellings of a variable, and the spellings that one of the replaced images ignores.
 //!
-//! A variable that had no effect there could delete existing data or grant access here.
+//! A variable that had no effect in that image could delete existing data or grant access here.
 
 use anyhow::{Result, ensure};
 
 use super::environment::mentions_security;
 use super::node_settings::{NodeSettings, is_broker_key, key_of_variable};
+use super::volumes;
 
+pub(super) const LOG_DIRECTORY: &str = "/bitnami/kafka/data";
 /// Older names with their current ones.
 const ALIASES: [(&str, &str); 5] = [
     ("KAFKA_BROKER_PASSWORD", "KAFKA_CLIENT_PASSWORDS"),
@@ -33,6 +35,29 @@ const NEED_LONGER_NAME: [&str; 5] = [
     "LOG_RETENTION_MS",
     "OFFSETS_RETENTION_MINUTES",
 ];
+/// Parts of the names of all settings that delete data or grant access.
+const HAZARDOUS_WORDS: [&str; 4] = ["ALLOW_EVERYONE", "CLEANUP_POLICY", "RETENTION", "SUPER_USERS"];
+
+/// Apache's and Confluent's images ignore `KAFKA_CFG_`. Applying such a retention could delete
+/// data, and so could ignoring it if the variables were written for Bitnami's image after all.
+pub(super) fn refuse_leftovers(settings: &NodeSettings<'_, '_>) -> Result<()> {
+    let environment = &*settings.environment;
+    let is_apache = settings.file.is_some() || environment.get("KAFKA_PROCESS_ROLES").is_some();
+    if !is_apache || volumes::is_on_volume(environment.machine, LOG_DIRECTORY) {
+        return Ok(());
+    }
+    for name in environment.names_with_prefix("KAFKA_CFG_") {
+        let shorter = name.replacen("_CFG", "", 1);
+        let is_hazard = HAZARDOUS_WORDS.iter().any(|words| name.contains(words))
+            && !name.ends_with("_CHECK_INTERVAL_MS");
+        ensure!(
+            !is_hazard || environment.get(&shorter).is_some(),
+            "{name} has no effect in Apache's and Confluent's images, and could delete data or \
+             grant access here; remove it, or rename it to {shorter} to apply it"
+        );
+    }
+    Ok(())
+}
 
 /// Leaves one variable for each setting.
 pub(super) fn merge_spellings(settings: &mut NodeSettings<'_, '_>) -> Result<()> {

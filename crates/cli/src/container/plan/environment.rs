@@ -2,6 +2,8 @@
 
 use std::collections::BTreeMap;
 
+use config::is_service_link;
+
 use crate::container::machine::Machine;
 
 /// Other variables pass through unchanged, since configuration providers may read them.
@@ -81,13 +83,6 @@ impl<'a> Environment<'a> {
 pub(super) fn mentions_security(text: &str) -> bool {
     let mut words = text.split(|it: char| !it.is_ascii_alphanumeric());
     words.any(|word| SECURITY_WORDS.split(' ').any(|it| it.eq_ignore_ascii_case(word)))
-}
-
-/// Whether Kubernetes has set the variable for a service, as in `KAFKA_PORT=tcp://10.0.0.1:9092`.
-fn is_service_link(name: &str, value: &str) -> bool {
-    name.ends_with("_SERVICE_HOST")
-        || name.contains("_SERVICE_PORT")
-        || name.contains("_PORT") && (name.contains("_TCP") || value.starts_with("tcp://"))
 }
 
 fn unquoted(value: &str) -> Option<&str> {

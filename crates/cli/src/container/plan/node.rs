@@ -9,13 +9,12 @@ use client::admin::NewTopic;
 use super::environment::{Environment, mentions_security};
 use super::node_settings::{NodeSettings, is_broker_key, key_of_variable};
 use super::{bitnami, bitnami_names, confluent, plaintext, volumes, wurstmeister};
-use crate::platform::MEMORY_LIMIT_FILES;
 
 /// Confluent's, Bitnami's, wurstmeister's without the host name, Apache's two, and that of
 /// `server start`.
 const LOG_DIRECTORIES: [&str; 6] = [
     "/var/lib/kafka/data",
-    "/bitnami/kafka/data",
+    bitnami_names::LOG_DIRECTORY,
     "/kafka/kafka-logs",
     "/tmp/kraft-combined-logs",
     "/tmp/kafka-logs",
@@ -44,6 +43,7 @@ impl NodePlan {
         let mut settings = NodeSettings::new(environment)?;
         // First, so that a volume of another user is reported as such.
         bitnami::check_volume(&mut settings)?;
+        bitnami_names::refuse_leftovers(&settings)?;
         bitnami_names::merge_spellings(&mut settings)?;
         bitnami::apply_file(&mut settings)?;
         confluent::apply_edits(&mut settings)?;
@@ -57,7 +57,6 @@ impl NodePlan {
         choose_log_directories(&mut settings)?;
         bitnami_names::ignore_shorter_names(&mut settings);
         keep_static_voter(&mut settings);
-        limit_cleaner_memory(&mut settings);
         apply_provider_variables(&mut settings);
         let properties = settings.resolve()?;
         plaintext::check(&settings, &properties)?;
@@ -178,16 +177,6 @@ fn choose_log_directories(settings: &mut NodeSettings<'_, '_>) -> Result<()> {
         settings.environment.warnings.push(warning);
     }
     Ok(())
-}
-
-/// The default buffer of 128 MiB alone would exceed a small memory limit.
-fn limit_cleaner_memory(settings: &mut NodeSettings<'_, '_>) {
-    let read = |path| settings.environment.machine.read_text(Path::new(path)).ok();
-    let limit = MEMORY_LIMIT_FILES.into_iter().find_map(read);
-    let limit_bytes = limit.and_then(|text| text.trim().parse::<u64>().ok());
-    if let Some(bytes) = limit_bytes.filter(|bytes| *bytes < 1 << 30) {
-        settings.set_default("log.cleaner.dedupe.buffer.size", (bytes / 8).to_string());
-    }
 }
 
 /// The node takes only known keys from its variables, and a provider's keys contain its name.

@@ -76,7 +76,13 @@ fn mounts(named: &[&str]) -> String {
         format!("3 1 8:1 /docker/volumes/{name}/_data {point} rw master:1 - ext4 /dev/a rw\n")
     };
     let mut table = "1 0 0:1 / / rw - overlay a rw\n2 1 0:2 / /tmp rw - tmpfs b rw\n".to_owned();
-    let anonymous = ["/var/lib/kafka/data", "/var/lib/zookeeper/data", "/var/lib/zookeeper/log"];
+    let anonymous = [
+        "/var/lib/kafka/data",
+        "/var/lib/zookeeper/data",
+        "/var/lib/zookeeper/log",
+        "/data",
+        "/datalog",
+    ];
     table.extend(anonymous.map(|point| line(&"0f".repeat(32), point)));
     table.extend(named.iter().map(|point| line("named", point)));
     table
@@ -133,11 +139,6 @@ fn a_later_volume_does_not_hide_zookeepers_log() {
     let volumes = (MOUNT_TABLE, table.as_str());
     check_with("ZOO_MY_ID=1", &[volumes], "ZOO_DATA_DIR=/data\nZOO_DATA_LOG_DIR=/datalog\n");
     check_with("ZOO_MY_ID=1", &[volumes, ("/data/version-2", "")], "ZOO_DATA_LOG_DIR=/data\n");
-}
-
-#[test]
-fn the_cleaners_buffer_fits_the_memory_limit() {
-    check_with("", &[("/sys/fs/cgroup/memory.max", "67108864\n")], "dedupe.buffer.size=8388608\n");
 }
 
 #[test]
@@ -279,6 +280,20 @@ fn variables_that_bitnami_ignored_neither_delete_data_nor_grant_access() {
     let both = |value| format!("KAFKA_CFG_LOG_RETENTION_MS=-1 KAFKA_LOG_RETENTION_MS={value}");
     check_with(&both(-1), &data, "log.retention.ms=-1\n");
     check(&both(1), "error: KAFKA_CFG_LOG_RETENTION_MS contradicts");
+}
+
+#[test]
+fn variables_that_apache_ignored_neither_delete_data_nor_grant_access() {
+    let (roles, bitnami) = ("KAFKA_PROCESS_ROLES=broker,controller", mounts(&["/bitnami"]));
+    for setting in ["LOG_RETENTION_HOURS=1", "LOG_CLEANUP_POLICY=compact", "SUPER_USERS=User:a"] {
+        let variables = format!("{roles} KAFKA_CFG_{setting}");
+        check(&variables, "has no effect in Apache's and Confluent's images");
+        check(&format!("{variables} KAFKA_{setting}"), "role=node");
+        check_with(&variables, &[(MOUNT_TABLE, &bitnami)], "role=node");
+    }
+    let file = [(crate::server::MOUNTED_FILE, "")];
+    check_with("KAFKA_CFG_LOG_RETENTION_MS=1", &file, "rename it to KAFKA_LOG_RETENTION_MS");
+    check(&format!("{roles} KAFKA_CFG_LOG_RETENTION_CHECK_INTERVAL_MS=5"), "check.interval.ms=5\n");
 }
 
 #[test]

@@ -6,7 +6,9 @@ use std::path::{Path, PathBuf};
 
 use rustix::fs::{Mode, OFlags, open};
 
-use crate::platform::MEMORY_LIMIT_FILES;
+/// The memory limit of a container, in cgroups v2 and v1.
+const MEMORY_LIMIT_FILES: [&str; 2] =
+    ["/sys/fs/cgroup/memory.max", "/sys/fs/cgroup/memory/memory.limit_in_bytes"];
 
 /// Creates a file that no other process sees and that is gone when it is closed.
 pub(crate) fn create_nameless(directory: &Path) -> io::Result<File> {
