@@ -130,7 +130,10 @@ test("offsets are reset to those of the preview, for any group id", async (t) =>
 });
 
 test("replicas move, leaders are elected, and a throttled move is cancelled", async (t) => {
-  await tool("topics", "--create", "--topic", "moved", "--replica-assignment", "1:2");
+  // With a minimum of 2, the last move would show "Below min ISR". Lowering it later would clear an
+  // ELR, and once that topic is deleted, Kafka 4.4 fails to register the former member after a crash.
+  const options = ["--replica-assignment", "1:2", "--config", "min.insync.replicas=1"];
+  await tool("topics", "--create", "--topic", "moved", ...options);
   await everywhere("moved", /Replicas: 1,2/);
   const page = await open(t, server, "/topic?topic=moved");
   await begin(page, "Move partition 0", { Brokers: "3, 1" });
@@ -150,8 +153,6 @@ test("replicas move, leaders are elected, and a throttled move is cancelled", as
   await apply(page, "moved");
   await everywhere("moved", /Replicas: 3\t/);
 
-  // Otherwise the added replica raises the effective minimum, and the state is "Below min ISR".
-  await tool("configs", "--alter", "--topic", "moved", "--add-config", "min.insync.replicas=1");
   await produce("moved", Array(6000).fill("x".repeat(1000)));
   await begin(page, "Move partition 0", { Brokers: "2", Throttle: 0.001 });
   await apply(page);
