@@ -40,7 +40,7 @@ pub(super) struct Difference {
 }
 
 impl Plan {
-    /// The plan of a change whose goal is already reached. Its preview has no rows.
+    /// The plan of a change that would have no effect. Its preview has no rows.
     pub(super) fn unneeded(reason: impl Display) -> Self {
         Preview::new(reason, Vec::new(), String::new()).executed_by(async { Ok(()) })
     }

@@ -35,7 +35,7 @@ const NEED_LONGER_NAME: [&str; 5] = [
     "LOG_RETENTION_MS",
     "OFFSETS_RETENTION_MINUTES",
 ];
-/// Parts of the names of all settings that delete data or grant access.
+/// Parts of the names of settings that delete data or grant access.
 const HAZARDOUS_WORDS: [&str; 4] = ["ALLOW_EVERYONE", "CLEANUP_POLICY", "RETENTION", "SUPER_USERS"];
 
 /// Apache's and Confluent's images ignore `KAFKA_CFG_`. Applying such a retention could delete
