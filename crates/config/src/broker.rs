@@ -116,11 +116,11 @@ impl BrokerConfig {
         let thread_count: u64 = self.settings.number("log.cleaner.threads")?;
         // Each thread needs more than 1 MiB.
         let bytes = (memory_bytes / 8).max((thread_count + 1) << 20);
-        if self.settings.given(KEY).is_some() || bytes >= self.compaction.map_bytes {
-            return Ok(self);
+        if self.settings.given(KEY).is_none() && bytes < self.compaction.map_bytes {
+            self.settings.replace(KEY, &bytes.to_string());
+            self.compaction = CompactionSettings::new(&self.settings)?;
         }
-        self.settings.replace(KEY, &bytes.to_string());
-        Self::from_settings(self.settings)
+        Ok(self)
     }
 
     /// The configuration that settings make up.
