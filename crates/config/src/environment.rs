@@ -68,7 +68,8 @@ pub(super) fn recognise(variable: &str) -> Variable {
 
 /// Whether Kubernetes has set this variable for a service, as in `KAFKA_PORT=tcp://10.0.0.1:9092`.
 pub fn is_service_link(variable: &str, value: &str) -> bool {
-    ["_SERVICE_HOST", "_SERVICE_PORT"].iter().any(|part| variable.contains(part))
+    variable.ends_with("_SERVICE_HOST")
+        || variable.contains("_SERVICE_PORT")
         || variable.contains("_PORT") && (variable.contains("_TCP") || value.starts_with("tcp://"))
 }
 
