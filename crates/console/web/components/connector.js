@@ -1,7 +1,7 @@
 // The parts that the views of connectors share.
 
 import { get, url } from "../lib/api.js";
-import { h, text } from "../lib/dom.js";
+import { h, text, withCommas } from "../lib/dom.js";
 import { sentence } from "../lib/format.js";
 import { badge } from "./badge.js";
 import { notice } from "./layout.js";
@@ -65,7 +65,7 @@ function failureNotice({ rows = [], error }) {
     const title = h("strong", null, "The connectors could not be checked. ");
     return notice("warning", title, text(sentence(error.message)));
   }
-  const links = rows.filter(hasFailed).map((it, index) => [index > 0 && ", ", connectorLink(it)]);
+  const links = withCommas(rows.filter(hasFailed).map(connectorLink));
   const title = h("strong", null, "Failed connectors: ");
   return links.length > 0 && notice("critical", h("p", null, title, links));
 }

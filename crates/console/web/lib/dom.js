@@ -60,6 +60,14 @@ export function plain(value) {
 }
 
 /**
+ * @param {Child[]} items
+ * @returns {Child[]}
+ */
+export function withCommas(items) {
+  return items.map((item, index) => [index > 0 && ", ", item]);
+}
+
+/**
  * Makes the children of `parent` equal to these, but keeps the existing elements, with their focus,
  * selection and scroll position. A handler must therefore use `event.currentTarget`: the element
  * that it was created with may have been discarded.

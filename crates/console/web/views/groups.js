@@ -12,7 +12,7 @@ import {
 import { empty, pageHeader } from "../components/layout.js";
 import { filterBox, liveTable } from "../components/table.js";
 import { topicHeader, topicLink } from "../components/topic.js";
-import { text } from "../lib/dom.js";
+import { text, withCommas } from "../lib/dom.js";
 import { count } from "../lib/format.js";
 
 /**
@@ -62,6 +62,6 @@ function name({ id, type, protocolType }) {
 
 /** @param {Group} group */
 function topicList({ topics, topicCount }) {
-  const links = topics.map((topic, index) => [index > 0 && ", ", topicLink(topic)]);
+  const links = withCommas(topics.map((topic) => topicLink(topic)));
   return [links, topicCount > topics.length && tag(`+${count(topicCount - topics.length)}`)];
 }

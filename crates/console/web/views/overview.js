@@ -11,7 +11,7 @@ import { card, empty, notice, pageHeader, stats } from "../components/layout.js"
 import { live } from "../components/live.js";
 import { table } from "../components/table.js";
 import { get } from "../lib/api.js";
-import { h, text } from "../lib/dom.js";
+import { h, text, withCommas } from "../lib/dom.js";
 import { UNKNOWN, bytes, count, rate, sentence } from "../lib/format.js";
 import { session } from "../lib/session.js";
 
@@ -112,7 +112,7 @@ function render(overview) {
 /** @param {Overview} overview */
 function stalledNotice({ stalledGroups, stalledGroupCount }) {
   if (stalledGroupCount === 0) return null;
-  const links = stalledGroups.map((id, index) => [index > 0 && ", ", groupLink(id)]);
+  const links = withCommas(stalledGroups.map(groupLink));
   const restCount = stalledGroupCount - stalledGroups.length;
   const rest = restCount > 0 && [" and ", h("a", { href: "/groups" }, `${count(restCount)} more`)];
   return notice(
