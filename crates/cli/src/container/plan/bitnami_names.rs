@@ -1,4 +1,4 @@
-//! Bitnami's spellings of a variable, and the spellings that one of the replaced images ignores.
+//! Bitnami's spellings of a variable, and the spellings that the replaced image ignores.
 //!
 //! A variable that had no effect in that image could delete existing data or grant access here.
 
