@@ -11,6 +11,7 @@
 //! - A broker that has sent a producer away, because it is cut off from the cluster, is none of the
 //!   brokers for it until the controller answers again.
 //! - While a broker has just been lost, the answer waits for the leaders that take its place.
+//!   franz-go does not ask again for 5 s, so its requests also wait for a loss to be noticed.
 //! - The controller that is named is a broker that passes requests on to it, as in Kafka.
 
 #[cfg(test)]
@@ -33,12 +34,16 @@ use protocol::generated::{MetadataRequest, MetadataResponse};
 use protocol::{ErrorCode, Uuid};
 use std::collections::BTreeSet;
 use std::sync::Arc;
+use std::time::Duration;
 
 const FIRST_WITH_LISTENER_NOT_FOUND: i16 = 6;
 const FIRST_WITH_TOPIC_IDS: i16 = 12;
 /// The versions in which a client can ask what it may do to the cluster.
 const LAST_WITH_CLUSTER_OPERATIONS: i16 = 10;
 const NO_LEADER: i32 = -1;
+/// A dying process closes its connections one after the other, so a client may notice its end this
+/// long before a follower does.
+const LOSS_NOTICED_WITHIN: Duration = Duration::from_millis(20);
 
 /// The client that partitions are described for.
 struct Viewer<'a> {
@@ -54,6 +59,9 @@ pub(super) async fn handle(broker: Arc<Broker>, call: Call) -> Result<Handled, U
     let mut asked = request.topics.iter().flatten();
     if call.context.api_version < FIRST_WITH_TOPIC_IDS && asked.any(is_by_id) {
         return call.answer(&refusal(&call, &request));
+    }
+    if may_be_first_to_notice_a_loss(&broker, &call, &request) {
+        broker.environment.timers.sleep(LOSS_NOTICED_WITHIN).await;
     }
     let published = broker.metadata.settled(&broker.environment.timers).await;
     let viewer = Viewer {
@@ -76,6 +84,17 @@ pub(super) async fn handle(broker: Arc<Broker>, call: Call) -> Result<Handled, U
         response.cluster_authorized_operations = broker.cluster_operations(&call.context);
     }
     call.answer(&response)
+}
+
+/// Whether franz-go asks for leaders while another broker could just have died.
+fn may_be_first_to_notice_a_loss(
+    broker: &Broker,
+    call: &Call,
+    request: &MetadataRequest<'_>,
+) -> bool {
+    call.context.connection.software.get().is_some_and(|software| software.name == "kgo")
+        && request.topics.as_ref().is_none_or(|topics| !topics.is_empty())
+        && broker.metadata.current().image.cluster().alive_brokers().nth(1).is_some()
 }
 
 fn is_by_id(asked: &MetadataRequestTopic<'_>) -> bool {

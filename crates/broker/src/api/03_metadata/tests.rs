@@ -3,8 +3,8 @@
 use crate::testing::control_plane::NODE;
 use crate::testing::node::{COMPACTED, ELSEWHERE, Node, T};
 use crate::testing::records::fenced;
-use protocol::generated::MetadataRequest;
 use protocol::generated::metadata_request::MetadataRequestTopic;
+use protocol::generated::{ApiVersionsRequest, MetadataRequest};
 use protocol::ids::BrokerId;
 use protocol::{ErrorCode, Uuid};
 use tokio::{join, select};
@@ -84,7 +84,7 @@ async fn an_id_has_the_whole_request_refused_in_versions_that_know_none() {
 
 /// The answer to a client that asks when the connection to a broker has ended, `ms` later.
 async fn brokers_after(node: &Node, ms: u64) -> Option<Vec<i32>> {
-    let request = MetadataRequest::default();
+    let request = MetadataRequest { topics: None, ..MetadataRequest::default() };
     select! {
         biased;
         answer = node.send(13, &request) => {
@@ -122,4 +122,22 @@ async fn a_broker_that_is_lost_but_stays_alive_is_not_awaited_for_long() {
     assert_eq!(brokers_after(&node, TIMEOUT_MS - 1).await, None);
     lost.find(BrokerId(ELSEWHERE));
     assert_eq!(brokers_after(&node, 1).await, Some(vec![NODE, ELSEWHERE]));
+}
+
+/// A process that dies closes its connections one after the other.
+#[tokio::test(start_paused = true)]
+async fn franz_go_hears_of_the_next_leaders_although_it_has_noticed_the_loss_first() {
+    let node = Node::start().await;
+    let (client_software_name, client_software_version) = ("kgo".into(), "1".into());
+    let request =
+        ApiVersionsRequest { client_software_name, client_software_version, ..Default::default() };
+    node.send(3, &request).await;
+    let fail = async {
+        node.pass_ms(5).await;
+        node.broker.metadata.lost_brokers.lose(BrokerId(ELSEWHERE));
+        node.pass_ms(100).await;
+        node.apply(&[fenced(ELSEWHERE)]).await;
+    };
+    assert_eq!(join!(brokers_after(&node, TIMEOUT_MS), fail).0, Some(vec![NODE]));
+    assert_eq!(brokers_after(&node, 1).await, Some(vec![NODE]), "no other broker can die");
 }
