@@ -1,6 +1,7 @@
 //! The parts of a broker that handlers of requests use.
 
 use crate::auto_topic_creation::AutoTopicCreation;
+use crate::broker_peers::BrokerPeers;
 use crate::codec_pool::CodecPool;
 use crate::coordinators::groups::Groups;
 use crate::coordinators::transactions::Transactions;
@@ -47,6 +48,8 @@ pub(crate) struct Broker {
     pub transaction_membership: TransactionMembership,
     /// Markers of transactions for the partitions that it leads.
     pub marker_writes: MarkerWrites,
+    /// Asked whether the last appends of a lost leadership are committed.
+    pub successors: BrokerPeers,
 }
 
 impl Broker {

@@ -11,12 +11,17 @@ use net::connector::Connector;
 use net::peer::{CurrentPeer, Peer, PeerError, PeerOptions};
 use net::request_connection::{RequestConnectionOptions, ResponseBytes};
 use protocol::api_key::Request;
+use protocol::generated::FetchRequest;
+use protocol::generated::fetch_request::{FetchTopic, ReplicaState};
 use protocol::ids::BrokerId;
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 use thiserror::Error;
 
+/// The replica id of a [`debugging_fetch`].
+pub(crate) const DEBUGGING_REPLICA_ID: i32 = -2;
+const FIRST_WITH_REPLICA_STATE: i16 = 15;
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(2);
 /// The pauses after attempts to connect that have failed.
 const PAUSE_MIN: Duration = Duration::from_millis(20);
@@ -94,4 +99,18 @@ impl BrokerPeers {
         let peer = peers.entry(broker).or_insert_with(new);
         Some(peer.node_at(&address, self.metadata.expected_node(broker)))
     }
+}
+
+/// A Fetch that any replica serves up to its high watermark (KIP-392). The replica id is Kafka's for
+/// debugging, so the fetch is not mistaken for that of a follower. Kafka authorises it as Read on the
+/// topic; Klamm also accepts ClusterAction.
+pub(crate) fn debugging_fetch(topic: FetchTopic<'_>, version: i16) -> FetchRequest<'_> {
+    let mut request = FetchRequest { topics: vec![topic], ..FetchRequest::default() };
+    if version >= FIRST_WITH_REPLICA_STATE {
+        request.replica_state =
+            ReplicaState { replica_id: DEBUGGING_REPLICA_ID, replica_epoch: -1 };
+    } else {
+        request.replica_id = DEBUGGING_REPLICA_ID;
+    }
+    request
 }

@@ -183,10 +183,14 @@ impl QuorumTask {
         Ok(None)
     }
 
+    /// Saves the records first: if another voter was rolled back, they may have been committed.
     async fn cut(&self, to: Offset, now: Now) -> Result<(), QuorumError> {
-        let end_offset = self.replica.log.truncate_to(to, now.wall_ms).await?;
+        let log = &self.replica.log;
+        if let Some(saved) = log.truncate_and_save(to, false, now.wall_ms).await? {
+            self.replica.truncated.send_replace(saved);
+        }
         self.replica.save_checkpoints().await?;
-        self.replica.lock().raft.truncate(end_offset);
+        self.replica.lock().raft.truncate(log.log_end_offset());
         Ok(())
     }
 

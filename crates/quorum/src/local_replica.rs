@@ -17,6 +17,7 @@ use protocol::time::Now;
 use raft::{Context, OffsetAndEpoch, Raft, ReplicaKey, SnapshotSchedule};
 use storage::disk::{Disk, DiskError};
 use storage::log::{Log, LogError};
+use tokio::sync::watch;
 use tokio::time::Instant;
 
 use crate::checkpoints::Checkpoints;
@@ -30,6 +31,8 @@ pub(crate) struct LocalReplica {
     pub(crate) disk: Arc<dyn Disk>,
     pub(crate) log: Log,
     state: Mutex<State>,
+    /// The directory with the records of the latest truncation.
+    pub(crate) truncated: watch::Sender<PathBuf>,
     /// Held while snapshots are written or removed: files renamed to `.deleted`, with the time at
     /// which they are removed.
     pub(crate) upkeep: tokio::sync::Mutex<Vec<(i64, PathBuf)>>,
@@ -86,6 +89,7 @@ impl LocalReplica {
             disk,
             log,
             state: Mutex::new(state),
+            truncated: watch::Sender::default(),
             upkeep: tokio::sync::Mutex::default(),
             saving: tokio::sync::Mutex::default(),
         }

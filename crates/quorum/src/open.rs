@@ -342,7 +342,6 @@ async fn open_log(
         high_watermark: Offset::ZERO,
         listed: None,
         is_cleaned: false,
-        is_replicated: false,
         leader_epoch: None,
         clean_stop: false,
         jitter_seed: 0,

@@ -1,6 +1,7 @@
 //! The quorum as the other parts of its node use it: what is committed and who leads, the
 //! requests to its task, snapshots, and the removal of what they make superfluous.
 
+use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -12,7 +13,7 @@ use raft::{
     Role, SnapshotStart, Voter, VoterSet, first_to_keep,
 };
 use storage::disk;
-use storage::log::LogError;
+use storage::log::{LogError, UNCONFIRMED_RETENTION_MS};
 use tokio::sync::{mpsc, oneshot, watch};
 
 use crate::copying::{FetchFailure, Fetcher, ObserverOptions};
@@ -303,6 +304,11 @@ impl Quorum {
             self.replica.lock().raft.forget_before(kept.offset);
         }
         log.delete_due(now_ms).await?;
+        for saved in log.saved_records().await? {
+            if saved.name.saved_ms < now_ms - UNCONFIRMED_RETENTION_MS {
+                log.remove_saved_records(saved.name).await?;
+            }
+        }
         while let Some(index) = deletions.iter().position(|(due, _)| *due <= now_ms) {
             disk::remove_if_there(disk, &deletions[index].1).await?;
             deletions.remove(index);
@@ -431,6 +437,11 @@ impl Quorum {
     /// The reason why an observer does not get on at present, and its changes.
     pub fn fetch_failure(&self) -> watch::Receiver<Option<FetchFailure>> {
         self.fetch_failure.clone()
+    }
+
+    /// Changes with each truncation, to the directory in which its records are kept for a week.
+    pub fn truncations(&self) -> watch::Receiver<PathBuf> {
+        self.replica.truncated.subscribe()
     }
 
     pub(crate) fn raft<T>(&self, read: impl FnOnce(&Raft) -> T) -> T {

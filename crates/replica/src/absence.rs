@@ -82,10 +82,9 @@ impl LastCaughtUp {
         registration: impl FnOnce() -> Option<ReplicaRegistration>,
     ) -> Vec<Effect> {
         let response = fetched.response;
-        let mut effects = partition.on_leader_answer(context, response);
-        if let Some(rest) = discard_after_truncation(context, fetched, &effects) {
-            effects.push(rest);
-            return effects;
+        let effects = partition.on_leader_answer(context, response);
+        if let Some(discard) = discard_instead(context, fetched, &effects) {
+            return vec![discard];
         }
         if !is_behind(response) {
             if response.result.is_ok() {
@@ -185,23 +184,21 @@ impl Progress {
     }
 }
 
-/// The effect that empties a log which is truncated into its cleaned part. If the logs may diverge
-/// earlier still, the rest is saved as committed records that the leader lacks.
-fn discard_after_truncation(
+/// The effect that replaces a truncation into the cleaned part of a log. If the logs may diverge
+/// earlier still, all records count as truncated.
+fn discard_instead(
     context: &Context<'_>,
     fetched: &FetchedRecords<'_>,
     effects: &[Effect],
 ) -> Option<Effect> {
     protocol::mutant!(truncations_keep_cleaned_logs { return None });
-    let Some(&Effect::Truncate { to, .. }) = effects.last() else { return None };
+    let &[Effect::Truncate { to, .. }] = effects else { return None };
     let (start, common) =
         (context.log.log_start_offset(), fetched.response.result.ok()?.diverging?);
     let is_final =
         context.log.end_offset_of(common.epoch).is_none_or(|it| it.epoch == common.epoch);
-    (start < to && Some(to) < fetched.cleaned_to).then_some(match is_final {
-        true => Effect::TruncateFullyAndStartAt(start),
-        false => Effect::Truncate { to: start, lost_below: Some(to), saves_records: true },
-    })
+    (start < to && Some(to) < fetched.cleaned_to)
+        .then_some(Effect::TruncateAndDiscard(if is_final { to } else { start }))
 }
 
 /// Whether a response shows that the follower lacks committed records, or has diverged.

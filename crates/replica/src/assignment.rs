@@ -14,6 +14,8 @@ pub struct PartitionAssignment {
     pub leader: Option<BrokerId>,
     /// Grows with each change of leader.
     pub leader_epoch: LeaderEpoch,
+    /// Every leader after this epoch is known to have had all committed records.
+    pub clean_since: LeaderEpoch,
     /// Grows with each change of any field.
     pub partition_epoch: PartitionEpoch,
     /// The in-sync replicas as the controller has committed them.

@@ -163,6 +163,11 @@ impl Candidacy {
         self.is_impaired(is_disk_impaired) && is_reported_lost()
     }
 
+    /// Whether the replica has a reason to abdicate.
+    pub const fn is_impaired(&self, is_disk_impaired: bool) -> bool {
+        is_disk_impaired || self.is_corrupt
+    }
+
     /// Returns whether another replica is to lead, and if so stops committing.
     fn abdicate(&mut self, context: &CandidacyContext<'_>) -> bool {
         let CandidacyContext { partition, registration, .. } = context;
@@ -194,10 +199,6 @@ impl Candidacy {
                 has_successors
             }
         }
-    }
-
-    const fn is_impaired(&self, is_disk_impaired: bool) -> bool {
-        is_disk_impaired || self.is_corrupt
     }
 }
 

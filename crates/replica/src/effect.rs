@@ -38,9 +38,11 @@ pub enum Effect {
         to: Offset,
         /// The high watermark before, if committed records go: only after an unclean election.
         lost_below: Option<Offset>,
-        /// Whether the records must be saved first, because they may have been committed.
-        saves_records: bool,
+        saving: Saving,
     },
+    /// Truncate the log to this offset, saving the records permanently, and discard the rest. A
+    /// crash must not separate the two. Then call [`crate::Partition::on_truncated`].
+    TruncateAndDiscard(Offset),
     /// Discard the whole log and begin at this offset, then call
     /// [`crate::Partition::on_truncated`].
     TruncateFullyAndStartAt(Offset),
@@ -55,6 +57,16 @@ pub enum Effect {
     AdvanceLogStart(Offset),
     /// Fetch again only after `replica.fetch.backoff.ms`.
     BackOff,
+}
+
+/// For how long truncated records are kept.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Saving {
+    None,
+    /// They were not committed, unless a fault has gone unnoticed.
+    Temporary,
+    /// They were, or may have been, committed. An operator decides.
+    Permanent,
 }
 
 impl Effect {

@@ -1,15 +1,16 @@
 //! The outcome of an append whose leader was replaced, or may have been, before it acknowledged.
 //!
 //! The next leader may commit the records. The former leader learns that as a follower: its high
-//! watermark passes the records, or it truncates them.
+//! watermark passes the records, or it truncates them. One that cannot follow asks the other
+//! replicas instead.
 //!
 //! Invariant: an append counts as committed only while its last record is in the log, in its own
 //! leader epoch and below the high watermark.
 
 use protocol::ids::{LeaderEpoch, Offset};
-use protocol::mutant;
+use protocol::{ErrorCode, mutant};
 
-use crate::LogView;
+use crate::{LeaderData, LogView};
 
 /// An append that is in a leader's log, and was not acknowledged.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -24,8 +25,10 @@ pub enum AppendOutcome {
     Committed,
     /// Replication will decide.
     Pending,
-    /// The records were truncated, or this replica will not learn whether they are committed.
-    Abandoned,
+    /// The replica does not have the records.
+    Absent,
+    /// The replica will not learn whether they are committed, or does not tell.
+    Unknown,
 }
 
 impl AppendInDoubt {
@@ -44,10 +47,29 @@ impl AppendInDoubt {
         mutant!(replaced_leaders_acknowledge_by_offset: is_in_log = true);
         if is_in_log && self.last_offset < high_watermark {
             AppendOutcome::Committed
-        } else if is_in_log && is_replicating {
+        } else if !is_in_log {
+            AppendOutcome::Absent
+        } else if is_replicating {
             AppendOutcome::Pending
         } else {
-            AppendOutcome::Abandoned
+            AppendOutcome::Unknown
+        }
+    }
+
+    /// The outcome at another replica, by its response to a fetch after the last record in that
+    /// record's epoch.
+    pub fn outcome_by(self, response: Result<LeaderData, ErrorCode>) -> AppendOutcome {
+        match response {
+            Ok(data) if data.diverging.is_some() || data.log_start_offset > self.last_offset => {
+                AppendOutcome::Absent
+            }
+            Ok(data) if data.high_watermark > self.last_offset => AppendOutcome::Committed,
+            // The replica is changing its role.
+            Ok(_) | Err(ErrorCode::OFFSET_NOT_AVAILABLE | ErrorCode::NOT_LEADER_OR_FOLLOWER) => {
+                AppendOutcome::Pending
+            }
+            Err(ErrorCode::OFFSET_OUT_OF_RANGE) => AppendOutcome::Absent,
+            Err(_) => AppendOutcome::Unknown,
         }
     }
 }

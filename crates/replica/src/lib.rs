@@ -60,7 +60,7 @@ pub use assignment::{InvalidAssignment, PartitionAssignment};
 pub use candidacy::{Candidacy, CandidacyContext, CandidacyEffect};
 pub use context::{BrokerState, Brokers, Context, EpochEnd, LogView};
 pub use disk_stall::{DiskCheck, DiskStall, StallDetector};
-pub use effect::{AlterPartition, Effect, ProposalId};
+pub use effect::{AlterPartition, Effect, ProposalId, Saving};
 pub use follower::{LeaderAnswer, LeaderData, LeaderOffsets, NextFetch};
 pub use in_doubt::{AppendInDoubt, AppendOutcome};
 pub use integrity::{FoundLog, LogIntegrity};
@@ -70,6 +70,7 @@ pub use plausibility::{ImpossibleBatch, plausible_records};
 pub use read::{ClientRead, Isolation, Read, ReadBounds, ReadableReplica};
 pub use registration::{Leadership, RegisteredDirectory, ReplicaRegistration};
 pub use repair::{
-    AbortedRange, CopyRefusal, Gaps, RangeCopy, RepairAudit, StuckReads, UnfinishedReads,
+    AbortedRange, AuditScope, CopyRefusal, Gaps, RangeCopy, RepairAudit, StuckReads,
+    UnfinishedReads,
 };
 pub use waiters::{WaiterId, Waiting, Wake};

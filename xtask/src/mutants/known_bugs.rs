@@ -203,6 +203,12 @@ pub(super) const KNOWN_BUGS: &[KnownBug] = &[
     bug("batches_wait_for_their_whole_timeout", "overload", SATURATED).not_simulated(),
     bug("batches_overtake_one_without_room", "KAFKA-15591", PRODUCE).not_simulated(),
     bug("shutdowns_interrupt_pipelines", "pipelining", REPLACED).not_simulated(),
+    bug("removed_leaders_duplicate_batches", "pipelining", REPLACED).not_simulated(),
+    bug("unclean_elections_are_forgotten", "KIP-966", REPLICA),
+    bug("a_crash_leaves_a_truncated_cleaned_log", "vanishing keys", AWAY).not_simulated(),
+    bug("recovery_trusts_any_epoch_of_the_past", "bit rot", STARTUP).not_simulated(),
+    bug("decayed_batches_hide_their_epochs", "bit rot", STARTUP).not_simulated(),
+    bug("reassignments_keep_only_damaged_replicas", "bit rot", SCRUBBING).not_simulated(),
 ];
 
 const fn bug(name: &'static str, known_as: &'static str, tests: Tests) -> KnownBug {

@@ -7,7 +7,7 @@ use super::registration;
 use crate::metadata_records::MetadataLogError;
 use config::DynamicConfig;
 use metadata::VersionedRecord;
-use metadata::controller::{BrokerLiveness, BrokerSession, LogReports};
+use metadata::controller::{BrokerLiveness, BrokerSession, DamageReports, LogReports};
 use protocol::generated::metadata::MetadataRecord;
 use protocol::ids::{LeaderEpoch, Offset};
 use quorum::{Quorum, read_bootstrap};
@@ -51,6 +51,7 @@ pub(super) async fn activate(parts: &ControllerParts) -> Result<Active, WriteErr
         config: DynamicConfig::new(parts.config.as_ref().clone()),
         liveness: BrokerLiveness::on_loaded(&committed.state, rules, predecessor, now),
         log_reports: LogReports::default(),
+        damage_reports: DamageReports::default(),
         token_index: metadata::controller::TokenIndex::default(),
         next_offset: committed.end_offset,
         state: committed.state,

@@ -6,8 +6,8 @@ use crate::authorisation::AclChange;
 use config::{DynamicConfig, layers};
 use metadata::VersionedRecord;
 use metadata::controller::{
-    ActivationError, BrokerLiveness, BrokerSession, Controller, ControllerState, LogReports,
-    TokenController, TokenIndex,
+    ActivationError, BrokerLiveness, BrokerSession, Controller, ControllerState, DamageReports,
+    LogReports, TokenController, TokenIndex,
 };
 use metadata::image::{ConfigResource, MetadataImage, Provenance, ReplayError};
 use protocol::ErrorCode;
@@ -113,6 +113,7 @@ pub(super) struct Active {
     pub(super) state: ControllerState,
     pub(super) liveness: BrokerLiveness,
     pub(super) log_reports: LogReports,
+    pub(super) damage_reports: DamageReports,
     pub(super) token_index: TokenIndex,
     pub(super) next_offset: Offset,
     pub(super) epoch: LeaderEpoch,

@@ -23,12 +23,13 @@ use metadata::image::{AclsImage, MetadataImage};
 use protocol::ids::Offset;
 use quorum::{Committed, Quorum, QuorumError, QuorumTask, SnapshotSource};
 use std::future::pending;
+use std::path::PathBuf;
 use std::sync::Arc;
 use tokio::runtime::Handle;
 use tokio::select;
 use tokio::sync::{oneshot, watch};
 use tokio::task::JoinHandle;
-use tracing::warn;
+use tracing::{info, warn};
 
 /// A metadata log that runs. It ends when this is dropped; [`Self::close`] waits for that.
 #[derive(Debug)]
@@ -89,6 +90,7 @@ impl MetadataLog {
         let quorum = Arc::new(quorum);
         let (latest, committed) = watch::channel(None);
         let (stop, stopped) = oneshot::channel();
+        control.spawn(log_truncations(quorum.truncations()));
         control.spawn({
             let (clock, fatal) = (clock.clone(), fatal.clone());
             async move {
@@ -182,6 +184,16 @@ impl Reader {
                 kraft_version: self.quorum.kraft_version().level(),
             }));
         }
+    }
+}
+
+async fn log_truncations(mut truncations: watch::Receiver<PathBuf>) {
+    while truncations.changed().await.is_ok() {
+        info!(
+            "truncated metadata records that the active controller does not have; they were not \
+             committed unless a controller's volume was rolled back, and are saved in {}",
+            truncations.borrow_and_update().display()
+        );
     }
 }
 

@@ -132,7 +132,7 @@ impl Starting {
              RECOVERY to RUNNING.",
             context.identity.node_id
         );
-        let scrubbing = self.start_scrubbing(&partitions);
+        let scrubbing = self.start_scrubbing(&partitions, controller);
         let half = BrokerHalf {
             lifecycle,
             servers,
@@ -276,6 +276,7 @@ impl Starting {
                 &self.metadata,
             ),
             marker_writes: MarkerWrites::default(),
+            successors: self.peers("outcomes"),
             refused_first_batches: RefusedFirstBatches::default(),
             fetch_sessions: FetchSessions::new(
                 network.fetch_sessions_max as usize,
@@ -332,11 +333,17 @@ impl Starting {
         Upkeep::start(partitions, settings::upkeep(&self.config), Arc::new(report))
     }
 
-    fn start_scrubbing(&self, partitions: &Arc<Partitions>) -> Scrubbing {
+    fn start_scrubbing(
+        &self,
+        partitions: &Arc<Partitions>,
+        controller: &ControllerChannel,
+    ) -> Scrubbing {
+        Scrubbing::start(partitions, self.config.logs.scrub, self.peers("repair"), controller)
+    }
+
+    fn peers(&self, purpose: &str) -> BrokerPeers {
         let (listener, local) = (&self.config.listeners.inter_broker_name, self.config.node.id);
-        let connector = self.broker_connector();
-        let peers = BrokerPeers::new(&connector, &self.metadata, listener, local, "repair");
-        Scrubbing::start(partitions, self.config.logs.scrub, peers)
+        BrokerPeers::new(&self.broker_connector(), &self.metadata, listener, local, purpose)
     }
 
     fn start_replication(

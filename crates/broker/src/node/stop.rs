@@ -114,7 +114,7 @@ async fn end_pipelining(broker: &Broker) {
     let pending: Vec<_> = partitions.filter_map(|it| Some((it.backlog_end()?, it))).collect();
     let completed = async {
         for (append, partition) in pending {
-            partition.is_committed(append).await;
+            partition.outcome_of(append).await;
         }
     };
     _ = tokio::time::timeout(PIPELINE_TIMEOUT, completed).await;

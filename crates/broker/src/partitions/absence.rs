@@ -31,14 +31,17 @@ impl LocalPartition {
         };
         let effects =
             state.absence.on_response(&mut state.core, context, &fetched, || self.registration());
-        if effects.iter().any(|effect| matches!(effect, Effect::TruncateFullyAndStartAt(_))) {
-            let reason = match response.result.is_ok_and(|data| data.diverging.is_some()) {
-                true => "has compacted its log with records that the leader lacks",
-                false => {
-                    "lagged for longer than delete.retention.ms, and the leader has compacted \
-                     records that it lacks"
-                }
-            };
+        let reason = effects.iter().find_map(|effect| match effect {
+            Effect::TruncateAndDiscard(_) => {
+                Some("has compacted its log with records that the leader lacks")
+            }
+            Effect::TruncateFullyAndStartAt(_) => Some(
+                "lagged for longer than delete.retention.ms, and the leader has compacted records \
+                 that it lacks",
+            ),
+            _ => None,
+        });
+        if let Some(reason) = reason {
             info!("{}: this replica {reason}: replicating the log again", self.topic_partition());
         }
         state.carry_out(effects)

@@ -323,9 +323,10 @@ impl State {
                 Effect::AssignEpochStart { epoch, .. } => {
                     left.push(LogEffect::AssignEpochStart(epoch));
                 }
-                Effect::Truncate { to, lost_below, saves_records } => {
-                    left.push(LogEffect::TruncateTo { to, lost_below, saves_records });
+                Effect::Truncate { to, saving, .. } => {
+                    left.push(LogEffect::TruncateTo { to, saving })
                 }
+                Effect::TruncateAndDiscard(to) => left.push(LogEffect::TruncateAndDiscard(to)),
                 Effect::TruncateFullyAndStartAt(offset) => {
                     left.push(LogEffect::TruncateFullyAndStartAt(offset));
                 }

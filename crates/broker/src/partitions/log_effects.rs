@@ -12,6 +12,7 @@
 use std::collections::VecDeque;
 
 use protocol::ids::{LeaderEpoch, Offset};
+use replica::Saving;
 use storage::log::{AppendError, LogError};
 
 use super::LocalPartition;
@@ -25,10 +26,9 @@ pub(super) enum LogEffect {
     AssignEpochStart(LeaderEpoch),
     TruncateTo {
         to: Offset,
-        /// The high watermark before, if records go that were committed.
-        lost_below: Option<Offset>,
-        saves_records: bool,
+        saving: Saving,
     },
+    TruncateAndDiscard(Offset),
     TruncateFullyAndStartAt(Offset),
     AdvanceLogStart(Offset),
     /// Append what the leader has answered.
@@ -62,15 +62,17 @@ impl LocalPartition {
                 LogEffect::AssignEpochStart(epoch) => {
                     self.log().assign_leader_epoch(epoch).await?;
                 }
-                LogEffect::TruncateTo { to, lost_below, saves_records } => {
+                LogEffect::TruncateTo { to, saving } => {
                     if self.log().move_start_back(to) {
                         self.save_log_start().await;
                     }
                     let durable = self.log().recovery_point();
-                    match saves_records {
-                        true => self.truncate_and_save(to, lost_below).await?,
-                        false => _ = self.log().truncate_to(to, self.shared.wall_ms()).await?,
-                    }
+                    self.truncate(to, saving).await?;
+                    self.on_truncated(durable).await;
+                }
+                LogEffect::TruncateAndDiscard(to) => {
+                    let durable = self.log().recovery_point();
+                    self.truncate_and_discard(to).await?;
                     self.on_truncated(durable).await;
                 }
                 LogEffect::TruncateFullyAndStartAt(offset) => {

@@ -77,8 +77,8 @@ async fn run(partitions: Arc<Partitions>, controller: ControllerChannel) {
             let request = AssignReplicasToDirsRequest {
                 broker_id: local,
                 broker_epoch: shared.local_broker_epoch().0,
-                directories: Vec::new(),
                 log_reports: chunk.to_vec(),
+                ..AssignReplicasToDirsRequest::default()
             };
             if controller.ask_by_version(|_| request).await.is_err() {
                 break;

@@ -81,7 +81,7 @@ pub(crate) use moves::ReplicaMover;
 pub(crate) use offsets::{FoundOffset, OffsetLookup, OffsetQuery};
 pub(crate) use produce_window::Room;
 pub(crate) use read::{Found, PartitionRead, ReadLimits};
-pub(crate) use scrubbing::{DEBUGGING_REPLICA_ID, Scrubbing};
+pub(crate) use scrubbing::Scrubbing;
 pub(crate) use shared::{IsrProposal, PartitionParts, PartitionSettings};
 pub(crate) use upkeep::{Upkeep, UpkeepReport, UpkeepSettings};
 pub(crate) use wait::{PartitionFetch, RecordsListener, RecordsWait};

@@ -1,17 +1,19 @@
 //! Truncated records that a follower has saved because they were, or may have been, committed.
 //!
-//! Committed records are a finding of `cluster health` until an operator removes their directory.
+//! Possibly committed records are a finding of `cluster health` until an operator removes them.
 //! Other records expire after a week, or after `retention.ms` if that is shorter. A log that is
 //! replicated again is kept until the replica is in sync, because the leader's may be corrupt.
 //!
 //! Invariant: only a partition with saved records has a task.
 
+use std::path::Path;
 use std::sync::{Arc, Mutex, OnceLock, PoisonError, Weak};
 use std::time::Duration;
 
 use protocol::ids::Offset;
 use protocol::topic::TopicPartition;
-use storage::log::{LogError, SavedKind, SavedRecords};
+use replica::Saving;
+use storage::log::{LogError, SavedKind, SavedRecords, UNCONFIRMED_RETENTION_MS};
 use tokio::task::JoinSet;
 use tokio::time::sleep;
 use tracing::{info, warn};
@@ -19,7 +21,6 @@ use tracing::{info, warn};
 use super::LocalPartition;
 use crate::findings::{Finding, RaisedFinding};
 
-const UNCONFIRMED_RETENTION_MS: i64 = 7 * 24 * 60 * 60 * 1000;
 /// The interval of checks for a directory that does not expire by its age.
 const CHECK_INTERVAL: Duration = Duration::from_secs(5);
 const EXPIRY_INTERVAL: Duration = Duration::from_secs(60 * 60);
@@ -32,26 +33,21 @@ pub(super) struct SavedRecordsWatch {
 }
 
 impl LocalPartition {
-    /// Truncates the log after saving the records. Those below `lost_below` were committed.
-    pub(super) async fn truncate_and_save(
-        &self,
-        to: Offset,
-        lost_below: Option<Offset>,
-    ) -> Result<(), LogError> {
-        let (name, now_ms) = (self.topic_partition(), self.shared.wall_ms());
-        let saved = self.log().truncate_and_save(to, lost_below.is_some(), now_ms).await?;
-        let Some(path) = saved.as_ref().map(|path| path.display()) else {
-            return Ok(());
-        };
-        match lost_below {
-            Some(lost_below) => warn!(
-                "{name}: committed records from offset {to} to {lost_below} are lost: the leader \
-                 does not have them, as after an unclean election; they are saved in {path}"
-            ),
-            None => info!(
-                "{name}: truncated the records from offset {to}, which the leader does not have \
-                 and which are not known to be committed; they are saved in {path}"
-            ),
+    pub(super) async fn truncate(&self, to: Offset, saving: Saving) -> Result<(), LogError> {
+        let (log, now_ms) = (self.log(), self.shared.wall_ms());
+        if saving == Saving::None {
+            return log.truncate_to(to, now_ms).await.map(drop);
+        }
+        if let Some(path) = log.truncate_and_save(to, saving == Saving::Permanent, now_ms).await? {
+            self.log_truncation(to, saving, &path);
+            self.saved_records.restart();
+        }
+        Ok(())
+    }
+
+    pub(super) async fn truncate_and_discard(&self, to: Offset) -> Result<(), LogError> {
+        if let Some(path) = self.log().truncate_and_discard(to, self.shared.wall_ms()).await? {
+            self.log_truncation(to, Saving::Permanent, &path);
         }
         self.saved_records.restart();
         Ok(())
@@ -73,6 +69,21 @@ impl LocalPartition {
         self.saved_records.partition.get_or_init(|| Arc::downgrade(self));
         if self.log().has_saved_records() {
             self.saved_records.restart();
+        }
+    }
+
+    fn log_truncation(&self, to: Offset, saving: Saving, path: &Path) {
+        let (name, path) = (self.topic_partition(), path.display());
+        match saving {
+            Saving::Permanent => warn!(
+                "{name}: truncated the records from offset {to}, which may have been committed: \
+                 the leader does not have them, as after an unclean election; they are saved in \
+                 {path}"
+            ),
+            Saving::Temporary | Saving::None => info!(
+                "{name}: truncated the uncommitted records from offset {to}, which the leader does \
+                 not have; they are saved in {path}"
+            ),
         }
     }
 
@@ -110,8 +121,9 @@ impl LocalPartition {
                 check: "truncated-records",
                 is_critical: false,
                 message: format!(
-                    "Broker {} has truncated committed records of {topic}-{partition} from offset \
-                 {first_offset}, because the leader does not have them. They are saved in {path}.",
+                    "Broker {} has truncated records of {topic}-{partition} from offset \
+                     {first_offset} that may have been committed, because the leader does not have \
+                     them. They are saved in {path}.",
                     parts.settings.local
                 ),
                 next_step: "Produce them again with `klamm log replay` on that broker's machine, \

@@ -100,7 +100,7 @@ pub(super) fn records<'a>(data: &PartitionData<'a>) -> &'a [u8] {
 }
 
 /// The rest of a partition's answer.
-pub(super) fn result(data: &PartitionData<'_>) -> Result<LeaderData, ErrorCode> {
+pub(crate) fn result(data: &PartitionData<'_>) -> Result<LeaderData, ErrorCode> {
     if data.error_code != ErrorCode::NONE {
         return Err(data.error_code);
     }

@@ -41,6 +41,8 @@ use tokio::select;
 use tokio::sync::watch;
 use tokio::task::JoinSet;
 
+pub(crate) use messages::result as fetch_result;
+
 pub(crate) struct ReplicationParts {
     pub environment: Environment,
     /// Reaches the inter-broker listener.

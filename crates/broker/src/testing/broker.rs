@@ -3,6 +3,7 @@
 use crate::authorisation::Authorizer;
 use crate::auto_topic_creation::AutoTopicCreation;
 use crate::broker::Broker;
+use crate::broker_peers::BrokerPeers;
 use crate::client_telemetry::ClientTelemetry;
 use crate::codec_pool::CodecPool;
 use crate::controller::ControllerChannel;
@@ -49,6 +50,7 @@ pub(crate) fn broker(parts: BrokerParts) -> Broker {
     Broker {
         transaction_membership: membership,
         marker_writes: MarkerWrites::default(),
+        successors: BrokerPeers::new(&connector, &parts.metadata, "", BrokerId(NODE), "outcomes"),
         refused_first_batches: RefusedFirstBatches::default(),
         broker_epoch: Arc::new(AtomicI64::new(10)),
         membership: None,

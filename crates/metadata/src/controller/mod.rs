@@ -30,6 +30,7 @@ mod config_operation;
 mod configs;
 mod create_partitions;
 mod create_topics;
+mod damage_reports;
 mod delegation_tokens;
 mod delete_topics;
 mod elect_leaders;
@@ -58,6 +59,7 @@ pub use configs::{
 };
 pub use create_partitions::PartitionsResult;
 pub use create_topics::{CreatedTopic, TopicResult};
+pub use damage_reports::{DAMAGE_REPORT_INTERVAL_MS, DamageReports};
 pub use delegation_tokens::{NewToken, TokenController, TokenIndex};
 pub use delete_topics::{DeletionResult, TopicSelector};
 pub use elect_leaders::{ElectionKind, ElectionNeed, ElectionResult};
@@ -132,6 +134,7 @@ pub struct Controller<'a> {
     settings: &'a ControllerSettings,
     rules: &'a dyn ConfigRules,
     mutations: Option<&'a dyn MutationQuota>,
+    damage: Option<&'a DamageReports>,
 }
 
 /// The quota for creating and deleting partitions (KIP-599).
@@ -215,12 +218,17 @@ impl<'a> Controller<'a> {
         settings: &'a ControllerSettings,
         rules: &'a dyn ConfigRules,
     ) -> Self {
-        Self { state, settings, rules, mutations: None }
+        Self { state, settings, rules, mutations: None, damage: None }
     }
 
     /// The same controller with a quota for creating and deleting partitions.
     pub fn with_mutation_quota(self, mutations: &'a dyn MutationQuota) -> Self {
         Self { mutations: Some(mutations), ..self }
+    }
+
+    /// The same controller with knowledge of damaged replicas.
+    pub fn with_damage_reports(self, damage: &'a DamageReports) -> Self {
+        Self { damage: Some(damage), ..self }
     }
 
     /// The record that keeps the log moving when there is no other.

@@ -137,8 +137,39 @@ impl Controller<'_> {
                 if !may_resize {
                     check_replica_count(partition, replicas)?;
                 }
+                self.check_keeps_intact_copy(topic, index, partition, replicas)?;
                 Ok(self.begin_reassignment(topic, index, partition, replicas))
             }
+        }
+    }
+
+    /// Rejects a target of only damaged replicas if it removes another one. A new replica counts as
+    /// intact, because the reassignment completes only when it has copied every record.
+    fn check_keeps_intact_copy(
+        &self,
+        topic: &TopicImage,
+        index: i32,
+        partition: &PartitionRegistration,
+        target: &[i32],
+    ) -> Result<(), ApiError> {
+        protocol::mutant!(reassignments_keep_only_damaged_replicas { return Ok(()) });
+        let is_damaged =
+            |id: &i32| self.damage.is_some_and(|it| it.contains((topic.id, index), *id));
+        let may_have_copy = |id: &&i32| {
+            !partition.adding_replicas.contains(id) && self.image().cluster().broker(**id).is_some()
+        };
+        let mut removed = partition.replicas.iter().filter(|id| !target.contains(id));
+        match removed.find(may_have_copy).filter(|_| target.iter().all(is_damaged)) {
+            None => Ok(()),
+            Some(id) => Err(ApiError::new(
+                ErrorCode::INVALID_REPLICA_ASSIGNMENT,
+                format!(
+                    "The replicas {target:?} of {}:{index} have corrupt or missing records, and \
+                     broker {id} may have the only intact copy. Wait for the repair, which `klamm \
+                     cluster health` shows, or keep another replica.",
+                    topic.name
+                ),
+            )),
         }
     }
 

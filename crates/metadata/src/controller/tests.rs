@@ -369,6 +369,7 @@ fn assign(
         broker_id,
         broker_epoch: epoch,
         log_reports: Vec::new(),
+        damage_reports: Vec::new(),
         directories: vec![DirectoryData {
             id: directory,
             topics: vec![TopicData {

@@ -37,8 +37,8 @@ pub use delta::{
 pub use error::ReplayError;
 pub use features::FeaturesImage;
 pub use partition::{
-    DIRECTORY_LOST, DIRECTORY_MIGRATING, DIRECTORY_UNASSIGNED, LeaderRecoveryState, NO_LEADER,
-    NO_LEADER_CHANGE, PartitionRegistration, is_reserved_directory,
+    CleanSince, DIRECTORY_LOST, DIRECTORY_MIGRATING, DIRECTORY_UNASSIGNED, LeaderRecoveryState,
+    NO_LEADER, NO_LEADER_CHANGE, PartitionRegistration, is_reserved_directory,
 };
 pub use producer_ids::ProducerIdsImage;
 pub use reader::{MetadataReader, Provenance};

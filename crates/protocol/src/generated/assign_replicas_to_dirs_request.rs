@@ -23,11 +23,19 @@ pub struct AssignReplicasToDirsRequest {
     pub directories: Vec<DirectoryData>,
     /// Every version; tag 19276.
     pub log_reports: Vec<LogReport>,
+    /// Every version; tag 19277.
+    pub damage_reports: Vec<DamageReport>,
 }
 
 impl Default for AssignReplicasToDirsRequest {
     fn default() -> Self {
-        Self { broker_id: 0, broker_epoch: -1, directories: Vec::new(), log_reports: Vec::new() }
+        Self {
+            broker_id: 0,
+            broker_epoch: -1,
+            directories: Vec::new(),
+            log_reports: Vec::new(),
+            damage_reports: Vec::new(),
+        }
     }
 }
 
@@ -43,6 +51,7 @@ impl Message<'_> for AssignReplicasToDirsRequest {
             broker_epoch: reader.i64()?,
             directories: reader.array(true, |reader| DirectoryData::decode(reader, version))?,
             log_reports: Vec::new(),
+            damage_reports: Vec::new(),
         };
         let mut tagged_fields = reader.tagged_fields()?;
         while tagged_fields.next(reader, |tag, reader| {
@@ -50,6 +59,10 @@ impl Message<'_> for AssignReplicasToDirsRequest {
                 19276 => {
                     decoded.log_reports =
                         reader.array(true, |reader| LogReport::decode(reader, version))?
+                }
+                19277 => {
+                    decoded.damage_reports =
+                        reader.array(true, |reader| DamageReport::decode(reader, version))?
                 }
                 _ => return Ok(false),
             }
@@ -66,11 +79,22 @@ impl Message<'_> for AssignReplicasToDirsRequest {
         for element in &self.directories {
             element.encode(writer, version)?;
         }
-        writer.put_unsigned_varint(u32::from(!self.log_reports.is_empty()));
+        writer.put_unsigned_varint(
+            u32::from(!self.log_reports.is_empty()) + u32::from(!self.damage_reports.is_empty()),
+        );
         if !self.log_reports.is_empty() {
             writer.put_tagged_field(19276, |writer| {
                 writer.put_length(Some(self.log_reports.len()), true)?;
                 for element in &self.log_reports {
+                    element.encode(writer, version)?;
+                }
+                Ok(())
+            })?;
+        }
+        if !self.damage_reports.is_empty() {
+            writer.put_tagged_field(19277, |writer| {
+                writer.put_length(Some(self.damage_reports.len()), true)?;
+                for element in &self.damage_reports {
                     element.encode(writer, version)?;
                 }
                 Ok(())
@@ -226,6 +250,30 @@ impl EpochStart {
     fn encode(&self, writer: &mut Writer, _version: i16) -> Result<(), EncodeError> {
         writer.put_i32(self.leader_epoch);
         writer.put_i64(self.start_offset);
+        writer.put_unsigned_varint(0);
+        Ok(())
+    }
+}
+
+/// Part of [`AssignReplicasToDirsRequest`], version 0.
+#[derive(Debug, Clone, PartialEq, Default)]
+pub struct DamageReport {
+    /// Every version.
+    pub topic_id: Uuid,
+    /// Every version.
+    pub partition_index: i32,
+}
+
+impl DamageReport {
+    fn decode(reader: &mut Reader<'_>, _version: i16) -> Result<Self, DecodeError> {
+        let decoded = Self { topic_id: reader.uuid()?, partition_index: reader.i32()? };
+        reader.skip_tagged_fields(true)?;
+        Ok(decoded)
+    }
+
+    fn encode(&self, writer: &mut Writer, _version: i16) -> Result<(), EncodeError> {
+        writer.put_uuid(self.topic_id);
+        writer.put_i32(self.partition_index);
         writer.put_unsigned_varint(0);
         Ok(())
     }

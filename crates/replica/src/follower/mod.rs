@@ -8,8 +8,9 @@
 //!   log, and never in an answer that asks for truncation (KAFKA-14704).
 //! - It is lowered before the log is truncated below it, and the effect says so (KAFKA-19474).
 //! - Only a member of the ISR truncates records without saving them: its leader was elected
-//!   cleanly. Any other replica may hold committed records, even above its high watermark. A
-//!   repeated truncation saves nothing, because its records have come from this leader.
+//!   cleanly. After an unclean election, a replica may hold committed records even above its high
+//!   watermark, so it saves them permanently. A repeated truncation saves nothing, because its
+//!   records have come from this leader.
 //! - A fetch acknowledges everything below its offset, so there is none while `flush.messages`
 //!   requires an fsync.
 
@@ -22,7 +23,8 @@ use crate::partition::ReplicaState;
 use crate::read::{bounds, readable_end};
 use crate::waiters::{Purpose, Waiters, Watched};
 use crate::{
-    Context, Effect, EpochEnd, Isolation, PartitionAssignment, ReadBounds, WaiterId, Waiting, Wake,
+    Context, Effect, EpochEnd, Isolation, PartitionAssignment, ReadBounds, Saving, WaiterId,
+    Waiting, Wake,
 };
 
 /// The state that only a follower has.
@@ -30,8 +32,8 @@ use crate::{
 pub(crate) struct Follower {
     /// None while the partition has no leader.
     leader: Option<BrokerId>,
-    /// Whether the replica was in the ISR when it began to follow this leader.
-    began_in_isr: bool,
+    /// The saving of truncated records above the high watermark.
+    saving: Saving,
     /// The offset of the last truncation.
     truncated_to: Option<Offset>,
     /// The same, once records have been fetched after it.
@@ -111,10 +113,18 @@ impl Follower {
         waiters: Waiters,
         effects: &mut Vec<Effect>,
     ) -> Self {
-        let began_in_isr = assignment.isr.contains(&state.local);
+        let latest_epoch = context.log.latest_epoch().unwrap_or(LeaderEpoch(0));
+        let may_have_committed = latest_epoch < assignment.clean_since;
+        mutant!(unclean_elections_are_forgotten: may_have_committed = false);
+        let saving = match (assignment.isr.contains(&state.local), may_have_committed) {
+            (true, _) => Saving::None,
+            (false, false) => Saving::Temporary,
+            (false, true) => Saving::Permanent,
+        };
+        mutant!(only_known_committed_records_are_saved: saving = Saving::None);
         let mut follower = Self {
             leader: assignment.leader,
-            began_in_isr,
+            saving,
             truncated_to: None,
             refetched_from: None,
             step: Step::Fetching,
@@ -359,15 +369,14 @@ impl Follower {
         if is_repeated {
             // The leader's epoch history contradicts its own batches.
             effects.extend([
-                Effect::Truncate { to, lost_below: None, saves_records: false },
+                Effect::Truncate { to, lost_below: None, saving: Saving::None },
                 Effect::BackOff,
             ]);
             return;
         }
         let lost_below = (to < before).then_some(before);
-        let saves_records = lost_below.is_some() || !self.began_in_isr;
-        mutant!(only_known_committed_records_are_saved: saves_records = lost_below.is_some());
-        effects.push(Effect::Truncate { to, lost_below, saves_records });
+        let saving = if lost_below.is_some() { Saving::Permanent } else { self.saving };
+        effects.push(Effect::Truncate { to, lost_below, saving });
     }
 
     /// Moves the high watermark and the log start offset up as the leader has, inside our log.

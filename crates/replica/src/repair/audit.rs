@@ -7,10 +7,12 @@
 //! - every key whose last local value is in the copy or precedes it has a value at the source too;
 //! - the copy has no aborted batch that the local log does not list as aborted;
 //! - every transaction with records in the copy or before it still has its marker.
+//!
+//! Too many keys for the memory are compared in several passes, each for a range of their hashes.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::hash::{DefaultHasher, Hasher};
-use std::ops::Range;
+use std::ops::{Range, RangeInclusive};
 
 use protocol::compression::Decompressor;
 use protocol::ids::Offset;
@@ -20,7 +22,22 @@ use protocol::records::{BatchHeader, INFLATED_BYTES_MAX, StoredBatch, StoredBatc
 use super::{CopyRefusal, intact_batches};
 
 /// Limits the memory of an audit to about 50 MB.
-const KEY_COUNT_MAX: usize = 2_000_000;
+const KEY_COUNT_MAX: usize = if cfg!(test) { 1 } else { 2_000_000 };
+
+/// The subject of one pass of an audit.
+#[derive(Debug, Clone)]
+pub struct AuditScope {
+    /// The offsets of the copy.
+    pub offsets: Range<Offset>,
+    /// The end of the damage. If the copy ends earlier, later copies follow, and their audits compare
+    /// the keys that they have.
+    pub damage_end: Offset,
+    /// From the local log start offset to the last stable offset; covers all that the local cleaner
+    /// has seen.
+    pub stable: Range<Offset>,
+    /// Zero, or the result of [`RepairAudit::next_pass`].
+    pub first_hash: u64,
+}
 
 /// An aborted transaction of the local log.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -32,8 +49,12 @@ pub struct AbortedRange {
 
 /// An audit in progress.
 pub struct RepairAudit<'a> {
-    /// The damaged offsets.
+    /// The offsets of the copy.
     offsets: Range<Offset>,
+    /// The damaged offsets after them.
+    pending: Range<Offset>,
+    /// The hashes of the keys that this pass compares.
+    hashes: RangeInclusive<u64>,
     /// The batches for them; taken when the local log reaches them.
     copy: Option<&'a [u8]>,
     /// The base offsets and checksums of the batches of the copy that the source has not sent
@@ -52,17 +73,18 @@ pub struct RepairAudit<'a> {
 }
 
 impl<'a> RepairAudit<'a> {
-    /// `stable` runs from the local log start offset to the last stable offset, and covers all that
-    /// the local cleaner has seen.
+    /// Begins a pass. `aborted` has the transactions that the repaired log will list.
     pub fn new(
-        offsets: Range<Offset>,
+        scope: AuditScope,
         copy: &'a [u8],
-        stable: Range<Offset>,
         aborted: impl Iterator<Item = AbortedRange>,
     ) -> Self {
+        let AuditScope { offsets, damage_end, stable, first_hash } = scope;
         let aborted = aborted.map(|it| ((it.producer_id, it.marker_offset), it.first_offset));
         Self {
-            refusal: (offsets.end > stable.end).then_some(CopyRefusal::Missing(stable.end)),
+            refusal: (damage_end > stable.end).then_some(CopyRefusal::Missing(stable.end)),
+            pending: offsets.end..damage_end,
+            hashes: first_hash..=u64::MAX,
             offsets,
             copy: Some(copy),
             unconfirmed: BTreeSet::new(),
@@ -86,7 +108,7 @@ impl<'a> RepairAudit<'a> {
     }
 
     /// Ends the local log. Returns the offset to fetch from the source with `read_committed`, or
-    /// none if the audit has passed.
+    /// none if this pass has succeeded.
     ///
     /// # Errors
     /// When the copy must not be used.
@@ -113,6 +135,11 @@ impl<'a> RepairAudit<'a> {
         self.refusal.clone().map_or(Ok(next), Err)
     }
 
+    /// The first hash of the next pass; none if this pass compares all remaining keys.
+    pub const fn next_pass(&self) -> Option<u64> {
+        self.hashes.end().checked_add(1)
+    }
+
     /// Takes a response of the source, with the producer ids and first offsets of its aborted
     /// transactions.
     pub fn on_source_records(&mut self, records: &[u8], mut aborted: BTreeSet<(i64, Offset)>) {
@@ -131,6 +158,9 @@ impl<'a> RepairAudit<'a> {
                 Some(abort) if header.attributes.is_control() => _ = aborted.remove(&abort),
                 Some(_) => self.check_aborted(header),
                 None if header.attributes.is_control() => {}
+                None if self.pending.contains(&last(header)) => {
+                    self.note_records(&batch, |keys, key, _| _ = keys.remove(&key));
+                }
                 None => self.note_records(&batch, |keys, key, has_value| {
                     keys.entry(key).and_modify(|at_source| *at_source = has_value);
                 }),
@@ -175,23 +205,19 @@ impl<'a> RepairAudit<'a> {
         }
         if self.unread.contains(&last(header)) && !self.is_aborted_locally(header) {
             self.note_records(batch, |keys, key, has_value| match has_value && is_compared {
-                true if keys.len() <= KEY_COUNT_MAX => _ = keys.insert(key, false),
-                true => {}
+                true => _ = keys.insert(key, false),
                 false => _ = keys.remove(&key),
             });
         }
-        if self.keys.len() > KEY_COUNT_MAX {
-            self.refuse(CopyRefusal::TooManyKeys);
-        }
     }
 
-    /// Calls `note` with the hash of each key, and whether its record has a value.
+    /// Calls `note` with the hash of each key of this pass, and whether its record has a value.
     fn note_records(
         &mut self,
         batch: &StoredBatch<'_>,
         note: impl Fn(&mut BTreeMap<u64, bool>, u64, bool),
     ) {
-        let keys = &mut self.keys;
+        let (keys, hashes) = (&mut self.keys, &mut self.hashes);
         let records = batch.records(&mut self.decompressor, INFLATED_BYTES_MAX);
         let noted = records.and_then(|records| {
             for record in records {
@@ -199,7 +225,14 @@ impl<'a> RepairAudit<'a> {
                 let Some(key) = record.key else { continue };
                 let mut hasher = DefaultHasher::new();
                 hasher.write(key);
-                note(keys, hasher.finish(), record.value.is_some());
+                if hashes.contains(&hasher.finish()) {
+                    note(keys, hasher.finish(), record.value.is_some());
+                }
+                if keys.len() > KEY_COUNT_MAX
+                    && let Some((postponed, _)) = keys.pop_last()
+                {
+                    *hashes = *hashes.start()..=postponed - 1;
+                }
             }
             Ok(())
         });
@@ -230,7 +263,7 @@ impl<'a> RepairAudit<'a> {
 }
 
 /// The cleaner may leave a control batch without its record.
-const fn is_marker(header: &BatchHeader) -> bool {
+pub(super) const fn is_marker(header: &BatchHeader) -> bool {
     header.attributes.is_control() && header.record_count > 0
 }
 

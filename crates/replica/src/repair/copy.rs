@@ -4,13 +4,19 @@
 //! log has for its offsets. A record is identified by its offset and leader epoch, so a replica
 //! whose log has diverged contributes nothing.
 
+use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 
+use protocol::compression::Decompressor;
 use protocol::ids::{LeaderEpoch, Offset};
 use protocol::mutant;
-use protocol::records::{BatchHeader, StoredBatches};
+use protocol::records::{
+    BatchHeader, EndTransactionMarker, INFLATED_BYTES_MAX, StoredBatch, StoredBatches,
+    TransactionResult,
+};
 
-use super::{CopyRefusal, intact_batches};
+use super::audit::is_marker;
+use super::{AbortedRange, CopyRefusal, intact_batches};
 
 /// The positions of two fields in the header of a batch.
 const BASE_OFFSET_BYTES: Range<usize> = 0..8;
@@ -79,6 +85,49 @@ impl RangeCopy {
         if self.next_offset() == Some(first) { Err(CopyRefusal::Missing(first)) } else { Ok(()) }
     }
 
+    /// Drops the batches of an incomplete copy from the last place on at which no transaction is
+    /// open. Readers would take the records of an open one for committed.
+    pub fn end_between_transactions(&mut self) {
+        let (mut open, mut size, mut end) = (BTreeSet::new(), 0, None);
+        for batch in StoredBatches::new(&self.batches, 0).map_while(Result::ok) {
+            let header = batch.header();
+            end.get_or_insert((0, Offset(header.base_offset)));
+            size += batch.bytes().len();
+            if header.attributes.is_control() {
+                open.remove(&header.producer_id);
+            } else if header.attributes.is_transactional() && header.record_count > 0 {
+                open.insert(header.producer_id);
+            }
+            if open.is_empty() {
+                end = Some((size, Offset(header.next_offset())));
+            }
+        }
+        if let Some((size, next)) = end.filter(|_| self.next_offset().is_some()) {
+            self.batches.truncate(size);
+            self.room.start = next;
+        }
+    }
+
+    /// The aborted transactions whose markers are in the copy, as far as their records are too.
+    pub fn aborted_transactions(&self) -> Vec<AbortedRange> {
+        let (mut first_offsets, mut aborted) = (BTreeMap::new(), Vec::new());
+        for batch in StoredBatches::new(&self.batches, 0).map_while(Result::ok) {
+            let header = batch.header();
+            let (producer_id, offset) = (header.producer_id, Offset(header.base_offset));
+            if !header.attributes.is_transactional() {
+                continue;
+            }
+            let first_offset = *first_offsets.entry(producer_id).or_insert(offset);
+            if is_marker(header) {
+                first_offsets.remove(&producer_id);
+                if result_of(&batch) == Some(TransactionResult::Abort) {
+                    aborted.push(AbortedRange { producer_id, first_offset, marker_offset: offset });
+                }
+            }
+        }
+        aborted
+    }
+
     /// The offset to fetch; none if the copy is complete.
     pub fn next_offset(&self) -> Option<Offset> {
         Some(self.room.start.max(self.log_start_offset)).filter(|next| *next < self.room.end)
@@ -113,6 +162,12 @@ impl RangeCopy {
         }
         rest.is_empty().then_some(original)
     }
+}
+
+fn result_of(marker: &StoredBatch<'_>) -> Option<TransactionResult> {
+    let mut decompressor = Decompressor::new();
+    let record = marker.records(&mut decompressor, INFLATED_BYTES_MAX).ok()?.next()?.ok()?;
+    Some(EndTransactionMarker::decode(&record).ok()?.result)
 }
 
 /// The size of the first of the `damaged` batches, if two cleaners have left the same records of it

@@ -16,7 +16,7 @@ mod unfinished;
 use protocol::ids::Offset;
 use protocol::records::{BatchError, BatchHeader, StoredBatch, StoredBatches};
 
-pub use audit::{AbortedRange, RepairAudit};
+pub use audit::{AbortedRange, AuditScope, RepairAudit};
 pub use copy::{Gaps, RangeCopy};
 pub use stuck::StuckReads;
 pub use unfinished::UnfinishedReads;
@@ -40,8 +40,6 @@ pub enum CopyRefusal {
     RevivesKey,
     #[error("it is compacted differently, and its records would change a transaction")]
     ChangesTransaction,
-    #[error("it is compacted differently, and there are too many keys to compare the logs")]
-    TooManyKeys,
 }
 
 impl CopyRefusal {

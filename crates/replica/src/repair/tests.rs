@@ -92,24 +92,62 @@ fn aborted(text: &str) -> impl Iterator<Item = AbortedRange> {
     })
 }
 
-/// `local` was the log before the damage; `?` in `damage` marks the damaged offsets.
+/// `local` was the log before the damage. In `damage`, `?` marks the offsets of the copy, and `!`
+/// those that a later copy repairs.
 fn audit(local: &str, damage: &str, source: &str) -> Result<(), CopyRefusal> {
     let damaged = damage.find('?').unwrap() as i64..damage.len() as i64;
-    let mut copy = copy(damaged.clone(), Gaps::Allowed);
+    let copied_end = damage.rfind('?').unwrap() as i64 + 1;
+    let mut copy = copy(damaged.start..copied_end, Gaps::Allowed);
     let from = damaged.start as usize;
     accept(&mut copy, &log(&format!("{}{}", ".".repeat(from), &source[from..])))?;
-    let (offsets, end) = (Offset(damaged.start)..Offset(damaged.end), Offset(local.len() as i64));
-    let mut audit = RepairAudit::new(offsets, copy.batches(), Offset(0)..end, aborted(local));
-    for (letter, offset) in local.bytes().zip(0..) {
-        if letter != b'.' && !damaged.contains(&offset) {
-            audit.on_local_batch(Offset(offset), &batch(letter, offset));
+    let mut next_pass = Some(0);
+    while let Some(first_hash) = next_pass {
+        let scope = AuditScope {
+            offsets: Offset(damaged.start)..Offset(copied_end),
+            damage_end: Offset(damaged.end),
+            stable: Offset(0)..Offset(local.len() as i64),
+            first_hash,
+        };
+        let mut audit = RepairAudit::new(scope, copy.batches(), aborted(local));
+        for (letter, offset) in local.bytes().zip(0..) {
+            if letter != b'.' && !damaged.contains(&offset) {
+                audit.on_local_batch(Offset(offset), &batch(letter, offset));
+            }
         }
-    }
-    while audit.next_offset()?.is_some() {
-        let aborted = aborted(source).map(|it| (it.producer_id, it.first_offset));
-        audit.on_source_records(&log(source), aborted.collect());
+        while audit.next_offset()?.is_some() {
+            let aborted = aborted(source).map(|it| (it.producer_id, it.first_offset));
+            audit.on_source_records(&log(source), aborted.collect());
+        }
+        next_pass = audit.next_pass();
     }
     Ok(())
+}
+
+#[test]
+fn every_key_is_compared_although_they_do_not_fit_into_one_pass() {
+    assert_eq!(audit("abcdef.z", "??????", "abcdef.z"), Ok(()));
+    for key in 'A'..='F' {
+        let source = format!("abcdef{key}z");
+        assert_eq!(audit("abcdef.z", "??????", &source), Err(CopyRefusal::RevivesKey), "{key}");
+    }
+}
+
+#[test]
+fn a_part_of_a_copy_may_have_a_key_that_a_later_part_deletes() {
+    assert_eq!(audit("abAz", "??!", "abAz"), Ok(()));
+    assert_eq!(audit(".bc.z", "??!", "abcAz"), Err(CopyRefusal::RevivesKey));
+}
+
+#[test]
+fn a_part_of_a_copy_ends_between_transactions() {
+    for (source, kept) in [("at-bta", "at-b"), ("at+", "at+"), ("ta", "")] {
+        let mut copy = copy(0..9, Gaps::Allowed);
+        accept(&mut copy, &log(source)).unwrap();
+        copy.end_between_transactions();
+        assert_eq!(copy.next_offset(), Some(Offset(kept.len() as i64)));
+        assert_eq!(copy.batches(), log(kept));
+        assert_eq!(copy.aborted_transactions(), Vec::from_iter(aborted(kept)));
+    }
 }
 
 #[test]

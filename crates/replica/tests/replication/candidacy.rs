@@ -141,6 +141,7 @@ impl Scene {
     fn apply(&mut self, arguments: &Arguments<'_>) {
         self.registration = registration(arguments);
         let assignment = PartitionAssignment {
+            clean_since: LeaderEpoch(0),
             leader: brokers(arguments, "leader").pop_first(),
             leader_epoch: self.registration.leader_epoch,
             partition_epoch: PartitionEpoch(self.partition.partition_epoch().0 + 1),

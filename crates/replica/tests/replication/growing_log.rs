@@ -55,6 +55,7 @@ fn the_high_watermark_is_inside_a_log_that_grows_meanwhile() {
         min_insync_replicas: 1,
     };
     let assignment = PartitionAssignment {
+        clean_since: LeaderEpoch(0),
         leader: Some(local),
         leader_epoch: LeaderEpoch(0),
         partition_epoch: PartitionEpoch(0),

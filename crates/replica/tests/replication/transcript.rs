@@ -323,6 +323,7 @@ impl Scene {
                 let assignment = PartitionAssignment {
                     leader: arguments.broker("leader"),
                     leader_epoch: arguments.epoch("epoch").unwrap(),
+                    clean_since: arguments.epoch("clean-since").unwrap_or(LeaderEpoch(0)),
                     partition_epoch: arguments.partition_epoch(),
                     isr: arguments.brokers("isr"),
                     replicas: arguments.brokers("replicas"),

@@ -13,7 +13,7 @@ use std::time::Duration;
 use tokio::time::sleep;
 
 /// Compaction is disabled, so that the replicas stay identical when a repair rolls a segment.
-const PROPERTIES: &str = "klamm.scrub.interval.ms=10000\nlog.cleaner.enable=false\n";
+const PROPERTIES: &str = "klamm.scrub.interval.ms=10000\n";
 const LOAD_MS_MAX: u64 = 8_000;
 /// Long enough for a broker whose metadata log hangs to be fenced.
 const HANG_MS_MAX: u64 = 45_000;

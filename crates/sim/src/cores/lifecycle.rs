@@ -277,6 +277,7 @@ impl World {
             broker_epoch: process.epoch.map_or(-1, |epoch| epoch.0),
             directories: vec![DirectoryData { id: broker.directory, topics }],
             log_reports: Vec::new(),
+            damage_reports: Vec::new(),
         });
         self.ask(id, &request);
     }
@@ -297,6 +298,7 @@ impl World {
             broker_epoch: process.epoch.map_or(-1, |epoch| epoch.0),
             directories: Vec::new(),
             log_reports: reports.collect(),
+            damage_reports: Vec::new(),
         };
         if !request.log_reports.is_empty() {
             self.ask(id, &Request::AssignDirectories(request));

@@ -11,7 +11,7 @@ use protocol::generated::alter_partition_request::{BrokerState, PartitionData, T
 use protocol::ids::{BrokerId, LeaderEpoch, Offset};
 use replica::{
     AckCondition, Admission, AlterPartition, AlterPartitionAnswer, Context, Effect, LogView,
-    Partition, WaiterId, Waiting, Wake,
+    Partition, Saving, WaiterId, Waiting, Wake,
 };
 use storage::directories::TopicIdPartition;
 use storage::producer_state::{AppendCheck, AppendOrigin};
@@ -96,8 +96,8 @@ impl World {
                     let more = self.call(at, partition, more);
                     self.carry_out(at, partition, more.unwrap_or_default(), &[]);
                 }
-                Effect::Truncate { to, saves_records, .. } => {
-                    if !saves_records {
+                Effect::Truncate { to, saving, .. } => {
+                    if saving != Saving::Permanent {
                         self.check_discarded(at, partition, to);
                     }
                     self.counters.truncations += 1;
@@ -107,6 +107,7 @@ impl World {
                     self.counters.restarted_logs += 1;
                     self.truncate(at, partition, |log| log.restart_at(start));
                 }
+                Effect::TruncateAndDiscard(_) => unreachable!("no simulated log is compacted"),
                 Effect::StopFetching | Effect::BackOff => {}
             }
         }

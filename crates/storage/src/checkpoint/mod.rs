@@ -34,7 +34,7 @@ pub use offsets::OffsetCheckpoint;
 pub use partition_metadata::PartitionMetadata;
 pub use scrub::{ScrubCheckpoint, ScrubPosition};
 pub use segment_inventory::ListedSegments;
-pub(crate) use segment_inventory::{IndexChecksum, SegmentInventory};
+pub(crate) use segment_inventory::{IndexChecksum, ListedSegment, SegmentInventory};
 
 /// A small file that is read and replaced as a whole.
 pub trait WholeFile: Sized {

@@ -3,18 +3,19 @@
 //!
 //! ```text
 //! 0                                          version
-//! 5                                          number of entries
+//! 6                                          number of entries
 //! stopped - - {broker epoch}                 only after a clean shutdown
 //! first {topic id} {partition} {offset}      the base offset of the first segment
 //! start {topic id} {partition} {offset}      the log start offset, if it is higher
-//! segment {topic id} {partition} {offset}    an offset that a segment of a compacted log covers
+//! epoch {topic id} {partition} {offset}:{epoch}  the start of a recent leader epoch
+//! segment {topic id} {partition} {offset}:{base offset}:{size}  see [`ListedSegment`]
 //! aborted {topic id} {partition} {base offset}:{count}:{sum}    see [`IndexChecksum`]
 //! ```
 
 use std::collections::BTreeMap;
 
 use protocol::Uuid;
-use protocol::ids::Offset;
+use protocol::ids::{LeaderEpoch, Offset};
 
 use super::{CleanShutdown, MalformedFile, WholeFile, lines};
 
@@ -32,10 +33,23 @@ pub(crate) struct SegmentInventory {
 pub struct ListedSegments {
     pub(crate) first_base_offset: Offset,
     pub(crate) log_start_offset: Offset,
-    /// Offsets that compaction does not explain if they lie between two segments.
-    pub(crate) covered: Vec<Offset>,
+    /// The latest leader epoch, and all that begin in unflushed records. They are complete up to the
+    /// checkpointed high watermark, whereas only a flush saves `leader-epoch-checkpoint`.
+    pub(crate) epochs: BTreeMap<Offset, LeaderEpoch>,
+    /// The sealed segments whose loss the offsets of the other files would not show.
+    pub(crate) sealed: Vec<ListedSegment>,
     /// The flushed entries of the transaction indexes, by the base offsets of their segments.
     pub(crate) aborted: BTreeMap<Offset, IndexChecksum>,
+}
+
+/// A sealed segment.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) struct ListedSegment {
+    /// One of its offsets, which compaction does not explain if it lies between two segments.
+    pub(crate) covered: Offset,
+    pub(crate) base_offset: Offset,
+    /// None if base offset and size do not identify its file.
+    pub(crate) size: Option<u64>,
 }
 
 /// The number of entries at the start of an index, and the wrapping sum of their CRC-32Cs.
@@ -72,14 +86,23 @@ impl SegmentInventory {
         match kind {
             "first" => {
                 let (first_base_offset, log_start_offset) = (offset, offset);
-                let (covered, aborted) = Default::default();
-                self.logs.insert(
-                    id,
-                    ListedSegments { first_base_offset, log_start_offset, covered, aborted },
-                );
+                let (epochs, sealed, aborted) = Default::default();
+                let log =
+                    ListedSegments { first_base_offset, log_start_offset, epochs, sealed, aborted };
+                self.logs.insert(id, log);
             }
             "start" => self.logs.get_mut(&id)?.log_start_offset = offset,
-            "segment" => self.logs.get_mut(&id)?.covered.push(offset),
+            "epoch" => {
+                let epoch = LeaderEpoch(numbers.next()?.parse().ok()?);
+                self.logs.get_mut(&id)?.epochs.insert(offset, epoch);
+            }
+            "segment" => {
+                let base_offset =
+                    numbers.next().map_or(Ok(offset.0), str::parse).ok().map(Offset)?;
+                let size = numbers.next().map(str::parse).transpose().ok()?;
+                let segment = ListedSegment { covered: offset, base_offset, size };
+                self.logs.get_mut(&id)?.sealed.push(segment);
+            }
             "aborted" => {
                 let (count, sum) = (numbers.next()?.parse().ok()?, numbers.next()?.parse().ok()?);
                 self.logs.get_mut(&id)?.aborted.insert(offset, IndexChecksum { count, sum });
@@ -108,7 +131,13 @@ impl WholeFile for SegmentInventory {
             if log.log_start_offset != log.first_base_offset {
                 entries.push(entry("start", &log.log_start_offset));
             }
-            entries.extend(log.covered.iter().map(|offset| entry("segment", offset)));
+            for (start, epoch) in &log.epochs {
+                entries.push(format!("{}:{epoch}", entry("epoch", start)));
+            }
+            for ListedSegment { covered, base_offset, size } in &log.sealed {
+                let size = size.map(|size| format!(":{size}")).unwrap_or_default();
+                entries.push(format!("{}:{base_offset}{size}", entry("segment", covered)));
+            }
             for (offset, IndexChecksum { count, sum }) in &log.aborted {
                 entries.push(format!("{}:{count}:{sum}", entry("aborted", offset)));
             }

@@ -176,14 +176,7 @@ impl LogDirectories {
             return Ok(0);
         }
         let partitions = self.logs_in(directory);
-        if files.contains(&Checkpoint::LogStartOffsets)
-            || files.contains(&Checkpoint::HighWatermarks)
-        {
-            directory
-                .save_segment_inventory(self.disk.as_ref(), &mut checkpoints, &partitions)
-                .await?;
-        }
-        let mut written = 0;
+        let mut contents = Vec::new();
         for &file in files {
             let saved = checkpoints.saved.get(&file);
             let kept = |partition: &PartitionLog| {
@@ -199,7 +192,18 @@ impl LogDirectories {
             let entries = partitions.iter().filter_map(|partition| {
                 Some((partition.topic_partition().clone(), offset(partition)?))
             });
-            let content = OffsetCheckpoint { offsets: entries.collect() };
+            contents.push((file, OffsetCheckpoint { offsets: entries.collect() }));
+        }
+        // Listed after the offsets and saved before them, so that it is never older.
+        if files.contains(&Checkpoint::LogStartOffsets)
+            || files.contains(&Checkpoint::HighWatermarks)
+        {
+            directory
+                .save_segment_inventory(self.disk.as_ref(), &mut checkpoints, &partitions)
+                .await?;
+        }
+        let mut written = 0;
+        for (file, content) in contents {
             let saved = checkpoints.save(self.disk.as_ref(), directory, file, content);
             written += usize::from(saved.await?);
         }

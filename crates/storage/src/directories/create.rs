@@ -436,7 +436,6 @@ impl LogDirectories {
             high_watermark: Offset::ZERO,
             listed: None,
             is_cleaned: false,
-            is_replicated: false,
             leader_epoch: None,
             clean_stop: true,
             jitter_seed: jitter_seed(self.settings.jitter_seed, &new.topic_partition),

@@ -295,7 +295,6 @@ impl PartitionLoader {
             listed,
             high_watermark: high_watermark.unwrap_or(Offset::ZERO),
             is_cleaned: cleaned_to.is_some(),
-            is_replicated: self.replicated_epoch.is_some(),
             leader_epoch: self.replicated_epoch,
             clean_stop,
             jitter_seed: self.jitter_seed,

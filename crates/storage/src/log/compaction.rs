@@ -266,6 +266,9 @@ impl Log {
         };
         let kept_count = usize::from(segment.base_offset() > replaced[0].base_offset());
         let (place, replaced) = (place + kept_count, &replaced[kept_count..]);
+        if let Some(first) = replaced.first() {
+            segment.note_replaced(first);
+        }
         writer.changing_files = true;
         self.begin_swap(writer, segment).await?;
         self.sync_directory().await?;

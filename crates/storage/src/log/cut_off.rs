@@ -108,7 +108,7 @@ impl Loader<'_> {
     pub(super) async fn keep_dropped(&self, loaded: &mut Loaded) -> Result<(), DiskError> {
         for segment in loaded.dropped.clone() {
             match self.keep_segment(&segment, loaded).await {
-                Err(error) if loaded.is_replicated && error.kind() == DiskErrorKind::NoSpace => {
+                Err(error) if loaded.is_replicated() && error.kind() == DiskErrorKind::NoSpace => {
                     loaded.has_deleted_sound = true;
                 }
                 kept => kept?,
@@ -168,8 +168,8 @@ impl Loader<'_> {
 impl Loaded {
     /// Decides about records up to `end` that find no space: returns `end` if they stay in the log.
     fn without_space(&mut self, end: Offset) -> Option<Offset> {
-        self.has_deleted_sound = self.is_replicated;
-        (!self.is_replicated).then_some(end)
+        self.has_deleted_sound = self.is_replicated();
+        (!self.is_replicated()).then_some(end)
     }
 }
 

@@ -21,15 +21,16 @@ const LOST_BYTES_MIN: usize = BatchHeader::SIZE;
 
 impl Loaded {
     /// The offset of the next intact batch, if the corrupt bytes at the end of the segment are to
-    /// be repaired. They start at `offset`.
-    pub(super) async fn end_of_decay(
-        &self,
+    /// be repaired. They start at `offset`. Notes the leader epochs that begin in them, by which the
+    /// repair checks its copy.
+    pub(super) async fn pass_decay(
+        &mut self,
         segment: &Segment,
         offset: Offset,
         file_size: u64,
     ) -> Result<Option<Offset>, DiskError> {
         protocol::mutant!(recovery_truncates_at_decayed_batches { return Ok(None) });
-        if !self.is_replicated || offset >= self.high_watermark || segment.size() >= file_size {
+        if !self.is_replicated() || offset >= self.high_watermark || segment.size() >= file_size {
             return Ok(None);
         }
         let mut scan = segment.scan_batches(segment.size(), file_size).starting_at(offset);
@@ -39,7 +40,18 @@ impl Loaded {
         // Only committed records can be fetched from another replica.
         let is_decayed = (offset.next()..=self.high_watermark).contains(&end)
             && !has_lost_write(segment, segment.size()..scan.position()).await?;
-        Ok(is_decayed.then_some(end))
+        if !is_decayed {
+            return Ok(None);
+        }
+        protocol::mutant!(decayed_batches_hide_their_epochs { return Ok(Some(end)) });
+        for (start, epoch) in self.listed_epochs.range(offset..end) {
+            let is_new =
+                self.epochs.epoch_at(*start) < Some(*epoch) && *start >= self.recovery_point;
+            if is_new && epoch.0 <= next.partition_leader_epoch {
+                self.epochs.assign(*epoch, *start);
+            }
+        }
+        Ok(Some(end))
     }
 }
 

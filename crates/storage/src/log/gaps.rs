@@ -5,16 +5,19 @@
 //! - While another replica may have the missing records, no reader skips them, and the log is not
 //!   cleaned.
 
+use std::collections::BTreeSet;
 use std::ops::Range;
+use std::path::Path;
 
 use protocol::ids::Offset;
 use protocol::mutant;
 
-use super::leftovers::Listing;
+use super::leftovers::{Listing, LogFile, end_of_file};
 use super::load::Loaded;
 use super::{Log, LogError, LogSlice, OpenOptions};
-use crate::checkpoint::ListedSegments;
-use crate::disk::DiskError;
+use crate::checkpoint::{ListedSegment, ListedSegments};
+use crate::disk::{Disk, DiskError};
+use crate::names::{LogFileKind, LogFileStage};
 use crate::segment::Segment;
 
 impl LogSlice {
@@ -47,26 +50,59 @@ impl Log {
     /// The entries for the inventory of segments.
     pub(crate) fn list_segments(&self) -> ListedSegments {
         let state = self.lock();
-        let mut covered = Vec::new();
-        if state.is_compacted() {
-            let filled = state.segments.iter().rev().skip(1).filter(|segment| segment.size() > 0);
-            // The largest timestamp is near the end, so a truncated file is noticed too.
-            covered.extend(filled.map(|segment| {
-                segment.progress().largest.map_or(segment.base_offset(), |it| it.last_offset)
-            }));
-            covered.extend(state.gaps_under_repair.iter().map(|end| Offset(end.0 - 1)));
+        let (is_compacted, mut sealed) = (state.is_compacted(), Vec::new());
+        for segment in state.segments.iter().rev().skip(1) {
+            let (base_offset, progress) = (segment.base_offset(), segment.progress());
+            if (is_compacted || progress.has_twin) && progress.size > 0 {
+                // The largest timestamp is near the end, so a truncated file is noticed too.
+                let covered = progress.largest.map_or(base_offset, |it| it.last_offset);
+                let size = (!progress.has_twin).then_some(progress.size);
+                sealed.push(ListedSegment { covered, base_offset, size });
+            }
         }
+        sealed.extend(state.gaps_under_repair.iter().map(|end| {
+            let covered = Offset(end.0 - 1);
+            ListedSegment { covered, base_offset: covered, size: None }
+        }));
         let aborted = state.segments.iter().filter_map(|segment| {
             let checksum = segment.transactions().checksum_below(state.recovery_point);
             (checksum.count > 0).then_some((segment.base_offset(), checksum))
         });
+        let unflushed = state.epochs.iter().filter(|(_, start)| *start >= state.recovery_point);
+        let epochs = unflushed.chain(state.epochs.latest());
         let first_base_offset = state.segments[0].base_offset();
         ListedSegments {
             first_base_offset,
             log_start_offset: state.log_start_offset,
-            covered,
+            epochs: epochs.map(|(epoch, start)| (start, epoch)).collect(),
+            sealed,
             aborted: aborted.collect(),
         }
+    }
+}
+
+impl ListedSegments {
+    /// Drops the segments whose files are there, in use or awaiting their removal: a deletion or a
+    /// cleaning may be more recent than the inventory.
+    pub(super) async fn account_for(
+        &mut self,
+        disk: &dyn Disk,
+        directory: &Path,
+        files: &[LogFile],
+    ) -> Result<(), DiskError> {
+        let segments = || files.iter().filter(|file| file.name.kind == LogFileKind::Records);
+        let is_deleted = |file: &&LogFile| matches!(file.name.stage, LogFileStage::Deleted(_));
+        let found = segments().filter(|it| it.name.stage == LogFileStage::Live || is_deleted(it));
+        let found = BTreeSet::from_iter(found.map(|file| (file.name.offset, Some(file.size))));
+        self.sealed.retain(|segment| !found.contains(&(segment.base_offset, segment.size)));
+        let kept = segments().filter(|file| !is_deleted(file)).map(|file| file.name.offset);
+        let first = kept.chain(self.sealed.iter().map(|segment| segment.base_offset)).min();
+        let offsets = self.first_base_offset..first.unwrap_or(self.first_base_offset);
+        let mut deleted = segments().filter(is_deleted);
+        if let Some(last) = deleted.rfind(|file| offsets.contains(&file.name.offset)) {
+            self.first_base_offset = end_of_file(disk, directory, last.name).await?;
+        }
+        Ok(())
     }
 }
 
@@ -77,14 +113,12 @@ impl Listing {
         mutant!(startup_ignores_the_segment_inventory { return });
         let Some(listed) = options.listed.take() else { return };
         self.aborted = listed.aborted;
-        if !options.is_replicated {
+        if options.leader_epoch.is_none() {
             return;
         }
         options.log_start_offset = options.log_start_offset.min(listed.log_start_offset);
-        if self.had_leftovers && !options.clean_stop {
-            return;
-        }
-        self.covered = listed.covered;
+        self.epochs = listed.epochs;
+        self.covered = listed.sealed.iter().map(|segment| segment.covered).collect();
         if let Some(&first) = self.base_offsets.first()
             && listed.log_start_offset.max(listed.first_base_offset) < first
         {
@@ -105,13 +139,13 @@ impl Loaded {
         listing: &Listing,
     ) -> Result<(), DiskError> {
         let is_unexplained = |offsets: &Range<Offset>| {
-            !self.has_gaps || listing.covered.iter().any(|covered| offsets.contains(covered))
+            !self.has_gaps || listing.covered.range(offsets.clone()).next().is_some()
         };
         if is_unexplained(&(segment.base_offset()..next))
             && let Some(gap) = segment.gap_before(next).await?.filter(is_unexplained)
         {
             self.missing.push(gap);
-            self.gaps_under_repair.extend(self.is_replicated.then_some(next));
+            self.gaps_under_repair.extend(self.is_replicated().then_some(next));
         }
         Ok(())
     }

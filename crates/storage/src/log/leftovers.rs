@@ -10,17 +10,18 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 
-use protocol::ids::Offset;
+use protocol::ids::{LeaderEpoch, Offset};
 
+use super::discard::DiscardMarker;
 use super::files::{self, SEGMENT_KINDS};
 use super::recovery::LoadError;
 use super::saved::SavedName;
-use crate::checkpoint::IndexChecksum;
+use crate::checkpoint::{IndexChecksum, ListedSegments};
 use crate::disk::{self, DirectoryEntry, Disk, DiskError, OpenMode};
 use crate::names::{LogFileKind, LogFileName, LogFileStage};
 use crate::segment::Scan;
 
-/// So many bytes of a swap file are read at once.
+/// The size of one read of a leftover file.
 const CHUNK_BYTES: usize = 64 * 1024;
 
 /// The files in use.
@@ -38,30 +39,36 @@ pub(super) struct Listing {
     pub(super) snapshots: Vec<Offset>,
     /// Whether there is a directory with truncated records.
     pub(super) has_saved_records: bool,
-    /// Whether segments were being deleted or replaced, so that the inventory may be outdated.
-    pub(super) had_leftovers: bool,
-    /// The offsets that segments cover according to the inventory.
-    pub(super) covered: Vec<Offset>,
+    /// The marker of a truncation that was to empty the log.
+    pub(super) discard: Option<DiscardMarker>,
+    /// Offsets of the segments in the inventory whose files were not found.
+    pub(super) covered: BTreeSet<Offset>,
+    /// The recent leader epochs according to the inventory, by their start offsets.
+    pub(super) epochs: BTreeMap<Offset, LeaderEpoch>,
     /// The checksums of the transaction indexes according to the inventory.
     pub(super) aborted: BTreeMap<Offset, IndexChecksum>,
 }
 
 /// A file of a segment, or a producer snapshot.
-struct LogFile {
-    name: LogFileName,
+pub(super) struct LogFile {
+    pub(super) name: LogFileName,
     /// In bytes.
-    size: u64,
+    pub(super) size: u64,
 }
 
 impl Listing {
-    /// Tidies a directory up and lists what is left.
-    pub(super) async fn tidy(disk: &dyn Disk, directory: &Path) -> Result<Self, LoadError> {
+    /// Tidies a directory up and lists what is left. The leftovers first update the inventory.
+    pub(super) async fn tidy(
+        disk: &dyn Disk,
+        directory: &Path,
+        listed: Option<&mut ListedSegments>,
+    ) -> Result<Self, LoadError> {
         let entries = disk.list(directory).await?;
         let has_saved_records = entries.iter().any(|entry| SavedName::of(entry).is_some());
         let files = log_files(&entries);
-        let had_leftovers = files
-            .iter()
-            .any(|file| matches!(file.name.stage, LogFileStage::Deleted(_) | LogFileStage::Swap));
+        if let Some(listed) = listed {
+            listed.account_for(disk, directory, &files).await?;
+        }
         let incomplete_from = files
             .iter()
             .filter(|file| file.name.stage == LogFileStage::Cleaned)
@@ -87,7 +94,7 @@ impl Listing {
         }
         Ok(Self {
             has_saved_records,
-            had_leftovers,
+            discard: entries.iter().find_map(|entry| DiscardMarker::parse(&entry.name)),
             ..Self::of_live(disk, directory, &live).await?
         })
     }
@@ -150,7 +157,7 @@ async fn finish_swap(
 ) -> Result<(), LoadError> {
     let mut replaced = Vec::new();
     for swap in swaps.iter().filter(|swap| swap.kind == LogFileKind::Records) {
-        let end = end_of_swap(disk, directory, *swap).await?;
+        let end = end_of_file(disk, directory, *swap).await?;
         replaced.push(swap.offset..end.max(swap.offset.next()));
     }
     let first = replaced.iter().map(|range| range.start).min();
@@ -174,16 +181,16 @@ async fn finish_swap(
     Ok(disk.sync_directory(directory).await?)
 }
 
-/// The offset after the last batch of a swap file.
-async fn end_of_swap(
+/// The offset after the last batch of a segment file.
+pub(super) async fn end_of_file(
     disk: &dyn Disk,
     directory: &Path,
-    swap: LogFileName,
+    name: LogFileName,
 ) -> Result<Offset, DiskError> {
-    let file = disk.open(&directory.join(swap.to_string()), OpenMode::Read).await?;
+    let file = disk.open(&directory.join(name.to_string()), OpenMode::Read).await?;
     let size = file.size().await?;
-    let mut scan = Scan::new(file, swap.offset, 0..size, CHUNK_BYTES);
-    let mut end = swap.offset;
+    let mut scan = Scan::new(file, name.offset, 0..size, CHUNK_BYTES);
+    let mut end = name.offset;
     while let Some(batch) = scan.next_sound().await?.batch {
         end = batch.next_offset();
     }

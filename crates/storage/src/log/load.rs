@@ -2,7 +2,7 @@
 //!
 //! Not the job of this module: what a single segment can be mended to, and the producers.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 use std::path::PathBuf;
 use std::sync::Arc;
@@ -28,6 +28,8 @@ pub(super) struct Loaded {
     pub(super) recovery_point: Offset,
     pub(super) high_watermark: Offset,
     pub(super) leader_epoch: Option<LeaderEpoch>,
+    /// The recent epochs of the inventory, which are complete below the high watermark.
+    pub(super) listed_epochs: BTreeMap<Offset, LeaderEpoch>,
     pub(super) epochs: LeaderEpochs,
     /// Content of their file; none if it is malformed.
     pub(super) saved_epochs: LeaderEpochs,
@@ -36,8 +38,6 @@ pub(super) struct Loaded {
     pub(super) transactions_missing_from: Option<Offset>,
     /// Whether offsets may be missing without a loss, because of compaction.
     pub(super) has_gaps: bool,
-    /// Whether the log is cut also if there is no space to keep what goes.
-    pub(super) is_replicated: bool,
     /// Whether the log was cut: the segments behind do not belong to it any more.
     pub(super) cut: bool,
     /// Those, in the order in which they are to go.
@@ -73,7 +73,7 @@ impl Loader<'_> {
         options: &OpenOptions,
     ) -> Result<Loaded, LoadError> {
         let (epochs, malformed_epochs) = self.saved_epochs().await?;
-        let mut loaded = Loaded::new(options, epochs, malformed_epochs);
+        let mut loaded = Loaded::new(options, listing, epochs, malformed_epochs);
         let mut base_offsets = listing.base_offsets.iter().copied().peekable();
         while let Some(base_offset) = base_offsets.next() {
             let segment = self.open_segment(base_offset, listing, &mut loaded, options).await?;
@@ -251,7 +251,7 @@ impl Loader<'_> {
             Some(next) if follows(next) => {}
             Some(next) => {
                 let has_sound = self.has_sound_from(next, listing).await?;
-                loaded.cut = !has_sound || self.has_place(loaded).await? || loaded.is_replicated;
+                loaded.cut = !has_sound || self.has_place(loaded).await? || loaded.is_replicated();
                 if !loaded.cut {
                     loaded.keeps_damage = true;
                     loaded.note_damage(&segment, Some(Damage::missing_at(segment.size())));
@@ -299,6 +299,7 @@ impl Loader<'_> {
 impl Loaded {
     fn new(
         options: &OpenOptions,
+        listing: &Listing,
         epochs: LeaderEpochs,
         malformed_epochs: Option<CheckpointError>,
     ) -> Self {
@@ -309,12 +310,12 @@ impl Loaded {
             recovery_point: options.recovery_point,
             high_watermark: options.high_watermark,
             leader_epoch: options.leader_epoch,
+            listed_epochs: listing.epochs.clone(),
             epochs: epochs.clone(),
             saved_epochs: epochs,
             malformed_epochs,
             transactions_missing_from: None,
             has_gaps: options.config.compact || options.is_cleaned,
-            is_replicated: options.is_replicated,
             cut: false,
             dropped: Vec::new(),
             place: None,
@@ -329,6 +330,11 @@ impl Loaded {
             now_ms: options.now_ms,
             replay: None,
         }
+    }
+
+    /// Whether other replicas have the records.
+    pub(super) const fn is_replicated(&self) -> bool {
+        self.leader_epoch.is_some()
     }
 
     /// Notes what is damaged in a segment, and returns whether anything is.

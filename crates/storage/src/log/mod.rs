@@ -26,6 +26,7 @@ mod compaction;
 mod copy;
 mod cut_off;
 mod decay;
+mod discard;
 mod epochs;
 mod error;
 mod files;
@@ -83,7 +84,7 @@ pub use open::{Damaged, Lost, MisplacedStart, OpenOptions};
 pub use read::{LogSlice, ReadOutcome, ReadRequest};
 pub use repair::{Replacement, SegmentRepair};
 pub use retention::RetentionTime;
-pub use saved::{SavedKind, SavedName, SavedRecords};
+pub use saved::{SavedKind, SavedName, SavedRecords, UNCONFIRMED_RETENTION_MS};
 pub use scrub::{DamagedSegment, LogPlace, ScrubError};
 
 pub(crate) use compaction::{CleanedSegment, CompactionView};

@@ -12,6 +12,7 @@ use std::sync::{Arc, Mutex};
 
 use protocol::ids::{LeaderEpoch, Offset};
 
+use super::discard::DiscardMarker;
 use super::leftovers::Listing;
 use super::load::Loaded;
 use super::recovery::{LoadError, Loader};
@@ -43,9 +44,8 @@ pub struct OpenOptions {
     pub listed: Option<ListedSegments>,
     /// Whether it was ever compacted, as far as the checkpoint of the cleaner tells.
     pub is_cleaned: bool,
-    /// Whether other replicas have its records, from which it can fetch what recovery cuts off.
-    pub is_replicated: bool,
-    /// The current leader epoch of a replicated partition, which no batch can exceed.
+    /// The current leader epoch, which no batch can exceed; none unless the partition has other
+    /// replicas, from which it can fetch what recovery cuts off.
     pub leader_epoch: Option<LeaderEpoch>,
     /// Whether the log directory was closed before.
     pub clean_stop: bool,
@@ -63,6 +63,7 @@ struct Opened {
     dropped: Vec<Arc<Segment>>,
     /// Whether other files went.
     tidied: bool,
+    discard: Option<DiscardMarker>,
     lost: Option<Lost>,
     missing: Vec<Range<Offset>>,
     misplaced_start: Option<MisplacedStart>,
@@ -128,6 +129,7 @@ impl Log {
             flushed,
             dropped,
             tidied,
+            discard,
             lost,
             missing,
             misplaced_start,
@@ -158,13 +160,17 @@ impl Log {
                 log.sync_directory().await?;
             }
         }
+        if let Some(marker) = discard {
+            log.resume_discard(marker, options.now_ms).await?;
+        }
         Ok(log)
     }
 }
 
 impl Loader<'_> {
     async fn open(&self, options: &mut OpenOptions) -> Result<Opened, LoadError> {
-        let mut listing = Listing::tidy(self.disk, &self.directory).await?;
+        let mut listing =
+            Listing::tidy(self.disk, &self.directory, options.listed.as_mut()).await?;
         listing.expect_listed(options);
         let mut loaded = self.load_segments(&listing, options).await?;
         let first = loaded.segments[0].base_offset();
@@ -224,6 +230,7 @@ impl Loader<'_> {
             flushed,
             dropped: loaded.dropped,
             tidied,
+            discard: listing.discard,
             lost: loaded.cut.then_some(lost),
             missing: undeleted(loaded.missing, log_start_offset),
             misplaced_start: loaded.misplaced_start,

@@ -66,14 +66,23 @@ impl<'a> ProducerRepair<'a> {
     }
 
     /// Rebuilds the aborted transactions of a new segment that has or follows gaps, as a recovery
-    /// would, and corrects nothing else. Returns the offset up to which they are rebuilt.
+    /// would. Returns the offset up to which they are rebuilt. Corrects nothing else, but adds the
+    /// segment's snapshot if it has none: the repair of the next part of a gap starts there.
     pub(super) async fn index_across_gaps(
         mut self,
         new: &Segment,
         pace: &dyn Pace,
     ) -> Result<Offset, ScrubError> {
         self.passes_gaps = true;
-        self.replay_new(new, pace).await
+        let end = self.replay_new(new, pace).await?;
+        let is_first =
+            |it: &Correction| matches!(it, Correction::Snapshot(at, _) if *at == new.base_offset());
+        if let Some(snapshot) = self.corrections.into_iter().find(is_first)
+            && self.log.stored_snapshot(new.base_offset()).await.is_none()
+        {
+            snapshot.save(self.log).await?;
+        }
+        Ok(end)
     }
 
     /// Replays the new segment, which replaces or follows the damaged segment, and corrects its

@@ -100,7 +100,7 @@ impl Loader<'_> {
         let scan = segment.scan_batches(start, file_size).with_flushed_end(flushed_end);
         let recovered = self.recover_from((segment, next), scan, recovery_point, loaded);
         let mut recovered = recovered.await?;
-        while let Some(end) = loaded.end_of_decay(segment, recovered.end_offset, file_size).await? {
+        while let Some(end) = loaded.pass_decay(segment, recovered.end_offset, file_size).await? {
             let scan = segment.scan_batches(segment.size(), file_size);
             let scan = scan.starting_at(recovered.end_offset);
             recovered.extend(self.recover_from((segment, next), scan, end, loaded).await?);
@@ -260,15 +260,19 @@ impl Loaded {
         let flipped = batch.base_offset().0 ^ expected.0;
         let end = batch.next_offset();
         let is_confirmed = next_segment.map_or(end == self.high_watermark, |next| end <= next);
-        self.is_replicated && flipped.count_ones() == 1 && !is_confirmed
+        self.is_replicated() && flipped.count_ones() == 1 && !is_confirmed
     }
 
-    /// Whether a batch is the first one with an epoch that the partition has not reached.
+    /// Whether a batch is the first one with an epoch that the partition, or the committed part of
+    /// this log, has not reached.
     fn starts_future_epoch(&self, batch: &BatchAt) -> bool {
         mutant!(recovery_trusts_what_no_checksum_covers { return false });
-        self.leader_epoch.is_some_and(|current| {
-            batch.header.partition_leader_epoch > current.0
-                && self.epochs.latest().is_none_or(|(latest, _)| latest <= current)
+        let latest = self.listed_epochs.values().next_back().copied();
+        let committed = latest.filter(|_| batch.next_offset() <= self.high_watermark);
+        mutant!(recovery_trusts_any_epoch_of_the_past: committed = None);
+        self.leader_epoch.into_iter().chain(committed).any(|limit| {
+            batch.header.partition_leader_epoch > limit.0
+                && self.epochs.latest().is_none_or(|(latest, _)| latest <= limit)
         })
     }
 

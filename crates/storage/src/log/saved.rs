@@ -20,10 +20,13 @@ use crate::disk::{DirectoryEntry, DiskError, if_there};
 use crate::names::{LogFileKind, LogFileName};
 use crate::segment::Segment;
 
+/// The longest time for which [`SavedKind::Unconfirmed`] records are kept.
+pub const UNCONFIRMED_RETENTION_MS: i64 = 7 * 24 * 60 * 60 * 1000;
+
 /// The reason why records were saved.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum SavedKind {
-    /// They were truncated, and some were below the high watermark.
+    /// They were truncated, and some were below the high watermark or precede an unclean election.
     Committed,
     /// They were truncated, and are not known to be committed.
     Unconfirmed,

@@ -178,6 +178,12 @@ impl Segment {
         self.lock().is_uncleanable = true;
     }
 
+    /// Notes the segment that this one replaces.
+    pub(crate) fn note_replaced(&self, replaced: &Self) {
+        let has_twin = replaced.size() == self.size();
+        self.lock().has_twin = has_twin;
+    }
+
     fn note_time(&self, largest: Option<LargestTimestamp>) {
         let Some(largest) = largest else { return };
         let last = self.time_index.last();

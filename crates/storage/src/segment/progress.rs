@@ -21,6 +21,8 @@ pub(crate) struct Progress {
     pub(crate) bytes_since_entry: u64,
     /// Whether a cleaning has come across damage in it.
     pub(crate) is_uncleanable: bool,
+    /// Whether it has replaced a file of the same name and size, which may not be removed yet.
+    pub(crate) has_twin: bool,
 }
 
 /// The largest timestamp so far, and the last offset of the first batch that has it.
@@ -58,6 +60,7 @@ impl Progress {
             appended_ms: now_ms,
             bytes_since_entry: 0,
             is_uncleanable: false,
+            has_twin: false,
         }
     }
 

@@ -35,6 +35,10 @@ const RECORD_ERRORS_SHOWN_MAX: usize = 3;
 /// The number of failed partitions that the log lists for a request with `acks=0`.
 const PARTITION_ERRORS_SHOWN_MAX: usize = 10;
 
+/// The errors of a leader that was replaced, or whose replica was removed.
+const LEADERSHIP_ENDED: [ErrorCode; 2] =
+    [ErrorCode::NOT_LEADER_OR_FOLLOWER, ErrorCode::UNKNOWN_TOPIC_OR_PARTITION];
+
 /// The time after which a wait looks whether this broker is cut off.
 pub(super) const CUT_OFF_CHECK_INTERVAL: Duration = Duration::from_secs(1);
 
@@ -95,7 +99,7 @@ impl Produced {
                 else {
                     continue;
                 };
-                if error == ErrorCode::NOT_LEADER_OR_FOLLOWER && !partition.is_idempotent {
+                if LEADERSHIP_ENDED.contains(&error) && !partition.is_idempotent {
                     let append = AppendInDoubt { leader_epoch, last_offset };
                     // On the heap, because few requests need it.
                     if Box::pin(is_committed(broker, id, append, received_at, self.timeout)).await {

@@ -1,10 +1,10 @@
 //! The parameters of a Fetch request.
 
 use crate::api::{Call, Unanswerable};
+use crate::broker_peers::DEBUGGING_REPLICA_ID;
 use crate::fetch_sessions::{
     PartitionKey, PartitionRequest, Replica, RequestedPartition, SessionRequest, TopicKey,
 };
-use crate::partitions::DEBUGGING_REPLICA_ID;
 use protocol::Uuid;
 use protocol::generated::FetchRequest;
 use protocol::generated::fetch_request::FetchPartition;

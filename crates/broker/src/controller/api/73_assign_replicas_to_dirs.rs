@@ -2,7 +2,8 @@
 //! replicas lie (KIP-858).
 //!
 //! - CLUSTER_ACTION on the cluster.
-//! - A request without directories can carry the log reports for an unclean recovery instead.
+//! - A request without directories can carry the log reports for an unclean recovery instead, or
+//!   the damaged replicas.
 
 use crate::authorisation::{Operation, Resource};
 use crate::controller::active::{Active, Decision};
@@ -25,7 +26,10 @@ pub(super) fn decide(
         true if asked.directories.is_empty() && !asked.log_reports.is_empty() => {
             Ok(recover(active, request.now, &asked))
         }
-        true => active.controller().assign_directories(&asked),
+        true => {
+            active.damage_reports.insert(&asked, request.now.monotonic_ms);
+            active.controller().assign_directories(&asked)
+        }
         false => Err(ApiError::bare(ErrorCode::CLUSTER_AUTHORIZATION_FAILED)),
     };
     match assigned {

@@ -3,6 +3,7 @@
 
 use super::cluster::{Machines, SECOND, address, create_replicated};
 use super::replicated::{append, replica};
+use super::unclean_recovery::copy;
 use super::*;
 use crate::testing::control_plane::{CLUSTER, formatted_node, pass};
 use crate::testing::environment::directory_id;
@@ -10,6 +11,7 @@ use metadata::features::MetadataVersion;
 use protocol::generated::add_raft_voter_request::Listener;
 use protocol::generated::{AddRaftVoterRequest, DescribeClusterRequest};
 use protocol::ids::Offset;
+use protocol::time::Now;
 use quorum::{InitialVoters, METADATA_DIRECTORY};
 use raft::{Endpoint, KraftVersionRange, Voter, VoterSet};
 use replica::Acks;
@@ -286,5 +288,35 @@ async fn two_emptied_voters_vote_with_a_restored_copy_of_the_remaining_log() {
     }
     let nodes = start_in_order(&machines, [2, 3, 1]).await;
     assert_eq!(replica(&nodes[2]).unwrap().log().log_end_offset(), Offset(1));
+    stop(nodes).await;
+}
+
+/// The other two voters cannot tell that the topic was committed, and its last holder has crashed
+/// before it has checkpointed that.
+#[tokio::test(start_paused = true)]
+async fn metadata_that_a_rolled_back_voter_has_cost_are_saved_for_a_week() {
+    let keys = format!("{COMBINED}{SERVERS}");
+    let (mut machines, mut nodes) = three(listed(3), "").await;
+    nodes.pop().unwrap().stop().await;
+    pass(5 * SECOND).await;
+    let snapshots = [1, 2].map(|_| Arc::new(SimulatedDisk::new(1)));
+    copy(machines.disk(2), "/data", &snapshots[1], "/data").await;
+    assert_eq!(create_replicated(&machines.connect(1).await, "lost", 1, 1).await, ErrorCode::NONE);
+    copy(machines.disk(1), "/data", &snapshots[0], "/data").await;
+    stop(nodes).await;
+    for (id, snapshot) in [1, 2].into_iter().zip(snapshots) {
+        machines.insert_disk(id, snapshot);
+    }
+    let (second, third) = tokio::join!(machines.start(2, &keys), machines.start(3, &keys));
+    let nodes = vec![second.unwrap(), third.unwrap(), machines.start(1, &keys).await.unwrap()];
+    let is_saved = |path: &Path| path.to_string_lossy().contains("metadata-0/truncated.");
+    let saved = machines.disk(1).durable_files(is_saved);
+    assert!(saved.iter().any(|(_, bytes)| bytes.windows(4).any(|it| it == b"lost")));
+    for (days, is_kept) in [(6, true), (8, false)] {
+        let now = Now { wall_ms: NOON_MS + days * 86_400_000, monotonic_ms: 0 };
+        nodes[2].metadata_log.quorum().clean(now).await.unwrap();
+        let names = machines.disk(1).list(&Path::new("/data").join(METADATA_DIRECTORY)).await;
+        assert_eq!(names.unwrap().iter().any(|it| it.name.starts_with("truncated.")), is_kept);
+    }
     stop(nodes).await;
 }

@@ -1,6 +1,7 @@
 //! Files of a stopped broker are removed or changed, and it then leads again.
 
 use super::cluster::SECOND;
+use super::replicated::away::{append_in_transaction, append_record, end_transaction};
 use super::replicated::{Cluster, append_to, configure, replica};
 use super::scrubbing::{consume, findings, move_replica};
 use super::*;
@@ -9,7 +10,7 @@ use crate::testing::partitions::log_bytes_from;
 use metadata::image::ConfigResource;
 use protocol::compression::Compressor;
 use protocol::ids::Offset;
-use protocol::records::{BatchBuilder, Batches, NewRecord};
+use protocol::records::{BatchBuilder, Batches, NewRecord, TransactionResult};
 use replica::Acks;
 use storage::disk::replace_whole;
 
@@ -156,4 +157,47 @@ async fn a_corrupt_checkpoint_or_an_emptied_segment_costs_no_record() {
         cluster.until_in_sync(&[1, 2, 3]).await;
         assert_all_have(cluster, &intact, path).await;
     }
+}
+
+/// A repair copies 64 MiB at a time. The second transaction spans that limit, and a later part has
+/// the tombstone of an earlier key.
+#[tokio::test(start_paused = true)]
+async fn a_large_compacted_segment_is_restored_with_its_aborted_transactions() {
+    let mut cluster = Cluster::led_by_broker_1().await;
+    configure(&cluster, ConfigResource::topic("t"), "cleanup.policy", Some("compact")).await;
+    let (leader, value) = (&cluster.brokers[0], "v".repeat(1_000_000));
+    for value in ["replaced", "kept"] {
+        append_record(leader, "first", Some(value)).await;
+    }
+    replica(leader).unwrap().log().roll(NOON_MS).await.unwrap();
+    cluster.until("it has a gap", |_| replica(leader).unwrap().log().cleaned_to().is_some()).await;
+    for index in 0..80 {
+        append_record(leader, &index.to_string(), Some(&value)).await;
+        match index {
+            2 | 60 => append_in_transaction(leader, "aborted", i32::from(index == 60)).await,
+            3 | 70 => end_transaction(leader, TransactionResult::Abort, *b"END1").await,
+            75 => _ = append_record(leader, "1", None).await,
+            _ => {}
+        }
+    }
+    let aborted = |node| replica(node).unwrap().log().aborted_transactions(Offset(0), Offset(99));
+    let (intact, expected) = (batches(leader).await, aborted(leader));
+    assert_eq!(expected.len(), 2);
+    replica(leader).unwrap().log().roll(NOON_MS).await.unwrap();
+    append_record(leader, "last", Some("v")).await;
+    cluster.brokers.remove(0).stop().await;
+    remove_segment(&cluster, 1, 2).await;
+    cluster
+        .machines
+        .disk(1)
+        .remove_file(Path::new("/data/t-0/00000000000000000002.snapshot"))
+        .await
+        .unwrap();
+    let node = cluster.machines.start(1, "log.cleaner.enable=false").await.unwrap();
+    pass(60 * SECOND).await;
+    assert_eq!(findings(&node), []);
+    assert!(batches(&node).await.starts_with(&intact));
+    assert_eq!(replica(&node).unwrap().log().aborted_transactions(Offset(0), Offset(99)), expected);
+    node.stop().await;
+    cluster.stop().await;
 }

@@ -1,6 +1,6 @@
 //! A partition with replicas on three brokers.
 
-mod away;
+pub(super) mod away;
 mod catch_up;
 mod hanging_disk;
 mod many_partitions;
@@ -21,8 +21,14 @@ use crate::partitions::{LocalPartition, ProduceAppend};
 use crate::testing::control_plane::pass;
 use crate::testing::partitions::{log_bytes, log_bytes_from};
 use metadata::image::ConfigResource;
-use protocol::generated::FetchRequest;
+use protocol::generated::alter_partition_reassignments_request::{
+    ReassignablePartition, ReassignableTopic,
+};
 use protocol::generated::fetch_request::{FetchPartition, FetchTopic};
+use protocol::generated::{
+    AlterPartitionReassignmentsRequest, AlterPartitionReassignmentsResponse, ElectLeadersRequest,
+    FetchRequest,
+};
 use protocol::ids::{LeaderEpoch, Offset};
 use protocol::wire::Records;
 use replica::Acks;
@@ -55,6 +61,20 @@ impl Cluster {
         let are_there = |cluster: &Self| cluster.brokers.iter().all(has_replica);
         cluster.until("all replicas are there", are_there).await;
         cluster
+    }
+
+    pub(super) async fn led_by_broker_1() -> Self {
+        let cluster = Self::start("").await;
+        assert_eq!(cluster.reassign(&[1, 2, 3]).await, ErrorCode::NONE);
+        cluster.elect_preferred().await;
+        cluster.until("it leads", |it| replica(&it.brokers[0]).unwrap().is_leader()).await;
+        cluster
+    }
+
+    async fn elect_preferred(&self) {
+        let request =
+            ElectLeadersRequest { election_type: 0, topic_partitions: None, timeout_ms: 1000 };
+        self.controller.context.controller.ask(&request, 2).await.unwrap();
     }
 
     /// Waits for a condition that does not take long.
@@ -99,6 +119,19 @@ impl Cluster {
         for other in &self.brokers[1..] {
             assert_eq!(log_bytes(replica(other).unwrap().log()).await, first);
         }
+    }
+
+    pub(super) async fn reassign(&self, replicas: &[i32]) -> ErrorCode {
+        let partition =
+            ReassignablePartition { partition_index: 0, replicas: Some(replicas.into()) };
+        let request = AlterPartitionReassignmentsRequest {
+            timeout_ms: 1000,
+            topics: vec![ReassignableTopic { name: "t".into(), partitions: vec![partition] }],
+            ..AlterPartitionReassignmentsRequest::default()
+        };
+        let response = self.controller.context.controller.ask(&request, 0).await.unwrap();
+        let response: AlterPartitionReassignmentsResponse<'_> = response.decode().unwrap();
+        response.responses[0].partitions[0].error_code
     }
 
     pub(super) async fn stop(self) {

@@ -217,6 +217,28 @@ async fn damage_without_a_copy_is_reported_across_a_restart_until_a_copy_appears
 }
 
 #[tokio::test(start_paused = true)]
+async fn the_replication_factor_is_not_lowered_to_damaged_replicas() {
+    let cluster = Cluster::start("klamm.scrub.interval.ms=0").await;
+    fill(&cluster, 2, 10).await;
+    flip(&cluster, 0, 70);
+    let network = &cluster.machines.network;
+    [2, 3].into_iter().for_each(|id| network.hold(address(1), address(id)));
+    replica(&cluster.brokers[0]).unwrap().suspect_damage(LogPlace::Offset(Offset(0)));
+    pass(SECOND).await;
+    assert_eq!(cluster.reassign(&[1]).await, ErrorCode::INVALID_REPLICA_ASSIGNMENT);
+    assert_eq!(cluster.reassign(&[1, 2]).await, ErrorCode::NONE);
+    // A new controller learns of the damage too.
+    cluster.controller.resign_controller().await;
+    pass(3 * SECOND).await;
+    assert_eq!(cluster.reassign(&[1]).await, ErrorCode::INVALID_REPLICA_ASSIGNMENT);
+    [2, 3].into_iter().for_each(|id| network.release(address(1), address(id)));
+    until_repaired(&cluster, 0).await;
+    pass(10 * SECOND).await;
+    assert_eq!(cluster.reassign(&[1]).await, ErrorCode::NONE);
+    cluster.stop().await;
+}
+
+#[tokio::test(start_paused = true)]
 async fn a_compacted_log_is_repaired_from_replicas_that_have_cleaned_the_damaged_batch_away() {
     let cluster = Cluster::start("klamm.scrub.interval.ms=0\nlog.cleaner.backoff.ms=1000").await;
     let leader = replica(&cluster.brokers[cluster.leader()]).unwrap();

@@ -1,7 +1,7 @@
 //! Outages and restores under load, after which no replica is known to have all committed records.
 
-use super::cluster::{CONTROLLER, SECOND};
-use super::replicated::{Cluster, append_to, configure, replica};
+use super::cluster::{CONTROLLER, SECOND, address};
+use super::replicated::{Cluster, append, append_to, configure, replica};
 use super::*;
 use crate::testing::control_plane::pass;
 use crate::testing::partitions::log_bytes;
@@ -52,10 +52,10 @@ impl Load {
 }
 
 /// Copies the files below `directory`, without the large indexes, which a start rebuilds.
-async fn copy(from: &SimulatedDisk, directory: &str, to: &SimulatedDisk, target: &str) {
+pub(super) async fn copy(from: &SimulatedDisk, directory: &str, to: &SimulatedDisk, target: &str) {
     let mut pending = vec![(PathBuf::from(directory), PathBuf::from(target))];
     while let Some((directory, target)) = pending.pop() {
-        to.create_directories(&target).await.unwrap();
+        storage::directories::create_directory(to, &target).await.unwrap();
         for entry in from.list(&directory).await.unwrap() {
             let (source, target) = (directory.join(&entry.name), target.join(&entry.name));
             if entry.is_directory {
@@ -248,6 +248,44 @@ async fn a_late_replica_saves_the_committed_records_and_reports_them_until_they_
     pass(10 * SECOND).await;
     assert_eq!(findings(), []);
     cluster.stop().await;
+}
+
+#[tokio::test(start_paused = true)]
+async fn records_above_the_checkpointed_high_watermark_are_reported_only_after_an_unclean_election()
+{
+    for is_unclean in [true, false] {
+        let mut cluster = Cluster::led_by_broker_1().await;
+        append(&cluster.brokers[0], "a", Acks::All).await.unwrap();
+        pass(6 * SECOND).await;
+        cluster.brokers.pop().unwrap().stop().await;
+        if is_unclean {
+            cluster.brokers.pop().unwrap().stop().await;
+        }
+        let snapshot = {
+            let acks = if is_unclean { Acks::All } else { Acks::Leader };
+            cluster.machines.network.hold(address(1), address(2));
+            append(&cluster.brokers[0], "b", acks).await.unwrap();
+            cluster.snapshot(1).await
+        };
+        cluster.brokers.remove(0).stop().await;
+        cluster.machines.network.release(address(1), address(2));
+        cluster.machines.insert_disk(1, snapshot);
+        if is_unclean {
+            cluster.start_in_order(&[2]).await;
+            elect_unclean(&cluster).await;
+        }
+        // A further, clean election does not hide the unclean one.
+        cluster.start_in_order(&[3]).await;
+        cluster.brokers.remove(0).stop().await;
+        cluster.start_in_order(&[1]).await;
+        let saved = replica(&cluster.brokers[1]).unwrap().log().saved_records().await.unwrap();
+        assert_eq!(saved[0].first_offset, Some(Offset(1)));
+        assert_eq!(
+            cluster.brokers[1].context.environment.findings.count(),
+            usize::from(is_unclean)
+        );
+        cluster.stop().await;
+    }
 }
 
 /// The backup has all brokers in the ISR, but one of them has been down since.

@@ -107,5 +107,5 @@ pub(super) fn request(
         .into_iter()
         .map(|(id, of_directory)| DirectoryData { id, topics: topics(of_directory) });
     let directories = directories.collect();
-    AssignReplicasToDirsRequest { broker_id, broker_epoch, directories, log_reports: Vec::new() }
+    AssignReplicasToDirsRequest { broker_id, broker_epoch, directories, ..Default::default() }
 }

@@ -89,6 +89,7 @@ impl Scrubber {
     pub(super) async fn report_damaged(&self, position: ScrubPosition) {
         self.update_checkpoint(|it| _ = it.damaged.insert(position)).await;
         self.queue().changed.notify_one();
+        self.damage_found.notify_one();
     }
 
     fn report_repairs(&self, count: usize) -> Option<RaisedFinding> {

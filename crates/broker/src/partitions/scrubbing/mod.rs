@@ -2,13 +2,14 @@
 //!
 //! Each log directory has two tasks, so that a slow disk delays no other one. `schedule` verifies
 //! all segments from time to time. `damaged` verifies the places that readers have trouble with,
-//! and repairs what either task finds.
+//! and repairs what either task finds. Meanwhile `reports` informs the controller.
 //!
 //! Invariant: between two passes, and without damage, nothing is read and no timer runs for a
 //! partition.
 
 mod damaged;
 mod repair;
+mod reports;
 mod schedule;
 mod sources;
 mod suspects;
@@ -23,16 +24,16 @@ use protocol::ids::Offset;
 use storage::checkpoint::{self, ScrubCheckpoint, ScrubPosition};
 use storage::cleaner::Pace;
 use storage::directories::{LogDirectory, TopicIdPartition};
-use tokio::sync::watch;
+use tokio::sync::{Notify, watch};
 use tokio::task::{JoinSet, yield_now};
 use tracing::warn;
 
 use super::compaction::Throttle;
 use super::{LocalPartition, Partitions};
 use crate::broker_peers::BrokerPeers;
+use crate::controller::ControllerChannel;
 use crate::environment::Environment;
 
-pub(crate) use sources::DEBUGGING_REPLICA_ID;
 pub(super) use suspects::Suspects;
 
 /// The least rate of a repair, which consumers may be waiting for.
@@ -51,6 +52,7 @@ struct Scrubber {
     directory: Arc<LogDirectory>,
     peers: Arc<BrokerPeers>,
     checkpoint: tokio::sync::Mutex<ScrubCheckpoint>,
+    damage_found: Notify,
     end: watch::Receiver<bool>,
 }
 
@@ -68,6 +70,7 @@ impl Scrubbing {
         partitions: &Arc<Partitions>,
         settings: ScrubSettings,
         peers: BrokerPeers,
+        controller: &ControllerChannel,
     ) -> Self {
         let (end, ended) = watch::channel(false);
         let peers = Arc::new(peers);
@@ -78,9 +81,10 @@ impl Scrubbing {
                 directory: Arc::clone(directory),
                 peers: Arc::clone(&peers),
                 checkpoint: tokio::sync::Mutex::default(),
+                damage_found: Notify::new(),
                 end: ended.clone(),
             };
-            tasks.spawn(scrubber.run(settings));
+            tasks.spawn(scrubber.run(settings, controller.clone()));
         }
         Self { end, tasks }
     }
@@ -95,7 +99,7 @@ impl Scrubbing {
 }
 
 impl Scrubber {
-    async fn run(self, settings: ScrubSettings) {
+    async fn run(self, settings: ScrubSettings, controller: ControllerChannel) {
         if !self.directory.is_online() {
             return;
         }
@@ -106,7 +110,7 @@ impl Scrubber {
         let rate = settings.bytes_per_second_max;
         let (slow, fast) = (self.limit(rate), self.limit(rate.max(REPAIR_BYTES_PER_SECOND_MIN)));
         let passes = schedule::run(&self, settings.interval_ms, &slow);
-        tokio::join!(biased; passes, damaged::run(&self, &fast));
+        tokio::join!(biased; passes, damaged::run(&self, &fast), reports::run(&self, &controller));
     }
 
     fn limit(&self, bytes_per_second: u64) -> RateLimit<'_> {

@@ -5,14 +5,15 @@
 //! 1. The page cache, which may be intact although the device is not.
 //! 2. A copy without gaps, pieced together from all other replicas.
 //! 3. The very batches that were damaged, from one compacted replica.
-//! 4. What one compacted replica has left of the range, after an audit of both logs.
+//! 4. What one compacted replica has left of the range, after an audit of both logs. A large
+//!    range takes several attempts, each with its own audit.
 
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
 use protocol::ids::{BrokerId, Offset};
 use protocol::records::BatchHeader;
-use replica::{AbortedRange, CopyRefusal, Gaps, Isolation, RangeCopy, RepairAudit};
+use replica::{AbortedRange, AuditScope, CopyRefusal, Gaps, Isolation, RangeCopy, RepairAudit};
 use storage::cleaner::Pace;
 use storage::log::{
     DamageFault, DamagedRange, DamagedSegment, LogError, Replacement, ScrubError, SegmentRepair,
@@ -177,15 +178,18 @@ impl Repair<'_> {
             let is_complete = copy.next_offset().is_none();
             if is_complete && is_missing && copy.batches().is_empty() {
                 *failure = Some(CopyRefusal::Gap(range.offsets.start).into());
-            } else if is_complete && is_compacted {
-                copies.push((broker, copy));
+            } else if is_compacted && (is_complete || copy.batches().len() >= COPIED_BYTES_MAX) {
+                copy.end_between_transactions();
+                if is_complete || !copy.batches().is_empty() {
+                    copies.push((broker, copy));
+                }
             }
         }
         // A replica that has lost records must not win against one that has them.
         copies.sort_by_key(|(_, copy)| Reverse(copy.batches().len()));
         for (broker, copy) in &copies {
             match self.audit(range, copy, *broker).await? {
-                None => return Ok(replacement(copy.batches(), true)),
+                None => return Ok(replacement(copy.batches(), copy.next_offset().is_none())),
                 failure => _ = sources.insert(*broker, failure),
             }
         }
@@ -238,36 +242,48 @@ impl Repair<'_> {
         copy: &RangeCopy,
         broker: BrokerId,
     ) -> Result<Option<SourceError>, ScrubError> {
-        let (peers, log) = (&self.scrubber.peers, self.partition.log());
+        let log = self.partition.log();
         let stable_end = log.last_stable_offset(self.partition.high_watermark());
         let stable = log.log_start_offset()..stable_end.max(log.cleaned_to().unwrap_or(stable_end));
-        let aborted = log.aborted_transactions(stable.start, stable.end).into_iter();
-        let aborted = aborted.map(|transaction| AbortedRange {
+        let listed = log.aborted_transactions(stable.start, stable.end).into_iter();
+        let mut aborted = Vec::from_iter(listed.map(|transaction| AbortedRange {
             producer_id: transaction.producer_id.0,
             first_offset: transaction.first_offset,
             marker_offset: transaction.last_offset,
-        });
-        let mut audit = RepairAudit::new(range.offsets.clone(), copy.batches(), stable, aborted);
-        let mut visit = |base_offset, bytes: &[u8]| audit.on_local_batch(base_offset, bytes);
-        log.visit_intact_batches(self.pace, &mut visit).await?;
-        let compared = async {
-            while let Some(offset) = audit.next_offset()? {
-                let isolation = Isolation::ReadCommitted;
-                let fetched = sources::fetch(
-                    peers,
-                    broker,
-                    self.partition,
-                    offset,
-                    isolation,
-                    FETCH_BYTES_MAX,
-                );
-                let fetched = fetched.await?;
-                audit.on_source_records(&fetched.records, fetched.aborted);
-                self.pace.pass(fetched.records.len() as u64).await;
+        }));
+        // A missing segment gets a new transaction index.
+        if range.fault == DamageFault::Missing {
+            aborted.extend(copy.aborted_transactions());
+        }
+        let damage_end = range.offsets.end;
+        let offsets = range.offsets.start..copy.next_offset().unwrap_or(damage_end);
+        let mut scope = AuditScope { offsets, damage_end, stable, first_hash: 0 };
+        loop {
+            let mut audit =
+                RepairAudit::new(scope.clone(), copy.batches(), aborted.iter().copied());
+            let mut visit = |base_offset, bytes: &[u8]| audit.on_local_batch(base_offset, bytes);
+            log.visit_intact_batches(self.pace, &mut visit).await?;
+            match (self.compare(&mut audit, broker).await, audit.next_pass()) {
+                (Ok(()), Some(first_hash)) => scope.first_hash = first_hash,
+                (compared, _) => return Ok(compared.err()),
             }
-            Ok(())
-        };
-        Ok(compared.await.err())
+        }
+    }
+
+    async fn compare(
+        &self,
+        audit: &mut RepairAudit<'_>,
+        broker: BrokerId,
+    ) -> Result<(), SourceError> {
+        let (peers, isolation) = (&self.scrubber.peers, Isolation::ReadCommitted);
+        while let Some(offset) = audit.next_offset()? {
+            let fetched =
+                sources::fetch(peers, broker, self.partition, offset, isolation, FETCH_BYTES_MAX);
+            let fetched = fetched.await?;
+            audit.on_source_records(&fetched.records, fetched.aborted);
+            self.pace.pass(fetched.records.len() as u64).await;
+        }
+        Ok(())
     }
 
     fn new_copy(&self, range: &DamagedRange, gaps: Gaps) -> RangeCopy {

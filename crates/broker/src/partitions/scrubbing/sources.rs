@@ -1,26 +1,19 @@
 //! Reads committed records from another replica, leader or follower, Klamm or Apache Kafka.
-//!
-//! Both serve a consumer's Fetch on any replica from version 11 on (KIP-392), up to that replica's
-//! high watermark. The replica id is Kafka's for debugging, so the fetch is not mistaken for that
-//! of a follower. Kafka authorises it as Read on the topic; Klamm also accepts ClusterAction.
 
 use std::collections::BTreeSet;
 use std::ops::Range;
 use std::time::Duration;
 
 use protocol::ErrorCode;
-use protocol::generated::fetch_request::{FetchPartition, FetchTopic, ReplicaState};
+use protocol::generated::fetch_request::{FetchPartition, FetchTopic};
 use protocol::generated::{FetchRequest, FetchResponse};
 use protocol::ids::{BrokerId, Offset};
 use protocol::wire::Records;
 use replica::{CopyRefusal, Isolation};
 
 use super::LocalPartition;
-use crate::broker_peers::BrokerPeers;
+use crate::broker_peers::{BrokerPeers, debugging_fetch};
 
-/// The replica id of a repair's fetches.
-pub(crate) const DEBUGGING_REPLICA_ID: i32 = -2;
-const FIRST_WITH_REPLICA_STATE: i16 = 15;
 pub(super) const FETCH_BYTES_MAX: i32 = 1 << 20;
 const TIMEOUT: Duration = Duration::from_secs(10);
 
@@ -130,16 +123,6 @@ fn request(
             ..FetchPartition::default()
         }],
     };
-    let mut request = FetchRequest {
-        isolation_level: i8::from(isolation == Isolation::ReadCommitted),
-        topics: vec![topic],
-        ..FetchRequest::default()
-    };
-    if version >= FIRST_WITH_REPLICA_STATE {
-        request.replica_state =
-            ReplicaState { replica_id: DEBUGGING_REPLICA_ID, replica_epoch: -1 };
-    } else {
-        request.replica_id = DEBUGGING_REPLICA_ID;
-    }
-    request
+    let isolation_level = i8::from(isolation == Isolation::ReadCommitted);
+    FetchRequest { isolation_level, ..debugging_fetch(topic, version) }
 }

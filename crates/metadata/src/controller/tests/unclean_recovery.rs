@@ -63,6 +63,7 @@ impl Node {
             broker_epoch: self.epoch(id),
             directories: Vec::new(),
             log_reports: vec![report; 2],
+            damage_reports: Vec::new(),
         };
         let controller = Controller::new(&self.state, &self.settings, &Rules);
         let outcome =

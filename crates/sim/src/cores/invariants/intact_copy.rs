@@ -1,5 +1,5 @@
 //! While one intact copy of a committed record exists, it is never destroyed, and it is used:
-//! - A follower truncates an acknowledged record only after saving it.
+//! - A follower truncates an acknowledged record only after saving it permanently.
 //! - Unless `unclean.leader.election.enable` is set, a leader lacks a committed record only if no
 //!   replica has that record. Logs that have forked are exempt: after a rollback, the reports of
 //!   the replicas cannot always tell which branch was committed.
@@ -11,7 +11,7 @@ use super::Verdict;
 use super::acknowledged::Acknowledged;
 use crate::cores::log::{Entry, Log};
 
-/// Checks a truncation that does not save its records.
+/// Checks a truncation that does not save its records permanently.
 pub(in crate::cores) fn check_discarded(
     acknowledged: &Acknowledged,
     log: &Log,
@@ -19,7 +19,9 @@ pub(in crate::cores) fn check_discarded(
 ) -> Verdict {
     let mut discarded = acknowledged.ever().filter(|it| it.offset >= to);
     match discarded.find(|it| log.entry_at(it.offset) == Some(it.entry)) {
-        Some(record) => Err(format!("{record:?} was acknowledged, and is truncated unsaved")),
+        Some(record) => {
+            Err(format!("{record:?} was acknowledged, and is truncated without being kept"))
+        }
         None => Ok(()),
     }
 }

@@ -111,22 +111,17 @@ impl Content {
     }
 
     /// All or nothing of the unsynced changes becomes durable in a quarter of the cases each; else
-    /// each change has its own fate, for a disk writes in any order. A torn write shares a sector
-    /// with the next change, which is therefore lost.
+    /// each change has its own fate, for a disk writes in any order.
     fn settle(&mut self, random: &mut SplitMix64) {
         let fate = random.below(4);
-        let mut changes = self.unsynced.drain(..);
-        while let Some(change) = changes.next() {
+        for change in self.unsynced.drain(..) {
             match fate {
                 0 => {}
                 1 => change.apply(&mut self.durable),
                 _ => match random.below(3) {
                     0 => {}
                     1 => change.apply(&mut self.durable),
-                    _ => {
-                        change.apply_torn(&mut self.durable, random);
-                        changes.next();
-                    }
+                    _ => change.apply_torn(&mut self.durable, random),
                 },
             }
         }

@@ -337,7 +337,10 @@ fn a_replica_ends_at_the_damage_also_if_a_full_disk_cannot_keep_what_follows() {
         let space = run(fixture.disk.space(Path::new(DIRECTORY))).unwrap();
         let used_bytes = space.total_bytes - space.usable_bytes;
         fixture.disk.set_capacity(Some(if has_page { used_bytes + 4096 } else { 0 }));
-        let replica = OpenOptions { is_replicated: true, ..options(&fixture.config, false) };
+        let replica = OpenOptions {
+            leader_epoch: Some(LeaderEpoch(i32::MAX)),
+            ..options(&fixture.config, false)
+        };
         fixture.log = open(&fixture.disk, &fixture.health, replica).unwrap();
         assert_eq!(fixture.log.log_end_offset(), Offset(*damaged));
         assert!(fixture.log.damaged().is_empty() && fixture.health.failure().is_none());

@@ -252,7 +252,6 @@ fn options(config: &LogConfig, clean_stop: bool) -> OpenOptions {
         high_watermark: Offset::ZERO,
         listed: None,
         is_cleaned: false,
-        is_replicated: false,
         leader_epoch: None,
         clean_stop,
         jitter_seed: 7,

@@ -2,8 +2,11 @@
 
 use protocol::records::StoredBatches;
 
+use super::compaction::Unhurried;
 use super::repair::{check_all, filled, path, repair, replacements};
 use super::*;
+use crate::checkpoint::ListedSegments;
+use crate::cleaner::{Cleaner, CleanerSettings, KeyHasher, MapLimits};
 
 fn repair_all(log: &Log, intact: &[u8]) {
     for damaged in &check_all(log) {
@@ -60,8 +63,11 @@ fn unflushed_records_are_not_truncated_because_they_are_unreadable() {
 }
 
 fn recover_replica(fixture: &mut Fixture, high_watermark: Offset) {
-    let options =
-        OpenOptions { high_watermark, is_replicated: true, ..options(&fixture.config, false) };
+    let options = OpenOptions {
+        high_watermark,
+        leader_epoch: Some(LeaderEpoch(i32::MAX)),
+        ..options(&fixture.config, false)
+    };
     fixture.log = open(&fixture.disk, &fixture.health, options).unwrap();
 }
 
@@ -149,7 +155,6 @@ fn a_grown_base_offset_or_epoch_of_the_last_batch_is_not_trusted() {
         fixture.disk.flip_bit(&file, position + byte, 0).unwrap();
         let options = OpenOptions {
             recovery_point: if is_flushed { end } else { Offset::ZERO },
-            is_replicated: true,
             leader_epoch: Some(fixture.leader_epoch),
             ..options(&LogConfig { compact, ..small() }, is_flushed)
         };
@@ -214,7 +219,8 @@ fn a_read_that_has_skipped_a_gap_fails_although_the_repair_ends_meanwhile() {
     let fetch_offset = fixture.log.segment_bounds(Offset::ZERO).1.unwrap();
     run(fixture.log.close(NOW_MS)).unwrap();
     run(fixture.disk.remove_file(&path(&format!("{:020}.log", fetch_offset.0)))).unwrap();
-    let options = OpenOptions { is_replicated: true, ..options(&small(), true) };
+    let options =
+        OpenOptions { leader_epoch: Some(LeaderEpoch(i32::MAX)), ..options(&small(), true) };
     let log = open(&fixture.disk, &fixture.health, options).unwrap();
     let request = ReadRequest {
         fetch_offset,
@@ -226,4 +232,98 @@ fn a_read_that_has_skipped_a_gap_fails_although_the_repair_ends_meanwhile() {
     repair_all(&log, &intact);
     let is_served = |read| matches!(read, ReadOutcome::Slice(it) if it.check_no_gap().is_ok());
     assert_eq!([before, run(log.read(&request)).unwrap()].map(is_served), [false, true]);
+}
+
+/// Opens a replica after a crash, with the inventory and the high watermark of an earlier time.
+fn recover_listed(fixture: &Fixture, listed: ListedSegments, recovery_point: Offset) -> Log {
+    let options = OpenOptions {
+        listed: Some(listed),
+        recovery_point,
+        high_watermark: fixture.log.log_end_offset(),
+        leader_epoch: Some(LeaderEpoch(100)),
+        ..options(&fixture.config, false)
+    };
+    open(&fixture.disk, &fixture.health, options).unwrap()
+}
+
+#[test]
+fn the_inventory_refutes_a_slightly_grown_epoch_of_the_last_unflushed_batch() {
+    for is_flipped in [true, false] {
+        let fixture = filled();
+        let (file, position, offset) = batches(&fixture).pop().unwrap();
+        if is_flipped {
+            fixture.disk.flip_bit(&file, position + 15, 0).unwrap();
+        }
+        let log = recover_listed(&fixture, fixture.log.list_segments(), Offset::ZERO);
+        assert_eq!(log.log_end_offset() == offset, is_flipped);
+        assert_eq!(log.latest_epoch(), fixture.log.latest_epoch());
+    }
+}
+
+#[test]
+fn deleted_segments_excuse_only_their_own_offsets() {
+    for (compact, is_inventory_current, is_lost) in
+        (0..8).map(|bits| (bits & 1 > 0, bits & 2 > 0, bits & 4 > 0))
+    {
+        let mut fixture = Fixture::new(LogConfig { compact, retention_ms: Some(1000), ..small() });
+        for timestamp_ms in [1, 1, NOW_MS, NOW_MS, NOW_MS] {
+            fixture.append(Records::plain(&[timestamp_ms; 2]).build()).unwrap();
+            run(fixture.log.roll(NOW_MS)).unwrap();
+        }
+        run(fixture.log.flush(Offset(10), NOW_MS)).unwrap();
+        let outdated = fixture.log.list_segments();
+        assert_eq!(run(fixture.log.apply_retention(Offset(10), NOW_MS)).unwrap(), 2);
+        if is_lost {
+            run(fixture.disk.remove_file(&path("00000000000000000004.log"))).unwrap();
+        }
+        let listed = if is_inventory_current { fixture.log.list_segments() } else { outdated };
+        let log = recover_listed(&fixture, listed, Offset(10));
+        let expected = Vec::from_iter(is_lost.then_some(Offset(4)..Offset(6)));
+        assert_eq!(log.missing(), expected, "{compact} {is_inventory_current}");
+        assert_eq!(log.log_start_offset(), Offset(4));
+    }
+}
+
+#[test]
+fn cleaned_segments_excuse_only_their_own_offsets() {
+    for (is_inventory_current, lost) in
+        [(false, None), (true, None), (false, Some(6)), (true, Some(6)), (true, Some(4))]
+    {
+        let mut fixture = Fixture::new(LogConfig { compact: true, ..small() });
+        // All batches have the same keys, so a cleaning leaves only the last one that it reaches.
+        for _ in 0..4 {
+            fixture.append(Records::plain(&[NOW_MS; 2]).build()).unwrap();
+            run(fixture.log.roll(NOW_MS)).unwrap();
+        }
+        run(fixture.log.flush(Offset(8), NOW_MS)).unwrap();
+        let outdated = fixture.log.list_segments();
+        let map = MapLimits { bytes_max: 2400, load_factor: 1.0 };
+        let settings = CleanerSettings { map, io_buffer_bytes: 100, segment_bytes_max: 1 };
+        let range = fixture.log.compaction_summary(Offset(6)).cleaning_range(0, NOW_MS);
+        let mut cleaner = Cleaner::new(settings, KeyHasher::new([9; 16]));
+        run(cleaner.clean(&fixture.log, range, &Unhurried, NOW_MS)).unwrap();
+        if let Some(offset) = lost {
+            run(fixture.disk.remove_file(&path(&format!("{offset:020}.log")))).unwrap();
+        }
+        let listed = if is_inventory_current { fixture.log.list_segments() } else { outdated };
+        let log = recover_listed(&fixture, listed, Offset(8));
+        let ends = Vec::from_iter(log.missing().iter().map(|it| it.end.0));
+        assert_eq!(ends, Vec::from_iter(lost.map(|it| it + 2)), "{is_inventory_current}");
+    }
+}
+
+#[test]
+fn an_unflushed_first_batch_of_a_leader_epoch_that_has_decayed_keeps_its_epoch() {
+    let mut fixture = Fixture::new(LogConfig::default());
+    for epoch in [0, 0, 1, 2, 2] {
+        fixture.leader_epoch = LeaderEpoch(epoch);
+        fixture.append(Records::plain(&[NOW_MS]).build()).unwrap();
+    }
+    let intact = fixture.read_from(Offset::ZERO, 1000);
+    for (file, position, _) in &batches(&fixture)[2..4] {
+        fixture.disk.flip_bit(file, position + 16, 2).unwrap();
+    }
+    let log = recover_listed(&fixture, fixture.log.list_segments(), Offset::ZERO);
+    assert_eq!(log.leader_epochs(), fixture.log.leader_epochs());
+    repair_all(&log, &intact);
 }

@@ -3,14 +3,8 @@
 use super::throttling::without_one;
 use super::*;
 use protocol::compression::Compressor;
-use protocol::generated::alter_partition_reassignments_request::{
-    ReassignablePartition, ReassignableTopic,
-};
 use protocol::generated::delete_topics_request::DeleteTopicState;
-use protocol::generated::{
-    AlterPartitionReassignmentsRequest, DeleteTopicsRequest, DeleteTopicsResponse,
-    UnregisterBrokerRequest,
-};
+use protocol::generated::{DeleteTopicsRequest, DeleteTopicsResponse, UnregisterBrokerRequest};
 use protocol::records::{
     BatchBuilder, EndTransactionMarker, NewRecord, ProducerFields, TransactionResult,
 };
@@ -40,7 +34,11 @@ async fn append_keyed(node: &Node, key: &str, value: &str) -> Offset {
 }
 
 /// Appends a record with a key; without a value it is a tombstone.
-async fn append_record(node: &Node, key: &str, value: Option<&str>) -> Offset {
+pub(in crate::node::tests) async fn append_record(
+    node: &Node,
+    key: &str,
+    value: Option<&str>,
+) -> Offset {
     append_from(node, BatchTemplate::new(0), key, value).await
 }
 
@@ -242,14 +240,22 @@ async fn a_deleted_key_does_not_come_back_with_a_log_that_was_last_written_days_
 }
 
 /// Appends a record in a transaction of producer 7.
-async fn append_in_transaction(node: &Node, key: &str, base_sequence: i32) {
+pub(in crate::node::tests) async fn append_in_transaction(
+    node: &Node,
+    key: &str,
+    base_sequence: i32,
+) {
     let producer = Some(ProducerFields { id: 7, epoch: 0, base_sequence });
     let template = BatchTemplate { producer, transactional: true, ..BatchTemplate::new(0) };
     append_from(node, template, key, Some("value")).await;
 }
 
 /// Appends a marker of producer 7. Its coordinator epoch is `name`, by which [`has`] finds it.
-async fn end_transaction(node: &Node, result: TransactionResult, name: [u8; 4]) {
+pub(in crate::node::tests) async fn end_transaction(
+    node: &Node,
+    result: TransactionResult,
+    name: [u8; 4],
+) {
     let marker = EndTransactionMarker { result, coordinator_epoch: i32::from_be_bytes(name) };
     let mut batch = marker.batch(&BatchTemplate::new(0), 7, 0, NOON_MS).unwrap();
     let append = ProduceAppend {
@@ -315,14 +321,7 @@ async fn a_broker_is_emptied_and_unregistered() {
     append(&cluster.brokers[cluster.leader()], "a", Acks::All).await.unwrap();
     let (leader, _) = cluster.registered();
     let others: Vec<i32> = (1..=3).filter(|id| *id != leader).collect();
-    let partition = ReassignablePartition { partition_index: 0, replicas: Some(others.clone()) };
-    let move_away = AlterPartitionReassignmentsRequest {
-        timeout_ms: 1000,
-        topics: vec![ReassignableTopic { name: "t".into(), partitions: vec![partition] }],
-        ..AlterPartitionReassignmentsRequest::default()
-    };
-    let controller = &cluster.controller.context.controller;
-    controller.ask(&move_away, 0).await.unwrap();
+    assert_eq!(cluster.reassign(&others).await, ErrorCode::NONE);
     cluster.until("another broker leads", |cluster| cluster.registered().0 != leader).await;
     cluster.until_in_sync(&others).await;
     let is_leader = |node: &Node| node.context.identity.node_id == leader;
@@ -378,8 +377,8 @@ async fn a_topic_that_is_recreated_while_a_broker_loads_its_logs_gets_all_replic
     cluster.stop().await;
 }
 
-#[tokio::test(start_paused = true)]
-async fn a_key_returns_when_the_value_that_has_replaced_it_is_truncated() {
+/// Broker 1 is stopped. Its cleaner has replaced a value by a record that the leader lacks.
+async fn with_a_diverged_cleaned_log() -> Cluster {
     let mut cluster = Cluster::start("log.cleaner.backoff.ms=1000").await;
     for (key, value) in [("cleanup.policy", "compact"), ("unclean.leader.election.enable", "true")]
     {
@@ -399,9 +398,33 @@ async fn a_key_returns_when_the_value_that_has_replaced_it_is_truncated() {
         cluster.brokers.push(cluster.machines.start(id, "").await.unwrap());
     }
     cluster.until_in_sync(&[2, 3]).await;
+    cluster
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_key_returns_when_the_value_that_has_replaced_it_is_truncated() {
+    let mut cluster = with_a_diverged_cleaned_log().await;
     cluster.complete(1, "").await;
     pass(10 * SECOND).await;
     let saved = replica(&cluster.brokers[2]).unwrap().log().saved_records().await.unwrap();
     assert_eq!(Vec::from_iter(saved.iter().map(|it| it.first_offset)), [Some(Offset(2))]);
+    cluster.stop().await;
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_key_returns_although_the_disk_fails_between_the_truncation_and_the_discarding() {
+    let mut cluster = with_a_diverged_cleaned_log().await;
+    cluster.machines.disk(1).order_fault(Fault {
+        operation: Operation::Rename,
+        path_suffix: "t-0/00000000000000000000.log".to_owned(),
+        successes_before: 0,
+        kind: DiskErrorKind::Failed,
+    });
+    let failing = cluster.machines.start(1, "").await;
+    pass(10 * SECOND).await;
+    if let Ok(node) = failing {
+        node.stop().await;
+    }
+    cluster.complete(1, "").await;
     cluster.stop().await;
 }

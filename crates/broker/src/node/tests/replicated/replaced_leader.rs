@@ -1,8 +1,8 @@
 //! A leader is replaced while a producer without idempotence waits for its acknowledgement.
 
 use super::*;
+use protocol::generated::ProduceRequest;
 use protocol::generated::produce_request::{PartitionProduceData, TopicProduceData};
-use protocol::generated::{ElectLeadersRequest, ProduceRequest};
 
 /// Isolates the leader during a request, and lets it return when its successor has a record.
 /// Returns the error code of the request, and the offset of that record.
@@ -72,9 +72,7 @@ async fn planned_leadership_changes_interrupt_no_batch_that_the_followers_have()
     cluster.brokers.push(cluster.machines.start(preferred, "").await.unwrap());
     cluster.until_in_sync(&[1, 2, 3]).await;
     append(&cluster.brokers[cluster.leader()], "between", Acks::All).await.unwrap();
-    let request =
-        ElectLeadersRequest { election_type: 0, topic_partitions: None, timeout_ms: 1000 };
-    let election = cluster.controller.context.controller.ask(&request, 2);
+    let election = cluster.elect_preferred();
     let error = produce_during(&cluster.machines, cluster.registered().0, election).await;
     assert_eq!((error, cluster.registered().0), (ErrorCode::NONE, preferred));
 }
@@ -88,4 +86,37 @@ async fn a_batch_that_the_next_leader_commits_is_acknowledged() {
 async fn a_batch_that_the_next_leader_lacks_is_rejected() {
     let rejected = ErrorCode::NOT_LEADER_OR_FOLLOWER;
     assert_eq!(produce_during_failover(false).await, (rejected, Offset(1)));
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_leader_that_is_reassigned_or_abdicates_learns_the_outcome_from_the_other_replicas() {
+    for (is_reassigned, is_replicated) in
+        [(true, true), (true, false), (false, true), (false, false)]
+    {
+        let cluster = Cluster::led_by_broker_1().await;
+        append(&cluster.brokers[0], "before", Acks::All).await.unwrap();
+        let client = cluster.machines.connect(1).await;
+        pass(SECOND / 10).await;
+        let network = &cluster.machines.network;
+        // The followers get the batch with their pending fetches, and cannot acknowledge it.
+        [2, 3].into_iter().for_each(|id| network.hold(address(id), address(1)));
+        if !is_replicated {
+            append(&cluster.brokers[0], "ends the pending fetches", Acks::Leader).await.unwrap();
+            pass(SECOND / 10).await;
+        }
+        let change = async {
+            pass(SECOND / 100).await;
+            match is_reassigned {
+                true => assert_eq!(cluster.reassign(&[2, 3]).await, ErrorCode::NONE),
+                false => assert!(replica(&cluster.brokers[0]).unwrap().leave_damaged()),
+            }
+            cluster.until("another broker leads", |cluster| cluster.registered().0 != 1).await;
+            [2, 3].into_iter().for_each(|id| network.release(address(id), address(1)));
+        };
+        let begin = Instant::now();
+        let (error, ()) = tokio::join!(produce(&client), change);
+        assert_eq!(error == ErrorCode::NONE, is_replicated, "{is_reassigned}: {error}");
+        assert!(begin.elapsed() < 2 * SECOND, "{:?}", begin.elapsed());
+        cluster.stop().await;
+    }
 }

@@ -1,0 +1,104 @@
+//! Discards a log that is truncated into its cleaned part: the truncated records have replaced
+//! earlier values of their keys, so no prefix of the log is complete.
+//!
+//! Invariant: an empty marker file is durable from before the first change until the log is empty.
+//! A start that finds it finishes the operation. Apache Kafka ignores the file.
+
+use std::fmt;
+use std::path::PathBuf;
+
+use protocol::ids::{LeaderEpoch, Offset};
+
+use super::{Log, LogError};
+use crate::disk::{self, OpenMode};
+
+const PREFIX: &str = "klamm-discard.";
+
+/// The name of the marker: `klamm-discard.{offset}.{epoch}`.
+#[derive(Debug, Clone, Copy)]
+pub(super) struct DiscardMarker {
+    /// The offset from which the leader lacks the records.
+    offset: Offset,
+    /// A log with a later epoch was continued by another program, so the marker is stale.
+    latest_epoch: LeaderEpoch,
+}
+
+impl Log {
+    /// Saves the records from `offset` on as committed and the others as replaced, and empties the
+    /// log. Returns the directory of the former, if there are any.
+    ///
+    /// # Errors
+    /// When the disk fails, or has no space to save the committed records. Without space the log is
+    /// unchanged.
+    pub async fn truncate_and_discard(
+        &self,
+        offset: Offset,
+        now_ms: i64,
+    ) -> Result<Option<PathBuf>, LogError> {
+        let marker = DiscardMarker { offset, latest_epoch: self.epoch_for_marker() };
+        let created = self.disk.open(&self.path_of(marker), OpenMode::WriteOrCreate).await;
+        created.map_err(|error| self.disk_failed(error))?;
+        self.sync_directory().await?;
+        let end = self.log_end_offset();
+        let saved = self.discard(marker, now_ms).await;
+        if saved.as_ref().is_err_and(LogError::is_disk_full) && self.log_end_offset() == end {
+            self.remove_marker(marker).await?;
+        }
+        saved
+    }
+
+    /// Called when the log is opened.
+    pub(super) async fn resume_discard(
+        &self,
+        marker: DiscardMarker,
+        now_ms: i64,
+    ) -> Result<(), LogError> {
+        let is_stale = self.epoch_for_marker() > marker.latest_epoch;
+        protocol::mutant!(a_crash_leaves_a_truncated_cleaned_log: is_stale = true);
+        match is_stale {
+            true => self.remove_marker(marker).await,
+            false => self.discard(marker, now_ms).await.map(drop),
+        }
+    }
+
+    async fn discard(
+        &self,
+        marker: DiscardMarker,
+        now_ms: i64,
+    ) -> Result<Option<PathBuf>, LogError> {
+        let start = self.log_start_offset();
+        let saved = self.truncate_and_save(marker.offset, true, now_ms).await?;
+        self.save_and_start_at(start, now_ms).await?;
+        self.remove_marker(marker).await?;
+        Ok(saved)
+    }
+
+    async fn remove_marker(&self, marker: DiscardMarker) -> Result<(), LogError> {
+        let removed = disk::remove_if_there(self.disk.as_ref(), &self.path_of(marker)).await;
+        removed.map_err(|error| self.disk_failed(error))?;
+        self.sync_directory().await
+    }
+
+    fn epoch_for_marker(&self) -> LeaderEpoch {
+        self.latest_epoch().map_or(LeaderEpoch::NONE, |(epoch, _)| epoch)
+    }
+
+    fn path_of(&self, marker: DiscardMarker) -> PathBuf {
+        self.directory().join(marker.to_string())
+    }
+}
+
+impl DiscardMarker {
+    pub(super) fn parse(name: &str) -> Option<Self> {
+        let (offset, epoch) = name.strip_prefix(PREFIX)?.split_once('.')?;
+        let (offset, epoch) = (offset.parse().ok()?, epoch.parse().ok()?);
+        let marker = Self { offset: Offset(offset), latest_epoch: LeaderEpoch(epoch) };
+        (offset >= 0 && marker.to_string() == name).then_some(marker)
+    }
+}
+
+impl fmt::Display for DiscardMarker {
+    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(formatter, "{PREFIX}{}.{}", self.offset, self.latest_epoch)
+    }
+}
