@@ -101,9 +101,9 @@ impl BrokerPeers {
     }
 }
 
-/// A Fetch that any replica serves up to its high watermark (KIP-392). The replica id is Kafka's for
-/// debugging, so the fetch is not mistaken for that of a follower. Kafka authorises it as Read on the
-/// topic; Klamm also accepts ClusterAction.
+/// A Fetch that any replica serves up to its high watermark (KIP-392). The replica id is Kafka's
+/// for debugging, so the fetch is not mistaken for that of a follower. Kafka authorises it as Read
+/// on the topic; Klamm also accepts ClusterAction.
 pub(crate) fn debugging_fetch(topic: FetchTopic<'_>, version: i16) -> FetchRequest<'_> {
     let mut request = FetchRequest { topics: vec![topic], ..FetchRequest::default() };
     if version >= FIRST_WITH_REPLICA_STATE {

@@ -304,7 +304,8 @@ impl Quorum {
             self.replica.lock().raft.forget_before(kept.offset);
         }
         log.delete_due(now_ms).await?;
-        for saved in log.saved_records().await? {
+        let saved = if log.has_saved_records() { log.saved_records().await? } else { Vec::new() };
+        for saved in saved {
             if saved.name.saved_ms < now_ms - UNCONFIRMED_RETENTION_MS {
                 log.remove_saved_records(saved.name).await?;
             }

@@ -156,7 +156,8 @@ impl Controller<'_> {
         let is_damaged =
             |id: &i32| self.damage.is_some_and(|it| it.contains((topic.id, index), *id));
         let may_have_copy = |id: &&i32| {
-            !partition.adding_replicas.contains(id) && self.image().cluster().broker(**id).is_some()
+            (!partition.adding_replicas.contains(id) || partition.complete_replicas().contains(id))
+                && self.image().cluster().broker(**id).is_some()
         };
         let mut removed = partition.replicas.iter().filter(|id| !target.contains(id));
         match removed.find(may_have_copy).filter(|_| target.iter().all(is_damaged)) {
@@ -166,7 +167,8 @@ impl Controller<'_> {
                 format!(
                     "The replicas {target:?} of {}:{index} have corrupt or missing records, and \
                      broker {id} may have the only intact copy. Wait for the repair, which `klamm \
-                     cluster health` shows, or keep another replica.",
+                     cluster health` shows, or keep another replica. If no copy is left, use \
+                     `klamm delete-records`, or unregister a broker that will not return.",
                     topic.name
                 ),
             )),
@@ -224,6 +226,7 @@ impl Controller<'_> {
                  require an unclean leader election."
             ));
         }
+        self.check_keeps_intact_copy(topic, index, partition, &cancelled.replicas)?;
         let minimum = elections.min_insync_replicas;
         let complete = partition.complete_replicas();
         if !keeps_enough(&complete, &cancelled.isr, &cancelled.replicas, minimum) {

@@ -29,8 +29,8 @@ const KEY_COUNT_MAX: usize = if cfg!(test) { 1 } else { 2_000_000 };
 pub struct AuditScope {
     /// The offsets of the copy.
     pub offsets: Range<Offset>,
-    /// The end of the damage. If the copy ends earlier, later copies follow, and their audits compare
-    /// the keys that they have.
+    /// The end of the damage. If the copy ends earlier, later copies follow, and their audits
+    /// compare the keys that they have.
     pub damage_end: Offset,
     /// From the local log start offset to the last stable offset; covers all that the local cleaner
     /// has seen.
@@ -66,7 +66,8 @@ pub struct RepairAudit<'a> {
     aborted: BTreeMap<(i64, Offset), Offset>,
     /// The producers whose marker is still to come.
     open_producers: BTreeSet<i64>,
-    /// The hashes of the keys to compare, and whether each has a value at the source.
+    /// The hashes of the keys to compare, and whether the source's last record of each has a value
+    /// or is still to be copied.
     keys: BTreeMap<u64, bool>,
     refusal: Option<CopyRefusal>,
     decompressor: Decompressor,
@@ -159,7 +160,9 @@ impl<'a> RepairAudit<'a> {
                 Some(_) => self.check_aborted(header),
                 None if header.attributes.is_control() => {}
                 None if self.pending.contains(&last(header)) => {
-                    self.note_records(&batch, |keys, key, _| _ = keys.remove(&key));
+                    self.note_records(&batch, |keys, key, _| {
+                        keys.entry(key).and_modify(|at_source| *at_source = true);
+                    });
                 }
                 None => self.note_records(&batch, |keys, key, has_value| {
                     keys.entry(key).and_modify(|at_source| *at_source = has_value);

@@ -136,6 +136,8 @@ fn every_key_is_compared_although_they_do_not_fit_into_one_pass() {
 fn a_part_of_a_copy_may_have_a_key_that_a_later_part_deletes() {
     assert_eq!(audit("abAz", "??!", "abAz"), Ok(()));
     assert_eq!(audit(".bc.z", "??!", "abcAz"), Err(CopyRefusal::RevivesKey));
+    // The later part may be compacted before it is copied.
+    assert_eq!(audit("...z", "?!", "aaAz"), Err(CopyRefusal::RevivesKey));
 }
 
 #[test]

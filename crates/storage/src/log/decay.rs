@@ -21,8 +21,8 @@ const LOST_BYTES_MIN: usize = BatchHeader::SIZE;
 
 impl Loaded {
     /// The offset of the next intact batch, if the corrupt bytes at the end of the segment are to
-    /// be repaired. They start at `offset`. Notes the leader epochs that begin in them, by which the
-    /// repair checks its copy.
+    /// be repaired. They start at `offset`. Notes the leader epochs that begin in them, by which
+    /// the repair checks its copy.
     pub(super) async fn pass_decay(
         &mut self,
         segment: &Segment,

@@ -14,11 +14,13 @@ use crate::disk::{self, OpenMode};
 
 const PREFIX: &str = "klamm-discard.";
 
-/// The name of the marker: `klamm-discard.{offset}.{epoch}`.
+/// The name of the marker: `klamm-discard.{offset}.{end}.{epoch}`.
 #[derive(Debug, Clone, Copy)]
 pub(super) struct DiscardMarker {
     /// The offset from which the leader lacks the records.
     offset: Offset,
+    /// The log end offset before the truncation.
+    end: Offset,
     /// A log with a later epoch was continued by another program, so the marker is stale.
     latest_epoch: LeaderEpoch,
 }
@@ -35,13 +37,16 @@ impl Log {
         offset: Offset,
         now_ms: i64,
     ) -> Result<Option<PathBuf>, LogError> {
-        let marker = DiscardMarker { offset, latest_epoch: self.epoch_for_marker() };
+        let marker = DiscardMarker {
+            offset,
+            end: self.log_end_offset(),
+            latest_epoch: self.epoch_for_marker(),
+        };
         let created = self.disk.open(&self.path_of(marker), OpenMode::WriteOrCreate).await;
         created.map_err(|error| self.disk_failed(error))?;
         self.sync_directory().await?;
-        let end = self.log_end_offset();
         let saved = self.discard(marker, now_ms).await;
-        if saved.as_ref().is_err_and(LogError::is_disk_full) && self.log_end_offset() == end {
+        if self.was_refused(marker, &saved) {
             self.remove_marker(marker).await?;
         }
         saved
@@ -55,10 +60,18 @@ impl Log {
     ) -> Result<(), LogError> {
         let is_stale = self.epoch_for_marker() > marker.latest_epoch;
         protocol::mutant!(a_crash_leaves_a_truncated_cleaned_log: is_stale = true);
-        match is_stale {
-            true => self.remove_marker(marker).await,
-            false => self.discard(marker, now_ms).await.map(drop),
+        if !is_stale {
+            let saved = self.discard(marker, now_ms).await;
+            if !self.was_refused(marker, &saved) {
+                return saved.map(drop);
+            }
         }
+        self.remove_marker(marker).await
+    }
+
+    /// Whether a full disk has left the log as it was before the marker.
+    fn was_refused<T>(&self, marker: DiscardMarker, result: &Result<T, LogError>) -> bool {
+        result.as_ref().is_err_and(LogError::is_disk_full) && self.log_end_offset() == marker.end
     }
 
     async fn discard(
@@ -68,7 +81,7 @@ impl Log {
     ) -> Result<Option<PathBuf>, LogError> {
         let start = self.log_start_offset();
         let saved = self.truncate_and_save(marker.offset, true, now_ms).await?;
-        self.save_and_start_at(start, now_ms).await?;
+        self.start_at(start, true, now_ms).await?;
         self.remove_marker(marker).await?;
         Ok(saved)
     }
@@ -90,15 +103,18 @@ impl Log {
 
 impl DiscardMarker {
     pub(super) fn parse(name: &str) -> Option<Self> {
-        let (offset, epoch) = name.strip_prefix(PREFIX)?.split_once('.')?;
-        let (offset, epoch) = (offset.parse().ok()?, epoch.parse().ok()?);
-        let marker = Self { offset: Offset(offset), latest_epoch: LeaderEpoch(epoch) };
-        (offset >= 0 && marker.to_string() == name).then_some(marker)
+        let mut fields = name.strip_prefix(PREFIX)?.split('.');
+        let marker = Self {
+            offset: Offset(fields.next()?.parse().ok()?),
+            end: Offset(fields.next()?.parse().ok()?),
+            latest_epoch: LeaderEpoch(fields.next()?.parse().ok()?),
+        };
+        (marker.offset >= Offset::ZERO && marker.to_string() == name).then_some(marker)
     }
 }
 
 impl fmt::Display for DiscardMarker {
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(formatter, "{PREFIX}{}.{}", self.offset, self.latest_epoch)
+        write!(formatter, "{PREFIX}{}.{}.{}", self.offset, self.end, self.latest_epoch)
     }
 }

@@ -169,8 +169,8 @@ impl Log {
 
 impl Loader<'_> {
     async fn open(&self, options: &mut OpenOptions) -> Result<Opened, LoadError> {
-        let mut listing =
-            Listing::tidy(self.disk, &self.directory, options.listed.as_mut()).await?;
+        let listed = options.listed.as_mut().filter(|_| options.leader_epoch.is_some());
+        let mut listing = Listing::tidy(self.disk, &self.directory, listed).await?;
         listing.expect_listed(options);
         let mut loaded = self.load_segments(&listing, options).await?;
         let first = loaded.segments[0].base_offset();

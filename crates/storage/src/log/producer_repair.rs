@@ -48,7 +48,15 @@ struct Unpaced;
 
 impl<'a> ProducerRepair<'a> {
     pub(super) async fn begin(log: &'a Log, view: &'a SegmentView, now_ms: i64) -> Self {
-        let base_offset = view.segment.base_offset();
+        Self::begin_at(log, view, view.segment.base_offset(), now_ms).await
+    }
+
+    async fn begin_at(
+        log: &'a Log,
+        view: &'a SegmentView,
+        base_offset: Offset,
+        now_ms: i64,
+    ) -> Self {
         let snapshot = log.stored_snapshot(base_offset).await;
         let has_start = snapshot.is_some() || base_offset == log.first_base_offset();
         protocol::mutant!(repairs_keep_the_producer_state: has_start = false);
@@ -66,23 +74,27 @@ impl<'a> ProducerRepair<'a> {
     }
 
     /// Rebuilds the aborted transactions of a new segment that has or follows gaps, as a recovery
-    /// would. Returns the offset up to which they are rebuilt. Corrects nothing else, but adds the
-    /// segment's snapshot if it has none: the repair of the next part of a gap starts there.
+    /// would. Returns the offset up to which they are rebuilt. Corrects nothing else.
     pub(super) async fn index_across_gaps(
         mut self,
         new: &Segment,
         pace: &dyn Pace,
     ) -> Result<Offset, ScrubError> {
-        self.passes_gaps = true;
-        let end = self.replay_new(new, pace).await?;
-        let is_first =
-            |it: &Correction| matches!(it, Correction::Snapshot(at, _) if *at == new.base_offset());
-        if let Some(snapshot) = self.corrections.into_iter().find(is_first)
-            && self.log.stored_snapshot(new.base_offset()).await.is_none()
-        {
-            snapshot.save(self.log).await?;
+        let (log, view) = (self.log, self.view);
+        let mut earlier = log.lock().segments.to_vec();
+        earlier.retain(|segment| segment.base_offset() < view.segment.base_offset());
+        // The previous part of a gap may have no snapshot, so start at the nearest one.
+        let mut first = earlier.len();
+        while self.next.is_none() && first > 0 {
+            first -= 1;
+            self =
+                Self::begin_at(log, view, earlier[first].base_offset(), self.replay.now_ms).await;
         }
-        Ok(end)
+        self.passes_gaps = true;
+        for segment in &earlier[first..] {
+            self.replay_segment(segment, pace).await?;
+        }
+        self.replay_new(new, pace).await
     }
 
     /// Replays the new segment, which replaces or follows the damaged segment, and corrects its

@@ -227,7 +227,14 @@ impl Log {
     async fn delete(&self, directory: &Path, deletion: &Deletion) -> Result<(), LogError> {
         let path = directory.join(deletion.name.to_string());
         let removed = disk::remove_if_there(self.disk.as_ref(), &path).await;
-        removed.map_err(|error| self.disk_failed(error))
+        removed.map_err(|error| self.disk_failed(error))?;
+        let state = self.lock();
+        let found =
+            state.segments.binary_search_by_key(&deletion.name.offset, |it| it.base_offset());
+        if let (Ok(index), LogFileKind::Records) = (found, deletion.name.kind) {
+            state.segments[index].forget_replaced();
+        }
+        Ok(())
     }
 
     /// Gives the files of segments that are not part of the log any more their last names, in the

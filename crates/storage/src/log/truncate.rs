@@ -91,9 +91,7 @@ impl Log {
         offset: Offset,
         now_ms: i64,
     ) -> Result<(), LogError> {
-        let mut flushed = self.flushing.lock().await;
-        let mut writer = self.lock_writer().await?;
-        self.start_over(&mut writer, &mut flushed, offset, now_ms).await
+        self.start_at(offset, false, now_ms).await
     }
 
     /// As [`Self::truncate_fully_and_start_at`], but saves the segments first, unless an earlier
@@ -102,13 +100,23 @@ impl Log {
     /// # Errors
     /// When the disk fails.
     pub async fn save_and_start_at(&self, offset: Offset, now_ms: i64) -> Result<(), LogError> {
+        let saved = self.saved_records().await.map_err(|error| self.disk_failed(error))?;
+        let is_saved = saved.iter().any(|saved| saved.name.kind == SavedKind::Replaced);
+        protocol::mutant!(replaced_logs_are_deleted: is_saved = true);
+        self.start_at(offset, !is_saved, now_ms).await
+    }
+
+    /// Empties the log, after saving its segments as replaced if `save` is set and there is space.
+    pub(super) async fn start_at(
+        &self,
+        offset: Offset,
+        save: bool,
+        now_ms: i64,
+    ) -> Result<(), LogError> {
         let mut flushed = self.flushing.lock().await;
         let mut writer = self.lock_writer().await?;
-        let name = SavedName { kind: SavedKind::Replaced, saved_ms: now_ms };
-        let saved = self.saved_records().await.map_err(|error| self.disk_failed(error))?;
-        let is_saved = saved.iter().any(|saved| saved.name.kind == name.kind);
-        protocol::mutant!(replaced_logs_are_deleted: is_saved = true);
-        if !is_saved {
+        if save {
+            let name = SavedName { kind: SavedKind::Replaced, saved_ms: now_ms };
             let segments = self.lock().segments.clone();
             match self.save_tail(&mut writer, &segments, None, name).await {
                 Err(error) if error.is_disk_full() => {}

@@ -184,6 +184,11 @@ impl Segment {
         self.lock().has_twin = has_twin;
     }
 
+    /// Called when the file of a segment that this one has replaced is removed.
+    pub(crate) fn forget_replaced(&self) {
+        self.lock().has_twin = false;
+    }
+
     fn note_time(&self, largest: Option<LargestTimestamp>) {
         let Some(largest) = largest else { return };
         let last = self.time_index.last();

@@ -21,7 +21,7 @@ pub(crate) struct Progress {
     pub(crate) bytes_since_entry: u64,
     /// Whether a cleaning has come across damage in it.
     pub(crate) is_uncleanable: bool,
-    /// Whether it has replaced a file of the same name and size, which may not be removed yet.
+    /// Whether it has replaced a file of the same name and size, which is not removed yet.
     pub(crate) has_twin: bool,
 }
 

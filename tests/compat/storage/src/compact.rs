@@ -93,7 +93,6 @@ async fn open(directory: &Path, now_ms: i64) -> Result<Log> {
         high_watermark: Offset::ZERO,
         listed: None,
         is_cleaned: false,
-        is_replicated: false,
         leader_epoch: None,
         clean_stop: true,
         jitter_seed: 0,

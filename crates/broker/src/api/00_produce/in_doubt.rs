@@ -14,6 +14,8 @@ use protocol::generated::fetch_request::{FetchPartition, FetchTopic};
 use protocol::ids::BrokerId;
 use protocol::mutant;
 use replica::{AppendInDoubt, AppendOutcome};
+use std::sync::Arc;
+use std::sync::atomic::Ordering;
 use std::time::Duration;
 use storage::directories::TopicIdPartition;
 use tokio::select;
@@ -26,7 +28,7 @@ const BACKOFF: Duration = Duration::from_millis(20);
 
 /// Whether the append turns out to be committed within the timeout of its request.
 pub(super) async fn is_committed(
-    broker: &Broker,
+    broker: Arc<Broker>,
     id: TopicIdPartition,
     append: AppendInDoubt,
     received_at: Instant,
@@ -35,7 +37,7 @@ pub(super) async fn is_committed(
     mutant!(early_failovers_duplicate_batches { return false });
     select! {
         biased;
-        outcome = outcome_of(broker, id, append) => outcome == AppendOutcome::Committed,
+        outcome = outcome_of(&broker, id, append) => outcome == AppendOutcome::Committed,
         () = broker.environment.timers.sleep_until(received_at + timeout.min(TIMEOUT_MAX)) => false,
     }
 }
@@ -63,6 +65,9 @@ async fn ask_successors(
     id: TopicIdPartition,
     append: AppendInDoubt,
 ) -> AppendOutcome {
+    if broker.is_stopping.load(Ordering::Relaxed) {
+        return AppendOutcome::Unknown;
+    }
     let (published, local) = (broker.metadata.current(), broker.identity.node_id);
     let (topics, cluster) = (published.image.topics(), published.image.cluster());
     let Some((topic, partition)) =

@@ -25,6 +25,7 @@ use std::time::Duration;
 use storage::directories::TopicIdPartition;
 use storage::log::Appended;
 use tokio::select;
+use tokio::task::JoinSet;
 
 const FIRST_WITH_RECORD_ERRORS: i16 = 8;
 const FIRST_WITH_LEADER_HINTS: i16 = 10;
@@ -76,13 +77,15 @@ pub(super) enum Outcome {
 
 impl Produced {
     /// Waits for all acknowledgements. Each has a deadline of its own, the same one.
-    pub(super) async fn wait(&mut self, broker: &Broker) {
+    pub(super) async fn wait(&mut self, broker: &Arc<Broker>) {
         let (connection, received_at) = (&self.context.connection, self.context.received_at);
         // From the arrival, because pipelined requests are awaited one after the other.
         let first_check = received_at + CUT_OFF_CHECK_INTERVAL;
         let mut max_wait = broker.environment.timers.sleep_until(first_check);
-        for topic in &mut self.topics {
-            for partition in &mut topic.partitions {
+        // Awaited concurrently, so that a partition without a leader does not use up the timeout.
+        let mut in_doubt: Option<JoinSet<_>> = None;
+        for (topic_place, topic) in self.topics.iter_mut().enumerate() {
+            for (place, partition) in topic.partitions.iter_mut().enumerate() {
                 let id = TopicIdPartition { topic_id: topic.id, partition: partition.index };
                 // Another broker may lead by now.
                 let is_elsewhere = || {
@@ -101,13 +104,18 @@ impl Produced {
                 };
                 if LEADERSHIP_ENDED.contains(&error) && !partition.is_idempotent {
                     let append = AppendInDoubt { leader_epoch, last_offset };
-                    // On the heap, because few requests need it.
-                    if Box::pin(is_committed(broker, id, append, received_at, self.timeout)).await {
-                        continue;
-                    }
+                    let is_committed =
+                        is_committed(Arc::clone(broker), id, append, received_at, self.timeout);
+                    in_doubt.get_or_insert_default().spawn(async move {
+                        is_committed.await.then_some((topic_place, place, appended))
+                    });
                 }
                 partition.outcome = Outcome::Unacknowledged(appended, error);
             }
+        }
+        let Some(in_doubt) = in_doubt else { return };
+        for (topic_place, place, appended) in in_doubt.join_all().await.into_iter().flatten() {
+            self.topics[topic_place].partitions[place].outcome = Outcome::Appended(appended);
         }
     }
 

@@ -19,7 +19,7 @@ use protocol::generated::{
 };
 
 pub(super) fn decide(
-    active: &mut Active,
+    active: &Active,
     request: &ControllerRequest<'_>,
 ) -> Result<Decision, ErrorCode> {
     let asked: AlterPartitionReassignmentsRequest<'_> = request.decode()?;
@@ -45,7 +45,7 @@ pub(super) fn decide(
 }
 
 fn alter(
-    active: &mut Active,
+    active: &Active,
     request: &ControllerRequest<'_>,
     asked: &AlterPartitionReassignmentsRequest<'_>,
 ) -> Result<(Vec<VersionedRecord>, Vec<ReassignmentResult>), ApiError> {
@@ -53,7 +53,6 @@ fn alter(
     if !asked.topics.is_empty() && request.is_late(asked.timeout_ms) {
         return Err(ApiError::bare(ErrorCode::REQUEST_TIMED_OUT));
     }
-    active.damage_reports.expire(active.state.reader().latest(), request.now.monotonic_ms);
     let controller = active.controller().with_damage_reports(&active.damage_reports);
     let outcome = controller.alter_partition_reassignments(asked)?;
     Ok((outcome.records, outcome.response))

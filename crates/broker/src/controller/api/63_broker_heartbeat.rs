@@ -33,6 +33,7 @@ pub(super) fn decide(
         }
     };
     active.parts.metrics.note_heartbeat(asked.broker_id, request.now.monotonic_ms);
+    active.damage_reports.expire(active.state.reader().latest(), request.now.monotonic_ms);
     let response = request.encode(&BrokerHeartbeatResponse {
         throttle_time_ms: 0,
         error_code: ErrorCode::NONE,

@@ -90,10 +90,6 @@ impl Repair<'_> {
             if damaged.missing().is_some() && CopyRefusal::confirm_gap(refusals) {
                 return Ok(Outcome::GapAccepted);
             }
-            // A replica whose copy is too large for a repair can still serve it.
-            if damaged.missing().is_some() && sources.values().any(Option::is_none) {
-                self.partition.leave_damaged();
-            }
             return Ok(Outcome::Unchanged { obstacle: describe(&sources) });
         }
         if repair.rewind_cleaner() {
@@ -179,6 +175,9 @@ impl Repair<'_> {
             if is_complete && is_missing && copy.batches().is_empty() {
                 *failure = Some(CopyRefusal::Gap(range.offsets.start).into());
             } else if is_compacted && (is_complete || copy.batches().len() >= COPIED_BYTES_MAX) {
+                if !is_complete {
+                    self.abdicate_if_missing(range);
+                }
                 copy.end_between_transactions();
                 if is_complete || !copy.batches().is_empty() {
                     copies.push((broker, copy));
@@ -267,6 +266,15 @@ impl Repair<'_> {
                 (Ok(()), Some(first_hash)) => scope.first_hash = first_hash,
                 (compared, _) => return Ok(compared.err()),
             }
+            self.abdicate_if_missing(range);
+        }
+    }
+
+    /// Called when a repair needs several audits. Consumers wait at a gap, so another replica
+    /// should lead meanwhile.
+    fn abdicate_if_missing(&self, range: &DamagedRange) {
+        if range.fault == DamageFault::Missing {
+            self.partition.leave_damaged();
         }
     }
 
