@@ -32,7 +32,9 @@ fn servers_join_and_leave_and_stale_files_undo_nothing() {
         assert_eq!(text, format!("{}\nversion={:x}", lines(&kept, "\n"), stat.mzxid.0));
         let event = watcher.receive().await.unwrap().event();
         assert_eq!(event, Some((EventType::NODE_DATA_CHANGED, CONFIG.to_owned())));
-        let stale = watcher.call(&change(&[], &[4], 0)).await.unwrap();
+        // A write that reaches a leader which is leaving loses its connection.
+        it.await_leader(&kept[..3]).await;
+        let stale = it.connect(4).await.call(&change(&[], &[4], 0)).await.unwrap();
         assert_eq!(stale.header.error, ErrorCode::BAD_VERSION);
         restart(&mut it, 5).await;
         it.servers = Some(vec![1, 2, 3]);
