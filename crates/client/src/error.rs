@@ -9,6 +9,7 @@ use protocol::ErrorCode;
 use protocol::wire::{DecodeError, EncodeError};
 
 use crate::properties::PropertyError;
+use crate::record::TopicPartition;
 
 /// The result of a call.
 pub type Result<T, E = Error> = std::result::Result<T, E>;
@@ -28,6 +29,8 @@ pub struct Error {
     severity: Severity,
     message: Arc<str>,
     property: Option<Arc<PropertyError>>,
+    /// The partition that cannot be read, and the position in it.
+    place: Option<Arc<(TopicPartition, Option<i64>)>>,
     may_need_login: bool,
     lacks_credentials: bool,
 }
@@ -82,6 +85,7 @@ impl Error {
             severity,
             message,
             property: None,
+            place: None,
             may_need_login: false,
             lacks_credentials: false,
         }
@@ -122,6 +126,20 @@ impl Error {
     /// The message, as it is displayed.
     pub fn message(&self) -> &str {
         &self.message
+    }
+
+    /// The partition that a consumer cannot read, if that is the cause.
+    pub fn partition(&self) -> Option<&TopicPartition> {
+        self.place.as_deref().map(|(partition, _)| partition)
+    }
+
+    /// The consumer's position in [`Self::partition`], if it has one.
+    pub fn offset(&self) -> Option<i64> {
+        self.place.as_ref()?.1
+    }
+
+    pub(crate) fn at(self, partition: &TopicPartition, offset: Option<i64>) -> Self {
+        Self { place: Some(Arc::new((partition.clone(), offset))), ..self }
     }
 
     /// The rejected property, if that is the cause.

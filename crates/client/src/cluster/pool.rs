@@ -202,10 +202,13 @@ impl Dialer {
 
     fn report_unreachable(&self, address: &Address, error: &Error) {
         let mut state = lock(&self.state);
-        let listener = state.listener.clone();
-        if let Some(listener) = listener.filter(|_| state.unreachable.insert(address.clone())) {
-            drop(state);
-            listener(address, error);
+        let (listener, is_new) =
+            (state.listener.clone(), state.unreachable.insert(address.clone()));
+        drop(state);
+        match listener {
+            _ if !is_new => {}
+            Some(listener) => listener(address, error),
+            None => tracing::warn!("Cannot reach {address}: {error}"),
         }
     }
 }

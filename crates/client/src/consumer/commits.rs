@@ -113,9 +113,10 @@ impl Consumer {
         if group.settings.commit_interval.is_none_or(|it| now - group.committed_at < it) {
             return;
         }
-        let previous = group.auto_commit.as_mut();
-        if previous.is_some_and(|it| it.try_recv() == Err(TryRecvError::Empty)) {
-            return;
+        match group.auto_commit.as_mut().map(|previous| previous.try_recv()) {
+            Some(Err(TryRecvError::Empty)) => return,
+            Some(Ok(outcome)) => group.warn_of_failed_commit(&outcome),
+            _ => {}
         }
         let (positions, owned) = (self.positions(), self.owned());
         if let Some(group) = self.group.as_mut().filter(|_| !positions.is_empty()) {

@@ -5,8 +5,10 @@
 use std::collections::BTreeMap;
 use std::pin::Pin;
 
+use protocol::Uuid;
+
 use super::committer::{Committer, Owned};
-use super::partitions::{SeekTo, not_assigned};
+use super::partitions::{SeekTo, not_assigned, validated_start};
 use crate::error::Result;
 use crate::group::{Offsets, Partitions};
 use crate::reader::Start;
@@ -76,7 +78,7 @@ pub struct Rebalance {
     pub(super) positions: Offsets,
     pub(super) committer: Committer,
     /// Applied when the callback returns.
-    pub(super) seeks: Vec<(TopicPartition, Start)>,
+    pub(super) seeks: Vec<(TopicPartition, Start, Option<Uuid>)>,
     pub(super) pauses: Vec<TopicPartition>,
 }
 
@@ -123,7 +125,21 @@ impl Rebalance {
     /// # Errors
     /// If the partition is not assigned, or the target is negative.
     pub fn seek(&mut self, partition: &TopicPartition, to: SeekTo) -> Result<()> {
-        self.seeks.push((self.assigned(partition)?, to.start()?));
+        self.seeks.push((self.assigned(partition)?, to.start()?, None));
+        Ok(())
+    }
+
+    /// As [`Consumer::seek_validated`](super::Consumer::seek_validated), when the callback returns.
+    ///
+    /// # Errors
+    /// As [`Self::seek`].
+    pub fn seek_validated(
+        &mut self,
+        partition: &TopicPartition,
+        to: &OffsetAndMetadata,
+        topic_id: Option<Uuid>,
+    ) -> Result<()> {
+        self.seeks.push((self.assigned(partition)?, validated_start(to)?, topic_id));
         Ok(())
     }
 

@@ -6,6 +6,7 @@ use std::collections::BTreeMap;
 use std::future::poll_fn;
 use std::task::Poll;
 
+use protocol::Uuid;
 use tokio::time::{Instant, timeout};
 
 use super::{Consumer, OffsetReset, timed_out};
@@ -68,6 +69,42 @@ impl Consumer {
         self.check_assigned(partition)?;
         self.reader.positions.seek(partition, to.start()?, Instant::now());
         Ok(())
+    }
+
+    /// Moves to a stored position, and verifies that it still belongs to the partition's log. By
+    /// its leader epoch, a truncated log is continued where it diverges (KIP-320). By `topic_id`, a
+    /// recreated topic is read according to `auto.offset.reset`. Both are logged, and are errors of
+    /// a poll with `auto.offset.reset=none`.
+    ///
+    /// # Errors
+    /// As [`Self::seek`].
+    ///
+    /// # Examples
+    /// ```no_run
+    /// # fn example(consumer: &mut klamm_client::Consumer) -> klamm_client::Result<()> {
+    /// for (partition, position) in consumer.positions() {
+    ///     let topic_id = consumer.topic_id(&partition);
+    ///     // Usually both are stored with the results, and used after a restart.
+    ///     consumer.seek_validated(&partition, &position, topic_id)?;
+    /// }
+    /// # Ok(()) }
+    /// ```
+    pub fn seek_validated(
+        &mut self,
+        partition: &TopicPartition,
+        to: &OffsetAndMetadata,
+        topic_id: Option<Uuid>,
+    ) -> Result<()> {
+        self.check_assigned(partition)?;
+        self.reader.positions.seek(partition, validated_start(to)?, Instant::now());
+        self.reader.positions.set_topic_id(partition, topic_id.unwrap_or_default());
+        Ok(())
+    }
+
+    /// The id of the topic that a partition's position and latest records belong to. None before
+    /// its first fetch, or if the broker reports no ids. [`Self::seek_validated`] has an example.
+    pub fn topic_id(&self, partition: &TopicPartition) -> Option<Uuid> {
+        self.reader.positions.topic_id(partition)
     }
 
     /// Replaces `auto.offset.reset` for a partition, for as long as it is assigned.
@@ -276,6 +313,10 @@ impl Consumer {
         }
         Err(not_assigned(partition))
     }
+}
+
+pub(super) fn validated_start(position: &OffsetAndMetadata) -> Result<Start> {
+    SeekTo::Offset(position.offset).start().map(|_| Start::At(position.into()))
 }
 
 pub(super) fn not_assigned(partition: &TopicPartition) -> Error {

@@ -23,7 +23,8 @@ const MEASURE_INTERVAL: Duration = Duration::from_secs(1);
 
 impl Consumer {
     /// Returns up to `max.poll.records` records as soon as there are any, or none after `timeout`.
-    /// Rebalances and automatic commits happen within this call.
+    /// Rebalances and automatic commits happen within this call. A callback of the rebalance
+    /// listener may outlast `timeout`, by at most `max.poll.interval.ms`.
     ///
     /// Cancel safe: a dropped future loses no record and moves no position past a record. A
     /// callback of the rebalance listener is suspended, and continues in the next call.
@@ -43,7 +44,10 @@ impl Consumer {
     pub async fn poll(&mut self, timeout: Duration) -> Result<Vec<ConsumerRecord>> {
         let (count, mut records) = (self.settings.poll_records_max, Vec::new());
         let polling = poll_fn(|context| self.poll_records(context, count, &mut records));
-        tokio::time::timeout(timeout, polling).await.unwrap_or(Ok(()))?;
+        match tokio::time::timeout(timeout, polling).await {
+            Ok(polled) => polled?,
+            Err(_) => self.finish_running_callback().await?,
+        }
         Ok(records)
     }
 

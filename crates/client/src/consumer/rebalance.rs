@@ -90,6 +90,13 @@ impl Group {
         }
     }
 
+    pub(super) fn warn_of_failed_commit(&self, outcome: &Result<()>) {
+        if let Err(error) = outcome {
+            let group_id = &self.settings.member.group_id;
+            tracing::warn!("Auto-commit of offsets for group {group_id} failed: {error}");
+        }
+    }
+
     pub(super) fn set_owned(&self, partitions: &Partitions) {
         if let Some(member) = &self.member {
             member.set_owned(partitions.clone());
@@ -131,6 +138,18 @@ impl Consumer {
         }
     }
 
+    /// Waits for a callback that has started, which may hold a lock that the application needs.
+    pub(super) async fn finish_running_callback(&mut self) -> Result<()> {
+        let is_running = |group: &&Group| matches!(group.running, Some(Running::Callback(..)));
+        let Some(group) = self.group.as_ref().filter(is_running) else { return Ok(()) };
+        let limit = group.settings.member.poll_interval_max;
+        let finishing = poll_fn(|context| {
+            let _ = self.poll_steps(context)?;
+            self.group.as_ref().filter(is_running).map_or(Poll::Ready(Ok(())), |_| Poll::Pending)
+        });
+        tokio::time::timeout(limit, finishing).await.unwrap_or(Ok(()))
+    }
+
     /// Gives up all partitions and leaves the group. An assignment that is not applied yet is
     /// dropped. Returns the first error.
     pub(super) async fn leave(&mut self, commit_timeout: Duration) -> Result<()> {
@@ -161,6 +180,7 @@ impl Consumer {
                 Some(Running::AutoCommit(commit)) => {
                     let outcome = ready!(commit.as_mut().poll(context));
                     group.running = None;
+                    group.warn_of_failed_commit(&outcome);
                     outcome.or_else(|error| if is_void(&error) { Ok(()) } else { Err(error) })?;
                 }
                 Some(Running::Callback(callback, call)) => {
@@ -221,6 +241,11 @@ impl Consumer {
         let Some(group) = &mut self.group else {
             return;
         };
+        if !partitions.is_empty() {
+            let names = Vec::from_iter(partitions.iter().map(ToString::to_string)).join(", ");
+            let group_id = &group.settings.member.group_id;
+            tracing::info!("{callback:?} partitions of group {group_id}: {names}");
+        }
         let mut rebalance = Rebalance {
             partitions,
             owned,
@@ -238,8 +263,9 @@ impl Consumer {
     }
 
     fn finish_callback(&mut self, callback: Callback, rebalance: Rebalance) {
-        for (partition, start) in rebalance.seeks {
+        for (partition, start, topic_id) in rebalance.seeks {
             self.reader.positions.seek(&partition, start, Instant::now());
+            self.reader.positions.set_topic_id(&partition, topic_id.unwrap_or_default());
         }
         for partition in rebalance.pauses {
             self.reader.positions.set_paused(&partition, true);

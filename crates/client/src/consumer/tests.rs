@@ -242,7 +242,7 @@ async fn a_callback_survives_a_dropped_poll_and_commits_before_the_member_rejoin
     let generation = group.borrow().generation;
     group.send_modify(|group| (group.is_rebalancing, group.revokes) = (true, true));
     assert_eq!(poll_until(&mut consumer, calls.recv()).await, Some("revoked"));
-    assert_eq!(consumer.poll(Duration::from_secs(10)).await.unwrap(), []);
+    tokio::time::timeout(Duration::from_secs(10), consumer.poll(POLL)).await.unwrap_err();
     assert_eq!(group.borrow().generation, generation);
     open.send(()).unwrap();
     let mut changes = group.subscribe();

@@ -15,6 +15,7 @@ use std::time::Duration;
 
 use tokio::sync::{mpsc, oneshot, watch};
 use tokio::time::{Instant, timeout};
+use tracing::{info, warn};
 
 use super::coordinator::Coordinator;
 use super::group_protocol::Assignment;
@@ -66,6 +67,7 @@ pub(super) type Signal = oneshot::Receiver<Infallible>;
 
 /// The application's side of a member. Dropping it makes the member leave in the background.
 pub(super) struct Session {
+    group_id: String,
     stop: oneshot::Sender<Infallible>,
     /// Closed when the task has ended.
     ended: Signal,
@@ -139,8 +141,13 @@ impl Session {
         let (stop, stopped) = oneshot::channel();
         let (has_ended, ended) = oneshot::channel();
         let (events, receiver) = mpsc::unbounded_channel();
-        let session =
-            Self { stop, ended, rejoin: watch::Sender::new(()), polled_at: Arc::default() };
+        let session = Self {
+            group_id: settings.group_id.clone(),
+            stop,
+            ended,
+            rejoin: watch::Sender::new(()),
+            polled_at: Arc::default(),
+        };
         let context = MemberContext {
             cluster: cluster.clone(),
             coordinator: Coordinator::new(cluster, &settings.group_id),
@@ -166,6 +173,7 @@ impl Session {
 
     /// Leaves the group and waits for the coordinator's response.
     pub(super) async fn leave(self) {
+        info!("Leaving group {}", self.group_id);
         drop(self.stop);
         let _ = self.ended.await;
     }
@@ -198,6 +206,10 @@ impl<A> MemberContext<A> {
     /// Publishes the identity for commits.
     pub(super) fn publish(&self, member_id: &str, generation_id: i32) {
         self.standing.send_modify(|standing| {
+            if standing.metadata.generation_id != generation_id {
+                let group_id = &self.settings.group_id;
+                info!("Member {member_id} of group {group_id} is in generation {generation_id}");
+            }
             member_id.clone_into(&mut standing.metadata.member_id);
             standing.metadata.generation_id = generation_id;
         });
@@ -211,13 +223,23 @@ impl<A> MemberContext<A> {
     /// Sends [`MemberEvent::Lost`] and waits for its acknowledgement.
     pub(super) async fn report_loss(&self) {
         self.mark_lost();
+        warn!("This member is no longer part of group {}", self.settings.group_id);
         let _ = self.notify(Ok(MemberEvent::Lost)).await;
         self.standing.send_modify(|standing| standing.is_lost = false);
     }
 
-    /// Whether `max.poll.interval.ms` has expired.
+    /// Whether `max.poll.interval.ms` has expired, so that the member must leave.
     pub(super) fn is_abandoned(&self) -> bool {
-        lock(&self.polled_at).is_some_and(|at| at.elapsed() > self.settings.poll_interval_max)
+        let MemberSettings { group_id, poll_interval_max: limit, .. } = &self.settings;
+        let is_abandoned = lock(&self.polled_at).is_some_and(|at| at.elapsed() > *limit);
+        if is_abandoned {
+            warn!(
+                "Leaving group {group_id}: the time between polls has exceeded \
+                 max.poll.interval.ms ({limit:?}), so uncommitted records are repeated. Increase \
+                 it, or lower max.poll.records."
+            );
+        }
+        is_abandoned
     }
 }
 

@@ -122,7 +122,11 @@ impl Sender {
         let transaction_version = state.pipeline.transaction.as_ref().map(Transaction::version);
         let age_max = shared.settings.metadata_age_max;
         if self.aged_at + age_max <= now {
-            self.stale_topics.extend(state.pipeline.batches.topics(self.aged_at));
+            let used = BTreeSet::from_iter(state.pipeline.batches.topics(self.aged_at));
+            for (name, topic) in &mut state.topics {
+                topic.is_idle = !used.contains(&**name);
+            }
+            self.stale_topics.extend(used);
             self.aged_at = now;
         }
         drop(state);

@@ -52,6 +52,8 @@ pub(super) struct State {
 pub(super) struct TopicState {
     /// None if the topic is no longer in the cluster's metadata.
     metadata: Option<Arc<Topic>>,
+    /// Whether the metadata has missed its periodic refresh, because no record was sent.
+    pub(super) is_idle: bool,
     partitioner: Partitioner,
     pub(super) ratio: CompressionRatio,
     /// The records and bytes that were sent.
@@ -73,7 +75,7 @@ impl Shared {
             pipeline: Pipeline::new(settings.rules.clone(), Instant::now()),
             topics: BTreeMap::new(),
             counts: Counts::default(),
-            on_warning: Arc::new(|_| ()),
+            on_warning: Arc::new(|warning| tracing::warn!("{warning}")),
         };
         Self {
             cluster: cluster.clone(),
@@ -146,8 +148,24 @@ impl Shared {
 
     /// Waits for the metadata of a topic for at most `max.block.ms`.
     pub(super) async fn partition_count(&self, topic: &str) -> Result<i32> {
+        if self.lock().topics.get(topic).is_some_and(|it| it.is_idle) {
+            self.refresh_idle(topic).await;
+        }
         let topic = topics::wait_for(&self.cluster, topic, self.settings.block_max).await?;
         Ok(partition_count(&topic))
+    }
+
+    /// The topic may have more partitions by now. After `max.block.ms` the old count applies.
+    async fn refresh_idle(&self, topic: &str) {
+        let refresh = async {
+            while self.cluster.refresh(&[topic]).await.is_err_and(|error| error.is_retriable()) {
+                sleep(self.settings.rules.backoff.first).await;
+            }
+        };
+        let _ = timeout_at(self.block_deadline(), refresh).await;
+        let mut state = self.lock();
+        state.update_topics(&self.cluster.metadata());
+        state.topics.get_mut(topic).into_iter().for_each(|it| it.is_idle = false);
     }
 
     /// Calls `poll` now and after each change, until it is ready.
@@ -282,6 +300,7 @@ impl Shared {
         let topics = &mut self.lock().topics;
         let state = topics.entry(Arc::clone(topic)).or_insert_with(|| TopicState {
             metadata: None,
+            is_idle: false,
             partitioner: Partitioner::new(strategy, is_adaptive, self.cluster.random()),
             ratio: CompressionRatio::default(),
             record_count: 0,
@@ -300,7 +319,8 @@ impl State {
 
     /// The partition of a record and its expected size on the wire; none if metadata is missing.
     fn place(&mut self, record: &Record, bytes: usize) -> Option<(i32, usize)> {
-        let TopicState { metadata, partitioner, ratio, .. } = self.topics.get_mut(&record.topic)?;
+        let TopicState { metadata, partitioner, ratio, .. } =
+            self.topics.get_mut(&record.topic).filter(|it| !it.is_idle)?;
         let topic = metadata.as_ref()?;
         let count =
             Some(partition_count(topic)).filter(|it| *it > record.partition.unwrap_or(0))?;

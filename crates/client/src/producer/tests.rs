@@ -312,6 +312,16 @@ async fn closing_aborts_the_open_transaction() {
     assert_eq!(*ends.lock().unwrap(), [false]);
 }
 
+#[tokio::test(start_paused = true)]
+async fn an_idle_producer_refreshes_the_partitions_before_it_places_a_record() {
+    let (cluster, age_max) = (mock_node::cluster(accept).await, Duration::from_secs(10));
+    let producer = producer_of(&cluster, &[("metadata.max.age.ms", "10000")]);
+    producer.send_and_wait(record(1)).await.unwrap();
+    mock_node::pass(age_max * 5).await;
+    let _delivery = producer.send(record(2)).await.unwrap();
+    assert!(cluster.metadata().fetched_at("topic").unwrap().elapsed() < age_max);
+}
+
 #[test]
 fn the_guide_contains_the_example_that_is_compiled() {
     let guide = include_str!("../../../../docs/guides/rust-client.md");

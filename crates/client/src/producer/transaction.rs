@@ -415,8 +415,12 @@ impl Transaction {
         let error = error.with_severity(severity);
         match self.state {
             State::Fatal(_) => return error.with_severity(Severity::Fatal),
-            _ if error.is_fatal() => self.state = State::Fatal(error.clone()),
+            _ if error.is_fatal() => {
+                tracing::info!("Transiting to fatal error state due to: {error}");
+                self.state = State::Fatal(error.clone());
+            }
             State::InTransaction | State::Ending { is_commit: true } => {
+                tracing::info!("Transiting to abortable error state due to: {error}");
                 self.state = State::Abortable(error.clone());
             }
             _ => {}

@@ -13,15 +13,19 @@ use std::time::Duration;
 use protocol::Uuid;
 use protocol::compression::Decompressor;
 use tokio::time::Instant;
+use tracing::{info, warn};
 
 use super::fetched::Fetched;
 use super::messages::{FetchedPart, Kind, Leader, Lookup, Position, RequestPart, Start};
 use crate::backoff::Backoff;
 use crate::error::{Error, ErrorKind, Result};
-use crate::record::ConsumerRecord;
+use crate::record::{ConsumerRecord, TopicPartition};
 
 /// The time for which a preferred read replica is used (`metadata.max.age.ms` in Kafka).
 const PREFERENCE_AGE_MAX: Duration = Duration::from_secs(300);
+
+/// The time for which the metadata may name a leader that is older than the position.
+const DEPOSED_TIME_MAX: Duration = Duration::from_secs(60);
 
 /// The properties of a consumer that its positions depend on.
 #[derive(Debug, Clone)]
@@ -48,6 +52,8 @@ pub(super) struct PartitionState {
     /// The end of the retry backoff.
     pub(super) due: Instant,
     failure_count: u32,
+    /// The first of the consecutive validations by a leader that is older than the position.
+    deposed_since: Option<Instant>,
     /// The preferred read replica and the expiry of the preference (KIP-392).
     pub(super) preferred: Option<(i32, Instant)>,
     /// The id of the last request that returned records. The size of a response is limited, so the
@@ -82,6 +88,7 @@ impl PartitionState {
             request: None,
             due: now,
             failure_count: 0,
+            deposed_since: None,
             preferred: None,
             served: 0,
             end_offset: None,
@@ -107,6 +114,10 @@ impl PartitionState {
         }
     }
 
+    pub(super) fn offset(&self) -> Option<i64> {
+        self.position().map(|position| position.offset)
+    }
+
     pub(super) fn lag(&self) -> Option<u64> {
         let lag = self.end_offset?.saturating_sub(self.position()?.offset);
         Some(lag.try_into().unwrap_or_default())
@@ -118,11 +129,12 @@ impl PartitionState {
     }
 
     /// Resets the position if the topic was deleted and created again, which voids its offsets.
-    pub(super) fn follow(&mut self, topic_id: Uuid, now: Instant) {
+    pub(super) fn follow(&mut self, partition: &TopicPartition, topic_id: Uuid, now: Instant) {
         if topic_id.is_zero() || topic_id == self.topic_id || self.stage == Stage::Uninitialized {
             return;
         }
         if !self.topic_id.is_zero() {
+            warn!("The topic of partition {partition} was deleted and recreated, resetting offset");
             self.restart(self.reset_stage(), now);
         }
         self.topic_id = topic_id;
@@ -188,24 +200,65 @@ impl PartitionState {
         true
     }
 
+    /// Notes a validation by a leader whose epoch is below that of the position.
+    ///
+    /// # Errors
+    /// If no newer leader appears, as for a position from another cluster or before a restore.
+    pub(super) fn on_deposed_leader(&mut self, part: &RequestPart, now: Instant) -> Result<()> {
+        let since = *self.deposed_since.get_or_insert(now);
+        let Some(position) = self.position().filter(|_| now - since >= DEPOSED_TIME_MAX) else {
+            return Ok(());
+        };
+        let message = format!(
+            "Offset {} of partition {} has leader epoch {}, but the partition is in epoch {}. If \
+             its log was replaced, reset the offset.",
+            position.offset, part.partition, position.leader_epoch, part.leader_epoch
+        );
+        Err(Error::new(ErrorKind::IllegalState, message))
+    }
+
     /// Applies the response to ListOffsets or OffsetForLeaderEpoch.
     ///
     /// # Errors
     /// If the log was truncated below the position, and there is no reset policy.
     pub(super) fn on_offset(&mut self, part: &RequestPart, found: Position) -> Result<()> {
+        let partition = &part.partition;
+        self.deposed_since = None;
         self.stage = match part.start {
             // No record is as recent as the timestamp.
             Start::Lookup(_) if found.offset < 0 => Stage::Started(Start::Lookup(Lookup::End)),
-            Start::Lookup(_) => Stage::Started(Start::At(found)),
+            Start::Lookup(lookup) => {
+                if self.reset == Some(lookup) && !self.is_paused {
+                    info!(
+                        "Resetting offset for partition {partition} to position {}",
+                        found.offset
+                    );
+                }
+                Stage::Started(Start::At(found))
+            }
             // The leader does not know the epoch of the position.
-            Start::At(_) if found.offset < 0 => self.reset_stage(),
+            Start::At(Position { offset, .. }) if found.offset < 0 => {
+                warn!(
+                    "Truncation detected for partition {partition} at offset {offset}, resetting \
+                     offset"
+                );
+                self.reset_stage()
+            }
             start @ Start::At(position) if found.offset >= position.offset => Stage::Started(start),
             // The log was truncated: continue where it diverges.
-            Start::At(_) if self.reset.is_some() => Stage::Started(Start::At(found)),
+            Start::At(Position { offset, .. }) if self.reset.is_some() => {
+                warn!(
+                    "Truncation detected for partition {partition} at offset {offset}, resetting \
+                     offset to the first offset known to diverge {}",
+                    found.offset
+                );
+                Stage::Started(Start::At(found))
+            }
             Start::At(position) => {
                 let message = format!(
-                    "Truncation detected for partition {} at offset {} (the current offset is {})",
-                    part.partition, found.offset, position.offset
+                    "Truncation detected for partition {partition} at offset {} (the current \
+                     offset is {})",
+                    found.offset, position.offset
                 );
                 return Err(Error::new(ErrorKind::IllegalState, message));
             }

@@ -49,7 +49,7 @@ pub(crate) struct Positions {
     request_count: u64,
     /// Whether an event since the last [`Self::requests`] may have made a request possible.
     has_changed: bool,
-    /// The error of the next [`Self::take`] that finds no records.
+    /// The error of the next [`Self::take`].
     failure: Option<Error>,
 }
 
@@ -114,7 +114,15 @@ impl Positions {
     pub(crate) fn seek(&mut self, partition: &TopicPartition, start: Start, now: Instant) {
         if let Some(state) = self.partitions.get_mut(partition) {
             state.restart(Stage::Started(start), now);
+            self.failure.take_if(|error| error.partition() == Some(partition));
             self.has_changed = true;
+        }
+    }
+
+    /// Names the topic that the position of a partition belongs to, if it is assigned.
+    pub(crate) fn set_topic_id(&mut self, partition: &TopicPartition, topic_id: Uuid) {
+        if let Some(state) = self.partitions.get_mut(partition) {
+            state.topic_id = topic_id;
         }
     }
 
@@ -147,6 +155,10 @@ impl Positions {
         known.map(|(partition, state)| (partition.topic.clone(), state.topic_id)).collect()
     }
 
+    pub(crate) fn topic_id(&self, partition: &TopicPartition) -> Option<Uuid> {
+        Some(self.partitions.get(partition)?.topic_id).filter(|id| !id.is_zero())
+    }
+
     pub(crate) fn is_assigned(&self, partition: &TopicPartition) -> bool {
         self.partitions.contains_key(partition)
     }
@@ -175,8 +187,7 @@ impl Positions {
     /// Moves up to `count` buffered records into the empty `records`, in order of arrival.
     ///
     /// # Errors
-    /// If there are no records and a partition cannot be read. It is retried later, and the others
-    /// continue.
+    /// If a partition cannot be read. It is retried later, and the others continue.
     pub(super) fn take(
         &mut self,
         count: usize,
@@ -184,6 +195,8 @@ impl Positions {
         now: Instant,
         records: &mut Vec<ConsumerRecord>,
     ) -> Result<()> {
+        // Reported first, so that a backlog of other partitions does not hide it.
+        self.failure.take().map_or(Ok(()), Err)?;
         while records.len() < count
             && let Some(partition) = self.ready.front()
         {
@@ -193,7 +206,7 @@ impl Positions {
                     Err(error) if records.is_empty() => {
                         state.discard_buffer();
                         state.back_off(&self.rules, now);
-                        return Err(error);
+                        return Err(error.at(partition, state.offset()));
                     }
                     // The next call meets the error again.
                     Ok(true) | Err(_) => break,
@@ -201,7 +214,7 @@ impl Positions {
             }
             self.ready.pop_front();
         }
-        self.failure.take_if(|_| records.is_empty()).map_or(Ok(()), Err)
+        Ok(())
     }
 
     /// The topics of a metadata request, if one is due.
@@ -242,6 +255,8 @@ impl Positions {
             let Some(leader) = topics.get(&partition.topic).map(leader_in) else {
                 continue;
             };
+            // Before any more records are taken, so that they belong to the reported topic id.
+            state.follow(partition, topics[&partition.topic].id, now);
             is_complete &= leader.is_some();
             if leader != self.topics.get(&partition.topic).and_then(leader_in) {
                 state.due = now;
@@ -269,13 +284,13 @@ impl Positions {
             let Some(topic) = self.topics.get(&partition.topic) else {
                 continue;
             };
-            state.follow(topic.id, now);
+            state.follow(partition, topic.id, now);
             let is_due = state.request.is_none() && state.due <= now;
             let (Some(&leader), true) = (topic.leaders.get(&partition.partition), is_due) else {
                 continue;
             };
             if state.stage == Stage::Undefined {
-                undefined.push(partition.to_string());
+                undefined.push(partition.clone());
             }
             let Some((kind, start)) = state.next_request(leader) else {
                 continue;
@@ -293,11 +308,11 @@ impl Positions {
             };
             parts.entry((node, kind)).or_default().push((state.served, part));
         }
-        if !undefined.is_empty() {
-            let names = undefined.join(", ");
+        if let Some(first) = undefined.first() {
+            let names = Vec::from_iter(undefined.iter().map(ToString::to_string)).join(", ");
             let message =
                 format!("Undefined offset with no reset policy for partitions: [{names}]");
-            self.failure = Some(Error::new(ErrorKind::NoOffset, message));
+            self.failure = Some(Error::new(ErrorKind::NoOffset, message).at(first, None));
         }
         let requests = parts.into_iter().map(|((node, kind), mut parts)| {
             if kind == Kind::Fetch {
@@ -382,10 +397,15 @@ impl Positions {
                     }
                     continue;
                 }
-                Ok(ResponsePart::Offset(_)) if is_deposed(&part) => ErrorCode::FENCED_LEADER_EPOCH,
+                Ok(ResponsePart::Offset(_)) if is_deposed(&part) => {
+                    if let Err(error) = state.on_deposed_leader(&part, now) {
+                        self.failure = Some(error.at(&part.partition, state.offset()));
+                    }
+                    ErrorCode::FENCED_LEADER_EPOCH
+                }
                 Ok(ResponsePart::Offset(found)) => {
                     if let Err(error) = state.on_offset(&part, found) {
-                        self.failure = Some(error);
+                        self.failure = Some(error.at(&part.partition, state.offset()));
                         state.back_off(&self.rules, now);
                     }
                     continue;
@@ -398,11 +418,14 @@ impl Positions {
                 // A follower may lag behind, so the leader decides.
                 ErrorCode::OFFSET_OUT_OF_RANGE if is_follower => continue,
                 ErrorCode::OFFSET_OUT_OF_RANGE if state.reset.is_some() => {
+                    tracing::warn!("{}, resetting offset", failure_of(code, &part));
                     state.stage = state.reset_stage();
                     continue;
                 }
                 code if is_retriable(code) => self.metadata.is_stale = true,
-                code => self.failure = Some(failure_of(code, &part)),
+                code => {
+                    self.failure = Some(failure_of(code, &part).at(&part.partition, state.offset()))
+                }
             }
             state.back_off(&self.rules, now);
         }
@@ -444,6 +467,12 @@ fn failure_of(code: ErrorCode, part: &RequestPart) -> Error {
                  {SEEK_PAST}",
                 part.partition
             ))
+        }
+        Start::At(Position { offset, .. }) if code == ErrorCode::OFFSET_OUT_OF_RANGE => {
+            let partition = &part.partition;
+            let message =
+                format!("Fetch position {offset} is out of range for partition {partition}");
+            Error::broker(code, Some(&message))
         }
         _ => topic_error(&part.topic, code),
     }

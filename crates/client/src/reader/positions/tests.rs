@@ -482,3 +482,41 @@ fn a_record_that_the_node_finds_damaged_is_an_error_that_says_where_it_is() {
          consumption."
     );
 }
+
+#[test]
+fn the_error_of_one_partition_precedes_the_backlog_of_another_and_has_its_position() {
+    let mut scene = Scene::new(None, 2);
+    for index in 0..2 {
+        scene.positions.seek(&partition(index), Start::At(Position::at(7)), scene.now);
+    }
+    let (request, backlog) = (scene.request(), records(batch(7, 3, &["a"])));
+    let response = [(partition(0), backlog), (partition(1), Err(ErrorCode::OFFSET_OUT_OF_RANGE))];
+    scene.positions.on_response(request, Ok(response.into()), scene.now);
+    let error = scene.take(1).unwrap_err();
+    assert_eq!((error.partition(), error.offset()), (Some(&partition(1)), Some(7)));
+    assert_eq!(scene.take(1).unwrap().len(), 1);
+}
+
+#[test]
+fn a_stored_position_of_a_former_topic_is_reset() {
+    for (topic_id, kind) in [(OLD, Kind::Fetch), (NEW, Kind::ListOffsets)] {
+        let mut scene = Scene::reading();
+        scene.positions.seek(&partition(0), Start::At(Position::at(7)), scene.now);
+        scene.positions.set_topic_id(&partition(0), topic_id);
+        assert_eq!(scene.request().kind, kind);
+        assert_eq!(scene.positions.topic_id(&partition(0)), Some(OLD));
+    }
+}
+
+#[test]
+fn a_position_of_an_epoch_that_the_partition_never_reaches_is_an_error() {
+    let mut scene = Scene::reading();
+    let position = Position { offset: 7, leader_epoch: 9 };
+    scene.positions.seek(&partition(0), Start::At(position), scene.now);
+    for is_error in [false, true] {
+        let request = scene.request();
+        scene.respond(request, offset(-1, -1));
+        assert_eq!(scene.take(1).is_err(), is_error);
+        scene.now += Duration::from_secs(60);
+    }
+}
