@@ -80,7 +80,7 @@ fn at_least_once_loses_no_result_whose_changelog_was_available() {
 }
 
 #[test]
-fn an_instance_fails_if_a_revoked_task_does_not_finish() {
+fn an_instance_fails_if_a_processor_does_not_return() {
     check(&["out"], async |testbed| {
         testbed.create_topics(&[NewTopic::new("in", 2, 3)]).await?;
         let [mut blocked, mut other] = [1, 2].map(|it| testbed.host(it, &[], || copy("in")));
@@ -92,7 +92,7 @@ fn an_instance_fails_if_a_revoked_task_does_not_finish() {
         blocked.stall_until(Instant::now());
         other.start().await?;
         sleep(300 * SECOND).await;
-        expect_failure(&blocked, "a revoked task has not finished").await?;
+        expect_failure(&blocked, "has not returned within max.poll.interval.ms").await?;
         sleep(5 * SECOND).await;
         assert_eq!(output(&testbed).await?, ["a"]);
         other.stop().await

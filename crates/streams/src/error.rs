@@ -6,6 +6,9 @@ use std::sync::Arc;
 
 use crate::record::{RecordMetadata, TaskId};
 
+/// The size of a displayed cause, which may quote a whole record.
+const CAUSE_BYTES_MAX: usize = 2_000;
+
 /// The result of a fallible operation of this crate.
 pub type Result<T, E = Error> = std::result::Result<T, E>;
 
@@ -107,6 +110,17 @@ impl Error {
     pub fn cause(&self) -> &(dyn std::error::Error + Send + Sync + 'static) {
         &*self.0.cause
     }
+
+    /// The text of the cause. The middle of a long one is omitted.
+    pub(crate) fn short_cause(&self) -> String {
+        let mut text = self.cause().to_string();
+        if text.len() > CAUSE_BYTES_MAX {
+            let start = text.floor_char_boundary(CAUSE_BYTES_MAX / 2);
+            let end = text.ceil_char_boundary(text.len() - CAUSE_BYTES_MAX / 2);
+            text.replace_range(start..end, "…");
+        }
+        text
+    }
 }
 
 impl fmt::Display for Error {
@@ -114,7 +128,7 @@ impl fmt::Display for Error {
         if let Some(location) = self.location() {
             write!(formatter, "{location}: ")?;
         }
-        write!(formatter, "{}", self.cause())
+        formatter.write_str(&self.short_cause())
     }
 }
 

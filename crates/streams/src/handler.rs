@@ -13,6 +13,9 @@ use client::Header;
 use crate::error::{Error, ErrorKind, Result, catch_panic};
 use crate::record::Headers;
 
+/// The start of the names of a dead letter's own headers.
+pub(crate) const ERROR_HEADER_PREFIX: &str = "__streams.errors.";
+
 /// A record that could not be deserialized, processed or produced.
 #[derive(Debug, Clone)]
 #[non_exhaustive]
@@ -94,19 +97,24 @@ impl fmt::Debug for Handlers {
 }
 
 impl Failure {
+    /// The failure of a record that is no longer in memory.
+    pub(crate) fn without_record(error: Error, timestamp: i64) -> Self {
+        Self { error, key: None, value: None, headers: Headers::default(), timestamp }
+    }
+
     /// The input record with Java's error headers.
-    fn dead_letter(&self, topic: &str) -> client::Record {
+    pub(crate) fn dead_letter(&self, topic: &str) -> client::Record {
         let record = self.error.location().and_then(|location| location.record.as_ref());
         let details = [
             ("exception", Some(format!("{:?}", self.error.kind()))),
-            ("message", Some(self.error.cause().to_string())),
+            ("message", Some(self.error.short_cause())),
             ("stacktrace", Some(self.error.to_string())),
             ("topic", record.map(|record| record.topic.to_string())),
             ("partition", Some(record.map_or(-1, |record| record.partition).to_string())),
             ("offset", Some(record.map_or(-1, |record| record.offset).to_string())),
         ];
         let details = details.into_iter().map(|(name, value)| Header {
-            key: format!("__streams.errors.{name}"),
+            key: format!("{ERROR_HEADER_PREFIX}{name}"),
             value: value.map(Bytes::from),
         });
         client::Record {

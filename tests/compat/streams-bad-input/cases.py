@@ -185,13 +185,41 @@ def stuck_processor(app: Tally) -> None:
     app.properties["max.poll.interval.ms"] = 3000
     for partition in range(PARTITIONS):
         app.producer.produce(app.input[0], STUCK.to_bytes(4, "big", signed=True), "key", partition)
-    first = app.launch()
-    app.until("all tasks are stuck", lambda: first.last_words().count("is stuck") == PARTITIONS)
-    second = app.start("second", [app.program, app.id, "fail"])
-    app.check_failure(first, "a revoked task has not finished within max.poll.interval.ms (3s)")
-    app.until("a task has moved", lambda: "is stuck" in second.last_words())
-    stop_cleanly(second)
-    app.check_log("Closing without a last commit after 15s")
+    app.fail("has not returned within max.poll.interval.ms (3s)")
+    group = app.admin.describe_consumer_groups([app.id])[app.id].result()
+    expect("the members", group.members, [])
+
+
+def stuck_at_close(app: Tally) -> None:
+    app.write(STUCK)
+    instance = app.launch()
+    app.until("the task is stuck", lambda: "is stuck" in instance.last_words())
+    instance.child.terminate()
+    app.check_failure(instance, "close: a processor has not returned")
+
+
+def large_dead_letter(app: Tally) -> None:
+    """The input record has the largest size, and is a day ahead."""
+    app.properties["max.request.size"] = 100_000
+    accept_future(app, ".input")
+    app.write(b"x" * 99_900, timestamp=time.time_ns() // 1_000_000 + DAY_MS)
+    app.write(1)
+    app.run("dead-letter")
+    app.check_dead_letters({0: None})
+    if not app.is_exactly_once:
+        app.alter(".dead", "max.message.bytes=10000")
+        app.write(b"x" * 20_000)
+        app.run("dead-letter")
+        app.check_dead_letters({0: None, 2: None})
+
+
+def global_dead_letter(app: Tally) -> None:
+    app.alter(".dead", "max.message.bytes=10000")
+    for value in (b"bad", b"x" * 20_000):
+        app.producer.produce(f"{app.id}.global", value, "key", 0)
+    app.write(1)
+    app.run("dead-letter")
+    expect("the dead letters", {record.value for record in app.read(".dead")}, {"bad", None})
 
 
 def outdated_state(app: Tally) -> None:
@@ -275,7 +303,10 @@ def fail_denied(app, access, suffix, *words):
 
 
 CASES = [
+    stuck_at_close,
     stuck_processor,
+    large_dead_letter,
+    global_dead_letter,
     deleted_changelog,
     forbidden_at_start,
     forbidden_later,

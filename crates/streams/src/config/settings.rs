@@ -33,6 +33,8 @@ pub(crate) struct Settings {
     pub(crate) is_exactly_once: bool,
     pub(crate) thread_count: usize,
     pub(crate) commit_interval: Duration,
+    /// `max.poll.interval.ms`.
+    pub(crate) poll_interval_max: Duration,
     /// `statestore.cache.max.bytes`.
     pub(crate) cache_bytes: usize,
     /// `statestore.memory.max.bytes`: the budget of all disk stores and uncommitted writes.
@@ -78,6 +80,10 @@ impl Settings {
             is_exactly_once,
             thread_count: values.number("num.stream.threads", 1, 1)?,
             commit_interval: values.interval("commit.interval.ms", commit_interval_ms, 0)?,
+            poll_interval_max: properties(&clients.main_consumer)
+                .milliseconds("max.poll.interval.ms")
+                .map_err(|error| Error::new(ErrorKind::Config, error))?
+                .unwrap_or(Duration::from_mins(5)),
             cache_bytes: values.number("statestore.cache.max.bytes", deprecated_cache_bytes, 0)?,
             memory_bytes: values.number("statestore.memory.max.bytes", 128 << 20, 1 << 20)?,
             buffered_records_max: values.number("buffered.records.per.partition", 1_000, 1)?,

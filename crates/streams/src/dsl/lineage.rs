@@ -29,6 +29,8 @@ pub(super) trait Lineage<K, V>: Send + Sync {
 pub(super) struct Getter<K, V> {
     /// The stores that the calling processor must be connected to.
     pub(super) stores: Vec<Arc<str>>,
+    /// The key-value store that has each value in the bytes in which it was first serialized.
+    pub(super) verbatim_store: Option<Arc<str>>,
     lookup: Lookup<K, V>,
 }
 
@@ -52,7 +54,7 @@ impl<K, V> Getter<K, V> {
         stores: Vec<Arc<str>>,
         lookup: impl Fn(&Context<(), ()>, &K, i64) -> Found<V> + Send + Sync + 'static,
     ) -> Self {
-        Self { stores, lookup: Arc::new(lookup) }
+        Self { stores, verbatim_store: None, lookup: Arc::new(lookup) }
     }
 
     pub(super) fn get(&self, context: &Context<(), ()>, key: &K) -> Found<V> {
@@ -67,7 +69,8 @@ impl<K, V> Getter<K, V> {
 
 impl<K, V> Clone for Getter<K, V> {
     fn clone(&self) -> Self {
-        Self { stores: self.stores.clone(), lookup: Arc::clone(&self.lookup) }
+        let (stores, verbatim_store) = (self.stores.clone(), self.verbatim_store.clone());
+        Self { stores, verbatim_store, lookup: Arc::clone(&self.lookup) }
     }
 }
 

@@ -14,7 +14,7 @@ use super::table::Table;
 use crate::error::Result;
 use crate::processor::{Context, DropReason, NodeFactory, Processor, node_factory};
 use crate::record::{Data, Record};
-use crate::serdes::{Serde, decode, encode};
+use crate::serdes::{Serde, decode, encode_stored};
 use crate::state::{
     Changelog, KeyValueStore, PutResult, Store, StoreBuilder, StoreSpec, StoreView, TimeIndex,
     Timestamped, VersionedKeyValueStore,
@@ -93,6 +93,7 @@ impl<K: Data, V: Data> Stored<K, V> {
     /// Restores the store from the topic that it is a copy of.
     pub(super) fn restore_from(&mut self, topic: &str) {
         self.spec.changelog = Changelog::Source(topic.to_owned());
+        self.getter.verbatim_store = None;
     }
 
     /// Prepares a window or session store for a processor that emits only closed windows.
@@ -154,7 +155,9 @@ impl<K: Serde, V: Serde> Stored<K, V> {
     ) -> Self {
         let Some(history) = options.history else {
             let store = options.store(graph, prefix, KeyValueStore::builder);
-            return Self::new(store, KeyValueStore::get_timestamped);
+            let mut stored = Self::new(store, KeyValueStore::get_timestamped);
+            stored.getter.verbatim_store = Some(Arc::clone(&stored.spec.name));
+            return stored;
         };
         let define = |name: &str| VersionedKeyValueStore::<K, V>::builder(name, history);
         let spec = options.store(graph, prefix, define).spec;
@@ -256,7 +259,8 @@ impl<K: Serde, In: Data, V: Serde> Updater<K, In, V> {
         let store: VersionedKeyValueStore<K, V> = context.store(&self.emitter.store)?;
         let latest = store.get(&record.key)?.map(Timestamped::from);
         let Some(mut record) = (self.update)(record, latest, context) else { return Ok(()) };
-        let result = store.put_bytes(&record.key, encode(&record.value.new)?, record.timestamp)?;
+        let result =
+            store.put_bytes(&record.key, encode_stored(&record.value.new)?, record.timestamp)?;
         if result == PutResult::Expired {
             context.drop_record(DropReason::Late, || {
                 format!("timestamp {} is older than the history retention", record.timestamp)

@@ -29,6 +29,7 @@ type Mapper<K, V, V2> = Arc<dyn Fn(&K, V) -> Option<V2> + Send + Sync>;
 /// The lineage of a filtered or mapped table without a store.
 struct Derived<K, V, V2> {
     parent: Arc<dyn Lineage<K, V>>,
+    operator: Operator,
     mapper: Mapper<K, V, V2>,
     sends_old_values: Flag,
     is_versioned: bool,
@@ -147,7 +148,8 @@ impl<K: Serde, V: Serde> Table<K, V> {
         let parent = Arc::clone(&self.lineage);
         let omits_absent = self.omits_absent(operator);
         let is_versioned = parent.is_versioned() && self.next_store.is_none();
-        let derived = Derived { parent, mapper, sends_old_values: Flag::default(), is_versioned };
+        let derived =
+            Derived { parent, operator, mapper, sends_old_values: Flag::default(), is_versioned };
         let (mapper, flag) = (Arc::clone(&derived.mapper), derived.sends_old_values.clone());
         let cursor = self.cursor.add_late(name, move |_| {
             let (mapper, sends_old_values) = (Arc::clone(&mapper), flag.is_set());
@@ -187,12 +189,16 @@ impl<K: Data, V: Data, V2: Data> Lineage<K, V2> for Derived<K, V, V2> {
 
     fn getter(&self) -> Getter<K, V2> {
         let (parent, mapper) = (self.parent.getter(), Arc::clone(&self.mapper));
-        Getter::temporal(parent.stores.clone(), move |context, key, time| {
+        let verbatim_store =
+            parent.verbatim_store.clone().filter(|_| self.operator == Operator::Filter);
+        let mut getter = Getter::temporal(parent.stores.clone(), move |context, key, time| {
             Ok(parent.get_as_of(context, key, time)?.and_then(
                 |Timestamped { value, timestamp }| {
                     Some(Timestamped { value: mapper(key, value)?, timestamp })
                 },
             ))
-        })
+        });
+        getter.verbatim_store = verbatim_store;
+        getter
     }
 }

@@ -143,8 +143,13 @@ impl ClusterTopics {
 
     /// Ignores errors, because an application does not need the permission to describe configs.
     async fn warn_of_uncompacted(&self, existing: &PartitionCounts) {
-        let changelogs = self.layout.changelog_topics().filter(|it| existing.contains_key(*it));
-        let resources: Vec<_> = changelogs.map(ConfigResource::topic).collect();
+        // A store may choose its own policy, as those of a join of streams do.
+        let changelogs = self.layout.subtopologies.values().flat_map(|it| &it.changelog_topics);
+        let compacted = changelogs.filter(|(name, topic)| {
+            let policy = topic.configs.get("cleanup.policy");
+            existing.contains_key(*name) && policy.is_none_or(|it| it.contains("compact"))
+        });
+        let resources: Vec<_> = compacted.map(|(name, _)| ConfigResource::topic(name)).collect();
         let describing = self.admin.describe_configs(&resources, false);
         let Ok(outcomes) = timeout(POLICY_CHECK_TIMEOUT, describing).await else { return };
         for (topic, entries) in outcomes {

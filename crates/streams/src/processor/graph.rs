@@ -30,6 +30,12 @@ use crate::state::Store;
 /// Creates the instance of a processor or sink for a task.
 pub(crate) type NodeFactory = Arc<dyn Fn() -> Box<dyn Node> + Send + Sync>;
 
+/// Takes results, and may block until there is room for them. Its error fails the task.
+pub(crate) type Overflow = Box<dyn FnMut(Vec<Output>) -> Result<()> + Send>;
+
+/// The size of the results that are passed to an [`Overflow`].
+const OVERFLOW_BYTES: usize = 2 << 20;
+
 /// A [`Processor`] without its types.
 pub(crate) trait Node: Send {
     fn call(&mut self, call: Call<'_>, graph: &mut Graph, index: usize) -> Result<()>;
@@ -79,6 +85,8 @@ pub(crate) struct Graph {
     pub(crate) throttles_joins: bool,
     pub(crate) is_commit_requested: bool,
     pub(crate) output: Vec<Output>,
+    output_bytes: usize,
+    pub(crate) overflow: Option<Overflow>,
     pub(crate) dropped: DroppedRecords,
     pub(crate) meter: TaskMeter,
 }
@@ -107,6 +115,8 @@ impl Graph {
             throttles_joins: true,
             is_commit_requested: false,
             output: Vec::new(),
+            output_bytes: 0,
+            overflow: None,
             dropped: DroppedRecords::default(),
             meter: TaskMeter::default(),
         }
@@ -180,6 +190,26 @@ impl Graph {
         result
     }
 
+    /// Adds the result of a sink.
+    pub(super) fn emit(&mut self, index: usize, output: Output) -> Result<()> {
+        let client::Record { key, value, .. } = &output.record;
+        let len = |part: &Option<Bytes>| part.as_ref().map_or(0, Bytes::len);
+        self.output_bytes += size_of::<Output>() + len(key) + len(value);
+        self.output.push(output);
+        if self.output_bytes >= OVERFLOW_BYTES
+            && let Some(overflow) = &mut self.overflow
+        {
+            self.output_bytes = 0;
+            overflow(mem::take(&mut self.output)).map_err(|error| self.fail(index, error))?;
+        }
+        Ok(())
+    }
+
+    pub(crate) fn take_output(&mut self) -> Vec<Output> {
+        self.output_bytes = 0;
+        mem::take(&mut self.output)
+    }
+
     /// Lets the handler of a node decide about an error. Returns `Ok` if the record is skipped.
     pub(crate) fn handle(&mut self, index: usize, error: Error) -> Result<()> {
         let failure = Failure {
@@ -193,7 +223,7 @@ impl Graph {
         let dead_letter = handled.map_err(|error| self.fail(index, error))?;
         let kind = OutputKind::DeadLetter(failure.error.location().cloned());
         self.output.extend(dead_letter.map(|record| Output::new(record, kind)));
-        self.drop_record(index, DropReason::Skipped, || failure.error.cause().to_string());
+        self.drop_record(index, DropReason::Skipped, || failure.error.short_cause());
         Ok(())
     }
 

@@ -23,7 +23,7 @@ pub use punctuation::{Punctuation, PunctuationType, Schedule};
 pub use sink::Produced;
 pub use source::{Consumed, Timestamps};
 
-pub(crate) use graph::{Call, Graph, GraphNode, NodeFactory, node_factory};
+pub(crate) use graph::{Call, Graph, GraphNode, NodeFactory, Overflow, node_factory};
 pub(crate) use notices::{DropReason, Dropped};
 pub(crate) use sink::{Output, OutputKind, SinkTopic};
 pub(crate) use source::{Source, SourceFactory};

@@ -147,8 +147,7 @@ impl<K: Serde, V: Serde> Processor<K, V> for Sink<K, V> {
             output.partitioner =
                 Some(Box::new(move |count| Ok(vec![client::producer::key_partition(&key, count)])));
         }
-        context.graph.output.push(output);
-        Ok(())
+        context.graph.emit(context.index, output)
     }
 }
 

@@ -27,7 +27,9 @@ use super::sender::{ChangelogOffsets, record_bytes};
 use super::shared::Shared;
 use super::status::Rebalancing;
 use super::task_log::{TaskLog, log_dropped};
+use super::watchdog::{Watchdog, WriterEnded};
 use super::writer::Write;
+use crate::blocking::Blocking;
 use crate::error::{Error, Result};
 use crate::processor::Output;
 use crate::record::TaskId;
@@ -76,6 +78,7 @@ struct Active {
     /// Checkpoints that the writer has, oldest first.
     in_flight: VecDeque<InFlight>,
     log: TaskLog,
+    watchdog: Watchdog,
 }
 
 struct InFlight {
@@ -146,8 +149,13 @@ impl Active {
         };
         let mut task = shared.executor.run(create).await?;
         task.attach_metrics(&connections.meters.task_parents(id));
+        let watchdog = Watchdog::new(&task, shared.settings.poll_interval_max);
+        if !shared.settings.is_exactly_once && matches!(shared.executor.blocking, Blocking::Threads)
+        {
+            watchdog.connect(&mut task, connections.writes.downgrade());
+        }
         let starts = inputs.iter().map(|partition| {
-            let offset = committed.get(partition).map(|next| next.offset);
+            let offset = committed.get(partition).cloned();
             (partition.clone(), (offset, offset_reset(&shared, id, partition)))
         });
         Ok(Self {
@@ -162,6 +170,7 @@ impl Active {
             changelog_offsets: Arc::default(),
             in_flight: VecDeque::new(),
             log: TaskLog::default(),
+            watchdog,
             shared,
         })
     }
@@ -258,13 +267,7 @@ impl Active {
             self.held_output_bytes += bytes + output.capacity() * size_of::<Output>();
             self.held_output.push(output);
         } else {
-            let changelog_offsets = Arc::clone(&self.changelog_offsets);
-            let write = Write {
-                output: vec![output],
-                transaction_bytes: 0,
-                changelog_offsets,
-                checkpoint: None,
-            };
+            let write = Write::results(output, Arc::clone(&self.changelog_offsets));
             self.writes.send(write).await.map_err(|_| End::Abandoned)?;
         }
         Ok(())
@@ -317,7 +320,12 @@ impl Active {
     ) -> Result<T, End> {
         let mut task = self.task.take().expect("one job runs at a time");
         let job = move || job(&mut task).map(|result| (task, result));
-        let (task, result) = self.shared.executor.run(job).await.map_err(End::Failed)?;
+        let finished = self.shared.executor.run_watched(job, self.watchdog.watch()).await;
+        let end = |error: Error| match error.cause().is::<WriterEnded>() {
+            true => End::Abandoned,
+            false => End::Failed(error),
+        };
+        let (task, result) = finished.map_err(end)?;
         self.task = Some(task);
         Ok(result)
     }

@@ -3,6 +3,7 @@
 //! At most `num.stream.threads` jobs run at a time. A job that is slow stops counting towards this
 //! limit, so that it does not delay other tasks.
 
+use std::sync::Arc;
 use std::time::Duration;
 
 use tokio::sync::Semaphore;
@@ -16,11 +17,13 @@ const SLOW_JOB: Duration = Duration::from_millis(100);
 pub(super) struct Executor {
     permits: Semaphore,
     pub(super) blocking: Blocking,
+    /// Each slow job holds a reference.
+    slow_jobs: Arc<()>,
 }
 
 impl Executor {
     pub(super) fn new(thread_count: usize, blocking: Blocking) -> Self {
-        Self { permits: Semaphore::new(thread_count), blocking }
+        Self { permits: Semaphore::new(thread_count), blocking, slow_jobs: Arc::default() }
     }
 
     /// If this future is dropped, the job may still run. A panic of the job is an error.
@@ -28,15 +31,35 @@ impl Executor {
         &self,
         job: impl FnOnce() -> Result<T> + Send + 'static,
     ) -> Result<T> {
+        self.run_watched(job, std::future::pending()).await
+    }
+
+    /// Also polls `watchdog` once the job is slow, and abandons the job when that returns.
+    pub(super) async fn run_watched<T: Send + 'static>(
+        &self,
+        job: impl FnOnce() -> Result<T> + Send + 'static,
+        watchdog: impl Future<Output = Error>,
+    ) -> Result<T> {
         let permit = self.permits.acquire().await;
         let mut running = self.blocking.spawn(job);
         let finished = timeout(SLOW_JOB, &mut running).await;
         drop(permit);
         let result = match finished {
             Ok(result) => result,
-            Err(_) => running.await,
+            Err(_) => {
+                let _slow = Arc::clone(&self.slow_jobs);
+                tokio::select! {
+                    biased;
+                    result = running => result,
+                    error = watchdog => return Err(error),
+                }
+            }
         };
         result.map_err(Error::processing)?
+    }
+
+    pub(super) fn has_slow_job(&self) -> bool {
+        Arc::strong_count(&self.slow_jobs) > 1
     }
 }
 

@@ -10,8 +10,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 
-use client::consumer::{OffsetReset, SeekTo};
-use client::{Consumer, ConsumerRecord, TopicPartition};
+use client::consumer::OffsetReset;
+use client::{Consumer, ConsumerRecord, OffsetAndMetadata, TopicPartition};
 use tokio::sync::mpsc;
 use tokio::time::{MissedTickBehavior, interval, sleep};
 
@@ -28,7 +28,7 @@ const PROGRESS_INTERVAL: Duration = Duration::from_millis(100);
 pub(super) type Fetches = Vec<(Arc<TopicPartition>, Fetched)>;
 
 /// The committed offset of each partition, and its policy if that is missing or out of range.
-pub(super) type Starts = BTreeMap<TopicPartition, (Option<i64>, OffsetReset)>;
+pub(super) type Starts = BTreeMap<TopicPartition, (Option<OffsetAndMetadata>, OffsetReset)>;
 
 /// A handle of the feeder, which ends when all handles are dropped.
 #[derive(Clone)]
@@ -139,7 +139,7 @@ impl Feeding {
                 for (partition, (committed, reset)) in &starts {
                     self.consumer.set_offset_reset(partition, *reset)?;
                     if let Some(offset) = committed {
-                        self.consumer.seek(partition, SeekTo::Offset(*offset))?;
+                        self.consumer.seek_validated(partition, offset, None)?;
                     }
                 }
                 Ok(())

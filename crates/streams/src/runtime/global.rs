@@ -6,18 +6,23 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use client::consumer::SeekTo;
-use client::{Consumer, ErrorCode, OffsetAndMetadata, TopicPartition};
+use client::{Consumer, ErrorCode, OffsetAndMetadata, Producer, TopicPartition};
 use tokio::time::sleep;
 
-use super::fault::{RETRY_BACKOFF, retry};
+use super::fault::{RETRY_BACKOFF, is_invalid_record, retry};
 use super::meters::StateMeters;
+use super::sender::{
+    await_topic, fit_dead_letter, omit_record, production_error, record_bytes_max,
+};
 use super::shared::Shared;
 use super::task_log::TaskLog;
+use super::watchdog::Watchdog;
 use crate::error::{Error, ErrorKind, Result};
+use crate::processor::Output;
 use crate::record::TaskId;
 use crate::restore::validate;
 use crate::state::Store;
-use crate::task::{Fetched, Task, TaskStart};
+use crate::task::{Checkpoint, Fetched, Progress, Task, TaskStart};
 
 /// The longest delay of a wall-clock punctuation.
 const POLL_TIMEOUT: Duration = Duration::from_millis(100);
@@ -30,6 +35,9 @@ pub(super) struct GlobalTask {
     partition_count: usize,
     task: Task,
     log: TaskLog,
+    watchdog: Watchdog,
+    /// For dead letters; created with the first.
+    producer: Option<Producer>,
     _meters: StateMeters,
 }
 
@@ -75,6 +83,8 @@ impl GlobalTask {
         let mut task = Task::start(plan, &settings.task, start, cluster.wall_ms())?;
         task.attach_metrics(&parents);
         let mut global = Self {
+            watchdog: Watchdog::new(&task, settings.poll_interval_max),
+            producer: None,
             shared,
             consumer,
             store_name,
@@ -140,17 +150,56 @@ impl GlobalTask {
             let partition = record.topic_partition();
             self.task.add(&partition, Fetched { records: vec![record], ..Fetched::default() });
         }
+        let mut progress = Progress::Limit;
+        while progress == Progress::Limit {
+            (self, progress) = self.process().await?;
+        }
+        Ok(self)
+    }
+
+    /// Processes and commits one batch.
+    async fn process(mut self) -> Result<(Self, Progress)> {
         let (shared, now) = (Arc::clone(&self.shared), tokio::time::Instant::now());
+        let watchdog = self.watchdog.watch();
         let job = move || {
             let progress = self.task.process(usize::MAX, self.shared.cluster.wall_ms())?;
             self.log.on_batch(&mut self.task, &progress, now);
-            if self.task.needs_checkpoint() {
-                let checkpoint = self.task.checkpoint()?;
-                self.task.on_committed(checkpoint.id, &BTreeMap::new())?;
+            let mut checkpoint =
+                self.task.needs_checkpoint().then(|| self.task.checkpoint()).transpose()?;
+            if let Some(done) = checkpoint.take_if(|it| it.output.is_empty()) {
+                self.task.on_committed(done.id, &BTreeMap::new())?;
             }
-            Ok(self)
+            Ok((self, progress, checkpoint))
         };
-        shared.executor.run(job).await
+        let (mut this, progress, checkpoint) = shared.executor.run_watched(job, watchdog).await?;
+        let Some(Checkpoint { id, output, .. }) = checkpoint else { return Ok((this, progress)) };
+        // First, so that the store's offset never passes a lost dead letter.
+        for letter in output {
+            this.write_dead_letter(letter).await?;
+        }
+        let commit =
+            move || this.task.on_committed(id, &BTreeMap::new()).map(|()| (this, progress));
+        shared.executor.run(commit).await
+    }
+
+    async fn write_dead_letter(&mut self, Output { mut record, kind, .. }: Output) -> Result<()> {
+        let Shared { cluster, settings, .. } = &*self.shared;
+        let mut properties = settings.producer_properties(None);
+        properties.set("linger.ms", "0");
+        fit_dead_letter(&mut record, record_bytes_max(&properties)?, cluster.wall_ms());
+        if cluster.metadata().topic(&record.topic).is_none() {
+            await_topic(cluster, &record.topic, &kind).await?;
+        }
+        let producer = match &mut self.producer {
+            Some(producer) => &*producer,
+            none => none.insert(Producer::new(cluster, &properties)?),
+        };
+        let mut written = retry(|| producer.send_and_wait(record.clone())).await;
+        if let Some(error) = written.as_ref().err().filter(|error| is_invalid_record(error)) {
+            omit_record(&mut record, error);
+            written = retry(|| producer.send_and_wait(record.clone())).await;
+        }
+        written.map(drop).map_err(|error| production_error(&record.topic, &kind, &error))
     }
 
     fn has_reached(&self, ends: &BTreeMap<TopicPartition, i64>) -> bool {

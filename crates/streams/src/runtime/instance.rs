@@ -123,7 +123,6 @@ impl Topology {
         };
         let (local_state, settings) = executor.run(open).await?;
         let cluster = connect(settings.cluster_properties()).await?;
-        cluster.on_unreachable(|address, error| tracing::warn!("Cannot reach {address}: {error}"));
         let restore_properties = settings.restore_properties();
         let (status, process_id) = (Arc::new(Status::new()), local_state.directory.process_id());
         let shared = Arc::new(Shared {
@@ -150,7 +149,7 @@ impl Instance {
     /// Commits, closes the stores and leaves the group. It waits at most 20 seconds for brokers.
     ///
     /// # Errors
-    /// If the instance has failed.
+    /// If the instance has failed, or a processor is still running after 15 seconds.
     pub async fn close(self) -> Result<()> {
         self.shared.status.stop();
         self.stopped().await

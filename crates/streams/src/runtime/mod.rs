@@ -34,6 +34,7 @@ mod status;
 mod task_log;
 mod thread;
 mod transaction_size;
+mod watchdog;
 mod writer;
 
 pub use instance::Instance;

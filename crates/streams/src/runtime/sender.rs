@@ -15,10 +15,9 @@ use tokio::time::{Instant, sleep};
 use super::fault::{Fault, RETRY_BACKOFF, is_invalid_record, is_recoverable, retry};
 use super::meters::ThreadMeters;
 use super::shared::Shared;
-use crate::error::{Error, ErrorKind};
-use crate::handler::{Failure, Stage};
+use crate::error::{Error, ErrorKind, Location};
+use crate::handler::{ERROR_HEADER_PREFIX, Failure, Stage};
 use crate::processor::{Output, OutputKind};
-use crate::record::Headers;
 use crate::sync::lock;
 
 /// The time within which a topic that a broker creates automatically appears in the metadata.
@@ -26,6 +25,9 @@ const TOPIC_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// An upper bound of the bytes of a batch with one record, without key, value and headers.
 const RECORD_OVERHEAD_BYTES: usize = 100;
+
+/// Just below the default of `message.timestamp.after.max.ms`.
+const FUTURE_MS_MAX: i64 = 50 * 60 * 1000;
 
 pub(super) struct Sender {
     shared: Arc<Shared>,
@@ -88,7 +90,10 @@ impl Sender {
         changelog_offsets: &Arc<ChangelogOffsets>,
     ) -> Result<(), Fault> {
         let mut current: Option<Arc<Target>> = None;
-        for Output { record, kind, partitioner } in output {
+        for Output { mut record, kind, partitioner } in output {
+            if matches!(kind, OutputKind::DeadLetter(_)) {
+                fit_dead_letter(&mut record, self.record_bytes_max, self.shared.cluster.wall_ms());
+            }
             let target = match &mut current {
                 Some(target) if target.topic == record.topic => target,
                 current => {
@@ -121,24 +126,13 @@ impl Sender {
         Ok(())
     }
 
-    /// Fails for a missing topic. The producer would only time out, which restarts the tasks.
     async fn require_topic(&mut self, topic: &str, kind: &OutputKind) -> Result<(), Fault> {
         if self.topics.contains(topic) {
             return Ok(());
         }
-        let (names, deadline) = ([topic], Instant::now() + TOPIC_TIMEOUT);
-        loop {
-            let refreshed = retry(|| self.shared.cluster.refresh_creating(&names)).await;
-            // The producer reports any other error.
-            if !refreshed.is_ok_and(|metadata| is_unknown_topic(metadata.topic_error(topic))) {
-                self.topics.insert(topic.into());
-                return Ok(());
-            }
-            if Instant::now() >= deadline {
-                return Err(production_error(topic, kind, &"the topic does not exist").into());
-            }
-            sleep(RETRY_BACKOFF).await;
-        }
+        await_topic(&self.shared.cluster, topic, kind).await?;
+        self.topics.insert(topic.into());
+        Ok(())
     }
 
     async fn send(
@@ -189,31 +183,43 @@ impl Sender {
         Ok(())
     }
 
-    /// Only a result can be skipped, and only if its rejection has not doomed a transaction.
+    /// Only a result can be skipped, and a dead letter replaced by one without the record. Neither
+    /// is possible if the rejection has doomed a transaction.
     pub(super) async fn handle(&self, rejection: Rejection) -> Result<(), Fault> {
-        let is_skippable = matches!(rejection.kind, OutputKind::Sink(_))
-            && is_invalid_record(&rejection.error)
-            && !self.shared.settings.is_exactly_once;
-        match rejection.fault() {
-            Fault::Fatal(error) if is_skippable => self.skip(error).await,
-            fault => Err(fault),
+        let is_skippable =
+            is_invalid_record(&rejection.error) && !self.shared.settings.is_exactly_once;
+        match (rejection.fault(), &rejection.kind) {
+            (Fault::Fatal(error), OutputKind::Sink(_)) if is_skippable => self.skip(error).await,
+            (Fault::Fatal(error), OutputKind::DeadLetter(Some(_))) if is_skippable => {
+                tracing::warn!("Writing a dead letter without its record: {error}");
+                let failure = Failure::without_record(error, self.shared.cluster.wall_ms());
+                self.send_dead_letter(failure.dead_letter(&rejection.topic), None).await
+            }
+            (fault, _) => Err(fault),
         }
     }
 
     /// Lets the production handler decide about a result that cannot be written.
     async fn skip(&self, error: Error) -> Result<(), Fault> {
-        let timestamp = self.shared.cluster.wall_ms();
-        let failure =
-            Failure { error, key: None, value: None, headers: Headers::default(), timestamp };
+        let failure = Failure::without_record(error, self.shared.cluster.wall_ms());
         let dead_letter = self.shared.settings.task.handlers.handle(Stage::Production, &failure)?;
         tracing::warn!("Skipping a result: {}", failure.error);
         if let Some(location) = failure.error.location() {
             self.meters.on_skipped(location.task);
         }
         let Some(record) = dead_letter else { return Ok(()) };
-        let kind = OutputKind::DeadLetter(failure.error.location().cloned());
+        self.send_dead_letter(record, failure.error.location().cloned()).await
+    }
+
+    async fn send_dead_letter(
+        &self,
+        record: client::Record,
+        location: Option<Location>,
+    ) -> Result<(), Fault> {
         let target = self.target(&record.topic, Arc::default());
-        self.try_send(record, kind, &target).await.map_err(|it| it.fault())
+        self.try_send(record, OutputKind::DeadLetter(location), &target)
+            .await
+            .map_err(|it| it.fault())
     }
 }
 
@@ -254,6 +260,45 @@ impl ChangelogOffsets {
     }
 }
 
+/// Fails for a missing topic, for which the producer would only time out.
+pub(super) async fn await_topic(
+    cluster: &client::Cluster,
+    topic: &str,
+    kind: &OutputKind,
+) -> Result<(), Error> {
+    let (names, deadline) = ([topic], Instant::now() + TOPIC_TIMEOUT);
+    loop {
+        let refreshed = retry(|| cluster.refresh_creating(&names)).await;
+        // The producer reports any other error.
+        if !refreshed.is_ok_and(|metadata| is_unknown_topic(metadata.topic_error(topic))) {
+            return Ok(());
+        }
+        if Instant::now() >= deadline {
+            return Err(production_error(topic, kind, &"the topic does not exist"));
+        }
+        sleep(RETRY_BACKOFF).await;
+    }
+}
+
+/// Removes what would have a dead letter rejected. Its headers still locate the input record.
+pub(super) fn fit_dead_letter(letter: &mut client::Record, bytes_max: usize, now_ms: i64) {
+    letter.timestamp.take_if(|timestamp| *timestamp > now_ms + FUTURE_MS_MAX);
+    if record_bytes(letter) > bytes_max {
+        omit_record(letter, &"it exceeds max.request.size");
+    }
+}
+
+pub(super) fn omit_record(letter: &mut client::Record, reason: &dyn std::fmt::Display) {
+    tracing::warn!("Writing a dead letter to {} without its record: {reason}", letter.topic);
+    (letter.key, letter.value, letter.timestamp) = (None, None, None);
+    letter.headers.retain(|header| header.key.starts_with(ERROR_HEADER_PREFIX));
+}
+
+/// `max.request.size`.
+pub(super) fn record_bytes_max(producer: &client::Properties) -> client::Result<usize> {
+    Ok(producer.number("max.request.size")?.unwrap_or(1 << 20))
+}
+
 /// An upper bound of the size of a record in a batch of its own.
 pub(super) fn record_bytes(record: &client::Record) -> usize {
     let len = |bytes: &Option<bytes::Bytes>| bytes.as_ref().map_or(0, bytes::Bytes::len);
@@ -265,7 +310,11 @@ pub(super) fn is_unknown_topic(code: Option<ErrorCode>) -> bool {
     code == Some(ErrorCode::UNKNOWN_TOPIC_OR_PARTITION)
 }
 
-fn production_error(topic: &str, kind: &OutputKind, cause: &dyn std::fmt::Display) -> Error {
+pub(super) fn production_error(
+    topic: &str,
+    kind: &OutputKind,
+    cause: &dyn std::fmt::Display,
+) -> Error {
     let error = |what: &str| {
         Error::new(ErrorKind::Production, format!("write {what} to topic {topic}: {cause}"))
     };

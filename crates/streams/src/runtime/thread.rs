@@ -15,7 +15,7 @@ use client::group::{GroupOffsets, Member, MemberEvent};
 use client::{Consumer, GroupMetadata, TopicPartition};
 use tokio::sync::{OwnedMutexGuard, mpsc, oneshot};
 use tokio::task::{JoinHandle, JoinSet};
-use tokio::time::{Instant, sleep_until, timeout};
+use tokio::time::{Instant, sleep, sleep_until, timeout};
 
 use super::active::{self, Close, Connections};
 use super::fault::Fault;
@@ -35,9 +35,8 @@ use crate::sync::lock;
 /// the stores must then be flushed within Kubernetes' default grace period of 30 s.
 const CLOSE_TIMEOUT: Duration = Duration::from_secs(15);
 
-/// The default of `max.poll.interval.ms`, after which the group removes a member that has not
-/// rejoined.
-const REBALANCE_TIMEOUT: Duration = Duration::from_secs(300);
+/// The time in which a processor returns once nothing takes its results.
+const RELEASE_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// The batches of output that may wait for the writer.
 const WRITE_QUEUE_LEN: usize = 16;
@@ -144,6 +143,14 @@ impl Thread {
         };
         if timeout(CLOSE_TIMEOUT, closing).await.is_err() {
             tracing::warn!("Closing without a last commit after {CLOSE_TIMEOUT:?}");
+            // Releases the processors that only wait for the writer.
+            self.workers.shutdown().await;
+            if self.shared.executor.has_slow_job() {
+                sleep(RELEASE_TIMEOUT).await;
+            }
+            if self.shared.executor.has_slow_job() {
+                status.fail(Error::processing("close: a processor has not returned"));
+            }
         }
         self.member.leave().await;
     }
@@ -266,9 +273,7 @@ impl Thread {
 
     /// A timeout is fatal only if a task is stuck in a processor, and not waiting for a broker.
     async fn close_revoked(&mut self, tasks: Vec<TaskHandle>) -> Result<(), Fault> {
-        let name = "max.poll.interval.ms";
-        let limit = self.shared.settings.consumer_properties().milliseconds(name);
-        let limit = limit.map_err(client::Error::from)?.unwrap_or(REBALANCE_TIMEOUT);
+        let (name, limit) = ("max.poll.interval.ms", self.shared.settings.poll_interval_max);
         let mut closing = pin!(close_all(tasks));
         if timeout(limit, &mut closing).await.is_ok() {
             return Ok(());

@@ -8,9 +8,10 @@
 //!   production handler.
 //! - With at-least-once, a changelog record is sent only after all earlier results are
 //!   acknowledged. A restored store could otherwise discard a replayed record, as late or as a
-//!   duplicate, although its result was lost.
+//!   duplicate, although its result was lost. The changelogs of later stores count as its results.
 //! - After a fault the writer commits nothing more.
 
+use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -22,7 +23,7 @@ use tokio::time::{Instant, sleep_until, timeout};
 use super::fault::{Fault, retry};
 use super::gather::gather;
 use super::meters::ThreadMeters;
-use super::sender::{ChangelogOffsets, Sender, is_unknown_topic, record_bytes};
+use super::sender::{ChangelogOffsets, Sender, is_unknown_topic, record_bytes, record_bytes_max};
 use super::shared::Shared;
 use super::transaction_size::Attempt;
 use crate::processor::{Output, OutputKind};
@@ -58,6 +59,8 @@ pub(super) struct Writer {
     group_offsets: Arc<GroupOffsets>,
     membership: Membership,
     deferred: Option<Deferred>,
+    /// See [`Plan::changelog_depths`](crate::topology::Plan::changelog_depths).
+    depths: BTreeMap<String, usize>,
 }
 
 /// Changelog records that wait for the acknowledgement of earlier results.
@@ -65,6 +68,13 @@ struct Deferred {
     batches: Vec<(Vec<Output>, Arc<ChangelogOffsets>)>,
     bytes: usize,
     deadline: Instant,
+}
+
+impl Write {
+    /// Output without a checkpoint, with at-least-once.
+    pub(super) fn results(output: Vec<Output>, changelog_offsets: Arc<ChangelogOffsets>) -> Self {
+        Self { output: vec![output], transaction_bytes: 0, changelog_offsets, checkpoint: None }
+    }
 }
 
 impl Writer {
@@ -86,7 +96,7 @@ impl Writer {
                 error.with_message(message)
             })?;
         }
-        let record_bytes_max = properties.number("max.request.size")?.unwrap_or(1 << 20);
+        let record_bytes_max = record_bytes_max(&properties)?;
         let name = if is_exactly_once { "transaction.timeout.ms" } else { "delivery.timeout.ms" };
         let commit_timeout = properties.milliseconds(name)?.unwrap_or(Duration::from_secs(120));
         let sender = Sender::new(
@@ -97,6 +107,7 @@ impl Writer {
         );
         let shared = Arc::clone(shared);
         Ok(Self {
+            depths: shared.plan.changelog_depths(),
             shared,
             meters,
             producer,
@@ -231,9 +242,24 @@ impl Writer {
 
     async fn send_deferred(&mut self) -> Result<(), Fault> {
         let Some(deferred) = self.deferred.take() else { return Ok(()) };
-        self.sender.flush().await?;
-        for (changes, changelog_offsets) in deferred.batches {
-            self.sender.send_all(changes, &changelog_offsets).await?;
+        let mut stages = BTreeMap::<usize, Vec<_>>::new();
+        for (mut changes, changelog_offsets) in deferred.batches {
+            // The records of one store are consecutive.
+            while let Some(last) = changes.last().map(|it| Arc::clone(&it.record.topic)) {
+                let other = changes.iter().rposition(|it| it.record.topic != last);
+                let run = match other {
+                    Some(index) => changes.split_off(index + 1),
+                    None => std::mem::take(&mut changes),
+                };
+                let stage = stages.entry(self.depths[&*last]).or_default();
+                stage.push((run, Arc::clone(&changelog_offsets)));
+            }
+        }
+        for stage in stages.into_values().rev() {
+            self.sender.flush().await?;
+            for (changes, changelog_offsets) in stage {
+                self.sender.send_all(changes, &changelog_offsets).await?;
+            }
         }
         Ok(())
     }

@@ -12,6 +12,8 @@ use crate::record::Data;
 /// Keys are compared by their bytes. A JSON key that Java serializes with another field order or
 /// number format is a different key, so prefer a `String` or a number as the key.
 ///
+/// JSON has no NaN or infinity: they are written as `null`, which only an `Option` reads back.
+///
 /// ```
 /// #[derive(Clone, serde::Serialize, serde::Deserialize)]
 /// struct Order {

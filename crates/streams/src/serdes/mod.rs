@@ -26,7 +26,8 @@ pub use primitives::Bytes;
 /// | `serde_json::Value`, and any type that is [`Json`] | JSON | a JSON serde, such as Jackson's |
 ///
 /// Null is a deserialization error for all types but `Option`, `Bytes` and `()`. Keys are compared
-/// by their bytes, so equal keys must be serialized identically.
+/// by their bytes, so equal keys must be serialized identically. Values need not be. A store
+/// rejects a value that cannot be deserialized.
 ///
 /// # Examples
 /// ```
@@ -54,6 +55,10 @@ pub use primitives::Bytes;
     note = "integers have Java's types: use `i16`, `i32` or `i64`"
 )]
 pub trait Serde: Data {
+    /// Whether every serialized value can be deserialized, so that a store need not check that.
+    #[doc(hidden)]
+    const IS_ALWAYS_READABLE: bool = false;
+
     /// Appends the bytes of the value. Not called if [`Self::is_null`].
     ///
     /// # Errors
@@ -99,6 +104,19 @@ pub(crate) fn encode<T: Serde>(value: &T) -> Result<Option<Vec<u8>>> {
     let mut bytes = Vec::new();
     encode_into(value, &mut bytes)?;
     Ok(Some(bytes))
+}
+
+/// As [`encode`], for a value in a store. One that cannot be read back would fail every later
+/// record of its key, so it fails now.
+pub(crate) fn encode_stored<T: Serde>(value: &T) -> Result<Option<Vec<u8>>> {
+    let bytes = encode(value)?;
+    if let Some(Err(cause)) =
+        bytes.as_deref().filter(|_| !T::IS_ALWAYS_READABLE).map(T::deserialize)
+    {
+        let message = format!("store a {} that cannot be read back: {cause}", type_name::<T>());
+        return Err(Error::new(ErrorKind::Serialization, message));
+    }
+    Ok(bytes)
 }
 
 /// Appends the bytes of a key or value that is not null.

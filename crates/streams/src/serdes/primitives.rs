@@ -36,6 +36,8 @@ impl From<Vec<u8>> for Bytes {
 }
 
 impl Serde for Bytes {
+    const IS_ALWAYS_READABLE: bool = true;
+
     fn serialize(&self, out: &mut Vec<u8>) -> Result<(), BoxError> {
         out.extend_from_slice(self);
         Ok(())
@@ -55,6 +57,8 @@ impl Serde for Bytes {
 }
 
 impl Serde for Vec<u8> {
+    const IS_ALWAYS_READABLE: bool = true;
+
     fn serialize(&self, out: &mut Vec<u8>) -> Result<(), BoxError> {
         out.extend_from_slice(self);
         Ok(())
@@ -67,6 +71,8 @@ impl Serde for Vec<u8> {
 
 /// As in Java, invalid UTF-8 is decoded to U+FFFD and is not an error.
 impl Serde for String {
+    const IS_ALWAYS_READABLE: bool = true;
+
     fn serialize(&self, out: &mut Vec<u8>) -> Result<(), BoxError> {
         out.extend_from_slice(self.as_bytes());
         Ok(())
@@ -83,6 +89,8 @@ impl Serde for String {
 macro_rules! big_endian_serde {
     ($($number:ty),*) => {$(
         impl Serde for $number {
+            const IS_ALWAYS_READABLE: bool = true;
+
             fn serialize(&self, out: &mut Vec<u8>) -> Result<(), BoxError> {
                 out.extend_from_slice(&self.to_be_bytes());
                 Ok(())
@@ -131,6 +139,8 @@ impl Serde for () {
 }
 
 impl<T: Serde> Serde for Option<T> {
+    const IS_ALWAYS_READABLE: bool = T::IS_ALWAYS_READABLE;
+
     fn serialize(&self, out: &mut Vec<u8>) -> Result<(), BoxError> {
         self.as_ref().map_or(Ok(()), |value| value.serialize(out))
     }

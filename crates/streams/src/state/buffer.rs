@@ -67,7 +67,7 @@ impl BufferStore {
     /// Sets or removes the change of a key, without logging it.
     pub(crate) fn put(&self, key: &[u8], buffered: Option<&Buffered>) {
         let entry = buffered.map(|buffered| Entry::new(buffered.encode(), -1));
-        self.0.store.put_unlogged(key.to_vec(), entry);
+        self.0.store.put_deferred(key.to_vec(), entry);
     }
 
     /// Reports the number and the size of the buffered changes as metrics.

@@ -19,7 +19,7 @@ use super::scan::Scan;
 use crate::engine::{Direction, Entry, Writes};
 use crate::error::{Error, ErrorKind, Result};
 use crate::record::{Origin, Record};
-use crate::serdes::{Serde, decode, encode};
+use crate::serdes::{Serde, decode, encode_stored};
 
 const PREFIX: &[u8] = &[0x00];
 
@@ -47,7 +47,7 @@ impl JoinBuffer {
 
     pub(crate) fn add<K: Serde, V: Serde>(&self, record: &Record<K, V>) -> Result<()> {
         let (key, timestamp) = (encode_key(&record.key)?, record.timestamp);
-        let (origin, new) = (self.0.origin()?.clone(), encode(&record.value)?);
+        let (origin, new) = (self.0.origin()?.clone(), encode_stored(&record.value)?);
         let value = Buffered { time: 0, origin, prior: None, old: None, new }.encode();
         loop {
             let (sequence, may_be_used) = self.0.store.next_sequence(timestamp);

@@ -12,7 +12,7 @@ use super::scan::Scan;
 use crate::engine::{Direction, Entry};
 use crate::error::{Error, ErrorKind, Result};
 use crate::metrics::SelectSensor;
-use crate::serdes::{Serde, decode, encode};
+use crate::serdes::{Serde, decode, encode, encode_stored};
 
 /// A view of a store that maps keys to values.
 ///
@@ -58,7 +58,7 @@ impl<K: Serde, V: Serde> KeyValueStore<K, V> {
 
     /// Sets the value of a key, with a timestamp. Null deletes the key.
     pub fn put_timestamped(&self, key: &K, value: &V, timestamp: i64) -> Result<()> {
-        let entry = encode(value)?.map(|value| Entry::new(value, timestamp));
+        let entry = encode_stored(value)?.map(|value| Entry::new(value, timestamp));
         self.access.put(encode_key(key)?, entry)
     }
 

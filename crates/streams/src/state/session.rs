@@ -8,7 +8,7 @@ use super::key_value::{Timestamped, encode_key};
 use super::segments::{SegmentedKey, Segments, SegmentsKind};
 use crate::engine::{Direction, Entry};
 use crate::error::Result;
-use crate::serdes::{Serde, decode, encode};
+use crate::serdes::{Serde, decode, encode_stored};
 use crate::windows::{SessionWindowed, Window, millis};
 
 /// A view of a store that maps sessions to values.
@@ -49,7 +49,7 @@ impl<K: Serde, V: Serde> SessionStore<K, V> {
     /// Sets the value of a session. Null removes the session.
     pub fn put(&self, session: &SessionWindowed<K>, value: &V) -> Result<()> {
         let timestamp = self.access.origin()?.timestamp;
-        self.write(session, encode(value)?.map(|value| Entry::new(value, timestamp)))
+        self.write(session, encode_stored(value)?.map(|value| Entry::new(value, timestamp)))
     }
 
     /// Removes a session.

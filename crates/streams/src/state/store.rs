@@ -56,6 +56,8 @@ struct Layers {
     flushed_time: i64,
     /// Records for the changelog that the task has not taken yet.
     log: Log,
+    /// Whether a processor has writes that it logs at the next flush.
+    has_deferred_writes: bool,
     /// The last sequence number of a window store with duplicates.
     sequence: i32,
     /// The highest time of any key that was found on disk or restored, or -1.
@@ -123,6 +125,7 @@ impl Store {
             inherited_time: position.observed_time,
             position,
             log: Log::default(),
+            has_deferred_writes: false,
             sequence: 0,
         };
         let (layers, meter) = (Mutex::new(layers), StoreMeter::default());
@@ -150,8 +153,14 @@ impl Store {
         self.lock().log(self.spec(), key, None, origin);
     }
 
-    /// Writes below the cache. Unless restoration derives the key from others, the caller must
-    /// `put` it before the next checkpoint.
+    /// Writes below the cache. The caller must `put` the key during the next flush.
+    pub(super) fn put_deferred(&self, key: Vec<u8>, entry: Option<Entry>) {
+        let layers = &mut *self.lock();
+        layers.open.insert(key, entry);
+        layers.has_deferred_writes = true;
+    }
+
+    /// Writes a key below the cache that restoration derives from others.
     pub(super) fn put_unlogged(&self, key: Vec<u8>, entry: Option<Entry>) {
         self.lock().open.insert(key, entry);
     }
@@ -195,6 +204,7 @@ impl Store {
     pub(crate) fn end_flush(&self) {
         let layers = &mut *self.lock();
         layers.flushed_time = layers.observed_time;
+        layers.has_deferred_writes = false;
     }
 
     /// Takes the records that have to be sent to the changelog.
@@ -254,7 +264,7 @@ impl Store {
         layers.cache = layers.cache.take().map(|_| Cache::default());
         layers.open = Writes::new();
         layers.sealed.clear();
-        layers.log = Log::default();
+        (layers.log, layers.has_deferred_writes) = Default::default();
         layers.observed_time = layers.position.observed_time;
         layers.flushed_time = layers.observed_time;
     }
@@ -324,8 +334,11 @@ impl Store {
         self.lock().cache.is_some()
     }
 
-    pub(crate) fn has_cached_writes(&self) -> bool {
-        self.lock().cache.as_ref().is_some_and(|cache| !cache.writes.is_empty())
+    /// Whether any write is logged only at the next flush.
+    pub(crate) fn needs_flush(&self) -> bool {
+        let layers = self.lock();
+        layers.has_deferred_writes
+            || layers.cache.as_ref().is_some_and(|cache| !cache.writes.is_empty())
     }
 
     /// The position of the committed data.

@@ -13,7 +13,7 @@ use super::format::ChangelogRecord;
 use super::key_value::{Timestamped, encode_key};
 use super::versions::{Interval, Versions};
 use crate::error::{Error, ErrorKind, Result};
-use crate::serdes::{Serde, encode};
+use crate::serdes::{Serde, encode, encode_stored};
 use crate::windows::millis;
 
 /// A view of a store that maps a key and a time to the value that was valid at that time.
@@ -69,7 +69,7 @@ impl<K: Serde, V: Serde> VersionedKeyValueStore<K, V> {
 
     /// Adds a version, or replaces the version with this timestamp. Null is a deletion.
     pub fn put(&self, key: &K, value: &V, timestamp: i64) -> Result<PutResult> {
-        self.put_bytes(key, encode(value)?, timestamp)
+        self.put_bytes(key, encode_stored(value)?, timestamp)
     }
 
     /// Deletes a key from this timestamp until its next version. Returns the version that was

@@ -12,7 +12,7 @@ use super::key_value::{Timestamped, encode_key};
 use super::segments::{SegmentedKey, Segments, SegmentsKind};
 use crate::engine::{Direction, Entry};
 use crate::error::Result;
-use crate::serdes::{Serde, decode, encode};
+use crate::serdes::{Serde, decode, encode_stored};
 use crate::windows::{Window, Windowed, millis};
 
 /// A view of a store that maps a key and the start of a window to a value.
@@ -73,7 +73,7 @@ impl<K: Serde, V: Serde> WindowStore<K, V> {
 
     /// Sets the value in a window, with a timestamp. Null deletes it.
     pub fn put_timestamped(&self, key: &K, value: &V, start: i64, timestamp: i64) -> Result<()> {
-        self.write(key, start, encode(value)?.map(|value| Entry::new(value, timestamp)))
+        self.write(key, start, encode_stored(value)?.map(|value| Entry::new(value, timestamp)))
     }
 
     /// Deletes the value in a window.

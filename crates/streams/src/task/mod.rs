@@ -20,8 +20,8 @@ mod input;
 mod tests;
 
 use std::collections::{BTreeMap, VecDeque};
-use std::mem;
 use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
 
 use client::{ConsumerRecord, OffsetAndMetadata, TopicPartition};
 
@@ -30,7 +30,7 @@ use crate::handler::{Handlers, Stage};
 use crate::layout::ChangelogRetention;
 use crate::metrics::TaskParents;
 use crate::processor::{
-    Call, Dropped, Graph, GraphNode, Output, OutputKind, PunctuationType, Timestamps,
+    Call, Dropped, Graph, GraphNode, Output, OutputKind, Overflow, PunctuationType, Timestamps,
 };
 use crate::record::TaskId;
 use crate::state::{BufferedBytes, Changelog, Store};
@@ -115,6 +115,7 @@ pub(crate) struct Task {
     /// Whether a processor has run since the last checkpoint.
     is_dirty: bool,
     processed_count: u64,
+    must_yield: Arc<AtomicBool>,
 }
 
 impl Task {
@@ -149,6 +150,7 @@ impl Task {
             checkpoint_count: 0,
             is_dirty: false,
             processed_count: 0,
+            must_yield: Arc::default(),
         };
         for (partition, committed) in inputs {
             task.add_partition(plan, settings, partition, committed)?;
@@ -181,6 +183,16 @@ impl Task {
     /// Reports metrics until the task is dropped.
     pub(crate) fn attach_metrics(&mut self, parents: &TaskParents) {
         self.graph.attach_metrics(parents);
+    }
+
+    /// A flag that ends a running [`Self::process`] after its current record.
+    pub(crate) fn yield_flag(&self) -> Arc<AtomicBool> {
+        Arc::clone(&self.must_yield)
+    }
+
+    /// Passes large amounts of results on while they are computed, before [`Self::take_output`].
+    pub(crate) fn set_overflow(&mut self, overflow: Overflow) {
+        self.graph.overflow = Some(overflow);
     }
 
     /// Buffers the records of an input partition, and updates its position and lag.
@@ -218,7 +230,9 @@ impl Task {
             }
             self.inputs[next].process_head(&mut self.graph)?;
             self.graph.punctuate(PunctuationType::StreamTime)?;
-            if self.graph.output.len() >= BATCH_OUTPUT_MAX {
+            if self.graph.output.len() >= BATCH_OUTPUT_MAX
+                || self.must_yield.load(Ordering::Relaxed)
+            {
                 break;
             }
         }
@@ -240,9 +254,9 @@ impl Task {
 
     /// Takes the records to produce, changelog records last. Those of one partition are in order.
     pub(crate) fn take_output(&mut self) -> Vec<Output> {
-        let mut output = mem::take(&mut self.graph.output);
-        // A change of one store must not be logged while its result is only in another's cache.
-        if self.stores.iter().any(|(store, _)| store.has_cached_writes()) {
+        let mut output = self.graph.take_output();
+        // A change of one store must not be logged while its result is only in another's memory.
+        if self.stores.iter().any(|(store, _)| store.needs_flush()) {
             return output;
         }
         for (store, topic) in &self.stores {

@@ -43,7 +43,12 @@ fn partition(topic: &str) -> TopicPartition {
 
 /// Adds records whose offsets equal their timestamps.
 fn add(task: &mut Task, topic: &str, timestamps: &[i64], lag: Option<u64>) {
-    let records = timestamps.iter().map(|&timestamp| ConsumerRecord {
+    let records = timestamps.iter().map(|&timestamp| record(topic, timestamp)).collect();
+    task.add(&partition(topic), Fetched { records, position: None, lag });
+}
+
+fn record(topic: &str, timestamp: i64) -> ConsumerRecord {
+    ConsumerRecord {
         topic: topic.into(),
         partition: 0,
         offset: timestamp,
@@ -53,8 +58,7 @@ fn add(task: &mut Task, topic: &str, timestamps: &[i64], lag: Option<u64>) {
         key: None,
         value: None,
         headers: Vec::new(),
-    });
-    task.add(&partition(topic), Fetched { records: records.collect(), position: None, lag });
+    }
 }
 
 /// The reason why processing has stopped, and the timestamps of the processed records.
@@ -190,4 +194,38 @@ fn no_store_is_logged_while_another_has_cached_writes() {
     assert!(task.buffered_bytes().cached > cached_bytes);
     task.flush_caches().unwrap();
     assert_eq!(process(&mut task, 0), (Progress::Drained, vec![5]));
+}
+
+#[test]
+fn a_store_is_not_logged_while_a_suppression_holds_its_result() {
+    let app = crate::Streams::new("app");
+    let limit = std::time::Duration::from_secs(60);
+    let suppressed = crate::Suppressed::until_time_limit(limit, crate::BufferConfig::unbounded());
+    let keyed = app.stream::<i64, Option<i64>>("left").group_by_key();
+    keyed.count("counts").suppress(suppressed.with_name("held")).to_stream().to("out");
+    let plan = Plan::new(app.build()).unwrap();
+    let open = |spec| Store::open(spec, Box::<MemoryEngine>::default(), false).unwrap();
+    let start = TaskStart {
+        id: TaskId::new(0, 0),
+        inputs: [(partition("left"), None)].into(),
+        stores: plan.subtopologies[0].stores.iter().map(open).collect(),
+        global_stores: Vec::new(),
+    };
+    let mut task = Task::start(&plan, &TaskSettings::default(), start, 0).unwrap();
+    let number = Some(1_i64.to_be_bytes().to_vec().into());
+    let records = vec![ConsumerRecord { key: number.clone(), value: number, ..record("left", 0) }];
+    task.add(&partition("left"), Fetched { records, ..Fetched::default() });
+    task.process(1, 0).unwrap();
+    assert_eq!(task.take_output().len(), 0);
+    assert_eq!(task.checkpoint().unwrap().output.len(), 2);
+    let depths = plan.changelog_depths();
+    assert!(depths["app-counts-changelog"] < depths["app-held-store-changelog"]);
+}
+
+#[test]
+fn a_batch_ends_after_the_current_record_on_request() {
+    let (mut task, _store) = start(-1);
+    add(&mut task, "left", &[1, 2, 3], Some(0));
+    task.yield_flag().store(true, Ordering::Relaxed);
+    assert_eq!(process(&mut task, 0), (Progress::Limit, vec![1]));
 }

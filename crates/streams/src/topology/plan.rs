@@ -53,6 +53,21 @@ impl Plan {
         Ok(Self { topology, subtopologies, patterns })
     }
 
+    /// For each changelog topic, the number of stores that its sub-topology reaches earlier.
+    pub(crate) fn changelog_depths(&self) -> BTreeMap<String, usize> {
+        let mut depths = BTreeMap::new();
+        for Subtopology { nodes, stores, .. } in &self.subtopologies {
+            let mut stores = Vec::from_iter(stores);
+            stores.sort_by_key(|store| {
+                nodes.iter().position(|it| self.topology.nodes[*it].stores.contains(&store.name))
+            });
+            let topics =
+                stores.iter().filter_map(|it| it.changelog_topic(&self.topology.application_id));
+            depths.extend(topics.zip(0..));
+        }
+        depths
+    }
+
     /// The sub-topology of a task, if this topology has it.
     pub(crate) fn subtopology(&self, number: i32) -> Option<&Subtopology> {
         self.subtopologies.get(usize::try_from(number).ok()?)

@@ -17,6 +17,7 @@ mod script;
 mod stores;
 mod stream_joins;
 mod timestamps;
+mod user_types;
 mod versioned;
 mod window_close;
 mod windows;

@@ -8,6 +8,7 @@
 //! Invariant: the subscription topic is copartitioned with the right table, and the response topic
 //! with the left table. The two tables need not be copartitioned.
 
+mod freshness;
 mod murmur3;
 mod options;
 mod processors;
@@ -24,6 +25,7 @@ use crate::processor::{Consumed, Produced, SinkTopic, from_fn};
 use crate::record::Record;
 use crate::serdes::Serde;
 use crate::topology::NodeKind;
+use freshness::LeftTable;
 use processors::{Subscriptions, notify, register, resolve, respond, subscribe};
 
 pub use options::TableJoined;
@@ -40,9 +42,9 @@ impl<K: Serde, V: Serde> Table<K, V> {
     /// as `Option<F>`. An update of either table updates the result, which has the keys of this
     /// table. [`Self::name_next`] names the two internal topics and the subscription store.
     ///
-    /// Equal values of this table must have equal bytes, because their hashes are compared: use a
-    /// `BTreeMap` instead of a `HashMap`. Every update of this table without a match emits a
-    /// deletion; see [`TableJoined::with_java_deletions`].
+    /// If equal values of this table can have different bytes, as with a `HashMap`, it needs a store
+    /// with its own changelog; otherwise the join fails. Every update of this table without a match
+    /// emits a deletion; see [`TableJoined::with_java_deletions`].
     pub fn join_foreign_key<F: Serde, T: Serde, R: Serde, Selected: Into<Option<F>>>(
         &self,
         other: &Table<F, T>,
@@ -161,12 +163,13 @@ impl<K: Serde, V: Serde> Table<K, V> {
         let (left, getter) = (&self.cursor, self.lineage.getter());
         disable_caches(left, getter.stores.clone());
         let Cursor { grace_ms, window_size_ms, .. } = *left;
+        let (stores, table) = (getter.stores.clone(), LeftTable::new(getter));
         let resolved = responses.add_processor(
             left.part_name("-subscription-response-resolver", RESOLVER),
-            getter.stores.clone(),
+            stores,
             from_fn(move |record: Record<K, _>, context| {
                 let record = record.map(|key, value| (key.with_window_size(window_size_ms), value));
-                resolve(&getter, &joiner, record, context)
+                resolve(&table, &joiner, record, context)
             }),
         );
         let sources = left.graph.copartition(left, responses);

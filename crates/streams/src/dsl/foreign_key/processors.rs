@@ -3,7 +3,7 @@
 //! Invariant: a response has a result only if the left value still has the hash with which it
 //! subscribed. Responses for different foreign keys come from different tasks, in any order.
 
-use super::murmur3::{self, Hash};
+use super::freshness::{LeftTable, hash};
 use super::wire::{Instruction, Response, Subscription, store_key};
 use crate::dsl::change::Change;
 use crate::dsl::lineage::Getter;
@@ -106,16 +106,14 @@ pub(super) fn notify<K: Serde, F: Serde, T: Serde>(
 
 /// Joins a response with the left value, unless that has changed since it subscribed.
 pub(super) fn resolve<K: Serde, V: Serde, T: Serde, R: Serde>(
-    left: &Getter<K, V>,
+    left: &LeftTable<K, V>,
     joiner: impl Fn(&V, Option<&T>) -> Option<R>,
     record: Record<K, Response<T>>,
     context: &mut Context<K, Option<R>>,
 ) -> Result<()> {
-    let current = left.get(&context.untyped(), &record.key)?.map(|found| found.value);
-    if hash(current.as_ref())? != record.value.hash {
-        context.drop_record(DropReason::Superseded, || {
-            "if the join has no results, check that equal left values have equal bytes".to_owned()
-        });
+    let current = left.getter.get(&context.untyped(), &record.key)?.map(|found| found.value);
+    if !left.has_subscribed(&context.untyped(), &record.key, current.as_ref(), record.value.hash)? {
+        context.drop_record(DropReason::Superseded, String::new);
         return Ok(());
     }
     let result = current.and_then(|current| joiner(&current, record.value.value.as_ref()));
@@ -125,8 +123,4 @@ pub(super) fn resolve<K: Serde, V: Serde, T: Serde, R: Serde>(
 fn response<K: Serde, T>(to: &Subscription, value: Option<T>) -> Result<(K, Response<T>)> {
     let response = Response { hash: to.hash, value, primary_partition: to.primary_partition };
     Ok((decode(Some(&to.primary_key), "primary key")?, response))
-}
-
-fn hash<V: Serde>(value: Option<&V>) -> Result<Option<Hash>> {
-    Ok(value.map_or(Ok(None), encode)?.as_deref().map(murmur3::hash))
 }

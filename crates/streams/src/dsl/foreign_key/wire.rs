@@ -52,6 +52,8 @@ pub(super) fn store_key(foreign_key: &[u8], primary_key: &[u8]) -> Vec<u8> {
 }
 
 impl Serde for Subscription {
+    const IS_ALWAYS_READABLE: bool = true;
+
     fn serialize(&self, out: &mut Vec<u8>) -> Result<(), BoxError> {
         out.put_u8(first_byte(self.primary_partition.is_some().into(), self.hash));
         out.put_u8(self.instruction as u8);

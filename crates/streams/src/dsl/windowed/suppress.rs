@@ -19,7 +19,7 @@ use crate::dsl::table::Table;
 use crate::error::{Error, Result};
 use crate::processor::{DropReason, Processor, node_factory};
 use crate::record::Record;
-use crate::serdes::{Serde, decode, encode};
+use crate::serdes::{Serde, decode, encode, encode_stored};
 use crate::state::{BufferStore, Buffered, Timestamped};
 
 const SUPPRESS: &str = "KTABLE-SUPPRESS-";
@@ -167,7 +167,7 @@ impl<K: Serde, V: Serde> Suppression<K, V> {
             return Ok(());
         };
         let old = record.value.old.as_ref().map_or(Ok(None), encode)?;
-        let new = record.value.new.as_ref().map_or(Ok(None), encode)?;
+        let new = record.value.new.as_ref().map_or(Ok(None), encode_stored)?;
         let (time, prior) = match (store.get(&key)?, &self.settings.until) {
             (Some(earlier), _) => (earlier.time, earlier.prior),
             (None, Until::TimeLimit { .. }) => (record.timestamp, old.clone()),

@@ -1,0 +1,100 @@
+//! Watches a slow job of a task: ends its batch early, and fails it after `max.poll.interval.ms`.
+//!
+//! Invariant: the time in which a job waits for the writer does not count, because that depends on
+//! the brokers.
+
+use std::pin::pin;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::task::{Context, Poll, Wake, Waker};
+use std::thread::{self, Thread};
+use std::time::Duration;
+
+use tokio::sync::mpsc;
+use tokio::task::coop::unconstrained;
+use tokio::time::sleep;
+
+use super::writer::Write;
+use crate::error::Error;
+use crate::record::TaskId;
+use crate::task::Task;
+
+pub(super) struct Watchdog {
+    task: TaskId,
+    limit: Duration,
+    must_yield: Arc<AtomicBool>,
+    writer_waits: Arc<WriterWaits>,
+}
+
+/// The cause with which a job ends if nothing takes its results.
+#[derive(Debug, thiserror::Error)]
+#[error("the producer has ended")]
+pub(super) struct WriterEnded;
+
+#[derive(Default)]
+struct WriterWaits {
+    is_waiting: AtomicBool,
+    /// Since the last check.
+    has_waited: AtomicBool,
+}
+
+impl Watchdog {
+    pub(super) fn new(task: &Task, limit: Duration) -> Self {
+        Self { task: task.id(), limit, must_yield: task.yield_flag(), writer_waits: Arc::default() }
+    }
+
+    /// Lets the task send large amounts of results from its blocking thread, so that a full queue
+    /// slows their processor down.
+    pub(super) fn connect(&self, task: &mut Task, writes: mpsc::WeakSender<Write>) {
+        let waits = Arc::clone(&self.writer_waits);
+        task.set_overflow(Box::new(move |output| {
+            let write = Write::results(output, Arc::default());
+            waits.is_waiting.store(true, Ordering::Relaxed);
+            let sent = writes.upgrade().and_then(|writes| send_blocking(&writes, write));
+            waits.has_waited.store(true, Ordering::Relaxed);
+            waits.is_waiting.store(false, Ordering::Relaxed);
+            sent.ok_or_else(|| Error::processing(WriterEnded))
+        }));
+    }
+
+    /// Called before a job. The future is polled once the job is slow, and ends if the job hangs.
+    pub(super) fn watch(&self) -> impl Future<Output = Error> + use<> {
+        let Self { task, limit, .. } = *self;
+        let (must_yield, waits) = (Arc::clone(&self.must_yield), Arc::clone(&self.writer_waits));
+        must_yield.store(false, Ordering::Relaxed);
+        waits.has_waited.store(false, Ordering::Relaxed);
+        async move {
+            must_yield.store(true, Ordering::Relaxed);
+            loop {
+                sleep(limit).await;
+                let is_waiting = waits.is_waiting.load(Ordering::Relaxed);
+                if !waits.has_waited.swap(false, Ordering::Relaxed) && !is_waiting {
+                    return Error::processing(format!(
+                        "a processor of task {task} has not returned within max.poll.interval.ms \
+                         ({limit:?})"
+                    ));
+                }
+            }
+        }
+    }
+}
+
+/// Parks the thread. `blocking_send` would panic if a processor calls `forward` within `block_on`.
+fn send_blocking(writes: &mpsc::Sender<Write>, write: Write) -> Option<()> {
+    let waker = Waker::from(Arc::new(Unpark(thread::current())));
+    let mut sending = pin!(unconstrained(writes.send(write)));
+    loop {
+        match sending.as_mut().poll(&mut Context::from_waker(&waker)) {
+            Poll::Ready(sent) => return sent.ok(),
+            Poll::Pending => thread::park(),
+        }
+    }
+}
+
+struct Unpark(Thread);
+
+impl Wake for Unpark {
+    fn wake(self: Arc<Self>) {
+        self.0.unpark();
+    }
+}
