@@ -30,7 +30,8 @@ pub enum ErrorKind {
     Retriable,
     /// The task fails and is restarted after a backoff.
     Failed,
-    /// The task fails and is not restarted automatically, because each attempt would do harm.
+    /// The task fails and is not restarted automatically, because each attempt would do harm, or
+    /// because data is lost and an operator must decide how to continue.
     Permanent,
 }
 
@@ -54,6 +55,11 @@ impl Error {
     /// An error of the kind [`ErrorKind::Failed`].
     pub fn failed(message: impl Into<String>) -> Self {
         Self::new(ErrorKind::Failed, "org.apache.kafka.connect.errors.ConnectException", message)
+    }
+
+    /// An error of the kind [`ErrorKind::Permanent`].
+    pub fn permanent(message: impl Into<String>) -> Self {
+        Self { kind: ErrorKind::Permanent, ..Self::failed(message) }
     }
 
     fn new(kind: ErrorKind, class: &'static str, message: impl Into<String>) -> Self {

@@ -19,7 +19,7 @@ mod transformation;
 
 pub use async_trait::async_trait;
 pub use bytes::Bytes;
-pub use client::{OffsetAndMetadata, TimestampType, TopicPartition};
+pub use client::{OffsetAndMetadata, TimestampType, TopicPartition, Uuid};
 pub use connector::Connector;
 pub use converter::{Converter, ConverterRole};
 pub use error::{Error, ErrorKind, Result};

@@ -7,6 +7,7 @@ use async_trait::async_trait;
 
 use crate::{
     ConfigMap, Connector, Error, OffsetAndMetadata, Origin, Parts, Record, Result, TopicPartition,
+    Uuid,
 };
 
 /// The offset of the next record to read, by original partition.
@@ -14,6 +15,16 @@ pub type Offsets = BTreeMap<TopicPartition, i64>;
 
 /// Offsets as the consumer group stores them.
 pub type Commits = BTreeMap<TopicPartition, OffsetAndMetadata>;
+
+/// The log that an offset belongs to. After a topic was recreated or truncated, the same offset
+/// names another record.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+pub struct LogIdentity {
+    /// None if it is unknown.
+    pub topic_id: Option<Uuid>,
+    /// The leader epoch of the record before the offset; none if it is unknown.
+    pub leader_epoch: Option<i32>,
+}
 
 /// A connector whose tasks consume records.
 #[async_trait]
@@ -48,6 +59,12 @@ pub trait SinkTask: Send {
     /// Called for newly assigned partitions. A sink that stores offsets returns where to resume.
     async fn open(&mut self, _partitions: &[TopicPartition]) -> Result<Offsets> {
         Ok(Offsets::new())
+    }
+
+    /// The [`SinkContext::log_identity`] that was stored with an offset that [`Self::open`] has
+    /// returned. If that log was replaced, the next `put` has another topic id or earlier offsets.
+    fn stored_identity(&self, _partition: &TopicPartition) -> LogIdentity {
+        LogIdentity::default()
     }
 
     /// Writes or buffers records. An idle task is called with no records about once a second.
@@ -85,6 +102,11 @@ pub trait SinkContext: Send + Sync {
     /// # Errors
     /// Unless `errors.tolerance` is `all`. The error names the record, and fails the task.
     fn report(&self, record: &SinkRecord, error: Error) -> Result<()>;
+
+    /// The log of a record of the current `put`, for a sink that stores the offset after it.
+    fn log_identity(&self, _record: &SinkRecord) -> LogIdentity {
+        LogIdentity::default()
+    }
 
     /// Requests a commit after the current call, before `offset.flush.interval.ms` has passed.
     fn request_commit(&self);

@@ -50,6 +50,12 @@ pub trait SourceTask: Send {
         Ok(())
     }
 
+    /// Whether a restart continues after this offset. Within a snapshot that would start again it
+    /// does not, and the worker limits the automatic restarts.
+    fn is_resumable(&self, _offset: &SourceOffset) -> bool {
+        true
+    }
+
     /// Releases what dropping the task does not.
     async fn stop(&mut self) {}
 }

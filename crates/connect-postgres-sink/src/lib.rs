@@ -66,7 +66,7 @@ impl SinkConnector for PostgresSink {
         offsets: &BTreeMap<TopicPartition, Option<i64>>,
     ) -> Result<bool> {
         let config = SinkConfig::parse(config)?;
-        if let Some(stored) = StoredOffsets::new(&config) {
+        if let Some(mut stored) = StoredOffsets::new(&config) {
             stored.alter(&Session::connect(&config.target).await?, offsets).await?;
         }
         Ok(true)

@@ -4,7 +4,7 @@
 
 use std::sync::Arc;
 
-use connect_api::sink::{Offsets, SinkContext, SinkRecord, SinkTask};
+use connect_api::sink::{LogIdentity, Offsets, SinkContext, SinkRecord, SinkTask};
 use connect_api::{Error, ErrorKind, Parts, Result, TopicPartition, async_trait};
 use connect_postgres::Cause;
 
@@ -43,6 +43,10 @@ impl PostgresSinkTask {
 impl SinkTask for PostgresSinkTask {
     async fn open(&mut self, partitions: &[TopicPartition]) -> Result<Offsets> {
         self.writer.open(partitions).await
+    }
+
+    fn stored_identity(&self, partition: &TopicPartition) -> LogIdentity {
+        self.writer.stored_identity(partition)
     }
 
     async fn put(&mut self, records: &[SinkRecord]) -> Result<()> {

@@ -8,8 +8,9 @@
 //!            commit = 100                                  partial = (xid 7, lsn 120, events 2)
 //! ```
 //!
-//! `BEGIN`, a logical message and the following changes can share an LSN too, in that order. As in
-//! Debezium, only the changes are counted.
+//! `BEGIN`, logical messages and changes can share an LSN too. Debezium counts only the changes,
+//! and expects a message to precede them. With savepoints it may follow them, so the messages after
+//! the last change are counted separately.
 
 use std::fmt;
 
@@ -42,6 +43,8 @@ pub(crate) struct Partial {
     pub(crate) lsn: Lsn,
     /// The number of processed changes at `lsn`.
     pub(crate) events: u64,
+    /// The number of processed logical messages after these changes.
+    pub(crate) messages: u64,
     pub(crate) message_type: &'static str,
 }
 
@@ -62,6 +65,11 @@ impl Position {
         Self { commit, ..Self::default() }
     }
 
+    /// The end of the WAL that the processed records come from.
+    pub(crate) fn latest_lsn(&self) -> Lsn {
+        self.partial.map_or(self.commit, |partial| partial.lsn.max(self.commit))
+    }
+
     pub(crate) fn from_offset(offset: &OffsetMap) -> Result<Self> {
         let invalid = |name| Error::config(format!("read the offset: {name} must be an integer"));
         let field = |name| offset.get(name).filter(|value| !value.is_null());
@@ -73,12 +81,18 @@ impl Position {
         let is_true = |name| field(name) == Some(&Value::Boolean(true));
         let lsn = Lsn(number("lsn")?.ok_or_else(|| invalid("lsn"))?);
         let events = number("lsn_events_processed")?.unwrap_or(0);
+        let messages = number("klamm_messages_processed")?;
         let stored_type = field("messageType").and_then(Value::as_str);
         let message_type = MESSAGE_TYPES.into_iter().find(|&it| Some(it) == stored_type);
         let partial = message_type.zip(number("txId")?).map(|(message_type, xid)| {
-            // Debezium leaves the count of an earlier LSN in these offsets.
-            let events = if matches!(message_type, "BEGIN" | "MESSAGE") { 0 } else { events };
-            Partial { xid: xid as u32, lsn, events, message_type }
+            let (events, messages) = match (message_type, messages) {
+                ("MESSAGE", Some(messages)) => (events, messages),
+                // Debezium leaves the count of an earlier LSN in these offsets.
+                ("MESSAGE", None) => (0, 1),
+                ("BEGIN", _) => (0, 0),
+                _ => (events, 0),
+            };
+            Partial { xid: xid as u32, lsn, events, messages, message_type }
         });
         let commit = number("lsn_commit")?.map(Lsn).or(partial.is_none().then_some(lsn));
         // Older releases of Debezium store a boolean.
@@ -99,6 +113,9 @@ impl Position {
         if let Some(partial) = self.partial.filter(|partial| partial.events > 0) {
             add("lsn_events_processed", partial.events.cast_signed().into());
         }
+        if let Some(partial) = self.partial.filter(|partial| partial.messages > 0) {
+            add("klamm_messages_processed", partial.messages.cast_signed().into());
+        }
         let message_type = self.partial.map_or("COMMIT", |partial| partial.message_type);
         add("messageType", Text::from_static(message_type).into());
         add("lsn_commit", self.commit.into());
@@ -117,7 +134,7 @@ impl Position {
 
     /// Whether `event` belongs to the processed part of the partial transaction.
     pub(crate) fn includes(&self, event: &Partial) -> bool {
-        let order = |it: &Partial| (it.lsn, it.events, it.message_type != "BEGIN");
+        let order = |it: &Partial| (it.lsn, it.events, it.messages);
         self.partial.is_some_and(|last| last.xid == event.xid && order(event) <= order(&last))
     }
 }
@@ -138,7 +155,13 @@ mod tests {
     #[test]
     fn offsets_of_debezium_are_read_and_written_back() {
         let partial = |commit, events| Position {
-            partial: Some(Partial { xid: 7, lsn: Lsn(9), events, message_type: "INSERT" }),
+            partial: Some(Partial {
+                xid: 7,
+                lsn: Lsn(9),
+                events,
+                messages: 0,
+                message_type: "INSERT",
+            }),
             ..Position::at(Lsn(commit))
         };
         let boundary = Position::at(Lsn(9));

@@ -8,12 +8,16 @@ use std::time::Duration;
 
 use connect_api::Secret;
 use tokio::task::AbortHandle;
-use tokio_postgres::config::TargetSessionAttrs;
+use tokio::time::timeout;
+use tokio_postgres::config::{ChannelBinding, TargetSessionAttrs};
 use tokio_postgres::{Client, Config};
 use tokio_postgres_rustls::MakeRustlsConnect;
 
 use crate::error::{Cause, DatabaseError};
-use crate::tls::{SslMode, TlsSettings};
+use crate::tls::{BindingMode, SslMode, TlsSettings};
+
+/// The SQLSTATE of a client that `pg_hba.conf` does not admit.
+const REJECTED: &str = "28000";
 
 /// The settings of a connection.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -68,34 +72,61 @@ impl ConnectionSettings {
     /// The error of the last server.
     pub async fn connect(&self) -> Result<Connection, DatabaseError> {
         let tls = MakeRustlsConnect::new(self.tls.client_config()?);
+        let attempt = |host, port, mode| {
+            let (config, tls) = (self.driver_config(host, port, mode), tls.clone());
+            async move { Ok(config.connect(tls).await?) }
+        };
+        let (client, driver) = self.connect_with(attempt).await?;
+        let driver = tokio::spawn(async {
+            if let Err(error) = driver.await.map_err(DatabaseError::from) {
+                tracing::info!("the connection to PostgreSQL has ended: {error}");
+            }
+        });
+        Ok(Connection { client, driver: driver.abort_handle() })
+    }
+
+    /// Calls `attempt` for each host and port until it succeeds. With `sslmode=prefer`, a server
+    /// that rejects the client is tried again without TLS, as in libpq.
+    ///
+    /// # Errors
+    /// The error of the last server.
+    pub async fn connect_with<'a, T, F: Future<Output = Result<T, DatabaseError>>>(
+        &'a self,
+        attempt: impl Fn(&'a str, u16, SslMode) -> F,
+    ) -> Result<T, DatabaseError> {
+        let is_rejection = |error: &DatabaseError| error.code.as_deref() == Some(REJECTED);
+        let timed_out = |_| Err(DatabaseError::new(Cause::Unavailable, "timed out"));
         let mut failure = DatabaseError::new(Cause::Other, "no PostgreSQL server is configured");
         for (host, port) in &self.servers {
-            let config = self.driver_config(host, *port);
-            let attempt = tokio::time::timeout(self.connect_timeout, config.connect(tls.clone()));
-            let error = match attempt.await {
-                Ok(Ok((client, driver))) => {
-                    let driver = tokio::spawn(async {
-                        if let Err(error) = driver.await.map_err(DatabaseError::from) {
-                            tracing::info!("the connection to PostgreSQL has ended: {error}");
-                        }
-                    });
-                    return Ok(Connection { client, driver: driver.abort_handle() });
-                }
-                Ok(Err(error)) => error.into(),
-                Err(_) => DatabaseError::new(Cause::Unavailable, "timed out"),
+            let limited = |mode| timeout(self.connect_timeout, attempt(host, *port, mode));
+            let mut error = match limited(self.tls.mode).await.unwrap_or_else(timed_out) {
+                Ok(connection) => return Ok(connection),
+                Err(error) => error,
             };
+            if self.tls.mode == SslMode::Prefer && is_rejection(&error) {
+                match limited(SslMode::Disable).await.unwrap_or_else(timed_out) {
+                    Ok(connection) => return Ok(connection),
+                    Err(plain) if is_rejection(&plain) => {}
+                    Err(plain) => error = plain,
+                }
+            }
             failure = error.context(format_args!("connect to PostgreSQL at {host}:{port}"));
         }
         Err(failure)
     }
 
-    fn driver_config(&self, host: &str, port: u16) -> Config {
+    fn driver_config(&self, host: &str, port: u16, mode: SslMode) -> Config {
         let mut config = Config::new();
         config.host(host).port(port).dbname(&self.database).user(&self.user);
         config.application_name(&self.application_name);
         config.keepalives_idle(Self::KEEPALIVE_IDLE).keepalives_interval(Self::KEEPALIVE_INTERVAL);
         config.tcp_user_timeout(Self::TCP_USER_TIMEOUT);
-        config.ssl_mode(match self.tls.mode {
+        config.channel_binding(match self.tls.channel_binding {
+            BindingMode::Disable => ChannelBinding::Disable,
+            BindingMode::Prefer => ChannelBinding::Prefer,
+            BindingMode::Require => ChannelBinding::Require,
+        });
+        config.ssl_mode(match mode {
             SslMode::Disable => tokio_postgres::config::SslMode::Disable,
             SslMode::Prefer => tokio_postgres::config::SslMode::Prefer,
             _ => tokio_postgres::config::SslMode::Require,
@@ -111,6 +142,16 @@ impl ConnectionSettings {
         }
         config
     }
+}
+
+/// Parses `HOST`, `HOST:PORT` or `[ADDRESS]:PORT`.
+pub fn parse_server(server: &str, default_port: u16) -> Option<(String, u16)> {
+    let (host, port) = match server.rsplit_once(':').filter(|_| !server.ends_with(']')) {
+        Some((host, port)) => (host, port.parse().ok()?),
+        None => (server, default_port),
+    };
+    let host = if host.is_empty() { "localhost" } else { host.trim_matches(['[', ']']) };
+    (!host.contains('@')).then(|| (host.to_owned(), port))
 }
 
 impl Deref for Connection {

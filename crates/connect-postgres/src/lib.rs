@@ -7,7 +7,7 @@ mod error;
 mod quote;
 mod tls;
 
-pub use connection::{Connection, ConnectionSettings};
+pub use connection::{Connection, ConnectionSettings, parse_server};
 pub use error::{Cause, DatabaseError};
 pub use quote::{quote_identifier, quote_literal};
-pub use tls::{SslMode, TlsSettings};
+pub use tls::{BindingMode, SslMode, TlsSettings, channel_binding};

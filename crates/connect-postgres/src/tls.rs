@@ -34,13 +34,14 @@ pub struct TlsSettings {
     pub key: Option<PathBuf>,
     /// `sslpassword`
     pub key_password: Option<Secret>,
+    pub channel_binding: BindingMode,
 }
 
 /// `sslmode`, in ascending order of protection.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord)]
 pub enum SslMode {
     Disable,
-    /// TLS if the server offers it, with any certificate.
+    /// TLS if the server offers it and admits this client with it, with any certificate.
     #[default]
     Prefer,
     /// TLS with any certificate. With `sslrootcert` it means [`Self::VerifyCa`], as in libpq.
@@ -48,6 +49,15 @@ pub enum SslMode {
     VerifyCa,
     /// Verifies the host name too.
     VerifyFull,
+}
+
+/// `channelBinding`: whether a SCRAM login proves that the TLS session ends at the server.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+pub enum BindingMode {
+    Disable,
+    #[default]
+    Prefer,
+    Require,
 }
 
 #[derive(Debug)]
@@ -70,6 +80,21 @@ impl SslMode {
             "require" => Self::Require,
             "verify-ca" => Self::VerifyCa,
             "verify-full" => Self::VerifyFull,
+            _ => return None,
+        })
+    }
+}
+
+impl BindingMode {
+    /// The names that [`Self::parse`] accepts.
+    pub const NAMES: &[&str] = &["prefer", "disable", "allow", "require"];
+
+    /// `allow` is treated as `prefer`.
+    pub fn parse(name: &str) -> Option<Self> {
+        Some(match name {
+            "disable" => Self::Disable,
+            "allow" | "prefer" => Self::Prefer,
+            "require" => Self::Require,
             _ => return None,
         })
     }
@@ -135,6 +160,8 @@ impl TlsSettings {
     }
 }
 
+/// Signatures are verified with the bare key, because webpki cannot parse the version 1
+/// certificates that the commands in PostgreSQL's manual create.
 impl ServerCertVerifier for Verifier {
     fn verify_server_cert(
         &self,
@@ -159,11 +186,14 @@ impl ServerCertVerifier for Verifier {
         peer: &CertificateDer<'_>,
         signed: &DigitallySignedStruct,
     ) -> Result<HandshakeSignatureValid, rustls::Error> {
-        crypto::verify_tls12_signature(message, peer, signed, &self.algorithms)
+        let peer = Certificate::parse(peer).ok_or(CertificateError::BadEncoding)?;
+        let schemes = self.algorithms.mapping.iter().filter(|(scheme, _)| *scheme == signed.scheme);
+        match peer.has_signed(message, signed.signature(), schemes.flat_map(|(_, it)| *it)) {
+            true => Ok(HandshakeSignatureValid::assertion()),
+            false => Err(CertificateError::BadSignature.into()),
+        }
     }
 
-    /// Uses the bare key, because webpki cannot parse the version 1 certificates that the commands
-    /// in PostgreSQL's manual create.
     fn verify_tls13_signature(
         &self,
         message: &[u8],
@@ -177,6 +207,11 @@ impl ServerCertVerifier for Verifier {
     fn supported_verify_schemes(&self) -> Vec<SignatureScheme> {
         self.algorithms.supported_schemes()
     }
+}
+
+/// The data by which a SCRAM login is bound to a TLS session with this server.
+pub fn channel_binding(server: &CertificateDer<'_>) -> Option<Vec<u8>> {
+    Certificate::parse(server)?.channel_binding()
 }
 
 fn read(path: &Path) -> Result<Vec<u8>, DatabaseError> {

@@ -96,6 +96,7 @@ def missing_slot(capture: Capture) -> None:
     capture.resume()
     capture.expect_failure("replication slot missing_slot does not exist")
     capture.sql("SELECT pg_create_logical_replication_slot('missing_slot', 'pgoutput')")
+    capture.worker.call("POST", "/connectors/missing_slot/tasks/0/restart")
     capture.expect_failure("was recreated or advanced")
     capture.put({"snapshot.mode": "when_needed"})
     capture.expect_events("r1 r1 r2")

@@ -1,6 +1,7 @@
 """Tables whose records deliberately differ from Debezium's: partitions, children, filters and large values."""
 
 from capture import NO_SCHEMAS, Capture, event, run_case
+from cluster import free_ports
 from pipeline import Servers, expect
 from waiting import until
 
@@ -18,7 +19,7 @@ def check(servers: Servers) -> None:
     with servers.worker("tables", False) as worker:
         run_case(servers, worker, unchanged_values)
     with servers.worker("snapshots", False, NO_SCHEMAS) as worker:
-        for case in (by_partition, by_root, excluded_members, uncaptured_root, filters):
+        for case in (by_partition, by_root, excluded_members, uncaptured_root, filters, *LOSSES):
             run_case(servers, worker, case)
 
 
@@ -84,6 +85,52 @@ def unchanged_values(capture: Capture) -> None:
         until("the updates arrive", lambda updated=updated: capture.sql(updated) == "2")
         expect("differing rows", capture.sql("TABLE replica EXCEPT TABLE t"), "")
     capture.worker.delete("sink")
+
+
+def savepoints(capture: Capture) -> None:
+    """Each message shares its LSN with the next change, and the server may send either first."""
+    capture.start()
+    step = "SAVEPOINT s; SELECT pg_logical_emit_message(true, 'p', 'm'); RELEASE s; SAVEPOINT s; INSERT INTO t VALUES ({0});"
+    capture.sql(f"BEGIN; {''.join(map(step.format, range(2, 22)))} COMMIT; INSERT INTO t VALUES (22)")
+    capture.records(22)
+    expect("the messages", len(capture.records(20, "message")), 20)
+
+
+def rebuilt_table(capture: Capture) -> None:
+    capture.sql("ALTER TABLE t REPLICA IDENTITY FULL")
+    capture.start({"table.include.list": "public.t"})
+    capture.stop()
+    capture.sql("DELETE FROM t; CREATE TABLE u (LIKE t INCLUDING ALL); DROP TABLE t; ALTER TABLE u RENAME TO t")
+    capture.resume()
+    expect("the key of the delete", capture.records(2)[1]["key"], {"id": 1})
+
+
+def oversized_row(capture: Capture) -> None:
+    capture.sql("INSERT INTO t VALUES (2, repeat('x', 2000000))")
+    capture.put()
+    capture.expect_failure("3 attempts have written the same records")
+    capture.expect_failure('the record with key {"id":2}')
+    capture.expect_events("r1 r1 r1")
+
+
+def changes_that_a_copy_misses(capture: Capture) -> None:
+    capture.sql("CREATE TABLE u (id int PRIMARY KEY DEFERRABLE, zoned timetz, bounded int[], bits varbit)")
+    capture.start()
+    capture.sql("INSERT INTO u VALUES (1, '12:00+02', '[0:0]={1}', '01'); TRUNCATE t")
+    for text in ("public.u.id is deferrable", "public.t was truncated"):
+        capture.expect_log(text)
+    for column in ("zoned", "bounded", "bits"):
+        capture.expect_log(f"public.u.{column} has values whose")
+
+
+def hosts_and_channel_binding(capture: Capture) -> None:
+    """Nothing listens at the first port. The login is SCRAM over TLS."""
+    hosts = f"{capture.postgres.host}:{free_ports(1)},{capture.postgres.host}"
+    capture.put({"database.hostname": hosts, "database.channelBinding": "require"})
+    capture.expect_events("r1")
+
+
+LOSSES = [savepoints, rebuilt_table, oversized_row, changes_that_a_copy_misses, hosts_and_channel_binding]
 
 
 def expect_tables(capture: Capture, **expected: str) -> None:

@@ -23,7 +23,7 @@ def check(servers: Servers) -> None:
         with servers.worker("outages", False, properties) as worker:
             worker.wait_until_healthy()
             cases = [restarted_server, busy_server, silent_server, paused_task]
-            cases += [altered_before_snapshot, late_publication, lost_slot]
+            cases += [altered_before_snapshot, late_publication, failover, lost_slot]
             for case in cases:
                 run_case(servers, worker, case)
 
@@ -106,6 +106,31 @@ def late_publication(capture: Capture) -> None:
     capture.sql("SELECT pg_create_logical_replication_slot('late_publication', 'pgoutput'); INSERT INTO t VALUES (2)")
     capture.put({"snapshot.mode": "no_data"})
     capture.expect_log('publication "late_publication" does not exist')
+
+
+def failover(capture: Capture) -> None:
+    """The second standby lacks row 3, and then writes more WAL than the old primary had."""
+    capture.put()
+    capture.expect_events("r1")
+    for row, is_lost in ((2, False), (3, True)):
+        capture.stop()
+        capture.postgres.stop()
+        with capture.postgres.standby() as fail_over:
+            if is_lost:
+                capture.postgres.start()
+                capture.resume()
+                capture.sql(f"INSERT INTO t VALUES ({row})")
+                capture.expect_events("r1 c2 c3")
+                capture.stop()
+            fail_over()
+        capture.sql(f"INSERT INTO t VALUES ({row + 2 * is_lost}); {SWITCH_WAL}")
+        capture.resume()
+        if not is_lost:
+            capture.expect_events("r1 c2")
+    capture.expect_failure("which has left timeline 2")
+    expect("a restart", "Automatic restart" in str(capture.worker.status(capture.name)), False)
+    capture.put({"offset.mismatch.strategy": "trust_slot"})
+    capture.expect_events("r1 c2 c3 c5")
 
 
 def lost_slot(capture: Capture) -> None:

@@ -22,7 +22,7 @@ COLUMNS = {
     "interval": ["1 year 2 mons 3 days 04:05:06.789", "-1 day -00:00:01.5"],
     "numeric(30,4)": ["-12345678901234567890123456.7890", "0"],
     "numeric": ["1.5", "1e-30", "1e40"],
-    "float8": ["0.1", "1e300"],
+    "float8": ["0.1", "1e300", "NaN", "-Infinity"],
     "float4": ["0.1"],
     "money": ["12.34"],
     "bool": ["true", "false"],
@@ -38,7 +38,19 @@ COLUMNS = {
     "inet": ["192.0.2.1/24"],
     "int4range": ["[1,5)"],
     "point": ["(1.5,-2)"],
+    "box": ["(3,4),(1,2)"],
+    "circle": ["<(1,2),3.5>"],
+    "line": ["{1,2,3}"],
+    "lseg": ["[(1,2),(3,4)]"],
+    "path": ["[(1,2),(3,4),(5,0)]", "((1,2),(3,4))"],
+    "polygon": ["((0,0),(0,1),(1,1))"],
     "hstore": ['a=>"b c",d=>NULL'],
+    "tsquery": ["fat & rat"],
+    "pair": ["(1,a)"],
+    "pg_lsn": ["16/B374D848"],
+    "label[]": ["{a,b}"],
+    "interval[]": ["{1 day,02:00:00}"],
+    "xml[]": ["{<a/>}"],
     "int[]": ["{1,NULL}", "{}"],
     "text[]": ['{"a,\\"b",NULL,"NULL"}'],
     "uuid[]": [f"{{{UUID}}}"],
@@ -76,7 +88,9 @@ def types_survive_capture(stage: Stage) -> None:
     db = stage.db
     columns = ", ".join(f"c{index} {kind}" for index, kind in enumerate([*COLUMNS, *LARGE]))
     db.sql(f"""CREATE EXTENSION hstore; CREATE TYPE mood AS ENUM ('good', 'so so');
-        CREATE TABLE customers (id int PRIMARY KEY, n int, {columns}, twice int GENERATED ALWAYS AS (2 * n) STORED);
+        CREATE DOMAIN label AS text; CREATE TYPE pair AS (a int, b text);
+        CREATE TABLE customers (id int PRIMARY KEY, n int, {columns},
+            serial int GENERATED ALWAYS AS IDENTITY, twice int GENERATED ALWAYS AS (2 * n) STORED);
         CREATE TABLE customers_copy (LIKE customers INCLUDING ALL)""")
     insert(0)
     stage.produce("types.public.customers", [])
@@ -84,11 +98,13 @@ def types_survive_capture(stage: Stage) -> None:
         text = (EXAMPLE / f"{name}.json").read_text()
         for variable, value in {"PGPORT": db.port, "PGPASSWORD": db.password, "TOPIC_PREFIX": "types"}.items():
             text = text.replace(f"${{env:{variable}}}", str(value))
-        stage.worker.put(name, json.loads(text)["config"])
+        unknown_types = {"include.unknown.datatypes": True} if name == "source" else {}
+        stage.worker.put(name, json.loads(text)["config"] | unknown_types)
     expect_equal_tables()
     insert(10)
     db.sql("UPDATE customers SET n = 1; DELETE FROM customers WHERE id = 1")
     expect_equal_tables()
+    assert '"customers_copy" rounds' not in stage.worker.log()
 
 
 def example(stage: Stage) -> None:

@@ -1,5 +1,6 @@
 """Loopback servers for what the real ones cannot be made to do."""
 
+import json
 import select
 import socket
 import threading
@@ -43,7 +44,10 @@ class Relay(BaseRequestHandler):
 
 
 class Amazon(ThreadingHTTPServer):
-    """Records uploads, or refuses those to a bucket. As STS, issues the role's name as key id."""
+    """Records uploads, or refuses those to a bucket. It issues a role's name or a container's token as key id.
+
+    As a proxy, it accepts a tunnel to any address, and answers in it itself.
+    """
 
     def __init__(self) -> None:
         super().__init__(("127.0.0.1", 0), AmazonHandler)
@@ -51,10 +55,21 @@ class Amazon(ThreadingHTTPServer):
         self.uploads: dict[str, tuple[Message, bytes]] = {}
         self.refusals: dict[str, tuple[int, str]] = {}
         self.refused: dict[str, bytes] = {}
+        self.tunnels: dict[str, str] = {}
+        self.completions: dict[str, Message] = {}
 
 
 class AmazonHandler(BaseHTTPRequestHandler):
     server: Amazon
+
+    def do_CONNECT(self) -> None:
+        self.server.tunnels[self.path] = self.headers["Proxy-Authorization"]
+        self.wfile.write(b"HTTP/1.1 200 OK\r\n\r\n")
+        self.close_connection = False
+
+    def do_GET(self) -> None:
+        key = {"AccessKeyId": self.headers["Authorization"], "SecretAccessKey": "s", "Token": "token"}
+        self.respond(200, json.dumps(key | {"Expiration": "2200-01-01T00:00:00Z"}))
 
     def do_PUT(self) -> None:
         body = self.rfile.read(int(self.headers["Content-Length"]))
@@ -67,6 +82,11 @@ class AmazonHandler(BaseHTTPRequestHandler):
 
     def do_POST(self) -> None:
         body = self.rfile.read(int(self.headers["Content-Length"])).decode()
+        if "?upload" in self.path:
+            if "?uploadId" in self.path:
+                self.server.completions[self.path.split("/")[1]] = self.headers
+            self.respond(200, "<Result><UploadId>1</UploadId><ETag>0</ETag></Result>")
+            return
         form = dict(parse_qsl(body or self.path.partition("?")[2]))
         text = (
             f"<AccessKeyId>{form['RoleArn']}</AccessKeyId><SecretAccessKey>s</SecretAccessKey>"

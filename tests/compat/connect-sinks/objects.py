@@ -3,6 +3,7 @@
 import base64
 import random
 
+from cluster import free_ports
 from stage import JSON_FORMAT, PARTITIONER, Stage, expect
 from waiting import until
 
@@ -84,6 +85,7 @@ def credentials_and_encryption(stage: Stage) -> None:
         ("environment", "EnvironmentVariable", "s3.ssea.name", encryption, "AES256"),
         ("profile", "Profile", "s3.sse.kms.key.id", f"{encryption}-aws-kms-key-id", "kms-key"),
         ("web", "WebIdentityToken", "s3.sse.customer.key", f"{encryption}-customer-key", key),
+        ("container", "Container", "s3.ssea.name", encryption, "AES256"),
         ("role", "AwsAssumeRole", "s3.acl.canned", "x-amz-acl", "private"),
     ]:
         config = {name: it for name, it in stage.s3_config("signed").items() if not name.startswith("aws.")}
@@ -94,6 +96,26 @@ def credentials_and_encryption(stage: Stage) -> None:
         path = f"/{identity}/topics/signed/partition=0/signed+0+0000000000.json"
         headers, _ = until(path, lambda path=path: stage.amazon.uploads.get(path))
         assert f"Credential={identity}/" in headers["Authorization"] and headers[header] == value, str(headers)
+
+
+def endpoint_variable_and_proxy(stage: Stage) -> None:
+    """Nothing listens at the second store's URL, so only the tunnel can deliver its object."""
+    stage.produce("routed", [(None, 1)])
+    store = f"127.0.0.1:{free_ports(1)}"
+    proxy = {"s3.proxy.url": stage.amazon.url, "s3.proxy.user": "u", "s3.proxy.password": "p@%41"}
+    for bucket, url in {"variable": "", "proxied": f"http://{store}"}.items():
+        stage.worker.put(bucket, stage.s3_config("routed") | proxy | {"store.url": url, "s3.bucket.name": bucket})
+        until(bucket, lambda bucket=bucket: any(path.startswith(f"/{bucket}/") for path in stage.amazon.uploads.copy()))
+    login = "Basic " + base64.b64encode(b"u:p@%41").decode()
+    assert stage.amazon.tunnels == dict.fromkeys((stage.amazon.url.removeprefix("http://"), store), login)
+
+
+def customer_key_completes_an_upload(stage: Stage) -> None:
+    stage.produce("parts", [(None, "x" * 900_000)] * 8)
+    config = {"store.url": stage.amazon.url, "s3.bucket.name": "parts", "flush.size": 8, "s3.part.size": 5 << 20}
+    stage.s3_sink("parts", config | {"s3.sse.customer.key": base64.b64encode(bytes(32)).decode(), "s3.send.digest": True})
+    headers = until("the completion", lambda: stage.amazon.completions.get("parts"))
+    assert headers["x-amz-server-side-encryption-customer-key-md5"] == "cLyPS3KoaSFGi/joRB3OUQ==", str(headers)
 
 
 def unsupported_s3_input(stage: Stage) -> None:
@@ -108,5 +130,7 @@ CHECKS = [
     refusing_store_loses_nothing,
     late_upload_equals_its_replacement,
     credentials_and_encryption,
+    endpoint_variable_and_proxy,
+    customer_key_completes_an_upload,
     unsupported_s3_input,
 ]

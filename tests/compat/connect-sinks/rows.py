@@ -154,6 +154,44 @@ def stored_offsets_are_altered_and_reset(stage: Stage) -> None:
         stage.expect_rows(query, expected)
 
 
+def recreated_topic(stage: Stage) -> None:
+    """The table is that of an earlier release. The new topic grows beyond the stored offset."""
+    stage.db.sql("""CREATE TABLE old_offsets (connector text, topic text, partition int, next_offset bigint,
+        epoch bigint NOT NULL, PRIMARY KEY (connector, topic, partition));
+        INSERT INTO old_offsets VALUES ('recreated', 'recreated', 0, 1, 1)""")
+    query = "SELECT string_agg(id::text, '' ORDER BY id) FROM recreated"
+    stage.produce("recreated", [keyed(n, a=1) for n in range(3)])
+    stage.jdbc_sink("recreated", EXACTLY_ONCE | {"klamm.offsets.table": "old_offsets"})
+    stage.expect_rows(query, "12")
+    stage.worker.stop_connector("recreated")
+    stage.cluster.tool("topics", "--delete", "--topic", "recreated")
+    stage.produce("recreated", [keyed(n, a=1) for n in range(3, 8)])
+    stage.worker.call("PUT", connector_path("recreated", "/resume"))
+    stage.expect_failure("recreated", "deleted and recreated", "offsets --reset")
+    assert "Automatic restart" not in str(stage.worker.status("recreated"))
+    stage.worker.stop_connector("recreated")
+    stage.worker.call("DELETE", connector_path("recreated", "/offsets"))
+    stage.worker.call("PUT", connector_path("recreated", "/resume"))
+    stage.expect_rows(query, "1234567")
+
+
+def differences_are_named(stage: Stage) -> None:
+    stage.db.sql("""CREATE TABLE narrow (id int PRIMARY KEY, amount real, dropped int, parent int REFERENCES narrow,
+        serial int GENERATED ALWAYS AS IDENTITY)""")
+    stage.produce("narrow", [keyed(1, amount=12345678.91, added="a", parent=1, serial=serial) for serial in (5, 5, 6)])
+    stage.jdbc_sink("narrow", UPSERT | {"auto.evolve": True})
+    stage.expect_failure("narrow", "offset 2", "cannot change from 5")
+    for text in ('"amount" of table "narrow" rounds', 'lack column "dropped"', 'adding column "added"', '"parent" of table'):
+        expect(text, lambda text=text: text in stage.worker.log(), True)
+
+
+def server_that_rejects_tls(stage: Stage) -> None:
+    stage.db.sql("CREATE ROLE plain SUPERUSER LOGIN")
+    stage.produce("unencrypted", [keyed(1, a=1)])
+    stage.jdbc_sink("unencrypted", {"connection.user": "plain"})
+    stage.expect_rows("TABLE unencrypted", "1|1")
+
+
 def logins_and_certificates(stage: Stage) -> None:
     stage.db.sql("CREATE ROLE alice SUPERUSER LOGIN")
     stage.produce("tls", [keyed(1, a=1)])
@@ -191,6 +229,9 @@ CHECKS = [
     placeholders_without_a_row,
     lost_commit_responses,
     stored_offsets_are_altered_and_reset,
+    recreated_topic,
+    differences_are_named,
+    server_that_rejects_tls,
     logins_and_certificates,
     unsupported_jdbc_input,
 ]

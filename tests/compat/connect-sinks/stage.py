@@ -29,7 +29,12 @@ WORKER = {
     "klamm.auto.restart.backoff.ms": 500,
     "klamm.auto.restart.backoff.max.ms": 2000,
 }
-HBA = ["hostssl all alice 127.0.0.1/32 trust clientcert=verify-ca", "host all all 127.0.0.1/32 scram-sha-256"]
+HBA = [
+    "hostssl all alice 127.0.0.1/32 trust clientcert=verify-ca",
+    "hostssl all plain 127.0.0.1/32 reject",
+    "hostnossl all plain 127.0.0.1/32 trust",
+    "host all all 127.0.0.1/32 scram-sha-256",
+]
 
 
 @dataclass
@@ -121,7 +126,7 @@ Check = Callable[[Stage], None]
 @contextmanager
 def started(klamm: Path, scratch: Path) -> Iterator[Stage]:
     # The worker must see no real credentials and no metadata service.
-    for name in [name for name in os.environ if name.startswith("AWS_")]:
+    for name in [name for name in os.environ if name.startswith("AWS_") or name.upper() == "HTTPS_PROXY"]:
         del os.environ[name]
     with (
         Seaweed(scratch) as s3,
@@ -133,6 +138,9 @@ def started(klamm: Path, scratch: Path) -> Iterator[Stage]:
             "AWS_EC2_METADATA_DISABLED": "true",
             "AWS_CA_BUNDLE": str(certificates.CA),
             "AWS_ENDPOINT_URL_STS": amazon.url,
+            "AWS_ENDPOINT_URL_S3": amazon.url,
+            "AWS_CONTAINER_CREDENTIALS_FULL_URI": amazon.url,
+            "AWS_CONTAINER_AUTHORIZATION_TOKEN": "container",
             "AWS_ACCESS_KEY_ID": "environment",
             "AWS_SECRET_ACCESS_KEY": "secret",
             "AWS_CONFIG_FILE": str(scratch / "aws-config"),

@@ -7,7 +7,8 @@ import shutil
 import signal
 import subprocess
 import tempfile
-from contextlib import suppress
+from collections.abc import Callable, Iterator
+from contextlib import contextmanager, suppress
 from pathlib import Path
 from typing import Any
 
@@ -82,6 +83,25 @@ class Postgres:
     def restart(self) -> None:
         self.stop()
         self.start()
+
+    @contextmanager
+    def standby(self) -> Iterator[Callable[[], None]]:
+        """Copies the stopped server with its slots. The result replaces it by that copy, promoted."""
+        copy = self.data.with_suffix(".standby")
+        subprocess.run(["cp", "-a", self.data, copy], check=True)
+
+        def fail_over() -> None:
+            self.kill()
+            shutil.rmtree(self.data)
+            copy.rename(self.data)
+            (self.data / "standby.signal").touch()
+            self.start()
+            self.sql("SELECT pg_promote()")
+
+        try:
+            yield fail_over
+        finally:
+            shutil.rmtree(copy, ignore_errors=True)
 
     def jdbc_url(self, database: str = "postgres") -> str:
         return f"jdbc:postgresql://{self.host}:{self.port}/{database}"

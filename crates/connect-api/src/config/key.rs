@@ -170,6 +170,11 @@ impl ConfigKey {
         Ok(value)
     }
 
+    /// The configured text or the default as the key's type, even if the validator rejects it.
+    pub fn parse_unvalidated(&self, text: Option<&str>) -> Option<ConfigValue> {
+        self.parse_type(trim(text.or(self.default.as_deref())?)).ok()
+    }
+
     fn parse_type(&self, text: &str) -> Result<ConfigValue, &'static str> {
         Ok(match self.kind {
             ConfigType::Boolean => {

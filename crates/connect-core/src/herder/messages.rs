@@ -41,6 +41,10 @@ pub enum Report {
         state: TargetState,
         plugin_version: Option<String>,
     },
+    /// A run that is about to fail has written records. Without progress, a restart repeats all.
+    Wrote {
+        has_progress: bool,
+    },
     Failed(Failure),
     TopicUsed(String),
     ReconfigurationRequested,

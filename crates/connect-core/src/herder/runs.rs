@@ -2,7 +2,7 @@
 //!
 //! Invariant: a job has at most one run here; the next starts after the previous has stopped.
 //!
-//! Difference from Kafka: a failed job restarts after a backoff.
+//! Difference from Kafka: a failed job restarts after a backoff, unless it only repeats records.
 
 use java::calendar::Moment;
 
@@ -14,6 +14,9 @@ use crate::job::{Job, State, TargetState};
 
 /// A job that fails after running for this long restarts with the initial backoff.
 const STABLE_RUN_MS: u64 = 60_000;
+
+/// The number of runs that may write the same records before the automatic restarts end.
+const REPETITIONS_MAX: u32 = 3;
 
 /// Keeps a status far below the broker's limit on the size of a record.
 const TRACE_BYTES_MAX: usize = 64 * 1024;
@@ -84,7 +87,7 @@ impl HerderCore {
     /// Restarts a job now, and resets its backoff.
     pub(super) fn restart(&mut self, job: &Job) {
         if let Some(slot) = self.slots.get_mut(job) {
-            slot.failure_count = 0;
+            (slot.failure_count, slot.repetition_count) = (0, 0);
             self.retry(job);
         }
     }
@@ -129,6 +132,12 @@ impl HerderCore {
             }
             _ if matches!(phase, Phase::Stopping { .. }) => {}
             Report::Reached { state, plugin_version } => self.reach(job, state, plugin_version),
+            Report::Wrote { has_progress } => {
+                self.slots.entry(job.clone()).and_modify(|slot| {
+                    slot.repetition_count =
+                        if has_progress { 0 } else { slot.repetition_count + 1 };
+                });
+            }
             Report::Failed(failure) => self.fail(job, failure),
             Report::TopicUsed(topic) => self.track_topic(job, topic),
             Report::ReconfigurationRequested => self.reconfigure(job),
@@ -174,7 +183,8 @@ impl HerderCore {
         slot.is_failed = true;
         slot.failure_count = slot.failure_count.saturating_add(1);
         let attempt = slot.failure_count;
-        let backoff = self.settings.restart_backoff.filter(|_| !is_permanent);
+        let is_repeating = slot.repetition_count >= REPETITIONS_MAX;
+        let backoff = self.settings.restart_backoff.filter(|_| !is_permanent && !is_repeating);
         let delay_ms = backoff.map(|backoff| backoff.delay_ms(attempt));
         trace.truncate(trace.floor_char_boundary(TRACE_BYTES_MAX));
         // The trace is the only field that Java workers pass on and that all clients accept.
@@ -182,6 +192,14 @@ impl HerderCore {
             let time = timestamp(self.now.wall_ms.saturating_add_unsigned(delay_ms));
             let cause = trace.trim_end();
             trace = format!("{cause}\nAutomatic restart {attempt} is scheduled for {time}.");
+        } else if is_repeating {
+            trace = format!(
+                "{}\nThe task is not restarted automatically, because {REPETITIONS_MAX} attempts \
+                 have written the same records. Remove the cause, and run `klamm connectors \
+                 restart {}`.",
+                trace.trim_end(),
+                job.connector()
+            );
         }
         self.set_timer(job, delay_ms);
         self.publish(job, State::Failed, Some(trace));

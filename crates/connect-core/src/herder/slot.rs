@@ -14,6 +14,8 @@ pub(super) struct Slot {
     pub plugin_version: Option<String>,
     /// Failures since the last stable run.
     pub failure_count: u32,
+    /// The runs that have written the same records and failed, since the last with progress.
+    pub repetition_count: u32,
     /// Automatic restarts, for the metrics.
     pub restart_count: u64,
     /// Prevents a start until the timer expires or a restart is requested.

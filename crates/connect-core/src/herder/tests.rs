@@ -205,6 +205,23 @@ fn backoff_doubles_up_to_five_minutes_and_resets_after_a_stable_run() {
 }
 
 #[test]
+fn restarts_end_after_three_runs_that_have_written_the_same_records() {
+    let mut worker = Worker::running(BACKOFF, &[task(0)]);
+    // A run that writes nothing, as during an outage, does not count.
+    for has_progress in [Some(false), Some(false), Some(true), Some(false), None, Some(false)] {
+        if let Some(has_progress) = has_progress {
+            worker.report(&task(0), Report::Wrote { has_progress });
+        }
+        assert!(worker.fail(&task(0), false).is_some());
+        assert_eq!(worker.tick(), "start task c-0;");
+    }
+    worker.report(&task(0), Report::Wrote { has_progress: false });
+    assert_eq!(worker.fail(&task(0), false), None);
+    let trace = worker.core.statuses.status(&task(0)).unwrap().trace.as_deref();
+    assert!(trace.unwrap().ends_with("run `klamm connectors restart c`."));
+}
+
+#[test]
 fn wrong_configuration_or_disabled_restarts_wait_for_the_operator() {
     for (backoff, is_permanent) in [(BACKOFF, true), (None, false)] {
         let mut worker = Worker::running(backoff, &[instance(), task(0), task(1)]);

@@ -35,6 +35,9 @@ pub(super) enum RunEventJson {
         state: TargetState,
         plugin_version: Option<String>,
     },
+    Wrote {
+        has_progress: bool,
+    },
     Failed(Error),
     TopicUsed(String),
     ReconfigurationRequested,

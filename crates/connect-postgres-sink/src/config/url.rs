@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use connect_api::config::{KeyError, ParsedConfig};
 use connect_api::{ConfigMap, Secret};
-use connect_postgres::{ConnectionSettings, SslMode};
+use connect_postgres::{BindingMode, ConnectionSettings, SslMode, parse_server};
 use percent_encoding::percent_decode_str;
 
 use super::keys;
@@ -95,6 +95,9 @@ impl Target {
             ("connectTimeout" | "loginTimeout", _) => settings.connect_timeout = timeout(value)?,
             ("socketTimeout", _) => self.request_timeout = timeout(value)?,
             ("sslmode", _) => settings.tls.mode = SslMode::parse(value).ok_or("unknown mode")?,
+            ("channelBinding", _) => {
+                settings.tls.channel_binding = BindingMode::parse(value).ok_or("unknown mode")?;
+            }
             ("sslrootcert", _) => settings.tls.root_certificate = Some(value.into()),
             ("sslcert", _) => settings.tls.certificate = Some(value.into()),
             ("sslkey", _) => settings.tls.key = Some(value.into()),
@@ -103,7 +106,7 @@ impl Target {
             | ("sslfactory", NON_VALIDATING_FACTORY | "org.postgresql.ssl.LibPQFactory")
             | ("targetServerType", "any" | "primary" | "master" | "preferPrimary")
             | ("useSSL", "false")
-            | ("gssEncMode" | "channelBinding", "disable" | "allow" | "prefer") => {}
+            | ("gssEncMode", "disable" | "allow" | "prefer") => {}
             _ if IGNORED.split(' ').any(|ignored| ignored == name) => {}
             // Ignoring these, as Java's driver does, would give less protection than was requested.
             ("sslMode" | "useSSL", _) => return Err("use sslmode, in lower case, or remove it"),
@@ -119,18 +122,10 @@ fn parse_location(location: &str) -> Option<ConnectionSettings> {
         Some(rest) => rest.split_once('/').unwrap_or((rest, "")),
         None => ("", rest.trim_start_matches('/')),
     };
-    let servers: Vec<_> = servers.split(',').map(parse_server).collect::<Option<_>>()?;
+    let servers: Vec<_> =
+        servers.split(',').map(|it| parse_server(it, DEFAULT_PORT)).collect::<Option<_>>()?;
     let defaults = ConnectionSettings::new("", DEFAULT_PORT, &decode(database), "");
     Some(ConnectionSettings { requires_primary: servers.len() > 1, servers, ..defaults })
-}
-
-fn parse_server(server: &str) -> Option<(String, u16)> {
-    let (host, port) = match server.rsplit_once(':').filter(|_| !server.ends_with(']')) {
-        Some((host, port)) => (host, port.parse().ok()?),
-        None => (server, DEFAULT_PORT),
-    };
-    let host = if host.is_empty() { "localhost" } else { host.trim_matches(['[', ']']) };
-    (!host.contains('@')).then(|| (host.to_owned(), port))
 }
 
 fn decode(text: &str) -> String {

@@ -2,7 +2,7 @@
 //!
 //! Invariant: no error and no change to a table is based on a cached definition.
 
-use std::collections::HashMap;
+use std::collections::{HashMap, HashSet};
 
 use connect_api::{Error, Result};
 use connect_postgres::{quote_identifier, quote_literal};
@@ -14,7 +14,10 @@ use crate::sql::{ColumnType, Layout, Mapping, Table, TableColumn};
 const TABLES_MAX: usize = 10_000;
 
 #[derive(Default)]
-pub(super) struct Catalog(HashMap<String, Table>);
+pub(super) struct Catalog {
+    tables: HashMap<String, Table>,
+    warnings: HashSet<String>,
+}
 
 impl Catalog {
     /// Binds `layout` to its table. Returns false for a delete from a table that is yet to be
@@ -25,17 +28,19 @@ impl Catalog {
         mapping: &Mapping,
         layout: &mut Layout<'_>,
     ) -> Result<bool> {
-        if self.0.get(&layout.table).is_some_and(|table| table.bind(layout)) {
+        if let Some(table) = self.tables.get(&layout.table).filter(|table| table.bind(layout)) {
+            table.hazards(layout, mapping).into_iter().for_each(|it| self.warn_once(it));
             return Ok(true);
         }
-        if self.0.len() >= TABLES_MAX {
-            self.0.clear();
+        if self.tables.len() >= TABLES_MAX {
+            *self = Self::default();
         }
         // Another task may create the table first, with fewer columns: create, alter, then read.
         for _ in 0..3 {
             let statement = match describe(session, &layout.table).await? {
                 Some(table) if table.bind(layout) => {
-                    self.0.insert(layout.table.clone(), table);
+                    table.hazards(layout, mapping).into_iter().for_each(|it| self.warn_once(it));
+                    self.tables.insert(layout.table.clone(), table);
                     return Ok(true);
                 }
                 Some(table) => table.alter_statement(layout, mapping)?,
@@ -46,14 +51,34 @@ impl Catalog {
         }
         Err(Error::retriable(format!("table {} is being altered concurrently", layout.table)))
     }
+
+    pub(super) fn forget_tables(&mut self) {
+        self.tables.clear();
+    }
+
+    /// Logs a warning, once per connection.
+    pub(super) fn warn_once(&mut self, warning: String) {
+        if !self.warnings.contains(&warning) {
+            tracing::warn!("{warning}");
+            self.warnings.insert(warning);
+        }
+    }
 }
 
 pub(super) async fn describe(session: &Session, table: &str) -> Result<Option<Table>> {
     let query = format!(
-        "SELECT attname, coalesce(base.typname, own.typname), (own.typcategory = 'A')::text, \
-         (attgenerated <> '')::text FROM pg_attribute JOIN pg_type own ON own.oid = atttypid \
-         LEFT JOIN pg_type base ON base.oid = own.typbasetype \
-         WHERE attrelid = to_regclass({}) AND attnum > 0",
+        "WITH RECURSIVE resolved AS ( \
+           SELECT attrelid, attnum, attname, attgenerated, attidentity, atttypid, atttypmod \
+           FROM pg_attribute WHERE attrelid = to_regclass({}) AND attnum > 0 \
+           UNION ALL SELECT attrelid, attnum, attname, attgenerated, attidentity, typbasetype, \
+           typtypmod FROM resolved JOIN pg_type ON oid = atttypid AND typtype = 'd') \
+         SELECT attname, CASE WHEN typelem IN \
+           (SELECT oid FROM pg_type WHERE typbasetype = 'bytea'::regtype) \
+           THEN '_bytea domain' ELSE typname END, \
+         (typcategory = 'A')::text, atttypmod, (attgenerated <> '')::text, \
+         (attidentity = 'a')::text, EXISTS (SELECT FROM pg_constraint \
+           WHERE conrelid = attrelid AND contype = 'f' AND attnum = ANY (conkey))::text \
+         FROM resolved JOIN pg_type ON oid = atttypid AND typtype <> 'd'",
         quote_literal(table)
     );
     let rows = session.transact(&query).await.map_err(|error| {
@@ -61,8 +86,14 @@ pub(super) async fn describe(session: &Session, table: &str) -> Result<Option<Ta
     })?;
     let mut columns = HashMap::new();
     for row in &rows {
-        let column_type = ColumnType::named(&cell::<String>(row, 1)?, cell(row, 2)?);
-        let column = TableColumn { column_type, is_generated: cell(row, 3)? };
+        let column_type =
+            ColumnType::with_modifier(&cell::<String>(row, 1)?, cell(row, 2)?, cell(row, 3)?);
+        let column = TableColumn {
+            column_type,
+            is_generated: cell(row, 4)?,
+            is_identity: cell(row, 5)?,
+            has_foreign_key: cell(row, 6)?,
+        };
         columns.insert(quote_identifier(&cell::<String>(row, 0)?), column);
     }
     Ok((!columns.is_empty()).then_some(Table(columns)))

@@ -4,10 +4,12 @@
 //! - A transaction first locks and reads the offsets of its partitions. It thereby waits for a
 //!   commit whose response was lost, and skips what that commit has written.
 //! - Opening a partition or altering its offset changes its epoch, which fences the former task.
+//! - An offset is stored with the identity of its log. Earlier releases and operators change only
+//!   the offset, so the identity counts only while `identified_offset` equals it.
 
 use std::collections::BTreeMap;
 
-use connect_api::sink::{Offsets, SinkRecord};
+use connect_api::sink::{LogIdentity, Offsets, SinkContext, SinkRecord};
 use connect_api::{Error, Result, TopicPartition};
 use connect_postgres::quote_literal;
 use tokio_postgres::SimpleQueryRow;
@@ -16,8 +18,20 @@ use super::catalog::describe;
 use super::session::{Session, cell};
 use crate::config::SinkConfig;
 
-/// The columns that [`parse_positions`] reads.
+/// The columns that [`parse_positions`] reads, of which the identity is optional.
 const POSITION: &str = "topic, partition, coalesce(next_offset, -1), epoch";
+const IDENTITY: &str = ", CASE WHEN identified_offset = next_offset THEN topic_id END, \
+    CASE WHEN identified_offset = next_offset THEN leader_epoch END";
+
+/// The columns that the table of an earlier release lacks.
+const IDENTITY_COLUMNS: [&str; 3] =
+    ["topic_id text", "leader_epoch int", "identified_offset bigint"];
+
+const LOCK_NOT_AVAILABLE: &str = "55P03";
+
+const HOW_TO_CONTINUE: &str = "to read the topics from their start, run `klamm connectors stop \
+    NAME`, `klamm connectors offsets --reset NAME` and `klamm connectors resume NAME`, or choose \
+    an offset with --alter";
 
 pub(crate) struct StoredOffsets {
     table: String,
@@ -25,6 +39,8 @@ pub(crate) struct StoredOffsets {
     connector: String,
     /// The positions as of the last acknowledged commit.
     known: BTreeMap<TopicPartition, Position>,
+    /// Whether the table has [`IDENTITY_COLUMNS`].
+    has_identity: bool,
 }
 
 #[derive(Debug, Clone, Copy)]
@@ -33,15 +49,24 @@ struct Position {
     next_offset: i64,
     /// The id of the transaction that opened the partition.
     epoch: i64,
+    log: LogIdentity,
 }
 
 /// The offsets of each partition in a `put`.
-pub(super) struct Ranges(BTreeMap<TopicPartition, std::ops::Range<i64>>);
+pub(super) struct Ranges(BTreeMap<TopicPartition, Range>);
+
+#[derive(Clone, Copy)]
+struct Range {
+    start: i64,
+    end: i64,
+    /// The log of the last record.
+    log: LogIdentity,
+}
 
 impl StoredOffsets {
     pub(crate) fn new(config: &SinkConfig) -> Option<Self> {
         let (table, connector) = (config.offsets_table.clone()?, quote_literal(&config.connector));
-        Some(Self { table, connector, known: BTreeMap::new() })
+        Some(Self { table, connector, known: BTreeMap::new(), has_identity: false })
     }
 
     /// Takes over partitions, and returns where to resume those that have an offset.
@@ -55,6 +80,11 @@ impl StoredOffsets {
         self.known.extend(positions.clone());
         let offsets = positions.into_iter().map(|(partition, it)| (partition, it.next_offset));
         Ok(offsets.filter(|(_, offset)| *offset >= 0).collect())
+    }
+
+    /// The log of the offset that [`Self::open`] has returned.
+    pub(super) fn identity(&self, partition: &TopicPartition) -> Option<LogIdentity> {
+        Some(self.known.get(partition)?.log)
     }
 
     /// Records an acknowledged commit. Returns whether it was the first of a partition.
@@ -71,11 +101,11 @@ impl StoredOffsets {
 
     /// `offsets` is empty when all are reset and the consumer group has none.
     pub(crate) async fn alter(
-        &self,
+        &mut self,
         session: &Session,
         offsets: &BTreeMap<TopicPartition, Option<i64>>,
     ) -> Result<()> {
-        let Self { table, connector, .. } = self;
+        let Self { table, connector, .. } = &*self;
         if offsets.is_empty() && describe(session, table).await?.is_some() {
             session.transact(&format!("DELETE FROM {table} WHERE connector = {connector}")).await?;
         }
@@ -86,22 +116,26 @@ impl StoredOffsets {
     /// partitions whose records are written already, in whole or in part.
     pub(super) async fn begin(&self, session: &Session, ranges: &Ranges) -> Result<Offsets> {
         let Self { table, connector, .. } = self;
-        let values = values(ranges.0.iter().map(|(partition, it)| (partition, Some(it.end))));
+        let values =
+            values(ranges.0.iter().map(|(partition, it)| (partition, Some(it.end), it.log)));
+        let (identity, identify) = match self.has_identity {
+            true => (IDENTITY, ", topic_id = v.i, leader_epoch = v.e, identified_offset = v.o"),
+            false => ("", ""),
+        };
         let condition = format!("(connector, topic, partition) = ({connector}, v.t, v.p)");
         let statements = format!(
-            "{}SELECT {POSITION} FROM {table} stored, {values} WHERE {condition} \
+            "{}SELECT {POSITION}{identity} FROM {table} stored, {values} WHERE {condition} \
              ORDER BY 1, 2 FOR UPDATE OF stored;\
-             UPDATE {table} SET next_offset = greatest(next_offset, v.o) FROM {values} \
-             WHERE {condition}",
+             UPDATE {table} SET next_offset = greatest(next_offset, v.o){identify} \
+             FROM {values} WHERE {condition}",
             session.begin
         );
         let rows =
             session.run(&statements).await.map_err(|error| error.context("store offsets"))?;
         let (stored, mut written) = (parse_positions(&rows)?, Offsets::new());
         for (partition, range) in &ranges.0 {
-            let offset =
-                resume_offset(self.known.get(partition), stored.get(partition), range.start)
-                    .map_err(|reason| Error::failed(format!("write {partition}: {reason}")))?;
+            let offset = resume_offset(self.known.get(partition), stored.get(partition), *range)
+                .map_err(|it| Error { message: format!("write {partition}: {it}"), ..it })?;
             if offset > range.start {
                 written.insert(partition.clone(), offset);
             }
@@ -111,17 +145,41 @@ impl StoredOffsets {
 
     /// Starts new epochs. An existing row gets the offset of `winner`: `stored` or `excluded`.
     async fn fence(
-        &self,
+        &mut self,
         session: &Session,
         offsets: &BTreeMap<TopicPartition, Option<i64>>,
         winner: &str,
     ) -> Result<BTreeMap<TopicPartition, Position>> {
-        let Self { table, connector, .. } = self;
         if offsets.is_empty() {
             return Ok(BTreeMap::new());
         }
-        // Looked up first, because `IF NOT EXISTS` needs the privilege to create tables.
-        if describe(session, table).await?.is_none() {
+        self.has_identity = prepare_table(session, &self.table).await?;
+        let Self { table, connector, has_identity, .. } = &*self;
+        let values = offsets.iter().map(|(it, offset)| (it, *offset, LogIdentity::default()));
+        let (identity, identify) = match has_identity {
+            true => (IDENTITY, format!(", identified_offset = {winner}.identified_offset")),
+            false => ("", String::new()),
+        };
+        let statement = format!(
+            "INSERT INTO {table} AS stored (connector, topic, partition, next_offset, epoch) \
+             SELECT {connector}, t, p, o, txid_current() FROM {} ORDER BY t, p \
+             ON CONFLICT (connector, topic, partition) DO UPDATE \
+             SET epoch = excluded.epoch, next_offset = {winner}.next_offset{identify} \
+             RETURNING {POSITION}{identity}",
+            self::values(values)
+        );
+        let rows = session.transact(&statement).await;
+        parse_positions(&rows.map_err(|error| error.context("store offsets"))?)
+    }
+}
+
+/// Creates or extends the table, and returns whether it has [`IDENTITY_COLUMNS`].
+async fn prepare_table(session: &Session, table: &str) -> Result<bool> {
+    // Looked up first, because `IF NOT EXISTS` needs the privilege to create tables.
+    match describe(session, table).await? {
+        Some(found) if found.0.contains_key("\"identified_offset\"") => return Ok(true),
+        Some(_) => {}
+        None => {
             let statement = format!(
                 "CREATE TABLE IF NOT EXISTS {table} (connector text, topic text, partition int, \
                  next_offset bigint, epoch bigint NOT NULL, \
@@ -129,26 +187,42 @@ impl StoredOffsets {
             );
             session.define(table, &statement).await?;
         }
-        let values = values(offsets.iter().map(|(partition, offset)| (partition, *offset)));
-        let statement = format!(
-            "INSERT INTO {table} AS stored (connector, topic, partition, next_offset, epoch) \
-             SELECT {connector}, t, p, o, txid_current() FROM {values} ORDER BY t, p \
-             ON CONFLICT (connector, topic, partition) DO UPDATE \
-             SET epoch = excluded.epoch, next_offset = {winner}.next_offset RETURNING {POSITION}"
+    }
+    let actions = IDENTITY_COLUMNS.map(|column| format!("ADD IF NOT EXISTS {column}"));
+    let statement = format!("ALTER TABLE {table} {}", actions.join(", "));
+    let owned = format!(
+        "SELECT FROM pg_class WHERE oid = to_regclass({}) AND pg_has_role(relowner, 'USAGE')",
+        quote_literal(table)
+    );
+    if session.transact(&owned).await?.is_empty() {
+        tracing::warn!(
+            "a topic that is recreated or truncated may go unnoticed, until the owner of the \
+             offsets table runs: {statement}"
         );
-        let rows = session.transact(&statement).await;
-        parse_positions(&rows.map_err(|error| error.context("store offsets"))?)
+        return Ok(false);
+    }
+    // While it waits for its lock, such as during a dump, it blocks all tasks that use the table.
+    match session.define(table, &format!("SET LOCAL lock_timeout='1s';{statement}")).await {
+        Err(error) if error.code.as_deref() == Some(LOCK_NOT_AVAILABLE) => {
+            tracing::warn!("{error}; retrying when partitions are next assigned");
+            session.run("ROLLBACK").await?;
+            Ok(false)
+        }
+        altered => Ok(altered.map(|()| true)?),
     }
 }
 
 impl Ranges {
-    pub(super) fn of(records: &[SinkRecord]) -> Self {
+    pub(super) fn of(records: &[SinkRecord], context: &dyn SinkContext) -> Self {
         let mut ranges = BTreeMap::new();
         for run in records.chunk_by(|one, next| {
             (one.origin.partition, &one.origin.topic) == (next.origin.partition, &next.origin.topic)
         }) {
-            let (start, end) = (run[0].origin.offset, run[run.len() - 1].origin.offset + 1);
-            ranges.entry(partition_of(&run[0])).or_insert(start..end).end = end;
+            let (first, last) = (&run[0], &run[run.len() - 1]);
+            let (end, log) = (last.origin.offset + 1, context.log_identity(last));
+            let range = Range { start: first.origin.offset, end, log };
+            let known = ranges.entry(partition_of(first)).or_insert(range);
+            *known = Range { start: known.start, ..range };
         }
         Self(ranges)
     }
@@ -158,38 +232,52 @@ pub(super) fn partition_of(record: &SinkRecord) -> TopicPartition {
     TopicPartition { topic: record.origin.topic.to_string(), partition: record.origin.partition }
 }
 
-/// The first offset to write, for records that begin at `first`.
-fn resume_offset(
-    known: Option<&Position>,
-    stored: Option<&Position>,
-    first: i64,
-) -> Result<i64, String> {
-    match known.zip(stored).filter(|(known, stored)| known.epoch == stored.epoch) {
-        None => Err("fenced: another task has the partition, or its offset was altered".into()),
-        Some((known, stored)) if stored.next_offset < known.next_offset => {
-            Err("the database has lost commits; a restart of the task repeats them".into())
+/// The first offset of `range` to write.
+fn resume_offset(known: Option<&Position>, stored: Option<&Position>, range: Range) -> Result<i64> {
+    let Some((known, stored)) = known.zip(stored).filter(|(it, stored)| it.epoch == stored.epoch)
+    else {
+        return Err(Error::failed(
+            "fenced: another task has the partition, or its offset was altered",
+        ));
+    };
+    let Range { start, log, .. } = range;
+    let loss = match known.next_offset {
+        offset if stored.next_offset < offset => {
+            return Err(Error::failed(
+                "the database has lost commits; a restart of the task repeats them",
+            ));
         }
-        Some((Position { next_offset, .. }, _)) if first < *next_offset => Err(format!(
-            "offset {first} is below the stored offset {next_offset}; if the topic was \
-             recreated, reset the connector's offsets"
-        )),
-        Some((_, stored)) => Ok(stored.next_offset.max(first)),
-    }
+        offset if stored.log.topic_id.zip(log.topic_id).is_some_and(|(old, new)| old != new) => {
+            format!("the stored offset {offset} belongs to a topic that was deleted and recreated")
+        }
+        offset if start < offset => format!(
+            "offset {start} is below the stored offset {offset}, so the topic was truncated or \
+             recreated"
+        ),
+        _ => return Ok(stored.next_offset.max(start)),
+    };
+    Err(Error::permanent(format!("{loss}; {HOW_TO_CONTINUE}")))
 }
 
-/// The relation `v` of topics `t`, partitions `p` and offsets `o`.
-fn values<'a>(offsets: impl Iterator<Item = (&'a TopicPartition, Option<i64>)>) -> String {
-    let rows = offsets.map(|(TopicPartition { topic, partition }, offset)| {
-        let offset = offset.map_or_else(|| "NULL".to_owned(), |offset| offset.to_string());
-        format!("({},{partition},{offset}::bigint)", quote_literal(topic))
+/// The relation `v` of topics `t`, partitions `p`, offsets `o`, topic ids `i` and epochs `e`.
+fn values<'a>(
+    offsets: impl Iterator<Item = (&'a TopicPartition, Option<i64>, LogIdentity)>,
+) -> String {
+    let or_null = |constant: Option<String>| constant.unwrap_or_else(|| "NULL".to_owned());
+    let rows = offsets.map(|(TopicPartition { topic, partition }, offset, log)| {
+        let offset = or_null(offset.map(|it| it.to_string()));
+        let topic_id = or_null(log.topic_id.map(|it| quote_literal(&it.to_string())));
+        let epoch = or_null(log.leader_epoch.map(|it| it.to_string()));
+        format!("({},{partition},{offset}::bigint,{topic_id},{epoch}::int)", quote_literal(topic))
     });
-    format!("(VALUES {}) v(t,p,o)", rows.collect::<Vec<_>>().join(","))
+    format!("(VALUES {}) v(t,p,o,i,e)", rows.collect::<Vec<_>>().join(","))
 }
 
 fn parse_positions(rows: &[SimpleQueryRow]) -> Result<BTreeMap<TopicPartition, Position>> {
     let parse = |row| {
         let partition = TopicPartition { topic: cell(row, 0)?, partition: cell(row, 1)? };
-        Ok((partition, Position { next_offset: cell(row, 2)?, epoch: cell(row, 3)? }))
+        let log = LogIdentity { topic_id: cell(row, 4).ok(), leader_epoch: cell(row, 5).ok() };
+        Ok((partition, Position { next_offset: cell(row, 2)?, epoch: cell(row, 3)?, log }))
     };
     rows.iter().map(parse).collect()
 }
@@ -198,17 +286,29 @@ fn parse_positions(rows: &[SimpleQueryRow]) -> Result<BTreeMap<TopicPartition, P
 mod tests {
     use super::*;
 
-    fn resume(next_offset: i64, epoch: i64, first: i64) -> Result<i64, String> {
-        let known = Position { next_offset: 10, epoch: 1 };
-        resume_offset(Some(&known), Some(&Position { next_offset, epoch }), first)
+    fn log(topic_id: char) -> LogIdentity {
+        let topic_id = format!("{topic_id}AAAAAAAAAAAAAAAAAAAAA").parse().ok();
+        LogIdentity { topic_id, leader_epoch: None }
+    }
+
+    fn resume(next_offset: i64, epoch: i64, start: i64, topic_id: char) -> Result<i64> {
+        let known = Position { next_offset: 10, epoch: 1, log: log('a') };
+        let range = Range { start, end: 30, log: log(topic_id) };
+        resume_offset(Some(&known), Some(&Position { next_offset, epoch, ..known }), range)
     }
 
     #[test]
     fn records_are_skipped_only_after_a_commit_of_the_same_task() {
-        assert_eq!(resume(10, 1, 12), Ok(12));
-        assert_eq!(resume(20, 1, 10), Ok(20));
-        assert!(resume(10, 2, 10).unwrap_err().contains("fenced"));
-        assert!(resume(5, 1, 10).unwrap_err().contains("lost commits"));
-        assert!(resume(10, 1, 0).unwrap_err().contains("recreated"));
+        assert_eq!(resume(10, 1, 12, 'a'), Ok(12));
+        assert_eq!(resume(20, 1, 10, 'a'), Ok(20));
+        assert!(resume(10, 2, 10, 'a').unwrap_err().message.contains("fenced"));
+        assert!(resume(5, 1, 10, 'a').unwrap_err().message.contains("lost commits"));
+    }
+
+    #[test]
+    fn a_replaced_log_fails_the_task_until_its_offsets_are_changed() {
+        for error in [resume(10, 1, 9, 'a'), resume(10, 1, 10, 'b')].map(Result::unwrap_err) {
+            assert!(error.is_permanent() && error.message.contains("offsets --reset"), "{error}");
+        }
     }
 }

@@ -9,7 +9,7 @@
 use std::mem::take;
 use std::sync::Arc;
 
-use connect_api::sink::{Offsets, SinkContext, SinkRecord};
+use connect_api::sink::{LogIdentity, Offsets, SinkContext, SinkRecord};
 use connect_api::{Error, ErrorKind, Result, TopicPartition};
 use connect_postgres::{Cause, DatabaseError};
 
@@ -52,6 +52,10 @@ impl Writer {
         Ok(offsets)
     }
 
+    pub(crate) fn stored_identity(&self, partition: &TopicPartition) -> LogIdentity {
+        self.offsets.as_ref().and_then(|offsets| offsets.identity(partition)).unwrap_or_default()
+    }
+
     pub(crate) async fn write(&mut self, records: &[SinkRecord]) -> Result<()> {
         let (session, mut catalog) = reconnect(self.connected.take(), &self.config).await?;
         let transaction = self.begin(&session, &mut catalog, records).await?;
@@ -60,7 +64,7 @@ impl Writer {
             self.context.request_commit();
         }
         if !transaction.try_commit().await? {
-            catalog = Catalog::default();
+            catalog.forget_tables();
             let mut transaction = self.begin(&session, &mut catalog, records).await?;
             transaction.isolate(&*self.context).await?;
             if self.offsets.is_some() {
@@ -70,7 +74,8 @@ impl Writer {
             transaction.commit().await.map_err(|error| error.context("commit rows"))?;
         }
         // A reset of all offsets names only the partitions that the consumer group knows.
-        if self.offsets.as_mut().is_some_and(|offsets| offsets.advance(&Ranges::of(records))) {
+        let ranges = || Ranges::of(records, &*self.context);
+        if self.offsets.as_mut().is_some_and(|offsets| offsets.advance(&ranges())) {
             self.context.request_commit();
         }
         self.connected = Some((session, catalog));
@@ -98,8 +103,13 @@ impl Writer {
                 outcome => outcome?,
             }
         }
+        for (table, column) in &transaction.batch.rounded {
+            catalog.warn_once(format!(
+                "column {column} of table {table} rounds the values of its field; change its type"
+            ));
+        }
         if let Some(offsets) = &self.offsets {
-            let written = offsets.begin(session, &Ranges::of(records)).await?;
+            let written = offsets.begin(session, &Ranges::of(records, &*self.context)).await?;
             let is_new = |record: &SinkRecord| {
                 written.is_empty()
                     || written.get(&partition_of(record)) <= Some(&record.origin.offset)

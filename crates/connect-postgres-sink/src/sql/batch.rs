@@ -3,12 +3,14 @@
 //! Invariant: rows are written in the order of their records, and none is merged away, so
 //! constraints and triggers see every change. Consecutive inserts share a statement.
 
-use std::collections::HashSet;
+use std::collections::{BTreeSet, HashSet};
 use std::ops::Range;
 
 use connect_api::data::Value;
 use connect_api::sink::SinkRecord;
 use connect_api::{Error, Record, Result};
+
+use connect_postgres::quote_literal;
 
 use super::layout::{Column, Layout};
 use super::mapping::{InsertMode, Mapping};
@@ -24,6 +26,8 @@ pub(crate) struct Batch<'a> {
     text: String,
     pub(crate) rows: Vec<Row<'a>>,
     pub(crate) placeholders: Placeholders,
+    /// The tables and columns for which the server will round a value.
+    pub(crate) rounded: BTreeSet<(String, String)>,
 }
 
 /// The kinds of placeholders among the upserts of a batch.
@@ -51,6 +55,7 @@ struct RowWriter<'a> {
     record: &'a SinkRecord,
     out: &'a mut String,
     placeholders: &'a mut Placeholders,
+    rounded: &'a mut BTreeSet<(String, String)>,
 }
 
 impl<'a> Batch<'a> {
@@ -61,6 +66,7 @@ impl<'a> Batch<'a> {
             text: String::new(),
             rows: Vec::new(),
             placeholders: Placeholders::default(),
+            rounded: BTreeSet::new(),
         }
     }
 
@@ -80,6 +86,7 @@ impl<'a> Batch<'a> {
             record,
             out: &mut self.text,
             placeholders: &mut self.placeholders,
+            rounded: &mut self.rounded,
         };
         if let Some(key) = layout.keys.iter().find(|key| key.value(record, self.mapping).is_null())
         {
@@ -224,7 +231,11 @@ impl RowWriter<'_> {
     }
 
     fn write_constant(&mut self, column: &Column, value: &Value) -> Result<()> {
+        let start = self.out.len();
         let written = self.mapping.literals.write(self.out, value, column.conversion());
+        if column.column_type.precision.rounds(&self.out[start..]) {
+            self.rounded.insert((self.layout.table.clone(), column.name.clone()));
+        }
         written.map_err(|error| Error::data(format!("write column {}: {error}", column.name)))
     }
 }
@@ -232,11 +243,24 @@ impl RowWriter<'_> {
 fn write_conflict_clause(sql: &mut String, layout: &Layout<'_>) {
     sql.push_str(" ON CONFLICT");
     write_names(sql, layout.keys.iter());
-    if layout.values.is_empty() {
-        sql.push_str(" DO NOTHING");
+    let (identities, mut updated): (Vec<_>, Vec<_>) =
+        layout.values.iter().partition(|it| it.is_identity);
+    if updated.is_empty() && !identities.is_empty() {
+        updated.extend(layout.keys.iter().find(|key| !key.is_identity));
     }
-    for (index, Column { name, .. }) in layout.values.iter().enumerate() {
+    if updated.is_empty() {
+        return sql.push_str(" DO NOTHING");
+    }
+    for (index, Column { name, .. }) in updated.into_iter().enumerate() {
         sql.extend([if index == 0 { " DO UPDATE SET " } else { "," }, name, "=excluded.", name]);
+    }
+    // No statement can change an identity, so another value fails the cast.
+    for (index, Column { name, .. }) in identities.into_iter().enumerate() {
+        let message = quote_literal(&format!("the identity column {name} cannot change from "));
+        sql.push_str(if index == 0 { " WHERE " } else { " AND " });
+        sql.push_str(&format!(
+            "CASE WHEN t.{name}=excluded.{name} THEN true ELSE ({message}||t.{name})::bool END"
+        ));
     }
 }
 

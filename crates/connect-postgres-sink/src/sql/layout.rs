@@ -26,7 +26,9 @@ pub(super) struct Column {
     pub(super) name: String,
     pub(super) schema: Schema,
     pub(super) column_type: ColumnType,
-    field_type: FieldType,
+    /// Whether the column is `GENERATED ALWAYS AS IDENTITY`, which no update may set.
+    pub(super) is_identity: bool,
+    pub(super) field_type: FieldType,
     source: Source,
 }
 
@@ -99,6 +101,7 @@ impl Column {
             name: mapping.names.column(name)?,
             schema: schema.clone(),
             column_type: ColumnType::default(),
+            is_identity: false,
             field_type: FieldType::of(schema),
             source,
         })

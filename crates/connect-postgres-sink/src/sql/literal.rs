@@ -94,6 +94,9 @@ impl Literals {
             (Value::Bytes(bytes), FieldType::Bits { length }) if family != Family::Bytes => {
                 out.write_str(&debezium::bits(bytes, length))
             }
+            (Value::Bytes(bytes), _) if let Some(text) = debezium::unknown_text(bytes, family) => {
+                out.write_str(text)
+            }
             (Value::Bytes(bytes), _) => write_hex(out, "\\x", bytes),
             (Value::Array(items), _) if types.column.is_array => {
                 self.write_array(out, items, types)
@@ -103,6 +106,9 @@ impl Literals {
                 &debezium::variable_scale_decimal(value).ok_or(fmt::Error)?,
                 family,
             ),
+            (Value::Struct(_), _) if family == Family::Shape => {
+                out.write_str(&debezium::shape(value).ok_or(fmt::Error)?)
+            }
             (Value::Struct(_), FieldType::Point) => {
                 out.write_str(&debezium::point(value).ok_or(fmt::Error)?)
             }

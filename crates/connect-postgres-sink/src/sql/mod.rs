@@ -10,6 +10,7 @@ mod literal;
 mod mapping;
 mod names;
 mod placeholder;
+mod precision;
 mod table;
 mod temporal;
 mod types;

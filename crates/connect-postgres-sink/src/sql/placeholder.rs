@@ -62,7 +62,7 @@ pub(super) fn is_placeholder(value: &Value, placeholder: &str) -> bool {
 /// The marker as a constant, if the type can hold text.
 pub(super) fn marker(placeholder: &str, column: ColumnType) -> Option<String> {
     let mut text = match column.family {
-        Family::Text => placeholder.to_owned(),
+        Family::Text | Family::Xml => placeholder.to_owned(),
         Family::Bytes => placeholder.replace('\\', r"\\"),
         Family::Json => serde_json::Value::from(placeholder).to_string(),
         Family::Hstore => format!("{0}=>{0}", element(placeholder)),

@@ -3,22 +3,25 @@
 //! Invariant: a missing table or column is never blamed on the record. The task fails, and writes
 //! the record after the table has been repaired.
 
-use std::collections::HashMap;
+use std::collections::{HashMap, HashSet};
 
 use connect_api::data::Type;
 use connect_api::{Error, Result};
 
 use super::layout::{Column, Layout};
 use super::literal::Conversion;
-use super::mapping::Mapping;
+use super::mapping::{InsertMode, Mapping};
 use super::types::{ColumnType, sql_type};
 
 /// The columns of a table, by quoted name.
 pub(crate) struct Table(pub(crate) HashMap<String, TableColumn>);
 
+#[derive(Default)]
 pub(crate) struct TableColumn {
     pub(crate) column_type: ColumnType,
     pub(crate) is_generated: bool,
+    pub(crate) is_identity: bool,
+    pub(crate) has_foreign_key: bool,
 }
 
 impl Table {
@@ -53,6 +56,11 @@ impl Table {
                 return Err(Error::failed(format!("{problem}, and auto.evolve is false")));
             }
             let is_required = !schema.is_optional && !schema.default.is_null();
+            tracing::warn!(
+                "adding column {name} to table {table}: the existing rows get {}, whereas the \
+                 source may have other values",
+                if schema.default.is_null() { "null" } else { "the field's default" }
+            );
             actions
                 .push(format!("ADD IF NOT EXISTS {}", definition(column, is_required, mapping)?));
         }
@@ -64,10 +72,35 @@ impl Table {
     pub(crate) fn bind(&self, layout: &mut Layout<'_>) -> bool {
         for column in layout.keys.iter_mut().chain(&mut layout.values) {
             let Some(existing) = self.0.get(&column.name) else { return false };
-            column.column_type = existing.column_type;
+            let precision = existing.column_type.precision;
+            let precision = precision.for_field(column.field_type, sql_type(&column.schema));
+            column.column_type = ColumnType { precision, ..existing.column_type };
+            column.is_identity = existing.is_identity;
         }
         layout.values.retain(|column| !self.0[&column.name].is_generated);
         true
+    }
+
+    /// The warnings about columns in which the table may come to differ from its source.
+    pub(crate) fn hazards(&self, layout: &Layout<'_>, mapping: &Mapping) -> Vec<String> {
+        let updates = mapping.insert_mode != InsertMode::Insert && mapping.value_fields.is_empty();
+        let (table, mut hazards) = (&layout.table, Vec::new());
+        let written: HashSet<_> = layout.columns().map(|column| &column.name).collect();
+        for (name, column) in self.0.iter().filter(|_| !layout.is_delete()) {
+            if updates && !column.is_generated && !column.is_identity && !written.contains(name) {
+                hazards.push(format!(
+                    "records lack column {name} of table {table}, so it keeps its values; drop or \
+                     rename it if the source has done so"
+                ));
+            }
+            if column.has_foreign_key {
+                hazards.push(format!(
+                    "column {name} of table {table} has a foreign key, but records of different \
+                     partitions arrive in any order: it may reject or cascade to valid rows"
+                ));
+            }
+        }
+        hazards
     }
 }
 

@@ -2,6 +2,8 @@
 
 use connect_api::data::{Schema, Type};
 
+use super::precision::Precision;
+
 /// The logical type of a field, or of the elements of an array.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum FieldType {
@@ -32,6 +34,7 @@ pub(crate) struct ColumnType {
     /// Of the elements, for an array.
     pub(super) family: Family,
     pub(super) is_array: bool,
+    pub(super) precision: Precision,
 }
 
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
@@ -41,9 +44,14 @@ pub(super) enum Family {
     Temporal,
     Bits,
     Bytes,
+    /// An element of an array whose type is a domain over `bytea`.
+    BytesDomain,
     Hstore,
     Text,
+    Xml,
     Json,
+    /// A geometric type other than `point`.
+    Shape,
     #[default]
     Other,
 }
@@ -90,7 +98,13 @@ impl FieldType {
 impl ColumnType {
     /// From the name in `pg_type`, where the name of an array begins with an underscore.
     pub(crate) fn named(name: &str, is_array: bool) -> Self {
-        let family = match name.trim_start_matches('_') {
+        Self::with_modifier(name, is_array, -1)
+    }
+
+    /// `modifier` is `atttypmod`.
+    pub(crate) fn with_modifier(name: &str, is_array: bool, modifier: i32) -> Self {
+        let name = name.trim_start_matches('_');
+        let family = match name {
             "int2" | "int4" | "int8" => Family::Integer,
             "float4" | "float8" | "numeric" => Family::Fractional,
             "date" | "time" | "timetz" | "timestamp" | "timestamptz" | "interval" => {
@@ -98,12 +112,15 @@ impl ColumnType {
             }
             "bit" | "varbit" => Family::Bits,
             "bytea" => Family::Bytes,
+            "bytea domain" => Family::BytesDomain,
             "hstore" => Family::Hstore,
-            "text" | "varchar" | "bpchar" | "citext" | "xml" | "tsvector" => Family::Text,
+            "text" | "varchar" | "bpchar" | "citext" | "tsvector" => Family::Text,
+            "xml" => Family::Xml,
+            "box" | "circle" | "line" | "lseg" | "path" | "polygon" => Family::Shape,
             "json" | "jsonb" => Family::Json,
             _ => Family::Other,
         };
-        Self { family, is_array }
+        Self { family, is_array, precision: Precision::of(name, modifier) }
     }
 }
 

@@ -22,7 +22,7 @@ fn sql(settings: &str, schema: Schema, column: &str, rows: &[(i32, Value)]) -> R
     }));
     let columns = [("\"k\"", "int4"), ("\"v\"", column)].map(|(name, kind)| {
         let column_type = ColumnType::named(kind, kind.starts_with('_'));
-        (name.to_owned(), TableColumn { column_type, is_generated: false })
+        (name.to_owned(), TableColumn { column_type, ..TableColumn::default() })
     });
     let (table, mut batch, mut sql) = (Table(columns.into()), Batch::new(&mapping), String::new());
     for record in &records {

@@ -4,7 +4,7 @@
 use connect_api::ConfigMap;
 use connect_api::config::ConfigType::{Boolean, Int, Long, Password};
 use connect_api::config::{ConfigDef, ConfigKey, ConfigType, ConfigValue, KeyError};
-use connect_postgres::SslMode;
+use connect_postgres::{BindingMode, SslMode};
 
 /// Keys of features that are not implemented, with the accepted values besides the empty one.
 const RESTRICTED: &[(&str, &[&str])] = &[
@@ -90,13 +90,14 @@ fn is_accepted(key: &str) -> bool {
 
 fn connection() -> Vec<ConfigKey> {
     vec![
-        text("database.hostname", "The host of the server.").required(),
+        text("database.hostname", "The host of the server, or a list of HOST[:PORT].").required(),
         between(1, 65_535, "database.port", "The port of the server.").default("5432"),
         text("database.user", "A user with the REPLICATION attribute.").required(),
         ConfigKey::new("database.password", Password, "The user's password."),
         text("database.dbname", "The database to capture.").required(),
         choice("database.sslmode", SslMode::NAMES, "Whether TLS is used and verified.")
             .default("prefer"),
+        choice("database.channelBinding", BindingMode::NAMES, "Whether SCRAM authenticates TLS."),
         text("database.sslrootcert", "The file with the trusted certificates."),
         text("database.sslcert", "The file with the client's certificate."),
         text("database.sslkey", "The file with the client's private key."),

@@ -1,12 +1,13 @@
 //! A connector's configuration, checked and parsed.
 
 use std::collections::BTreeMap;
+use std::net::Ipv6Addr;
 use std::path::PathBuf;
 use std::time::Duration;
 
 use connect_api::config::{KeyError, ParsedConfig};
 use connect_api::{Bytes, ConfigMap};
-use connect_postgres::{ConnectionSettings, SslMode, TlsSettings};
+use connect_postgres::{BindingMode, ConnectionSettings, SslMode, TlsSettings, parse_server};
 
 use super::keys;
 use super::masks::Mask;
@@ -112,14 +113,25 @@ fn connection(parsed: &ParsedConfig) -> ConnectionSettings {
         certificate: path("database.sslcert"),
         key: path("database.sslkey"),
         key_password: parsed.password("database.sslpassword").cloned(),
+        channel_binding: BindingMode::parse(parsed.string("database.channelBinding"))
+            .expect("the key lists the modes"),
     };
+    let port = parsed.integer("database.port") as u16;
+    // A bare IPv6 address has no port. Any other invalid entry fails as the name of a host.
+    let server = |text: &str| {
+        let server = parse_server(text, port).filter(|_| text.parse::<Ipv6Addr>().is_err());
+        server.unwrap_or_else(|| (text.to_owned(), port))
+    };
+    let servers =
+        Vec::from_iter(parsed.string("database.hostname").split(',').map(str::trim).map(server));
     let defaults = ConnectionSettings::new(
-        parsed.string("database.hostname").trim_matches(['[', ']']),
-        parsed.integer("database.port") as u16,
+        "",
+        port,
         parsed.string("database.dbname"),
         parsed.string("database.user"),
     );
-    ConnectionSettings { password: parsed.password("database.password").cloned(), tls, ..defaults }
+    let password = parsed.password("database.password").cloned();
+    ConnectionSettings { requires_primary: servers.len() > 1, servers, password, tls, ..defaults }
 }
 
 fn modes(parsed: &ParsedConfig) -> Modes {

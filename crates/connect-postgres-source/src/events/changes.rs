@@ -17,7 +17,15 @@ pub(super) fn events(
     let event = match change {
         Change::Insert(new) => table.event("c", None, Some(&new))?,
         Change::Delete(old) => delete(table, &old, settings)?,
-        Change::Truncate => table.event("t", None, None)?,
+        Change::Truncate => {
+            if settings.is_skipped("t") {
+                tracing::warn!(
+                    "table {} was truncated, which skipped.operations omits: sinks keep its rows",
+                    table.qualified_name
+                );
+            }
+            table.event("t", None, None)?
+        }
         Change::Update { old: None, new } => table.event("u", None, Some(&new))?,
         Change::Update { old: Some(old), mut new } => {
             for (old, new) in old.iter().zip(&mut new) {

@@ -29,6 +29,7 @@ pub(super) struct Column {
     absent: Value,
     unavailable: Option<Value>,
     on_failure: ConversionFailure,
+    has_reported_loss: bool,
 }
 
 impl ColumnDefinition {
@@ -77,6 +78,7 @@ impl Column {
             absent: codec.absent_value(),
             unavailable: codec.unavailable_value(&settings.placeholder),
             on_failure: settings.conversion_failure,
+            has_reported_loss: false,
             codec,
         })
     }
@@ -120,7 +122,15 @@ impl Column {
     /// row older than a `NOT NULL` constraint, and is better than an invented value.
     pub(super) fn read(&mut self, row: &[Cell]) -> Result<Option<Value>> {
         let converted = match (row.get(self.index), &self.unavailable) {
-            (Some(Cell::Text(text)), _) => self.codec.parse(text),
+            (Some(Cell::Text(text)), _) => {
+                if !self.has_reported_loss
+                    && let Some(loss) = self.codec.loss(text)
+                {
+                    warn!("column {} has values whose {loss} not sent", self.qualified_name);
+                    self.has_reported_loss = true;
+                }
+                self.codec.parse(text)
+            }
             (Some(Cell::Null), _) => Some(Value::Null),
             (Some(Cell::Absent), _) => Some(self.absent.clone()),
             // Not masked, so that consumers recognize it.

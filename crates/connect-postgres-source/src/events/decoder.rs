@@ -101,7 +101,7 @@ impl Decoder {
         (self.source.xid, self.source.committed_us) = (Some(xid.into()), time_us);
         let (lsn, first) = (self.source.lsn, self.records.len());
         self.records.extend(self.metadata.as_mut().map(|it| it.begin(xid, lsn, time_us)));
-        self.reach(Partial { xid, lsn, events: 0, message_type: "BEGIN" }, first);
+        self.reach(Partial { xid, lsn, events: 0, messages: 0, message_type: "BEGIN" }, first);
     }
 
     fn commit(&mut self, end: Lsn) {
@@ -153,9 +153,13 @@ impl Decoder {
     fn count_event(&mut self, message_type: &'static str, first_record: usize) {
         if let Some(last) = self.current {
             let lsn = self.source.lsn.max(last.lsn);
-            let earlier = if lsn == last.lsn { last.events } else { 0 };
-            let events = earlier + u64::from(message_type != "MESSAGE");
-            self.reach(Partial { lsn, events, message_type, ..last }, first_record);
+            let (events, messages) =
+                if lsn == last.lsn { (last.events, last.messages) } else { (0, 0) };
+            let (events, messages) = match message_type {
+                "MESSAGE" => (events, messages + 1),
+                _ => (events + 1, 0),
+            };
+            self.reach(Partial { lsn, events, messages, message_type, ..last }, first_record);
         }
     }
 

@@ -47,7 +47,7 @@ fn records(keys: &str, change: Change) -> connect_api::Result<Vec<Record>> {
     Ok(decoder.records)
 }
 
-/// The messages from `start`. The transactions overlap, and changes may share an LSN.
+/// The messages from `start`. The transactions overlap, and their events may share an LSN.
 fn stream(transactions: &[Vec<(u8, u64)>], start: Lsn) -> Vec<(Lsn, Message)> {
     let mut messages = Vec::new();
     for (xid, changes) in (1..).zip(transactions) {
@@ -57,8 +57,7 @@ fn stream(transactions: &[Vec<(u8, u64)>], start: Lsn) -> Vec<(Lsn, Message)> {
         }
         messages.push((lsn, Message::Begin { xid, time_us: 1 }));
         for (index, (kind, distance)) in changes.iter().enumerate() {
-            // The LSN of a logical message is the end of its WAL record.
-            lsn.0 += distance + u64::from(*kind == MESSAGE && index > 0);
+            lsn.0 += distance;
             let row = vec![cell(index); 2];
             let captured = |change| Message::Change { table_id: CAPTURED, change };
             let message = match kind {
@@ -86,7 +85,11 @@ proptest! {
         transactions in vec(vec((0..=MESSAGE, 0..2_u64), 0..6), 1..4),
         kills in vec(0..10_usize, 1..5),
     ) {
-        prop_assert_eq!(run(&transactions, &kills), run(&transactions, &[]));
+        let records = run(&transactions, &[]);
+        let sent_count = transactions.iter().flatten().filter(|(kind, _)| *kind == MESSAGE).count();
+        let messages = records.iter().filter(|it| it.topic.ends_with(".message"));
+        prop_assert_eq!(messages.count(), sent_count);
+        prop_assert_eq!(run(&transactions, &kills), records);
     }
 }
 

@@ -56,6 +56,13 @@ struct Attribute {
     expression: Option<String>,
     /// The place in the primary key or, without one, in the first unique index.
     key_index: Option<usize>,
+    is_in_deferrable_key: bool,
+}
+
+/// The table that now has the name of a dropped table.
+#[derive(Deserialize)]
+struct Successor {
+    id: u32,
 }
 
 #[derive(Deserialize)]
@@ -144,16 +151,39 @@ pub(crate) async fn streamed(
 ) -> DatabaseResult<TableDefinition> {
     let ids: Vec<_> = relation.columns.iter().map(|column| column.type_id.to_string()).collect();
     let type_ids = format!("SELECT unnest('{{{}}}'::oid[])", ids.join(","));
-    let Description { attributes, types } =
+    let table = &relation.name;
+    let Description { mut attributes, types } =
         describe(connection, relation.id, &type_ids, Some(publication)).await?;
     if attributes.is_empty() {
-        tracing::warn!(
-            "table {} was dropped: its remaining changes lack the constraints and defaults",
-            relation.name
+        let [schema, name] = [&table.schema, &table.table].map(|it| quote_literal(it));
+        let successor = format!(
+            "SELECT c.oid::int8 AS id FROM pg_class c JOIN pg_namespace n ON n.oid = relnamespace
+            WHERE (nspname, relname) = ({schema}, {name})"
         );
+        if let Some(Successor { id }) = connection.rows(&successor).await?.pop() {
+            tracing::warn!(
+                "table {table} was replaced: its earlier changes get the key of the new table, \
+                whose rows may differ"
+            );
+            attributes = describe(connection, id, &type_ids, Some(publication)).await?.attributes;
+            // A default of the new table would replace the nulls of the old one.
+            for attribute in attributes.iter_mut().filter(|it| it.key_index.is_none()) {
+                (attribute.is_required, attribute.expression) = (false, None);
+            }
+        } else {
+            tracing::warn!(
+                "table {table} was dropped: its remaining changes lack the constraints and \
+                defaults, and with REPLICA IDENTITY FULL the key"
+            );
+        }
     }
     let mut definition = define(relation, &attributes, &types);
-    let table = &relation.name;
+    if let Some(Attribute { name, .. }) = attributes.iter().find(|it| it.is_in_deferrable_key) {
+        tracing::warn!(
+            "the key column {table}.{name} is deferrable: if rows exchange their keys, a keyed \
+            sink loses rows; set message.key.columns to columns that are always unique"
+        );
+    }
     for Attribute { name, is_generated, is_unpublished, key_index, .. } in &attributes {
         if relation.columns.iter().any(|column| column.name == *name) {
             continue;
@@ -191,19 +221,22 @@ fn attributes_query(table_id: u32, publication: Option<&str>) -> String {
     format!(
         "SELECT attname AS name, atttypid::int8 AS type_id, atttypmod AS modifier,
             attnotnull OR typnotnull AS is_required, pg_get_expr(adbin, adrelid) AS expression,
-            attgenerated <> '' AS is_generated, array_position((
-                SELECT (indkey::int2[])[0:indnkeyatts - 1]
-                FROM pg_index JOIN pg_class i ON i.oid = indexrelid
-                WHERE indrelid = '{table_id}' AND indisunique AND indisvalid
-                    AND indpred IS NULL AND indexprs IS NULL
-                ORDER BY indisprimary DESC, indisreplident DESC, relname LIMIT 1
-            ), attnum) AS key_index, EXISTS (
+            attgenerated <> '' AS is_generated, array_position(key.columns, attnum) AS key_index,
+            (attnum = ANY (key.columns) AND NOT key.indimmediate) IS TRUE AS is_in_deferrable_key,
+            EXISTS (
                 SELECT FROM pg_publication_rel r JOIN pg_publication p ON p.oid = prpubid
                 WHERE prrelid = attrelid AND pubname = {publication}
                     AND NOT nullif(to_jsonb(r) -> 'prattrs', 'null') @> to_jsonb(attnum)
             ) AS is_unpublished
         FROM pg_attribute JOIN pg_type t ON t.oid = atttypid
         LEFT JOIN pg_attrdef ON adrelid = attrelid AND adnum = attnum AND attgenerated = ''
+        LEFT JOIN (
+            SELECT (indkey::int2[])[0:indnkeyatts - 1] AS columns, indimmediate
+            FROM pg_index JOIN pg_class i ON i.oid = indexrelid
+            WHERE indrelid = '{table_id}' AND indisunique AND indisvalid
+                AND indpred IS NULL AND indexprs IS NULL
+            ORDER BY indisprimary DESC, indisreplident DESC, relname LIMIT 1
+        ) key ON true
         WHERE attrelid = '{table_id}' AND attnum > 0 AND NOT attisdropped ORDER BY attnum"
     )
 }

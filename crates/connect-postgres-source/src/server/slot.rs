@@ -7,6 +7,7 @@ use connect_postgres::{Cause, DatabaseError, quote_identifier};
 use serde::Deserialize;
 use tracing::warn;
 
+use super::history::History;
 use super::status::{ServerStatus, WAL_END};
 use crate::config::{Replication, Settings};
 use crate::position::Lsn;
@@ -83,6 +84,10 @@ pub(crate) async fn stream(
 ) -> DatabaseResult<ReplicationStream> {
     let replication @ Replication { slot, publication, .. } = &settings.replication;
     let mut connection = wire::connect(settings, Purpose::Replication).await?;
+    if History::read(&mut connection).await? != server.history {
+        let message = "the server has been replaced or promoted since the task started";
+        return Err(DatabaseError::new(Cause::Other, message));
+    }
     // Nothing holds the slot during a snapshot, and the server would silently skip ahead.
     if read(&mut connection, replication).await?.is_none_or(|slot| slot.confirmed > start) {
         return Err(changed(slot));

@@ -4,7 +4,8 @@
 //! - A batch holds all records of a change, and ends with an entry that has only the offset.
 //!   No transform can drop that entry, and no offset separates a delete from its tombstone.
 //! - The slot advances only to offsets that the worker has stored.
-//! - Every error fails the task, which the worker restarts from the stored offset.
+//! - Every error fails the task, which the worker restarts from the stored offset unless changes
+//!   are lost.
 
 mod plan;
 mod selection;
@@ -57,8 +58,8 @@ impl PostgresTask {
         let settings = Arc::new(settings);
         let replication = &settings.replication;
         let partition = OffsetMap::new([("server", settings.naming.prefix.as_str().into())]);
-        let offset = context.offset(&partition).await?;
-        let offset = offset.as_ref().map(Position::from_offset).transpose()?;
+        let stored = context.offset(&partition).await?;
+        let offset = stored.as_ref().map(Position::from_offset).transpose()?;
         let (mut connection, server) = ServerStatus::connect(&settings).await.map_err(failure)?;
         let mut task = Self {
             settings: Arc::clone(&settings),
@@ -74,7 +75,10 @@ impl PostgresTask {
             Plan { resume, takes_snapshot: offset.is_none_or(|offset| offset.is_in_snapshot) }
         } else {
             let slot = slot::read_released(&mut connection, replication).await.map_err(failure)?;
-            let plan = plan::plan(replication, offset, slot.as_ref(), task.server.wal_end)?;
+            let divergence = stored.zip(offset).and_then(|(stored, position)| {
+                task.server.history.divergence(&stored, position.latest_lsn())
+            });
+            let plan = plan::plan(replication, offset, divergence, slot.as_ref(), &task.server)?;
             publication::prepare(&mut connection, &settings).await.map_err(failure)?;
             if slot.is_some() && plan.resume.is_none() {
                 tracing::warn!("replacing the invalidated replication slot {}", replication.slot);
@@ -141,6 +145,14 @@ impl PostgresTask {
         Ok(Phase::Streaming(Streaming::new(stream, Arc::clone(&self.envelopes), decoder).into()))
     }
 
+    /// Adds the source partition and the identity of the WAL.
+    fn identify(&self, offset: &OffsetMap) -> Result<SourceOffset> {
+        let lsn = Position::from_offset(offset)?.latest_lsn();
+        let identity = self.server.history.offset_entries(lsn, self.server.is_standby);
+        let offset = offset.entries().iter().cloned().chain(identity).collect();
+        Ok(SourceOffset { partition: self.partition.clone(), offset })
+    }
+
     async fn drop_slot(&self) -> DatabaseResult<()> {
         let mut connection = wire::connect(&self.settings, Purpose::Queries).await?;
         slot::remove(&mut connection, &self.settings.replication).await?;
@@ -155,8 +167,7 @@ impl SourceTask for PostgresTask {
         let (records, offset) =
             self.next_batch().await.inspect_err(|_| self.phase = Phase::Ended)?;
         let entry = |record, offset| SourceRecord { record, offset, ends_transaction: None };
-        let offset =
-            offset.map(|offset| SourceOffset { partition: self.partition.clone(), offset });
+        let offset = offset.map(|offset| self.identify(&offset)).transpose()?;
         let records = records.into_iter().map(|record| entry(Some(record), None));
         Ok(records.chain(offset.map(|offset| entry(None, Some(offset)))).collect())
     }
@@ -168,6 +179,10 @@ impl SourceTask for PostgresTask {
             streaming.stream.confirm(Position::from_offset(&last.offset)?.commit);
         }
         Ok(())
+    }
+
+    fn is_resumable(&self, offset: &SourceOffset) -> bool {
+        Position::from_offset(&offset.offset).is_ok_and(|position| !position.is_in_snapshot)
     }
 
     async fn stop(&mut self) {

@@ -1,13 +1,20 @@
 //! Decides how a task starts, from the stored offset and the state of the slot.
 //!
 //! Invariant: if changes after the offset are unavailable, the task fails, unless a snapshot
-//! replaces them or the configuration accepts the loss.
+//! replaces them or the configuration accepts the loss. It is not restarted, because the offset
+//! could seem valid again once the server has written more WAL.
 
 use connect_api::{Error, Result};
 
 use crate::config::{Replication, SnapshotMode};
 use crate::position::{Lsn, Position};
+use crate::server::ServerStatus;
 use crate::server::slot::Slot;
+
+const HOW_TO_SNAPSHOT: &str = "to take a new snapshot, set snapshot.mode=when_needed, or run \
+    `klamm connectors stop NAME`, `klamm connectors offsets --reset NAME` and `klamm connectors \
+    resume NAME`";
+const HOW_TO_ACCEPT: &str = "; to continue from the slot, set offset.mismatch.strategy=trust_slot";
 
 #[derive(Debug, PartialEq, Eq)]
 pub(super) struct Plan {
@@ -16,11 +23,13 @@ pub(super) struct Plan {
     pub(super) takes_snapshot: bool,
 }
 
+/// `divergence` is the reason why the offset belongs to another WAL.
 pub(super) fn plan(
     replication: &Replication,
     offset: Option<Position>,
+    divergence: Option<String>,
     slot: Option<&Slot>,
-    wal_end: Lsn,
+    server: &ServerStatus,
 ) -> Result<Plan> {
     let (name, mode) = (&replication.slot, replication.snapshot_mode);
     if let Some(conflict) = slot.and_then(conflict) {
@@ -39,18 +48,22 @@ pub(super) fn plan(
         mode == SnapshotMode::Always || offset.is_in_snapshot && mode != SnapshotMode::NoData;
     let is_commit_known = offset.commit != Lsn::default();
     let lsn = offset.partial.filter(|_| !is_commit_known).map_or(offset.commit, |it| it.lsn);
-    let mut advice =
-        "set snapshot.mode=when_needed or reset the offsets to take a new snapshot".to_owned();
+    let (mut advice, wal_end) = (HOW_TO_SNAPSHOT.to_owned(), server.wal_end);
     let (gap, is_accepted) = match usable {
         None if slot.is_some() => {
             ("was invalidated (see max_slot_wal_keep_size)".to_owned(), false)
         }
         None => ("does not exist".to_owned(), replication.drops_slot_on_stop),
+        Some(_) if divergence.is_some() => {
+            advice += HOW_TO_ACCEPT;
+            let reason = divergence.unwrap_or_default();
+            (format!("is on a restored or different server, {reason}"), replication.trusts_slot)
+        }
         Some(_) if lsn > wal_end => {
             (format!("is on a restored or different server, whose WAL ends at {wal_end}"), false)
         }
         Some(slot) if lsn < if is_commit_known { slot.confirmed } else { slot.restart } => {
-            advice += ", or set offset.mismatch.strategy=trust_slot to skip them";
+            advice += HOW_TO_ACCEPT;
             let is_accepted = replication.trusts_slot || replication.drops_slot_on_stop;
             (format!("was recreated or advanced to {}", slot.confirmed), is_accepted)
         }
@@ -65,7 +78,10 @@ pub(super) fn plan(
     let takes_snapshot =
         takes_snapshot || mode == SnapshotMode::WhenNeeded && (!is_accepted || slot.is_none());
     if !takes_snapshot && !is_accepted {
-        return Err(Error::failed(format!("{message}: {advice}")));
+        let message = format!("{message}: {advice}");
+        // A standby may only be behind, or have the primary's address during a switchover.
+        let may_catch_up = server.is_standby && (lsn > wal_end || usable.is_none());
+        return Err(if may_catch_up { Error::failed(message) } else { Error::permanent(message) });
     }
     tracing::warn!("{message}");
     Ok(Plan { resume: from_slot, takes_snapshot })
@@ -99,7 +115,9 @@ mod tests {
         offset: Option<Position>,
         slot: Option<Slot>,
     ) -> Result<(Option<Position>, bool)> {
-        let plan = plan(&settings(keys).replication, offset, slot.as_ref(), Lsn(100))?;
+        let mut server = ServerStatus::default();
+        server.wal_end = Lsn(100);
+        let plan = plan(&settings(keys).replication, offset, None, slot.as_ref(), &server)?;
         Ok((plan.resume, plan.takes_snapshot))
     }
 
@@ -126,7 +144,8 @@ mod tests {
             (at(9), Some(slot(10)), "advanced to 0/A", at(10)),
             (at(101), Some(slot(5)), "different server", at(5)),
         ] {
-            assert!(check("", offset, slot.clone()).unwrap_err().message.contains(message));
+            let error = check("", offset, slot.clone()).unwrap_err();
+            assert!(error.message.contains(message) && error.is_permanent());
             assert_eq!(check("snapshot.mode=when_needed", offset, slot), Ok((resume, true)));
         }
     }

@@ -42,7 +42,9 @@ pub(crate) struct Codec {
 pub(super) enum Parser {
     /// A boolean, number or string, as the schema says.
     Primitive,
-    Bits,
+    Bits {
+        has_fixed_length: bool,
+    },
     Bytea(BinaryMode),
     /// The bytes of the text form.
     Unknown(BinaryMode),
@@ -114,7 +116,10 @@ impl Codec {
             "bit" | "varbit" if length == 1 => primitive(Type::Boolean),
             "bit" | "varbit" => {
                 let schema = semantic("data.Bits", Type::Bytes);
-                (Parser::Bits, schema.parameter("length", length.to_string()))
+                (
+                    Parser::Bits { has_fixed_length: source.base_name == "bit" },
+                    schema.parameter("length", length.to_string()),
+                )
             }
             "int2" => primitive(Type::Int16),
             "int4" => primitive(Type::Int32),
@@ -177,6 +182,21 @@ impl Codec {
         }
     }
 
+    /// The part of a value that Debezium's format has no place for.
+    pub(crate) fn loss(&self, text: &str) -> Option<&'static str> {
+        match &self.parser {
+            Parser::Bits { has_fixed_length: false } => Some("length is"),
+            Parser::Temporal(Temporal::ZonedTime) if !text.ends_with("+00") => Some("time zone is"),
+            Parser::Array(_) if text.starts_with('[') && text.ends_with('}') => Some("bounds are"),
+            Parser::Array(items)
+                if matches!(items.parser, Parser::Temporal(Temporal::ZonedTime)) =>
+            {
+                collections::array(&text.into())?.iter().flatten().find_map(|it| items.loss(it))
+            }
+            _ => None,
+        }
+    }
+
     pub(crate) fn parse(&self, text: &Text) -> Option<Value> {
         Some(match &self.parser {
             Parser::Primitive => match self.schema.kind {
@@ -188,7 +208,7 @@ impl Codec {
                 Type::Float64 => Value::Float64(text.parse().ok()?),
                 _ => Value::String(text.clone()),
             },
-            Parser::Bits => {
+            Parser::Bits { .. } => {
                 // Little-endian, without leading zeros.
                 let byte = |bits: &[u8]| bits.iter().fold(0, |byte, bit| (byte << 1) | (bit & 1));
                 Value::Bytes(text.trim_start_matches('0').as_bytes().rchunks(8).map(byte).collect())

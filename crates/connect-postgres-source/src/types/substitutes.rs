@@ -100,7 +100,7 @@ impl Codec {
     fn zero_text(&self) -> &'static str {
         match self.parser {
             Parser::Primitive if self.schema.kind == Type::String => "",
-            Parser::Primitive | Parser::Bits | Parser::Decimal(_) => "0",
+            Parser::Primitive | Parser::Bits { .. } | Parser::Decimal(_) => "0",
             Parser::Bytea(_) => "\\x",
             Parser::Unknown(_) | Parser::Hstore => "",
             Parser::Temporal(temporal) => temporal.zero_text(),

@@ -57,6 +57,10 @@ impl ExtractNewRecordState {
     fn flatten(&mut self, mut record: Record, envelope: Struct) -> Result<Option<Record>> {
         let (options, schema) = (&self.options, envelope.schema());
         if envelope.get("op").and_then(Value::as_str) == Some("t") {
+            tracing::warn!(
+                "dropping a truncate event of topic {}: sinks keep its rows",
+                record.topic
+            );
             return Ok(None);
         }
         let layout = self.layouts.get_or_derive(schema, || Layout::new(schema, options))?;

@@ -75,6 +75,19 @@ impl Connection {
         self.rows(query).await?.pop().ok_or_else(malformed)
     }
 
+    /// The last row of a replication command.
+    pub(crate) async fn cells(&mut self, command: &str) -> DatabaseResult<Vec<Cell>> {
+        self.start_query(command).await?;
+        let mut row = None;
+        loop {
+            match self.next_response().await? {
+                Response::Row { cells, .. } => row = Some(cells),
+                Response::Columns(_) => {}
+                Response::Done => return row.ok_or_else(malformed),
+            }
+        }
+    }
+
     pub(crate) async fn execute(&mut self, statements: &str) -> DatabaseResult<()> {
         self.start_query(statements).await?;
         self.finish_response().await
@@ -121,7 +134,7 @@ impl Connection {
         let _ = timeout(CLOSE_TIMEOUT, close).await;
     }
 
-    pub(super) async fn finish_response(&mut self) -> DatabaseResult<()> {
+    async fn finish_response(&mut self) -> DatabaseResult<()> {
         while !matches!(self.next_response().await?, Response::Done) {}
         Ok(())
     }

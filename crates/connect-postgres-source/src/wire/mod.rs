@@ -11,5 +11,5 @@ mod replication;
 
 pub(crate) use connection::{Connection, Response};
 pub(crate) use login::{Purpose, connect};
-pub(crate) use reader::{Cell, DatabaseResult};
+pub(crate) use reader::{Cell, DatabaseResult, malformed};
 pub(crate) use replication::{Received, ReplicationStream};

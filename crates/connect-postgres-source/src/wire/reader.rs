@@ -75,7 +75,7 @@ impl Reader {
     }
 }
 
-pub(super) fn malformed() -> DatabaseError {
+pub(crate) fn malformed() -> DatabaseError {
     DatabaseError::new(
         Cause::Other,
         "the server sent a message that PostgreSQL's protocol does not allow",

@@ -5,16 +5,22 @@
 
 use std::time::Duration;
 
+use base64::prelude::{BASE64_STANDARD, Engine};
+use connect_api::Secret;
 use connect_api::config::{KeyError, ParsedConfig};
+use hyper::header::{HeaderMap, HeaderName, HeaderValue};
+use md5::{Digest, Md5};
 use object_store::aws::{AmazonS3Builder, Checksum};
 use object_store::{BackoffConfig, RetryConfig};
+use url::Url;
 
 use super::values::{class, invalid, missing, secret, text};
 use crate::store::{
-    BucketConfig, CredentialsConfig, Role, Source, amazon_endpoint, parse_endpoint,
+    BucketConfig, CredentialsConfig, Role, Source, amazon_endpoint, bucket_endpoint, parse_endpoint,
 };
 
 const PROVIDER: &str = "s3.credentials.provider.class";
+const CUSTOMER_KEY: &str = "s3.sse.customer.key";
 const ROLE_ARN: &str = "s3.credentials.provider.sts.role.arn";
 /// Ends the retries of a request soon, because only the next commit detects a lost partition.
 const RETRY_TIMEOUT: Duration = Duration::from_secs(5);
@@ -24,9 +30,8 @@ pub(super) fn parse(parsed: &ParsedConfig) -> Result<BucketConfig, KeyError> {
     let is_path_style = parsed.boolean("s3.path.style.access.enabled");
     let url =
         text(parsed, "store.url").map_or_else(|| amazon_endpoint("s3", region), str::to_owned);
-    let (scheme, rest) = url.split_once("://").unwrap_or(("https", &url));
     let subdomain = if is_path_style { String::new() } else { format!("{bucket}.") };
-    let endpoint = parse_endpoint(&format!("{scheme}://{subdomain}{rest}")).ok_or_else(|| {
+    let endpoint = bucket_endpoint(&url, &subdomain).ok_or_else(|| {
         let message = "Invalid configuration store.url: expected http[s]://HOST[:PORT], and a \
                        host name if s3.path.style.access.enabled is false";
         KeyError::new("store.url", message)
@@ -53,6 +58,12 @@ pub(super) fn parse(parsed: &ParsedConfig) -> Result<BucketConfig, KeyError> {
     }
     Ok(BucketConfig {
         builder: with_encryption(builder, parsed)?,
+        subdomain: text(parsed, "store.url").is_none().then_some(subdomain),
+        proxy: text(parsed, "s3.proxy.url").map(|url| proxy(url, parsed)).transpose()?,
+        customer_key: secret(parsed, CUSTOMER_KEY)
+            .map(customer_key)
+            .transpose()?
+            .unwrap_or_default(),
         acl: text(parsed, "s3.acl.canned").and_then(|acl| acl.parse().ok()),
         credentials: credentials(parsed, region)?,
     })
@@ -65,12 +76,42 @@ fn name<'a>(parsed: &'a ParsedConfig, key: &str) -> Result<&'a str, KeyError> {
     name.ok_or_else(|| invalid(parsed, key, "expected letters, digits, hyphens and dots"))
 }
 
+fn proxy(url: &str, parsed: &ParsedConfig) -> Result<Secret, KeyError> {
+    let with_login = || {
+        let mut url = Url::parse(&parse_endpoint(url)?).ok().filter(|it| it.scheme() == "http")?;
+        // The setters leave a percent sign as it is.
+        let escape = |text: &str| text.replace('%', "%25");
+        url.set_username(&escape(text(parsed, "s3.proxy.user").unwrap_or_default())).ok()?;
+        let password = secret(parsed, "s3.proxy.password").map(|it| escape(it.reveal()));
+        url.set_password(password.as_deref()).ok().map(|()| Secret::new(url.as_str()))
+    };
+    let message = "Invalid configuration s3.proxy.url: expected http://HOST:PORT; the login goes \
+                   in s3.proxy.user and s3.proxy.password";
+    with_login().ok_or_else(|| KeyError::new("s3.proxy.url", message))
+}
+
+fn customer_key(key: Secret) -> Result<HeaderMap, KeyError> {
+    let invalid = || KeyError::invalid(CUSTOMER_KEY, "[hidden]", "expected Base64");
+    let digest = Md5::digest(BASE64_STANDARD.decode(key.reveal()).map_err(|_| invalid())?);
+    let values = [
+        ("x-amz-server-side-encryption-customer-algorithm", "AES256"),
+        ("x-amz-server-side-encryption-customer-key", key.reveal()),
+        ("x-amz-server-side-encryption-customer-key-md5", &BASE64_STANDARD.encode(digest)),
+    ];
+    let header = |(name, value)| {
+        let mut value = HeaderValue::from_str(value).map_err(|_| invalid())?;
+        value.set_sensitive(true);
+        Ok((HeaderName::from_static(name), value))
+    };
+    values.into_iter().map(header).collect()
+}
+
 fn with_encryption(
     builder: AmazonS3Builder,
     parsed: &ParsedConfig,
 ) -> Result<AmazonS3Builder, KeyError> {
     let kms_key = text(parsed, "s3.sse.kms.key.id");
-    Ok(match (text(parsed, "s3.ssea.name"), kms_key, secret(parsed, "s3.sse.customer.key")) {
+    Ok(match (text(parsed, "s3.ssea.name"), kms_key, secret(parsed, CUSTOMER_KEY)) {
         (None, None, None) => builder,
         (Some(name), None, None) => {
             let key = "server_side_encryption".parse().expect("object_store defines the key");

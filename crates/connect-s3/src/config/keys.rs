@@ -54,7 +54,6 @@ const FIXED: &[(&str, &[&str])] = &[
     ("s3.schema.partition.affix.type", &["NONE"]),
     ("s3.object.tagging", &["false"]),
     ("s3.wan.mode", &["false"]),
-    ("s3.proxy.url", &[""]),
     ("report.null.values.to.dlq", &["false"]),
 ];
 
@@ -81,6 +80,9 @@ fn bucket() -> Vec<Key> {
         Key::new("s3.bucket.name", String, "The bucket, which must exist.").required(),
         Key::new("s3.region", String, "The bucket's region.").default("us-west-2"),
         Key::new("store.url", String, "The endpoint of a store other than Amazon's."),
+        Key::new("s3.proxy.url", String, "The HTTP proxy for the store and STS."),
+        Key::new("s3.proxy.user", String, "The user for the proxy."),
+        Key::new("s3.proxy.password", Password, "The password for the proxy."),
         Key::new("s3.path.style.access.enabled", Boolean, "Whether the bucket is in the path.")
             .default("true"),
         Key::new("s3.ssea.name", String, "The server-side encryption.").one_of(&[

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use connect_api::{ConfigMap, Error, Result};
+use connect_api::{ConfigMap, Error, Result, Secret};
 use futures_util::future::join_all;
 use hyper::header::{HeaderMap, HeaderName, HeaderValue};
 use object_store::aws::AmazonS3Builder;
@@ -11,7 +11,7 @@ use object_store::multipart::MultipartStore;
 use object_store::{ClientOptions, ObjectStore, ObjectStoreExt};
 
 use super::credentials::CredentialsConfig;
-use super::http::{Http, summarize};
+use super::http::{Http, parse_endpoint, summarize};
 use crate::objects::Object;
 
 /// Short, because a rebalance waits for it.
@@ -20,7 +20,13 @@ const ABORT_TIMEOUT: Duration = Duration::from_secs(2);
 /// Has no `Debug`, because the builder's would show the encryption key.
 pub(crate) struct BucketConfig {
     pub(crate) builder: AmazonS3Builder,
+    /// The bucket as a subdomain, or nothing. None if `store.url` has set the endpoint.
+    pub(crate) subdomain: Option<String>,
+    /// A URL with any login.
+    pub(crate) proxy: Option<Secret>,
     pub(crate) acl: Option<HeaderValue>,
+    /// The headers of SSE-C.
+    pub(crate) customer_key: HeaderMap,
     pub(crate) credentials: CredentialsConfig,
 }
 
@@ -30,6 +36,8 @@ pub(crate) struct Bucket {
     /// For the requests that create an object, which alone may have the ACL's header.
     pub(crate) creating: Arc<dyn Store>,
     pub(crate) continuing: Arc<dyn Store>,
+    /// To complete an upload with checksums, S3 needs the key of SSE-C, which `object_store` omits.
+    pub(crate) completing: Arc<dyn Store>,
 }
 
 impl<T: ObjectStore + MultipartStore> Store for T {}
@@ -37,10 +45,17 @@ impl<T: ObjectStore + MultipartStore> Store for T {}
 impl Bucket {
     /// Sends no request.
     pub(crate) fn new(config: &BucketConfig, environment: &ConfigMap) -> Result<Self> {
-        let http = Http::new(environment)?;
+        let http = Http::new(environment, config.proxy.as_ref())?;
         let credentials = config.credentials.provider(environment, &http)?;
-        let builder =
+        let mut builder =
             config.builder.clone().with_http_connector(http).with_credentials(credentials);
+        let url = environment.get("AWS_ENDPOINT_URL_S3").or(environment.get("AWS_ENDPOINT_URL"));
+        let is_ignored = environment.get("AWS_IGNORE_CONFIGURED_ENDPOINT_URLS");
+        let is_ignored = is_ignored.is_some_and(|it| it.eq_ignore_ascii_case("true"));
+        if let Some((url, subdomain)) = url.zip(config.subdomain.as_ref()).filter(|_| !is_ignored) {
+            let invalid = || Error::config("AWS_ENDPOINT_URL_S3 or AWS_ENDPOINT_URL is invalid");
+            builder = builder.with_endpoint(bucket_endpoint(url, subdomain).ok_or_else(invalid)?);
+        }
         let build = |headers| {
             let options = ClientOptions::new().with_default_headers(headers);
             let store = builder.clone().with_client_options(options).build().map(Arc::new);
@@ -50,6 +65,7 @@ impl Bucket {
         Ok(Self {
             creating: build(HeaderMap::from_iter(acl))?,
             continuing: build(HeaderMap::new())?,
+            completing: build(config.customer_key.clone())?,
         })
     }
 
@@ -60,7 +76,7 @@ impl Bucket {
         }
         let Object { path, body, upload, .. } = &*object;
         let outcome = match upload {
-            Some((id, parts)) => self.continuing.complete_multipart(path, id, parts.clone()).await,
+            Some((id, parts)) => self.completing.complete_multipart(path, id, parts.clone()).await,
             None => {
                 let payload = body.parts.front().cloned().unwrap_or_default();
                 self.creating.put(path, payload).await
@@ -99,6 +115,12 @@ impl Bucket {
         };
         join_all(objects.into_iter().map(abort)).await;
     }
+}
+
+/// `subdomain` is empty or ends with a dot.
+pub(crate) fn bucket_endpoint(url: &str, subdomain: &str) -> Option<String> {
+    let (scheme, rest) = url.split_once("://").unwrap_or(("https", url));
+    parse_endpoint(&format!("{scheme}://{subdomain}{rest}"))
 }
 
 /// A missing bucket, upload or permission fails the task, whose restart begins the objects again.

@@ -14,6 +14,8 @@ use tokio::sync::Mutex;
 use super::http::{BoxError, Http, amazon_endpoint, parse_endpoint};
 use super::role::{AssumedRole, Role, credential};
 
+const TOKEN_FILE: &str = "AWS_CONTAINER_AUTHORIZATION_TOKEN_FILE";
+
 type Found = Result<Option<AwsCredentialProvider>, BoxError>;
 
 pub(crate) struct CredentialsConfig {
@@ -72,30 +74,33 @@ impl Lookup<'_> {
                 variable("AWS_SECRET_ACCESS_KEY"),
                 variable("AWS_SESSION_TOKEN"),
             ),
-            Source::WebIdentity => self.temporary(&["AWS_WEB_IDENTITY_TOKEN_FILE", "AWS_ROLE_ARN"]),
+            Source::WebIdentity => {
+                self.temporary(self.http.clone(), &["AWS_WEB_IDENTITY_TOKEN_FILE", "AWS_ROLE_ARN"])
+            }
             Source::Profile => self.of_profile(),
             Source::Container => {
-                match self.temporary(&["AWS_CONTAINER_CREDENTIALS_RELATIVE_URI"])? {
-                    None => self.temporary(&[
-                        "AWS_CONTAINER_CREDENTIALS_FULL_URI",
-                        "AWS_CONTAINER_AUTHORIZATION_TOKEN_FILE",
-                    ]),
+                let token = variable("AWS_CONTAINER_AUTHORIZATION_TOKEN");
+                let http = self.http.local(token.filter(|_| variable(TOKEN_FILE).is_none()))?;
+                match self.temporary(http.clone(), &["AWS_CONTAINER_CREDENTIALS_RELATIVE_URI"])? {
+                    None => self.temporary(http, &["AWS_CONTAINER_CREDENTIALS_FULL_URI"]),
                     found => Ok(found),
                 }
             }
             Source::Instance => match variable("AWS_EC2_METADATA_DISABLED") {
                 Some(flag) if flag.eq_ignore_ascii_case("true") => Ok(None),
-                _ => self.temporary(&[]),
+                _ => self.temporary(self.http.local(None)?, &[]),
             },
         }
     }
 
     /// The provider that `object_store` selects for these variables, unless the first is unset.
-    fn temporary(&self, variables: &[&str]) -> Found {
+    fn temporary(&self, http: Http, variables: &[&str]) -> Found {
         // The providers are private, and only a client exposes one.
         let mut builder = AmazonS3Builder::new()
             .with_bucket_name("unused")
-            .with_http_connector(self.http.clone())
+            .with_http_connector(http)
+            // Without a file, a container's token comes from `http`.
+            .with_config(AmazonS3ConfigKey::ContainerAuthorizationTokenFile, "/dev/null")
             .with_retry(RetryConfig { max_retries: 1, ..RetryConfig::default() })
             .with_config(AmazonS3ConfigKey::StsEndpoint, self.sts_endpoint()?);
         for (index, name) in variables.iter().enumerate() {
@@ -105,8 +110,10 @@ impl Lookup<'_> {
                 None => return Err(format!("{} needs {name}", variables[0]).into()),
             };
         }
-        if let Some(name) = self.environment.get("AWS_ROLE_SESSION_NAME") {
-            builder = builder.with_config(AmazonS3ConfigKey::RoleSessionName, name);
+        for name in ["AWS_ROLE_SESSION_NAME", TOKEN_FILE] {
+            if let Some(value) = self.environment.get(name) {
+                builder = builder.with_config(name.to_ascii_lowercase().parse()?, value);
+            }
         }
         Ok(Some(Arc::clone(builder.build()?.credentials())))
     }

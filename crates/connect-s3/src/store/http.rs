@@ -5,12 +5,14 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use connect_api::{ConfigMap, Error, Result, async_trait};
+use connect_api::{ConfigMap, Error, Result, Secret, async_trait};
 use http_body_util::{BodyExt, Limited};
-use hyper::header::CONTENT_LENGTH;
+use hyper::header::{AUTHORIZATION, CONTENT_LENGTH, HeaderValue};
 use hyper::{Method, Uri};
 use hyper_rustls::{HttpsConnector, HttpsConnectorBuilder};
+use hyper_util::client::legacy::connect::proxy::Tunnel;
 use hyper_util::client::legacy::{Client, connect};
+use hyper_util::client::proxy::matcher::{Intercept, Matcher};
 use hyper_util::rt::{TokioExecutor, TokioTimer};
 use object_store::ClientOptions;
 use object_store::client::{
@@ -31,11 +33,20 @@ const RESPONSE_BYTES_MAX: usize = 1 << 20;
 
 pub(super) type BoxError = Box<dyn std::error::Error + Send + Sync>;
 
+type HttpsClient<Transport> = Client<HttpsConnector<Transport>, HttpRequestBody>;
+
 #[derive(Debug, Clone)]
-pub(super) struct Http(Client<HttpsConnector<connect::HttpConnector>, HttpRequestBody>);
+pub(super) struct Http {
+    direct: HttpsClient<connect::HttpConnector>,
+    /// The URLs that need the proxy, and the client for them.
+    proxied: Option<(Arc<Matcher>, HttpsClient<Tunnel<connect::HttpConnector>>)>,
+    /// Replaces the header of every request.
+    authorization: Option<HeaderValue>,
+}
 
 impl Http {
-    pub(super) fn new(environment: &ConfigMap) -> Result<Self> {
+    /// `proxy` is a URL with any login, which takes precedence over the environment.
+    pub(super) fn new(environment: &ConfigMap, proxy: Option<&Secret>) -> Result<Self> {
         let roots = match environment.get("AWS_CA_BUNDLE") {
             Some(path) => read_roots(path)
                 .map_err(|error| Error::failed(format!("read AWS_CA_BUNDLE {path}: {error}")))?,
@@ -51,15 +62,40 @@ impl Http {
         tcp.enforce_http(false);
         tcp.set_nodelay(true);
         tcp.set_connect_timeout(Some(CONNECT_TIMEOUT));
-        let https =
-            HttpsConnectorBuilder::new().with_tls_config(tls).https_or_http().enable_http1();
+        let https = || {
+            HttpsConnectorBuilder::new().with_tls_config(tls.clone()).https_or_http().enable_http1()
+        };
         let mut builder = Client::builder(TokioExecutor::new());
         builder.pool_timer(TokioTimer::new()).pool_idle_timeout(IDLE_TIMEOUT);
-        Ok(Self(builder.build(https.wrap_connector(tcp))))
+        let proxied = find_proxy(environment, proxy).map(|(matcher, proxy)| {
+            let mut tunnel = Tunnel::new(proxy.uri().clone(), tcp.clone());
+            if let Some(login) = proxy.basic_auth() {
+                tunnel = tunnel.with_auth(login.clone());
+            }
+            (Arc::new(matcher), builder.build(https().wrap_connector(tunnel)))
+        });
+        Ok(Self {
+            direct: builder.build(https().wrap_connector(tcp)),
+            proxied,
+            authorization: None,
+        })
+    }
+
+    /// A client for the credentials of this container or instance, which no proxy may see.
+    pub(super) fn local(&self, token: Option<&str>) -> Result<Self, BoxError> {
+        let mut authorization = token.map(HeaderValue::from_str).transpose()?;
+        authorization.iter_mut().for_each(|header| header.set_sensitive(true));
+        Ok(Self { direct: self.direct.clone(), proxied: None, authorization })
     }
 
     async fn exchange(&self, request: HttpRequest) -> Result<HttpResponse, BoxError> {
-        let (head, body) = self.0.request(request).await?.into_parts();
+        let response = match &self.proxied {
+            Some((urls, proxied)) if urls.intercept(request.uri()).is_some() => {
+                proxied.request(request)
+            }
+            _ => self.direct.request(request),
+        };
+        let (head, body) = response.await?.into_parts();
         let body = Limited::new(body, RESPONSE_BYTES_MAX).collect().await?.to_bytes();
         Ok(HttpResponse::from_parts(head, body.into()))
     }
@@ -77,6 +113,9 @@ impl HttpService for Http {
         let size = request.body().content_length() as u64;
         if matches!(*request.method(), Method::PUT | Method::POST) {
             request.headers_mut().insert(CONTENT_LENGTH, size.into());
+        }
+        if let Some(token) = &self.authorization {
+            request.headers_mut().insert(AUTHORIZATION, token.clone());
         }
         let timeout = REQUEST_TIMEOUT + Duration::from_secs(size / BYTES_PER_SECOND_MIN);
         let outcome = tokio::time::timeout(timeout, self.exchange(request)).await;
@@ -111,6 +150,27 @@ pub(super) fn summarize(error: &str) -> String {
 /// The text of the first element with this name.
 pub(super) fn element<'a>(xml: &'a str, name: &str) -> Option<&'a str> {
     Some(xml.split_once(&format!("<{name}>"))?.1.split_once('<')?.0.trim())
+}
+
+/// The URLs that need a proxy, and its address.
+fn find_proxy(
+    environment: &ConfigMap,
+    configured: Option<&Secret>,
+) -> Option<(Matcher, Intercept)> {
+    let variable = |name: &str| environment.get(name).or(environment.get(&name.to_lowercase()));
+    let (url, urls) = match (configured, variable("HTTPS_PROXY")) {
+        (Some(url), _) => (url.reveal().as_str(), Matcher::builder().all(url.reveal().as_str())),
+        (None, Some(url)) => {
+            (url, Matcher::builder().https(url).no(variable("NO_PROXY").unwrap_or_default()))
+        }
+        (None, None) => return None,
+    };
+    let proxy = Matcher::builder().all(url).build().intercept(&Uri::from_static("https://s3"));
+    let proxy = proxy.filter(|proxy| proxy.uri().scheme_str() == Some("http"));
+    if proxy.is_none() {
+        tracing::warn!("ignoring HTTPS_PROXY: expected http://[USER:PASSWORD@]HOST:PORT");
+    }
+    Some((urls.build(), proxy?))
 }
 
 fn read_roots(path: &str) -> Result<RootCertStore, BoxError> {

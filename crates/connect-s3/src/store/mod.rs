@@ -5,7 +5,7 @@ mod credentials;
 mod http;
 mod role;
 
-pub(crate) use bucket::{Bucket, BucketConfig};
+pub(crate) use bucket::{Bucket, BucketConfig, bucket_endpoint};
 pub(crate) use credentials::{CredentialsConfig, Source};
 pub(crate) use http::{amazon_endpoint, parse_endpoint};
 pub(crate) use role::Role;

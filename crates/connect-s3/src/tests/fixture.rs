@@ -36,7 +36,11 @@ impl World {
     }
 
     pub(super) fn task(self: &Arc<Self>, settings: &str) -> S3SinkTask {
-        let bucket = Bucket { creating: self.store.clone(), continuing: self.store.clone() };
+        let bucket = Bucket {
+            creating: self.store.clone(),
+            continuing: self.store.clone(),
+            completing: self.store.clone(),
+        };
         let mut task = S3SinkTask::new(config(settings).unwrap(), bucket, self.clone());
         run(task.open(&[TopicPartition::new("t", 0)])).unwrap();
         task

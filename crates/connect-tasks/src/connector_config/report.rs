@@ -72,7 +72,7 @@ pub(super) fn key_infos<'a>(
 }
 
 fn shown_value(key: &ConfigKey, resolved: &Resolved) -> Option<String> {
-    let text = match key.parse(resolved.config.get(&key.name)).ok()? {
+    let text = match key.parse_unvalidated(resolved.config.get(&key.name))? {
         ConfigValue::Null => return None,
         ConfigValue::Password(_) => return Some("[hidden]".to_owned()),
         ConfigValue::Boolean(value) => value.to_string(),

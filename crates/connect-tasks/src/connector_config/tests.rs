@@ -90,3 +90,11 @@ async fn a_validation_shows_no_secret() {
     assert!(json.contains("Invalid value ${env:TOKEN}"), "{json}");
     assert!(!json.contains("hunter2") && !json.contains("horse"), "{json}");
 }
+
+#[tokio::test]
+async fn a_validation_returns_a_rejected_value() {
+    let config = pairs(&format!("{SOURCE} tasks.max=0"));
+    let infos = validate(&config, &ConfigMap::default(), &catalog()).await.unwrap();
+    let mut values = infos.configs.into_iter().filter_map(|info| info.value);
+    assert_eq!(values.find(|it| !it.errors.is_empty()).unwrap().value.as_deref(), Some("0"));
+}

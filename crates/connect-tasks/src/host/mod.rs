@@ -109,6 +109,9 @@ pub trait Supervisor: Send + Sync {
 pub enum RunEvent {
     /// The job has reached a target state.
     Reached { state: TargetState, plugin_version: Option<String> },
+    /// A source task that is about to fail has written records. Without progress, it has stored no
+    /// offset from which a restart would continue after any of them.
+    Wrote { has_progress: bool },
     /// The job has ended with an error, or its process has exited.
     Failed(Error),
     /// The task uses this topic. Repeated every few seconds at most, so that a topic reappears

@@ -3,6 +3,7 @@
 //! Invariant: a regular commit neither passes the delivered records nor moves an offset back.
 
 use std::collections::BTreeMap;
+use std::ops::RangeInclusive;
 
 use connect_api::TopicPartition;
 use connect_api::sink::Offsets;
@@ -16,6 +17,8 @@ struct Entry {
     start: Option<i64>,
     delivered: Option<i64>,
     committed: Option<i64>,
+    /// Ascending ranges of positions, each with the leader epoch of the records before them.
+    epochs: Vec<(RangeInclusive<i64>, i32)>,
 }
 
 impl Ledger {
@@ -44,10 +47,34 @@ impl Ledger {
         }
     }
 
+    /// Records the leader epoch of the consumer's latest positions. After a truncation, they
+    /// replace the later ones.
+    pub(super) fn note_epoch(
+        &mut self,
+        partition: &TopicPartition,
+        positions: RangeInclusive<i64>,
+        epoch: Option<i32>,
+    ) {
+        let (Some(Entry { epochs, .. }), Some(epoch)) = (self.0.get_mut(partition), epoch) else {
+            return;
+        };
+        epochs.retain(|(known, _)| known.start() < positions.start());
+        let continued = epochs.pop_if(|(_, known)| *known == epoch);
+        let start = *continued.as_ref().map_or(&positions, |(known, _)| known).start();
+        epochs.push((start..=*positions.end(), epoch));
+    }
+
+    /// The leader epoch to commit with an offset, by which the next consumer detects truncation.
+    pub(super) fn epoch_before(&self, partition: &TopicPartition, offset: i64) -> Option<i32> {
+        let mut epochs = self.0.get(partition)?.epochs.iter();
+        epochs.rfind(|(positions, _)| positions.contains(&offset)).map(|(_, epoch)| *epoch)
+    }
+
     pub(super) fn set_committed(&mut self, offsets: &Offsets) {
         for (partition, offset) in offsets {
             if let Some(entry) = self.0.get_mut(partition) {
                 entry.committed = Some(*offset);
+                entry.epochs.retain(|(positions, _)| positions.end() >= offset);
             }
         }
     }
@@ -109,6 +136,20 @@ mod tests {
         assert_eq!((valid(&ledger), ledger.uncommitted_count()), (vec![4, 5], 2));
         ledger.close(&partition);
         assert!(valid(&ledger).is_empty());
+    }
+
+    #[test]
+    fn an_offset_has_the_epoch_of_the_record_before_it() {
+        let (partition, mut ledger) = (TopicPartition::new("t", 0), Ledger::default());
+        let epochs = |it: &Ledger| [1, 2, 5, 6, 8, 9].map(|at| it.epoch_before(&partition, at));
+        ledger.open(&partition);
+        for (positions, epoch) in [(2..=3, 0), (5..=5, 0), (6..=8, 1)] {
+            ledger.note_epoch(&partition, positions, Some(epoch));
+        }
+        assert_eq!(epochs(&ledger), [None, Some(0), Some(0), Some(1), Some(1), None]);
+        // The log was truncated.
+        ledger.note_epoch(&partition, 5..=6, Some(2));
+        assert_eq!(epochs(&ledger), [None, Some(0), Some(2), Some(2), None, None]);
     }
 
     #[test]

@@ -85,13 +85,17 @@ impl Member {
 
     /// Commits offsets whose dead letters are stored, as those of delivered batches are. A failed
     /// request is a retriable error.
-    pub(super) async fn commit(&mut self, offsets: Commits) -> Result<()> {
+    pub(super) async fn commit(&mut self, mut offsets: Commits) -> Result<()> {
         self.queue_dead_letters()?;
         if offsets.is_empty() {
             return Ok(());
         }
         if let Some(partition) = offsets.keys().find(|it| !self.ledger.is_open(it)) {
             return Err(Error::retriable(format!("{partition} is not assigned to this task")));
+        }
+        for (partition, next) in &mut offsets {
+            next.leader_epoch =
+                next.leader_epoch.or(self.ledger.epoch_before(partition, next.offset));
         }
         let limit = self.context.worker_config().duration("offset.flush.timeout.ms");
         let (metrics, start) = (self.context.metrics(), Instant::now());
@@ -144,9 +148,11 @@ impl Member {
     }
 }
 
-/// The first and the last record of each run of one partition.
+/// The first and the last record of each run of one partition and leader epoch.
 pub(super) fn runs(batch: &[ConsumerRecord]) -> impl Iterator<Item = [&ConsumerRecord; 2]> {
-    let runs = batch
-        .chunk_by(|left, right| left.partition == right.partition && left.topic == right.topic);
+    let runs = batch.chunk_by(|left, right| {
+        (left.partition, left.leader_epoch, &left.topic)
+            == (right.partition, right.leader_epoch, &right.topic)
+    });
     runs.map(|run| [&run[0], &run[run.len() - 1]])
 }

@@ -13,12 +13,12 @@ mod subscription;
 #[cfg(test)]
 mod tests;
 
+use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
-use client::consumer::SeekTo;
-use client::{Consumer, ConsumerRecord};
-use connect_api::sink::{SinkConnector, SinkRecord, SinkTask, without_metadata};
+use client::{Consumer, ConsumerRecord, OffsetAndMetadata};
+use connect_api::sink::{LogIdentity, SinkConnector, SinkRecord, SinkTask, without_metadata};
 use connect_api::{Error, ErrorKind, Result, TopicPartition};
 use connect_core::TargetState;
 use tokio::sync::mpsc;
@@ -146,13 +146,22 @@ impl Sink {
 
     async fn convert(&mut self, batch: Vec<ConsumerRecord>) -> Result<()> {
         let (services, parts) = (Arc::clone(&self.member.services), self.task.inspects());
-        services.begin_batch();
         self.put_at = Instant::now();
         self.context.metrics().count(Measure::Read, batch.len());
-        for [first, _] in runs(&batch) {
+        let mut logs = BTreeMap::new();
+        for [first, last] in runs(&batch) {
+            let (partition, leader_epoch) = (first.topic_partition(), first.leader_epoch);
             self.progress.use_topic(&first.topic, self.put_at);
-            self.member.ledger.start_at(&first.topic_partition(), first.offset);
+            self.member.ledger.start_at(&partition, first.offset);
+            self.member.ledger.note_epoch(
+                &partition,
+                first.offset + 1..=last.offset + 1,
+                leader_epoch,
+            );
+            let topic_id = self.member.consumer.topic_id(&partition);
+            logs.insert(first.into(), LogIdentity { topic_id, leader_epoch });
         }
+        services.begin_batch(logs);
         self.member.batch = batch;
         let (mut index, mut retries) = (0, Retries::default());
         while let Some(raw) = self.member.batch.get(index) {
@@ -211,8 +220,11 @@ impl Sink {
 
     async fn commit(&mut self) -> Result<()> {
         // Without a commit, `auto.offset.reset=latest` would skip records at the next start.
-        for (partition, position) in self.member.consumer.positions() {
-            self.member.ledger.start_at(&partition, position.offset);
+        for (partition, OffsetAndMetadata { offset, leader_epoch, .. }) in
+            self.member.consumer.positions()
+        {
+            self.member.ledger.start_at(&partition, offset);
+            self.member.ledger.note_epoch(&partition, offset..=offset, leader_epoch);
         }
         let current = self.member.ledger.current();
         let result = match self.member.attend(self.task.pre_commit(current)).await {
@@ -254,7 +266,9 @@ impl Sink {
             }
         };
         for (partition, offset) in partitions.iter().filter_map(|it| stored.get_key_value(it)) {
-            let sought = self.member.consumer.seek(partition, SeekTo::Offset(*offset));
+            let LogIdentity { topic_id, leader_epoch } = self.task.stored_identity(partition);
+            let position = OffsetAndMetadata { leader_epoch, ..(*offset).into() };
+            let sought = self.member.consumer.seek_validated(partition, &position, topic_id);
             sought.map_err(kafka_error(format!("resume {partition} at offset {offset}")))?;
         }
         Ok(())

@@ -8,7 +8,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, OnceLock};
 
 use client::ConsumerRecord;
-use connect_api::sink::{Commits, SinkContext, SinkRecord};
+use connect_api::sink::{Commits, LogIdentity, SinkContext, SinkRecord};
 use connect_api::{Error, Origin, Result, TopicPartition, async_trait};
 use tokio::sync::{mpsc, oneshot};
 
@@ -26,6 +26,8 @@ pub(super) struct Services {
     commits: mpsc::UnboundedSender<CommitRequest>,
     is_commit_requested: AtomicBool,
     skipped: Mutex<BTreeSet<Location>>,
+    /// The logs of the current batch, by the first record that has each.
+    logs: Mutex<BTreeMap<Location, LogIdentity>>,
     /// The failures that have no dead letter yet.
     failures: Mutex<BTreeMap<Location, Failure>>,
     /// The first report that was not tolerated.
@@ -42,12 +44,13 @@ pub(super) struct Location {
 
 impl Services {
     pub(super) fn new(errors: ErrorHandler, commits: mpsc::UnboundedSender<CommitRequest>) -> Self {
-        let (is_commit_requested, skipped, failures, fatal_report) = Default::default();
-        Self { errors, commits, is_commit_requested, skipped, failures, fatal_report }
+        let (is_commit_requested, skipped, logs, failures, fatal_report) = Default::default();
+        Self { errors, commits, is_commit_requested, skipped, logs, failures, fatal_report }
     }
 
-    pub(super) fn begin_batch(&self) {
+    pub(super) fn begin_batch(&self, logs: BTreeMap<Location, LogIdentity>) {
         lock(&self.skipped).clear();
+        *lock(&self.logs) = logs;
     }
 
     /// Fails unless the record is skipped. As in Kafka, it gets a dead letter in both cases.
@@ -93,9 +96,14 @@ impl Services {
 #[async_trait]
 impl SinkContext for Services {
     fn report(&self, record: &SinkRecord, error: Error) -> Result<()> {
-        let Origin { topic, partition, offset, .. } = record.origin.clone();
-        self.reject(Location { topic, partition, offset }, Stage::PUT.failure(error))
+        self.reject(record.into(), Stage::PUT.failure(error))
             .inspect_err(|error| _ = self.fatal_report.set(error.clone()))
+    }
+
+    fn log_identity(&self, record: &SinkRecord) -> LogIdentity {
+        let location = Location::from(record);
+        let partition = Location { offset: 0, ..location.clone() }..=location;
+        lock(&self.logs).range(partition).next_back().map(|(_, log)| *log).unwrap_or_default()
     }
 
     fn request_commit(&self) {
@@ -120,6 +128,13 @@ impl From<&ConsumerRecord> for Location {
             partition: record.partition,
             offset: record.offset,
         }
+    }
+}
+
+impl From<&SinkRecord> for Location {
+    fn from(record: &SinkRecord) -> Self {
+        let Origin { topic, partition, offset, .. } = record.origin.clone();
+        Self { topic, partition, offset }
     }
 }
 

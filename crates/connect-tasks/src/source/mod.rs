@@ -19,6 +19,7 @@ use connect_core::TargetState;
 use tokio::time::{Instant, timeout};
 
 use crate::control::CLEANUP_TIMEOUT;
+use crate::host::RunEvent;
 use crate::kafka::{kafka_error, retry};
 use crate::metrics::Measure;
 use crate::offsets::{ConnectorOffsets, OffsetChange};
@@ -45,6 +46,10 @@ struct Source {
     /// Whether the last poll has let the producer run.
     has_waited: bool,
     backoff: Backoff,
+    /// Whether the task has returned any offset. Without one, nothing shows a repetition.
+    has_offsets: bool,
+    /// Whether a stored offset follows a record of this run; if so, whether one was resumable.
+    stored_progress: Option<bool>,
 }
 
 /// Runs the task until it is stopped or fails.
@@ -59,6 +64,9 @@ pub(crate) async fn run(context: &Arc<TaskContext>, connector: &dyn SourceConnec
         if let Some(Ok(Err(error))) = finished {
             context.warn("commit offsets", &error);
         }
+    }
+    if let (Some(Err(_)), Some(has_progress)) = (&result, source.has_progress()) {
+        control.report(RunEvent::Wrote { has_progress });
     }
     let _ = timeout(CLEANUP_TIMEOUT, source.close()).await;
     result.unwrap_or(Ok(())).map_err(explain_timeout)
@@ -94,7 +102,15 @@ impl Source {
             committed_at: Instant::now(),
             has_waited: false,
             backoff: Backoff::default(),
+            has_offsets: false,
+            stored_progress: None,
         })
+    }
+
+    /// Whether a restart would continue after a record of this run. None if no record is visible.
+    fn has_progress(&self) -> Option<bool> {
+        let repeats_all = self.writer.has_written && self.has_offsets && !self.is_exactly_once;
+        self.stored_progress.or(repeats_all.then_some(false))
     }
 
     async fn run(&mut self) -> Result<()> {
@@ -155,6 +171,7 @@ impl Source {
     async fn write(&mut self, records: Vec<SourceRecord>) -> Result<()> {
         self.writer.begin_batch();
         let mut sent_count = 0;
+        self.has_offsets = self.has_offsets || records.iter().any(|it| it.offset.is_some());
         let mut records = records.into_iter();
         while let Some(SourceRecord { record, offset, ends_transaction }) = records.next() {
             if self.is_exactly_once && self.transaction_size.is_none() {
@@ -201,6 +218,10 @@ impl Source {
         match stored {
             Ok(()) => {
                 self.writer.acknowledged = LatestOffsets::default();
+                if self.writer.has_advanced {
+                    let is_resumable = offsets.iter().any(|it| self.task.is_resumable(it));
+                    self.stored_progress = self.stored_progress.max(Some(is_resumable));
+                }
                 if let Err(error) = self.task.commit(&offsets).await {
                     self.context.warn("pass committed offsets to the connector", &error);
                 }

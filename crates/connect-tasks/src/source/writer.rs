@@ -11,7 +11,7 @@ use std::task::{Context, Poll, Waker, ready};
 use client::producer::Delivery;
 use client::{ErrorCode, Producer};
 use connect_api::source::{SourceOffset, SourceRecord};
-use connect_api::{Record, Result};
+use connect_api::{Bytes, Record, Result};
 use futures_util::FutureExt;
 use tokio::time::Instant;
 
@@ -22,11 +22,18 @@ use crate::metrics::Measure;
 use crate::offsets::json;
 use crate::task::{ErrorHandler, Pipeline, Progress, Retries, Stage, TaskContext};
 
+/// The number of bytes of a key that an error shows.
+const KEY_SHOWN_MAX: usize = 200;
+
 pub(super) struct Writer {
     pub(super) producer: Producer,
     pub(super) progress: Progress,
     /// The offsets that the next commit may store.
     pub(super) acknowledged: LatestOffsets,
+    /// Whether any record has been acknowledged.
+    pub(super) has_written: bool,
+    /// Whether any offset has been acknowledged that follows such a record.
+    pub(super) has_advanced: bool,
     context: Arc<TaskContext>,
     pipeline: Pipeline,
     errors: ErrorHandler,
@@ -41,9 +48,17 @@ pub(super) struct Writer {
 }
 
 struct InFlight {
-    /// The result and the topic, unless nothing was sent.
-    delivery: Option<(Delivery, Arc<str>)>,
+    /// The result, unless nothing was sent.
+    delivery: Option<(Delivery, Destination)>,
     offset: Option<SourceOffset>,
+}
+
+/// Names a record in errors.
+#[derive(Clone)]
+struct Destination {
+    topic: Arc<str>,
+    /// Only for a record without a source offset.
+    key: Option<Bytes>,
 }
 
 impl Writer {
@@ -52,6 +67,8 @@ impl Writer {
             producer,
             progress: Progress::new(Arc::clone(context)),
             acknowledged: LatestOffsets::default(),
+            has_written: false,
+            has_advanced: false,
             context: Arc::clone(context),
             pipeline: Pipeline::new(context)?,
             errors: ErrorHandler::new(context),
@@ -95,12 +112,14 @@ impl Writer {
                 self.last_topic = Some(Arc::clone(&topic));
             }
             record.timestamp.get_or_insert(self.batch_time_ms);
+            let key = record.key.as_ref().filter(|_| offset.is_none()).cloned();
+            let destination = Destination { topic, key };
             match self.producer.send(record).await {
-                Ok(sent) => delivery = Some((sent, topic)),
+                Ok(sent) => delivery = Some((sent, destination)),
                 Err(error) => {
                     // In a transaction, the cause may be the failure of an earlier record.
                     self.collect()?;
-                    self.reject(error, &topic, offset.as_ref())?;
+                    self.reject(error, &destination, offset.as_ref())?;
                 }
             }
         }
@@ -145,7 +164,7 @@ impl Writer {
         offset: Option<&SourceOffset>,
     ) -> Result<Option<client::Record>> {
         let Some(mut record) = record else { return Ok(None) };
-        let mut retries = Retries::default();
+        let (topic, mut retries) = (Arc::clone(&record.topic), Retries::default());
         loop {
             let original = self.errors.needs_original().then(|| record.clone());
             let failure = match self.pipeline.encode(record) {
@@ -156,9 +175,10 @@ impl Writer {
             match original {
                 Some(original) if is_retried => record = original,
                 _ => {
+                    let location = format!("{} for topic '{topic}'", location(offset, None));
                     return self
                         .errors
-                        .handle(&failure, &location(offset), original.as_ref())
+                        .handle(&failure, &location, original.as_ref())
                         .map(|()| None);
                 }
             }
@@ -167,12 +187,14 @@ impl Writer {
 
     fn poll_in_flight(&mut self, context: &mut Context<'_>, count: usize) -> Poll<Result<()>> {
         while self.in_flight.len() > count {
-            if let Some((delivery, topic)) = &mut self.in_flight[0].delivery
-                && let Err(error) = ready!(delivery.poll_unpin(context))
+            if let Some((delivery, destination)) = &mut self.in_flight[0].delivery
+                && let Err(error) =
+                    ready!(delivery.poll_unpin(context)).inspect(|_| self.has_written = true)
             {
-                let topic = Arc::clone(topic);
+                let destination = destination.clone();
                 let would_duplicate = self.is_skippable(&error) && self.in_flight.len() > 1;
-                let mut skipped = self.reject(error, &topic, self.in_flight[0].offset.as_ref());
+                let mut skipped =
+                    self.reject(error, &destination, self.in_flight[0].offset.as_ref());
                 if would_duplicate {
                     let output = "the records after this one";
                     skipped = skipped.map_err(|it| ErrorHandler::without_restart(it, output));
@@ -182,6 +204,7 @@ impl Writer {
             }
             if let Some(offset) = self.in_flight.pop_front().and_then(|record| record.offset) {
                 self.acknowledged.advance(offset)?;
+                self.has_advanced = self.has_written;
             }
         }
         Poll::Ready(Ok(()))
@@ -208,10 +231,10 @@ impl Writer {
     fn reject(
         &self,
         error: client::Error,
-        topic: &str,
+        Destination { topic, key }: &Destination,
         offset: Option<&SourceOffset>,
     ) -> Result<()> {
-        let location = location(offset);
+        let location = location(offset, key.as_deref());
         if !self.is_skippable(&error) {
             return Err(kafka_error(format!("send {location} to topic '{topic}'"))(error));
         }
@@ -220,9 +243,13 @@ impl Writer {
     }
 }
 
-fn location(offset: Option<&SourceOffset>) -> String {
+fn location(offset: Option<&SourceOffset>, key: Option<&[u8]>) -> String {
     let Some(SourceOffset { partition, offset }) = offset else {
-        return "a record without a source offset".into();
+        let Some(key) = key else { return "a record without a source offset".into() };
+        // The end of a long key, because its schema comes first.
+        let (omitted, shown) = key.split_at(key.len().saturating_sub(KEY_SHOWN_MAX));
+        let shown = String::from_utf8_lossy(shown).replace(char::is_control, "\u{fffd}");
+        return format!("the record with key {}{shown}", if omitted.is_empty() { "" } else { "…" });
     };
     let [partition, offset] = [partition, offset].map(|map| json::encode(map).unwrap_or_default());
     format!("the record with source partition {partition} and offset {offset}")

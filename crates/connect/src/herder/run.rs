@@ -178,6 +178,7 @@ impl Supervisor for RunSupervisor {
             RunEvent::Reached { state, plugin_version } => {
                 Report::Reached { state, plugin_version }
             }
+            RunEvent::Wrote { has_progress } => Report::Wrote { has_progress },
             RunEvent::Failed(error) => self.failure(&error),
             RunEvent::TopicUsed(topic) => Report::TopicUsed(topic),
             RunEvent::ReconfigurationRequested => Report::ReconfigurationRequested,

@@ -7,7 +7,7 @@ use rustls::client::danger::{HandshakeSignatureValid, ServerCertVerified, Server
 use rustls::crypto::{
     CryptoProvider, WebPkiSupportedAlgorithms, verify_tls13_signature_with_raw_key,
 };
-use rustls::pki_types::{CertificateDer, ServerName, SubjectPublicKeyInfoDer, UnixTime};
+use rustls::pki_types::{CertificateDer, ServerName, UnixTime};
 use rustls::server::danger::{ClientCertVerified, ClientCertVerifier};
 use rustls::{DigitallySignedStruct, DistinguishedName, Error, OtherError, SignatureScheme};
 use security::tls::{
@@ -15,7 +15,6 @@ use security::tls::{
 };
 use std::cell::Cell;
 use std::sync::Arc;
-use webpki::RawPublicKeyEntity;
 
 /// The most bytes of CA names in a certificate request; Java limits the message to 32 KiB.
 const HINT_BYTES_MAX: usize = 16 << 10;
@@ -100,12 +99,9 @@ impl Verifier {
         certificate: &CertificateDer<'_>,
         signed: &DigitallySignedStruct,
     ) -> Result<HandshakeSignatureValid, Error> {
-        let key = public_key(certificate)?;
-        let key = RawPublicKeyEntity::try_from(&key);
-        let key = key.map_err(|_| rustls::CertificateError::BadEncoding)?;
         let schemes = self.algorithms.mapping.iter().filter(|(scheme, _)| *scheme == signed.scheme);
-        let mut algorithms = schemes.flat_map(|(_, algorithms)| *algorithms);
-        if algorithms.any(|it| key.verify_signature(*it, message, signed.signature()).is_ok()) {
+        let algorithms = schemes.flat_map(|(_, algorithms)| *algorithms);
+        if parse(certificate)?.has_signed(message, signed.signature(), algorithms) {
             return Ok(HandshakeSignatureValid::assertion());
         }
         Err(rustls::CertificateError::BadSignature.into())
@@ -117,13 +113,13 @@ impl Verifier {
         certificate: &CertificateDer<'_>,
         signed: &DigitallySignedStruct,
     ) -> Result<HandshakeSignatureValid, Error> {
-        let key = public_key(certificate)?;
+        let key = parse(certificate)?.public_key;
         verify_tls13_signature_with_raw_key(message, &key, signed, &self.algorithms)
     }
 }
 
-fn public_key(der: &CertificateDer<'_>) -> Result<SubjectPublicKeyInfoDer<'static>, Error> {
-    Ok(Certificate::parse(der).ok_or(rustls::CertificateError::BadEncoding)?.public_key)
+fn parse(der: &CertificateDer<'_>) -> Result<Certificate, Error> {
+    Ok(Certificate::parse(der).ok_or(rustls::CertificateError::BadEncoding)?)
 }
 
 /// The methods that both verifier traits have.

@@ -6,7 +6,10 @@ use std::collections::BTreeSet;
 use std::fmt;
 use std::net::IpAddr;
 
-use rustls_pki_types::{CertificateDer, SubjectPublicKeyInfoDer};
+use aws_lc_rs::digest::{SHA256, SHA384, SHA512, digest};
+use rustls_pki_types::{
+    CertificateDer, SignatureVerificationAlgorithm, SubjectPublicKeyInfoDer, alg_id,
+};
 use webpki::{ALL_VERIFICATION_ALGS, RawPublicKeyEntity};
 use x509_parser::certificate::X509Certificate;
 use x509_parser::extensions::{GeneralName, ParsedExtension};
@@ -94,13 +97,34 @@ impl Certificate {
         if issuer.subject_der != self.issuer_der {
             return false;
         }
-        let Ok(key) = RawPublicKeyEntity::try_from(&issuer.public_key) else {
-            return false;
-        };
         let named = der::second_in_sequence(&self.der);
-        let mut algorithms =
+        let algorithms =
             ALL_VERIFICATION_ALGS.iter().filter(|it| Some(it.signature_alg_id().as_ref()) == named);
-        algorithms.any(|it| key.verify_signature(*it, &self.signed_bytes, &self.signature).is_ok())
+        issuer.has_signed(&self.signed_bytes, &self.signature, algorithms)
+    }
+
+    /// Whether the signature is valid for this certificate's key with any of the algorithms.
+    pub fn has_signed<'a>(
+        &self,
+        message: &[u8],
+        signature: &[u8],
+        mut algorithms: impl Iterator<Item = &'a &'static dyn SignatureVerificationAlgorithm>,
+    ) -> bool {
+        RawPublicKeyEntity::try_from(&self.public_key).is_ok_and(|key| {
+            algorithms.any(|it| key.verify_signature(*it, message, signature).is_ok())
+        })
+    }
+
+    /// The channel binding `tls-server-end-point` (RFC 5929), for a signature with SHA-2.
+    pub fn channel_binding(&self) -> Option<Vec<u8>> {
+        let named = der::second_in_sequence(&self.der)?;
+        let hashes = [
+            (&SHA256, [alg_id::RSA_PKCS1_SHA256, alg_id::RSA_PSS_SHA256, alg_id::ECDSA_SHA256]),
+            (&SHA384, [alg_id::RSA_PKCS1_SHA384, alg_id::RSA_PSS_SHA384, alg_id::ECDSA_SHA384]),
+            (&SHA512, [alg_id::RSA_PKCS1_SHA512, alg_id::RSA_PSS_SHA512, alg_id::ECDSA_SHA512]),
+        ];
+        let (hash, _) = hashes.iter().find(|(_, ids)| ids.iter().any(|id| id.as_ref() == named))?;
+        Some(digest(hash, &self.der).as_ref().to_vec())
     }
 }
 

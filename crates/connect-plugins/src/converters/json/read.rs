@@ -57,6 +57,14 @@ impl Reader {
             }
             (_, Type::Map { keys, values }) => self.pairs(keys, values, node),
             (_, Type::Struct(_)) => self.fields(schema, node),
+            // Java writes these values as strings too, but reads them as 0.
+            (_, kind @ (Type::Float32 | Type::Float64))
+                if let Some(text @ ("NaN" | "Infinity" | "-Infinity")) =
+                    node.as_str().as_deref()
+                    && let Ok(number) = text.parse::<f32>() =>
+            {
+                Ok(if *kind == Type::Float32 { number.into() } else { f64::from(number).into() })
+            }
             (_, kind) => Ok(node.number(kind)),
         }
     }
