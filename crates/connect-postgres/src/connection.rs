@@ -107,7 +107,7 @@ impl ConnectionSettings {
                 match limited(SslMode::Disable).await.unwrap_or_else(timed_out) {
                     Ok(connection) => return Ok(connection),
                     Err(plain) if is_rejection(&plain) => {}
-                    Err(plain) => error = plain,
+                    Err(plain) => error = plain.context(format_args!("{error}; without TLS")),
                 }
             }
             failure = error.context(format_args!("connect to PostgreSQL at {host}:{port}"));

@@ -11,6 +11,10 @@ from stage import Stage, expect
 
 EXAMPLE = Path(__file__).resolve().parents[3] / "examples/cdc"
 UUID = "a0eebc99-9c0b-4ef8-bb6d-6bb9bd380a11"
+TYPES = """DO $$ BEGIN IF to_regtype('mood') IS NULL THEN
+    CREATE EXTENSION hstore; CREATE TYPE mood AS ENUM ('good', 'so so');
+    CREATE DOMAIN label AS text; CREATE TYPE pair AS (a int, b text);
+END IF; END $$"""
 # Column types with the values of successive rows. The remaining rows have null.
 COLUMNS = {
     "timestamp": ["2026-03-29 02:30:00.123456", "1969-12-31 23:59:59.999999", "infinity", "0044-03-15 BC"],
@@ -87,8 +91,7 @@ def types_survive_capture(stage: Stage) -> None:
 
     db = stage.db
     columns = ", ".join(f"c{index} {kind}" for index, kind in enumerate([*COLUMNS, *LARGE]))
-    db.sql(f"""CREATE EXTENSION hstore; CREATE TYPE mood AS ENUM ('good', 'so so');
-        CREATE DOMAIN label AS text; CREATE TYPE pair AS (a int, b text);
+    db.sql(f"""{TYPES};
         CREATE TABLE customers (id int PRIMARY KEY, n int, {columns},
             serial int GENERATED ALWAYS AS IDENTITY, twice int GENERATED ALWAYS AS (2 * n) STORED);
         CREATE TABLE customers_copy (LIKE customers INCLUDING ALL)""")

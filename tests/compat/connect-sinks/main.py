@@ -1,6 +1,6 @@
 """The PostgreSQL and S3 sinks against real servers: main.py KLAMM SCRATCH [long | CHECK...]
 
-`long` adds more kills, and an outage of ten minutes. Needs PostgreSQL, and SeaweedFS or micromamba.
+`long` adds more kills and seeds, and an outage of ten minutes. Needs PostgreSQL, and SeaweedFS or micromamba.
 """
 
 import sys
@@ -9,6 +9,7 @@ from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 import capture
+import copies
 import faults
 import objects
 import rows
@@ -27,7 +28,7 @@ def run(check: Check, stage: Stage) -> None:
 
 def main(klamm: str, scratch: str, *arguments: str) -> None:
     concurrent = rows.CHECKS + capture.CHECKS + objects.CHECKS
-    exclusive = faults.CHECKS + (faults.LONG_CHECKS if arguments else [])
+    exclusive = faults.CHECKS + copies.CHECKS + (faults.LONG_CHECKS + copies.LONG_CHECKS if arguments else [])
     known = {check.__name__ for check in concurrent + exclusive}
     names = set(arguments) - {"long"} or known
     assert names <= known, f"the checks are {sorted(known)}"

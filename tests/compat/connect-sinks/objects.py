@@ -111,9 +111,9 @@ def endpoint_variable_and_proxy(stage: Stage) -> None:
 
 
 def customer_key_completes_an_upload(stage: Stage) -> None:
-    stage.produce("parts", [(None, "x" * 900_000)] * 8)
+    stage.produce("keyed_parts", [(None, "x" * 900_000)] * 8)
     config = {"store.url": stage.amazon.url, "s3.bucket.name": "parts", "flush.size": 8, "s3.part.size": 5 << 20}
-    stage.s3_sink("parts", config | {"s3.sse.customer.key": base64.b64encode(bytes(32)).decode(), "s3.send.digest": True})
+    stage.s3_sink("keyed_parts", config | {"s3.sse.customer.key": base64.b64encode(bytes(32)).decode(), "s3.send.digest": True})
     headers = until("the completion", lambda: stage.amazon.completions.get("parts"))
     assert headers["x-amz-server-side-encryption-customer-key-md5"] == "cLyPS3KoaSFGi/joRB3OUQ==", str(headers)
 

@@ -53,6 +53,8 @@ pub(crate) enum OutputKind {
     Changelog(Location),
     /// A skipped record, with the location of its failure.
     DeadLetter(Option<Location>),
+    /// Replaces a rejected dead letter, without its record.
+    EmptyDeadLetter(Location),
 }
 
 impl<K: Serde, V: Serde> Produced<K, V> {

@@ -15,7 +15,7 @@ use tokio::time::{Instant, sleep};
 use super::fault::{Fault, RETRY_BACKOFF, is_invalid_record, is_recoverable, retry};
 use super::meters::ThreadMeters;
 use super::shared::Shared;
-use crate::error::{Error, ErrorKind, Location};
+use crate::error::{Error, ErrorKind};
 use crate::handler::{ERROR_HEADER_PREFIX, Failure, Stage};
 use crate::processor::{Output, OutputKind};
 use crate::sync::lock;
@@ -190,10 +190,11 @@ impl Sender {
             is_invalid_record(&rejection.error) && !self.shared.settings.is_exactly_once;
         match (rejection.fault(), &rejection.kind) {
             (Fault::Fatal(error), OutputKind::Sink(_)) if is_skippable => self.skip(error).await,
-            (Fault::Fatal(error), OutputKind::DeadLetter(Some(_))) if is_skippable => {
+            (Fault::Fatal(error), OutputKind::DeadLetter(Some(location))) if is_skippable => {
                 tracing::warn!("Writing a dead letter without its record: {error}");
                 let failure = Failure::without_record(error, self.shared.cluster.wall_ms());
-                self.send_dead_letter(failure.dead_letter(&rejection.topic), None).await
+                let kind = OutputKind::EmptyDeadLetter(location.clone());
+                self.send_dead_letter(failure.dead_letter(&rejection.topic), kind).await
             }
             (fault, _) => Err(fault),
         }
@@ -208,18 +209,17 @@ impl Sender {
             self.meters.on_skipped(location.task);
         }
         let Some(record) = dead_letter else { return Ok(()) };
-        self.send_dead_letter(record, failure.error.location().cloned()).await
+        self.send_dead_letter(record, OutputKind::DeadLetter(failure.error.location().cloned()))
+            .await
     }
 
     async fn send_dead_letter(
         &self,
         record: client::Record,
-        location: Option<Location>,
+        kind: OutputKind,
     ) -> Result<(), Fault> {
         let target = self.target(&record.topic, Arc::default());
-        self.try_send(record, OutputKind::DeadLetter(location), &target)
-            .await
-            .map_err(|it| it.fault())
+        self.try_send(record, kind, &target).await.map_err(|it| it.fault())
     }
 }
 
@@ -321,7 +321,9 @@ pub(super) fn production_error(
     match kind {
         OutputKind::Sink(location) => error("a record").at(location.clone()),
         OutputKind::Changelog(location) => error("a change of a store").at(location.clone()),
-        OutputKind::DeadLetter(Some(location)) => error("a dead letter").at(location.clone()),
+        OutputKind::DeadLetter(Some(location)) | OutputKind::EmptyDeadLetter(location) => {
+            error("a dead letter").at(location.clone())
+        }
         OutputKind::DeadLetter(None) => error("a dead letter"),
     }
 }
