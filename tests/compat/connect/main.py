@@ -21,7 +21,15 @@ HERE = Path(__file__).parent
 CLASSES = HERE / "target"
 SOURCES = HERE / "src"
 TASKS = 2
-NO_LEADER = "IO Error trying to forward REST request"
+# Races in Kafka's worker and producer that fail a task on any broker, each with the parts of its trace.
+RACES = [
+    # The task started while the leading worker was down.
+    ["IO Error trying to forward REST request"],
+    # The task started while the leading worker was restarting.
+    ["This worker is still starting up"],
+    # The producer sent the commit before the transaction's only batch, the offsets after an abort.
+    ["Failed to flush offsets and/or records for task defined", "InvalidTxnStateException"],
+]
 # Transactions that the connector ends itself, and one for each poll, with offsets in a topic of its own.
 CONNECTORS = {
     "defined": {"transaction.boundary": "connector"},
@@ -74,12 +82,12 @@ class NumbersWorker(Worker):
         tasks = [task for state in states for task in state["tasks"]]
         return any(task["worker_id"] == self.address for task in tasks if task["state"] == "RUNNING")
 
-    def restart_tasks_without_leader(self, source):
-        """Restarts tasks that began while the leading worker was killed; Connect gives these up."""
+    def restart_raced_tasks(self, source):
+        """Restarts the tasks that failed in a known race. Connect does not restart them itself."""
         for task in self.status(source)["tasks"]:
             if task["state"] != "FAILED":
                 continue
-            if NO_LEADER not in task["trace"]:
+            if not any(all(part in task["trace"] for part in race) for race in RACES):
                 raise NotYet(f"task {task['id']} of {source} has failed: {task['trace']}")
             self.call("POST", f"/connectors/{source}/tasks/{task['id']}/restart")
 
@@ -102,7 +110,7 @@ def create_connectors(worker, copy):
 def have_gone_on(worker, before):
     """Whether each task has committed more than that."""
     for source in CONNECTORS:
-        worker.restart_tasks_without_leader(source)
+        worker.restart_raced_tasks(source)
     return all(
         len(offsets := worker.next_numbers(source)) == TASKS
         and all(offsets[task] > before[source].get(task, 0) for task in offsets)
