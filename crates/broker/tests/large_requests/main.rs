@@ -96,7 +96,7 @@ const fn bytes_per_entry(key: ApiKey) -> (usize, usize) {
         ApiKey::DescribeConfigs | ApiKey::CreateTopics => (16 * KIB, 64 * KIB),
         // Each marker is appended to a log by its own task, at most 10,000 of them.
         ApiKey::WriteTxnMarkers => (16 * KIB, 40 * KIB),
-        // The first request with distinct names deletes the topics that an earlier case has created.
+        // The first request with distinct names deletes the topics of an earlier case.
         ApiKey::DeleteTopics => (KIB, 16 * KIB),
         _ => (KIB, 8 * KIB),
     }

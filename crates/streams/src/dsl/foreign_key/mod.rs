@@ -42,9 +42,9 @@ impl<K: Serde, V: Serde> Table<K, V> {
     /// as `Option<F>`. An update of either table updates the result, which has the keys of this
     /// table. [`Self::name_next`] names the two internal topics and the subscription store.
     ///
-    /// If equal values of this table can have different bytes, as with a `HashMap`, it needs a store
-    /// with its own changelog; otherwise the join fails. Every update of this table without a match
-    /// emits a deletion; see [`TableJoined::with_java_deletions`].
+    /// If equal values of this table can have different bytes, as with a `HashMap`, it needs a
+    /// store with its own changelog; otherwise the join fails. Every update of this table without a
+    /// match emits a deletion; see [`TableJoined::with_java_deletions`].
     pub fn join_foreign_key<F: Serde, T: Serde, R: Serde, Selected: Into<Option<F>>>(
         &self,
         other: &Table<F, T>,
