@@ -143,8 +143,8 @@ impl Controller<'_> {
         }
     }
 
-    /// Rejects a target of only damaged replicas if it removes another one. A new replica counts as
-    /// intact, because the reassignment completes only when it has copied every record.
+    /// Rejects a reassignment that keeps only damaged replicas and removes a possible copy. A new
+    /// replica counts as intact, because the reassignment completes only after it has caught up.
     fn check_keeps_intact_copy(
         &self,
         topic: &TopicImage,

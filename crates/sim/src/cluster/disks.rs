@@ -12,7 +12,6 @@ use net::transport::memory::MemoryFaults;
 use std::time::Duration;
 use tokio::time::sleep;
 
-/// Compaction is disabled, so that the replicas stay identical when a repair rolls a segment.
 const PROPERTIES: &str = "klamm.scrub.interval.ms=10000\n";
 const LOAD_MS_MAX: u64 = 8_000;
 /// Long enough for a broker whose metadata log hangs to be fenced.
