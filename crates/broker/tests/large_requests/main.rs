@@ -96,7 +96,8 @@ const fn bytes_per_entry(key: ApiKey) -> (usize, usize) {
         ApiKey::DescribeConfigs | ApiKey::CreateTopics => (16 * KIB, 64 * KIB),
         // Each marker is appended to a log by its own task, at most 10,000 of them.
         ApiKey::WriteTxnMarkers => (16 * KIB, 40 * KIB),
-        // The first request with distinct names deletes the topics of an earlier case.
+        // One request deletes the 500 topics of an earlier case. Two thirds of its allocations are
+        // the simulated disk's, which copies a directory's entries at each fsync.
         ApiKey::DeleteTopics => (KIB, 16 * KIB),
         _ => (KIB, 8 * KIB),
     }

@@ -18,10 +18,8 @@ pub(super) const BROKERS: [i32; 3] = [1, 2, 3];
 const CONTROLLERS: [i32; 3] = [101, 102, 103];
 const CONTROLLER_PORT: u16 = PORT + 1;
 
-/// Short intervals, so that much happens in little time; otherwise what `klamm cluster` writes. A
-/// repair rolls a segment, and the replicas would differ once it is compacted.
+/// Short intervals, so that much happens in little time; otherwise what `klamm cluster` writes.
 const PROPERTIES: &str = "\
-log.cleaner.enable=false
 controller.listener.names=CONTROLLER
 auto.create.topics.enable=false
 default.replication.factor=3

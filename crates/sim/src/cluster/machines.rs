@@ -67,13 +67,13 @@ pub(super) struct LiveTransport {
 }
 
 impl Machines {
-    /// Machines with formatted disks, without nodes.
-    pub(super) async fn new(layout: Layout, parts: &ClientParts) -> Self {
+    /// Machines with formatted disks, without nodes. Each node also gets `properties`.
+    pub(super) async fn new(layout: Layout, properties: &str, parts: &ClientParts) -> Self {
         let seed = parts.seed;
         let mut machines = BTreeMap::new();
         for id in layout.nodes() {
             let disk = Arc::new(formatted_disk(seed, layout, id).await);
-            let file = layout.properties(seed, id);
+            let file = layout.properties(seed, id) + properties;
             machines.insert(
                 id,
                 Machine { disk, file, is_wanted: false, is_cache_wrong: false, life: None },

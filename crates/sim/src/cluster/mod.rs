@@ -69,20 +69,26 @@ struct Cluster {
 
 /// Runs a seed with this number of faults.
 pub fn run_cluster(seed: u64, steps: u32) -> Outcome {
-    run(seed, async |cluster| cluster.live(steps).await)
+    run(seed, "", async |cluster| cluster.live(steps).await)
 }
 
 /// Runs a seed without faults, with a constant round trip of 100 to 400 ms.
 pub fn run_cluster_with_latency(seed: u64) -> Outcome {
-    run(seed, Cluster::live_with_latency)
+    run(seed, "", Cluster::live_with_latency)
 }
 
 /// Runs a seed in which volumes decay, hang and are replaced, in this number of phases.
 pub fn run_cluster_with_failing_disks(seed: u64, steps: u32) -> Outcome {
-    run(seed, async |cluster| cluster.live_with_failing_disks(steps).await)
+    // A repair rolls a segment, and the replicas would differ once it is compacted.
+    let properties = "log.cleaner.enable=false\n";
+    run(seed, properties, async |cluster| cluster.live_with_failing_disks(steps).await)
 }
 
-fn run(seed: u64, live: impl AsyncFnOnce(&mut Cluster) -> Result<(), String>) -> Outcome {
+fn run(
+    seed: u64,
+    properties: &str,
+    live: impl AsyncFnOnce(&mut Cluster) -> Result<(), String>,
+) -> Outcome {
     panics::listen();
     let mut runtime = tokio::runtime::Builder::new_current_thread();
     #[cfg(tokio_unstable)]
@@ -91,7 +97,7 @@ fn run(seed: u64, live: impl AsyncFnOnce(&mut Cluster) -> Result<(), String>) ->
     let runtime = runtime.expect("a runtime without input and output can be built");
     let checker = SharedChecker::default();
     runtime.block_on(async {
-        let mut cluster = Cluster::new(seed, &checker).await;
+        let mut cluster = Cluster::new(seed, properties, &checker).await;
         let _capture = logging::capture(&cluster.parts);
         if let Err(message) = live(&mut cluster).await {
             cluster.parts.tell_time();
@@ -111,7 +117,7 @@ fn run(seed: u64, live: impl AsyncFnOnce(&mut Cluster) -> Result<(), String>) ->
 }
 
 impl Cluster {
-    async fn new(seed: u64, checker: &SharedChecker) -> Self {
+    async fn new(seed: u64, properties: &str, checker: &SharedChecker) -> Self {
         let layout = Layout::of_seed(seed);
         let parts = ClientParts {
             seed,
@@ -126,7 +132,7 @@ impl Cluster {
             began: Instant::now(),
         };
         parts.record("node", &format!("{layout:?}"));
-        let machines = Machines::new(layout, &parts).await;
+        let machines = Machines::new(layout, properties, &parts).await;
         Self { layout, parts, machines, workload: Workload::new() }
     }
 
