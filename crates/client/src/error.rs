@@ -29,7 +29,7 @@ pub struct Error {
     severity: Severity,
     message: Arc<str>,
     property: Option<Arc<PropertyError>>,
-    /// The partition that cannot be read, and the position in it.
+    /// The partition that cannot be read or written, and the position in it.
     place: Option<Arc<(TopicPartition, Option<i64>)>>,
     may_need_login: bool,
     lacks_credentials: bool,
@@ -128,7 +128,7 @@ impl Error {
         &self.message
     }
 
-    /// The partition that a consumer cannot read, if that is the cause.
+    /// The partition that a consumer cannot read, or that a queued record was meant for.
     pub fn partition(&self) -> Option<&TopicPartition> {
         self.place.as_deref().map(|(partition, _)| partition)
     }

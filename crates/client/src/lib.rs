@@ -68,3 +68,9 @@ pub use protocol::{self, ErrorCode, Uuid};
 pub use record::{
     ConsumerRecord, GroupMetadata, Header, OffsetAndMetadata, Record, TimestampType, TopicPartition,
 };
+
+// A spawned task can hold a reference to any client across an await.
+const _: () = {
+    const fn is_shareable<T: Send + Sync>() {}
+    is_shareable::<(Admin, Cluster, Consumer, Producer, consumer::OffsetStore)>();
+};

@@ -12,9 +12,12 @@ use protocol::generated::offset_delete_request::{
     OffsetDeleteRequestPartition, OffsetDeleteRequestTopic,
 };
 use protocol::generated::offset_fetch_request::OffsetFetchRequestGroup;
+use protocol::generated::offset_for_leader_epoch_request::{
+    OffsetForLeaderPartition, OffsetForLeaderTopic,
+};
 use protocol::generated::{
     DeleteRecordsRequest, ListOffsetsRequest, OffsetCommitRequest, OffsetDeleteRequest,
-    OffsetFetchRequest,
+    OffsetFetchRequest, OffsetForLeaderEpochRequest,
 };
 use protocol::{ApiKey, ErrorCode};
 
@@ -100,6 +103,39 @@ impl Admin {
         let call = Call::idempotent("listOffsets(api=METADATA)");
         let send = |attempt, partitions| list_offsets(attempt, partitions, spec);
         self.call_each(call, to_leaders(partitions), send).await
+    }
+
+    /// The offset at which a leader epoch ends in each partition. A position of that epoch beyond
+    /// its end was truncated (KIP-320). None if the leader does not know the epoch.
+    #[must_use = "each item may have failed"]
+    pub async fn epoch_end_offsets(
+        &self,
+        epochs: &BTreeMap<TopicPartition, i32>,
+    ) -> Outcomes<TopicPartition, Option<i64>> {
+        let send = |attempt: Attempt, partitions: Vec<TopicPartition>| async move {
+            let topics = by_topic(
+                &partitions,
+                |it| OffsetForLeaderPartition {
+                    partition: it.partition,
+                    current_leader_epoch: -1,
+                    leader_epoch: epochs[it],
+                },
+                |name, partitions| OffsetForLeaderTopic { topic: name.into(), partitions },
+            );
+            let request = OffsetForLeaderEpochRequest { replica_id: -1, topics };
+            let response = attempt.send(&request, 4).await?;
+            let mut outcomes = Outcomes::new();
+            for topic in response.decode()?.topics {
+                for result in topic.partitions {
+                    let end = Some(result.end_offset).filter(|offset| *offset >= 0);
+                    let outcome = Error::check(result.error_code, None).map(|()| end);
+                    outcomes.insert(partitions::listed(&topic.topic, result.partition)?, outcome);
+                }
+            }
+            Ok(outcomes)
+        };
+        let call = Call::idempotent("offsetForLeaderEpoch(api=METADATA)");
+        self.call_each(call, to_leaders(epochs.keys()), send).await
     }
 
     /// Deletes the records below an offset of each partition, and returns its new log start offset.

@@ -117,6 +117,12 @@ impl ConsumerBuilder {
         self.property("enable.auto.commit", is_enabled.to_string())
     }
 
+    /// `enable.auto.offset.store`. The default is true: a record counts as processed once it is
+    /// returned. Otherwise it must be passed to the [`OffsetStore`](super::OffsetStore).
+    pub fn enable_auto_offset_store(self, is_enabled: bool) -> Self {
+        self.property("enable.auto.offset.store", is_enabled.to_string())
+    }
+
     /// `auto.commit.interval.ms`. The default is 5 s.
     pub fn auto_commit_interval(self, interval: Duration) -> Self {
         self.milliseconds("auto.commit.interval.ms", interval)

@@ -7,10 +7,10 @@ use std::collections::BTreeMap;
 use tokio::sync::oneshot::error::TryRecvError;
 use tokio::time::Instant;
 
-use super::Consumer;
 use super::committer::Owned;
-use crate::error::Result;
-use crate::group::Partitions;
+use super::{Consumer, OffsetStore};
+use crate::error::{Error, ErrorKind, Result};
+use crate::group::{Offsets, Partitions};
 use crate::record::{GroupMetadata, OffsetAndMetadata, TopicPartition};
 
 impl Consumer {
@@ -41,7 +41,8 @@ impl Consumer {
         committer.commit(offsets.clone(), &owned).await
     }
 
-    /// Commits the [`positions`](Self::positions): all records that were returned so far.
+    /// Commits the [`positions`](Self::positions): all records that were returned so far, except
+    /// those that are pending in an [`OffsetStore`].
     ///
     /// Retries and cancellation are those of [`Self::commit`].
     ///
@@ -58,7 +59,17 @@ impl Consumer {
     /// # Ok(()) }
     /// ```
     pub async fn commit_positions(&mut self) -> Result<()> {
-        self.commit(&self.positions()).await
+        self.commit(&self.committable_positions()).await
+    }
+
+    /// The handle that stores and commits offsets from other tasks. [`OffsetStore`] has an example.
+    ///
+    /// # Errors
+    /// Without `group.id`, or without `enable.auto.offset.store=false`.
+    pub fn offset_store(&self) -> Result<OffsetStore> {
+        let message = "To store offsets, set enable.auto.offset.store to false.";
+        let store = self.group()?.offset_store.clone();
+        store.ok_or_else(|| Error::new(ErrorKind::IllegalState, message))
     }
 
     /// Fetches the group's committed offsets. Partitions without one are left out.
@@ -100,6 +111,14 @@ impl Consumer {
         self.group.as_ref().map(|group| group.committer.group_metadata())
     }
 
+    pub(super) fn committable_positions(&self) -> Offsets {
+        let mut positions = self.positions();
+        if let Some(store) = self.group.as_ref().and_then(|group| group.offset_store.as_ref()) {
+            store.limit(&mut positions);
+        }
+        positions
+    }
+
     pub(super) fn owned(&self) -> Owned {
         Owned { partitions: self.assignment(), topic_ids: self.reader.positions.topic_ids() }
     }
@@ -118,7 +137,7 @@ impl Consumer {
             Some(Ok(outcome)) => group.warn_of_failed_commit(&outcome),
             _ => {}
         }
-        let (positions, owned) = (self.positions(), self.owned());
+        let (positions, owned) = (self.committable_positions(), self.owned());
         if let Some(group) = self.group.as_mut().filter(|_| !positions.is_empty()) {
             group.committed_at = now;
             group.auto_commit = Some(group.committer.commit_once(positions, &owned));

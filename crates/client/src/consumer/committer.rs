@@ -89,6 +89,10 @@ impl Committer {
         self.shared.standing.borrow().metadata.clone()
     }
 
+    pub(super) fn api_timeout(&self) -> Duration {
+        self.shared.api_timeout
+    }
+
     pub(super) fn commit_count(&self) -> u64 {
         self.shared.commit_count.load(Ordering::Relaxed)
     }
@@ -110,11 +114,19 @@ impl Committer {
         let is_member = self.shared.standing.borrow().metadata.generation_id >= 0;
         let is_owner = is_member && offsets.keys().all(|it| owned.partitions.contains(it));
         let retries = if is_owner { Retries::AcrossGenerations } else { Retries::SameGeneration };
-        match timeout(limit, self.enqueue(offsets, owned, retries)).await {
-            Ok(Ok(outcome)) => outcome,
-            Ok(Err(_)) => Err(Error::new(ErrorKind::Closed, "The runtime is shutting down.")),
-            Err(_) => Err(timed_out(limit, "successfully committing offsets")),
-        }
+        let queued = self.enqueue(offsets, &owned.topic_ids, retries);
+        let committed = timeout(limit, outcome_of(queued)).await;
+        committed.unwrap_or_else(|_| Err(timed_out(limit, "successfully committing offsets")))
+    }
+
+    /// Starts a commit that is not repeated after a rebalance, because the assignment can change
+    /// while its caller waits.
+    pub(super) fn commit_in_generation(
+        &self,
+        offsets: Offsets,
+        topic_ids: &TopicIds,
+    ) -> oneshot::Receiver<Result<()>> {
+        self.enqueue(offsets, topic_ids, Retries::SameGeneration)
     }
 
     /// Starts a single attempt, which is skipped if the receiver is dropped before its turn.
@@ -123,7 +135,7 @@ impl Committer {
         offsets: Offsets,
         owned: &Owned,
     ) -> oneshot::Receiver<Result<()>> {
-        self.enqueue(offsets, owned, Retries::None)
+        self.enqueue(offsets, &owned.topic_ids, Retries::None)
     }
 
     /// Fetches committed offsets within `default.api.timeout.ms`.
@@ -145,11 +157,11 @@ impl Committer {
     fn enqueue(
         &self,
         offsets: Offsets,
-        owned: &Owned,
+        topic_ids: &TopicIds,
         retries: Retries,
     ) -> oneshot::Receiver<Result<()>> {
         let (outcome, receiver) = oneshot::channel();
-        let (member, topic_ids) = (self.group_metadata(), owned.topic_ids.clone());
+        let (member, topic_ids) = (self.group_metadata(), topic_ids.clone());
         // If the task is gone, the receiver reports it.
         let _ = self.queue.send(Commit { offsets, topic_ids, member, retries, outcome });
         receiver
@@ -196,8 +208,14 @@ impl Retries {
     }
 }
 
+/// Waits for a queued commit.
+pub(super) async fn outcome_of(queued: oneshot::Receiver<Result<()>>) -> Result<()> {
+    let closed = |_| Error::new(ErrorKind::Closed, "The runtime is shutting down.");
+    queued.await.map_err(closed)?
+}
+
 /// Whether a commit was rejected because the group has, or is forming, a newer generation.
-fn is_outdated(error: &Error) -> bool {
+pub(super) fn is_outdated(error: &Error) -> bool {
     use ErrorCode as Code;
     matches!(
         error.code(),

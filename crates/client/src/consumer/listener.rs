@@ -88,7 +88,8 @@ impl Rebalance {
         &self.partitions
     }
 
-    /// The consumer's [`positions`](super::Consumer::positions) when the callback began.
+    /// The consumer's [`positions`](super::Consumer::positions) when the callback began, limited
+    /// to the stored offsets of an [`OffsetStore`](super::OffsetStore).
     pub const fn positions(&self) -> &BTreeMap<TopicPartition, OffsetAndMetadata> {
         &self.positions
     }

@@ -16,6 +16,7 @@ mod commits;
 mod committer;
 mod listener;
 mod metrics;
+mod offset_store;
 mod partitions;
 mod pattern;
 mod polling;
@@ -52,6 +53,7 @@ pub use builder::{ConsumerBuilder, IsolationLevel, OffsetReset};
 pub use futures_core::Stream;
 pub use listener::{Rebalance, RebalanceListener};
 pub use metrics::ConsumerMetrics;
+pub use offset_store::OffsetStore;
 pub use partitions::SeekTo;
 
 /// The longest interval at which a waiting consumer checks its periodic work.
@@ -65,7 +67,8 @@ const CLOSE_TIMEOUT: Duration = Duration::from_secs(5);
 ///
 /// Heartbeats and fetches run in background tasks. Rebalances and automatic commits happen only
 /// within [`poll`](Self::poll), [`recv`](Self::recv) and the consumer's `Stream`, so a record is
-/// not committed before the application asks for the next one.
+/// not committed before the application asks for the next one. To process records concurrently,
+/// use an [`OffsetStore`].
 ///
 /// Properties have the names and defaults of Kafka's Java consumer, except that
 /// `allow.auto.create.topics` is false. Checksums are always verified.

@@ -67,7 +67,7 @@ impl Consumer {
     /// ```
     pub fn seek(&mut self, partition: &TopicPartition, to: SeekTo) -> Result<()> {
         self.check_assigned(partition)?;
-        self.reader.positions.seek(partition, to.start()?, Instant::now());
+        self.move_to(partition, to.start()?);
         Ok(())
     }
 
@@ -96,9 +96,16 @@ impl Consumer {
         topic_id: Option<Uuid>,
     ) -> Result<()> {
         self.check_assigned(partition)?;
-        self.reader.positions.seek(partition, validated_start(to)?, Instant::now());
+        self.move_to(partition, validated_start(to)?);
         self.reader.positions.set_topic_id(partition, topic_id.unwrap_or_default());
         Ok(())
+    }
+
+    pub(super) fn move_to(&mut self, partition: &TopicPartition, start: Start) {
+        self.reader.positions.seek(partition, start, Instant::now());
+        if let Some(store) = self.group.as_ref().and_then(|group| group.offset_store.as_ref()) {
+            store.on_seek(partition);
+        }
     }
 
     /// The id of the topic that a partition's position and latest records belong to. None before

@@ -103,6 +103,9 @@ impl Consumer {
         if self.poll_group(context, now)?.is_ready() {
             self.commit_if_due(now);
             if self.poll_reader(context, count, records, now)?.is_ready() {
+                if let Some(store) = self.group.as_ref().and_then(|it| it.offset_store.as_ref()) {
+                    store.add(records, || self.reader.positions.topic_ids());
+                }
                 budget.made_progress();
                 return Poll::Ready(Ok(()));
             }

@@ -12,14 +12,15 @@ use std::future::poll_fn;
 use std::task::{Context, Poll, ready};
 use std::time::Duration;
 
+use sync_wrapper::SyncWrapper;
 use tokio::sync::{oneshot, watch};
 use tokio::time::Instant;
 
-use super::Consumer;
 use super::committer::{Committer, is_void};
 use super::listener::{BoxFuture, BoxedListener, Callback, Rebalance, RebalanceListener};
 use super::settings::GroupSettings;
 use super::steps::{self, Step};
+use super::{Consumer, OffsetStore};
 use crate::cluster::Cluster;
 use crate::error::Result;
 use crate::group::{ConsumerMember, MemberSettings, Partitions, Standing, Subscription};
@@ -28,6 +29,8 @@ use crate::group::{ConsumerMember, MemberSettings, Partitions, Standing, Subscri
 pub(super) struct Group {
     pub(super) settings: GroupSettings,
     pub(super) committer: Committer,
+    /// None with `enable.auto.offset.store`.
+    pub(super) offset_store: Option<OffsetStore>,
     /// The start of the last periodic commit, and its outcome.
     pub(super) committed_at: Instant,
     pub(super) auto_commit: Option<oneshot::Receiver<Result<()>>>,
@@ -36,17 +39,20 @@ pub(super) struct Group {
     /// None without a subscription.
     member: Option<ConsumerMember>,
     /// None while a callback runs.
-    listener: Option<Box<dyn BoxedListener>>,
+    listener: Option<SyncWrapper<Box<dyn BoxedListener>>>,
     steps: VecDeque<Step>,
     running: Option<Running>,
 }
 
 /// A step that has started.
 enum Running {
-    AutoCommit(BoxFuture<'static, Result<()>>),
-    Callback(Callback, BoxFuture<'static, (Box<dyn BoxedListener>, Rebalance, Result<()>)>),
-    Leave(BoxFuture<'static, ()>),
+    AutoCommit(StepFuture<Result<()>>),
+    Callback(Callback, StepFuture<(Box<dyn BoxedListener>, Rebalance, Result<()>)>),
+    Leave(StepFuture<()>),
 }
+
+/// The wrapper makes the consumer `Sync`, so that a spawned task can hold a reference to it.
+type StepFuture<T> = SyncWrapper<BoxFuture<'static, T>>;
 
 /// The listener of a consumer that was given none.
 struct NoListener;
@@ -56,8 +62,10 @@ impl RebalanceListener for NoListener {}
 impl Group {
     pub(super) fn new(cluster: &Cluster, settings: GroupSettings) -> Self {
         let (standing, published) = watch::channel(settings.member.outside());
+        let committer = Committer::new(cluster, &settings, published);
         Self {
-            committer: Committer::new(cluster, &settings, published),
+            offset_store: settings.has_offset_store.then(|| OffsetStore::new(committer.clone())),
+            committer,
             settings,
             committed_at: Instant::now(),
             auto_commit: None,
@@ -101,6 +109,9 @@ impl Group {
         if let Some(member) = &self.member {
             member.set_owned(partitions.clone());
         }
+        if let Some(store) = &self.offset_store {
+            store.retain(partitions);
+        }
     }
 }
 
@@ -111,7 +122,7 @@ impl Consumer {
     /// If there is no `group.id`.
     pub fn set_rebalance_listener(&mut self, listener: impl RebalanceListener) -> Result<()> {
         let group = self.group.as_mut().ok_or_else(MemberSettings::missing_group_id)?;
-        group.listener = Some(Box::new(listener));
+        group.listener = Some(SyncWrapper::new(Box::new(listener)));
         Ok(())
     }
 
@@ -178,21 +189,22 @@ impl Consumer {
                     None => break,
                 },
                 Some(Running::AutoCommit(commit)) => {
-                    let outcome = ready!(commit.as_mut().poll(context));
+                    let outcome = ready!(commit.get_mut().as_mut().poll(context));
                     group.running = None;
                     group.warn_of_failed_commit(&outcome);
                     outcome.or_else(|error| if is_void(&error) { Ok(()) } else { Err(error) })?;
                 }
                 Some(Running::Callback(callback, call)) => {
                     let callback = *callback;
-                    let (listener, rebalance, outcome) = ready!(call.as_mut().poll(context));
+                    let (listener, rebalance, outcome) =
+                        ready!(call.get_mut().as_mut().poll(context));
                     group.running = None;
-                    group.listener.get_or_insert(listener);
+                    group.listener.get_or_insert(SyncWrapper::new(listener));
                     self.finish_callback(callback, rebalance);
                     outcome?;
                 }
                 Some(Running::Leave(leave)) => {
-                    ready!(leave.as_mut().poll(context));
+                    ready!(leave.get_mut().as_mut().poll(context));
                     group.running = None;
                     group.standing.send_replace(group.settings.member.outside());
                 }
@@ -202,7 +214,7 @@ impl Consumer {
     }
 
     fn start(&mut self, step: Step) {
-        let (owned, positions) = (self.owned(), self.positions());
+        let (owned, positions) = (self.owned(), self.committable_positions());
         let Some(group) = &mut self.group else {
             return;
         };
@@ -213,7 +225,7 @@ impl Consumer {
             Step::AutoCommit(limit) => {
                 let committer = group.committer.clone();
                 let commit = async move { committer.commit_within(limit, positions, &owned).await };
-                group.running = Some(Running::AutoCommit(Box::pin(commit)));
+                group.running = Some(Running::AutoCommit(step_future(commit)));
             }
             // A manual assignment has no callbacks.
             Step::Remove(removed) if group.member.is_none() => {
@@ -231,13 +243,15 @@ impl Consumer {
             }
             Step::Rejoin => group.member.iter().for_each(ConsumerMember::request_rebalance),
             Step::Leave => {
-                group.running = group.member.take().map(|it| Running::Leave(Box::pin(it.leave())));
+                group.running =
+                    group.member.take().map(|it| Running::Leave(step_future(it.leave())));
             }
         }
     }
 
     fn start_callback(&mut self, callback: Callback, partitions: Partitions) {
-        let (owned, positions) = (self.owned(), self.positions());
+        let (owned, positions) = (self.owned(), self.committable_positions());
+        let mut stored = self.positions();
         let Some(group) = &mut self.group else {
             return;
         };
@@ -254,17 +268,28 @@ impl Consumer {
             seeks: Vec::new(),
             pauses: Vec::new(),
         };
-        let mut listener = group.listener.take().unwrap_or_else(|| Box::new(NoListener));
+        let listener = group.listener.take().map(SyncWrapper::into_inner);
+        let mut listener = listener.unwrap_or_else(|| Box::new(NoListener));
+        let commits = callback == Callback::Revoked && group.settings.commit_interval.is_some();
+        let store = group.offset_store.clone().filter(|_| commits);
         let call = async move {
             let outcome = listener.call(callback, &mut rebalance).await;
+            if let Some(store) = store {
+                store.limit(&mut stored);
+                if stored != rebalance.positions
+                    && let Err(error) = rebalance.commit(&stored).await
+                {
+                    tracing::warn!("Auto-commit of offsets after a revocation failed: {error}");
+                }
+            }
             (listener, rebalance, outcome)
         };
-        group.running = Some(Running::Callback(callback, Box::pin(call)));
+        group.running = Some(Running::Callback(callback, step_future(call)));
     }
 
     fn finish_callback(&mut self, callback: Callback, rebalance: Rebalance) {
         for (partition, start, topic_id) in rebalance.seeks {
-            self.reader.positions.seek(&partition, start, Instant::now());
+            self.move_to(&partition, start);
             self.reader.positions.set_topic_id(&partition, topic_id.unwrap_or_default());
         }
         for partition in rebalance.pauses {
@@ -274,4 +299,8 @@ impl Consumer {
             self.set_assignment(&(&rebalance.owned.partitions - &rebalance.partitions));
         }
     }
+}
+
+fn step_future<T>(future: impl Future<Output = T> + Send + 'static) -> StepFuture<T> {
+    SyncWrapper::new(Box::pin(future))
 }

@@ -41,6 +41,8 @@ pub(super) struct GroupSettings {
     pub(super) protocol: RebalanceProtocol,
     /// None without `enable.auto.commit`.
     pub(super) commit_interval: Option<Duration>,
+    /// The opposite of librdkafka's `enable.auto.offset.store`.
+    pub(super) has_offset_store: bool,
     pub(super) api_timeout: Duration,
 }
 
@@ -94,10 +96,12 @@ fn group(
     let protocol = group_protocol(properties)?;
     let commit_interval = properties.milliseconds_or("auto.commit.interval.ms", 5_000)?;
     let is_auto_commit = properties.boolean("enable.auto.commit")? != Some(false);
+    let has_offset_store = properties.boolean("enable.auto.offset.store")? == Some(false);
     Ok(MemberSettings::read(properties)?.map(|member| GroupSettings {
         member,
         protocol,
         commit_interval: is_auto_commit.then_some(commit_interval),
+        has_offset_store,
         api_timeout,
     }))
 }

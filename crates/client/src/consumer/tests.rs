@@ -378,7 +378,7 @@ async fn a_member_whose_group_was_deleted_joins_again() {
 #[tokio::test(start_paused = true)]
 async fn misuse_is_an_error() {
     let cluster = mock_node::cluster(|_| Reaction::Ignore).await;
-    for name in ["enable.auto.offset.store", "security.protocol"] {
+    for name in ["enable.partition.eof", "security.protocol"] {
         let error = Consumer::builder(&cluster).property(name, "SSL").build().unwrap_err();
         assert!(error.to_string().starts_with(&format!("{name} is not a consumer")), "{error}");
     }

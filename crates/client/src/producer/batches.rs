@@ -271,7 +271,7 @@ impl Batches {
         for queue in queues(&mut self.queues).filter(|queue| is_affected(&queue.partition)) {
             for batch in queue.take_waiting() {
                 self.identity.bump(batch.producer, &self.rules, now);
-                completed.push(batch.complete(Err(error.clone())));
+                completed.push(batch.fail(error.clone(), &queue.partition));
             }
         }
         completed
@@ -279,8 +279,12 @@ impl Batches {
 
     /// Fails all batches, in flight or not. The producer must not send afterwards.
     pub(super) fn fail_all(&mut self, error: &Error) -> Vec<Completed> {
-        let batches = queues(&mut self.queues).flat_map(Queue::take_all);
-        batches.map(|batch| batch.complete(Err(error.clone()))).collect()
+        let mut completed = Vec::new();
+        for queue in queues(&mut self.queues) {
+            let partition = queue.partition.clone();
+            completed.extend(queue.take_all().map(|batch| batch.fail(error.clone(), &partition)));
+        }
+        completed
     }
 
     /// The requests that are due, at most one for each node, and the topics that have a due batch
@@ -427,7 +431,7 @@ impl Batches {
         if !is_retried {
             let has_timed_out = is_retriable && is_expired;
             let error = if has_timed_out { batch.expiry(partition, now) } else { error };
-            return handled.completed.push(batch.complete(Err(error)));
+            return handled.completed.push(batch.fail(error, partition));
         }
         if is_restarted {
             // The broker has lost the state of this producer.
@@ -447,7 +451,7 @@ impl Batches {
             for batch in queue.take_expired(&self.rules, now) {
                 self.identity.bump(batch.producer, &self.rules, now);
                 let error = batch.expiry(&queue.partition, now);
-                completed.push(batch.complete(Err(error)));
+                completed.push(batch.fail(error, &queue.partition));
             }
         }
         completed

@@ -1,4 +1,4 @@
-//! The partition of a record, as Kafka's producer chooses it.
+//! The partition of a record, as Kafka's producer or librdkafka chooses it.
 
 /// Chooses partitions for the records of one topic.
 #[derive(Debug)]
@@ -12,16 +12,28 @@ pub(super) struct Partitioner {
     sticky: Option<Sticky>,
 }
 
-/// The strategies of `partitioner.class` and `partitioner.ignore.keys`.
+/// The strategies of `partitioner.class`, `partitioner.ignore.keys` and librdkafka's `partitioner`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Strategy {
     /// The same partition for the same key. Records without a key stay with a partition for this
     /// many bytes (KIP-794).
-    Keyed { batch_bytes: usize },
-    /// The same, but keys are ignored.
+    Keyed { hash: KeyHash, batch_bytes: usize },
+    /// The same, but a missing key counts as an empty one.
+    Consistent(KeyHash),
+    /// As for records without a key.
     Keyless { batch_bytes: usize },
     /// One partition after the other.
     RoundRobin,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum KeyHash {
+    /// The default of Java.
+    Murmur2,
+    /// The default of librdkafka, which treats an empty key as missing.
+    Crc32,
+    /// The default of Sarama.
+    Fnv1a,
 }
 
 #[derive(Debug, Clone, Copy)]
@@ -47,8 +59,12 @@ impl Partitioner {
         queue_of: impl Fn(i32) -> Option<usize>,
     ) -> i32 {
         let bytes_max = match (self.strategy, key) {
-            (Strategy::Keyed { .. }, Some(key)) => return key_partition(key, count),
-            (Strategy::Keyed { batch_bytes } | Strategy::Keyless { batch_bytes }, _) => batch_bytes,
+            (Strategy::Keyed { hash: KeyHash::Crc32, batch_bytes }, Some([])) => batch_bytes,
+            (Strategy::Keyed { hash, .. }, Some(key)) => return hash.partition(key, count),
+            (Strategy::Consistent(hash), _) => return hash.partition(key.unwrap_or(&[]), count),
+            (Strategy::Keyed { batch_bytes, .. } | Strategy::Keyless { batch_bytes }, _) => {
+                batch_bytes
+            }
             (Strategy::RoundRobin, _) => 0,
         };
         let last = match self.sticky.as_mut().filter(|last| last.partition < count) {
@@ -85,6 +101,17 @@ impl Partitioner {
     }
 }
 
+impl KeyHash {
+    fn partition(self, key: &[u8], count: i32) -> i32 {
+        let hash = match self {
+            Self::Murmur2 => return key_partition(key, count),
+            Self::Crc32 => crc_fast::crc32_iso_hdlc(key),
+            Self::Fnv1a => fnv1a(key).cast_signed().unsigned_abs(),
+        };
+        (hash % count.unsigned_abs()).cast_signed()
+    }
+}
+
 /// The partition of a key in a topic with a positive `count` of partitions, as in Java's producer.
 pub fn key_partition(key: &[u8], count: i32) -> i32 {
     (murmur2(key) & 0x7fff_ffff) as i32 % count
@@ -108,13 +135,22 @@ fn murmur2(bytes: &[u8]) -> u32 {
     hash ^ (hash >> 15)
 }
 
+/// The 32-bit FNV-1a hash.
+fn fnv1a(bytes: &[u8]) -> u32 {
+    bytes.iter().fold(0x811c_9dc5, |hash, byte| (hash ^ u32::from(*byte)).wrapping_mul(0x0100_0193))
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
 
+    const fn keyed(batch_bytes: usize) -> Strategy {
+        Strategy::Keyed { hash: KeyHash::Murmur2, batch_bytes }
+    }
+
     #[test]
     fn a_key_has_the_partition_that_java_gives_it() {
-        let mut partitioner = Partitioner::new(Strategy::Keyed { batch_bytes: 10 }, true, 0);
+        let mut partitioner = Partitioner::new(keyed(10), true, 0);
         // The hashes of Java's producer, as signed numbers.
         for (key, hash) in [
             ("21", -973_932_308),
@@ -149,7 +185,7 @@ mod tests {
 
     #[test]
     fn records_without_a_key_avoid_the_longest_queue() {
-        let mut partitioner = Partitioner::new(Strategy::Keyed { batch_bytes: 1 }, true, 0);
+        let mut partitioner = Partitioner::new(keyed(1), true, 0);
         for _ in 0..99 {
             let queue_of = |partition| Some(if partition == 1 { 9 } else { 8 });
             assert_ne!(partitioner.choose(None, 1, 3, queue_of), 1);

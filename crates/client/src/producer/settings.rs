@@ -11,7 +11,7 @@ use protocol::wire::varint_size;
 use tokio::sync::Semaphore;
 
 use super::batches::{Mode, Rules};
-use super::partitioner::Strategy;
+use super::partitioner::{KeyHash, Strategy};
 use crate::backoff::Backoff;
 use crate::properties::{Properties, PropertyError, invalid};
 use crate::{Cluster, Error, Record};
@@ -25,6 +25,8 @@ const METADATA_AGE_MIN: Duration = Duration::from_millis(100);
 const IN_FLIGHT_MAX: &str = "max.in.flight.requests.per.connection";
 
 const TRANSACTIONAL_ID: &str = "transactional.id";
+
+const PARTITIONER: &str = "partitioner";
 
 const ADAPTIVE: &str = "partitioner.adaptive.partitioning.enable";
 
@@ -227,9 +229,15 @@ fn compression(properties: &Properties) -> Result<Compression, PropertyError> {
 fn strategy(properties: &Properties, batch_bytes: usize) -> Result<Strategy, PropertyError> {
     let name = "partitioner.class";
     let is_keyless = properties.boolean("partitioner.ignore.keys")? == Some(true);
-    match properties.get(name) {
-        None | Some("") if is_keyless => Ok(Strategy::Keyless { batch_bytes }),
-        None | Some("") => Ok(Strategy::Keyed { batch_bytes }),
+    let partitioner = properties.get(PARTITIONER);
+    let class = properties.get(name).filter(|class| !class.is_empty());
+    if let Some(partitioner) = partitioner.filter(|_| class.is_some() || is_keyless) {
+        let reason = "it cannot be combined with partitioner.class or partitioner.ignore.keys";
+        return Err(invalid(PARTITIONER, partitioner, reason));
+    }
+    match class {
+        None if is_keyless => Ok(Strategy::Keyless { batch_bytes }),
+        None => librdkafka_strategy(partitioner.unwrap_or("murmur2_random"), batch_bytes),
         Some(class) if class.ends_with("RoundRobinPartitioner") => Ok(Strategy::RoundRobin),
         Some(class) => Err(PropertyError::Unsupported {
             name,
@@ -238,9 +246,55 @@ fn strategy(properties: &Properties, batch_bytes: usize) -> Result<Strategy, Pro
     }
 }
 
+fn librdkafka_strategy(name: &str, batch_bytes: usize) -> Result<Strategy, PropertyError> {
+    let keyed = name.strip_suffix("_random");
+    let hash = match keyed.unwrap_or(name) {
+        "consistent" => KeyHash::Crc32,
+        "murmur2" => KeyHash::Murmur2,
+        "fnv1a" => KeyHash::Fnv1a,
+        _ if name == "random" => return Ok(Strategy::Keyless { batch_bytes }),
+        _ => {
+            let reason = "it is one of consistent, murmur2 and fnv1a, each also with _random, or \
+                          random";
+            return Err(invalid(PARTITIONER, name, reason));
+        }
+    };
+    Ok(keyed.map_or(Strategy::Consistent(hash), |_| Strategy::Keyed { hash, batch_bytes }))
+}
+
 #[cfg(test)]
 mod tests {
+    use std::collections::BTreeSet;
+
     use super::*;
+    use crate::producer::partitioner::Partitioner;
+
+    /// The partitions, of four, that librdkafka chooses; `*` for any.
+    #[test]
+    fn a_key_has_the_partition_that_librdkafka_gives_it() {
+        let keys = ["", "a", "abc", "21", "foobar", "order-7", "customer-12"].map(str::as_bytes);
+        for (name, expected) in [
+            ("consistent", "00320120"),
+            ("consistent_random", "**320120"),
+            ("murmur2", "11030212"),
+            ("murmur2_random", "*1030212"),
+            ("fnv1a", "33030031"),
+            ("fnv1a_random", "*3030031"),
+            ("random", "********"),
+        ] {
+            let strategy = strategy(&Properties::from_iter([(PARTITIONER, name)]), 0).unwrap();
+            let mut partitioner = Partitioner::new(strategy, false, 0);
+            let chosen = [None].into_iter().chain(keys.map(Some)).map(|key| {
+                let choices = (0..20).map(|_| partitioner.choose(key, 1, 4, |_| Some(0)));
+                match Vec::from_iter(BTreeSet::from_iter(choices))[..] {
+                    [partition] => partition.to_string(),
+                    _ => "*".to_owned(),
+                }
+            });
+            assert_eq!(chosen.collect::<String>(), expected, "{name}");
+        }
+        assert!(strategy(&Properties::from_iter([(PARTITIONER, "crc")]), 0).is_err());
+    }
 
     #[test]
     fn a_record_is_as_large_as_kafkas_producer_says() {

@@ -3,8 +3,9 @@
 use std::net::SocketAddr;
 use std::sync::{Arc, Mutex};
 
+use client::ConsumerRecord;
 use client::admin::NewPartitions;
-use client::consumer::{Rebalance, RebalanceListener};
+use client::consumer::{OffsetStore, Rebalance, RebalanceListener, SeekTo};
 use client::group::Partitions;
 use tokio::sync::{Notify, oneshot};
 use tokio::task::JoinHandle;
@@ -53,6 +54,64 @@ fn whoever_takes_over_goes_on_behind_what_was_committed() {
         let offsets = records.iter().map(|record| record.offset);
         assert_eq!(offsets.collect::<Vec<_>>(), [2]);
         second.close().await.unwrap();
+    });
+}
+
+/// Finishes the records up to its own during a revocation.
+struct Draining(OffsetStore, ConsumerRecord);
+
+impl RebalanceListener for Draining {
+    async fn on_revoked(&mut self, _: &mut Rebalance) -> client::Result<()> {
+        self.0.store_up_to(&self.1);
+        Ok(())
+    }
+}
+
+#[test]
+fn no_commit_passes_a_record_that_is_still_being_processed() {
+    let directory = TestDirectory::new("client-offset-store", "unused");
+    let node = Node::start(&directory, AT_ONCE);
+    run(async {
+        create_topic(node.address, "topic", 1).await;
+        produce(node.address, &[], "topic", &[("a", "1"); 5]).await;
+        assert!(
+            subscribed_as(node.address, &[("group.id", "other")]).await.offset_store().is_err()
+        );
+        let settings = [("enable.auto.offset.store", "false")];
+        let mut consumer = subscribed_as(node.address, &settings).await;
+        let (records, offsets) = (read(&mut consumer, 5).await, consumer.offset_store().unwrap());
+        let (admin, partition) = (admin(node.address).await, records[0].topic_partition());
+        let committed =
+            async || admin.list_consumer_group_offsets("group").await.unwrap()[&partition].offset;
+        for (index, expected) in [(1, 0), (0, 2), (4, 2)] {
+            let (offsets, record) = (offsets.clone(), records[index].clone());
+            let processing = async move {
+                offsets.store(&record);
+                offsets.commit().await
+            };
+            tokio::spawn(processing).await.unwrap().unwrap();
+            assert_eq!(committed().await, expected);
+        }
+        offsets.store(&records[2]);
+        tokio::spawn(consumer.close()).await.unwrap().unwrap();
+        assert_eq!(committed().await, 3);
+        // The partition is revoked, so its next owner repeats the record.
+        offsets.store(&records[3]);
+        offsets.commit().await.unwrap();
+        let mut next = subscribed_as(node.address, &settings).await;
+        let (records, offsets) = (read(&mut next, 2).await, next.offset_store().unwrap());
+        assert_eq!(records[0].offset, 3);
+        let assignment = next.assignment();
+        let storing = async { offsets.store_up_to(&records[1]) };
+        tokio::join!(biased; offsets.wait_until_stored(&assignment), storing);
+        next.commit_positions().await.unwrap();
+        assert_eq!(committed().await, 5);
+        next.seek(&partition, SeekTo::Offset(1)).unwrap();
+        assert!(offsets.offsets().is_empty());
+        let late = read(&mut next, 4).await.remove(3);
+        next.set_rebalance_listener(Draining(offsets, late)).unwrap();
+        next.close().await.unwrap();
+        assert_eq!(committed().await, 5, "the commit before the callback has only reached 1");
     });
 }
 

@@ -306,6 +306,10 @@ impl Batch {
         failure::expired(partition, self.records.len(), now - self.created_at)
     }
 
+    pub(super) fn fail(self, error: Error, partition: &TopicPartition) -> Completed {
+        self.complete(Err(error.at(partition, None)))
+    }
+
     pub(super) fn complete(self, result: Result<Acknowledgement>) -> Completed {
         let Self { completion, records, buffer_bytes, generation, .. } = self;
         Completed { result, buffer_bytes, completion, records, generation }

@@ -1,0 +1,248 @@
+//! The handle with which other tasks mark records as processed, and commit their offsets.
+//!
+//! Invariants:
+//! - A stored offset never passes a record that was returned and is not processed, in whatever
+//!   order the records finish.
+//! - A commit is queued while the state is locked, so it has only partitions that are still
+//!   assigned, with the member's identity of that time.
+
+use std::collections::BTreeMap;
+use std::fmt;
+use std::sync::Arc;
+
+use tokio::sync::watch;
+use tokio::time::{sleep, timeout};
+
+use super::committer::{Committer, is_outdated, outcome_of};
+use super::timed_out;
+use crate::error::Result;
+use crate::group::{Offsets, Partitions, RETRY_BACKOFF, TopicIds};
+use crate::record::{ConsumerRecord, OffsetAndMetadata, TopicPartition};
+
+/// The unprocessed records of a partition at which the application may have forgotten to store.
+const PENDING_WARNING_COUNT: usize = 1_000_000;
+
+/// A cloneable handle for records that are processed concurrently, with
+/// `enable.auto.offset.store=false`.
+///
+/// Each record that the consumer returns is pending until it is stored. Commits, automatic or not,
+/// stop before the first pending record of each partition, so a crash skips none. A record that a
+/// seek has passed must be stored too.
+///
+/// # Examples
+/// ```no_run
+/// # async fn example(cluster: &klamm_client::Cluster) -> klamm_client::Result<()> {
+/// use klamm_client::Consumer;
+///
+/// let builder = Consumer::builder(cluster).group_id("billing").enable_auto_offset_store(false);
+/// let mut consumer = builder.build()?;
+/// consumer.subscribe(["orders"])?;
+/// let offsets = consumer.offset_store()?;
+/// for _ in 0..100 {
+///     let (record, offsets) = (consumer.recv().await?, offsets.clone());
+///     tokio::spawn(async move {
+///         println!("{:?}", record.value);
+///         offsets.store(&record);
+///     });
+/// }
+/// offsets.wait_until_stored(&consumer.assignment()).await;
+/// consumer.close().await
+/// # }
+/// ```
+#[derive(Clone)]
+pub struct OffsetStore {
+    state: watch::Sender<Progress>,
+    committer: Committer,
+}
+
+/// The returned records of the assigned partitions.
+#[derive(Debug, Default)]
+struct Progress {
+    topics: BTreeMap<Arc<str>, BTreeMap<i32, Returned>>,
+    topic_ids: TopicIds,
+}
+
+#[derive(Debug, Default)]
+struct Returned {
+    /// The leader epoch of each pending record, by offset.
+    pending: BTreeMap<i64, Option<i32>>,
+    /// The offset after the latest record.
+    next: Option<OffsetAndMetadata>,
+}
+
+impl OffsetStore {
+    pub(super) fn new(committer: Committer) -> Self {
+        Self { state: watch::Sender::default(), committer }
+    }
+
+    /// Marks a record as processed. It has no effect while the partition is not assigned.
+    pub fn store(&self, record: &ConsumerRecord) {
+        self.update(record, |pending| _ = pending.remove(&record.offset));
+    }
+
+    /// Marks a record and all earlier records of its partition as processed.
+    pub fn store_up_to(&self, record: &ConsumerRecord) {
+        self.update(record, |pending| *pending = pending.split_off(&record.next_offset().offset));
+    }
+
+    /// The offsets that [`Self::commit`] would commit.
+    pub fn offsets(&self) -> BTreeMap<TopicPartition, OffsetAndMetadata> {
+        self.state.borrow().stored_offsets()
+    }
+
+    /// Waits until these partitions have no pending record, for example in `on_revoked`. Automatic
+    /// commits include the records that were stored during that callback.
+    ///
+    /// Cancel safe.
+    pub async fn wait_until_stored(&self, partitions: &Partitions) {
+        let is_stored =
+            |progress: &Progress| partitions.iter().all(|it| progress.first_pending(it).is_none());
+        // This handle keeps the channel open.
+        let _ = self.state.subscribe().wait_for(is_stored).await;
+    }
+
+    /// Commits the stored offsets of the assigned partitions. During a rebalance it waits for the
+    /// next generation, so the consumer must be polled meanwhile. In a rebalance listener, use
+    /// [`Rebalance::commit`](super::Rebalance::commit) with [`Self::offsets`].
+    ///
+    /// If the future is dropped, the commit may or may not take effect.
+    ///
+    /// # Errors
+    /// If the coordinator rejects the commit, a rebalance revokes one of its partitions first, or
+    /// `default.api.timeout.ms` elapses.
+    pub async fn commit(&self) -> Result<()> {
+        let committing = async {
+            let (wanted, mut rejected) = (self.offsets(), None);
+            loop {
+                let queued = {
+                    let progress = self.state.borrow();
+                    let offsets = progress.stored_offsets();
+                    if let Some(error) = rejected.take().filter(|_| !covers(&offsets, &wanted)) {
+                        return Err(error);
+                    }
+                    if offsets.is_empty() {
+                        return Ok(());
+                    }
+                    self.committer.commit_in_generation(offsets, &progress.topic_ids)
+                };
+                match outcome_of(queued).await {
+                    Err(error) if is_outdated(&error) => rejected = Some(error),
+                    outcome => return outcome,
+                }
+                sleep(RETRY_BACKOFF).await;
+            }
+        };
+        let limit = self.committer.api_timeout();
+        let committed = timeout(limit, committing).await;
+        committed.unwrap_or_else(|_| Err(timed_out(limit, "successfully committing offsets")))
+    }
+
+    /// Notes records that are about to be returned.
+    pub(super) fn add(&self, records: &[ConsumerRecord], topic_ids: impl FnOnce() -> TopicIds) {
+        self.state.send_if_modified(|progress| {
+            if progress.add(records) {
+                progress.topic_ids = topic_ids();
+            }
+            false
+        });
+    }
+
+    /// Keeps [`Self::commit`] from undoing a seek.
+    pub(super) fn on_seek(&self, TopicPartition { topic, partition }: &TopicPartition) {
+        self.state.send_modify(|progress| {
+            let returned = progress.topics.get_mut(&**topic).and_then(|it| it.get_mut(partition));
+            returned.into_iter().for_each(|returned| returned.next = None);
+        });
+    }
+
+    /// Forgets the partitions that are no longer assigned.
+    pub(super) fn retain(&self, assigned: &Partitions) {
+        self.state.send_modify(|progress| progress.retain(assigned));
+    }
+
+    /// Moves each position back to the first pending record of its partition.
+    pub(super) fn limit(&self, positions: &mut Offsets) {
+        self.state.borrow().limit(positions);
+    }
+
+    fn update(
+        &self,
+        record: &ConsumerRecord,
+        change: impl FnOnce(&mut BTreeMap<i64, Option<i32>>),
+    ) {
+        self.state.send_if_modified(|progress| {
+            let topic = progress.topics.get_mut(&record.topic);
+            topic.and_then(|it| it.get_mut(&record.partition)).is_some_and(|returned| {
+                change(&mut returned.pending);
+                returned.pending.is_empty()
+            })
+        });
+    }
+}
+
+impl fmt::Debug for OffsetStore {
+    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
+        formatter.debug_tuple("OffsetStore").field(&self.offsets()).finish()
+    }
+}
+
+impl Progress {
+    /// Returns whether a partition is new or has moved back, and may have another topic id.
+    fn add(&mut self, records: &[ConsumerRecord]) -> bool {
+        let mut has_restarted = false;
+        for record in records {
+            let topic = self.topics.entry(Arc::clone(&record.topic)).or_default();
+            let Returned { pending, next } = topic.entry(record.partition).or_default();
+            let previous = next.replace(record.next_offset());
+            has_restarted |= previous.is_none_or(|it| it.offset > record.offset);
+            pending.insert(record.offset, record.leader_epoch);
+            if pending.len() == PENDING_WARNING_COUNT {
+                tracing::warn!(
+                    "{PENDING_WARNING_COUNT} records of {} were not passed to OffsetStore::store, \
+                     so its offset is not committed",
+                    record.topic_partition()
+                );
+            }
+        }
+        has_restarted
+    }
+
+    fn retain(&mut self, assigned: &Partitions) {
+        self.topics.retain(|topic, partitions| {
+            partitions.retain(|index, _| assigned.contains(&TopicPartition::new(&**topic, *index)));
+            !partitions.is_empty()
+        });
+    }
+
+    fn stored_offsets(&self) -> Offsets {
+        let mut offsets = Offsets::new();
+        for (topic, partitions) in &self.topics {
+            for (index, returned) in partitions {
+                let partition = TopicPartition::new(&**topic, *index);
+                offsets.extend(returned.next.clone().map(|next| (partition, next)));
+            }
+        }
+        self.limit(&mut offsets);
+        offsets
+    }
+
+    fn limit(&self, positions: &mut Offsets) {
+        for (partition, position) in positions {
+            if let Some(first) = self.first_pending(partition)
+                && first.offset < position.offset
+            {
+                *position = first;
+            }
+        }
+    }
+
+    fn first_pending(&self, partition: &TopicPartition) -> Option<OffsetAndMetadata> {
+        let returned = self.topics.get(partition.topic.as_str())?.get(&partition.partition)?;
+        let (&offset, &leader_epoch) = returned.pending.first_key_value()?;
+        Some(OffsetAndMetadata { leader_epoch, ..OffsetAndMetadata::new(offset) })
+    }
+}
+
+fn covers(offsets: &Offsets, wanted: &Offsets) -> bool {
+    wanted.iter().all(|(it, next)| offsets.get(it).is_some_and(|own| own.offset >= next.offset))
+}
