@@ -1,6 +1,6 @@
 //! Whole `klamm-streams` applications: some seeds, and scripted faults. All time is virtual.
 
-use client::admin::NewTopic;
+use client::admin::{ElectionType, NewTopic};
 use client::{Record, TopicPartition};
 use sim::{Host, StreamsCounters, Testbed, Violation};
 use std::sync::Arc;
@@ -176,6 +176,53 @@ fn a_global_store_is_rebuilt_if_records_are_deleted_before_it_reads_them() {
         let get = |key: &str| host.instance().get::<String, String>("global", &key.to_owned());
         assert_eq!((get("a")?, get("c")?), (None, Some("c".to_owned())));
         host.stop().await
+    });
+}
+
+/// The stores have offset 1 of logs that have lost their first record, and have three others now.
+#[test]
+fn stores_are_rebuilt_if_their_logs_were_truncated_and_have_grown_again() {
+    check(&["in"], async |mut testbed| {
+        let topics = ["names", "app-counts-changelog"].map(|name| {
+            let topic =
+                NewTopic { name: name.into(), assignment: vec![vec![1, 2]], ..NewTopic::default() };
+            topic.with_config("min.insync.replicas", "1").with_config("cleanup.policy", "compact")
+        });
+        testbed.create_topics(&topics).await?;
+        let [mut first, mut second] = [1, 2].map(|number| {
+            testbed.host(number, &[("commit.interval.ms", "100")], || {
+                let app = Streams::new("app");
+                app.global_table_with::<String, String>("names", Consumed::new(), "names");
+                app.stream::<String, String>("in").group_by_key().count("counts");
+                app
+            })
+        });
+        let process = async |testbed: &Testbed<'_>, host: &mut Host, keys: &[&str]| {
+            send(testbed, "names", keys).await?;
+            send(testbed, "in", keys).await?;
+            start(host).await?;
+            sleep(5 * SECOND).await;
+            host.stop().await
+        };
+        // Creates the internal topics while all brokers run.
+        process(&testbed, &mut first, &[]).await?;
+        testbed.kill_broker(2);
+        sleep(10 * SECOND).await;
+        process(&testbed, &mut first, &["lost"]).await?;
+        testbed.kill_broker(1);
+        testbed.start_broker(2);
+        sleep(20 * SECOND).await;
+        testbed.admin()?.elect_leaders(ElectionType::Unclean, None).await?;
+        sleep(5 * SECOND).await;
+        testbed.restart_brokers().await?;
+        process(&testbed, &mut second, &["a", "b", "c"]).await?;
+        start(&mut first).await?;
+        for (key, is_present) in [("lost".to_owned(), false), ("a".to_owned(), true)] {
+            let name = first.instance().get::<String, String>("names", &key)?;
+            let count = first.instance().get::<String, i64>("counts", &key)?;
+            assert_eq!((name.is_some(), count.is_some()), (is_present, is_present), "{key}");
+        }
+        first.stop().await
     });
 }
 

@@ -196,7 +196,10 @@ impl<K: Serde, A: Serde> Input<K, A> {
             let add = move |key: &K, value: &V, aggregate| aggregator(key, value, aggregate);
             let initial = move || initializer();
             match kind {
-                Kind::Unwindowed => updater(emitter, aggregation(initial, add)),
+                Kind::Unwindowed => {
+                    let add = move |key: &K, value: &V, old| Ok(add(key, value, old));
+                    updater(emitter, aggregation(initial, add))
+                }
                 Kind::Fixed(shape) => shape.processor(
                     emitter,
                     Writers::Cogrouped,

@@ -12,6 +12,7 @@ use super::repartition::{Grouping, Repartition, Repartitioned};
 use super::stored::{Stored, Update, updater};
 use super::stream::Stream;
 use super::table::Table;
+use crate::error::{BoxError, Error};
 use crate::processor::DropReason;
 use crate::record::Data;
 use crate::serdes::Serde;
@@ -78,11 +79,19 @@ impl<K: Serde, V: Serde> GroupedStream<K, V> {
         reducer: impl Fn(V, &V) -> V + Send + Sync + 'static,
         store: impl Into<Materialized>,
     ) -> Table<K, V> {
+        self.try_reduce(move |old, value| Ok(reducer(old, value)), store)
+    }
+
+    /// As [`Self::reduce`]. An error leaves the result unchanged, and goes to the processing error
+    /// handler.
+    pub fn try_reduce(
+        &self,
+        reducer: impl Fn(V, &V) -> Result<V, BoxError> + Send + Sync + 'static,
+        store: impl Into<Materialized>,
+    ) -> Table<K, V> {
         let update = folding(move |_, value: &V, old: Option<V>| {
-            Change::new(
-                non_null(old.clone().map_or_else(|| value.clone(), |old| reducer(old, value))),
-                old,
-            )
+            let new = old.clone().map_or_else(|| Ok(value.clone()), |old| reducer(old, value))?;
+            Ok(Change::new(non_null(new), old))
         });
         self.fold(REDUCE, &store.into(), update)
     }
@@ -92,6 +101,21 @@ impl<K: Serde, V: Serde> GroupedStream<K, V> {
         &self,
         initializer: impl Fn() -> A + Send + Sync + 'static,
         aggregator: impl Fn(&K, &V, A) -> A + Send + Sync + 'static,
+        store: impl Into<Materialized>,
+    ) -> Table<K, A> {
+        self.try_aggregate(
+            initializer,
+            move |key, value, old| Ok(aggregator(key, value, old)),
+            store,
+        )
+    }
+
+    /// As [`Self::aggregate`]. An error leaves the aggregate unchanged, and goes to the processing
+    /// error handler.
+    pub fn try_aggregate<A: Serde>(
+        &self,
+        initializer: impl Fn() -> A + Send + Sync + 'static,
+        aggregator: impl Fn(&K, &V, A) -> Result<A, BoxError> + Send + Sync + 'static,
         store: impl Into<Materialized>,
     ) -> Table<K, A> {
         self.fold(AGGREGATE, &store.into(), aggregation(initializer, aggregator))
@@ -122,25 +146,25 @@ impl<K: Serde, V: Serde> GroupedStream<K, V> {
 
 pub(super) fn aggregation<K: Serde, V: Serde, A: Serde>(
     initializer: impl Fn() -> A + Send + Sync + 'static,
-    aggregator: impl Fn(&K, &V, A) -> A + Send + Sync + 'static,
+    aggregator: impl Fn(&K, &V, A) -> Result<A, BoxError> + Send + Sync + 'static,
 ) -> Update<K, V, A> {
     folding(move |key, value, old: Option<A>| {
         // As in Java, the old value of a new key is the initial aggregate.
         let old = old.unwrap_or_else(&initializer);
-        Change::new(non_null(aggregator(key, value, old.clone())), non_null(old))
+        Ok(Change::new(non_null(aggregator(key, value, old.clone())?), non_null(old)))
     })
 }
 
 fn folding<K: Serde, V: Serde, A: Serde>(
-    fold: impl Fn(&K, &V, Option<A>) -> Change<A> + Send + Sync + 'static,
+    fold: impl Fn(&K, &V, Option<A>) -> Result<Change<A>, BoxError> + Send + Sync + 'static,
 ) -> Update<K, V, A> {
     Arc::new(move |record, stored, context| {
         if record.value.is_null() {
             context.drop_record(DropReason::NullValue, String::new);
-            return None;
+            return Ok(None);
         }
         let timestamp = record.timestamp.max(stored.as_ref().map_or(0, |old| old.timestamp));
         let change = fold(&record.key, &record.value, stored.map(|old| old.value));
-        Some(record.with_value(change).with_timestamp(timestamp))
+        Ok(Some(record.with_value(change.map_err(Error::processing)?).with_timestamp(timestamp)))
     })
 }

@@ -125,7 +125,7 @@ impl<K: Serde, V: Serde> GroupedTable<K, V> {
             if let Some(value) = &record.value.new {
                 new = non_null(add(&record.key, value, new));
             }
-            Some(record.with_value(Change::new(new, old)).with_timestamp(timestamp))
+            Ok(Some(record.with_value(Change::new(new, old)).with_timestamp(timestamp)))
         });
         let name = self.cursor.operator_name(prefix);
         stored.add(&parent, name, move |emitter| updater(emitter, Arc::clone(&update)))

@@ -11,6 +11,7 @@ mod branches;
 mod builder;
 mod change;
 mod cogroup;
+mod fallible;
 mod foreign_key;
 mod graph;
 mod grouped_stream;

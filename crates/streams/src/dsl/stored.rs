@@ -46,7 +46,7 @@ pub(super) struct Emitter {
 /// Computes the change of a key-value store from a record and the stored value of its key. None
 /// leaves the store unchanged.
 pub(super) type Update<K, In, V> = Arc<
-    dyn Fn(Record<K, In>, Option<Timestamped<V>>, &mut Changes<K, V>) -> Updated<K, V>
+    dyn Fn(Record<K, In>, Option<Timestamped<V>>, &mut Changes<K, V>) -> Result<Updated<K, V>>
         + Send
         + Sync,
 >;
@@ -258,7 +258,7 @@ impl<K: Serde, In: Data, V: Serde> Updater<K, In, V> {
     fn add_version(&self, record: Record<K, In>, context: &mut Changes<K, V>) -> Result<()> {
         let store: VersionedKeyValueStore<K, V> = context.store(&self.emitter.store)?;
         let latest = store.get(&record.key)?.map(Timestamped::from);
-        let Some(mut record) = (self.update)(record, latest, context) else { return Ok(()) };
+        let Some(mut record) = (self.update)(record, latest, context)? else { return Ok(()) };
         let result =
             store.put_bytes(&record.key, encode_stored(&record.value.new)?, record.timestamp)?;
         if result == PutResult::Expired {
@@ -288,7 +288,7 @@ impl<K: Serde, In: Data, V: Serde> Processor<K, In> for Updater<K, In, V> {
         }
         let store: KeyValueStore<K, V> = context.store(&self.emitter.store)?;
         let stored = store.get_timestamped(&record.key)?;
-        let Some(record) = (self.update)(record, stored, context) else { return Ok(()) };
+        let Some(record) = (self.update)(record, stored, context)? else { return Ok(()) };
         match &record.value.new {
             Some(value) => store.put_timestamped(&record.key, value, record.timestamp)?,
             None => store.delete(&record.key)?,

@@ -7,7 +7,7 @@ use std::io::{self, Write};
 use std::marker::PhantomData;
 use std::sync::{Arc, Mutex};
 
-use super::graph::{Cursor, FILTER, SINK};
+use super::graph::{Cursor, SINK};
 use super::step::Role;
 use crate::error::{Error, Result};
 use crate::processor::{Context, Processor, Produced, SinkTopic, from_fn};
@@ -41,10 +41,7 @@ impl<K: Data, V: Data> Stream<K, V> {
 
     /// Keeps the records that match.
     pub fn filter(&self, predicate: impl Fn(&K, &V) -> bool + Send + Sync + 'static) -> Self {
-        self.apply(FILTER, move |record, context| {
-            if predicate(&record.key, &record.value) { context.forward(record) } else { Ok(()) }
-        })
-        .with_role(Role::Passes)
+        self.try_filter(move |key, value| Ok(predicate(key, value)))
     }
 
     /// Drops the records that match.
@@ -57,10 +54,7 @@ impl<K: Data, V: Data> Stream<K, V> {
         &self,
         mapper: impl Fn(&K, &V) -> (K2, V2) + Send + Sync + 'static,
     ) -> Stream<K2, V2> {
-        self.apply("KSTREAM-MAP-", move |record, context| {
-            context.forward(record.map(|key, value| mapper(&key, &value)))
-        })
-        .with_changed_key()
+        self.try_map(move |key, value| Ok(mapper(key, value)))
     }
 
     /// Replaces the value.
@@ -76,11 +70,7 @@ impl<K: Data, V: Data> Stream<K, V> {
         &self,
         mapper: impl Fn(&K, &V) -> V2 + Send + Sync + 'static,
     ) -> Stream<K, V2> {
-        self.apply("KSTREAM-MAPVALUES-", move |record, context| {
-            let value = mapper(&record.key, &record.value);
-            context.forward(record.with_value(value))
-        })
-        .with_role(Role::ChangesValue)
+        self.try_map_values_with_key(move |key, value| Ok(mapper(key, value)))
     }
 
     /// Replaces each record with any number of keys and values.
@@ -88,11 +78,7 @@ impl<K: Data, V: Data> Stream<K, V> {
         &self,
         mapper: impl Fn(&K, &V) -> I + Send + Sync + 'static,
     ) -> Stream<K2, V2> {
-        self.apply("KSTREAM-FLATMAP-", move |record, context| {
-            let mut pairs = mapper(&record.key, &record.value).into_iter();
-            pairs.try_for_each(|(key, value)| context.forward(derive(&record, key, value)))
-        })
-        .with_changed_key()
+        self.try_flat_map(move |key, value| Ok(mapper(key, value)))
     }
 
     /// Replaces each record with any number of values for the same key.
@@ -108,11 +94,7 @@ impl<K: Data, V: Data> Stream<K, V> {
         &self,
         mapper: impl Fn(&K, &V) -> I + Send + Sync + 'static,
     ) -> Stream<K, V2> {
-        self.apply("KSTREAM-FLATMAPVALUES-", move |record, context| {
-            let mut values = mapper(&record.key, &record.value).into_iter();
-            values.try_for_each(|value| context.forward(derive(&record, record.key.clone(), value)))
-        })
-        .with_role(Role::ChangesValue)
+        self.try_flat_map_values_with_key(move |key, value| Ok(mapper(key, value)))
     }
 
     /// Replaces the key.
@@ -120,10 +102,7 @@ impl<K: Data, V: Data> Stream<K, V> {
         &self,
         selector: impl Fn(&K, &V) -> K2 + Send + Sync + 'static,
     ) -> Stream<K2, V> {
-        self.apply("KSTREAM-KEY-SELECT-", move |record, context| {
-            context.forward(record.map(|key, value| (selector(&key, &value), value)))
-        })
-        .with_changed_key()
+        self.try_select_key(move |key, value| Ok(selector(key, value)))
     }
 
     /// Calls a function for each record, and passes the record on. After a failure, the function
@@ -138,8 +117,8 @@ impl<K: Data, V: Data> Stream<K, V> {
 
     /// As [`Self::peek`], at the end of a stream.
     pub fn for_each(&self, action: impl Fn(&K, &V) + Send + Sync + 'static) {
-        self.apply::<(), ()>("KSTREAM-FOREACH-", move |record, _| {
-            action(&record.key, &record.value);
+        self.try_for_each(move |key, value| {
+            action(key, value);
             Ok(())
         });
     }
@@ -227,7 +206,7 @@ impl<K: Data, V: Data> Stream<K, V> {
         });
     }
 
-    fn apply<K2: Data, V2: Data>(
+    pub(super) fn apply<K2: Data, V2: Data>(
         &self,
         prefix: &str,
         process: impl Fn(Record<K, V>, &mut Context<K2, V2>) -> Result<()> + Send + Sync + 'static,
@@ -247,7 +226,7 @@ impl<K: Data, V: Data> Stream<K, V> {
         Stream::new(self.cursor.add_processor(name, stores, supplier))
     }
 
-    fn with_changed_key(mut self) -> Self {
+    pub(super) fn with_changed_key(mut self) -> Self {
         self.cursor.needs_repartition = true;
         self.with_role(Role::ChangesKey)
     }

@@ -133,7 +133,8 @@ impl<K: Serde, V: Serde> Table<K, V> {
             let update: Update<K, Change<V>, V2> = Arc::new(move |mut record, stored, _| {
                 let new = record.value.new.take().and_then(|value| mapper(&record.key, value));
                 let change = Change::new(new, stored.map(|old| old.value));
-                forwards(&change, omits_absent && has_old_values).then(|| record.with_value(change))
+                let is_forwarded = forwards(&change, omits_absent && has_old_values);
+                Ok(is_forwarded.then(|| record.with_value(change)))
             });
             updater(emitter, update)
         })

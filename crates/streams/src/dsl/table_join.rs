@@ -153,7 +153,7 @@ impl<K: Serde, A: Data, B: Data, R: Serde> Join<K, A, B, R> {
         let processor = right.processor(left, reversed, sends_old_values);
         write_processor(topology, other, processor, &[&right.node], &left.getter.stores);
         let (processor, stores) = if let Some(stored) = &self.stored {
-            let update: Update<K, Change<R>, R> = Arc::new(|record, _, _| Some(record));
+            let update: Update<K, Change<R>, R> = Arc::new(|record, _, _| Ok(Some(record)));
             stored.define(topology, update)
         } else {
             let forward = from_fn(|record: Record<K, Change<R>>, context| context.forward(record));

@@ -157,7 +157,7 @@ impl<K: Serde, V: Serde> TableSource<K, V> {
         let cursor = parent.add_late(name, move |topology| {
             if shared.has_store.is_set() {
                 let update: Update<K, In, V> = Arc::new(move |record, stored, _| {
-                    Some(change(record, stored.map(|old| old.value)))
+                    Ok(Some(change(record, stored.map(|old| old.value))))
                 });
                 return shared.stored.define(topology, update);
             }

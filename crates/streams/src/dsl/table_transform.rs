@@ -58,7 +58,8 @@ impl<K: Serde, V: Data> Table<K, V> {
             return self.add_transformed(name, transformer, stores);
         };
         let update: Update<K, Option<V2>, V2> = Arc::new(|record, stored, _| {
-            Some(record.map(|key, new| (key, Change::new(new, stored.map(|old| old.value)))))
+            let old = stored.map(|old| old.value);
+            Ok(Some(record.map(|key, new| (key, Change::new(new, old)))))
         });
         let stored = Stored::key_value(options, &self.cursor, TRANSFORM);
         let table = stored.add(&self.cursor, name.clone(), move |emitter| {

@@ -9,12 +9,13 @@
 //!   record, the task has failed, even if a parent ignores the error.
 
 use std::any::Any;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::marker::PhantomData;
 use std::mem;
 use std::sync::Arc;
 
 use bytes::Bytes;
+use tokio::runtime::Handle;
 
 use super::Processor;
 use super::context::Context;
@@ -72,6 +73,10 @@ pub(crate) struct Graph {
     handlers: Handlers,
     /// The first error that no handler has skipped.
     failure: Option<Error>,
+    /// The nodes that have asynchronous calls in flight.
+    pub(crate) awaiting: BTreeSet<usize>,
+    /// Runs these calls, unless the task occupies its thread.
+    pub(crate) runtime: Option<Handle>,
     /// Readable by every node.
     pub(crate) global_stores: Vec<Store>,
     pub(crate) origin: Origin,
@@ -106,6 +111,8 @@ impl Graph {
             shared: BTreeMap::new(),
             handlers,
             failure: None,
+            awaiting: BTreeSet::new(),
+            runtime: None,
             global_stores: Vec::new(),
             origin: Origin::default(),
             input: (None, None),
@@ -143,11 +150,22 @@ impl Graph {
         Ok(())
     }
 
+    /// Waits for the asynchronous calls and forwards their results, parents first. Calls downstream
+    /// of the node `except` continue, because its next record cannot overtake them.
+    pub(crate) fn complete_calls(&mut self, except: Option<usize>) -> Result<()> {
+        let is_due = |graph: &Self, index| except.is_none_or(|it| !graph.leads_to(it, index));
+        while let Some(&index) = self.awaiting.iter().find(|index| is_due(self, **index)) {
+            self.call(index, Call::Flush)?;
+        }
+        Ok(())
+    }
+
     /// Runs the punctuations of this type that are due, and returns whether there were any.
     pub(crate) fn punctuate(&mut self, kind: PunctuationType) -> Result<bool> {
         let timestamp = self.time(kind);
         let mut has_punctuated = false;
         while let Some((index, punctuation)) = self.schedules.next_due(kind, timestamp) {
+            self.complete_calls(None)?;
             self.clear_origin(timestamp);
             let started_at = self.meter.start();
             self.call(index, Call::Punctuate(punctuation))?;
@@ -283,6 +301,26 @@ impl Graph {
             Err(error) if is_skippable => self.handle(index, error),
             Err(error) => Err(self.fail(index, error)),
         }
+    }
+
+    /// Whether records from upstream of a node also reach its descendants, or their stores, on
+    /// another path.
+    pub(crate) fn is_bypassed(&self, index: usize) -> bool {
+        let mut beside = BTreeSet::new();
+        for (other, node) in self.nodes.iter().enumerate().filter(|(it, _)| *it != index) {
+            if beside.contains(&other) || self.leads_to(other, index) {
+                beside.extend(node.children.iter().copied().chain([other]));
+            }
+        }
+        let stores_of = |node: usize| self.nodes[node].stores.iter().map(|it| &it.spec().name);
+        let stores: BTreeSet<_> = beside.iter().flat_map(|it| stores_of(*it)).collect();
+        let mut descendants = (0..self.nodes.len()).filter(|it| self.leads_to(index, *it));
+        descendants.any(|it| beside.contains(&it) || stores_of(it).any(|it| stores.contains(it)))
+    }
+
+    fn leads_to(&self, ancestor: usize, index: usize) -> bool {
+        let children = &self.nodes[ancestor].children;
+        children.iter().any(|&it| it == index || it < index && self.leads_to(it, index))
     }
 
     fn clear_origin(&mut self, timestamp: i64) {

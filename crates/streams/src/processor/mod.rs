@@ -5,6 +5,7 @@
 //!
 //! Invariant: nothing here reads a clock or uses the network. Results are collected as `Output`.
 
+mod async_mapper;
 mod context;
 mod graph;
 mod notices;
@@ -23,6 +24,7 @@ pub use punctuation::{Punctuation, PunctuationType, Schedule};
 pub use sink::Produced;
 pub use source::{Consumed, Timestamps};
 
+pub(crate) use async_mapper::AsyncMapper;
 pub(crate) use graph::{Call, Graph, GraphNode, NodeFactory, Overflow, node_factory};
 pub(crate) use notices::{DropReason, Dropped};
 pub(crate) use sink::{Output, OutputKind, SinkTopic};

@@ -1,7 +1,9 @@
-//! Lists the topic ids, log start offsets and high watermarks of changelog partitions.
+//! Lists the topic ids, log start offsets and high watermarks of changelog partitions, and the ends
+//! of the leader epochs that their stores have reached.
 //!
 //! Invariant: every request is sent after the call began, so no result comes from a cache.
 
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use client::admin::{ListedOffset, OffsetSpec, Outcomes, api_timeout};
@@ -11,6 +13,7 @@ use tokio::time::sleep;
 
 use super::rules::Bounds;
 use crate::error::{Error, ErrorKind, Result};
+use crate::state::Position;
 
 /// The first retry backoff, which doubles with each failure.
 pub(super) const BACKOFF: Duration = Duration::from_millis(100);
@@ -32,25 +35,28 @@ impl Lister {
         Ok(Self(Admin::new(cluster)?.with_timeout(timeout)))
     }
 
-    /// The bounds in the order of `partitions`. Timeouts and retriable errors are retried, which
+    /// The bounds in the order of `positions`. Timeouts and retriable errors are retried, which
     /// includes a topic that the brokers do not know yet.
-    pub(super) async fn list(&self, partitions: &[TopicPartition]) -> Result<Vec<Bounds>> {
-        self.list_limited(partitions, &SourceTopics::default()).await
+    pub(super) async fn list(
+        &self,
+        positions: &[(TopicPartition, Position)],
+    ) -> Result<Vec<Bounds>> {
+        self.list_limited(positions, &SourceTopics::default()).await
     }
 
     /// As [`Self::list`], but a source topic ends at its committed offset.
     pub(super) async fn list_limited(
         &self,
-        partitions: &[TopicPartition],
+        positions: &[(TopicPartition, Position)],
         sources: &SourceTopics,
     ) -> Result<Vec<Bounds>> {
         let mut backoff = BACKOFF;
         loop {
-            let error = match self.attempt(partitions, sources).await {
+            let error = match self.attempt(positions, sources).await {
                 Ok(bounds) => return Ok(bounds),
                 Err(error) => error,
             };
-            let names: Vec<_> = partitions.iter().map(ToString::to_string).collect();
+            let names: Vec<_> = positions.iter().map(|it| it.0.to_string()).collect();
             let names = names.join(", ");
             if !is_transient(&error) {
                 let kind = error.code().map_or(ErrorKind::Client, |_| ErrorKind::Topic);
@@ -73,31 +79,44 @@ impl Lister {
 
     async fn attempt(
         &self,
-        partitions: &[TopicPartition],
+        positions: &[(TopicPartition, Position)],
         sources: &SourceTopics,
     ) -> client::Result<Vec<Bounds>> {
+        let partitions = &Vec::from_iter(positions.iter().map(|it| it.0.clone()));
         let mut names: Vec<_> = partitions.iter().map(|it| it.topic.as_str()).collect();
         names.dedup();
         let metadata = self.0.cluster().refresh(&names).await?;
-        let mut topic_ids = Vec::new();
-        for TopicPartition { topic: name, .. } in partitions {
+        let (mut topic_ids, mut past_epochs) = (Vec::new(), BTreeMap::new());
+        let mut rolled_back = BTreeSet::new();
+        for (partition @ TopicPartition { topic: name, partition: index }, position) in positions {
             let code = metadata.topic_error(name).unwrap_or(ErrorCode::UNKNOWN_TOPIC_OR_PARTITION);
             let topic = metadata.topic(name).ok_or_else(|| topic_error(name, code))?;
             topic_ids.push(u128::from_be_bytes(*topic.id.as_bytes()));
+            let current = topic.partition(*index).map(|it| it.leader_epoch);
+            let stored = position.offsets.get(index).and_then(|next| next.leader_epoch);
+            // The brokers were restored from a backup.
+            if stored.zip(current).is_some_and(|(stored, current)| (0..stored).contains(&current)) {
+                rolled_back.insert(partition);
+            }
+            let past = stored.filter(|epoch| Some(*epoch) < current);
+            past_epochs.extend(past.map(|epoch| (partition.clone(), epoch)));
         }
         let mut committed = None;
         if !sources.names.is_empty() {
             committed = Some(self.0.list_consumer_group_offsets(&sources.group_id).await?);
         }
         // The admin client lists offsets with `read_uncommitted`.
-        let (starts, ends) = tokio::join!(
+        let (starts, ends, epoch_ends) = tokio::join!(
             self.0.list_offsets(partitions, OffsetSpec::Earliest),
             self.0.list_offsets(partitions, OffsetSpec::Latest),
+            self.0.epoch_end_offsets(&past_epochs),
         );
         let bounds = partitions.iter().zip(topic_ids).map(|(partition, topic_id)| {
             let (start, end) =
                 (listed_offset(&starts, partition)?, listed_offset(&ends, partition)?);
-            let bounds = Bounds { topic_id, start, end };
+            let epoch_end = epoch_ends.get(partition).cloned().transpose()?.flatten();
+            let epoch_end = if rolled_back.contains(partition) { Some(0) } else { epoch_end };
+            let bounds = Bounds { topic_id, start, end, epoch_end };
             let limits = committed.as_ref().filter(|_| sources.names.contains(&partition.topic));
             let limit = limits.map(|offsets| offsets.get(partition).map(|next| next.offset));
             Ok(limit.map_or(bounds, |limit| bounds.limited_to(limit)))

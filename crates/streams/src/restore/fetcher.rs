@@ -15,6 +15,7 @@ use client::consumer::SeekTo;
 use client::{Cluster, Consumer, ConsumerRecord, Properties, TopicPartition};
 
 use super::rules::Remaining;
+use crate::state::NextOffset;
 
 /// Longer than any single call, because the consumer's future is polled only once.
 const POLL_TIMEOUT: Duration = Duration::from_secs(60);
@@ -32,7 +33,7 @@ pub(super) struct Fetcher {
 pub(super) struct Batch {
     /// Empty if the consumer has only passed transaction markers or aborted records.
     pub(super) records: Vec<ConsumerRecord>,
-    pub(super) next_offset: i64,
+    pub(super) next: NextOffset,
     pub(super) lag: u64,
 }
 
@@ -91,10 +92,10 @@ impl Fetcher {
     fn batches(&mut self, records: Vec<ConsumerRecord>) -> Batches {
         let mut batches = Batches::new();
         for (partition, position) in self.consumer.positions() {
-            let next_offset = position.offset;
-            if self.positions.insert(partition.clone(), next_offset) != Some(next_offset) {
+            let next = NextOffset::from(&position);
+            if self.positions.insert(partition.clone(), next.offset) != Some(next.offset) {
                 let lag = self.consumer.lag(&partition).unwrap_or(0);
-                batches.insert(partition, Batch { records: Vec::new(), next_offset, lag });
+                batches.insert(partition, Batch { records: Vec::new(), next, lag });
             }
         }
         let mut records = records.into_iter().peekable();

@@ -14,7 +14,7 @@ use super::rules::{Bounds, Mode, Remaining};
 use crate::blocking::Blocking;
 use crate::error::{Error, ErrorKind, Result};
 use crate::record::TaskId;
-use crate::state::Store;
+use crate::state::{Position, Store};
 
 #[derive(Debug)]
 pub(super) struct Job {
@@ -102,19 +102,17 @@ impl Job {
     /// Takes the batches of its changelogs, and writes them to its stores.
     pub(super) async fn apply(&mut self, batches: &mut Batches) -> Result<()> {
         for Changelog { store, partition, remaining } in &mut self.changelogs {
-            let Some(Batch { mut records, mut next_offset, mut lag }) = batches.remove(partition)
-            else {
+            let Some(Batch { mut records, mut next, mut lag }) = batches.remove(partition) else {
                 continue;
             };
             if self.sources.names.contains(&partition.topic) {
                 records.retain(|record| record.offset < remaining.end);
-                (next_offset, lag) = (next_offset.min(remaining.end), 0);
+                (next.offset, lag) = (next.offset.min(remaining.end), 0);
             }
             self.record_count += records.len();
             let index = partition.partition;
-            write(&self.blocking, store, move |store| store.restore(&records, index, next_offset))
-                .await?;
-            remaining.advance(self.mode, next_offset, lag);
+            write(&self.blocking, store, move |store| store.restore(&records, index, next)).await?;
+            remaining.advance(self.mode, next.offset, lag);
         }
         Ok(())
     }
@@ -142,6 +140,11 @@ impl Job {
 
     pub(super) fn partitions(&self) -> Vec<TopicPartition> {
         self.changelogs.iter().map(|changelog| changelog.partition.clone()).collect()
+    }
+
+    /// The changelog partitions with the positions of their stores.
+    pub(super) fn positions(&self) -> Vec<(TopicPartition, Position)> {
+        self.changelogs.iter().map(|it| (it.partition.clone(), it.store.position())).collect()
     }
 
     pub(super) const fn is_fetching(&self) -> bool {
@@ -185,7 +188,7 @@ impl Drop for Job {
     fn drop(&mut self) {
         protocol::mutant!(interrupted_restorations_count_as_complete {
             for it in self.fetched().filter(|it| !it.remaining.is_empty()) {
-                let _ = it.store.restore(&[], it.partition.partition, it.remaining.end);
+                let _ = it.store.restore(&[], it.partition.partition, it.remaining.end.into());
             }
         });
         if let Stage::Listing(listing) = &self.stage {

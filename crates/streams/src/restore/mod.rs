@@ -147,10 +147,10 @@ pub(crate) async fn validate(
     topic: &str,
     partitions: &[i32],
 ) -> Result<()> {
-    let partitions: Vec<_> =
-        partitions.iter().map(|partition| TopicPartition::new(topic, *partition)).collect();
-    let listed = Lister::new(cluster, properties)?.list(&partitions).await?;
-    for (partition, bounds) in partitions.iter().zip(listed) {
+    let with_position = |index: &i32| (TopicPartition::new(topic, *index), store.position());
+    let positions: Vec<_> = partitions.iter().map(with_position).collect();
+    let listed = Lister::new(cluster, properties)?.list(&positions).await?;
+    for ((partition, _), bounds) in positions.iter().zip(listed) {
         job::reconcile(blocking, store, partition, bounds).await?;
     }
     Ok(())

@@ -27,12 +27,15 @@ pub(super) struct Bounds {
     pub(super) start: i64,
     /// The high watermark.
     pub(super) end: i64,
+    /// The end of the store's leader epoch, if that has ended.
+    pub(super) epoch_end: Option<i64>,
 }
 
 /// The reason why the data of a store cannot be continued from its changelog.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Mismatch {
     TopicRecreated,
+    Truncated { offset: i64, epoch_end: i64 },
     BeyondEnd { offset: i64, end: i64 },
     BelowStart { offset: i64, start: i64 },
 }
@@ -63,11 +66,15 @@ impl Bounds {
     }
 
     pub(super) fn mismatch(self, position: &Position, partition: i32) -> Option<Mismatch> {
-        let Self { topic_id, start, end } = self;
+        let Self { topic_id, start, end, epoch_end } = self;
         if topic_id != 0 && position.topic_id != 0 && topic_id != position.topic_id {
             return Some(Mismatch::TopicRecreated);
         }
-        match *position.offsets.get(&partition)? {
+        let offset = position.offset(partition)?;
+        if let Some(epoch_end) = epoch_end.filter(|epoch_end| offset > *epoch_end) {
+            return Some(Mismatch::Truncated { offset, epoch_end });
+        }
+        match offset {
             offset if offset > end => Some(Mismatch::BeyondEnd { offset, end }),
             offset if offset < start => Some(Mismatch::BelowStart { offset, start }),
             _ => None,
@@ -76,7 +83,7 @@ impl Bounds {
 
     /// The position must have no mismatch.
     pub(super) fn remaining(self, position: &Position, partition: i32) -> Remaining {
-        let next = position.offsets.get(&partition).copied().unwrap_or(self.start);
+        let next = position.offset(partition).unwrap_or(self.start);
         Remaining { next, end: self.end }
     }
 }
@@ -102,6 +109,9 @@ impl fmt::Display for Mismatch {
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::TopicRecreated => write!(formatter, "the topic was deleted and created again"),
+            Self::Truncated { offset, epoch_end } => {
+                write!(formatter, "the log was truncated at {epoch_end}, below its offset {offset}")
+            }
             Self::BeyondEnd { offset, end } => {
                 write!(formatter, "its offset {offset} is beyond the end offset {end}")
             }
@@ -137,17 +147,17 @@ pub(super) fn former_changelog<'a>(
 mod tests {
     use super::*;
 
-    const BOUNDS: Bounds = Bounds { topic_id: 7, start: 10, end: 20 };
+    const BOUNDS: Bounds = Bounds { topic_id: 7, start: 10, end: 20, epoch_end: None };
 
     fn at(offset: i64, topic_id: u128) -> Position {
-        Position { offsets: [(3, offset)].into(), topic_id, ..Position::default() }
+        Position { offsets: [(3, offset.into())].into(), topic_id, ..Position::default() }
     }
 
     #[test]
     fn a_position_within_the_log_is_continued() {
         for position in [at(10, 7), at(15, 0), at(20, 7)] {
             assert_eq!(BOUNDS.mismatch(&position, 3), None);
-            assert_eq!(BOUNDS.remaining(&position, 3).next, position.offsets[&3]);
+            assert_eq!(BOUNDS.remaining(&position, 3).next, position.offsets[&3].offset);
         }
         assert_eq!(Bounds { topic_id: 0, ..BOUNDS }.mismatch(&at(15, 7), 3), None);
     }
@@ -164,6 +174,9 @@ mod tests {
         check(at(21, 7), Mismatch::BeyondEnd { offset: 21, end: 20 });
         check(at(9, 7), Mismatch::BelowStart { offset: 9, start: 10 });
         check(at(15, 8), Mismatch::TopicRecreated);
+        let regrown = Bounds { epoch_end: Some(14), ..BOUNDS };
+        let expected = Mismatch::Truncated { offset: 15, epoch_end: 14 };
+        assert_eq!([14, 15].map(|it| regrown.mismatch(&at(it, 7), 3)), [None, Some(expected)]);
     }
 
     #[test]

@@ -216,11 +216,11 @@ fn list(
     (id, job): (u64, &Job),
     backoff: Option<Duration>,
 ) -> Stage {
-    let (lister, partitions, sources) = (lister.clone(), job.partitions(), job.sources.clone());
+    let (lister, positions, sources) = (lister.clone(), job.positions(), job.sources.clone());
     Stage::Listing(listings.spawn(async move {
         if let Some(backoff) = backoff {
             sleep(backoff).await;
         }
-        (id, lister.list_limited(&partitions, &sources).await)
+        (id, lister.list_limited(&positions, &sources).await)
     }))
 }

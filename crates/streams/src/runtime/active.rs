@@ -150,9 +150,11 @@ impl Active {
         let mut task = shared.executor.run(create).await?;
         task.attach_metrics(&connections.meters.task_parents(id));
         let watchdog = Watchdog::new(&task, shared.settings.poll_interval_max);
-        if !shared.settings.is_exactly_once && matches!(shared.executor.blocking, Blocking::Threads)
-        {
-            watchdog.connect(&mut task, connections.writes.downgrade());
+        if matches!(shared.executor.blocking, Blocking::Threads) {
+            task.set_runtime(tokio::runtime::Handle::current());
+            if !shared.settings.is_exactly_once {
+                watchdog.connect(&mut task, connections.writes.downgrade());
+            }
         }
         let starts = inputs.iter().map(|partition| {
             let offset = committed.get(partition).cloned();
@@ -300,7 +302,8 @@ impl Active {
     }
 
     async fn on_committed(&mut self, committed: InFlight) -> Result<(), End> {
-        let offsets = committed.changelog_offsets.take(self.task().id().partition);
+        let metadata = self.shared.cluster.metadata();
+        let offsets = committed.changelog_offsets.take(self.task().id().partition, &metadata);
         self.execute(move |task| task.on_committed(committed.checkpoint_id, &offsets)).await
     }
 

@@ -5,8 +5,9 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
+use client::ErrorKind::{IllegalState, NoOffset};
 use client::consumer::SeekTo;
-use client::{Consumer, ErrorCode, OffsetAndMetadata, Producer, TopicPartition};
+use client::{Consumer, ErrorCode, Producer, TopicPartition};
 use tokio::time::sleep;
 
 use super::fault::{RETRY_BACKOFF, is_invalid_record, retry};
@@ -66,8 +67,10 @@ impl GlobalTask {
         let mut consumer = Consumer::new(cluster, &properties)?;
         consumer.assign(inputs.keys().cloned())?;
         for (partition, next) in &inputs {
-            let start = |next: &OffsetAndMetadata| SeekTo::Offset(next.offset);
-            consumer.seek(partition, next.as_ref().map_or(SeekTo::Beginning, start))?;
+            match next {
+                Some(next) => consumer.seek_validated(partition, next, None)?,
+                None => consumer.seek(partition, SeekTo::Beginning)?,
+            }
         }
         let (assignment, partition_count) = (consumer.assignment(), inputs.len());
         let ends = loop {
@@ -135,7 +138,7 @@ impl GlobalTask {
             }
             Err(error)
                 if error.code() == Some(ErrorCode::OFFSET_OUT_OF_RANGE)
-                    || error.kind() == client::ErrorKind::NoOffset =>
+                    || matches!(error.kind(), NoOffset | IllegalState) =>
             {
                 let message = format!(
                     "update global store {}: its topic no longer has the next offset; restart the \

@@ -132,7 +132,7 @@ impl LocalState {
         let sums = tasks.iter().filter_map(|(task, local)| {
             let logged =
                 local.stores.iter().filter(|it| it.spec().changelog != Changelog::Disabled);
-            let sums = logged.map(|store| store.position().offsets.values().sum::<i64>());
+            let sums = logged.map(|it| it.position().offsets.values().map(|it| it.offset).sum());
             let sum = sums.reduce(i64::saturating_add)?;
             match local.role {
                 Role::Running => Some((*task, OffsetSum::Running)),

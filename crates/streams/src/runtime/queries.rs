@@ -153,7 +153,7 @@ impl Instance {
         let assigned = self.shared.local_state.assigned(|_, _| true).into_iter();
         let logged = assigned.filter_map(|(task, role, store)| {
             let topic = store.spec().changelog_topic(application_id)?;
-            let stored = store.position().offsets.get(&task.partition).copied().unwrap_or(0);
+            let stored = store.position().offset(task.partition).unwrap_or(0);
             let local = (store.spec().name.to_string(), (role != Role::Running).then_some(stored));
             Some((TopicPartition::new(topic, task.partition), local))
         });

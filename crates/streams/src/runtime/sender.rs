@@ -8,7 +8,7 @@ use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use client::producer::RecordMetadata;
-use client::{ErrorCode, Producer, TopicPartition};
+use client::{ErrorCode, OffsetAndMetadata, Producer, TopicPartition};
 use tokio::sync::mpsc;
 use tokio::time::{Instant, sleep};
 
@@ -19,6 +19,7 @@ use crate::error::{Error, ErrorKind};
 use crate::handler::{ERROR_HEADER_PREFIX, Failure, Stage};
 use crate::processor::{Output, OutputKind};
 use crate::sync::lock;
+use crate::task::Offsets;
 
 /// The time within which a topic that a broker creates automatically appears in the metadata.
 const TOPIC_TIMEOUT: Duration = Duration::from_secs(5);
@@ -247,9 +248,16 @@ impl Rejection {
 }
 
 impl ChangelogOffsets {
-    pub(super) fn take(&self, partition: i32) -> BTreeMap<TopicPartition, i64> {
-        let offsets = mem::take(&mut *lock(&self.0)).into_iter();
-        offsets.map(|(topic, offset)| (TopicPartition::new(&*topic, partition), offset)).collect()
+    /// Produce responses have no leader epoch. That of the metadata may be too low, in which case
+    /// the next start restores the store from scratch.
+    pub(super) fn take(&self, partition: i32, metadata: &client::Metadata) -> Offsets {
+        let offsets = mem::take(&mut *lock(&self.0)).into_iter().map(|(topic, offset)| {
+            let known = metadata.topic(&topic).and_then(|topic| topic.partition(partition));
+            let leader_epoch = known.map(|it| it.leader_epoch).filter(|epoch| *epoch >= 0);
+            let next = OffsetAndMetadata { leader_epoch, ..OffsetAndMetadata::new(offset) };
+            (TopicPartition::new(&*topic, partition), next)
+        });
+        offsets.collect()
     }
 
     /// An unknown offset leaves the position behind, which only lengthens the next restoration.

@@ -3,18 +3,15 @@
 //! Invariant: the time in which a job waits for the writer does not count, because that depends on
 //! the brokers.
 
-use std::pin::pin;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::task::{Context, Poll, Wake, Waker};
-use std::thread::{self, Thread};
 use std::time::Duration;
 
 use tokio::sync::mpsc;
-use tokio::task::coop::unconstrained;
 use tokio::time::sleep;
 
 use super::writer::Write;
+use crate::blocking::block_on;
 use crate::error::Error;
 use crate::record::TaskId;
 use crate::task::Task;
@@ -50,7 +47,7 @@ impl Watchdog {
         task.set_overflow(Box::new(move |output| {
             let write = Write::results(output, Arc::default());
             waits.is_waiting.store(true, Ordering::Relaxed);
-            let sent = writes.upgrade().and_then(|writes| send_blocking(&writes, write));
+            let sent = writes.upgrade().and_then(|writes| block_on(writes.send(write)).ok());
             waits.has_waited.store(true, Ordering::Relaxed);
             waits.is_waiting.store(false, Ordering::Relaxed);
             sent.ok_or_else(|| Error::processing(WriterEnded))
@@ -76,25 +73,5 @@ impl Watchdog {
                 }
             }
         }
-    }
-}
-
-/// Parks the thread. `blocking_send` would panic if a processor calls `forward` within `block_on`.
-fn send_blocking(writes: &mpsc::Sender<Write>, write: Write) -> Option<()> {
-    let waker = Waker::from(Arc::new(Unpark(thread::current())));
-    let mut sending = pin!(unconstrained(writes.send(write)));
-    loop {
-        match sending.as_mut().poll(&mut Context::from_waker(&waker)) {
-            Poll::Ready(sent) => return sent.ok(),
-            Poll::Pending => thread::park(),
-        }
-    }
-}
-
-struct Unpark(Thread);
-
-impl Wake for Unpark {
-    fn wake(self: Arc<Self>) {
-        self.0.unpark();
     }
 }

@@ -4,6 +4,7 @@ use serde::Serialize;
 use serde::de::DeserializeOwned;
 
 use super::Serde;
+use super::finite::FiniteCheck;
 use crate::error::BoxError;
 use crate::record::Data;
 
@@ -12,7 +13,7 @@ use crate::record::Data;
 /// Keys are compared by their bytes. A JSON key that Java serializes with another field order or
 /// number format is a different key, so prefer a `String` or a number as the key.
 ///
-/// JSON has no NaN or infinity: they are written as `null`, which only an `Option` reads back.
+/// JSON has no NaN or infinity: a value that contains one cannot be serialized.
 ///
 /// ```
 /// #[derive(Clone, serde::Serialize, serde::Deserialize)]
@@ -30,6 +31,7 @@ impl Json for serde_json::Value {}
 #[diagnostic::do_not_recommend]
 impl<T: Json> Serde for T {
     fn serialize(&self, out: &mut Vec<u8>) -> Result<(), BoxError> {
+        Serialize::serialize(self, FiniteCheck)?;
         Ok(serde_json::to_writer(out, self)?)
     }
 

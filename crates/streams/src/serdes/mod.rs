@@ -2,6 +2,8 @@
 //!
 //! Invariant: a type that Java's `Serdes` class covers has the same bytes here.
 
+mod collections;
+mod finite;
 mod json;
 mod primitives;
 
@@ -17,9 +19,13 @@ pub use primitives::Bytes;
 /// |---|---|---|
 /// | `String` | UTF-8 | `Serdes.String()` |
 /// | `i16`, `i32`, `i64` | big-endian | `Serdes.Short()`, `Integer()`, `Long()` |
+/// | `u8`, `u16`, `u32`, `u64` | big-endian | that of the signed type, if any |
 /// | `f32`, `f64` | big-endian | `Serdes.Float()`, `Double()` |
 /// | `bool` | one byte | `Serdes.Boolean()` |
+/// | `uuid::Uuid` | its text | `Serdes.UUID()` |
 /// | `Vec<u8>` | unchanged | `Serdes.ByteArray()` |
+/// | any other `Vec<T>` | a count and the elements | `Serdes.ListSerde()` |
+/// | tuples of two to six | each element after its size, an `i32` that is -1 for null | none |
 /// | [`Bytes`] | unchanged, null included | `Serdes.Bytes()` |
 /// | `()` | null | `Serdes.Void()` |
 /// | `Option<T>` | null, or those of `T` | any |
@@ -52,12 +58,16 @@ pub use primitives::Bytes;
     label = "no serde",
     note = "for JSON, derive `Clone`, `Serialize` and `Deserialize`, and `impl Json for It {{}}`",
     note = "for another format, implement `klamm_streams::Serde`",
-    note = "integers have Java's types: use `i16`, `i32` or `i64`"
+    note = "the size of `usize` varies: use `u64` or `i64`"
 )]
 pub trait Serde: Data {
     /// Whether every serialized value can be deserialized, so that a store need not check that.
     #[doc(hidden)]
     const IS_ALWAYS_READABLE: bool = false;
+
+    /// The size of every value, for the types whose size Java's lists omit.
+    #[doc(hidden)]
+    const SIZE_IN_LIST: Option<usize> = None;
 
     /// Appends the bytes of the value. Not called if [`Self::is_null`].
     ///
@@ -79,6 +89,18 @@ pub trait Serde: Data {
     /// Whether this value is written as null.
     fn is_null(&self) -> bool {
         false
+    }
+
+    /// Appends the bytes of a `Vec` of this type.
+    #[doc(hidden)]
+    fn serialize_list(list: &[Self], out: &mut Vec<u8>) -> Result<(), BoxError> {
+        collections::put_list(list, out)
+    }
+
+    /// Decodes a `Vec` of this type.
+    #[doc(hidden)]
+    fn deserialize_list(bytes: &[u8]) -> Result<Vec<Self>, BoxError> {
+        collections::take_list(bytes)
     }
 
     /// The length of the prefix of `key` that determines its partition, if not the whole key does.

@@ -1,6 +1,9 @@
-//! The serdes of strings, numbers, raw bytes and null.
+//! The serdes of strings, numbers, UUIDs, raw bytes and null.
 
 use std::ops::Deref;
+
+use uuid::Uuid;
+use uuid::fmt::Hyphenated;
 
 use super::Serde;
 use crate::error::BoxError;
@@ -56,16 +59,40 @@ impl Serde for Bytes {
     }
 }
 
-impl Serde for Vec<u8> {
+/// A `Vec<u8>` is not a list: its bytes are unchanged.
+impl Serde for u8 {
     const IS_ALWAYS_READABLE: bool = true;
 
     fn serialize(&self, out: &mut Vec<u8>) -> Result<(), BoxError> {
-        out.extend_from_slice(self);
+        out.push(*self);
         Ok(())
     }
 
     fn deserialize(bytes: &[u8]) -> Result<Self, BoxError> {
+        exactly(bytes).map(Self::from_be_bytes)
+    }
+
+    fn serialize_list(list: &[Self], out: &mut Vec<u8>) -> Result<(), BoxError> {
+        out.extend_from_slice(list);
+        Ok(())
+    }
+
+    fn deserialize_list(bytes: &[u8]) -> Result<Vec<Self>, BoxError> {
         Ok(bytes.to_vec())
+    }
+}
+
+impl Serde for Uuid {
+    const IS_ALWAYS_READABLE: bool = true;
+    const SIZE_IN_LIST: Option<usize> = Some(Hyphenated::LENGTH);
+
+    fn serialize(&self, out: &mut Vec<u8>) -> Result<(), BoxError> {
+        out.extend(self.hyphenated().encode_lower(&mut Self::encode_buffer()).as_bytes());
+        Ok(())
+    }
+
+    fn deserialize(bytes: &[u8]) -> Result<Self, BoxError> {
+        Ok(Self::try_parse_ascii(bytes)?)
     }
 }
 
@@ -90,6 +117,7 @@ macro_rules! big_endian_serde {
     ($($number:ty),*) => {$(
         impl Serde for $number {
             const IS_ALWAYS_READABLE: bool = true;
+            const SIZE_IN_LIST: Option<usize> = Some(size_of::<Self>());
 
             fn serialize(&self, out: &mut Vec<u8>) -> Result<(), BoxError> {
                 out.extend_from_slice(&self.to_be_bytes());
@@ -103,7 +131,7 @@ macro_rules! big_endian_serde {
     )*};
 }
 
-big_endian_serde!(i16, i32, i64, f32, f64);
+big_endian_serde!(i16, i32, i64, u16, u32, u64, f32, f64);
 
 impl Serde for bool {
     fn serialize(&self, out: &mut Vec<u8>) -> Result<(), BoxError> {
@@ -140,6 +168,7 @@ impl Serde for () {
 
 impl<T: Serde> Serde for Option<T> {
     const IS_ALWAYS_READABLE: bool = T::IS_ALWAYS_READABLE;
+    const SIZE_IN_LIST: Option<usize> = T::SIZE_IN_LIST;
 
     fn serialize(&self, out: &mut Vec<u8>) -> Result<(), BoxError> {
         self.as_ref().map_or(Ok(()), |value| value.serialize(out))
@@ -167,13 +196,13 @@ fn exactly<const SIZE: usize>(bytes: &[u8]) -> Result<[u8; SIZE], BoxError> {
 }
 
 #[cfg(test)]
-mod tests {
+pub(super) mod tests {
     use std::fmt::Debug;
 
     use super::super::{decode, encode};
     use super::*;
 
-    fn check<T: Serde + PartialEq + Debug>(value: T, bytes: Option<&[u8]>) {
+    pub(in crate::serdes) fn check<T: Serde + PartialEq + Debug>(value: T, bytes: Option<&[u8]>) {
         assert_eq!(encode(&value).unwrap().as_deref(), bytes);
         assert_eq!(decode::<T>(bytes, "value").unwrap(), value);
     }
@@ -187,6 +216,8 @@ mod tests {
         check(1.5_f32, Some(&[0x3f, 0xc0, 0, 0]));
         check(-2.0_f64, Some(&[0xc0, 0, 0, 0, 0, 0, 0, 0]));
         check(true, Some(&[1]));
+        check(u32::MAX - 1, Some(&[0xff, 0xff, 0xff, 0xfe]));
+        check(Uuid::from_u128(0xab), Some(b"00000000-0000-0000-0000-0000000000ab"));
     }
 
     #[test]

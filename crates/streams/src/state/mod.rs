@@ -32,7 +32,7 @@ pub(crate) use buffer::{BufferStore, Buffered};
 pub(crate) use builder::{Changelog, Persistence, StoreAccess, StoreSpec};
 pub(crate) use format::PlainFormat;
 pub(crate) use join_buffer::JoinBuffer;
-pub(crate) use position::Position;
+pub(crate) use position::{NextOffset, Position};
 pub(crate) use scan::Scan;
 pub(crate) use segments::TimeIndex;
 pub(crate) use store::{BufferedBytes, Store};

@@ -1,21 +1,26 @@
 //! The position of a store in its changelog, which is committed atomically with the data.
 //!
 //! ```text
-//! version: u8 = 1 | key layout: i64 | observed time: i64 | topic id: 16 bytes
-//!                 | (partition: i32, offset: i64)*
+//! version: u8 = 2 | key layout: i64 | observed time: i64 | topic id: 16 bytes
+//!                 | (partition: i32, offset: i64, leader epoch: i32)*
 //! ```
+//!
+//! Version 1 has no leader epochs. It is written for a store without a changelog, which an earlier
+//! release could not restore.
 
 use std::collections::BTreeMap;
 
 use bytes::{Buf, BufMut};
+use client::OffsetAndMetadata;
 
-const VERSION: u8 = 0x01;
+const VERSION: u8 = 0x02;
+const VERSION_WITHOUT_EPOCHS: u8 = 0x01;
 
 /// The changelog records that the committed data of a store reflects.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct Position {
-    /// The next offset to restore, by partition. Only a global store has more than one.
-    pub(crate) offsets: BTreeMap<i32, i64>,
+    /// By partition. Only a global store has more than one.
+    pub(crate) offsets: BTreeMap<i32, NextOffset>,
     /// The id of the changelog topic, which reveals a topic that was deleted and created again.
     /// Zero if it is not known.
     pub(crate) topic_id: u128,
@@ -25,36 +30,74 @@ pub(crate) struct Position {
     pub(crate) key_layout: i64,
 }
 
+/// The next offset to restore from a partition.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) struct NextOffset {
+    pub(crate) offset: i64,
+    /// An epoch in which the log had all records before the offset. It reveals a log that was
+    /// truncated and has grown again.
+    pub(crate) leader_epoch: Option<i32>,
+}
+
 impl Default for Position {
     fn default() -> Self {
         Self { offsets: BTreeMap::new(), topic_id: 0, observed_time: -1, key_layout: 0 }
     }
 }
 
+impl From<i64> for NextOffset {
+    fn from(offset: i64) -> Self {
+        Self { offset, leader_epoch: None }
+    }
+}
+
+impl From<&OffsetAndMetadata> for NextOffset {
+    fn from(next: &OffsetAndMetadata) -> Self {
+        Self { offset: next.offset, leader_epoch: next.leader_epoch }
+    }
+}
+
+impl From<NextOffset> for OffsetAndMetadata {
+    fn from(NextOffset { offset, leader_epoch }: NextOffset) -> Self {
+        Self { leader_epoch, ..Self::new(offset) }
+    }
+}
+
 impl Position {
+    pub(crate) fn offset(&self, partition: i32) -> Option<i64> {
+        self.offsets.get(&partition).map(|next| next.offset)
+    }
+
     /// None if the bytes are malformed or of an unknown version.
     pub(super) fn decode(mut bytes: &[u8]) -> Option<Self> {
-        if bytes.try_get_u8().ok()? != VERSION {
-            return None;
-        }
+        let has_epochs = match bytes.try_get_u8().ok()? {
+            VERSION => true,
+            VERSION_WITHOUT_EPOCHS => false,
+            _ => return None,
+        };
         let key_layout = bytes.try_get_i64().ok()?;
         let observed_time = bytes.try_get_i64().ok()?;
         let topic_id = bytes.try_get_u128().ok()?;
         let mut offsets = BTreeMap::new();
         while bytes.has_remaining() {
-            offsets.insert(bytes.try_get_i32().ok()?, bytes.try_get_i64().ok()?);
+            let (partition, offset) = (bytes.try_get_i32().ok()?, bytes.try_get_i64().ok()?);
+            let epoch = if has_epochs { bytes.try_get_i32().ok()? } else { -1 };
+            let leader_epoch = Some(epoch).filter(|epoch| *epoch >= 0);
+            offsets.insert(partition, NextOffset { offset, leader_epoch });
         }
         Some(Self { offsets, topic_id, observed_time, key_layout })
     }
 
     pub(super) fn encode(&self) -> Vec<u8> {
-        let mut bytes = vec![VERSION];
+        let version = if self.offsets.is_empty() { VERSION_WITHOUT_EPOCHS } else { VERSION };
+        let mut bytes = vec![version];
         bytes.put_i64(self.key_layout);
         bytes.put_i64(self.observed_time);
         bytes.put_u128(self.topic_id);
-        for (partition, offset) in &self.offsets {
+        for (partition, next) in &self.offsets {
             bytes.put_i32(*partition);
-            bytes.put_i64(*offset);
+            bytes.put_i64(next.offset);
+            bytes.put_i32(next.leader_epoch.unwrap_or(-1));
         }
         bytes
     }
@@ -64,14 +107,24 @@ impl Position {
 mod tests {
     use super::*;
 
+    fn position(leader_epoch: Option<i32>) -> Position {
+        let offsets = [(3, NextOffset { offset: 70, leader_epoch })].into();
+        Position { offsets, topic_id: 9, observed_time: 5, key_layout: 4 }
+    }
+
     #[test]
     fn a_position_round_trips_and_another_version_is_refused() {
-        let position =
-            Position { offsets: [(3, 70)].into(), topic_id: 9, observed_time: 5, key_layout: 4 };
-        let mut bytes = position.encode();
-        assert_eq!(Position::decode(&bytes), Some(position));
+        let mut bytes = position(Some(6)).encode();
+        assert_eq!(Position::decode(&bytes), Some(position(Some(6))));
         assert_eq!(Position::decode(&bytes[..bytes.len() - 1]), None);
-        bytes[0] = 2;
+        bytes[0] = 3;
         assert_eq!(Position::decode(&bytes), None);
+    }
+
+    #[test]
+    fn a_position_of_version_1_has_no_leader_epoch() {
+        let head = [&[1][..], &4_i64.to_be_bytes(), &5_i64.to_be_bytes(), &9_u128.to_be_bytes()];
+        let bytes = [&head.concat()[..], &3_i32.to_be_bytes(), &70_i64.to_be_bytes()].concat();
+        assert_eq!(Position::decode(&bytes), Some(position(None)));
     }
 }

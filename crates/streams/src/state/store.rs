@@ -21,7 +21,7 @@ use client::{ConsumerRecord, Header};
 
 use super::builder::{Changelog, StoreSpec};
 use super::format::ChangelogRecord;
-use super::position::Position;
+use super::position::{NextOffset, Position};
 use crate::engine::{
     Backpressure, Direction, Engine, Entry, HeapSize, Key, KeyMap, KeyRange, Writes, iterate,
 };
@@ -219,7 +219,11 @@ impl Store {
     }
 
     /// Commits the writes up to a checkpoint, which reach these offsets of the changelog.
-    pub(crate) fn commit(&self, checkpoint_id: u64, offsets: &BTreeMap<i32, i64>) -> Result<()> {
+    pub(crate) fn commit(
+        &self,
+        checkpoint_id: u64,
+        offsets: &BTreeMap<i32, NextOffset>,
+    ) -> Result<()> {
         let _timer = self.meter().time(|it| &it.commit);
         (self.0.await_space)();
         let layers = &mut *self.lock();
@@ -235,7 +239,7 @@ impl Store {
         &self,
         records: &[ConsumerRecord],
         partition: i32,
-        next_offset: i64,
+        next_offset: NextOffset,
     ) -> Result<()> {
         let _timer = self.meter().time_restore(records.len());
         (self.0.await_space)();
@@ -378,7 +382,7 @@ impl Store {
         &self,
         layers: &mut Layers,
         mut writes: Writes,
-        offsets: &BTreeMap<i32, i64>,
+        offsets: &BTreeMap<i32, NextOffset>,
     ) -> Result<()> {
         let mut position = layers.position.clone();
         position.offsets.extend(offsets);
@@ -520,7 +524,8 @@ mod tests {
             WindowStore::<i64, i64>::builder("counts", retention, size)
         };
         let reopen = |spec: &StoreSpec| {
-            let written = Position { offsets: [(0, 7)].into(), ..empty_position(&builder(1).spec) };
+            let written =
+                Position { offsets: [(0, 7.into())].into(), ..empty_position(&builder(1).spec) };
             let mut engine = MemoryEngine::default();
             engine.commit(Writes::new(), &written.encode()).unwrap();
             load_position(spec, &mut engine).map(|position| position.offsets.len())

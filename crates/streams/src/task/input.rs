@@ -94,6 +94,7 @@ impl Input {
 
     /// Processes the record whose timestamp [`Self::head_timestamp`] has returned.
     pub(super) fn process_head(&mut self, graph: &mut Graph) -> Result<()> {
+        graph.complete_calls(Some(self.node))?;
         let head = self.head_timestamp.take().zip(self.records.pop_front());
         let (timestamp, record) = head.expect("the head was deserialized");
         self.partition_time = self.partition_time.max(timestamp);

@@ -14,6 +14,8 @@
 //! - After an error, every call fails. The owner drops the task, which discards the uncommitted
 //!   writes; a new task continues from the committed offsets once its stores are restored.
 
+#[cfg(test)]
+mod async_tests;
 mod commit_metadata;
 mod input;
 #[cfg(test)]
@@ -195,6 +197,11 @@ impl Task {
         self.graph.overflow = Some(overflow);
     }
 
+    /// Runs asynchronous calls on a runtime whose threads do not call this task.
+    pub(crate) fn set_runtime(&mut self, runtime: tokio::runtime::Handle) {
+        self.graph.runtime = Some(runtime);
+    }
+
     /// Buffers the records of an input partition, and updates its position and lag.
     pub(crate) fn add(&mut self, partition: &TopicPartition, fetched: Fetched) {
         let input = self.inputs.iter_mut().find(|input| input.partition == *partition);
@@ -218,10 +225,10 @@ impl Task {
         self.is_dirty |= self.graph.punctuate(PunctuationType::WallClockTime)?;
         for _ in 0..limit {
             let Some(next) = self.earliest_input()? else {
-                return Ok(Progress::Drained);
+                return self.graph.complete_calls(None).map(|()| Progress::Drained);
             };
             if let Some(waiting) = self.waiting(now_ms) {
-                return Ok(waiting);
+                return self.graph.complete_calls(None).map(|()| waiting);
             }
             self.is_dirty = true;
             self.processed_count += 1;
@@ -255,8 +262,8 @@ impl Task {
     /// Takes the records to produce, changelog records last. Those of one partition are in order.
     pub(crate) fn take_output(&mut self) -> Vec<Output> {
         let mut output = self.graph.take_output();
-        // A change of one store must not be logged while its result is only in another's memory.
-        if self.stores.iter().any(|(store, _)| store.needs_flush()) {
+        // A change of a store must not be logged while its result is only in a later node's memory.
+        if !self.graph.awaiting.is_empty() || self.stores.iter().any(|it| it.0.needs_flush()) {
             return output;
         }
         for (store, topic) in &self.stores {
@@ -299,25 +306,25 @@ impl Task {
     pub(crate) fn on_committed(
         &mut self,
         checkpoint_id: u64,
-        changelog_offsets: &BTreeMap<TopicPartition, i64>,
+        changelog_offsets: &Offsets,
     ) -> Result<()> {
         self.graph.check()?;
         let mut input_offsets = BTreeMap::new();
         while let Some((_, offsets)) = self.uncommitted.pop_front_if(|(id, _)| *id <= checkpoint_id)
         {
-            input_offsets.extend(offsets.into_iter().map(|(input, next)| (input, next.offset)));
+            input_offsets.extend(offsets);
         }
         for (store, topic) in &self.stores {
             let offsets = match (&store.spec().changelog, topic) {
                 (Changelog::Source(topic), _) => input_offsets
                     .iter()
                     .filter(|(input, _)| input.topic == *topic)
-                    .map(|(input, offset)| (input.partition, *offset))
+                    .map(|(input, next)| (input.partition, next.into()))
                     .collect(),
                 (_, Some(topic)) => {
                     let changelog = TopicPartition::new(&**topic, self.id.partition);
                     let offset = changelog_offsets.get(&changelog);
-                    offset.map(|offset| (changelog.partition, *offset)).into_iter().collect()
+                    offset.map(|offset| (changelog.partition, offset.into())).into_iter().collect()
                 }
                 (_, None) => BTreeMap::new(),
             };

@@ -163,11 +163,11 @@ fn reads_see_all_checkpoints_but_only_committed_ones_outlive_the_task() {
         task.checkpoint().unwrap().id
     });
     assert_eq!((values(), times.get(&-1).unwrap()), (vec![1, 2, 3, 3], Some(3)));
-    task.on_committed(ids[1], &[(partition("app-times-changelog"), 4)].into()).unwrap();
+    task.on_committed(ids[1], &[(partition("app-times-changelog"), 4.into())].into()).unwrap();
     assert_eq!(values(), [1, 2, 3, 3]);
     drop(task);
     assert_eq!(values(), [1, 2, 2]);
-    assert_eq!(store.position().offsets, [(0, 4)].into());
+    assert_eq!(store.position().offsets, [(0, 4.into())].into());
 }
 
 #[test]

@@ -160,16 +160,12 @@ impl Runner {
     }
 
     /// Appends all of the output or none, and returns the end offsets of its partitions.
-    fn write(
-        &mut self,
-        outputs: Vec<Output>,
-        environment: &mut Environment,
-    ) -> Result<BTreeMap<TopicPartition, i64>> {
+    fn write(&mut self, outputs: Vec<Output>, environment: &mut Environment) -> Result<Offsets> {
         let records = outputs.into_iter().map(|output| place(output, environment));
         let mut end_offsets = BTreeMap::new();
         for record in records.collect::<Result<Vec<_>>>()?.into_iter().flatten() {
             let record = environment.log.append_output(record, environment.now_ms);
-            end_offsets.insert(record.topic_partition(), record.offset + 1);
+            end_offsets.insert(record.topic_partition(), record.next_offset());
             self.written.push(record);
         }
         Ok(end_offsets)
@@ -196,8 +192,9 @@ impl Runner {
             let committed = self.inputs.get(&changelog).and_then(Option::as_ref);
             records = &records[..committed.map_or(0, |next| next.offset as usize)];
         }
-        let start = store.position().offsets.get(&changelog.partition).copied().unwrap_or(0);
-        store.restore(&records[start as usize..], changelog.partition, records.len() as i64)
+        let start = store.position().offset(changelog.partition).unwrap_or(0);
+        let end = records.len() as i64;
+        store.restore(&records[start as usize..], changelog.partition, end.into())
     }
 }
 

@@ -6,6 +6,7 @@ mod crashes;
 mod describe;
 mod driver;
 mod dsl;
+mod fallible;
 mod foreign_keys;
 mod guide;
 mod handlers;

@@ -4,7 +4,7 @@
 use std::collections::{BTreeMap, HashMap};
 
 use klamm_streams::testing::TestDriver;
-use klamm_streams::{Config, ErrorKind, Json, Response, Streams, Table};
+use klamm_streams::{Config, ErrorKind, Json, Response, Stream, Streams, Table};
 use proptest::prelude::*;
 use serde::{Deserialize, Serialize};
 
@@ -24,6 +24,10 @@ impl Json for Order {}
 enum Operator {
     Filter,
     Map,
+    /// Through a stream, an asynchronous call and a new table.
+    AsyncMap,
+    /// Through a repartition topic with a tuple as the key, and back.
+    Regroup,
     Join,
     ForeignKeyJoin,
     LeftForeignKeyJoin,
@@ -44,6 +48,16 @@ fn taxed(order: &Order, rate: Option<&f64>) -> Order {
     Order { price: order.price * rate.unwrap_or(&1.07), ..order.clone() }
 }
 
+/// The table of a stream in which an empty list is a deletion.
+fn latest(lists: &Stream<i64, Vec<Order>>, name: &str) -> Table<i64, Order> {
+    let lists =
+        lists.group_by_key().reduce(|_, list| list.clone(), format!("{name}-lists").as_str());
+    lists
+        .filter(|_, list| !list.is_empty())
+        .materialize_next(name)
+        .map_values(|list| list[0].clone())
+}
+
 impl Operator {
     fn add(
         self,
@@ -55,6 +69,16 @@ impl Operator {
         match self {
             Self::Filter => orders.filter(|_, it| is_kept(it)),
             Self::Map => stored.map_values(|it| taxed(it, None)),
+            Self::AsyncMap => {
+                let call = async |it: Option<Order>| Ok(it.map(|order| taxed(&order, None)));
+                let orders = orders.to_stream().map_values_async(4, call);
+                latest(&orders.map_values(|it| Vec::from_iter(it.clone())), name)
+            }
+            Self::Regroup => {
+                let orders = orders.to_stream();
+                let lists = orders.map(|key, it| ((*key, 0.1), Vec::from_iter(it.clone())));
+                latest(&lists.repartition().select_key(|(key, _), _| *key), name)
+            }
             Self::Join => stored.left_join(rates, taxed),
             Self::ForeignKeyJoin => {
                 stored.join_foreign_key(rates, customer, |it, by| taxed(it, Some(by)))
@@ -67,7 +91,8 @@ impl Operator {
         let rate = rates.get(&order.customer);
         match self {
             Self::Filter => Some(order).filter(is_kept),
-            Self::Map => Some(taxed(&order, None)),
+            Self::Map | Self::AsyncMap => Some(taxed(&order, None)),
+            Self::Regroup => Some(order),
             Self::Join => Some(taxed(&order, rates.get(&key))),
             Self::ForeignKeyJoin => rate.map(|rate| taxed(&order, Some(rate))),
             Self::LeftForeignKeyJoin => Some(taxed(&order, rate)),
@@ -77,7 +102,7 @@ impl Operator {
 
 fn operators() -> impl Strategy<Value = Vec<Operator>> {
     use Operator::*;
-    let all = [Filter, Map, Join, ForeignKeyJoin, LeftForeignKeyJoin];
+    let all = [Filter, Map, AsyncMap, Regroup, Join, ForeignKeyJoin, LeftForeignKeyJoin];
     prop::collection::vec(prop::sample::select(all.to_vec()), 1..5)
 }
 
@@ -159,6 +184,19 @@ fn a_value_that_cannot_be_read_back_is_not_stored() {
         driver.input::<i64, f64>("prices").pipe(1, price).unwrap();
     }
     assert_eq!(driver.records("out").len(), 1);
+}
+
+#[test]
+fn a_float_that_json_lacks_is_not_written_as_null() {
+    for rate in [f64::NAN, f64::NEG_INFINITY] {
+        let app = Streams::new("app");
+        let with_rate =
+            |rate: &f64| Order { tags: [(String::new(), Some(*rate))].into(), ..order(1, 0) };
+        app.stream::<i64, f64>("rates").map_values(with_rate).to("out");
+        let driver = TestDriver::new(&app).unwrap();
+        let error = driver.input::<i64, f64>("rates").pipe(1, rate).unwrap_err().to_string();
+        assert!(error.ends_with(&format!("serialize Order: JSON has no {rate}")), "{error}");
+    }
 }
 
 #[test]

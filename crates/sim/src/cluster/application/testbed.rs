@@ -26,7 +26,7 @@ pub fn run_testbed(
     seed: u64,
     script: impl AsyncFnOnce(Testbed<'_>) -> Result<(), BoxError>,
 ) -> Outcome {
-    run(seed, async |cluster| {
+    run(seed, "", async |cluster| {
         cluster.start_nodes().await?;
         let client = library::cluster(&cluster.parts, "testbed", &cluster.parts.random("testbed"));
         let ended = timeout(RUN_MAX, script(Testbed { cluster, client })).await;
@@ -49,6 +49,10 @@ impl Testbed<'_> {
 
     pub fn kill_broker(&mut self, id: i32) {
         self.cluster.machines.kill(id);
+    }
+
+    pub fn start_broker(&mut self, id: i32) {
+        self.cluster.machines.start(id);
     }
 
     /// Starts the killed brokers, and waits until all replicas are in sync.

@@ -64,7 +64,7 @@ proptest! {
             written.put(key, &value, step * 10_000).unwrap();
             model.insert((key.clone(), step * 10_000), value);
         }
-        copy.restore(&changelog(&store), 0, 1).unwrap();
+        copy.restore(&changelog(&store), 0, 1.into()).unwrap();
         let observed = model.keys().map(|(_, start)| *start).max().unwrap();
         let starts = from..=from + 150_000;
         model.retain(|(_, start), _| *start > observed - 180_000 && starts.contains(start));
@@ -102,7 +102,7 @@ fn duplicates_are_numbered_from_one_and_survive_writes_after_a_restore() {
     view.put(&key, &20, 2).unwrap();
     let log = changelog(&store);
     assert_eq!(log[0].key.as_deref().unwrap(), b"k\0\0\0\0\0\0\0\x02\0\0\0\x01");
-    copy.restore(&log, 0, 2).unwrap();
+    copy.restore(&log, 0, 2.into()).unwrap();
     restored.put(&key, &30, 2).unwrap();
     assert_eq!(all(restored.fetch(&key, 0..=9).unwrap()), [(2, 10), (2, 20), (2, 30)]);
 }
@@ -130,7 +130,7 @@ fn sessions_are_logged_with_end_and_start_and_found_by_overlap() {
     view.remove(&session(80_000, 80_000)).unwrap();
     let log = changelog(&store);
     assert_eq!(log[0].key.as_deref().unwrap(), b"k\0\0\0\0\0\0\0\x02\0\0\0\0\0\0\0\x01");
-    copy.restore(&log, 0, 5).unwrap();
+    copy.restore(&log, 0, 5.into()).unwrap();
     let key = b"k".to_vec();
     let found = all(restored.find_sessions(&key, 9, 20).unwrap());
     assert_eq!(found, [(session(5, 9), 5), (session(20, 70_000), 20)]);
@@ -146,7 +146,7 @@ fn a_changelog_key_without_a_window_is_an_error() {
     let (store, view) = open(&Windows::builder("s", MINUTE, MINUTE));
     view.put(&Vec::new(), &1, 0).unwrap();
     let (sessions, _) = open(&Sessions::builder("s", MINUTE));
-    let error = sessions.restore(&changelog(&store), 0, 1).unwrap_err().to_string();
+    let error = sessions.restore(&changelog(&store), 0, 1.into()).unwrap_err().to_string();
     assert!(error.ends_with("offset 0: the key is too short to end in a window"), "{error}");
 }
 

@@ -41,7 +41,7 @@ fn run(writes: &[(i64, Option<i64>, i64)], seed: u64) -> ([Prices; 2], Vec<Strin
     driver.commit().unwrap();
     let standby = Store::open(&builder().spec, Box::<MemoryEngine>::default(), false).unwrap();
     for batch in driver.records("app-prices-changelog").chunks(7) {
-        standby.restore(batch, 0, batch.last().unwrap().offset + 1).unwrap();
+        standby.restore(batch, 0, (batch.last().unwrap().offset + 1).into()).unwrap();
     }
     let results = driver.output::<i64, String>("out").read().unwrap();
     let stores = [driver.store("prices").unwrap(), StoreAccess::view(&standby, None).unwrap()];
