@@ -4,6 +4,7 @@
 //! - A chunk is published only after its extent is committed, and a successor repeats that extent.
 //!   All uploads of a name thus have the same records, so a delayed request does no harm.
 //! - The extent stays committed until all objects of the chunk are published.
+//! - No object of another topic with the same name is overwritten.
 //! - Records are accepted only when no upload is outstanding, which bounds the memory.
 
 use std::sync::Arc;
@@ -11,7 +12,7 @@ use std::time::Duration;
 
 use connect_api::sink::{Offsets, SinkContext, SinkRecord, SinkTask};
 use connect_api::{Error, ErrorKind, Parts, Result, TopicPartition, async_trait};
-use futures_util::future::join_all;
+use futures_util::future::{join, join_all};
 
 use crate::config::SinkConfig;
 use crate::objects::Buffer;
@@ -39,10 +40,18 @@ impl S3SinkTask {
     pub(crate) async fn put_at(&mut self, records: &[SinkRecord], now_ms: i64) -> Result<()> {
         self.buffer.rotate(now_ms);
         self.upload().await?;
-        for record in records {
-            self.buffer
-                .append(record, now_ms)
-                .or_else(|error| self.context.report(record, error))?;
+        let is_same_log = |first: &SinkRecord, next: &SinkRecord| {
+            let (first, next) = (&first.origin, &next.origin);
+            (first.partition, &first.topic) == (next.partition, &next.topic)
+                && first.offset < next.offset
+        };
+        for run in records.chunk_by(is_same_log) {
+            self.note_topic(&run[0]).await;
+            for record in run {
+                self.buffer
+                    .append(record, now_ms)
+                    .or_else(|error| self.context.report(record, error))?;
+            }
         }
         match self.upload().await {
             // The records are accepted and must not be passed again. The next call retries.
@@ -54,6 +63,18 @@ impl S3SinkTask {
         }
     }
 
+    async fn note_topic(&mut self, record: &SinkRecord) {
+        let Some(topic_id) = self.context.log_identity(record).topic_id else { return };
+        let outdated = self.buffer.set_topic_id(&record.origin, topic_id);
+        if let Some(first) = outdated.first() {
+            let (topic, count, path) = (&record.origin.topic, outdated.len(), &first.path);
+            tracing::warn!(
+                "topic {topic} was recreated: dropping {count} object(s) from {path} on"
+            );
+            self.bucket.abort(outdated).await;
+        }
+    }
+
     async fn upload(&mut self) -> Result<()> {
         loop {
             let (commits, objects) = self.buffer.publishable(CONCURRENT_UPLOADS_MAX);
@@ -62,9 +83,16 @@ impl S3SinkTask {
                     self.buffer.with_full_parts().take(CONCURRENT_UPLOADS_MAX).collect();
                 join_all(objects.into_iter().map(|object| self.bucket.upload_parts(object))).await
             } else {
-                self.context.commit_with_metadata(commits).await?;
+                let checks = join_all(objects.iter().map(|object| self.bucket.check_name(object)));
+                let (committed, checks) =
+                    join(self.context.commit_with_metadata(commits), checks).await;
+                committed?;
                 self.context.request_commit();
-                join_all(objects.into_iter().map(|object| self.bucket.publish(object))).await
+                if checks.iter().all(Result::is_ok) {
+                    join_all(objects.into_iter().map(|object| self.bucket.publish(object))).await
+                } else {
+                    checks
+                }
             };
             if outcomes.is_empty() {
                 return Ok(());
@@ -76,6 +104,7 @@ impl S3SinkTask {
                     tokio::time::sleep(self.retry_backoff).await;
                     return Err(error);
                 }
+                Some(error) if error.is_permanent() => return Err(error),
                 Some(error) => return Err(Error::failed(error.message)),
             }
         }

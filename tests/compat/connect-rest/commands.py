@@ -59,7 +59,7 @@ def check(klamm: Path, worker: Worker, folder: Path, name: str) -> None:
     connectors("offsets", name, "--reset")
     expect(worker.offsets(name), [])
     connectors("offsets", name, "--alter", saved)
-    expect_text(connectors("offsets", name), '{"position":4}')
+    expect_text(connectors("offsets", name), '"position":4')
     valid.write_text(json.dumps(config | {"name": name, "batch.size": 7}))
     expect(connectors("apply", valid), f"{name}: updated\n")
 

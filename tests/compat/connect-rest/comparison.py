@@ -6,7 +6,7 @@ from dataclasses import dataclass, replace
 from pathlib import Path
 from typing import Any
 
-from connect_worker import Response, Worker
+from connect_worker import Response, Worker, without_checksums
 from exchanges import Request, requests
 from waiting import Failure, until
 
@@ -50,7 +50,7 @@ def observe(worker: Worker, folder: Path, request: Request) -> Observed:
         return None if is_rebalancing else response
 
     def neutral(text: str) -> str:
-        return text.replace(worker.address, "WORKER").replace(str(folder), "FOLDER")
+        return without_checksums(text).replace(worker.address, "WORKER").replace(str(folder), "FOLDER")
 
     response = until(request.line, send)
     headers = {name: neutral(response.headers[name]) for name in HEADERS if name in response.headers}

@@ -50,7 +50,7 @@ def standalone_deletion(klamm: Path, cluster: Cluster, folder: Path) -> None:
         worker.put("brief", {"connector.class": "FileStreamSource", "file": folder / "lines", "topic": "brief"})
         until("the source has written", lambda: read(cluster.bootstrap, "brief"))
         worker.delete("brief")
-        expect(b'{"position":4}' in (folder / "worker.offsets").read_bytes(), True)
+        expect(b'"position":4' in (folder / "worker.offsets").read_bytes(), True)
 
 
 def daemon(klamm: Path, cluster: Cluster, folder: Path) -> None:

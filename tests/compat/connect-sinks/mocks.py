@@ -71,6 +71,9 @@ class AmazonHandler(BaseHTTPRequestHandler):
         key = {"AccessKeyId": self.headers["Authorization"], "SecretAccessKey": "s", "Token": "token"}
         self.respond(200, json.dumps(key | {"Expiration": "2200-01-01T00:00:00Z"}))
 
+    def do_HEAD(self) -> None:
+        self.respond(403, "")
+
     def do_PUT(self) -> None:
         body = self.rfile.read(int(self.headers["Content-Length"]))
         if refusal := self.server.refusals.get(self.path.split("/")[1]):

@@ -31,6 +31,7 @@ EXACTLY_ONCE = [*SOURCES, sources.interval_transactions, sources.records_for_off
 # Kafka's worker behaves differently in these cases.
 ONLY_KLAMM = [
     sources.moved_offsets,
+    sources.replaced_file,
     sources.rejected_large_record,
     sources.invalid_topic,
     sources.source_pipe,

@@ -5,7 +5,7 @@ import re
 
 import topics
 from case import Case, transforms
-from connect_worker import JSON_CONVERTER
+from connect_worker import JSON_CONVERTER, without_checksums
 
 LARGE = "x" * 5000
 
@@ -87,9 +87,39 @@ def own_offsets_topic(case: Case) -> None:
     case.expect("offsets", case.worker.offsets(case.name), [])
     key = f'["{case.name}",{{"filename":"{case.file}"}}]'
     expected = [(key, '{"position":4}'), (key, None)]
-    case.expect("own topic", [(it.key, it.value) for it in case.read("-offsets")], expected)
+    own = case.read("-offsets")
     shared = topics.read(case.cluster.bootstrap, case.worker.properties["offset.storage.topic"])
-    case.expect("copy", [(it.key, it.value) for it in shared if it.key == key], expected)
+    for what, records in [("own topic", own), ("copy", [it for it in shared if it.key == key])]:
+        case.expect(what, [(it.key, it.value and without_checksums(it.value)) for it in records], expected)
+
+
+def replaced_file(case: Case) -> None:
+    """A file that is rewritten or rotated is read from its start, and a longer copy is continued."""
+    sent: list[str] = []
+    old, new = case.file.with_suffix(".old"), case.file.with_suffix(".new")
+
+    def expect_more(*lines: str) -> None:
+        sent.extend(lines)
+        case.wait("values", lambda: [record.value for record in case.read()], sent)
+        case.wait_for_offsets(case.file.stat().st_size)
+
+    case.append("a\n")
+    case.source({})
+    expect_more("a")
+    case.file.write_text("rewritten\n")
+    expect_more("rewritten")
+    new.write_text(f"rewritten\n{LARGE}\n")
+    new.rename(case.file)
+    expect_more(LARGE)
+    case.file.rename(old)
+    with old.open("a") as file:
+        file.write("late\nunterminated")
+    case.append("rotated\n")
+    expect_more("late", "unterminated", "rotated")
+    case.worker.stop_connector(case.name)
+    case.file.write_text("while it was stopped\n")
+    case.call("PUT", "/resume")
+    expect_more("while it was stopped")
 
 
 def skipped_large_record(case: Case) -> None:
@@ -125,7 +155,7 @@ def rejected_large_record(case: Case) -> None:
     case.create_topic("", 1, **{"max.message.bytes": "1000"})
     case.append(f"a\n{LARGE}\nb\n")
     case.source({"batch.size": 1})
-    case.expect_failure("RecordTooLargeException", f"topic '{case.name}'", case.file.name, '{"position":5003}')
+    case.expect_failure("RecordTooLargeException", f"topic '{case.name}'", case.file.name, '"position":5003')
     case.wait_for_offsets(2)
     case.worker.delete(case.name)
 

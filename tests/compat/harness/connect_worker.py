@@ -2,6 +2,7 @@
 
 import http.client
 import json
+import re
 import ssl
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
@@ -161,7 +162,8 @@ class Worker:
         return self.call("GET", connector_path(connector, "/status"))
 
     def offsets(self, connector: str) -> list[Any]:
-        return self.call("GET", connector_path(connector, "/offsets"))["offsets"]
+        offsets = self.call("GET", connector_path(connector, "/offsets"))["offsets"]
+        return json.loads(without_checksums(json.dumps(offsets)))
 
     def stop_connector(self, connector: str) -> None:
         self.call("PUT", connector_path(connector, "/stop"))
@@ -202,3 +204,8 @@ def group_properties(group: object) -> dict[str, object]:
         properties[f"{store}.storage.topic"] = f"{group}-{suffix}"
         properties[f"{store}.storage.replication.factor"] = -1
     return properties
+
+
+def without_checksums(text: str) -> str:
+    """The offsets of the file source in JSON, without the field that Kafka's lack."""
+    return re.sub(r'"klamm_checksum": ?\d+, ?|, ?"klamm_checksum": ?\d+', "", text)

@@ -3,7 +3,7 @@
 //! Invariant: a stopped task leaves no blocked read behind that would take its successor's bytes.
 
 use std::fs::{self, File};
-use std::io::{self, Read, Seek, SeekFrom};
+use std::io::{self, Read};
 use std::os::unix::fs::FileTypeExt;
 use std::sync::LazyLock;
 
@@ -11,7 +11,9 @@ use tokio::io::AsyncReadExt;
 use tokio::net::unix::pipe;
 use tokio::sync::{Mutex, mpsc};
 
-const CHUNK_BYTES: usize = 64 << 10;
+use super::followed::FollowedFile;
+
+pub(super) const CHUNK_BYTES: usize = 64 << 10;
 
 /// The chunks of standard input, which one thread reads for all tasks.
 static STDIN: LazyLock<Mutex<mpsc::Receiver<Vec<u8>>>> = LazyLock::new(|| {
@@ -26,33 +28,44 @@ static STDIN: LazyLock<Mutex<mpsc::Receiver<Vec<u8>>>> = LazyLock::new(|| {
 });
 
 pub(super) enum Input {
-    File(File),
+    File(FollowedFile),
+    /// A terminal, for example.
+    Device(File),
     Pipe(pipe::Receiver),
     Stdin,
 }
 
 impl Input {
-    /// Opens a file at `position`, or a pipe at its next byte.
-    pub(super) fn open(path: &str, position: u64) -> io::Result<Self> {
-        if fs::metadata(path)?.file_type().is_fifo() {
-            return pipe::OpenOptions::new().open_receiver(path).map(Self::Pipe);
-        }
-        let mut file = File::open(path)?;
-        if position > 0 {
-            file.seek(SeekFrom::Start(position))?;
-        }
-        Ok(Self::File(file))
+    /// Opens a file at `position`, or a stream at its next byte. None if the file was replaced.
+    pub(super) fn open(
+        path: &str,
+        position: u64,
+        checksum: Option<i64>,
+    ) -> io::Result<Option<Self>> {
+        let kind = fs::metadata(path)?.file_type();
+        Ok(if kind.is_file() {
+            FollowedFile::open(path, position, checksum)?.map(Self::File)
+        } else if kind.is_fifo() {
+            Some(Self::Pipe(pipe::OpenOptions::new().open_receiver(path)?))
+        } else {
+            Some(Self::Device(File::open(path)?))
+        })
     }
 
-    /// The next bytes, or none at the current end. Cancel safe.
-    pub(super) async fn read(&mut self) -> io::Result<Vec<u8>> {
-        let mut chunk = Vec::with_capacity(CHUNK_BYTES);
+    /// The next bytes, which are empty at the current end. None if the file was replaced. Cancel
+    /// safe.
+    pub(super) async fn read(&mut self) -> io::Result<Option<Vec<u8>>> {
+        let mut chunk = Vec::new();
+        // A task has its own thread, so a blocking read needs no other.
         match self {
-            // A task has its own thread, so this needs no other.
-            Self::File(file) => file.take(CHUNK_BYTES as u64).read_to_end(&mut chunk)?,
-            Self::Pipe(pipe) => pipe.read_buf(&mut chunk).await?,
-            Self::Stdin => return Ok(STDIN.lock().await.recv().await.unwrap_or_default()),
+            Self::File(file) => return file.read(),
+            Self::Device(file) => file.take(CHUNK_BYTES as u64).read_to_end(&mut chunk)?,
+            Self::Pipe(pipe) => {
+                chunk.reserve(CHUNK_BYTES);
+                pipe.read_buf(&mut chunk).await?
+            }
+            Self::Stdin => return Ok(Some(STDIN.lock().await.recv().await.unwrap_or_default())),
         };
-        Ok(chunk)
+        Ok(Some(chunk))
     }
 }

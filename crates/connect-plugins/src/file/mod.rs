@@ -1,5 +1,6 @@
 //! The file connectors: each line of a file is one record.
 
+mod followed;
 mod input;
 mod lines;
 mod sink;

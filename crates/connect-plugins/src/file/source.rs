@@ -1,7 +1,8 @@
 //! `FileStreamSource`, which follows a file or standard input.
 //!
 //! The offset `position` counts bytes. Kafka counts characters and then skips as many bytes, so it
-//! repeats some text after a restart unless the file is ASCII.
+//! repeats some text after a restart unless the file is ASCII. The offset also identifies the file,
+//! by a checksum of its first bytes.
 
 use std::io::ErrorKind;
 use std::sync::Arc;
@@ -13,8 +14,11 @@ use connect_api::source::{OffsetMap, SourceConnector, SourceContext, SourceRecor
 use connect_api::{ConfigMap, Connector, Error, Record, Result, async_trait};
 use tokio::time::{sleep, timeout};
 
+use super::followed::FollowedFile;
 use super::input::Input;
 use super::lines::Lines;
+
+const CHECKSUM: &str = "klamm_checksum";
 
 /// Bounds the memory for a file without line terminators.
 const LINE_BYTES_MAX: usize = 128 << 20;
@@ -38,6 +42,8 @@ struct FileSourceTask {
     partition: OffsetMap,
     /// The bytes before the next line; `None` for standard input.
     position: Option<i64>,
+    /// That of a regular file at this position, if it is known.
+    checksum: Option<i64>,
     topic: Arc<str>,
     schema: Schema,
     batch_size: usize,
@@ -82,8 +88,10 @@ impl SourceConnector for FileSource {
         let parsed = config_def().parse(config)?;
         let path = parsed.optional_string("file");
         let partition = OffsetMap::new([("filename", path.into())]);
+        let mut checksum = None;
         let (input, position) = if has_file(config) {
             let offset = context.offset(&partition).await?.unwrap_or_default();
+            checksum = offset.get(CHECKSUM).and_then(Value::as_i64);
             match offset.get("position") {
                 None | Some(Value::Null) => (None, Some(0)),
                 Some(Value::Int64(position @ 0..)) => (None, Some(*position)),
@@ -99,6 +107,7 @@ impl SourceConnector for FileSource {
             lines: Lines::default(),
             partition,
             position,
+            checksum,
             topic: parsed.string("topic").into(),
             schema: Schema::required(Type::String),
             batch_size: parsed.integer("batch.size").max(1) as usize,
@@ -177,7 +186,7 @@ impl FileSourceTask {
         }
         let input = match &mut self.input {
             Some(input) => input,
-            None => match Input::open(&self.path, position) {
+            None => match Input::open(&self.path, position, self.checksum) {
                 Err(error) if error.kind() == ErrorKind::NotFound => {
                     if self.backoff == BACKOFF_MIN {
                         // Without the path, which a config provider may have supplied.
@@ -185,21 +194,50 @@ impl FileSourceTask {
                     }
                     return Ok(false);
                 }
-                opened => self.input.insert(opened?),
+                opened => match opened? {
+                    Some(input) => self.input.insert(input),
+                    None => return Ok(self.on_replaced()),
+                },
             },
         };
-        let chunk = input.read().await?;
+        let Some(chunk) = input.read().await? else { return Ok(self.on_replaced()) };
         self.lines.push(&chunk);
         Ok(!chunk.is_empty())
+    }
+
+    /// Ends the last line of the old file, or else starts the new file. Returns whether there was
+    /// such a line.
+    fn on_replaced(&mut self) -> bool {
+        if self.lines.partial_bytes() > 0 {
+            self.lines.push(b"\n");
+            return true;
+        }
+        tracing::warn!(
+            "{}: its file was replaced or truncated after position {}; reading it from the start",
+            self.connector,
+            self.position.unwrap_or(0)
+        );
+        (self.input, self.position, self.checksum) = (None, Some(0), None);
+        false
     }
 
     fn take_lines(&mut self, records: &mut Vec<SourceRecord>) {
         let timestamp = UNIX_EPOCH.elapsed().ok().map(|time| time.as_millis() as i64);
         for (line, size) in self.lines.by_ref().take(self.batch_size - records.len()) {
+            let start = self.position.unwrap_or(0).unsigned_abs();
             self.position = self.position.map(|position| position.saturating_add(size as i64));
+            if let Some(Input::File(file)) = &self.input
+                && (self.checksum.is_none() || !FollowedFile::is_checksum_final(start))
+            {
+                self.checksum = Some(file.checksum(start + size as u64));
+            }
             let value = SchemaAndValue::new(self.schema.clone(), line);
             let record = Record { timestamp, ..Record::new(Arc::clone(&self.topic), value) };
-            let offset = OffsetMap::new([("position", self.position.into())]);
+            let position = ("position", self.position.into());
+            let offset = match self.checksum {
+                Some(checksum) => OffsetMap::new([position, (CHECKSUM, checksum.into())]),
+                None => OffsetMap::new([position]),
+            };
             records.push(SourceRecord::new(record, self.partition.clone(), offset));
         }
     }

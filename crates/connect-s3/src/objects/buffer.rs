@@ -9,7 +9,7 @@ use std::collections::{BTreeMap, VecDeque};
 use std::sync::Arc;
 
 use connect_api::sink::{Commits, SinkRecord};
-use connect_api::{Parts, Result, TopicPartition};
+use connect_api::{Origin, Parts, Result, TopicPartition, Uuid};
 
 use super::body::Body;
 use super::chunk::{Chunk, Object, Rotation};
@@ -29,6 +29,7 @@ pub(crate) struct Buffer {
 
 #[derive(Default)]
 struct Partition {
+    topic_id: Option<Uuid>,
     /// The chunk that a former task may have published, until this task has published one.
     inherited: Option<Extent>,
     closed: VecDeque<(Extent, Vec<Object>)>,
@@ -45,6 +46,18 @@ impl Buffer {
         for (partition, commit) in commits {
             self.partition(partition).inherited = Extent::of_commit(commit);
         }
+    }
+
+    /// Notes the topic of the next records of a partition. If it was recreated, returns the
+    /// unpublished objects of the deleted topic, whose offsets must not be committed.
+    pub(crate) fn set_topic_id(&mut self, origin: &Origin, topic_id: Uuid) -> Vec<Object> {
+        let key = (origin.partition, Arc::clone(&origin.topic));
+        let partition = self.partitions.entry(key).or_default();
+        if partition.topic_id.replace(topic_id).is_none_or(|former| former == topic_id) {
+            return Vec::new();
+        }
+        let empty = Partition { topic_id: Some(topic_id), ..Partition::default() };
+        std::mem::replace(partition, empty).into_objects().collect()
     }
 
     /// # Errors
@@ -81,7 +94,7 @@ impl Buffer {
             None => {
                 let create = |output: &Output| {
                     let path = naming.path(directory, origin, &output.suffix)?;
-                    Ok(Object::new(path, Body::new(encoder.body)))
+                    Ok(Object::new(path, Body::new(encoder.body), partition.topic_id))
                 };
                 let objects = encoder.outputs.iter().map(create).collect::<Result<_>>()?;
                 chunk.directories.entry(directory.clone()).or_insert(objects)
@@ -148,12 +161,7 @@ impl Buffer {
         let removed = self.partitions.extract_if(.., |(index, topic), _| {
             is_selected(&TopicPartition { topic: topic.to_string(), partition: *index })
         });
-        let mut objects = Vec::new();
-        for (_, Partition { closed, open, .. }) in removed {
-            objects.extend(closed.into_iter().flat_map(|(_, objects)| objects));
-            objects.extend(open.into_iter().flat_map(|it| it.directories.into_values().flatten()));
-        }
-        objects
+        removed.flat_map(|(_, partition)| partition.into_objects()).collect()
     }
 
     /// The offset below which all is published, if the records before `current` were passed.
@@ -161,7 +169,7 @@ impl Buffer {
     pub(crate) fn committable(&mut self, partition: &TopicPartition, current: i64) -> Option<i64> {
         let partition = self.partition(partition);
         partition.reach(current);
-        let Partition { inherited, closed, open } = partition;
+        let Partition { inherited, closed, open, .. } = partition;
         let oldest =
             closed.front().map(|(extent, _)| *extent).or(open.as_ref().map(|it| it.extent));
         let offset = oldest.map_or(current, |extent| extent.first_offset);
@@ -178,6 +186,11 @@ impl Buffer {
 }
 
 impl Partition {
+    fn into_objects(self) -> impl Iterator<Item = Object> {
+        let open = self.open.into_iter().flat_map(|it| it.directories.into_values().flatten());
+        self.closed.into_iter().flat_map(|(_, objects)| objects).chain(open)
+    }
+
     /// Closes an inherited chunk whose last record has not come again, as after compaction.
     fn reach(&mut self, offset: i64) {
         if self.open.as_ref().is_some_and(|it| it.is_inherited && !it.extent.contains(offset)) {

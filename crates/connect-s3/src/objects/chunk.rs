@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use connect_api::Uuid;
 use connect_api::data::Schema;
 use java::calendar::MS_PER_DAY;
 use jiff::tz::TimeZone;
@@ -48,6 +49,7 @@ pub(super) struct Chunk {
 pub(crate) struct Object {
     pub(crate) path: Path,
     pub(crate) body: Body,
+    pub(crate) topic_id: Option<Uuid>,
     /// The multipart upload and its uploaded parts.
     pub(crate) upload: Option<(MultipartId, Vec<PartId>)>,
     pub(crate) is_published: bool,
@@ -125,7 +127,7 @@ impl Chunk {
 }
 
 impl Object {
-    pub(super) const fn new(path: Path, body: Body) -> Self {
-        Self { path, body, upload: None, is_published: false }
+    pub(super) const fn new(path: Path, body: Body, topic_id: Option<Uuid>) -> Self {
+        Self { path, body, topic_id, upload: None, is_published: false }
     }
 }

@@ -1,14 +1,15 @@
 //! Uploads of objects. A failed call leaves the object so that the same call resumes it.
 
 use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
-use connect_api::{ConfigMap, Error, Result, Secret};
+use connect_api::{ConfigMap, Error, Result, Secret, Uuid};
 use futures_util::future::join_all;
 use hyper::header::{HeaderMap, HeaderName, HeaderValue};
 use object_store::aws::AmazonS3Builder;
 use object_store::multipart::MultipartStore;
-use object_store::{ClientOptions, ObjectStore, ObjectStoreExt};
+use object_store::{Attribute, Attributes, ClientOptions, GetOptions, ObjectStore};
 
 use super::credentials::CredentialsConfig;
 use super::http::{Http, parse_endpoint, summarize};
@@ -16,6 +17,9 @@ use crate::objects::Object;
 
 /// Short, because a rebalance waits for it.
 const ABORT_TIMEOUT: Duration = Duration::from_secs(2);
+
+/// The user-defined metadata that tells the objects of a recreated topic apart.
+const TOPIC_ID: Attribute = Attribute::Metadata(std::borrow::Cow::Borrowed("klamm-topic-id"));
 
 /// Has no `Debug`, because the builder's would show the encryption key.
 pub(crate) struct BucketConfig {
@@ -38,6 +42,8 @@ pub(crate) struct Bucket {
     pub(crate) continuing: Arc<dyn Store>,
     /// To complete an upload with checksums, S3 needs the key of SSE-C, which `object_store` omits.
     pub(crate) completing: Arc<dyn Store>,
+    /// Whether the store has denied reading an object's metadata.
+    pub(crate) is_write_only: AtomicBool,
 }
 
 impl<T: ObjectStore + MultipartStore> Store for T {}
@@ -66,7 +72,43 @@ impl Bucket {
             creating: build(HeaderMap::from_iter(acl))?,
             continuing: build(HeaderMap::new())?,
             completing: build(config.customer_key.clone())?,
+            is_write_only: AtomicBool::new(false),
         })
+    }
+
+    /// Fails if publishing the object would destroy one of an earlier topic with the same name.
+    pub(crate) async fn check_name(&self, Object { path, topic_id, .. }: &Object) -> Result<()> {
+        use object_store::Error::{NotFound, PermissionDenied};
+        let Some(topic_id) = topic_id.filter(|_| !self.is_write_only.load(Ordering::Relaxed))
+        else {
+            return Ok(());
+        };
+        let head = GetOptions { head: true, ..GetOptions::default() };
+        let existing = match self.continuing.get_opts(path, head).await {
+            Ok(existing) => existing.attributes,
+            Err(NotFound { .. }) => return Ok(()),
+            Err(PermissionDenied { .. }) => {
+                if !self.is_write_only.swap(true, Ordering::Relaxed) {
+                    tracing::warn!(
+                        "without s3:GetObject and s3:ListBucket, a recreated topic overwrites \
+                         objects"
+                    );
+                }
+                return Ok(());
+            }
+            Err(error) => return Err(classify(error)),
+        };
+        match existing.get(&TOPIC_ID) {
+            None => tracing::warn!("overwriting the object {path}, whose topic is unknown"),
+            Some(own) if **own == topic_id.to_string() => {}
+            Some(_) => {
+                return Err(Error::permanent(format!(
+                    "the object {path} belongs to an earlier topic of the same name: set another \
+                    topics.dir, or move the old objects and run `klamm connectors restart`"
+                )));
+            }
+        }
+        Ok(())
     }
 
     /// Makes a closed object visible.
@@ -74,12 +116,12 @@ impl Bucket {
         if object.upload.is_some() || object.body.parts.len() > 1 {
             self.upload_parts(object).await?;
         }
-        let Object { path, body, upload, .. } = &*object;
+        let Object { path, body, upload, topic_id, .. } = &*object;
         let outcome = match upload {
             Some((id, parts)) => self.completing.complete_multipart(path, id, parts.clone()).await,
             None => {
                 let payload = body.parts.front().cloned().unwrap_or_default();
-                self.creating.put(path, payload).await
+                self.creating.put_opts(path, payload, attributes(*topic_id).into()).await
             }
         };
         outcome.map_err(classify)?;
@@ -88,11 +130,13 @@ impl Bucket {
     }
 
     pub(crate) async fn upload_parts(&self, object: &mut Object) -> Result<()> {
-        let Object { path, body, upload, .. } = object;
+        let Object { path, body, upload, topic_id, .. } = object;
         let (id, uploaded) = match upload {
             Some(upload) => upload,
             None => {
-                let id = self.creating.create_multipart(path).await.map_err(classify)?;
+                let options = attributes(*topic_id).into();
+                let id = self.creating.create_multipart_opts(path, options).await;
+                let id = id.map_err(classify)?;
                 upload.insert((id, Vec::new()))
             }
         };
@@ -115,6 +159,10 @@ impl Bucket {
         };
         join_all(objects.into_iter().map(abort)).await;
     }
+}
+
+fn attributes(topic_id: Option<Uuid>) -> Attributes {
+    topic_id.map(|id| (TOPIC_ID, id.to_string())).into_iter().collect()
 }
 
 /// `subdomain` is empty or ends with a dot.

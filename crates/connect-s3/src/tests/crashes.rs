@@ -33,6 +33,21 @@ fn a_successor_keeps_the_extent_even_without_its_last_record() {
     assert_eq!(Vec::from_iter(world.objects().into_values()), ["0\n1\n"]);
 }
 
+#[test]
+fn a_recreated_topic_overwrites_no_object_and_inherits_no_offset() {
+    let (world, new) = (World::new(), records(&["7", "8"]));
+    let mut running = world.task("flush.size=2");
+    run(running.put_at(&records(&["0", "1", "2"]), 0)).unwrap();
+    world.recreate_topic();
+    for mut task in [running, world.task("flush.size=2")] {
+        assert!(run(task.put_at(&new, 0)).unwrap_err().is_permanent());
+        assert_eq!(Vec::from_iter(world.objects().into_values()), ["0\n1\n"]);
+        assert_eq!(world.offset(), 0);
+    }
+    run(world.task("flush.size=2 topics.dir=second").put_at(&new, 0)).unwrap();
+    assert_eq!(Vec::from_iter(world.objects().into_values()), ["7\n8\n", "0\n1\n"]);
+}
+
 proptest! {
     #[test]
     fn every_record_is_in_exactly_one_object_even_if_uploads_arrive_late(

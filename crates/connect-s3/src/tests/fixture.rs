@@ -6,9 +6,10 @@ use std::sync::atomic::Ordering::Relaxed;
 use std::sync::{Arc, Mutex};
 
 use connect_api::config::KeyError;
-use connect_api::sink::{Commits, SinkContext, SinkRecord, SinkTask};
+use connect_api::sink::{Commits, LogIdentity, SinkContext, SinkRecord, SinkTask};
 use connect_api::{
-    Bytes, Converter, Error, Origin, Record, Result, TimestampType, TopicPartition, async_trait,
+    Bytes, Converter, Error, Origin, Record, Result, TimestampType, TopicPartition, Uuid,
+    async_trait,
 };
 use connect_plugins::JsonConverter;
 use futures_util::{FutureExt, TryStreamExt};
@@ -22,6 +23,7 @@ use crate::task::S3SinkTask;
 pub(super) struct World {
     store: Arc<InMemory>,
     commits: Mutex<Commits>,
+    topic_id: Mutex<Uuid>,
     /// The commits that succeed before all further ones fail.
     pub(super) commits_left: AtomicI64,
 }
@@ -31,6 +33,7 @@ impl World {
         Arc::new(Self {
             store: Arc::default(),
             commits: Mutex::default(),
+            topic_id: Uuid::from_bytes([1; 16]).into(),
             commits_left: i64::MAX.into(),
         })
     }
@@ -40,10 +43,16 @@ impl World {
             creating: self.store.clone(),
             continuing: self.store.clone(),
             completing: self.store.clone(),
+            is_write_only: false.into(),
         };
         let mut task = S3SinkTask::new(config(settings).unwrap(), bucket, self.clone());
         run(task.open(&[TopicPartition::new("t", 0)])).unwrap();
         task
+    }
+
+    pub(super) fn recreate_topic(&self) {
+        self.commits.lock().unwrap().clear();
+        *self.topic_id.lock().unwrap() = Uuid::from_bytes([2; 16]);
     }
 
     pub(super) fn offset(&self) -> i64 {
@@ -61,6 +70,10 @@ impl World {
 impl SinkContext for World {
     fn report(&self, _record: &SinkRecord, error: Error) -> Result<()> {
         Err(error)
+    }
+
+    fn log_identity(&self, _record: &SinkRecord) -> LogIdentity {
+        LogIdentity { topic_id: Some(*self.topic_id.lock().unwrap()), leader_epoch: None }
     }
 
     fn request_commit(&self) {}
