@@ -18,6 +18,11 @@ pub trait Connector: Send + Sync {
         Vec::new()
     }
 
+    /// Whether a key that the definition lacks is known all the same, so that it causes no warning.
+    fn knows_key(&self, _key: &str) -> bool {
+        false
+    }
+
     /// Divides the work among at most `tasks_max` tasks.
     async fn task_configs(&self, config: &ConfigMap, tasks_max: usize) -> Result<Vec<ConfigMap>> {
         Ok(vec![config.clone(); tasks_max])

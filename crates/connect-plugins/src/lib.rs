@@ -16,6 +16,7 @@ mod transforms;
 use connect_api::config::ConfigDef;
 use connect_api::{Factory, Plugin};
 pub use converters::JsonConverter;
+pub use transforms::TopicRewriter;
 
 /// The release of Kafka whose plugins these replace. Configurations can require a plugin version.
 const KAFKA_VERSION: &str = "4.3.1";

@@ -6,7 +6,8 @@ use connect_api::config::KeyError;
 use connect_api::source::{OffsetMap, SourceConnector, SourceContext, SourceTask};
 use connect_api::{ConfigMap, Connector, Error, Result, async_trait};
 
-use crate::config::Settings;
+use crate::config::{Settings, SnapshotMode, keys};
+use crate::incremental;
 use crate::position::Position;
 use crate::server::ServerStatus;
 use crate::task::PostgresTask;
@@ -21,6 +22,10 @@ impl Connector for PostgresConnector {
 
     async fn validate(&self, config: &ConfigMap) -> Vec<KeyError> {
         check(config).await.err().into_iter().collect()
+    }
+
+    fn knows_key(&self, key: &str) -> bool {
+        keys::is_known(key)
     }
 
     async fn task_configs(&self, config: &ConfigMap, _tasks_max: usize) -> Result<Vec<ConfigMap>> {
@@ -38,7 +43,8 @@ impl SourceConnector for PostgresConnector {
         config: &ConfigMap,
         context: Arc<dyn SourceContext>,
     ) -> Result<Box<dyn SourceTask>> {
-        Ok(Box::new(PostgresTask::start(Settings::read(config)?, &*context).await?))
+        let name = config.get("name").unwrap_or("NAME");
+        Ok(Box::new(PostgresTask::start(Settings::read(config)?, name, &*context).await?))
     }
 
     fn supports_exactly_once(&self, _config: &ConfigMap) -> bool {
@@ -65,16 +71,23 @@ impl SourceConnector for PostgresConnector {
 }
 
 async fn check(config: &ConfigMap) -> Result<(), KeyError> {
-    let (connection, _) =
-        ServerStatus::connect(&Settings::read(config)?).await.map_err(|error| {
-            let key = match error.code.as_deref() {
-                Some("28P01") => "database.password",
-                Some("28000" | "42501") => "database.user",
-                Some("3D000") => "database.dbname",
-                _ => "database.hostname",
-            };
-            KeyError::new(key, error.to_string())
-        })?;
+    let settings = Settings::read(config)?;
+    if settings.replication.snapshot_mode == SnapshotMode::InitialOnly
+        && !settings.signals.is_empty()
+    {
+        let message = "An incremental snapshot needs the stream, which initial_only does not start";
+        return Err(KeyError::new(keys::SIGNALS, message));
+    }
+    let (mut connection, _) = ServerStatus::connect(&settings).await.map_err(|error| {
+        let key = match error.code.as_deref() {
+            Some("28P01") => "database.password",
+            Some("28000" | "42501") => "database.user",
+            Some("3D000") => "database.dbname",
+            _ => "database.hostname",
+        };
+        KeyError::new(key, error.to_string())
+    })?;
+    let checked = incremental::check(&mut connection, &settings).await;
     connection.close().await;
-    Ok(())
+    checked.map_err(|error| KeyError::new(keys::SIGNALS, format!("{}: {error}", keys::SIGNALS)))
 }

@@ -19,8 +19,8 @@ def check(servers: Servers) -> None:
 
 def rejections(capture: Capture) -> None:
     for key, value, text in [
-        ("table.includ.list", "a", "table.include.list"),
-        ("signal.data.collection", "public.t", "does not support"),
+        ("database.targetServerType", "any", "does not support"),
+        ("signal.enabled.channels", "kafka", "does not support"),
         ("database.password", "wrong", "password authentication failed"),
         ("database.dbname", "absent", "does not exist"),
         ("database.port", free_ports(1), "refused"),
@@ -30,6 +30,8 @@ def rejections(capture: Capture) -> None:
         capture.expect_rejection({key: value}, text)
     capture.put({"database.sslmode": "verify-full", "database.sslrootcert": CA, "database.server.name": "old"})
     capture.expect_events("r1")
+    capture.put({"table.includ.list": "a"})
+    capture.expect_log("table.includ.list is unknown (did you mean table.include.list?)")
 
 
 def privileges(capture: Capture) -> None:

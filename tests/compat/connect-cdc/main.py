@@ -1,8 +1,9 @@
 """Change data capture from PostgreSQL: run connect-cdc KLAMM SCRATCH [long | debezium | CHECK]...
 
-Without an argument: the records against the digests of Debezium's, and bad input.
+Without an argument: the records against the digests of Debezium's, bad input, and incremental snapshots.
 `long`: the deliberate differences from Debezium, failures of the server, and exactly-once delivery under kills.
 `debezium`: the records against a running Debezium, and the takeover in both directions.
+`snapshot-speed`: an incremental snapshot beside Debezium's.
 """
 
 import sys
@@ -10,6 +11,7 @@ from pathlib import Path
 
 import bad_input
 import differences
+import incremental
 import kills
 import outages
 import records
@@ -22,6 +24,8 @@ from waiting import Failure
 CHECKS = {
     "records": records.check_digests,
     "bad-input": bad_input.check,
+    "incremental": incremental.check,
+    "snapshot-speed": incremental.measure,
     "differences": differences.check,
     "outages": outages.check,
     "kills": kills.check,
@@ -35,7 +39,7 @@ def main(klamm: str, folder: str, *arguments: str) -> None:
     scratch = Path(folder)
     names = [name for argument in arguments for name in GROUPS.get(argument, [argument])]
     with Cluster(klamm, scratch, 1) as cluster, Postgres(scratch, password="it's secret", tls=True) as postgres:
-        for name in names or ["records", "bad-input"]:
+        for name in names or ["records", "bad-input", "incremental"]:
             CHECKS[name](Servers(klamm, scratch, cluster.bootstrap, postgres))
             print(f"{name}: ok", flush=True)
 

@@ -6,7 +6,7 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
 
-from confluent_kafka import OFFSET_BEGINNING, Consumer, TopicPartition
+from confluent_kafka import OFFSET_BEGINNING, Consumer, Message, TopicPartition
 
 import java_plugins
 from connect_worker import JSON_CONVERTER, Properties, Worker
@@ -55,10 +55,10 @@ class Servers:
 class Reader:
     """Collects the committed records of the topics with a prefix, which have one partition each."""
 
-    def __init__(self, bootstrap: str, prefix: str) -> None:
+    def __init__(self, bootstrap: str, prefix: str, parse: Callable[[bytes], Any] = json.loads) -> None:
         options = {"group.id": "readers", "enable.auto.commit": False, "fetch.wait.max.ms": 50, "log_level": 0}
         self.consumer = Consumer({"bootstrap.servers": bootstrap, **options})
-        self.prefix = prefix
+        self.prefix, self.parse = prefix, parse
         self.topics: dict[str, list[dict[str, Any]]] = {}
 
     def __enter__(self) -> "Reader":
@@ -77,9 +77,12 @@ class Reader:
                 self.consumer.incremental_assign([TopicPartition(topic, 0, OFFSET_BEGINNING)])
         for message in self.consumer.consume(100_000, 0.05):
             if message.error() is None:
-                key, value = (json.loads(part or "null") for part in (message.key(), message.value()))
+                key, value = (part if part is None else self.parse(part) for part in (message.key(), message.value()))
                 headers = [[name, data and data.decode()] for name, data in message.headers() or ()]
-                self.topics[message.topic()].append({"key": key, "value": value, "headers": headers})
+                self.add(message, {"key": key, "value": value, "headers": headers})
+
+    def add(self, message: Message, record: dict[str, Any]) -> None:
+        self.topics[message.topic()].append(record)
 
 
 def expect(what: str, actual: object, expected: object) -> None:

@@ -10,6 +10,7 @@ import json
 import re
 from typing import Any
 
+import routing
 import workload
 from pipeline import Servers, expect
 from waiting import Failure
@@ -33,7 +34,7 @@ def compare(servers: Servers) -> None:
 
 def run(servers: Servers, is_java: bool) -> workload.Topics:
     with servers.worker("theirs" if is_java else "ours", is_java) as worker:
-        return masked(workload.run(servers, worker))
+        return masked(workload.run(servers, worker) | routing.run(servers, worker))
 
 
 def masked(value: Any, name: str = "") -> Any:

@@ -23,7 +23,8 @@ def run(servers: Servers, worker: Worker) -> Topics:
     postgres.sql("CREATE DATABASE shop")
     postgres.sql((HERE / "tables.sql").read_text(), "shop")
     for name, config in CONFIGURATIONS.items():
-        worker.put(name, servers.config(name, "shop") | routed(prefix, name, config))
+        topic = prefix + name + (".$0" if name in KEEP_TOPICS else "")
+        worker.put(name, servers.config(name, "shop") | routed(topic, config))
     streaming = "SELECT count(*) FROM pg_stat_activity WHERE datname = 'shop' AND query ~ '^START_REPLICATION'"
     until("all connectors stream", lambda: check_tasks(worker) or int(postgres.sql(streaming)) == len(CONFIGURATIONS))
     with Reader(servers.bootstrap, prefix) as reader:
@@ -38,19 +39,19 @@ def run(servers: Servers, worker: Worker) -> Topics:
     return {topic.removeprefix(prefix): records for topic, records in sorted(reader.topics.items())}
 
 
-def routed(prefix: str, name: str, config: Config) -> Config:
+def routed(topic: str, config: Config) -> Config:
     return config | {
         "transforms": f"{config.get('transforms', '')},route".lstrip(","),
         "transforms.route.type": "org.apache.kafka.connect.transforms.RegexRouter",
         "transforms.route.regex": ".*",
-        "transforms.route.replacement": prefix + name + (".$0" if name in KEEP_TOPICS else ""),
+        "transforms.route.replacement": topic,
     }
 
 
 def check_tasks(worker: Worker) -> None:
     for name, connector in worker.call("GET", "/connectors?expand=status").items():
         for task in connector["status"]["tasks"]:
-            if name in CONFIGURATIONS and task["state"] == "FAILED":
+            if task["state"] == "FAILED":
                 raise Failure(f"{name}: {task['trace']}")
 
 

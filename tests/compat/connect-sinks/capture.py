@@ -1,8 +1,10 @@
-"""PostgreSQL to PostgreSQL through change capture, with the configurations of examples/cdc."""
+"""PostgreSQL to PostgreSQL through change capture, with the configurations of examples/cdc; and examples/outbox."""
 
 import json
 import os
 import subprocess
+from collections.abc import Callable, Iterator
+from contextlib import contextmanager
 from pathlib import Path
 
 from cluster import free_ports
@@ -110,8 +112,9 @@ def types_survive_capture(stage: Stage) -> None:
     assert '"customers_copy" rounds' not in stage.worker.log()
 
 
-def example(stage: Stage) -> None:
-    """Types the statements of the example's README into its psql."""
+@contextmanager
+def typed(stage: Stage, example: Path) -> Iterator[Callable[[str], str]]:
+    """Runs an example, and types the statements of its README into its psql. The result runs more."""
 
     def query(statement: str) -> str:
         print(f"{statement}\n\\echo END", file=session.stdin, flush=True)
@@ -128,13 +131,29 @@ def example(stage: Stage) -> None:
         "POSTGRES_PORT": str(port),
         "CONNECT_PORT": str(port + 1),
     }
-    transcript = (EXAMPLE / "README.md").read_text().split("```sql\n")[1].split("```")[0]
-    with subprocess.Popen([EXAMPLE / "run"], env=environment, stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True) as session:
-        query(transcript)
-        source = query("TABLE customers ORDER BY id;")
-        assert "Carol" in source and "Bob" not in source, source
-        expect("the copy", lambda: query("TABLE customers_copy ORDER BY id;"), source)
+    with subprocess.Popen([example / "run"], env=environment, stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True) as session:
+        query(readme_block(example, "sql"))
+        yield query
     assert session.returncode == 0
 
 
-CHECKS = [types_survive_capture, example]
+def readme_block(example: Path, language: str) -> str:
+    return (example / "README.md").read_text().split(f"```{language}\n")[1].split("```")[0]
+
+
+def example(stage: Stage) -> None:
+    with typed(stage, EXAMPLE) as query:
+        source = query("TABLE customers ORDER BY id;")
+        assert "Carol" in source and "Bob" not in source, source
+        expect("the copy", lambda: query("TABLE customers_copy ORDER BY id;"), source)
+
+
+def outbox_example(stage: Stage) -> None:
+    folder = EXAMPLE.with_name("outbox")
+    options = ["--topic", "outbox.event.order", "--from-beginning", "--formatter-property", "print.key=true"]
+    with typed(stage, folder):
+        events = stage.cluster.tool("console-consumer", *options, "--max-messages", 1, "--timeout-ms", 300_000)
+    assert events == readme_block(folder, "text"), events
+
+
+CHECKS = [types_survive_capture, example, outbox_example]

@@ -1,6 +1,7 @@
 """The PostgreSQL and S3 sinks against real servers: main.py KLAMM SCRATCH [long | CHECK...]
 
-`long` adds more kills and seeds, and an outage of ten minutes. Needs PostgreSQL, and SeaweedFS or micromamba.
+`long` adds more kills and seeds, an outage of ten minutes, and a snapshot of five million rows.
+Needs PostgreSQL, and SeaweedFS or micromamba.
 """
 
 import sys
@@ -8,6 +9,7 @@ import time
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
+import added_table
 import capture
 import copies
 import faults
@@ -28,7 +30,9 @@ def run(check: Check, stage: Stage) -> None:
 
 def main(klamm: str, scratch: str, *arguments: str) -> None:
     concurrent = rows.CHECKS + capture.CHECKS + objects.CHECKS
-    exclusive = faults.CHECKS + copies.CHECKS + (faults.LONG_CHECKS + copies.LONG_CHECKS if arguments else [])
+    modules = (faults, copies, added_table)
+    exclusive = [it for module in modules for it in module.CHECKS]
+    exclusive += [it for module in modules for it in module.LONG_CHECKS if arguments]
     known = {check.__name__ for check in concurrent + exclusive}
     names = set(arguments) - {"long"} or known
     assert names <= known, f"the checks are {sorted(known)}"

@@ -358,6 +358,14 @@ pub(crate) const COMMANDS: &[Command] = &[
         run: connectors::offsets::run,
     },
     Command {
+        words: &["connectors", "snapshot"],
+        tool: "kafka-connectors-snapshot",
+        about: "Send the existing rows of captured tables.",
+        grammar: connectors::snapshot::CONTROL.grammar(),
+        marks_failures: false,
+        run: connectors::snapshot::run,
+    },
+    Command {
         words: &["zookeeper", "start"],
         tool: "zookeeper-start",
         about: "Start a ZooKeeper server for other applications.",

@@ -25,6 +25,7 @@ mod value_to_key;
 use connect_api::{Factory, Plugin};
 use keys::Configurable;
 use part::{OnKey, OnValue};
+pub use routers::TopicRewriter;
 
 /// A plugin whose class name ends with the given strings.
 macro_rules! class {

@@ -10,10 +10,13 @@ use super::keys::{self, Configurable};
 use super::topic_cache::TopicCache;
 use crate::exception;
 
-pub(super) struct RegexRouter {
+pub(super) struct RegexRouter(TopicRewriter);
+
+/// Replaces the topic names that match a pattern as a whole.
+pub struct TopicRewriter {
     pattern: Pattern,
     replacement: String,
-    routes: TopicCache<Arc<str>>,
+    results: TopicCache<Option<Arc<str>>>,
 }
 
 pub(super) struct TimestampRouter {
@@ -45,19 +48,28 @@ impl Configurable for RegexRouter {
 
     fn new(config: &ParsedConfig) -> Result<Self> {
         let pattern = keys::pattern(config.string("regex")).map_err(Error::config)?;
-        let replacement = config.string("replacement").to_owned();
-        Ok(Self { pattern, replacement, routes: TopicCache::default() })
+        Ok(Self(TopicRewriter::new(pattern, config.string("replacement"))))
+    }
+}
+
+impl TopicRewriter {
+    /// In the replacement, `$1` and `${name}` are groups of the pattern.
+    pub fn new(pattern: Pattern, replacement: &str) -> Self {
+        Self { pattern, replacement: replacement.to_owned(), results: TopicCache::default() }
+    }
+
+    /// The new name; none if the topic does not match.
+    pub fn rewrite(&mut self, topic: &Arc<str>) -> Result<Option<Arc<str>>> {
+        self.results.get_or_derive(topic, |topic| {
+            let replace = || self.pattern.replace_first(topic, &self.replacement).map(Arc::from);
+            self.pattern.try_matches(topic)?.then(replace).transpose()
+        })
     }
 }
 
 impl Transformation for RegexRouter {
     fn apply(&mut self, record: Record, _: Option<&Origin>) -> Result<Option<Record>> {
-        let topic = self.routes.get_or_derive(&record.topic, |topic| {
-            if !self.pattern.try_matches(topic)? {
-                return Ok(record.topic.clone());
-            }
-            self.pattern.replace_first(topic, &self.replacement).map(Arc::from)
-        })?;
+        let topic = self.0.rewrite(&record.topic)?.unwrap_or(record.topic);
         Ok(Some(Record { topic, ..record }))
     }
 

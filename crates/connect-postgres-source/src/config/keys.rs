@@ -1,5 +1,6 @@
 //! The keys of the connector: those that it implements, those of Debezium that it accepts only at
-//! values that change nothing, and those that it ignores because they only tune Debezium.
+//! values that change nothing, and those that it ignores because they only tune Debezium. Any other
+//! key causes a warning, because Debezium ignores it too, unless it is a property of the driver.
 
 use connect_api::ConfigMap;
 use connect_api::config::ConfigType::{Boolean, Int, Long, Password};
@@ -16,7 +17,6 @@ const RESTRICTED: &[(&str, &[&str])] = &[
     ("notification.enabled.channels", &["log", "jmx"]),
     ("openlineage.integration.enabled", &["false"]),
     ("post.processors", &[]),
-    ("signal.data.collection", &[]),
     ("signal.enabled.channels", &["source"]),
     ("slot.stream.params", &[]),
     ("snapshot.query.mode", &["select_all"]),
@@ -57,33 +57,45 @@ const IGNORED: &str = "acks auto.create.topics.enable behavior.on.null.values bo
 const PARAMETERIZED: [&str; 3] =
     ["column.mask.", "column.truncate.", "snapshot.select.statement.overrides."];
 
-const ADJUSTMENTS: &[&str] = &["none", "avro", "avro_unicode"];
+pub(crate) const SIGNALS: &str = "klamm.signals";
+
+pub(crate) const ADJUSTMENTS: &[&str] = &["none", "avro", "avro_unicode"];
 
 pub(crate) fn definition() -> ConfigDef {
     let groups = [
         ("Connection", connection()),
         ("Replication", replication()),
+        ("Incremental snapshots", incremental_snapshots()),
         ("Filters", filters()),
         ("Events", events()),
         ("Types", types()),
     ];
     let keys = groups.map(|(group, keys)| keys.into_iter().map(move |key| key.group(group)));
-    ConfigDef::new(keys.into_iter().flatten()).reject_other_keys(is_accepted)
+    ConfigDef::new(keys.into_iter().flatten())
 }
 
 pub(super) fn check_restricted(config: &ConfigMap) -> Result<(), KeyError> {
-    for (key, accepted) in RESTRICTED {
+    let defined = connection();
+    let is_for_driver = |key: &&String| {
+        key.starts_with("database.") && !is_known(key) && defined.iter().all(|it| it.name != **key)
+    };
+    let of_driver = config.keys().filter(is_for_driver).map(|key| (key.as_str(), &[][..]));
+    for (key, accepted) in RESTRICTED.iter().copied().chain(of_driver) {
         let value = config.get(key).unwrap_or_default().trim();
         if !value.is_empty() && !accepted.iter().any(|it| it.eq_ignore_ascii_case(value)) {
-            let reason = "The built-in PostgreSQL connector does not support this; remove the \
-                key, or install the Java plugin in plugin.path";
-            return Err(KeyError::invalid(key, value, reason));
+            // Without the value, because a property of the driver may be a secret.
+            let message = format!(
+                "The built-in PostgreSQL connector does not support this value of {key}; remove \
+                the key, or install the Java plugin in plugin.path"
+            );
+            return Err(KeyError::new(key, message));
         }
     }
     Ok(())
 }
 
-fn is_accepted(key: &str) -> bool {
+/// Whether a key is known although it is not defined.
+pub(crate) fn is_known(key: &str) -> bool {
     let mut names = IGNORED.split(' ').chain(PARAMETERIZED).chain(RESTRICTED.iter().map(|it| it.0));
     names.any(|name| key == name || name.ends_with('.') && key.starts_with(name))
 }
@@ -143,6 +155,14 @@ fn replication() -> Vec<ConfigKey> {
             .default("1073741824")
             .at_least(0),
         number("klamm.wal.check.interval.ms", "60000", "The time between WAL checks.").at_least(1),
+    ]
+}
+
+fn incremental_snapshots() -> Vec<ConfigKey> {
+    vec![
+        text("signal.data.collection", "The `schema.table` whose new rows are signals."),
+        number("incremental.snapshot.chunk.size", "1024", "The rows of one query.").at_least(1),
+        text(SIGNALS, "The signals of `klamm connectors snapshot`; each is executed once."),
     ]
 }
 

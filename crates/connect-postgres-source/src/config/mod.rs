@@ -6,11 +6,15 @@ mod names;
 mod patterns;
 mod replication;
 mod settings;
+mod signals;
+mod tables;
 #[cfg(test)]
 pub(crate) mod tests;
 
 pub(crate) use masks::Mask;
-pub(crate) use names::TableName;
+pub(crate) use names::{Adjustment, TableName};
 pub(crate) use patterns::{MatchResult, Patterns};
 pub(crate) use replication::{PublicationMode, Replication, SnapshotMode};
 pub(crate) use settings::{ConversionFailure, Settings};
+pub(crate) use signals::{Signal, SignalData};
+pub(crate) use tables::TableFilter;

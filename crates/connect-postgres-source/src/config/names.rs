@@ -25,13 +25,19 @@ pub(crate) struct Naming {
 }
 
 #[derive(Clone, Copy, PartialEq, Eq)]
-enum Adjustment {
+pub(crate) enum Adjustment {
     None,
     Avro,
     AvroUnicode,
 }
 
 impl TableName {
+    /// Whether `text` is this name, with or without quotes.
+    pub(crate) fn is(&self, text: &str) -> bool {
+        let name = self.to_string();
+        text == name || text.replace('"', "") == name
+    }
+
     pub(crate) fn quoted(&self) -> String {
         format!("{}.{}", quote_identifier(&self.schema), quote_identifier(&self.table))
     }
@@ -48,11 +54,6 @@ impl Naming {
         let (prefix, delimiter) = (parsed.string("topic.prefix"), parsed.string("topic.delimiter"));
         let heartbeats = parsed.optional_string("topic.heartbeat.prefix");
         let heartbeats = heartbeats.unwrap_or(parsed.string("heartbeat.topics.prefix"));
-        let adjustment = |key| match parsed.string(key) {
-            "avro" => Adjustment::Avro,
-            "avro_unicode" => Adjustment::AvroUnicode,
-            _ => Adjustment::None,
-        };
         Self {
             prefix: prefix.to_owned(),
             delimiter: delimiter.to_owned(),
@@ -62,8 +63,8 @@ impl Naming {
             },
             transaction_topic: [prefix, parsed.string("topic.transaction")].join(delimiter).into(),
             message_topic: format!("{prefix}.message").into(),
-            schemas: adjustment("schema.name.adjustment.mode"),
-            fields: adjustment("field.name.adjustment.mode"),
+            schemas: Adjustment::read(parsed, "schema.name.adjustment.mode"),
+            fields: Adjustment::read(parsed, "field.name.adjustment.mode"),
         }
     }
 
@@ -76,8 +77,7 @@ impl Naming {
     }
 
     pub(crate) fn schema(&self, topic: &str, suffix: &str) -> String {
-        let parts = topic.split('.').chain([suffix]).map(|part| self.schemas.apply(part));
-        parts.collect::<Vec<_>>().join(".")
+        self.schemas.schema_name(topic, suffix)
     }
 
     pub(crate) fn field(&self, column: &str) -> String {
@@ -86,7 +86,20 @@ impl Naming {
 }
 
 impl Adjustment {
-    fn apply(self, name: &str) -> String {
+    pub(crate) fn read(parsed: &ParsedConfig, key: &str) -> Self {
+        match parsed.string(key) {
+            "avro" => Self::Avro,
+            "avro_unicode" => Self::AvroUnicode,
+            _ => Self::None,
+        }
+    }
+
+    pub(crate) fn schema_name(self, topic: &str, suffix: &str) -> String {
+        let parts = topic.split('.').chain([suffix]).map(|part| self.apply(part));
+        parts.collect::<Vec<_>>().join(".")
+    }
+
+    pub(crate) fn apply(self, name: &str) -> String {
         if self == Self::None {
             return name.to_owned();
         }

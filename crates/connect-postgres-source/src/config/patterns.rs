@@ -8,6 +8,7 @@ use connect_api::{ConfigMap, Error};
 use connect_postgres::{Cause, DatabaseError};
 use java::Pattern;
 
+#[derive(Default)]
 pub(crate) struct Patterns(Vec<Pattern>);
 
 /// The message about a pattern that cannot decide whether a name matches.

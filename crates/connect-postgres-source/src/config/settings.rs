@@ -14,6 +14,8 @@ use super::masks::Mask;
 use super::names::{Naming, TableName};
 use super::patterns::{Filter, MatchResult, Patterns};
 use super::replication::Replication;
+use super::signals::Signal;
+use super::tables::TableFilter;
 use crate::types::{BinaryMode, DecimalMode, Modes, TimeMode};
 
 /// Stands for a timeout of 0.
@@ -25,8 +27,10 @@ pub(crate) struct Settings {
     pub(crate) replication: Replication,
     pub(crate) batch_records_max: usize,
     pub(crate) naming: Naming,
-    schemas: Filter,
-    pub(crate) tables: Filter,
+    pub(crate) captured: TableFilter,
+    signal_table: Option<String>,
+    pub(crate) signals: Vec<Signal>,
+    pub(crate) chunk_rows_max: usize,
     pub(crate) columns: Filter,
     pub(crate) message_prefixes: Filter,
     pub(crate) snapshot_tables: Patterns,
@@ -68,8 +72,10 @@ impl Settings {
             replication: Replication::read(&parsed)?,
             batch_records_max: parsed.integer("max.batch.size") as usize,
             naming: Naming::read(&parsed),
-            schemas: Filter::read(config, "schema")?,
-            tables: Filter::read(config, "table")?,
+            captured: TableFilter::read(config)?,
+            signal_table: parsed.optional_string("signal.data.collection").map(str::to_owned),
+            signals: Signal::read_all(parsed.optional_string(keys::SIGNALS))?,
+            chunk_rows_max: parsed.integer("incremental.snapshot.chunk.size") as usize,
             columns: Filter::read(config, "column")?,
             message_prefixes: Filter::read(config, "message.prefix")?,
             snapshot_tables: Patterns::read(config, "snapshot.include.collection.list")?,
@@ -94,10 +100,18 @@ impl Settings {
     }
 
     pub(crate) fn is_captured(&self, name: &TableName) -> MatchResult<bool> {
-        // Debezium treats this table of PostGIS as a system table.
-        Ok(name.table != "spatial_ref_sys"
-            && self.schemas.includes(&name.schema)?
-            && self.tables.includes(&name.to_string())?)
+        self.captured.includes(name)
+    }
+
+    /// `signal.data.collection`, which may start with the name of the database.
+    pub(crate) fn signal_table(&self) -> Option<&str> {
+        let name = self.signal_table.as_deref().filter(|name| !name.is_empty())?;
+        let rest = name.strip_prefix(&self.connection.database).and_then(|it| it.strip_prefix('.'));
+        Some(rest.filter(|rest| rest.contains('.')).unwrap_or(name))
+    }
+
+    pub(crate) fn is_signal_table(&self, name: &TableName) -> bool {
+        self.signal_table().is_some_and(|it| name.is(it))
     }
 
     pub(crate) fn is_skipped(&self, operation: &str) -> bool {

@@ -30,7 +30,9 @@ fn an_invalid_or_unsupported_value_is_rejected_by_its_key() {
         "table.exclude.list=a table.include.list=b",
         "message.key.columns=id",
         "skipped.operations=c,x",
-        "signal.data.collection=public.signals",
+        "signal.enabled.channels=kafka",
+        "database.options=-c",
+        "klamm.signals=public.t",
         "column.mask.with.99999999999.chars=a",
         "column.mask.hash.CRC.with.salt.x=a",
         "unavailable.value.placeholder=hex:f",
@@ -43,21 +45,20 @@ fn an_invalid_or_unsupported_value_is_rejected_by_its_key() {
 }
 
 #[test]
-fn harmless_keys_are_accepted_but_not_filters_that_would_be_ignored() {
-    let is_accepted = keys::definition().other_keys.unwrap();
+fn keys_that_only_tune_debezium_are_known_but_not_filters_that_are_ignored() {
     let harmless = [
         "database.server.name",
         "schema.history.internal.kafka.topic",
         "max.queue.size",
         "schemas.enable",
     ];
-    assert!(harmless.into_iter().all(is_accepted));
+    assert!(harmless.into_iter().all(keys::is_known));
     assert!(
         !["table.whitelist", "column.blacklist", "max.queue.sizes", ""]
             .into_iter()
-            .any(is_accepted)
+            .any(keys::is_known)
     );
-    settings("include.schema.comments=FALSE signal.data.collection=");
+    settings("include.schema.comments=FALSE converters= table.whitelist=a");
 }
 
 #[test]

@@ -16,6 +16,7 @@ use super::envelope::{Envelopes, Source};
 use super::table::{Table, TableDefinition};
 use super::transaction::TransactionMetadata;
 use crate::position::{Lsn, Partial, Position};
+use crate::wire::Cell;
 use crate::wire::pgoutput::{Change, Message};
 
 pub(crate) struct Decoder {
@@ -171,6 +172,25 @@ impl Decoder {
         } else {
             self.position.partial = Some(event);
         }
+    }
+
+    /// Appends the record of a row that an incremental snapshot has read.
+    pub(crate) fn add_row(&mut self, table: &mut Table, row: &[Cell]) -> Result<()> {
+        let source = Source {
+            snapshot: Some(Source::INCREMENTAL),
+            lsn: self.position.commit,
+            previous_commit: self.source.previous_commit,
+            committed_us: self.source.processed_ns / 1000,
+            processed_ns: self.source.processed_ns,
+            ..Source::default()
+        };
+        let event = table.event("r", None, Some(row))?;
+        self.envelopes.change(table, event, &source, Value::Null, &mut self.records);
+        Ok(())
+    }
+
+    pub(crate) const fn is_in_transaction(&self) -> bool {
+        self.current.is_some()
     }
 
     /// The id of the open transaction, or 0.

@@ -32,6 +32,10 @@ pub(crate) struct Source {
     pub(crate) processed_ns: i64,
 }
 
+impl Source {
+    pub(crate) const INCREMENTAL: &str = "incremental";
+}
+
 /// The schemas and values that the records of a task share.
 pub(crate) struct Envelopes {
     pub(crate) settings: Arc<Settings>,
@@ -172,7 +176,7 @@ impl Envelopes {
             schema.into(),
             table.into(),
             source.xid.into(),
-            source.lsn.into(),
+            Some(source.lsn).filter(|_| source.snapshot != Some(Source::INCREMENTAL)).into(),
             Value::Null,
             origin.into(),
             origin_lsn.into(),

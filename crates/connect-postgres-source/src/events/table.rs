@@ -64,7 +64,7 @@ impl TableDefinition {
     }
 
     /// The columns of `message.key.columns` in the order of its patterns, or else the table's key.
-    fn configured_key(&self, settings: &Settings) -> MatchResult<Vec<usize>> {
+    pub(crate) fn configured_key(&self, settings: &Settings) -> MatchResult<Vec<usize>> {
         let (name, mut key) = (self.name.to_string(), Vec::new());
         for (tables, columns) in &settings.custom_keys {
             if !tables.matches(&name)? {

@@ -3,6 +3,7 @@
 pub(crate) mod catalog;
 mod history;
 pub(crate) mod publication;
+pub(crate) mod selection;
 pub(crate) mod slot;
 mod status;
 

@@ -127,7 +127,9 @@ fn statement(
         let is_present = existing.is_some_and(|it| {
             it.has_all_tables || it.members.contains(&table.id) || it.published.contains(&table.id)
         });
-        !is_present && table.is_logged && table.is_captured
+        !is_present
+            && table.is_logged
+            && (table.is_captured || settings.is_signal_table(&table.name))
     };
     let missing = tables.iter().filter(is_missing).map(|it| format!("ONLY {}", it.name.quoted()));
     let missing = missing.collect::<Vec<_>>().join(", ");
@@ -153,6 +155,14 @@ fn report_gaps(publication: &Publication, tables: &[ListedTable], settings: &Set
     let captured: HashSet<_> = tables.iter().filter(|it| it.is_captured).map(|it| it.id).collect();
     if captured.is_empty() {
         warn!("no table matches the include and exclude lists; they must match schema.table");
+    }
+    let receives_signals = |it: &ListedTable| {
+        settings.is_signal_table(&it.name) && publication.published.contains(&it.id)
+    };
+    if let Some(table) = settings.signal_table().filter(|_| !tables.iter().any(receives_signals)) {
+        warn!(
+            "table {table} (signal.data.collection) is not in publication {name}: no signal arrives"
+        );
     }
     for ((code, operation), is_published) in OPERATIONS.into_iter().zip(publication.operations) {
         if !is_published && !settings.is_skipped(code) {

@@ -8,7 +8,6 @@
 //!   are lost.
 
 mod plan;
-mod selection;
 mod snapshot;
 mod streaming;
 
@@ -22,10 +21,11 @@ use tokio::task::JoinSet;
 use tokio::time::Instant;
 
 use crate::clock;
-use crate::config::{Settings, SnapshotMode};
+use crate::config::{Settings, SnapshotMode, TableFilter};
 use crate::events::{Decoder, Envelopes};
+use crate::incremental::Snapshots;
 use crate::position::Position;
-use crate::server::{ServerStatus, failure, publication, slot};
+use crate::server::{ServerStatus, catalog, failure, publication, slot};
 use crate::types::uuid_text;
 use crate::wire::{self, Connection, DatabaseResult, Purpose};
 use plan::Plan;
@@ -39,8 +39,9 @@ pub(crate) struct PostgresTask {
     envelopes: Arc<Envelopes>,
     partition: OffsetMap,
     server: ServerStatus,
-    /// Whether the stream continues a stored offset.
-    is_resumed: bool,
+    /// The position of the stored offset.
+    resumed_at: Option<Position>,
+    snapshots: Snapshots,
     phase: Phase,
     /// Aborts the check of retained WAL when the task is dropped.
     monitor: JoinSet<()>,
@@ -54,7 +55,11 @@ enum Phase {
 }
 
 impl PostgresTask {
-    pub(crate) async fn start(settings: Settings, context: &dyn SourceContext) -> Result<Self> {
+    pub(crate) async fn start(
+        settings: Settings,
+        name: &str,
+        context: &dyn SourceContext,
+    ) -> Result<Self> {
         let settings = Arc::new(settings);
         let replication = &settings.replication;
         let partition = OffsetMap::new([("server", settings.naming.prefix.as_str().into())]);
@@ -66,7 +71,8 @@ impl PostgresTask {
             envelopes: Arc::new(Envelopes::new(Arc::clone(&settings), &run_id()?)),
             partition,
             server,
-            is_resumed: offset.is_some(),
+            resumed_at: offset,
+            snapshots: Snapshots::new(Arc::clone(&settings), stored.as_ref())?,
             phase: Phase::Ended,
             monitor: JoinSet::new(),
         };
@@ -75,11 +81,16 @@ impl PostgresTask {
             Plan { resume, takes_snapshot: offset.is_none_or(|offset| offset.is_in_snapshot) }
         } else {
             let slot = slot::read_released(&mut connection, replication).await.map_err(failure)?;
-            let divergence = stored.zip(offset).and_then(|(stored, position)| {
-                task.server.history.divergence(&stored, position.latest_lsn())
+            let divergence = stored.as_ref().zip(offset).and_then(|(stored, position)| {
+                task.server.history.divergence(stored, position.latest_lsn())
             });
             let plan = plan::plan(replication, offset, divergence, slot.as_ref(), &task.server)?;
             publication::prepare(&mut connection, &settings).await.map_err(failure)?;
+            let former = stored.and_then(|stored| settings.captured.predecessor(&stored));
+            if let Some(former) = former.filter(|_| !plan.takes_snapshot) {
+                let reported = report_added_tables(&mut connection, &settings, &former, name);
+                reported.await.map_err(failure)?;
+            }
             if slot.is_some() && plan.resume.is_none() {
                 tracing::warn!("replacing the invalidated replication slot {}", replication.slot);
                 slot::remove(&mut connection, replication).await.map_err(failure)?;
@@ -91,7 +102,7 @@ impl PostgresTask {
         Ok(task)
     }
 
-    async fn next_batch(&mut self) -> Result<(Vec<Record>, Option<OffsetMap>)> {
+    async fn next_batch(&mut self) -> Result<(Vec<Record>, Option<(Position, OffsetMap)>)> {
         self.phase = match mem::replace(&mut self.phase, Phase::Ended) {
             Phase::Snapshot(done) if !done.position.is_in_snapshot => {
                 self.after_snapshot(done.connection, done.position).await.map_err(failure)?
@@ -103,9 +114,9 @@ impl PostgresTask {
             Phase::Snapshot(snapshot) => {
                 let records = snapshot.poll(deadline).await?;
                 let offset = snapshot.position.offset_entries(clock::now_ns() / 1000);
-                Ok((records, Some(offset.into_iter().collect())))
+                Ok((records, Some((snapshot.position, offset.into_iter().collect()))))
             }
-            Phase::Streaming(streaming) => streaming.poll(deadline).await,
+            Phase::Streaming(streaming) => streaming.poll(&mut self.snapshots, deadline).await,
             Phase::Ended => {
                 tokio::time::sleep_until(deadline).await;
                 Ok((Vec::new(), None))
@@ -140,17 +151,21 @@ impl PostgresTask {
             return Ok(Phase::Ended);
         }
         let stream = slot::stream(&self.settings, &self.server, position.commit).await?;
-        let previous_commit = self.is_resumed.then_some(position.commit);
+        let previous_commit = self.resumed_at.map(|_| position.commit);
         let decoder = Decoder::new(Arc::clone(&self.envelopes), position, previous_commit);
-        Ok(Phase::Streaming(Streaming::new(stream, Arc::clone(&self.envelopes), decoder).into()))
+        let (envelopes, signals) = (Arc::clone(&self.envelopes), self.snapshots.new_signals());
+        Ok(Phase::Streaming(Streaming::new(stream, envelopes, decoder, signals).into()))
     }
 
-    /// Adds the source partition and the identity of the WAL.
-    fn identify(&self, offset: &OffsetMap) -> Result<SourceOffset> {
-        let lsn = Position::from_offset(offset)?.latest_lsn();
-        let identity = self.server.history.offset_entries(lsn, self.server.is_standby);
-        let offset = offset.entries().iter().cloned().chain(identity).collect();
-        Ok(SourceOffset { partition: self.partition.clone(), offset })
+    /// Adds the source partition, the identity of the WAL, the captured tables and the progress of
+    /// the incremental snapshots.
+    fn complete(&self, position: Position, offset: &OffsetMap) -> SourceOffset {
+        let ServerStatus { history, is_standby, .. } = &self.server;
+        let mut entries = offset.entries().to_vec();
+        entries.extend(history.offset_entries(position.latest_lsn(), *is_standby));
+        entries.push(self.settings.captured.offset_entry());
+        entries.extend(self.snapshots.offset_entries());
+        SourceOffset { partition: self.partition.clone(), offset: entries.into_iter().collect() }
     }
 
     async fn drop_slot(&self) -> DatabaseResult<()> {
@@ -167,7 +182,7 @@ impl SourceTask for PostgresTask {
         let (records, offset) =
             self.next_batch().await.inspect_err(|_| self.phase = Phase::Ended)?;
         let entry = |record, offset| SourceRecord { record, offset, ends_transaction: None };
-        let offset = offset.map(|offset| self.identify(&offset)).transpose()?;
+        let offset = offset.map(|(position, offset)| self.complete(position, &offset));
         let records = records.into_iter().map(|record| entry(Some(record), None));
         Ok(records.chain(offset.map(|offset| entry(None, Some(offset)))).collect())
     }
@@ -182,7 +197,11 @@ impl SourceTask for PostgresTask {
     }
 
     fn is_resumable(&self, offset: &SourceOffset) -> bool {
-        Position::from_offset(&offset.offset).is_ok_and(|position| !position.is_in_snapshot)
+        let repeats_snapshot = self.settings.replication.snapshot_mode == SnapshotMode::Always;
+        // A snapshot at every start is no progress, unless the stream has advanced too.
+        Position::from_offset(&offset.offset).is_ok_and(|position| {
+            !position.is_in_snapshot && (!repeats_snapshot || Some(position) != self.resumed_at)
+        })
     }
 
     async fn stop(&mut self) {
@@ -199,6 +218,31 @@ impl SourceTask for PostgresTask {
             tracing::warn!("drop replication slot {}: {error}", replication.slot);
         }
     }
+}
+
+/// Warns of the tables that the former filter omitted, whose existing rows are not read.
+async fn report_added_tables(
+    connection: &mut Connection,
+    settings: &Settings,
+    former: &TableFilter,
+    connector: &str,
+) -> DatabaseResult<()> {
+    for table in catalog::tables(connection, settings).await? {
+        if table.is_captured && !former.includes(&table.name)? {
+            let (name, connector) = (table.name.to_string(), shell_word(connector));
+            tracing::warn!(
+                "table {name} is newly included, and only its changes are sent; for its existing \
+                rows, run `klamm connectors snapshot {connector} {}`",
+                shell_word(&name)
+            );
+        }
+    }
+    Ok(())
+}
+
+fn shell_word(text: &str) -> String {
+    let is_plain = text.bytes().all(|byte| byte.is_ascii_alphanumeric() || b"._-".contains(&byte));
+    if is_plain { text.to_owned() } else { format!("'{}'", text.replace('\'', r"'\''")) }
 }
 
 /// A UUID of version 7, which starts with the time.

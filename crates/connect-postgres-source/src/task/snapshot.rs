@@ -12,12 +12,11 @@ use connect_api::{Error, Record, Result};
 use connect_postgres::{Cause, DatabaseError, quote_identifier};
 use tokio::time::{Instant, timeout_at};
 
-use super::selection::{self, Selection};
 use crate::clock;
 use crate::config::TableName;
 use crate::events::{Envelopes, Source, Table, TableDefinition};
 use crate::position::Position;
-use crate::server::publication::{self, RowFilters};
+use crate::server::selection::{self, Selection};
 use crate::server::{catalog, failure};
 use crate::wire::{Cell, Connection, DatabaseResult, Response};
 
@@ -64,12 +63,7 @@ impl Snapshot {
         xid: i64,
     ) -> DatabaseResult<Self> {
         let settings = &envelopes.settings;
-        let published = match settings.replication.streamed_publication() {
-            Some(name) => publication::row_filters(&mut connection, name).await?,
-            None => RowFilters::new(),
-        };
-        let tables = catalog::tables(&mut connection, settings).await?;
-        let tables = selection::select(tables, &published, settings)?;
+        let tables = selection::read(&mut connection, &settings.snapshot_tables, settings).await?;
         lock_tables(&mut connection, &tables).await?;
         if let Some(name) = connection.rows::<TableName>(REWRITTEN_TABLES).await?.first() {
             let reason = "it was rewritten or truncated while the snapshot started";
@@ -132,7 +126,10 @@ impl Snapshot {
         Ok(records)
     }
 
-    async fn start_scan(&mut self, Selection { table, rows }: &Selection) -> DatabaseResult<()> {
+    async fn start_scan(
+        &mut self,
+        Selection { table, rows, .. }: &Selection,
+    ) -> DatabaseResult<()> {
         let settings = &self.envelopes.settings;
         let custom = settings.snapshot_queries.get(&table.name.to_string()).cloned();
         let publication = settings.replication.streamed_publication().filter(|_| custom.is_none());

@@ -1,4 +1,5 @@
-//! Feeds the replication stream to the decoder, and adds heartbeats.
+//! Feeds the replication stream to the decoder, and adds heartbeats and the chunks of incremental
+//! snapshots.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -9,11 +10,13 @@ use connect_api::{Record, Result};
 use tokio::time::{Instant, timeout_at};
 
 use crate::clock;
+use crate::config::Signal;
 use crate::events::{Decoder, Envelopes, TableDefinition};
+use crate::incremental::Snapshots;
 use crate::position::Position;
 use crate::server::{catalog, failure};
-use crate::wire::pgoutput::{Message, Relation};
-use crate::wire::{self, Connection, DatabaseResult, Purpose, Received, ReplicationStream};
+use crate::wire::pgoutput::{Change, Message, Relation};
+use crate::wire::{self, Cell, Connection, DatabaseResult, Purpose, Received, ReplicationStream};
 
 pub(super) struct Streaming {
     pub(super) stream: ReplicationStream,
@@ -25,6 +28,9 @@ pub(super) struct Streaming {
     /// The transaction of the last lookup in this poll, whose other tables need no new checks.
     visible_xid: Option<u32>,
     next_heartbeat: Option<Instant>,
+    signal_table_id: Option<u32>,
+    /// Executed at the end of their transaction, which a restart decodes again from its start.
+    signals: Vec<Signal>,
     /// The position of the last offset that was returned.
     reported: Option<Position>,
 }
@@ -34,6 +40,7 @@ impl Streaming {
         stream: ReplicationStream,
         envelopes: Arc<Envelopes>,
         decoder: Decoder,
+        signals: Vec<Signal>,
     ) -> Self {
         let next_heartbeat =
             envelopes.settings.replication.heartbeat_interval.map(|_| Instant::now());
@@ -46,6 +53,8 @@ impl Streaming {
             queries: None,
             visible_xid: None,
             next_heartbeat,
+            signal_table_id: None,
+            signals,
             reported: None,
         }
     }
@@ -54,21 +63,23 @@ impl Streaming {
     /// without records waits for the deadline, so other tables cause few offset commits.
     pub(super) async fn poll(
         &mut self,
+        snapshots: &mut Snapshots,
         deadline: Instant,
-    ) -> Result<(Vec<Record>, Option<OffsetMap>)> {
+    ) -> Result<(Vec<Record>, Option<(Position, OffsetMap)>)> {
         let deadline = self.next_heartbeat.map_or(deadline, |next| next.min(deadline));
         self.visible_xid = None;
         self.decoder.set_time(clock::now_ns());
         loop {
-            if self.received.as_slice().is_empty() {
-                let Ok(batch) = timeout_at(deadline, self.stream.next_batch()).await else { break };
-                let slot = &self.envelopes.settings.replication.slot;
-                let batch = batch.map_err(|it| it.context(format_args!("stream from slot {slot}")));
-                self.received = batch.map_err(failure)?.into_iter();
-                self.decoder.set_time(clock::now_ns());
+            if self.has_snapshot_work(snapshots) {
+                self.advance_snapshots(snapshots).await?;
+            } else {
+                let due = snapshots.due().filter(|_| !self.decoder.is_in_transaction());
+                self.receive(due.map_or(deadline, |due| due.min(deadline))).await?;
+                self.decode_received(snapshots).await?;
             }
-            self.decode_received().await?;
-            if !self.decoder.records.is_empty() || Instant::now() >= deadline {
+            // An offset after a signal's transaction must have the signal's effect.
+            let has_signals = !self.signals.is_empty() && !self.decoder.is_in_transaction();
+            if !has_signals && (!self.decoder.records.is_empty() || Instant::now() >= deadline) {
                 break;
             }
         }
@@ -78,25 +89,94 @@ impl Streaming {
             self.add_heartbeat(interval).await;
         }
         let position = self.decoder.position();
-        let is_new = self.reported.replace(position) != Some(position);
-        Ok((mem::take(&mut self.decoder.records), is_new.then(|| self.decoder.offset())))
+        let is_new = snapshots.take_change() | (self.reported.replace(position) != Some(position));
+        let offset = is_new.then(|| (position, self.decoder.offset()));
+        Ok((mem::take(&mut self.decoder.records), offset))
     }
 
-    async fn decode_received(&mut self) -> Result<()> {
-        while self.decoder.records.len() < self.envelopes.settings.batch_records_max {
+    /// Waits for messages, unless some are left.
+    async fn receive(&mut self, deadline: Instant) -> Result<()> {
+        if self.received.as_slice().is_empty()
+            && let Ok(batch) = timeout_at(deadline, self.stream.next_batch()).await
+        {
+            let slot = &self.envelopes.settings.replication.slot;
+            let batch = batch.map_err(|it| it.context(format_args!("stream from slot {slot}")));
+            self.received = batch.map_err(failure)?.into_iter();
+            self.decoder.set_time(clock::now_ns());
+        }
+        Ok(())
+    }
+
+    fn has_snapshot_work(&self, snapshots: &Snapshots) -> bool {
+        !self.decoder.is_in_transaction()
+            && (!self.signals.is_empty() || snapshots.due().is_some_and(|it| it <= Instant::now()))
+    }
+
+    /// Executes the signals, or else reads a chunk.
+    async fn advance_snapshots(&mut self, snapshots: &mut Snapshots) -> Result<()> {
+        let (signals, commit) = (mem::take(&mut self.signals), self.decoder.position().commit);
+        let connection = self.queries().await.map_err(failure)?;
+        for signal in &signals {
+            let executed = snapshots.execute(connection, signal).await;
+            executed.map_err(|error| failure(error.context("execute a signal")))?;
+        }
+        if signals.is_empty() && !snapshots.read_chunk(connection, commit).await {
+            self.queries = None;
+        }
+        self.decoder.set_time(clock::now_ns());
+        snapshots.on_progress(&mut self.decoder)
+    }
+
+    async fn decode_received(&mut self, snapshots: &mut Snapshots) -> Result<()> {
+        while self.decoder.records.len() < self.envelopes.settings.batch_records_max
+            && !self.has_snapshot_work(snapshots)
+        {
             match self.received.next() {
                 None => break,
                 Some(Received::Progress(lsn)) => self.decoder.advance(lsn),
                 Some(Received::Data(lsn, data)) => match Message::parse(data).map_err(failure)? {
                     Message::Relation(relation) => {
+                        self.signal_table_id.take_if(|id| *id == relation.id);
+                        if self.envelopes.settings.is_signal_table(&relation.name) {
+                            self.signal_table_id = Some(relation.id);
+                        }
                         let definition = self.look_up(&relation).await.map_err(|error| {
                             failure(error.context(format_args!("look up table {}", relation.name)))
                         })?;
                         self.decoder.define(relation.id, definition.as_ref())?;
                     }
-                    message => self.decoder.decode(lsn, message)?,
+                    message => {
+                        self.inspect(&message, snapshots)?;
+                        self.decoder.decode(lsn, message)?;
+                    }
                 },
             }
+            if !self.decoder.is_in_transaction() {
+                snapshots.on_progress(&mut self.decoder)?;
+            }
+        }
+        Ok(())
+    }
+
+    /// Passes on what a message means for the incremental snapshots.
+    fn inspect(&mut self, message: &Message, snapshots: &mut Snapshots) -> Result<()> {
+        match message {
+            Message::Begin { xid, .. } => snapshots.before_transaction(*xid, &mut self.decoder)?,
+            Message::Change { table_id, change: Change::Insert(row) }
+                if Some(*table_id) == self.signal_table_id =>
+            {
+                let [id, kind, data] = [0, 1, 2].map(|index| match row.get(index) {
+                    Some(Cell::Text(text)) => Some(&**text),
+                    _ => None,
+                });
+                match Signal::parse(kind.unwrap_or_default(), data) {
+                    Ok(signal) => self.signals.push(signal),
+                    Err(error) => {
+                        tracing::warn!("ignoring signal {:?}: {error}", id.unwrap_or_default());
+                    }
+                }
+            }
+            _ => {}
         }
         Ok(())
     }

@@ -179,8 +179,14 @@ impl Findings {
     fn check_unknown_keys(&mut self, definition: &Definition<'_>) {
         let known: BTreeSet<&str> = definition.keys().map(|key| &*key.name).collect();
         let other_keys = definition.connector_keys.other_keys;
+        let is_known_to_connector = |key: &str| match &definition.connector.factory {
+            Factory::Source(source) => source.knows_key(key),
+            Factory::Sink(sink) => sink.knows_key(key),
+            _ => false,
+        };
         let unknown = definition.config.keys().filter(|key| {
             !(known.contains(key.as_str())
+                || is_known_to_connector(key)
                 || is_free_form(key)
                 || other_keys.is_some_and(|accepts| accepts(key)))
         });

@@ -4,4 +4,5 @@ pub(crate) mod apply;
 pub(crate) mod lifecycle;
 pub(crate) mod offsets;
 mod session;
+pub(crate) mod snapshot;
 pub(crate) mod status;

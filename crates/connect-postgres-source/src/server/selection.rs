@@ -6,14 +6,17 @@
 use std::collections::{HashMap, HashSet};
 use std::iter;
 
-use crate::config::{MatchResult, Settings};
-use crate::server::catalog::ListedTable;
-use crate::server::publication::RowFilters;
+use super::catalog::{self, ListedTable};
+use super::publication::{self, RowFilters};
+use crate::config::{MatchResult, Patterns, Settings};
+use crate::wire::{Connection, DatabaseResult};
 
-pub(super) struct Selection {
-    pub(super) table: ListedTable,
-    /// The SQL that follows `FROM`.
-    pub(super) rows: String,
+pub(crate) struct Selection {
+    pub(crate) table: ListedTable,
+    /// The SQL that follows `FROM`. It ends with a condition.
+    pub(crate) rows: String,
+    /// The tables that store these rows.
+    pub(crate) members: Vec<u32>,
 }
 
 /// The tables whose rows a query of one table returns: itself, its partitions and its children.
@@ -24,15 +27,28 @@ struct Members {
     omitted: Vec<u32>,
 }
 
-/// The tables to read, in the order of `table.include.list`.
-pub(super) fn select(
+/// The captured tables to read, in the order of `table.include.list`. Empty patterns match all.
+pub(crate) async fn read(
+    connection: &mut Connection,
+    patterns: &Patterns,
+    settings: &Settings,
+) -> DatabaseResult<Vec<Selection>> {
+    let published = match settings.replication.streamed_publication() {
+        Some(name) => publication::row_filters(connection, name).await?,
+        None => RowFilters::new(),
+    };
+    Ok(select(catalog::tables(connection, settings).await?, &published, patterns, settings)?)
+}
+
+fn select(
     tables: Vec<ListedTable>,
     published: &RowFilters,
+    patterns: &Patterns,
     settings: &Settings,
 ) -> MatchResult<Vec<Selection>> {
     let mut included = HashSet::new();
     for table in tables.iter().filter(|table| table.is_captured) {
-        if settings.snapshot_tables.is_empty_or_matches(&table.name.to_string())? {
+        if patterns.is_empty_or_matches(&table.name.to_string())? {
             included.insert(table.id);
         }
     }
@@ -57,7 +73,8 @@ pub(super) fn select(
             (table.name.to_string(), members.remove(&table.id).unwrap_or_default());
         if !members.kept.is_empty() || settings.snapshot_queries.contains_key(&name) {
             let rows = members.sql(&table, published.get(&table.id).and_then(Option::as_deref));
-            ranked.push((settings.tables.included.position(&name)?, Selection { table, rows }));
+            let rank = settings.captured.tables.included.position(&name)?;
+            ranked.push((rank, Selection { table, rows, members: members.kept }));
         }
     }
     ranked.sort_by_key(|(rank, _)| *rank);

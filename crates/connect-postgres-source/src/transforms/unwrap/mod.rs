@@ -14,6 +14,7 @@ use connect_api::data::{
 };
 use connect_api::{ConfigMap, Error, Header, Origin, Record, Result, Transformation};
 
+use super::is_envelope;
 use crate::schemas::{constant, record_part};
 use layout::Layout;
 pub(crate) use options::definition;
@@ -44,7 +45,7 @@ impl Transformation for ExtractNewRecordState {
                     record.headers.push(Header { key: reference.new_name.clone(), value });
                 }
             }
-            Value::Struct(envelope) if schema_name(&envelope).ends_with(".Envelope") => {
+            Value::Struct(envelope) if is_envelope(&envelope) => {
                 return self.flatten(record, envelope);
             }
             other => record.value.value = other,
@@ -129,8 +130,4 @@ fn replace_nulls(row: &mut [Value], schema: &Schema) {
     for (value, field) in row.iter_mut().zip(schema.fields()).filter(|it| it.0.is_null()) {
         value.clone_from(&field.schema.default);
     }
-}
-
-fn schema_name(value: &Struct) -> &str {
-    value.schema().name.as_deref().unwrap_or_default()
 }

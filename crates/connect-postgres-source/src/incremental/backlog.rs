@@ -1,0 +1,144 @@
+//! The tables that remain to be read, and their entries in the offset. Pure.
+//!
+//! The list has Debezium's form, so either connector continues with the other's tables. Each starts
+//! the first of them again, because Debezium stores its position as a serialized Java object.
+
+use std::collections::VecDeque;
+
+use connect_api::data::{Text, Value};
+use connect_api::source::OffsetMap;
+use connect_api::{Error, Result};
+use serde::de::DeserializeOwned;
+use serde::{Deserialize, Serialize};
+
+const TABLES: &str = "incremental_snapshot_collections";
+const CURSOR: &str = "klamm_snapshot_cursor";
+const PAUSED: &str = "klamm_snapshot_paused";
+const LAST_SIGNAL: &str = "klamm_last_signal";
+
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub(super) struct Backlog {
+    pub(super) requests: VecDeque<Request>,
+    /// The progress in the first table.
+    pub(super) cursor: Option<Cursor>,
+    pub(super) is_paused: bool,
+    /// The id of the last entry of `klamm.signals` that was executed, or 0.
+    pub(super) last_signal: i64,
+}
+
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default)]
+pub(super) struct Request {
+    /// `schema.table`
+    #[serde(rename = "incremental_snapshot_collections_id")]
+    pub(super) table: String,
+    #[serde(rename = "incremental_snapshot_collections_additional_condition")]
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(super) filter: Option<String>,
+    #[serde(rename = "incremental_snapshot_collections_surrogate_key")]
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(super) surrogate_key: Option<String>,
+}
+
+/// The last row that was sent. It applies only to the same table in the same order.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub(super) struct Cursor {
+    pub(super) table_id: u32,
+    /// The names of the columns, and the version of their definitions.
+    pub(super) order: Vec<String>,
+    pub(super) key: Vec<String>,
+    pub(super) row_count: u64,
+}
+
+impl Backlog {
+    pub(super) fn from_offset(offset: &OffsetMap) -> Result<Self> {
+        Ok(Self {
+            requests: from_json(offset, TABLES)?.unwrap_or_default(),
+            cursor: from_json(offset, CURSOR)?,
+            is_paused: offset.get(PAUSED) == Some(&Value::Boolean(true)),
+            last_signal: offset.get(LAST_SIGNAL).and_then(Value::as_i64).unwrap_or(0),
+        })
+    }
+
+    pub(super) fn offset_entries(&self) -> Vec<(Text, Value)> {
+        let entries = [
+            (TABLES, (!self.requests.is_empty()).then(|| to_json(&self.requests))),
+            (CURSOR, self.cursor.as_ref().map(to_json)),
+            (PAUSED, self.is_paused.then(|| true.into())),
+            (LAST_SIGNAL, (self.last_signal != 0).then(|| self.last_signal.into())),
+        ];
+        entries.into_iter().filter_map(|(name, it)| Some((Text::from_static(name), it?))).collect()
+    }
+
+    /// Appends a request, unless the same one is still waiting.
+    pub(super) fn add(&mut self, request: Request) {
+        let started_count = usize::from(self.cursor.is_some());
+        if !self.requests.iter().skip(started_count).any(|it| *it == request) {
+            self.requests.push_back(request);
+        }
+    }
+
+    /// Removes the requests for the tables that match.
+    pub(super) fn remove(&mut self, matches: impl Fn(&str) -> bool) {
+        self.cursor.take_if(|_| self.requests.front().is_some_and(|it| matches(&it.table)));
+        self.requests.retain(|request| !matches(&request.table));
+        self.is_paused &= !self.requests.is_empty();
+    }
+
+    pub(super) fn end_table(&mut self) {
+        self.requests.pop_front();
+        self.cursor = None;
+    }
+}
+
+fn to_json(value: &impl Serialize) -> Value {
+    serde_json::to_string(value).expect("the backlog has only strings as keys").into()
+}
+
+fn from_json<T: DeserializeOwned>(offset: &OffsetMap, name: &str) -> Result<Option<T>> {
+    let parsed = offset.get(name).and_then(Value::as_str).map(serde_json::from_str).transpose();
+    parsed.map_err(|error| Error::config(format!("read the offset: {name}: {error}")))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn backlog(tables: &[&str], is_started: bool) -> Backlog {
+        let request = |table: &&str| Request { table: (*table).to_owned(), ..Request::default() };
+        let cursor = Cursor { table_id: 7, order: Vec::new(), key: vec!["'".into()], row_count: 1 };
+        let requests = tables.iter().map(request).collect();
+        Backlog { requests, cursor: is_started.then_some(cursor), ..Backlog::default() }
+    }
+
+    #[test]
+    fn a_backlog_is_read_from_its_own_offset_and_from_that_of_debezium() {
+        let own = Backlog { is_paused: true, last_signal: 9, ..backlog(&["a", "b"], true) };
+        assert_eq!(Backlog::from_offset(&own.offset_entries().into_iter().collect()), Ok(own));
+        assert_eq!(Backlog::default().offset_entries(), []);
+        let list = r#"[{"incremental_snapshot_collections_id":"a",
+            "incremental_snapshot_collections_additional_condition":null,
+            "incremental_snapshot_collections_correlation_id":"1"}]"#;
+        let theirs = OffsetMap::new([(TABLES, list.into())]);
+        assert_eq!(Backlog::from_offset(&theirs), Ok(backlog(&["a"], false)));
+        assert!(Backlog::from_offset(&OffsetMap::new([(TABLES, "a".into())])).is_err());
+    }
+
+    #[test]
+    fn a_table_is_requested_again_only_once_it_has_started() {
+        for (is_started, expected) in [(false, &["a", "b"][..]), (true, &["a", "b", "a"])] {
+            let mut twice = backlog(&["a", "b"], is_started);
+            backlog(&["a", "b", "a"], false).requests.into_iter().for_each(|it| twice.add(it));
+            assert_eq!(twice, backlog(expected, is_started));
+        }
+    }
+
+    #[test]
+    fn the_cursor_is_removed_with_its_table() {
+        for (removed, expected) in [("a", backlog(&["b"], false)), ("b", backlog(&["a"], true))] {
+            let mut rest = backlog(&["a", "b"], true);
+            rest.remove(|table| table == removed);
+            assert_eq!(rest, expected);
+        }
+    }
+}

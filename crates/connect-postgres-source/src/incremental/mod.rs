@@ -1,0 +1,353 @@
+//! Incremental snapshots: tables are read in chunks while the stream continues.
+//!
+//! `backlog` has the requested tables, `scan` reads their chunks, and `window` places each chunk in
+//! the stream. This file connects them, and executes the signals.
+//!
+//! Invariants:
+//! - Chunks are read and sent, and signals are executed, only between transactions of the stream.
+//! - The backlog advances together with the records, so an offset describes both.
+//! - At most one chunk is in memory.
+
+mod backlog;
+mod scan;
+mod window;
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use connect_api::Result;
+use connect_api::data::{Text, Value};
+use connect_api::source::OffsetMap;
+use connect_postgres::{Cause, DatabaseError};
+use tokio::time::{Instant, sleep};
+use tracing::{error, info, warn};
+
+use crate::clock;
+use crate::config::{Patterns, Settings, Signal, SignalData, TableName};
+use crate::events::Decoder;
+use crate::position::Lsn;
+use crate::server::selection::{self, Selection};
+use crate::server::{catalog, publication};
+use crate::wire::{Cell, Connection, DatabaseResult};
+use backlog::{Backlog, Cursor, Request};
+use scan::{Scan, invalid};
+use window::Window;
+
+/// The backoff while a transaction is not visible yet, and after a transient error.
+const VISIBILITY_BACKOFF: Duration = Duration::from_millis(50);
+const ERROR_BACKOFF: Duration = Duration::from_secs(2);
+const WARNING_INTERVAL: Duration = Duration::from_secs(30);
+/// The time for which the stream waits until its transactions are visible, and the poll interval.
+/// A stream that continued would always have a newer one under synchronous replication.
+const STREAM_PAUSE_MAX: Duration = Duration::from_millis(250);
+const STREAM_PAUSE_STEP: Duration = Duration::from_millis(2);
+/// The age up to which a signal is checked with the configuration. Its id is its time.
+const NEW_SIGNAL_AGE_MS_MAX: u64 = 60_000;
+
+pub(crate) struct Snapshots {
+    settings: Arc<Settings>,
+    backlog: Backlog,
+    /// Whether the backlog has changed since [`Self::take_change`].
+    has_changed: bool,
+    /// Only while the first table of the backlog is being read.
+    reading: Option<Reading>,
+    retry_at: Instant,
+}
+
+struct Reading {
+    scan: Scan,
+    window: Window,
+    /// The rows that wait for their place in the stream, and the cursor unless they are the last.
+    held: Option<(Vec<Vec<Cell>>, Option<Cursor>)>,
+    warn_at: Instant,
+}
+
+impl Snapshots {
+    pub(crate) fn new(settings: Arc<Settings>, offset: Option<&OffsetMap>) -> Result<Self> {
+        let backlog = offset.map(Backlog::from_offset).transpose()?.unwrap_or_default();
+        Ok(Self { settings, backlog, has_changed: false, reading: None, retry_at: Instant::now() })
+    }
+
+    pub(crate) fn offset_entries(&self) -> Vec<(Text, Value)> {
+        self.backlog.offset_entries()
+    }
+
+    pub(crate) fn take_change(&mut self) -> bool {
+        std::mem::take(&mut self.has_changed)
+    }
+
+    /// The entries of `klamm.signals` that were not executed yet.
+    pub(crate) fn new_signals(&self) -> Vec<Signal> {
+        let signals = self.settings.signals.iter();
+        signals.filter(|signal| signal.id > self.backlog.last_signal).cloned().collect()
+    }
+
+    pub(crate) async fn execute(
+        &mut self,
+        connection: &mut Connection,
+        Signal { id, kind, data }: &Signal,
+    ) -> DatabaseResult<()> {
+        let first = self.backlog.requests.front().cloned();
+        match kind.as_str() {
+            "execute-snapshot" => {
+                // Publishes a table that was created after the task started, or warns about it.
+                publication::prepare(connection, &self.settings).await?;
+                let selections = captured(connection, &self.settings).await?;
+                let (found, unmatched) =
+                    find(connection, &selections, data, &self.settings).await?;
+                if !unmatched.is_empty() || data.data_collections.is_empty() {
+                    warn!("a snapshot is requested of no captured table: {unmatched:?}");
+                }
+                found.into_iter().for_each(|(_, request)| self.backlog.add(request));
+            }
+            "stop-snapshot" => {
+                let selections = captured(connection, &self.settings).await?;
+                let (found, _) = find(connection, &selections, data, &self.settings).await?;
+                let matchers = data.data_collections.iter().map(|it| SignalData::matcher(it));
+                let matchers = Vec::from_iter(matchers);
+                self.backlog.remove(|table| {
+                    let is_found = found.iter().any(|(_, request)| request.table == table);
+                    let (schema, table) = table.split_once('.').unwrap_or_default();
+                    let name = TableName { schema: schema.to_owned(), table: table.to_owned() };
+                    is_found || matchers.is_empty() || matchers.iter().any(|matches| matches(&name))
+                });
+            }
+            "pause-snapshot" => self.backlog.is_paused = !self.backlog.requests.is_empty(),
+            "resume-snapshot" => self.backlog.is_paused = false,
+            "log" => info!("signal: {}", data.message.as_deref().unwrap_or_default()),
+            // Debezium's watermarks.
+            "snapshot-window-open" | "snapshot-window-close" => return Ok(()),
+            _ => warn!("ignoring a signal of the unknown type {kind:?}"),
+        }
+        let count = self.backlog.requests.len();
+        info!("after the signal {kind:?}, {count} table(s) await an incremental snapshot");
+        if self.backlog.is_paused || self.backlog.requests.front() != first.as_ref() {
+            self.reading = None;
+        }
+        self.backlog.last_signal = self.backlog.last_signal.max(*id);
+        self.has_changed = true;
+        Ok(())
+    }
+
+    /// The time at which [`Self::read_chunk`] has work, if it has any.
+    pub(crate) fn due(&self) -> Option<Instant> {
+        let is_held = self.reading.as_ref().is_some_and(|it| it.held.is_some());
+        (!self.backlog.requests.is_empty() && !self.backlog.is_paused && !is_held)
+            .then_some(self.retry_at)
+    }
+
+    /// Reads the next chunk, after the stream has reached `commit`. A table that cannot be read is
+    /// skipped, so that the stream continues. Returns whether the connection is still usable.
+    pub(crate) async fn read_chunk(&mut self, connection: &mut Connection, commit: Lsn) -> bool {
+        let Some(request) = self.backlog.requests.front().cloned() else { return true };
+        let Err(failure) = self.try_read_chunk(connection, &request, commit).await else {
+            return true;
+        };
+        let table = request.table;
+        self.reading = None;
+        if failure.cause == Cause::Unavailable {
+            warn!("retrying the incremental snapshot of table {table}: {failure}");
+            self.retry_at = Instant::now() + ERROR_BACKOFF;
+        } else {
+            error!(
+                "the incremental snapshot of table {table} has failed, and is dropped: {failure}"
+            );
+            self.end_table();
+        }
+        false
+    }
+
+    /// Called before the `BEGIN` of each streamed transaction is decoded.
+    pub(crate) fn before_transaction(&mut self, xid: u32, decoder: &mut Decoder) -> Result<()> {
+        self.send_if(|window| window.closes_before(xid), decoder)
+    }
+
+    /// Called whenever the stream has advanced between transactions.
+    pub(crate) fn on_progress(&mut self, decoder: &mut Decoder) -> Result<()> {
+        let commit = decoder.position().commit;
+        self.send_if(|window| window.closes_at(commit), decoder)
+    }
+
+    async fn try_read_chunk(
+        &mut self,
+        connection: &mut Connection,
+        request: &Request,
+        commit: Lsn,
+    ) -> DatabaseResult<()> {
+        let reading = match &mut self.reading {
+            Some(reading) => reading,
+            none => none.insert(Reading::open(connection, request, &self.settings).await?),
+        };
+        if self.backlog.cursor.take_if(|cursor| !reading.scan.continues(cursor)).is_some() {
+            warn!("table {} or its key was replaced, so its snapshot starts again", request.table);
+        }
+        if !reading.await_visibility(connection, request).await? {
+            self.retry_at = Instant::now() + VISIBILITY_BACKOFF;
+            return Ok(());
+        }
+        if !reading.scan.begin(connection).await? {
+            self.reading = None;
+            return Ok(());
+        }
+        if reading.scan.end.is_none() {
+            reading.scan.end = reading.scan.last_key(connection).await?;
+        }
+        let cursor = self.backlog.cursor.as_ref();
+        let chunk = reading.scan.read(connection, cursor, self.settings.chunk_rows_max).await?;
+        let Some(chunk) = chunk else {
+            self.complete_table(0);
+            return Ok(());
+        };
+        if chunk.wal_end < commit {
+            return Err(DatabaseError::new(Cause::Unavailable, "the server is behind the stream"));
+        }
+        let row_count = cursor.map_or(0, |it| it.row_count) + chunk.rows.len() as u64;
+        let last = chunk.rows.last().filter(|_| !chunk.is_last);
+        let next = last.map(|row| reading.scan.cursor(row, row_count)).transpose()?;
+        reading.window.hold(chunk.visibility, chunk.wal_end);
+        reading.held = Some((chunk.rows, next));
+        Ok(())
+    }
+
+    fn send_if(
+        &mut self,
+        closes: impl FnOnce(&mut Window) -> bool,
+        decoder: &mut Decoder,
+    ) -> Result<()> {
+        let Some(Reading { scan, window, held, .. }) = &mut self.reading else { return Ok(()) };
+        let is_closed = closes(window);
+        let Some((rows, cursor)) = held.take_if(|_| is_closed) else { return Ok(()) };
+        rows.iter().try_for_each(|row| decoder.add_row(&mut scan.table, row))?;
+        self.has_changed = true;
+        match cursor {
+            Some(cursor) => self.backlog.cursor = Some(cursor),
+            None => self.complete_table(rows.len()),
+        }
+        Ok(())
+    }
+
+    fn complete_table(&mut self, last_row_count: usize) {
+        let Backlog { requests, cursor, .. } = &self.backlog;
+        let count = cursor.as_ref().map_or(0, |it| it.row_count) + last_row_count as u64;
+        info!("the incremental snapshot of table {} has read {count} row(s)", requests[0].table);
+        self.end_table();
+    }
+
+    fn end_table(&mut self) {
+        self.backlog.end_table();
+        (self.reading, self.has_changed) = (None, true);
+    }
+}
+
+impl Reading {
+    async fn open(
+        connection: &mut Connection,
+        request: &Request,
+        settings: &Settings,
+    ) -> DatabaseResult<Self> {
+        let selections = captured(connection, settings).await?;
+        let selection = selections.iter().find(|it| it.table.name.is(&request.table));
+        let selection =
+            selection.ok_or_else(|| invalid("it is not captured, or does not exist"))?;
+        Ok(Self {
+            scan: Scan::open(connection, selection, request, settings).await?,
+            window: Window::new(Scan::writers(connection, &selection.members).await?),
+            held: None,
+            warn_at: Instant::now() + WARNING_INTERVAL,
+        })
+    }
+
+    /// Returns whether a query would now see all transactions that it must.
+    async fn await_visibility(
+        &mut self,
+        connection: &mut Connection,
+        request: &Request,
+    ) -> DatabaseResult<bool> {
+        let deadline = Instant::now() + STREAM_PAUSE_MAX;
+        while self.window.awaits_any()
+            && self.must_wait(&Scan::visibility(connection).await?, request)
+        {
+            if self.window.awaits_writers() || Instant::now() >= deadline {
+                return Ok(false);
+            }
+            sleep(STREAM_PAUSE_STEP).await;
+        }
+        Ok(true)
+    }
+
+    fn must_wait(&mut self, visibility: &window::Visibility, request: &Request) -> bool {
+        let (missing, now) = (self.window.missing_from(visibility), Instant::now());
+        if let Some(xid) = missing.filter(|_| now >= self.warn_at) {
+            warn!(
+                "the incremental snapshot of table {} waits for transaction {xid}",
+                request.table
+            );
+        }
+        if missing.is_none() || now >= self.warn_at {
+            self.warn_at = now + WARNING_INTERVAL;
+        }
+        missing.is_some()
+    }
+}
+
+/// Checks that the tables of a new request in `klamm.signals` can be read. The tables of an older
+/// request may be gone, which must not block other changes of the configuration.
+pub(crate) async fn check(connection: &mut Connection, settings: &Settings) -> DatabaseResult<()> {
+    let now_ms = clock::now_ns() / 1_000_000;
+    let is_new_request = |signal: &&Signal| {
+        signal.kind == "execute-snapshot" && signal.id.abs_diff(now_ms) < NEW_SIGNAL_AGE_MS_MAX
+    };
+    let Some(Signal { data, .. }) = settings.signals.last().filter(is_new_request) else {
+        return Ok(());
+    };
+    let selections = captured(connection, settings).await?;
+    let (found, unmatched) = find(connection, &selections, data, settings).await?;
+    if let Some(entry) = unmatched.first() {
+        return Err(invalid(&format!("no captured table matches {entry}; write schema.table")));
+    }
+    for (selection, request) in found {
+        match Scan::open(connection, selection, &request, settings).await {
+            Ok(_) => {}
+            // The task retries a locked table.
+            Err(error) if error.cause == Cause::Unavailable => break,
+            Err(error) => return Err(error.context(format_args!("read table {}", request.table))),
+        }
+    }
+    Ok(())
+}
+
+async fn captured(
+    connection: &mut Connection,
+    settings: &Settings,
+) -> DatabaseResult<Vec<Selection>> {
+    selection::read(connection, &Patterns::default(), settings).await
+}
+
+/// The tables that a signal means, and its entries that match none. A partitioned table stands for
+/// its partitions if their changes have their own names.
+async fn find<'a>(
+    connection: &mut Connection,
+    selections: &'a [Selection],
+    data: &'a SignalData,
+    settings: &Settings,
+) -> DatabaseResult<(Vec<(&'a Selection, Request)>, Vec<&'a str>)> {
+    let tables = catalog::tables(connection, settings).await?;
+    let (mut found, mut unmatched) = (Vec::new(), Vec::new());
+    for entry in &data.data_collections {
+        let (matches, count_before) = (SignalData::matcher(entry), found.len());
+        let named = Vec::from_iter(tables.iter().filter(|table| matches(&table.name)));
+        for selection @ Selection { table, .. } in selections {
+            let mut names =
+                named.iter().filter(|it| it.id == table.id || table.ancestors.contains(&it.id));
+            let Some(first) = names.next() else { continue };
+            let request = Request {
+                table: table.name.to_string(),
+                filter: data.filter(&table.name).or(data.filter(&first.name)).map(str::to_owned),
+                surrogate_key: data.surrogate_key.clone(),
+            };
+            found.push((selection, request));
+        }
+        unmatched.extend((found.len() == count_before).then_some(entry.as_str()));
+    }
+    Ok((found, unmatched))
+}

@@ -1,0 +1,314 @@
+//! The queries that read one table in chunks, in the order of its key.
+//!
+//! Invariants:
+//! - A chunk is read under a lock against DDL, with the definition that the table has then.
+//! - A chunk never ends between rows with the same key, which a surrogate key can have.
+//! - The order names the same operators as the bounds. A type's own order can differ from them, as
+//!   that of a `citext` whose schema is not in the search path.
+//! - Nothing is written to the database.
+
+use connect_postgres::{Cause, DatabaseError, quote_identifier, quote_literal};
+use serde::Deserialize;
+use serde::de::IgnoredAny;
+
+use super::backlog::{Cursor, Request};
+use super::window::{VISIBILITY, Visibility};
+use crate::config::{Settings, TableName};
+use crate::events::{Table, TableDefinition};
+use crate::position::Lsn;
+use crate::server::catalog;
+use crate::server::selection::Selection;
+use crate::wire::{Cell, Connection, DatabaseResult, Response, malformed};
+
+/// Ends a chunk of large rows early.
+const CHUNK_BYTES_MAX: usize = 16 << 20;
+/// Fails a chunk that cannot end, because its rows have the same key.
+const TIED_BYTES_MAX: usize = 8 * CHUNK_BYTES_MAX;
+
+/// Each statement sees the commits before it. The stream waits meanwhile, so DDL is not waited for.
+const BEGIN: &str = "BEGIN READ ONLY ISOLATION LEVEL READ COMMITTED; SET LOCAL lock_timeout = 100";
+
+/// The WAL that the stream can reach.
+const FLUSHED_WAL: &str = "SELECT (CASE WHEN pg_is_in_recovery() THEN pg_last_wal_replay_lsn()
+    ELSE pg_current_wal_flush_lsn() END) - '0/0'";
+
+pub(super) struct Scan {
+    pub(super) table: Table,
+    name: TableName,
+    table_id: u32,
+    /// Changes with the table's columns and indexes.
+    version: Vec<Cell>,
+    /// An expression for each column of the definition.
+    columns: String,
+    /// The SQL that follows `FROM`, without and with the condition of the request.
+    all_rows: String,
+    rows: String,
+    order: Vec<OrderColumn>,
+    /// Changes with the types, collations and values of these columns.
+    order_version: String,
+    /// The highest key at the start. The stream has all later rows.
+    pub(super) end: Option<Vec<String>>,
+    row_count_max: usize,
+}
+
+struct OrderColumn {
+    index: usize,
+    quoted: String,
+    is_required: bool,
+}
+
+/// The rows of one query.
+pub(super) struct Chunk {
+    pub(super) rows: Vec<Vec<Cell>>,
+    pub(super) visibility: Visibility,
+    pub(super) wal_end: Lsn,
+    pub(super) is_last: bool,
+}
+
+#[derive(Deserialize)]
+struct Writer {
+    xid: u32,
+}
+
+impl Scan {
+    pub(super) async fn open(
+        connection: &mut Connection,
+        Selection { table, rows, .. }: &Selection,
+        request: &Request,
+        settings: &Settings,
+    ) -> DatabaseResult<Self> {
+        let filter = request.filter.as_deref().filter(|it| !it.trim().is_empty()).unwrap_or("true");
+        if filter.contains(';') {
+            return Err(invalid("its filter contains a semicolon"));
+        }
+        let version = lock(connection, &table.name).await?;
+        let publication = settings.replication.streamed_publication();
+        let definition = catalog::current(connection, table, publication).await?;
+        let order = order(&definition, request, settings)?;
+        let names = list(&order, |it| quote_literal(&definition.columns[it.index].name));
+        let order_version = format!(
+            "SELECT ARRAY(SELECT xmin FROM pg_attribute
+                WHERE attrelid = {} AND attname IN ({names}) ORDER BY attnum)",
+            table.id
+        );
+        let order_version = texts(&connection.cells(&order_version).await?)?.concat();
+        let needed = definition.needed_columns(settings)?;
+        let columns = definition.columns.iter().enumerate().map(|(index, column)| {
+            let is_read =
+                needed.contains(&&*column.name) || order.iter().any(|it| it.index == index);
+            if is_read { quote_identifier(&column.name) } else { "NULL".to_owned() }
+        });
+        let scan = Self {
+            table: Table::new(&definition, settings).map_err(|error| invalid(&error.message))?,
+            name: table.name.clone(),
+            table_id: table.id,
+            version,
+            columns: Vec::from_iter(columns).join(", "),
+            all_rows: rows.clone(),
+            rows: format!("{rows} AND ({filter}\n)"),
+            order,
+            order_version,
+            end: None,
+            row_count_max: settings.chunk_rows_max,
+        };
+        // Checks the privileges, and that the filter's parentheses are balanced by themselves.
+        let select = format!("SELECT {} FROM", scan.columns);
+        let checks = format!("{select} {rows} AND {filter}\n LIMIT 0; {select} {}", scan.rows);
+        connection.execute(&format!("{checks} LIMIT 0; COMMIT")).await?;
+        Ok(scan)
+    }
+
+    /// The transactions that are writing to these tables.
+    pub(super) async fn writers(
+        connection: &mut Connection,
+        ids: &[u32],
+    ) -> DatabaseResult<Vec<u32>> {
+        let query = format!(
+            "WITH locks AS MATERIALIZED (TABLE pg_locks)
+            SELECT own.transactionid::text::int8 AS xid
+            FROM locks own JOIN locks held USING (virtualtransaction)
+            WHERE own.locktype = 'transactionid' AND own.mode = 'ExclusiveLock'
+                AND held.mode = 'RowExclusiveLock' AND held.relation = ANY ('{{{}}}')",
+            list(ids, u32::to_string)
+        );
+        Ok(connection.rows(&query).await?.into_iter().map(|it: Writer| it.xid).collect())
+    }
+
+    pub(super) async fn visibility(connection: &mut Connection) -> DatabaseResult<Visibility> {
+        parse_visibility(connection.cells(&format!("SELECT {VISIBILITY}")).await?.pop())
+    }
+
+    /// Starts a transaction that locks the table. Returns false, without one, if it has changed.
+    pub(super) async fn begin(&self, connection: &mut Connection) -> DatabaseResult<bool> {
+        let is_current = lock(connection, &self.name).await? == self.version;
+        if !is_current {
+            connection.execute("COMMIT").await?;
+        }
+        Ok(is_current)
+    }
+
+    /// The highest key; none if the table is empty.
+    pub(super) async fn last_key(
+        &self,
+        connection: &mut Connection,
+    ) -> DatabaseResult<Option<Vec<String>>> {
+        let Self { all_rows, rows, .. } = self;
+        for OrderColumn { quoted, .. } in self.order.iter().filter(|it| !it.is_required) {
+            let nulls = format!("SELECT FROM {rows} AND {quoted} IS NULL LIMIT 1");
+            if !connection.rows::<IgnoredAny>(&nulls).await?.is_empty() {
+                return Err(invalid(&format!("its key column {quoted} contains null")));
+            }
+        }
+        let keys = list(&self.order, |it| it.quoted.clone());
+        let descending = list(&self.order, |it| format!("{} USING >", it.quoted));
+        let query =
+            format!("SELECT {keys} FROM {all_rows} AND ({keys}) IS NOT NULL ORDER BY {descending}");
+        connection.start_query(&format!("{query} LIMIT 1")).await?;
+        let mut key = None;
+        while let Some((cells, _)) = next_row(connection).await? {
+            key = Some(texts(&cells)?);
+        }
+        Ok(key)
+    }
+
+    /// Reads the rows after `cursor`, and ends the transaction. None if there are no more.
+    pub(super) async fn read(
+        &mut self,
+        connection: &mut Connection,
+        cursor: Option<&Cursor>,
+        row_count_max: usize,
+    ) -> DatabaseResult<Option<Chunk>> {
+        let limit = self.row_count_max;
+        connection.start_query(&self.query(cursor, limit)).await?;
+        let (mut rows, mut bytes, mut is_cut) = (Vec::<Vec<Cell>>::new(), 0, false);
+        let mut previous = next_row(connection).await?.ok_or_else(malformed)?;
+        // The last row of the response is that of `FLUSHED_WAL`.
+        while let Some(next) = next_row(connection).await? {
+            let (row, size) = std::mem::replace(&mut previous, next);
+            let has_other_key = |last: &Vec<Cell>| self.key(last).ne(self.key(&row));
+            is_cut |= bytes >= CHUNK_BYTES_MAX && rows.last().is_some_and(has_other_key);
+            if !is_cut && bytes >= TIED_BYTES_MAX {
+                return Err(invalid("too many rows have the same key: choose another"));
+            }
+            if !is_cut {
+                bytes += size;
+                rows.push(row);
+            }
+        }
+        let wal_end = texts(&previous.0)?.concat().parse().map(Lsn).map_err(|_| malformed())?;
+        let Some(first) = rows.first_mut() else { return Ok(None) };
+        let visibility = parse_visibility(first.pop())?;
+        self.row_count_max = (CHUNK_BYTES_MAX * rows.len() / bytes).clamp(1, row_count_max);
+        Ok(Some(Chunk { is_last: !is_cut && rows.len() < limit, rows, visibility, wal_end }))
+    }
+
+    /// The position after a row.
+    pub(super) fn cursor(&self, row: &[Cell], row_count: u64) -> DatabaseResult<Cursor> {
+        let key = texts(self.key(row))?;
+        Ok(Cursor { table_id: self.table_id, order: self.order_text(), key, row_count })
+    }
+
+    pub(super) fn continues(&self, cursor: &Cursor) -> bool {
+        cursor.table_id == self.table_id && cursor.order == self.order_text()
+    }
+
+    /// Only the first row has the visibility, which can be long.
+    fn query(&self, cursor: Option<&Cursor>, limit: usize) -> String {
+        let Self { columns, rows, .. } = self;
+        let keys = list(&self.order, |it| it.quoted.clone());
+        let bounds = [(">", cursor.map(|it| &it.key)), ("<=", self.end.as_ref())];
+        let bounds = bounds.into_iter().filter_map(|(operator, key)| {
+            Some(format!(" AND ({keys}) {operator} ({})", list(key?, |it| quote_literal(it))))
+        });
+        format!(
+            "SELECT {columns}, CASE row_number() OVER (ORDER BY {} ROWS CURRENT ROW)
+                WHEN 1 THEN {VISIBILITY} END
+            FROM {rows}{} ORDER BY {} FETCH FIRST {limit} ROWS WITH TIES; {FLUSHED_WAL}; COMMIT",
+            list(&self.order, |it| format!("{} USING <", it.quoted)),
+            String::from_iter(bounds),
+            list(&self.order, |it| format!("{} USING <", it.index + 1))
+        )
+    }
+
+    fn key<'a>(&'a self, row: &'a [Cell]) -> impl Iterator<Item = &'a Cell> {
+        self.order.iter().filter_map(|column| row.get(column.index))
+    }
+
+    fn order_text(&self) -> Vec<String> {
+        self.order.iter().map(|it| it.quoted.clone()).chain([self.order_version.clone()]).collect()
+    }
+}
+
+/// Starts a transaction that locks a table, and returns the table's version.
+async fn lock(connection: &mut Connection, name: &TableName) -> DatabaseResult<Vec<Cell>> {
+    let name = name.quoted();
+    let id = format!("{}::regclass", quote_literal(&name));
+    let version = format!(
+        "SELECT {id}::oid,
+            ARRAY(SELECT xmin FROM pg_attribute WHERE attrelid = {id} ORDER BY attnum),
+            ARRAY(SELECT indexrelid FROM pg_index WHERE indrelid = {id} ORDER BY 1)"
+    );
+    // Unlike `LOCK TABLE`, a query needs a privilege for only one column.
+    connection.cells(&format!("{BEGIN}; SELECT FROM {name} LIMIT 0; {version}")).await
+}
+
+/// The table's own key, or else the surrogate key, or else `message.key.columns`.
+fn order(
+    definition: &TableDefinition,
+    request: &Request,
+    settings: &Settings,
+) -> DatabaseResult<Vec<OrderColumn>> {
+    let columns = &definition.columns;
+    let has_key =
+        !definition.key.is_empty() && definition.key.iter().all(|it| columns[*it].is_required);
+    let indexes = match request.surrogate_key.as_deref().filter(|name| !name.trim().is_empty()) {
+        _ if has_key => definition.key.clone(),
+        Some(name) => {
+            let index = columns.iter().position(|it| it.name == name.trim_matches('"'));
+            vec![index.ok_or_else(|| invalid(&format!("it has no column {name}")))?]
+        }
+        None => definition.configured_key(settings)?,
+    };
+    if indexes.is_empty() {
+        return Err(invalid(
+            "it has no key: add one, or set message.key.columns or a surrogate-key",
+        ));
+    }
+    let column = |index: usize| OrderColumn {
+        index,
+        quoted: quote_identifier(&columns[index].name),
+        is_required: columns[index].is_required,
+    };
+    Ok(indexes.into_iter().map(column).collect())
+}
+
+/// The next row of the response, with its size.
+async fn next_row(connection: &mut Connection) -> DatabaseResult<Option<(Vec<Cell>, usize)>> {
+    loop {
+        match connection.next_response().await? {
+            Response::Row { cells, size } => return Ok(Some((cells, size))),
+            Response::Columns(_) => {}
+            Response::Done => return Ok(None),
+        }
+    }
+}
+
+fn parse_visibility(cell: Option<Cell>) -> DatabaseResult<Visibility> {
+    Visibility::parse(&texts(&cell)?.concat()).ok_or_else(malformed)
+}
+
+fn texts<'a>(cells: impl IntoIterator<Item = &'a Cell>) -> DatabaseResult<Vec<String>> {
+    let text = |cell: &Cell| match cell {
+        Cell::Text(text) => Ok(text.to_string()),
+        _ => Err(invalid("a key contains null")),
+    };
+    cells.into_iter().map(text).collect()
+}
+
+fn list<T>(items: &[T], text: impl Fn(&T) -> String) -> String {
+    Vec::from_iter(items.iter().map(text)).join(", ")
+}
+
+pub(super) fn invalid(reason: &str) -> DatabaseError {
+    DatabaseError::new(Cause::Schema, reason)
+}

@@ -1,0 +1,227 @@
+//! Turns a JSON payload into a value with an inferred schema (`table.expand.json.payload`).
+//!
+//! Invariant: a payload is expanded whole or not at all. Only nulls and empty arrays are left out,
+//! as configured.
+
+use std::collections::HashMap;
+use std::fmt;
+use std::mem::discriminant;
+
+use connect_api::data::{Field, Schema, SchemaAndValue, Type, Value};
+use serde::de::{self, Deserialize, Deserializer, MapAccess, SeqAccess, Visitor};
+
+use crate::config::Adjustment;
+use crate::schemas::structure;
+
+/// From this size on, an integer is parsed as a float, which rounds it.
+const INTEGER_END: f64 = i64::MAX as f64;
+
+type Result<T> = std::result::Result<T, String>;
+
+pub(super) struct Expansion {
+    pub(super) keeps_nulls: bool,
+    pub(super) keeps_empty_arrays: bool,
+    pub(super) names: Adjustment,
+}
+
+/// Unlike `serde_json::Value`, it keeps the order of an object's members.
+enum Json {
+    Null,
+    Primitive(Type, Value),
+    Array(Vec<Self>),
+    Object(Vec<(String, Self)>),
+}
+
+impl Expansion {
+    /// `name` is that of the struct. The error is the reason why the payload stays a string.
+    pub(super) fn expand(&self, payload: &str, name: &str) -> Result<SchemaAndValue> {
+        if !payload.starts_with(['{', '[']) {
+            return Err("it is neither an object nor an array".to_owned());
+        }
+        let json: Json = serde_json::from_str(payload).map_err(|error| error.to_string())?;
+        let schema = self.schema(&[&json], Some(name))?.ok_or("it is an empty array")?;
+        Ok(SchemaAndValue::new(schema.clone(), self.value(json, &schema)))
+    }
+
+    /// The one schema of all these values. None if they are left out.
+    fn schema(&self, values: &[&Json], name: Option<&str>) -> Result<Option<Schema>> {
+        let mut present = values.iter().filter(|value| !matches!(value, Json::Null));
+        let Some(first) = present.next() else {
+            return Ok(self.keeps_nulls.then(|| Schema::optional(Type::Bytes)));
+        };
+        if present.any(|other| !first.has_type_of(other)) {
+            return Err("the elements of an array have different types".to_owned());
+        }
+        match first {
+            Json::Primitive(kind, _) => Ok(Some(Schema::optional(kind.clone()))),
+            Json::Array(_) => self.array_schema(values, name),
+            _ => self.object_schema(values, name).map(Some),
+        }
+    }
+
+    fn array_schema(&self, arrays: &[&Json], name: Option<&str>) -> Result<Option<Schema>> {
+        let elements = arrays.iter().flat_map(|array| match array {
+            Json::Array(elements) => &elements[..],
+            _ => &[],
+        });
+        let elements = Vec::from_iter(elements);
+        let element = if elements.is_empty() {
+            self.keeps_empty_arrays.then(|| Schema::optional(Type::String))
+        } else {
+            // As in Debezium, the structs in nested arrays have no name.
+            let name = name.filter(|_| elements.iter().any(|it| matches!(it, Json::Object(_))));
+            Some(self.schema(&elements, name)?.ok_or("an array has no element with a type")?)
+        };
+        Ok(element.map(|element| Schema::optional(Type::Array(element))))
+    }
+
+    fn object_schema(&self, objects: &[&Json], name: Option<&str>) -> Result<Schema> {
+        let (mut members, mut positions) = (Vec::<(&str, Vec<&Json>)>::new(), HashMap::new());
+        for object in objects {
+            let Json::Object(entries) = object else { continue };
+            for (key, value) in entries {
+                let position = *positions.entry(self.names.apply(key)).or_insert_with(|| {
+                    members.push((key, Vec::new()));
+                    members.len() - 1
+                });
+                if members[position].0 != key {
+                    return Err("two members have the same adjusted name".to_owned());
+                }
+                members[position].1.push(value);
+            }
+        }
+        let mut fields = Vec::new();
+        for (key, values) in members {
+            let key = self.names.apply(key);
+            let path = name.map_or_else(|| key.clone(), |name| format!("{name}.{key}"));
+            fields.extend(self.schema(&values, Some(&path))?.map(|it| Field::new(key, it)));
+        }
+        let mut schema = Schema::builder(Type::Struct(fields)).optional();
+        schema.name = name.map(Into::into);
+        Ok(schema.build())
+    }
+
+    fn value(&self, json: Json, schema: &Schema) -> Value {
+        match (json, &schema.kind) {
+            (Json::Primitive(_, value), _) => value,
+            (Json::Array(elements), Type::Array(schema)) => {
+                Value::Array(elements.into_iter().map(|it| self.value(it, schema)).collect())
+            }
+            (Json::Object(entries), Type::Struct(fields)) => {
+                let entries = entries.into_iter().map(|(key, it)| (self.names.apply(&key), it));
+                let mut entries: HashMap<_, _> = entries.collect();
+                let values = fields.iter().map(|field| {
+                    entries.remove(&*field.name).map(|it| self.value(it, &field.schema)).into()
+                });
+                structure(schema, values.collect())
+            }
+            _ => Value::Null,
+        }
+    }
+}
+
+impl Json {
+    fn has_type_of(&self, other: &Self) -> bool {
+        match (self, other) {
+            (Self::Primitive(left, _), Self::Primitive(right, _)) => left == right,
+            _ => discriminant(self) == discriminant(other),
+        }
+    }
+}
+
+impl<'de> Deserialize<'de> for Json {
+    fn deserialize<D: Deserializer<'de>>(input: D) -> std::result::Result<Self, D::Error> {
+        input.deserialize_any(JsonVisitor)
+    }
+}
+
+struct JsonVisitor;
+
+type Visited<E> = std::result::Result<Json, E>;
+
+impl<'de> Visitor<'de> for JsonVisitor {
+    type Value = Json;
+
+    fn expecting(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
+        formatter.write_str("JSON")
+    }
+
+    fn visit_unit<E>(self) -> Visited<E> {
+        Ok(Json::Null)
+    }
+
+    fn visit_bool<E>(self, value: bool) -> Visited<E> {
+        Ok(Json::Primitive(Type::Boolean, value.into()))
+    }
+
+    fn visit_i64<E>(self, value: i64) -> Visited<E> {
+        Ok(match i32::try_from(value) {
+            Ok(small) => Json::Primitive(Type::Int32, small.into()),
+            Err(_) => Json::Primitive(Type::Int64, value.into()),
+        })
+    }
+
+    fn visit_u64<E: de::Error>(self, value: u64) -> Visited<E> {
+        i64::try_from(value).map_or_else(|_| Err(too_large()), |value| self.visit_i64(value))
+    }
+
+    fn visit_f64<E: de::Error>(self, value: f64) -> Visited<E> {
+        let is_exact = value.abs() < INTEGER_END;
+        is_exact.then(|| Json::Primitive(Type::Float64, value.into())).ok_or_else(too_large)
+    }
+
+    fn visit_str<E>(self, value: &str) -> Visited<E> {
+        Ok(Json::Primitive(Type::String, value.into()))
+    }
+
+    fn visit_seq<A: SeqAccess<'de>>(self, mut array: A) -> Visited<A::Error> {
+        let elements = std::iter::from_fn(|| array.next_element().transpose());
+        elements.collect::<std::result::Result<_, _>>().map(Json::Array)
+    }
+
+    fn visit_map<A: MapAccess<'de>>(self, mut object: A) -> Visited<A::Error> {
+        let entries = std::iter::from_fn(|| object.next_entry().transpose());
+        entries.collect::<std::result::Result<_, _>>().map(Json::Object)
+    }
+}
+
+fn too_large<E: de::Error>() -> E {
+    E::custom("a number exceeds 64 bits")
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn expand(payload: &str) -> Result<String> {
+        let names = Adjustment::Avro;
+        let expansion = Expansion { keeps_nulls: false, keeps_empty_arrays: false, names };
+        expansion.expand(payload, "payload").map(|expanded| expanded.value.to_string())
+    }
+
+    /// Debezium drops `y` and the value of `b-c`, and fails at an array as the payload.
+    #[test]
+    fn no_member_is_lost_in_arrays_of_nested_objects_or_with_an_adjusted_name() {
+        let expanded = expand(r#"[{"a": {"x": 1}}, {"a": {"y": 2}, "b-c": 0.1}]"#);
+        assert_eq!(expanded.unwrap(), "[Struct{a=Struct{x=1}}, Struct{a=Struct{y=2},b_c=0.1}]");
+    }
+
+    #[test]
+    fn a_payload_without_an_exact_schema_is_not_expanded() {
+        let deep = "[".repeat(100_000);
+        for payload in [
+            r#"{"a": [1, 2.5]}"#,
+            r#"[{"a": 1}, {"a": "1"}]"#,
+            r#"{"a": 9223372036854775808}"#,
+            r#"{"a": -100000000000000000001}"#,
+            r#"{"a-b": 1, "a_b": 2}"#,
+            r#"{"a": [null]}"#,
+            r#"{"a": 1} trailing"#,
+            &deep,
+            "7",
+            "",
+        ] {
+            assert!(expand(payload).is_err(), "{payload}");
+        }
+    }
+}
