@@ -45,6 +45,18 @@ def multipart_upload(stage: Stage) -> None:
     assert stage.objects("parts", 24) == {"partition=0/parts+0+0000000000.bin": b"\r\n".join([*values, b""])}
 
 
+def recreated_topic_overwrites_nothing(stage: Stage) -> None:
+    """The old object is a multipart upload, and the connector keeps running."""
+    values = [random.Random(n).randbytes(500_000) for n in range(12)]
+    stage.produce("archive", [(None, value) for value in values])
+    stage.s3_sink("archive", BYTE_ARRAYS | {"flush.size": 12, "s3.part.size": 5 << 20})
+    archived = stage.objects("archive", 12)
+    stage.cluster.tool("topics", "--delete", "--topic", "archive")
+    stage.produce("archive", [(None, b"new")] * 12)
+    stage.expect_failure("archive", "belongs to an earlier topic")
+    assert stage.objects("archive", 0) == archived
+
+
 def refusing_store_loses_nothing(stage: Stage) -> None:
     stage.produce("refused", [(None, n) for n in range(3)])
     stage.s3_sink("refused", {"aws.secret.access.key": "wrong"})
@@ -127,6 +139,7 @@ CHECKS = [
     default_layout_over_tls,
     odd_fields_keys_and_tombstones,
     multipart_upload,
+    recreated_topic_overwrites_nothing,
     refusing_store_loses_nothing,
     late_upload_equals_its_replacement,
     credentials_and_encryption,

@@ -32,7 +32,7 @@ class Seaweed:
         data.mkdir()
         key = {"accessKey": self.access_key, "secretKey": self.secret_key}
         identities = [
-            {"name": "sink", "credentials": [key], "actions": ["Write"]},
+            {"name": "sink", "credentials": [key], "actions": ["Write", "Read", "List"]},
             {"name": "anonymous", "actions": ["Read", "List"]},
         ]
         (data / "s3.json").write_text(json.dumps({"identities": identities}))
