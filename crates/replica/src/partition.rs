@@ -16,10 +16,9 @@
 use std::collections::BTreeSet;
 
 use protocol::ids::{BrokerId, LeaderEpoch, Offset, PartitionEpoch};
-use protocol::records::BatchHeader;
 use protocol::{ErrorCode, mutant};
 
-use crate::follower::{Follower, UnconfirmedBatch};
+use crate::follower::Follower;
 use crate::leader::Leader;
 use crate::read::{bounds, check_epoch, divergence, readable_end};
 use crate::waiters::Waiters;
@@ -48,7 +47,6 @@ pub(crate) struct ReplicaState {
     pub(crate) partition_epoch: PartitionEpoch,
     /// Written to a checkpoint now and then; records below it are committed.
     pub(crate) high_watermark: Offset,
-    pub(crate) unconfirmed: Option<UnconfirmedBatch>,
 }
 
 #[derive(Debug)]
@@ -85,17 +83,10 @@ impl Partition {
                 leader_epoch: LeaderEpoch::NONE,
                 partition_epoch: PartitionEpoch(-1),
                 high_watermark,
-                unconfirmed: None,
             },
             role: Role::Offline(OfflineReason::NotAssigned),
             waiters: Waiters::default(),
         }
-    }
-
-    /// Takes the last batch of a log that was loaded from disk, which a follower may have to
-    /// compare with its leader's.
-    pub fn on_loaded(&mut self, log: &dyn LogView, last_batch: &BatchHeader) {
-        self.state.unconfirmed = UnconfirmedBatch::new(last_batch, log);
     }
 
     /// Takes what the metadata says of the partition. An assignment that is older than what is
@@ -345,21 +336,6 @@ impl Partition {
             Role::Follower(follower) => follower.cancel(id),
             Role::Offline(_) => false,
         }
-    }
-
-    /// Takes the response to a fetch that repeats the last batch of a loaded log. None for any
-    /// other response, which goes to [`Self::on_leader_answer`].
-    pub fn compare_last_batch(
-        &mut self,
-        context: &Context<'_>,
-        response: &LeaderAnswer,
-        records: &[u8],
-    ) -> Option<Vec<Effect>> {
-        let mut is_compared = false;
-        let effects = self.as_follower(|follower, state, effects| {
-            is_compared = follower.compare_last_batch(context, state, (response, records), effects);
-        });
-        is_compared.then_some(effects)
     }
 
     /// Takes the leader's answer to a fetch.

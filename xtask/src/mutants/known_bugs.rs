@@ -209,7 +209,6 @@ pub(super) const KNOWN_BUGS: &[KnownBug] = &[
     bug("recovery_trusts_any_epoch_of_the_past", "bit rot", STARTUP).not_simulated(),
     bug("decayed_batches_hide_their_epochs", "bit rot", STARTUP).not_simulated(),
     bug("reassignments_keep_only_damaged_replicas", "bit rot", SCRUBBING).not_simulated(),
-    bug("followers_trust_the_epoch_of_their_last_batch", "bit rot", BROKER).not_simulated(),
 ];
 
 const fn bug(name: &'static str, known_as: &'static str, tests: Tests) -> KnownBug {

@@ -79,22 +79,16 @@ impl LocalPartition {
         asked_at: Now,
     ) -> FollowerStep {
         let _operation = self.disk_activity().begin_operation();
-        let plausible = plausible_records(answer, records, self.log().config().compact);
-        let _lifecycle = self.lifecycle.write().await;
-        let effects = self.with_core(|state, context| {
-            match state.core.compare_last_batch(context, answer, records) {
-                Some(effects) => Ok((state.carry_out(effects), &[][..])),
-                None => plausible.map(|records| {
-                    (self.judge_answer(state, context, answer, records, asked_at), records)
-                }),
-            }
-        });
-        let (effects, records) = match effects {
-            Ok(judged) => judged,
+        let records = match plausible_records(answer, records, self.log().config().compact) {
+            Ok(records) => records,
             Err(ImpossibleBatch { base_offset, leader_epoch }) => {
                 return FollowerStep::Failed(AppendError::Impossible { base_offset, leader_epoch });
             }
         };
+        let _lifecycle = self.lifecycle.write().await;
+        let effects = self.with_core(|state, context| {
+            self.judge_answer(state, context, answer, records, asked_at)
+        });
         let step = self.follow(effects, records).await;
         self.note_progress(answer, asked_at);
         step

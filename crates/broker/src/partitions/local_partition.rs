@@ -102,11 +102,6 @@ impl LocalPartition {
         let high_watermark = partition_log.checkpointed_high_watermark();
         let topic = partition_log.topic_partition().topic.as_str();
         let metrics = shared.parts.telemetry.topics().handle(topic);
-        let mut core = Partition::new(local, high_watermark);
-        let log = partition_log.log();
-        if let Some(last_batch) = log.loaded_last_batch() {
-            core.on_loaded(&LogAtNow { log, commit_limit: None }, last_batch);
-        }
         Self {
             id,
             window: ProduceWindow::new(shared.parts.settings.replica_fetch_bytes_max),
@@ -120,7 +115,7 @@ impl LocalPartition {
             saved_records: SavedRecordsWatch::default(),
             lifecycle: tokio::sync::RwLock::new(()),
             state: Mutex::new(State {
-                core,
+                core: Partition::new(local, high_watermark),
                 waiting: BTreeMap::new(),
                 unreplicated: Unreplicated::new(),
                 in_doubt: AppendsInDoubt::new(),

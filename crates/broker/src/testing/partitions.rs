@@ -11,7 +11,7 @@ use protocol::generated::metadata::MetadataRecord;
 use protocol::ids::{BrokerId, Offset};
 use protocol::topic::TopicName;
 use std::num::NonZeroUsize;
-use std::path::{Path, PathBuf};
+use std::path::Path;
 use std::sync::Arc;
 use std::sync::atomic::AtomicI64;
 use storage::config::LogConfig;
@@ -19,8 +19,6 @@ use storage::directories::{
     ClaimedDirectories, ConfiguredDirectory, DirectorySettings, ExpectedNode, LogDirectories,
     NodeIdentity,
 };
-use storage::disk::simulated::SimulatedDisk;
-use storage::disk::{Disk, read_whole, replace_whole};
 use storage::log::{Log, ReadOutcome, ReadRequest};
 
 /// `replica.lag.time.max.ms`.
@@ -115,26 +113,4 @@ pub(crate) async fn log_bytes_from(log: &Log, fetch_offset: Offset) -> Vec<u8> {
     let mut bytes = vec![0; slice.size];
     slice.file.read_at(&mut bytes, slice.position).await.unwrap();
     bytes
-}
-
-/// Copies the files below `directory`, without the large indexes, which a start rebuilds.
-pub(crate) async fn copy_files(
-    from: &SimulatedDisk,
-    directory: &str,
-    to: &SimulatedDisk,
-    target: &str,
-) {
-    let mut pending = vec![(PathBuf::from(directory), PathBuf::from(target))];
-    while let Some((directory, target)) = pending.pop() {
-        storage::directories::create_directory(to, &target).await.unwrap();
-        for entry in from.list(&directory).await.unwrap() {
-            let (source, target) = (directory.join(&entry.name), target.join(&entry.name));
-            if entry.is_directory {
-                pending.push((source, target));
-            } else if entry.name != ".lock" && !entry.name.ends_with("index") {
-                let bytes = read_whole(from, &source, usize::MAX).await.unwrap().unwrap();
-                replace_whole(to, &target, &bytes).await.unwrap();
-            }
-        }
-    }
 }

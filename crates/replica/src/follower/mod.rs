@@ -14,13 +14,11 @@
 //! - A fetch acknowledges everything below its offset, so there is none while `flush.messages`
 //!   requires an fsync.
 
-mod last_batch;
 mod truncation;
 
 use protocol::ids::{BrokerId, LeaderEpoch, Offset};
 use protocol::{ErrorCode, mutant};
 
-pub(crate) use self::last_batch::UnconfirmedBatch;
 use crate::partition::ReplicaState;
 use crate::read::{bounds, readable_end};
 use crate::waiters::{Purpose, Waiters, Watched};
@@ -158,10 +156,13 @@ impl Follower {
         answer: &LeaderAnswer,
         effects: &mut Vec<Effect>,
     ) {
-        if !self.is_current(context, state, answer) {
+        let asked = NextFetch { log_start_offset: context.log.log_start_offset(), ..answer.fetch };
+        // Late answers are dropped. The epoch of the last record belongs to the question: our log
+        // may end at the same offset again, but with other records than were found to part.
+        if self.position(context, state) != Some(asked) {
             return;
         }
-        let leader = answer.fetch.leader;
+        let leader = asked.leader;
         let data = match &answer.result {
             Ok(data) => data,
             Err(ErrorCode::OFFSET_OUT_OF_RANGE) => {
@@ -200,38 +201,6 @@ impl Follower {
             let (high_watermark, start) = (data.high_watermark, data.log_start_offset);
             self.follow_bounds(context, state, high_watermark, start, effects);
         }
-    }
-
-    /// Compares the unconfirmed last batch with the leader's. Returns false if the response is for
-    /// [`Self::on_leader_answer`].
-    pub(crate) fn compare_last_batch(
-        &mut self,
-        context: &Context<'_>,
-        state: &mut ReplicaState,
-        (response, records): (&LeaderAnswer, &[u8]),
-        effects: &mut Vec<Effect>,
-    ) -> bool {
-        let batch = unconfirmed_batch(context, state);
-        let Some(batch) = batch.filter(|_| self.is_current(context, state, response)) else {
-            return false;
-        };
-        match response.result {
-            Err(ErrorCode::OFFSET_OUT_OF_RANGE) => state.unconfirmed = None,
-            Err(_) | Ok(LeaderData { diverging: Some(_), .. }) => return false,
-            Ok(_) if batch.is_refuted_by(records) => {
-                if self.saving == Saving::None {
-                    self.saving = Saving::Temporary;
-                }
-                self.truncate_to(state, batch.base_offset, effects);
-            }
-            // A size limit or a quota has withheld the records.
-            Ok(data) if records.is_empty() && data.high_watermark > batch.base_offset => {}
-            Ok(LeaderData { high_watermark, log_start_offset, .. }) => {
-                state.unconfirmed = None;
-                self.follow_bounds(context, state, high_watermark, log_start_offset, effects);
-            }
-        }
-        true
     }
 
     /// The records of the last answer are in the log, or could not be appended and are fetched
@@ -322,29 +291,15 @@ impl Follower {
         self.position(context, state).filter(|_| !context.log.is_flush_required())
     }
 
-    /// Whether a response is not late. The last fetched epoch is compared too: the log may end at
-    /// the same offset again, but with other records than those that had diverged.
-    fn is_current(
-        &self,
-        context: &Context<'_>,
-        state: &ReplicaState,
-        response: &LeaderAnswer,
-    ) -> bool {
-        let log_start_offset = context.log.log_start_offset();
-        self.position(context, state) == Some(NextFetch { log_start_offset, ..response.fetch })
-    }
-
     /// The fetch that continues the log. A pending flush delays it, but does not change it.
     fn position(&self, context: &Context<'_>, state: &ReplicaState) -> Option<NextFetch> {
         let leader = self.leader.filter(|_| self.step == Step::Fetching)?;
-        let fetch_offset = unconfirmed_batch(context, state)
-            .map_or(context.log.log_end_offset(), |batch| batch.base_offset);
         let last_fetched_epoch = context.log.latest_epoch();
         mutant!(follower_truncates_to_its_high_watermark: last_fetched_epoch = None);
         Some(NextFetch {
             leader,
             current_leader_epoch: state.leader_epoch,
-            fetch_offset,
+            fetch_offset: context.log.log_end_offset(),
             last_fetched_epoch,
             log_start_offset: context.log.log_start_offset(),
         })
@@ -409,7 +364,6 @@ impl Follower {
         mutant!(lost_records_are_looked_for_after_truncation: before = state.high_watermark);
         self.step = Step::Truncating { high_watermark: before };
         self.truncated_to = Some(to);
-        state.unconfirmed = state.unconfirmed.filter(|batch| batch.base_offset < to);
         let is_repeated = self.refetched_from == Some(to);
         mutant!(repeated_truncations_fill_the_disk: is_repeated = false);
         if is_repeated {
@@ -454,9 +408,4 @@ impl Follower {
             }
         }
     }
-}
-
-fn unconfirmed_batch(context: &Context<'_>, state: &ReplicaState) -> Option<UnconfirmedBatch> {
-    let is_uncommitted = |batch: &UnconfirmedBatch| batch.base_offset >= state.high_watermark;
-    state.unconfirmed.filter(|batch| is_uncommitted(batch) && batch.is_last_of(context.log))
 }

@@ -19,13 +19,12 @@ impl Loader<'_> {
     pub(super) async fn settle_epochs(
         &self,
         loaded: &mut Loaded,
-        last_batch: Option<&BatchAt>,
         log_start_offset: Offset,
     ) -> Result<Flushed, DiskError> {
         // Recovery has noted those of all that was not flushed.
         let has_flushed = loaded.recovery_point > loaded.segments[0].base_offset();
         if has_flushed && loaded.saved_epochs.latest().is_none()
-            || loaded.is_last_epoch_refuted(last_batch).await?
+            || loaded.is_last_epoch_refuted().await?
         {
             loaded.epochs = self.epochs_of_batches(&loaded.segments).await?;
         }
@@ -93,10 +92,10 @@ impl Loader<'_> {
 impl Loaded {
     /// Whether the last batches contradict the history, which decides elections. No checksum covers
     /// either, so a lone batch wins only with the lower epoch: that costs no committed record.
-    async fn is_last_epoch_refuted(&self, last: Option<&BatchAt>) -> Result<bool, DiskError> {
+    async fn is_last_epoch_refuted(&self) -> Result<bool, DiskError> {
         protocol::mutant!(startup_trusts_the_epoch_checkpoint { return Ok(false) });
-        let Some(last) = last else { return Ok(false) };
-        let (found, expected) = (epoch_of(last), self.epochs.epoch_at(last.last_offset()));
+        let Some(last) = self.batch_before(self.log_end_offset).await? else { return Ok(false) };
+        let (found, expected) = (epoch_of(&last), self.epochs.epoch_at(last.last_offset()));
         let Some(expected) = expected.filter(|it| *it != found && found > LeaderEpoch::NONE) else {
             return Ok(false);
         };
@@ -106,7 +105,7 @@ impl Loaded {
         Ok(is_confirmed || previous < Some(found) && found < expected)
     }
 
-    pub(super) async fn batch_before(&self, end: Offset) -> Result<Option<BatchAt>, DiskError> {
+    async fn batch_before(&self, end: Offset) -> Result<Option<BatchAt>, DiskError> {
         let offset = Offset(end.0 - 1);
         let Some(index) = floor_index(&self.segments, offset) else { return Ok(None) };
         match self.segments[index].locate(offset, self.segments[index].size()).await {

@@ -64,7 +64,6 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use protocol::ids::{LeaderEpoch, Offset, ProducerId};
-use protocol::records::BatchHeader;
 
 use crate::checkpoint::CheckpointError;
 use crate::config::LogConfig;
@@ -118,7 +117,6 @@ pub struct Log {
     misplaced_start: Option<MisplacedStart>,
     damaged: Vec<Damaged>,
     malformed_epochs: Option<CheckpointError>,
-    loaded_last_batch: Option<BatchHeader>,
 }
 
 impl Log {
@@ -183,11 +181,6 @@ impl Log {
     /// the batches then.
     pub const fn malformed_epochs(&self) -> Option<&CheckpointError> {
         self.malformed_epochs.as_ref()
-    }
-
-    /// The header of the last batch when the log was opened.
-    pub const fn loaded_last_batch(&self) -> Option<&BatchHeader> {
-        self.loaded_last_batch.as_ref()
     }
 
     /// The settings.

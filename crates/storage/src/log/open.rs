@@ -11,7 +11,6 @@ use std::sync::atomic::AtomicBool;
 use std::sync::{Arc, Mutex};
 
 use protocol::ids::{LeaderEpoch, Offset};
-use protocol::records::BatchHeader;
 
 use super::discard::DiscardMarker;
 use super::leftovers::Listing;
@@ -70,7 +69,6 @@ struct Opened {
     misplaced_start: Option<MisplacedStart>,
     damaged: Vec<Damaged>,
     malformed_epochs: Option<CheckpointError>,
-    last_batch: Option<BatchHeader>,
 }
 
 /// The end of a log that recovery has removed, because it was not sound or did not follow on what
@@ -137,7 +135,6 @@ impl Log {
             misplaced_start,
             damaged,
             malformed_epochs,
-            last_batch,
         } = opened;
         let log = Self {
             disk,
@@ -154,7 +151,6 @@ impl Log {
             misplaced_start,
             damaged,
             malformed_epochs,
-            loaded_last_batch: last_batch,
         };
         {
             let mut writer = log.lock_writer().await?;
@@ -177,10 +173,10 @@ impl Loader<'_> {
         let mut listing = Listing::tidy(self.disk, &self.directory, listed).await?;
         listing.expect_listed(options);
         let mut loaded = self.load_segments(&listing, options).await?;
-        let log_start_offset = loaded.log_start_offset.max(loaded.segments[0].base_offset());
+        let first = loaded.segments[0].base_offset();
+        let log_start_offset = loaded.log_start_offset.max(first);
         let log_end_offset = loaded.log_end_offset;
-        let last = loaded.batch_before(log_end_offset).await?;
-        let flushed = self.settle_epochs(&mut loaded, last.as_ref(), log_start_offset).await?;
+        let flushed = self.settle_epochs(&mut loaded, log_start_offset).await?;
         let snapshots = self.remove_snapshots(&listing, &loaded).await?;
         let tidied = snapshots.len() < listing.snapshots.len();
         let replay = self.producers(&mut loaded, &snapshots).await?;
@@ -240,7 +236,6 @@ impl Loader<'_> {
             misplaced_start: loaded.misplaced_start,
             damaged: loaded.damaged,
             malformed_epochs: loaded.malformed_epochs,
-            last_batch: last.map(|batch| batch.header),
         })
     }
 

@@ -3,10 +3,10 @@
 
 use super::cluster::{Machines, SECOND, address, create_replicated};
 use super::replicated::{append, replica};
+use super::unclean_recovery::copy;
 use super::*;
 use crate::testing::control_plane::{CLUSTER, formatted_node, pass};
 use crate::testing::environment::directory_id;
-use crate::testing::partitions::copy_files;
 use metadata::features::MetadataVersion;
 use protocol::generated::add_raft_voter_request::Listener;
 use protocol::generated::{AddRaftVoterRequest, DescribeClusterRequest};
@@ -300,9 +300,9 @@ async fn metadata_that_a_rolled_back_voter_has_cost_are_saved_for_a_week() {
     nodes.pop().unwrap().stop().await;
     pass(5 * SECOND).await;
     let snapshots = [1, 2].map(|_| Arc::new(SimulatedDisk::new(1)));
-    copy_files(machines.disk(2), "/data", &snapshots[1], "/data").await;
+    copy(machines.disk(2), "/data", &snapshots[1], "/data").await;
     assert_eq!(create_replicated(&machines.connect(1).await, "lost", 1, 1).await, ErrorCode::NONE);
-    copy_files(machines.disk(1), "/data", &snapshots[0], "/data").await;
+    copy(machines.disk(1), "/data", &snapshots[0], "/data").await;
     stop(nodes).await;
     for (id, snapshot) in [1, 2].into_iter().zip(snapshots) {
         machines.insert_disk(id, snapshot);

@@ -4,12 +4,13 @@ use super::cluster::{CONTROLLER, SECOND, address};
 use super::replicated::{Cluster, append, append_to, configure, replica};
 use super::*;
 use crate::testing::control_plane::pass;
-use crate::testing::partitions::{copy_files, log_bytes};
+use crate::testing::partitions::log_bytes;
 use metadata::image::ConfigResource;
 use protocol::generated::ElectLeadersRequest;
 use protocol::ids::Offset;
 use protocol::records::Batches;
 use replica::Acks;
+use std::path::PathBuf;
 use std::sync::Mutex;
 use storage::disk::{read_whole, replace_whole};
 use tokio::task::JoinSet;
@@ -50,6 +51,23 @@ impl Load {
     }
 }
 
+/// Copies the files below `directory`, without the large indexes, which a start rebuilds.
+pub(super) async fn copy(from: &SimulatedDisk, directory: &str, to: &SimulatedDisk, target: &str) {
+    let mut pending = vec![(PathBuf::from(directory), PathBuf::from(target))];
+    while let Some((directory, target)) = pending.pop() {
+        storage::directories::create_directory(to, &target).await.unwrap();
+        for entry in from.list(&directory).await.unwrap() {
+            let (source, target) = (directory.join(&entry.name), target.join(&entry.name));
+            if entry.is_directory {
+                pending.push((source, target));
+            } else if entry.name != ".lock" && !entry.name.ends_with("index") {
+                let bytes = read_whole(from, &source, usize::MAX).await.unwrap().unwrap();
+                replace_whole(to, &target, &bytes).await.unwrap();
+            }
+        }
+    }
+}
+
 impl Cluster {
     async fn with_minimum_isr(minimum: &str) -> Self {
         let cluster = Self::start("").await;
@@ -60,7 +78,7 @@ impl Cluster {
     /// A snapshot of a running node's volume.
     async fn snapshot(&self, id: i32) -> Arc<SimulatedDisk> {
         let snapshot = SimulatedDisk::new(1);
-        copy_files(self.machines.disk(id), "/data", &snapshot, "/data").await;
+        copy(self.machines.disk(id), "/data", &snapshot, "/data").await;
         Arc::new(snapshot)
     }
 
@@ -278,7 +296,7 @@ async fn restored_metadata_cost_no_record_in_any_order_of_starts() {
         let (acknowledged, backup) = (Acknowledged::default(), SimulatedDisk::new(1));
         let load = Load::start(&cluster, &acknowledged);
         pass(2 * SECOND).await;
-        copy_files(cluster.machines.disk(CONTROLLER), LOG, &backup, LOG).await;
+        copy(cluster.machines.disk(CONTROLLER), LOG, &backup, LOG).await;
         cluster.brokers.pop().unwrap().stop().await;
         drop(load);
         let load = Load::start(&cluster, &acknowledged);
@@ -288,7 +306,7 @@ async fn restored_metadata_cost_no_record_in_any_order_of_starts() {
         controller.stop().await;
         pass(SECOND).await;
         let disk = machines.disk(CONTROLLER);
-        copy_files(&backup, LOG, disk, "/backup").await;
+        copy(&backup, LOG, disk, "/backup").await;
         let config = BrokerConfig::standalone(Path::new("/data")).unwrap();
         let source = Some(Path::new("/backup"));
         restore_metadata(disk.as_ref(), &config, source, NOON_MS + 3_600_000).await.unwrap();

@@ -17,7 +17,6 @@ use storage::disk::{Disk, DiskErrorKind, read_whole, replace_whole};
 
 use crate::metadata_cache::Published;
 use crate::partitions::{Found, Upkeep};
-use crate::testing::partitions::{copy_files, log_bytes_from};
 use crate::testing::records;
 
 /// Applies the node's metadata as the first image of its next life.
@@ -65,74 +64,6 @@ async fn a_node_that_has_crashed_has_what_was_flushed() {
     let node = start_again(&disk, &node).await;
     assert_eq!(node.find(0).high_watermark(), Offset(1), "its only replica has it");
     assert_eq!(append_acked(&node.find(0), "b").await, Offset(1));
-}
-
-/// Its last batch was written in epoch 0 and never committed. Epoch 1 began at that offset.
-#[tokio::test(start_paused = true)]
-async fn a_follower_compares_a_last_batch_whose_epoch_nothing_confirms() {
-    for (at_leader, is_kept) in [
-        ("the same batch", true),
-        ("another batch", false),
-        ("a batch of an older epoch", false),
-        ("a damaged batch", true),
-        ("nothing committed", true),
-        ("a later log start", true),
-    ] {
-        let disk = Arc::new(SimulatedDisk::new(1));
-        let node = Node::start(&disk).await;
-        node.apply(&[broker(1), broker(2), topic(), partition(0, &[1, 2])]).await;
-        for value in ["a", "b"] {
-            append(&node.find(0), value, Acks::Leader).await.unwrap();
-        }
-        let mut own = log_bytes_from(node.find(0).log(), Offset(1)).await;
-        own[15] ^= 1;
-        let restored = Arc::new(SimulatedDisk::new(1));
-        let directory = node.find(0).log().directory();
-        let data = directory.parent().unwrap().to_str().unwrap();
-        copy_files(&disk, data, &restored, data).await;
-        let segment = directory.join("00000000000000000000.log");
-        restored.flip_bit(&segment, own.len() as u64 + 15, 0).unwrap();
-        node.apply(&[elected(0, 2)]).await;
-        let node = start_again(&restored, &node).await;
-        let partition = node.find(0);
-        assert_eq!(partition.log().latest_epoch(), Some((LeaderEpoch(1), Offset(1))));
-        let take = async |records: &[u8], high_watermark: Result<i64, ErrorCode>| {
-            let fetch = partition.next_fetch().unwrap();
-            assert_eq!((fetch.fetch_offset.0, fetch.last_fetched_epoch), (1, Some(LeaderEpoch(1))));
-            let result = high_watermark.map(|high_watermark| LeaderData {
-                has_records: !records.is_empty(),
-                diverging: None,
-                high_watermark: Offset(high_watermark),
-                log_start_offset: Offset(0),
-            });
-            let now = partition.shared.parts.environment.clock.now();
-            let response = LeaderAnswer { fetch, result };
-            partition.take_leader_answer(&response, records, now).await;
-        };
-        take(&[], Ok(2)).await;
-        assert_eq!(partition.log().log_end_offset(), Offset(2), "the records were only withheld");
-        let other = |partition_leader_epoch| {
-            let template = BatchTemplate { partition_leader_epoch, ..BatchTemplate::new(1) };
-            records::batch(template, &["c"], WALL_MS)
-        };
-        match at_leader {
-            "the same batch" => {
-                take(&own, Ok(2)).await;
-                assert_eq!(partition.high_watermark(), Offset(2));
-            }
-            "another batch" => take(&other(1), Ok(2)).await,
-            "a batch of an older epoch" => take(&other(0), Ok(2)).await,
-            "a damaged batch" => {
-                own[17] ^= 1;
-                take(&own, Ok(2)).await;
-            }
-            "nothing committed" => take(&[], Ok(1)).await,
-            _ => take(&[], Err(ErrorCode::OFFSET_OUT_OF_RANGE)).await,
-        }
-        let end = Offset(if is_kept { 2 } else { 1 });
-        assert_eq!(partition.log().log_end_offset(), end, "{at_leader}");
-        assert_eq!(partition.next_fetch().unwrap().fetch_offset, end);
-    }
 }
 
 /// An unclean election has given it a leader that had one of its records, and has written others
@@ -228,8 +159,7 @@ async fn a_follower_that_is_read_from_knows_how_transactions_have_ended() {
         node.find(0).log().flush(Offset(2), WALL_MS).await.unwrap();
         disk.crash();
         node = start_again(&disk, &node).await;
-        // It alone has its epoch, so the follower fetches it again.
-        take(&node, LeaderData { has_records: true, ..data }, &marker).await;
+        take(&node, data, &[]).await;
     }
 }
 
