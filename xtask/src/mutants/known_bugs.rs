@@ -207,6 +207,7 @@ pub(super) const KNOWN_BUGS: &[KnownBug] = &[
     bug("unclean_elections_are_forgotten", "KIP-966", REPLICA),
     bug("a_crash_leaves_a_truncated_cleaned_log", "vanishing keys", AWAY).not_simulated(),
     bug("recovery_trusts_any_epoch_of_the_past", "bit rot", STARTUP).not_simulated(),
+    bug("recovery_ignores_the_epoch_marker", "bit rot", STARTUP).not_simulated(),
     bug("decayed_batches_hide_their_epochs", "bit rot", STARTUP).not_simulated(),
     bug("reassignments_keep_only_damaged_replicas", "bit rot", SCRUBBING).not_simulated(),
 ];

@@ -33,8 +33,9 @@ pub(crate) struct SegmentInventory {
 pub struct ListedSegments {
     pub(crate) first_base_offset: Offset,
     pub(crate) log_start_offset: Offset,
-    /// The latest leader epoch, and all that begin in unflushed records. They are complete up to
-    /// the checkpointed high watermark, whereas only a flush saves `leader-epoch-checkpoint`.
+    /// The latest leader epoch, that of the last batch, and all that begin in unflushed records.
+    /// They are complete up to the checkpointed high watermark, whereas only a flush saves
+    /// `leader-epoch-checkpoint`.
     pub(crate) epochs: BTreeMap<Offset, LeaderEpoch>,
     /// The sealed segments whose loss the offsets of the other files would not show.
     pub(crate) sealed: Vec<ListedSegment>,

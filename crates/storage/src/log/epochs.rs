@@ -28,6 +28,7 @@ impl Loader<'_> {
         {
             loaded.epochs = self.epochs_of_batches(&loaded.segments).await?;
         }
+        loaded.adopt_marked_epochs();
         loaded.epochs.truncate_from_end(loaded.log_end_offset);
         let lacks_epochs = !self.save_epochs(loaded).await?;
         loaded.epochs.truncate_from_start(log_start_offset);
@@ -91,7 +92,8 @@ impl Loader<'_> {
 
 impl Loaded {
     /// Whether the last batches contradict the history, which decides elections. No checksum covers
-    /// either, so a lone batch wins only with the lower epoch: that costs no committed record.
+    /// either, so a lone batch wins only with the lower epoch, which costs no committed record, and
+    /// only if neither the marker nor the inventory confirms the history.
     async fn is_last_epoch_refuted(&self) -> Result<bool, DiskError> {
         protocol::mutant!(startup_trusts_the_epoch_checkpoint { return Ok(false) });
         let Some(last) = self.batch_before(self.log_end_offset).await? else { return Ok(false) };
@@ -102,7 +104,11 @@ impl Loaded {
         let previous = self.batch_before(last.base_offset()).await?.as_ref().map(epoch_of);
         let is_confirmed = previous == Some(found)
             && self.epochs.epoch_at(Offset(last.base_offset().0 - 1)) != previous;
-        Ok(is_confirmed || previous < Some(found) && found < expected)
+        let offset = last.base_offset();
+        let listed = self.listed_epochs.range(..=offset).next_back().map(|(_, epoch)| *epoch);
+        let marked = self.marked_epochs().and_then(|marked| marked.epoch_at(offset));
+        let is_history_confirmed = [listed, marked].contains(&Some(expected));
+        Ok(is_confirmed || previous < Some(found) && found < expected && !is_history_confirmed)
     }
 
     async fn batch_before(&self, end: Offset) -> Result<Option<BatchAt>, DiskError> {

@@ -167,7 +167,7 @@ impl Log {
         }
         self.finish_flush(flush, &mut flushed, now_ms).await?;
         writer.closed = true;
-        Ok(())
+        self.unmark_epochs(&mut writer).await
     }
 
     async fn begin_flush(&self, _writer: &mut Writer, up_to: Offset) -> Result<Flush, LogError> {

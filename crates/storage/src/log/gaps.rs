@@ -69,7 +69,8 @@ impl Log {
             (checksum.count > 0).then_some((segment.base_offset(), checksum))
         });
         let unflushed = state.epochs.iter().filter(|(_, start)| *start >= state.recovery_point);
-        let epochs = unflushed.chain(state.epochs.latest());
+        let latest = [state.epochs.latest_before(state.log_end.offset), state.epochs.latest()];
+        let epochs = unflushed.chain(latest.into_iter().flatten());
         let first_base_offset = state.segments[0].base_offset();
         ListedSegments {
             first_base_offset,

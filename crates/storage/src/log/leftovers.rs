@@ -13,6 +13,7 @@ use std::path::Path;
 use protocol::ids::{LeaderEpoch, Offset};
 
 use super::discard::DiscardMarker;
+use super::epoch_marker::EpochMarker;
 use super::files::{self, SEGMENT_KINDS};
 use super::recovery::LoadError;
 use super::saved::SavedName;
@@ -41,6 +42,8 @@ pub(super) struct Listing {
     pub(super) has_saved_records: bool,
     /// The marker of a truncation that was to empty the log.
     pub(super) discard: Option<DiscardMarker>,
+    /// The marker of the recent leader epochs.
+    pub(super) epoch_marker: Option<EpochMarker>,
     /// Offsets of the segments in the inventory whose files were not found.
     pub(super) covered: BTreeSet<Offset>,
     /// The recent leader epochs according to the inventory, by their start offsets.
@@ -95,6 +98,7 @@ impl Listing {
         Ok(Self {
             has_saved_records,
             discard: entries.iter().find_map(|entry| DiscardMarker::parse(&entry.name)),
+            epoch_marker: epoch_marker(disk, directory, &entries).await?,
             ..Self::of_live(disk, directory, &live).await?
         })
     }
@@ -131,6 +135,22 @@ impl Listing {
         }
         Ok(listing)
     }
+}
+
+/// A cancelled append can leave several markers. None of them is known to be current, so they are
+/// removed.
+async fn epoch_marker(
+    disk: &dyn Disk,
+    directory: &Path,
+    entries: &[DirectoryEntry],
+) -> Result<Option<EpochMarker>, DiskError> {
+    let mut markers = Vec::from_iter(entries.iter().filter_map(|it| EpochMarker::parse(&it.name)));
+    if markers.len() > 1 {
+        for marker in markers.drain(..) {
+            disk.remove_file(&directory.join(marker.to_string())).await?;
+        }
+    }
+    Ok(markers.pop())
 }
 
 /// The files of segments and the snapshots in a directory, by ascending offset.

@@ -9,6 +9,7 @@ use std::sync::Arc;
 
 use protocol::ids::{LeaderEpoch, Offset};
 
+use super::epoch_marker::EpochMarker;
 use super::files;
 use super::leftovers::Listing;
 use super::open::{Damaged, MisplacedStart, OpenOptions};
@@ -30,6 +31,9 @@ pub(super) struct Loaded {
     pub(super) leader_epoch: Option<LeaderEpoch>,
     /// The recent epochs of the inventory, which are complete below the high watermark.
     pub(super) listed_epochs: BTreeMap<Offset, LeaderEpoch>,
+    pub(super) epoch_marker: Option<EpochMarker>,
+    /// The base offset of the last segment that is not empty.
+    pub(super) last_written: Option<Offset>,
     pub(super) epochs: LeaderEpochs,
     /// Content of their file; none if it is malformed.
     pub(super) saved_epochs: LeaderEpochs,
@@ -303,6 +307,8 @@ impl Loaded {
         epochs: LeaderEpochs,
         malformed_epochs: Option<CheckpointError>,
     ) -> Self {
+        let mut written =
+            listing.base_offsets.iter().copied().filter(|it| !listing.empty.contains(it));
         Self {
             segments: Vec::new(),
             log_start_offset: options.log_start_offset,
@@ -311,6 +317,8 @@ impl Loaded {
             high_watermark: options.high_watermark,
             leader_epoch: options.leader_epoch,
             listed_epochs: listing.epochs.clone(),
+            epoch_marker: listing.epoch_marker.clone(),
+            last_written: written.next_back(),
             epochs: epochs.clone(),
             saved_epochs: epochs,
             malformed_epochs,

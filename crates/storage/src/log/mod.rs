@@ -27,6 +27,7 @@ mod copy;
 mod cut_off;
 mod decay;
 mod discard;
+mod epoch_marker;
 mod epochs;
 mod error;
 mod files;

@@ -13,6 +13,7 @@ use std::sync::{Arc, Mutex};
 use protocol::ids::{LeaderEpoch, Offset};
 
 use super::discard::DiscardMarker;
+use super::epoch_marker::EpochMarker;
 use super::leftovers::Listing;
 use super::load::Loaded;
 use super::recovery::{LoadError, Loader};
@@ -64,6 +65,7 @@ struct Opened {
     /// Whether other files went.
     tidied: bool,
     discard: Option<DiscardMarker>,
+    epoch_marker: Option<EpochMarker>,
     lost: Option<Lost>,
     missing: Vec<Range<Offset>>,
     misplaced_start: Option<MisplacedStart>,
@@ -130,6 +132,7 @@ impl Log {
             dropped,
             tidied,
             discard,
+            epoch_marker,
             lost,
             missing,
             misplaced_start,
@@ -140,7 +143,7 @@ impl Log {
             disk,
             health: Mutex::new(health),
             jitter_seed: options.jitter_seed,
-            writer: tokio::sync::Mutex::new(Writer::default()),
+            writer: tokio::sync::Mutex::new(Writer { epoch_marker, ..Writer::default() }),
             flushing: tokio::sync::Mutex::new(flushed),
             removing: tokio::sync::Mutex::default(),
             cleaning: tokio::sync::Mutex::new(()),
@@ -231,6 +234,7 @@ impl Loader<'_> {
             dropped: loaded.dropped,
             tidied,
             discard: listing.discard,
+            epoch_marker: listing.epoch_marker,
             lost: loaded.cut.then_some(lost),
             missing: undeleted(loaded.missing, log_start_offset),
             misplaced_start: loaded.misplaced_start,

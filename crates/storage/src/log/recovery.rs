@@ -189,7 +189,10 @@ impl Loader<'_> {
             };
             let is_implausible = scan.is_at_end()
                 && (loaded.is_moved(&batch, recovered.end_offset, next)
-                    || loaded.starts_future_epoch(&batch));
+                    || loaded.starts_future_epoch(&batch))
+                || loaded.last_written == Some(segment.base_offset())
+                    && loaded.contradicts_marker(&batch)
+                    && scan.peek_sound().await?.is_none();
             let bytes = match scan.bytes(&batch).await {
                 Ok(bytes) => bytes,
                 Err(ScanError::Corrupt { .. }) => break,
@@ -283,7 +286,9 @@ impl Loaded {
         if epoch <= self.epochs.latest().map_or(LeaderEpoch::NONE, |(latest, _)| latest) {
             return Ok(());
         }
+        let marked = self.marked_epochs().and_then(|it| it.epoch_at(batch.base_offset()));
         let is_refuted = match scan.peek_sound().await? {
+            _ if marked == Some(epoch) => false,
             Some(next) => (0..epoch.0).contains(&next.partition_leader_epoch),
             // A flush saves the epochs of its batches.
             None => {

@@ -3,6 +3,7 @@
 use protocol::ids::{LeaderEpoch, Offset};
 use tokio::sync::MutexGuard;
 
+use super::epoch_marker::EpochMarker;
 use super::{Flushed, Log, LogError, files};
 use crate::checkpoint;
 use crate::leader_epochs::LeaderEpochs;
@@ -22,6 +23,8 @@ pub(super) struct Writer {
     pub(super) failed_roll: Option<Offset>,
     /// Removed segments and snapshots whose files are still there.
     pub(super) deletions: Vec<super::retention::Deletion>,
+    /// The marker in the directory.
+    pub(super) epoch_marker: Option<EpochMarker>,
 }
 
 impl Log {

@@ -244,6 +244,7 @@ impl Log {
             }
             return Err(self.disk_failed(error).into());
         }
+        self.mark_epochs(writer, prepared.next.last_offset.next()).await?;
         let appended = self.publish(&prepared, &active);
         writer.tail_uncertain = false;
         // The batches are in the log whether or not the entries reach their files now.

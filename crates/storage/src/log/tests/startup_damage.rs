@@ -327,3 +327,97 @@ fn an_unflushed_first_batch_of_a_leader_epoch_that_has_decayed_keeps_its_epoch()
     assert_eq!(log.leader_epochs(), fixture.log.leader_epochs());
     repair_all(&log, &intact);
 }
+
+/// One batch per epoch in `epochs`, none of them flushed.
+fn with_epochs(epochs: &[i32]) -> Fixture {
+    let mut fixture = Fixture::new(LogConfig::default());
+    for epoch in epochs {
+        fixture.leader_epoch = LeaderEpoch(*epoch);
+        fixture.append(Records::plain(&[NOW_MS]).build()).unwrap();
+    }
+    fixture
+}
+
+/// Opens a replica that has missed several elections. Nothing in it is known to be committed.
+fn open_deposed(fixture: &Fixture, clean_stop: bool) -> Log {
+    let options = OpenOptions {
+        leader_epoch: Some(LeaderEpoch(100)),
+        recovery_point: fixture.log.recovery_point(),
+        listed: clean_stop.then(|| fixture.log.list_segments()),
+        ..options(&fixture.config, clean_stop)
+    };
+    open(&fixture.disk, &fixture.health, options).unwrap()
+}
+
+#[test]
+fn no_flipped_epoch_of_an_uncommitted_batch_changes_the_history() {
+    for epochs in [&[0, 0][..], &[0, 1], &[0, 3], &[0, 1, 1], &[0, 0, 2], &[0, 1, 2, 7], &[5]] {
+        let cases = (0..epochs.len()).flat_map(|index| (0..6).map(move |case| (index, case)));
+        for (index, case) in cases {
+            let (bit, clean_stop) = (case % 3, case >= 3);
+            let fixture = with_epochs(epochs);
+            if clean_stop {
+                run(fixture.log.close(NOW_MS)).unwrap();
+            }
+            let (file, position, offset) = batches(&fixture).swap_remove(index);
+            fixture.disk.flip_bit(&file, position + 15, bit).unwrap();
+            let log = open_deposed(&fixture, clean_stop);
+            let case = format!("{epochs:?}, batch {index}, bit {bit}, clean {clean_stop}");
+            let end = log.log_end_offset();
+            let is_last_cut = index + 1 == epochs.len() && end == offset && !clean_stop;
+            assert!(end == fixture.log.log_end_offset() || is_last_cut, "{case}");
+            let expected = with_epochs(&epochs[..end.0 as usize]).log.leader_epochs();
+            assert_eq!(log.leader_epochs(), expected, "{case}");
+        }
+    }
+}
+
+#[test]
+fn a_torn_append_does_not_hide_a_flipped_epoch_before_it() {
+    let fixture = with_epochs(&[0, 0, 0]);
+    let all = batches(&fixture);
+    fixture.disk.flip_bit(&all[1].0, all[1].1 + 15, 0).unwrap();
+    let file = run(fixture.disk.open(&all[2].0, crate::disk::OpenMode::Write)).unwrap();
+    run(file.set_size(all[2].1 + 30)).unwrap();
+    assert_eq!(open_deposed(&fixture, false).log_end_offset(), Offset(1));
+}
+
+#[test]
+fn an_outdated_epoch_marker_costs_at_most_an_unflushed_batch_that_starts_an_epoch() {
+    for (epochs, marker, end) in [
+        (&[0, 1, 1][..], "0-0", 3),
+        (&[0, 0, 0], "0-0.5-1", 3),
+        (&[0, 2, 2], "0-0.1-1", 3),
+        (&[0, 0, 1], "0-0.1-2.4-3", 3),
+        (&[0, 0, 1], "0-0", 2),
+    ] {
+        let fixture = with_epochs(epochs);
+        let current =
+            fixture.names().into_iter().find(|it| it.starts_with("klamm-epochs.")).unwrap();
+        let outdated = path(&format!("klamm-epochs.{marker}"));
+        run(fixture.disk.rename(&path(&current), &outdated)).unwrap();
+        let log = open_deposed(&fixture, false);
+        assert_eq!(log.leader_epochs(), with_epochs(&epochs[..end]).log.leader_epochs());
+        assert_eq!(log.log_end_offset(), Offset(end as i64), "{epochs:?} {marker}");
+        assert_eq!(log.lost().is_some_and(|lost| lost.kept_in.is_some()), end < 3);
+    }
+}
+
+#[test]
+fn a_log_has_one_epoch_marker_while_it_is_written() {
+    let mut fixture = with_epochs(&Vec::from_iter(0..9));
+    let markers = |fixture: &Fixture| {
+        Vec::from_iter(fixture.names().into_iter().filter(|it| it.starts_with("klamm-epochs")))
+    };
+    assert_eq!(markers(&fixture), ["klamm-epochs.2-2.3-3.4-4.5-5.6-6.7-7.8-8"]);
+    run(fixture.disk.remove_file(&path(&markers(&fixture)[0]))).unwrap();
+    run(fixture.log.truncate_to(Offset(1), NOW_MS)).unwrap();
+    for _ in 0..2 {
+        fixture.append(Records::plain(&[NOW_MS]).build()).unwrap();
+    }
+    run(fixture.log.flush(Offset(3), NOW_MS)).unwrap();
+    fixture.crash();
+    assert_eq!(markers(&fixture), ["klamm-epochs.0-0.8-1"]);
+    fixture.restart();
+    assert!(markers(&fixture).is_empty());
+}
