@@ -119,6 +119,7 @@ async fn is_unused(disk: &dyn Disk, path: &Path) -> bool {
             let is_empty = name.kind != LogFileKind::Records || entry.size == 0;
             name.offset == Offset::ZERO && name.stage == LogFileStage::Live && is_empty
         }
+        None if crate::log::is_epoch_marker(&entry.name) => true,
         None => [PartitionMetadata::FILE_NAME, LeaderEpochs::FILE_NAME, incomplete::FILE_NAME]
             .contains(&&*entry.name),
     })

@@ -6,10 +6,11 @@
 //! copy that costs one rename per epoch and no fsync. Apache Kafka ignores the file.
 //!
 //! Invariants:
-//! - The marker has the epoch of a batch before that batch is visible, and a flush makes both
-//!   durable. It may also have epochs that were truncated since.
+//! - The marker has the epoch of a batch before that batch is written, and a flush makes both
+//!   durable. It may also have epochs that were truncated since, and is absent on a full disk.
 //! - A power failure may leave an outdated marker. Recovery therefore adopts it only if the last
-//!   batch confirms it, and it never removes more than one unflushed batch.
+//!   batch confirms it, and it removes at most one batch, which is neither flushed nor known
+//!   to be committed.
 
 use std::fmt;
 
@@ -42,7 +43,9 @@ impl Log {
         let marker = {
             let mut state = self.lock();
             let marked = writer.epoch_marker.as_ref().and_then(|marker| marker.0.latest());
-            if state.epochs.latest_before(end) == marked {
+            let latest = state.epochs.latest_before(end);
+            // Retention moves the start of the latest epoch, which needs no rename.
+            if latest.map(|it| it.0) == marked.map(|it| it.0) && marked <= latest {
                 return Ok(());
             }
             state.names_changes += 1;
@@ -94,6 +97,13 @@ impl Loaded {
         let marked = self.marked_epochs().and_then(|marked| marked.latest_before(offset.next()));
         let Some((marked, start)) = marked else { return false };
         let found = LeaderEpoch(last.header.partition_leader_epoch);
+        // The marker may be outdated: after a power failure, or because another program has run.
+        if last.next_offset() <= self.high_watermark
+            || self.saved_epochs.latest_before(offset.next()) == Some((found, offset))
+            || self.listed_epochs.get(&offset) == Some(&found)
+        {
+            return false;
+        }
         match self.epochs.epoch_at(offset) == Some(marked) {
             true => found > marked,
             false => found != marked && start == offset,
@@ -108,7 +118,8 @@ impl Loaded {
         let Some((_, first_start)) = marked.earliest() else { return };
         let from = self.recovery_point.max(first_start);
         let last = end.plus(-1);
-        if from >= end || marked.epoch_at(last) != self.epochs.epoch_at(last) {
+        let found = [self.last_batch_epoch, self.epochs.epoch_at(last)];
+        if from >= end || !found.contains(&marked.epoch_at(last)) {
             return;
         }
         self.epochs.truncate_from_end(from);
@@ -151,4 +162,9 @@ impl fmt::Display for EpochMarker {
         formatter.write_str(PREFIX)?;
         self.0.iter().try_for_each(|(epoch, start)| write!(formatter, ".{epoch}-{start}"))
     }
+}
+
+/// Whether a file of a partition directory is a marker.
+pub(crate) fn is_epoch_marker(name: &str) -> bool {
+    EpochMarker::parse(name).is_some()
 }

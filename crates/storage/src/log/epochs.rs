@@ -23,7 +23,9 @@ impl Loader<'_> {
     ) -> Result<Flushed, DiskError> {
         // Recovery has noted those of all that was not flushed.
         let has_flushed = loaded.recovery_point > loaded.segments[0].base_offset();
-        if has_flushed && loaded.saved_epochs.latest().is_none()
+        // A log that ends below its recovery point may be a backup, whose file lacks epochs.
+        let is_short = loaded.missing.last().is_some_and(|it| it.start == loaded.log_end_offset);
+        if has_flushed && (loaded.saved_epochs.latest().is_none() || is_short)
             || loaded.is_last_epoch_refuted().await?
         {
             loaded.epochs = self.epochs_of_batches(&loaded.segments).await?;
@@ -107,7 +109,7 @@ impl Loaded {
         let offset = last.base_offset();
         let listed = self.listed_epochs.range(..=offset).next_back().map(|(_, epoch)| *epoch);
         let marked = self.marked_epochs().and_then(|marked| marked.epoch_at(offset));
-        let is_history_confirmed = [listed, marked].contains(&Some(expected));
+        let is_history_confirmed = marked.or(listed) == Some(expected);
         Ok(is_confirmed || previous < Some(found) && found < expected && !is_history_confirmed)
     }
 

@@ -73,6 +73,7 @@ use crate::disk::{Disk, DiskError, DiskErrorKind};
 use crate::leader_epochs::LeaderEpochs;
 use crate::producer_state::ProducerEntry;
 use crate::segment::{Progress, ScanError, Segment};
+pub(crate) use epoch_marker::is_epoch_marker;
 
 pub use crate::segment::{
     BatchFault, DamageFault, DamagedRange, IndexFault, ReadFrom, TimestampOffset,

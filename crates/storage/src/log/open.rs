@@ -158,6 +158,10 @@ impl Log {
         {
             let mut writer = log.lock_writer().await?;
             log.mark_segments_deleted(&mut writer, &dropped, options.now_ms).await?;
+            // An outdated marker would cost another batch at the next start.
+            if writer.epoch_marker.is_some() {
+                log.mark_epochs(&mut writer, log.log_end_offset()).await?;
+            }
             // The checkpoint leaves out a log start that the first segment tells.
             if tidied || !dropped.is_empty() || options.log_start_offset > Offset::ZERO {
                 log.sync_directory().await?;

@@ -283,18 +283,17 @@ impl Loaded {
     /// Scrubbing then finds the batch, and repairs it.
     async fn note_epoch(&mut self, batch: &BatchAt, scan: &mut Scan) -> Result<(), DiskError> {
         let epoch = LeaderEpoch(batch.header.partition_leader_epoch);
+        self.last_batch_epoch = Some(epoch);
         if epoch <= self.epochs.latest().map_or(LeaderEpoch::NONE, |(latest, _)| latest) {
             return Ok(());
         }
         let marked = self.marked_epochs().and_then(|it| it.epoch_at(batch.base_offset()));
-        let is_refuted = match scan.peek_sound().await? {
-            _ if marked == Some(epoch) => false,
-            Some(next) => (0..epoch.0).contains(&next.partition_leader_epoch),
-            // A flush saves the epochs of its batches.
-            None => {
-                batch.base_offset() < self.recovery_point && self.saved_epochs.latest().is_some()
-            }
-        };
+        let next = scan.peek_sound().await?.map(|next| next.partition_leader_epoch);
+        // A flush saves the epochs of its batches.
+        let is_saved =
+            batch.base_offset() < self.recovery_point && self.saved_epochs.latest().is_some();
+        let is_refuted = ![marked, next.map(LeaderEpoch)].contains(&Some(epoch))
+            && (is_saved || next.is_some_and(|next| (0..epoch.0).contains(&next)));
         mutant!(recovery_trusts_what_no_checksum_covers: is_refuted = false);
         if !is_refuted {
             self.epochs.assign(epoch, batch.base_offset());

@@ -235,6 +235,7 @@ impl Log {
         let batches = prepared.batches;
         self.assign_epochs(batches)?;
         self.roll_when_due(writer, prepared.first_offset, &prepared.next).await?;
+        self.mark_epochs(writer, prepared.next.last_offset.next()).await?;
         let active = self.lock().active().clone();
         writer.tail_uncertain = true;
         if let Err(error) = active.write(batches).await {
@@ -244,7 +245,6 @@ impl Log {
             }
             return Err(self.disk_failed(error).into());
         }
-        self.mark_epochs(writer, prepared.next.last_offset.next()).await?;
         let appended = self.publish(&prepared, &active);
         writer.tail_uncertain = false;
         // The batches are in the log whether or not the entries reach their files now.

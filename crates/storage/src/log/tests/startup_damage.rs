@@ -382,24 +382,78 @@ fn a_torn_append_does_not_hide_a_flipped_epoch_before_it() {
     assert_eq!(open_deposed(&fixture, false).log_end_offset(), Offset(1));
 }
 
+fn replace_marker(fixture: &Fixture, epochs: &str) {
+    let current = fixture.names().into_iter().find(|it| it.starts_with("klamm-epochs.")).unwrap();
+    run(fixture.disk.rename(&path(&current), &path(&format!("klamm-epochs.{epochs}")))).unwrap();
+}
+
 #[test]
-fn an_outdated_epoch_marker_costs_at_most_an_unflushed_batch_that_starts_an_epoch() {
+fn an_outdated_epoch_marker_costs_at_most_one_unflushed_batch() {
     for (epochs, marker, end) in [
         (&[0, 1, 1][..], "0-0", 3),
         (&[0, 0, 0], "0-0.5-1", 3),
         (&[0, 2, 2], "0-0.1-1", 3),
         (&[0, 0, 1], "0-0.1-2.4-3", 3),
         (&[0, 0, 1], "0-0", 2),
+        (&[0, 0, 0], "0-0.5-1.6-2", 2),
     ] {
         let fixture = with_epochs(epochs);
-        let current =
-            fixture.names().into_iter().find(|it| it.starts_with("klamm-epochs.")).unwrap();
-        let outdated = path(&format!("klamm-epochs.{marker}"));
-        run(fixture.disk.rename(&path(&current), &outdated)).unwrap();
+        replace_marker(&fixture, marker);
+        let lost = open_deposed(&fixture, false).lost().cloned();
+        assert_eq!(lost.is_some_and(|lost| lost.kept_in.is_some()), end < 3);
         let log = open_deposed(&fixture, false);
         assert_eq!(log.leader_epochs(), with_epochs(&epochs[..end]).log.leader_epochs());
         assert_eq!(log.log_end_offset(), Offset(end as i64), "{epochs:?} {marker}");
-        assert_eq!(log.lost().is_some_and(|lost| lost.kept_in.is_some()), end < 3);
+    }
+}
+
+#[test]
+fn the_checkpoint_or_the_inventory_overrules_an_outdated_epoch_marker() {
+    for (is_saved, marker) in [(false, "0-0"), (true, "0-0.1-2")] {
+        let fixture = with_epochs(&[0, 0, 2]);
+        let mut listed = fixture.log.list_segments();
+        if is_saved {
+            run(fixture.log.flush(Offset(3), NOW_MS)).unwrap();
+            listed.epochs.clear();
+        }
+        replace_marker(&fixture, marker);
+        let options = OpenOptions {
+            listed: Some(listed),
+            leader_epoch: Some(LeaderEpoch(100)),
+            ..options(&fixture.config, false)
+        };
+        let log = open(&fixture.disk, &fixture.health, options).unwrap();
+        assert_eq!(log.log_end_offset(), Offset(3));
+    }
+}
+
+#[test]
+fn a_backup_below_the_recovery_point_keeps_the_epochs_that_its_checkpoint_lacks() {
+    let mut fixture = with_epochs(&[0]);
+    fixture.restart();
+    for epoch in [0, 1, 2, 2] {
+        fixture.leader_epoch = LeaderEpoch(epoch);
+        fixture.append(Records::plain(&[NOW_MS]).build()).unwrap();
+    }
+    let epochs = fixture.log.leader_epochs();
+    fixture.reopen(false, Offset(9)).unwrap();
+    assert_eq!(fixture.log.leader_epochs(), epochs);
+}
+
+#[test]
+fn a_flipped_epoch_before_a_recovery_point_or_a_roll_starts_no_epoch() {
+    for is_flushed in [true, false] {
+        let mut fixture = with_epochs(&[0, 0]);
+        if is_flushed {
+            fixture.restart();
+            fixture.leader_epoch = LeaderEpoch(2);
+        } else {
+            run(fixture.log.roll(NOW_MS)).unwrap();
+        }
+        fixture.append(Records::plain(&[NOW_MS]).build()).unwrap();
+        let (file, position, _) = batches(&fixture).swap_remove(1);
+        fixture.disk.flip_bit(&file, position + 15, 0).unwrap();
+        assert_eq!(open_deposed(&fixture, false).leader_epochs(), fixture.log.leader_epochs());
     }
 }
 
