@@ -74,7 +74,7 @@ async fn check_listener(port: u16) {
             let limit = Cost {
                 peak_bytes: 2 * MIB + 16 * frame.len() + peak_per_entry * case.count,
                 allocated_bytes: 4 * MIB + 64 * frame.len() + allocated_per_entry * case.count,
-                processor_time: 20 * work_unit,
+                processor_time: work_units(key) * work_unit,
             };
             if cost.exceeds(&limit) {
                 excesses.push(format!("{key:?} {case:?}\n  costs {cost:?}\n  limit {limit:?}"));
@@ -87,6 +87,16 @@ async fn check_listener(port: u16) {
         node.prepare().await;
     }
     assert!(excesses.is_empty(), "{}", excesses.join("\n"));
+}
+
+/// The processor time that a request may cost. Work that is quadratic in its entries needs far
+/// more.
+const fn work_units(key: ApiKey) -> u32 {
+    match key {
+        // It appends 10,000 markers.
+        ApiKey::WriteTxnMarkers => 80,
+        _ => 20,
+    }
 }
 
 /// The peak memory and the total allocations that one entry may cost.
