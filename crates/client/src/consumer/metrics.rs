@@ -34,6 +34,7 @@ impl ConsumerMetrics {
             Metric::new(fetches, "fetch-latency-avg", fetch_ms),
             Metric::new(fetches, "fetch-latency-max", reader.fetch_time_max.as_secs_f64() * 1e3),
             Metric::new(fetches, "fetch-total", reader.fetch_count as f64),
+            Metric::new(fetches, "offset-reset-total", reader.reset_count as f64),
             Metric::new(fetches, "records-consumed-total", reader.record_count as f64),
             Metric::new(fetches, "records-lag-max", reader.lag_max as f64),
             Metric::new(group, "assigned-partitions", reader.partition_count as f64),

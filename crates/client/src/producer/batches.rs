@@ -501,6 +501,11 @@ impl Request {
 }
 
 impl Completed {
+    /// The error and the number of the records, if the batch has failed.
+    pub(super) fn failure(&self) -> Option<(&Error, usize)> {
+        self.result.as_ref().err().map(|error| (error, self.records.len()))
+    }
+
     /// Calls the callbacks and wakes the futures of the batch's records.
     pub(super) fn report(&self) {
         self.completion.complete(self.records.clone(), &self.result);

@@ -27,6 +27,9 @@ pub struct RecordMetadata {
     /// Milliseconds since 1970: the broker's time if the topic uses `LogAppendTime`, otherwise the
     /// timestamp of the record.
     pub timestamp: i64,
+    /// The leader epoch of the partition when the record was sent, if it was known. The record was
+    /// written in this epoch or, if the metadata was outdated, in a later one.
+    pub leader_epoch: Option<i32>,
 }
 
 /// A future for the result of a queued record; see [`Producer::send`](super::Producer::send).
@@ -50,6 +53,8 @@ pub(super) struct Acknowledgement {
     pub(super) base_offset: i64,
     /// The broker's timestamp, or -1.
     pub(super) log_append_time_ms: i64,
+    /// See [`RecordMetadata::leader_epoch`].
+    pub(super) leader_epoch: Option<i32>,
 }
 
 /// A record within its batch.
@@ -74,7 +79,8 @@ struct Progress {
 
 impl Acknowledgement {
     /// The batch was written at an unknown offset.
-    pub(super) const UNKNOWN: Self = Self { base_offset: -1, log_append_time_ms: -1 };
+    pub(super) const UNKNOWN: Self =
+        Self { base_offset: -1, log_append_time_ms: -1, leader_epoch: None };
 }
 
 impl Completion {
@@ -113,12 +119,13 @@ impl fmt::Debug for Completion {
 impl Slot {
     /// This record's share of the result of a batch that begins at `first_index`.
     fn result(self, first_index: usize, batch: &Result<Acknowledgement>) -> Result<RecordMetadata> {
-        let Acknowledgement { base_offset, log_append_time_ms } = batch.clone()?;
+        let Acknowledgement { base_offset, log_append_time_ms, leader_epoch } = batch.clone()?;
         let delta = (self.index - first_index) as i64;
         Ok(RecordMetadata {
             partition: self.partition,
             offset: if base_offset < 0 { -1 } else { base_offset.saturating_add(delta) },
             timestamp: if log_append_time_ms < 0 { self.timestamp } else { log_append_time_ms },
+            leader_epoch,
         })
     }
 }
@@ -171,11 +178,16 @@ mod tests {
         let last = tokio::spawn(Delivery::new(&completion, slot(2)));
         tokio::task::yield_now().await;
         completion.complete(0..1, &Ok(Acknowledgement::UNKNOWN));
-        let expected = RecordMetadata { partition: 3, offset: -1, timestamp: 100 };
+        let expected =
+            RecordMetadata { partition: 3, offset: -1, timestamp: 100, leader_epoch: None };
         assert_eq!(first.await.unwrap().unwrap(), expected);
         assert!(!last.is_finished());
-        completion.complete(1..3, &Ok(Acknowledgement { base_offset: 7, log_append_time_ms: 9 }));
-        let expected = RecordMetadata { partition: 3, offset: 8, timestamp: 9 };
+        completion.complete(
+            1..3,
+            &Ok(Acknowledgement { base_offset: 7, log_append_time_ms: 9, leader_epoch: Some(2) }),
+        );
+        let expected =
+            RecordMetadata { partition: 3, offset: 8, timestamp: 9, leader_epoch: Some(2) };
         assert_eq!(last.await.unwrap().unwrap(), expected);
     }
 
@@ -188,7 +200,8 @@ mod tests {
             sender.send(result.unwrap().offset).unwrap();
         };
         completion.add_callback(slot(1), Box::new(callback));
-        completion.complete(0..2, &Ok(Acknowledgement { base_offset: 7, log_append_time_ms: -1 }));
+        completion
+            .complete(0..2, &Ok(Acknowledgement { base_offset: 7, ..Acknowledgement::UNKNOWN }));
         assert_eq!(offsets.try_recv(), Ok(8));
     }
 }

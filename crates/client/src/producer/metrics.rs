@@ -15,6 +15,8 @@ pub struct ProducerMetrics {
     pub batch_bytes: u64,
     /// The same before compression.
     pub plain_bytes: u64,
+    /// Number of records that were queued and have failed.
+    pub failed_record_count: u64,
     /// The connections that it shares with other clients.
     pub connections: ConnectionMetrics,
 }
@@ -43,6 +45,7 @@ impl ProducerMetrics {
         let mut all = of_connections(group, self.connections);
         all.extend([
             Metric::new(group, "record-send-total", records.sum::<u64>() as f64),
+            Metric::new(group, "record-error-total", self.failed_record_count as f64),
             Metric::new(group, "batch-size-avg", share(bytes, self.batch_count, f64::NAN)),
             Metric::new(group, "compression-rate-avg", share(bytes, plain_bytes, 1.0)),
         ]);

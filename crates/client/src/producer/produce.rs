@@ -20,7 +20,7 @@ use super::nodes::Exchange;
 use super::settings::Settings;
 use super::shared::{Shared, State};
 use super::transaction::Version;
-use crate::cluster::{Connection, Node};
+use crate::cluster::{Connection, Metadata, Node};
 use crate::{Cluster, Result, TopicPartition};
 
 /// Later versions identify topics by id.
@@ -33,6 +33,8 @@ const VERSION_MAX_OF_TRANSACTIONS_ONE: i16 = 11;
 pub(super) struct Outgoing {
     pub(super) shared: Arc<Shared>,
     pub(super) request: Request,
+    /// The metadata by which its node was chosen.
+    pub(super) metadata: Arc<Metadata>,
     pub(super) transaction_version: Option<Version>,
 }
 
@@ -85,7 +87,7 @@ impl Outgoing {
         let response = response.decode()?;
         let throttle_ms = u64::try_from(response.throttle_time_ms).unwrap_or(0);
         connection.throttle(Duration::from_millis(throttle_ms));
-        Ok(results(&self.shared.cluster, &response))
+        Ok(results(&self.shared.cluster, &self.metadata, &response))
     }
 
     fn body(&self) -> ProduceRequest<'_> {
@@ -113,13 +115,18 @@ impl Outgoing {
     }
 }
 
-fn results(cluster: &Cluster, response: &ProduceResponse<'_>) -> Response {
+fn results(cluster: &Cluster, metadata: &Metadata, response: &ProduceResponse<'_>) -> Response {
     let mut results = Response::new();
     for topic in &response.responses {
+        let known = metadata.topic(&topic.name);
         for partition in &topic.partition_responses {
             let PartitionProduceResponse { base_offset, log_append_time_ms, .. } = *partition;
+            let known = known.and_then(|topic| topic.partition(partition.index));
+            let leader_epoch = known.map(|it| it.leader_epoch).filter(|epoch| *epoch >= 0);
             let result = match partition.error_code {
-                ErrorCode::NONE => Ok(Acknowledgement { base_offset, log_append_time_ms }),
+                ErrorCode::NONE => {
+                    Ok(Acknowledgement { base_offset, log_append_time_ms, leader_epoch })
+                }
                 code => {
                     update_leader(cluster, response, &topic.name, partition);
                     Err(failure::of_topic(&topic.name, code, partition.error_message.as_deref()))

@@ -136,7 +136,8 @@ impl Sender {
             shared.wake.notify_one();
         }
         for request in due.requests {
-            self.produce(Outgoing { shared: Arc::clone(&shared), request, transaction_version });
+            let (shared, metadata) = (Arc::clone(&shared), Arc::clone(&self.metadata));
+            self.produce(Outgoing { shared, request, metadata, transaction_version });
         }
         if let Some(request) = due.coordinator_request {
             let mut coordinators = self.coordinators.take().expect("one request is in flight");

@@ -67,6 +67,7 @@ pub(super) struct Counts {
     pub(super) batch_count: u64,
     pub(super) batch_bytes: u64,
     pub(super) uncompressed_bytes: u64,
+    pub(super) failed_record_count: u64,
 }
 
 impl Shared {
@@ -193,9 +194,22 @@ impl Shared {
             return;
         }
         self.buffer.release(completed.iter().map(|batch| batch.buffer_bytes).sum());
+        self.note_failures(completed);
         completed.iter().for_each(Completed::report);
         let batches = &mut self.lock().pipeline.batches;
         completed.iter().for_each(|batch| batches.forget(batch));
+    }
+
+    /// The application may have dropped the futures of the records. It learns of a failure in a
+    /// transaction at the commit.
+    fn note_failures(&self, completed: &[Completed]) {
+        let failures = || completed.iter().filter_map(Completed::failure);
+        let Some((error, _)) = failures().next() else { return };
+        let count: usize = failures().map(|(_, count)| count).sum();
+        self.lock().counts.failed_record_count += count as u64;
+        if self.settings.transactional_id.is_none() {
+            tracing::warn!("Failed to send {count} record(s): {error}");
+        }
     }
 
     /// Fails all incomplete records and all further calls.
@@ -223,6 +237,7 @@ impl Shared {
             batch_count: state.counts.batch_count,
             batch_bytes: state.counts.batch_bytes,
             plain_bytes: state.counts.uncompressed_bytes,
+            failed_record_count: state.counts.failed_record_count,
             connections: self.cluster.connection_metrics(),
         }
     }

@@ -68,6 +68,9 @@ pub struct FetchMetrics {
     pub lag_max: u64,
     /// The partitions that are assigned now.
     pub partition_count: usize,
+    /// The positions that were reset because they were out of range, their log was truncated, or
+    /// their topic was recreated. A start without a committed offset does not count.
+    pub reset_count: u64,
 }
 
 /// Fetches records.
@@ -152,6 +155,7 @@ impl Reader {
         FetchMetrics {
             lag_max: lags.max().unwrap_or_default(),
             partition_count: partitions().count(),
+            reset_count: self.positions.reset_count,
             ..self.metrics.clone()
         }
     }

@@ -129,15 +129,23 @@ impl PartitionState {
     }
 
     /// Resets the position if the topic was deleted and created again, which voids its offsets.
-    pub(super) fn follow(&mut self, partition: &TopicPartition, topic_id: Uuid, now: Instant) {
+    /// Returns whether it was.
+    pub(super) fn follow(
+        &mut self,
+        partition: &TopicPartition,
+        topic_id: Uuid,
+        now: Instant,
+    ) -> bool {
         if topic_id.is_zero() || topic_id == self.topic_id || self.stage == Stage::Uninitialized {
-            return;
+            return false;
         }
-        if !self.topic_id.is_zero() {
+        let is_recreated = !self.topic_id.is_zero();
+        if is_recreated {
             warn!("The topic of partition {partition} was deleted and recreated, resetting offset");
             self.restart(self.reset_stage(), now);
         }
         self.topic_id = topic_id;
+        is_recreated
     }
 
     /// The node to fetch from.
@@ -219,9 +227,11 @@ impl PartitionState {
 
     /// Applies the response to ListOffsets or OffsetForLeaderEpoch.
     ///
+    /// Returns whether the log was truncated below the position.
+    ///
     /// # Errors
     /// If the log was truncated below the position, and there is no reset policy.
-    pub(super) fn on_offset(&mut self, part: &RequestPart, found: Position) -> Result<()> {
+    pub(super) fn on_offset(&mut self, part: &RequestPart, found: Position) -> Result<bool> {
         let partition = &part.partition;
         self.deposed_since = None;
         self.stage = match part.start {
@@ -265,7 +275,7 @@ impl PartitionState {
         };
         self.failure_count = 0;
         self.leader_epoch = part.leader_epoch;
-        Ok(())
+        Ok(matches!(part.start, Start::At(position) if found.offset < position.offset))
     }
 
     /// Appends records of the first buffered response until `records` has `count`. Returns whether

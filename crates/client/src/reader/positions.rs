@@ -51,6 +51,8 @@ pub(crate) struct Positions {
     has_changed: bool,
     /// The error of the next [`Self::take`].
     failure: Option<Error>,
+    /// See [`FetchMetrics::reset_count`](super::FetchMetrics::reset_count).
+    pub(super) reset_count: u64,
 }
 
 #[derive(Debug, Default)]
@@ -76,6 +78,7 @@ impl Positions {
             request_count: 0,
             has_changed: false,
             failure: None,
+            reset_count: 0,
         }
     }
 
@@ -256,7 +259,8 @@ impl Positions {
                 continue;
             };
             // Before any more records are taken, so that they belong to the reported topic id.
-            state.follow(partition, topics[&partition.topic].id, now);
+            self.reset_count +=
+                u64::from(state.follow(partition, topics[&partition.topic].id, now));
             is_complete &= leader.is_some();
             if leader != self.topics.get(&partition.topic).and_then(leader_in) {
                 state.due = now;
@@ -284,7 +288,7 @@ impl Positions {
             let Some(topic) = self.topics.get(&partition.topic) else {
                 continue;
             };
-            state.follow(partition, topic.id, now);
+            self.reset_count += u64::from(state.follow(partition, topic.id, now));
             let is_due = state.request.is_none() && state.due <= now;
             let (Some(&leader), true) = (topic.leaders.get(&partition.partition), is_due) else {
                 continue;
@@ -404,9 +408,12 @@ impl Positions {
                     ErrorCode::FENCED_LEADER_EPOCH
                 }
                 Ok(ResponsePart::Offset(found)) => {
-                    if let Err(error) = state.on_offset(&part, found) {
-                        self.failure = Some(error.at(&part.partition, state.offset()));
-                        state.back_off(&self.rules, now);
+                    match state.on_offset(&part, found) {
+                        Ok(is_truncated) => self.reset_count += u64::from(is_truncated),
+                        Err(error) => {
+                            self.failure = Some(error.at(&part.partition, state.offset()));
+                            state.back_off(&self.rules, now);
+                        }
                     }
                     continue;
                 }
@@ -420,6 +427,7 @@ impl Positions {
                 ErrorCode::OFFSET_OUT_OF_RANGE if state.reset.is_some() => {
                     tracing::warn!("{}, resetting offset", failure_of(code, &part));
                     state.stage = state.reset_stage();
+                    self.reset_count += 1;
                     continue;
                 }
                 code if is_retriable(code) => self.metadata.is_stale = true,

@@ -115,6 +115,30 @@ fn no_commit_passes_a_record_that_is_still_being_processed() {
     });
 }
 
+#[test]
+fn a_rejected_commit_of_an_offset_store_is_an_error_and_is_repeated() {
+    let directory = TestDirectory::new("client-offset-store-rejected", "unused");
+    let node = Node::start(&directory, AT_ONCE);
+    run(async {
+        create_topic(node.address, "topic", 1).await;
+        produce(node.address, &[], "topic", &[("a", "1")]).await;
+        let mut member = subscribed_as(node.address, &[("enable.auto.commit", "false")]).await;
+        let partition = read(&mut member, 1).await[0].topic_partition();
+        // The coordinator rejects commits from outside while the group has a member.
+        let mut outsider =
+            subscribed_as(node.address, &[("enable.auto.offset.store", "false")]).await;
+        outsider.unsubscribe().await.unwrap();
+        outsider.assign([partition.clone()]).unwrap();
+        let (records, offsets) = (read(&mut outsider, 1).await, outsider.offset_store().unwrap());
+        offsets.store(&records[0]);
+        assert!(offsets.commit().await.is_err());
+        member.close().await.unwrap();
+        offsets.commit().await.unwrap();
+        let committed = admin(node.address).await.list_consumer_group_offsets("group").await;
+        assert_eq!(committed.unwrap()[&partition].offset, 1);
+    });
+}
+
 /// Its old assignment is still in force, so that it does not divide the partitions.
 #[test]
 fn a_static_member_that_comes_back_gets_the_partitions_that_were_added_meanwhile() {

@@ -329,6 +329,8 @@ fn a_truncated_log_is_read_from_where_it_differs() {
     let reset = Some(Lookup::End);
     let mut scene = truncated(reset, offset(8, 2));
     assert_eq!(scene.request().parts[0].start, Start::At(Position { offset: 8, leader_epoch: 2 }));
+    assert_eq!(scene.positions.reset_count, 1);
+    assert_eq!(truncated(reset, offset(10, 3)).positions.reset_count, 0);
     let mut scene = truncated(reset, offset(-1, -1));
     assert_eq!(scene.request().parts[0].start, Start::Lookup(Lookup::End));
     let mut scene = truncated(None, offset(-1, -1));
@@ -358,6 +360,7 @@ fn an_offset_that_is_gone_is_replaced_by_the_reset_rule_or_an_error() {
     let fetch = scene.request();
     scene.respond(fetch, Err(ErrorCode::OFFSET_OUT_OF_RANGE));
     assert_eq!(scene.request().parts[0].start, Start::Lookup(Lookup::Beginning));
+    assert_eq!(scene.positions.reset_count, 1);
     let mut scene = Scene::reading();
     scene.positions.set_reset(&partition(0), None);
     let fetch = scene.request();
