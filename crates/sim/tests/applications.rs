@@ -226,6 +226,48 @@ fn stores_are_rebuilt_if_their_logs_were_truncated_and_have_grown_again() {
     });
 }
 
+/// The commit comes after the election, when the client knows the epoch of the new leader.
+#[test]
+fn a_store_is_rebuilt_if_its_changelog_was_truncated_before_the_commit() {
+    check(&[], async |mut testbed| {
+        let assigned = |name: &str, replicas| {
+            let topic =
+                NewTopic { name: name.into(), assignment: vec![replicas], ..NewTopic::default() };
+            topic.with_config("min.insync.replicas", "1")
+        };
+        let changelog = assigned("app-counts-changelog", vec![1, 2]);
+        testbed.create_topics(&[assigned("in", vec![3]), changelog]).await?;
+        let properties = [
+            ("commit.interval.ms", "3600000"),
+            ("statestore.cache.max.bytes", "0"),
+            ("metadata.max.age.ms", "1000"),
+        ];
+        let [mut first, mut second] = [1, 2].map(|it| testbed.host(it, &properties, count));
+        start(&mut first).await?;
+        testbed.kill_broker(2);
+        sleep(10 * SECOND).await;
+        send(&testbed, "in", &["lost"]).await?;
+        sleep(5 * SECOND).await;
+        testbed.kill_broker(1);
+        testbed.start_broker(2);
+        sleep(20 * SECOND).await;
+        testbed.admin()?.elect_leaders(ElectionType::Unclean, None).await?;
+        testbed.restart_brokers().await?;
+        sleep(5 * SECOND).await;
+        first.stop().await?;
+        send(&testbed, "in", &["a", "b"]).await?;
+        start(&mut second).await?;
+        sleep(5 * SECOND).await;
+        second.stop().await?;
+        start(&mut first).await?;
+        assert_eq!(first.instance().get::<String, i64>("counts", &"a".to_owned())?, Some(1));
+        let metrics = first.instance().metrics();
+        let resets = metrics.named("stream-state-metrics", "reset-total").next();
+        assert_eq!(resets.and_then(|it| it.value.number()), Some(1.0));
+        first.stop().await
+    });
+}
+
 /// KAFKA-19479.
 #[test]
 fn no_offset_is_committed_for_a_rejected_record_of_a_split_batch() {
@@ -261,6 +303,12 @@ fn expect_none(seed: u64, violation: Option<Violation>) {
 fn copy(topics: impl Into<Topics>) -> Streams {
     let app = Streams::new("app");
     app.stream::<String, String>(topics).to("out");
+    app
+}
+
+fn count() -> Streams {
+    let app = Streams::new("app");
+    app.stream::<String, String>("in").group_by_key().count("counts");
     app
 }
 

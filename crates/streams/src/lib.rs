@@ -38,6 +38,7 @@ mod error;
 mod group;
 mod handler;
 mod layout;
+mod limits;
 mod metrics;
 mod optimization;
 mod processor;

@@ -6,9 +6,10 @@ The counts reveal the state: a record that failed must not have been counted twi
 import os
 import shutil
 import time
+from pathlib import Path
 
 from confluent_kafka import OFFSET_END, TopicPartition
-from confluent_kafka.admin import ConfigResource, NewPartitions
+from confluent_kafka.admin import ConfigResource, NewPartitions, OffsetSpec
 
 from streams_group import stop_cleanly
 from tally import PARTITIONS, Tally, expect
@@ -50,36 +51,47 @@ def too_large_for_topic(app):
     """The other records of the rejected batch are neither blamed nor skipped."""
     app.alter(".results", "max.message.bytes=1000")
     app.write(1, 5000, 2)
-    if app.is_exactly_once:
-        app.fail_at(1, f"{app.id}.results", handler="continue")
-        app.alter(".results", "max.message.bytes=10000")
-        app.run()
-        app.check_output([1, 5000, 2], count=3)
-    else:
-        app.fail_at(1, f"{app.id}.results")
-        app.run("dead-letter")
-        app.check_output([1, 2], count=3)
-        app.check_dead_letters({1: None})
+    app.fail_at(1, f"{app.id}.results")
+    app.run("dead-letter")
+    app.check_output([1, 2], count=3)
+    app.check_dead_letters({1: None})
 
 
 def future_result(app):
     """The other records of the rejected batch are neither blamed nor skipped."""
     write_future_record(app, rejected_by=".results")
     app.fail_at(1, f"{app.id}.results", "message.timestamp.after.max.ms")
-    if not app.is_exactly_once:
-        app.run("dead-letter")
-        app.check_output([1, 3], count=2)
-        app.check_dead_letters({1: None})
+    app.run("dead-letter")
+    app.check_output([1, 3], count=2)
+    app.check_dead_letters({1: None})
 
 
 def future_change(app):
-    """A changelog record is never skipped, because the store would differ from its changelog."""
+    """The whole input record is skipped, because a store must not differ from its changelog."""
     write_future_record(app, rejected_by=CHANGELOG)
-    words = ("KSTREAM-AGGREGATE", app.id + CHANGELOG, "message.timestamp.after.max.ms")
-    app.fail_at(1, *words, handler="continue")
-    accept_future(app, CHANGELOG)
-    app.run()
-    app.check_output([1, 2, 3], count=2)
+    app.fail_at(1, app.id + CHANGELOG, "message.timestamp.after.max.ms")
+    app.run("dead-letter")
+    # With at-least-once, its result may be written before its change is rejected.
+    written = {len(record.value) for record in app.read(".results")} & {2}
+    app.check_output([1, 3, *(() if app.is_exactly_once else written)], count=2)
+    app.check_dead_letters({1: "\0\0\0\2"})
+
+
+def many_results(app: Tally) -> None:
+    """One call has 300 MB of results, which are sent while it runs."""
+    app.properties["transaction.timeout.ms"] = 300_000
+    app.properties["compression.type"] = "lz4"
+    app.write(100_000, key="3000")
+    instance = app.launch()
+    app.until("the input is committed", lambda: app.has_committed({app.input: 1}))
+    status = Path(f"/proc/{instance.child.pid}/status").read_text()
+    peak_mb = int(status.split("VmHWM:")[1].split()[0]) // 1000
+    stop_cleanly(instance)
+    expect(f"whether {peak_mb} MB is far less than the results", peak_mb < 200, True)
+    results = TopicPartition(f"{app.id}.results", 0), TopicPartition(f"{app.id}.results", 1)
+    ends = app.admin.list_offsets(dict.fromkeys(results, OffsetSpec.latest()))
+    count = sum(end.result().offset for end in ends.values())
+    expect("the offsets of the results", count, 3000 + app.is_exactly_once)
 
 
 def write_future_record(app, rejected_by):
@@ -316,6 +328,7 @@ CASES = [
     too_large_for_topic,
     future_result,
     future_change,
+    many_results,
     rejected_dead_letter,
     wrong_partition_counts,
     static_restart,

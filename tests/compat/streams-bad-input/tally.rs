@@ -4,7 +4,9 @@
 //! It counts the records of each key of `ID.input` into `ID.counts`. It then writes a result to
 //! `ID.results` whose size in bytes is the record's value plus the key's values in `ID.padding` and
 //! `ID.global`. A negative size panics, after the record has changed the store. The size
-//! `i32::MIN` blocks forever.
+//! `i32::MIN` blocks forever. A key that is a number repeats the result so many times.
+
+use std::iter::repeat_n;
 
 use klamm_streams::{BoxError, Config, Failure, Response, Streams};
 
@@ -55,6 +57,7 @@ fn tally(id: &str) -> Streams {
             assert!(*size >= 0, "the size is negative");
             "x".repeat(size.unsigned_abs() as usize)
         })
+        .flat_map_values_with_key(|key, text| repeat_n(text.clone(), key.parse().unwrap_or(1)))
         .to(&results);
     app
 }

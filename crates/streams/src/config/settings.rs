@@ -16,6 +16,7 @@ use super::{Config, compatibility};
 use crate::error::{Error, ErrorKind, Result};
 use crate::group::GroupSettings;
 use crate::handler::{Handler, Handlers, Response};
+use crate::limits::Limits;
 use crate::metrics::{Level, MetricsSettings, Sampling};
 use crate::processor::Timestamps;
 use crate::task::TaskSettings;
@@ -74,7 +75,7 @@ impl Settings {
         let state_age_max_ms: i64 = values.number("state.cleanup.dir.max.age.ms", -1, -1)?;
         let default_state_dir = || std::env::temp_dir().join("kafka-streams");
         let mut settings = Self {
-            task: task(values, config.handlers.clone())?,
+            task: task(values, config.handlers.clone(), &properties(&clients.producer))?,
             group: group(values, application_id, &clients.main_consumer)?,
             metrics: metrics(values)?,
             is_exactly_once,
@@ -165,7 +166,11 @@ impl fmt::Debug for Settings {
     }
 }
 
-fn task(values: &mut Values, mut handlers: Handlers) -> Result<TaskSettings> {
+fn task(
+    values: &mut Values,
+    mut handlers: Handlers,
+    producer: &Properties,
+) -> Result<TaskSettings> {
     let deserialization =
         [("LogAndFailExceptionHandler", false), ("LogAndContinueExceptionHandler", true)];
     let processing = [
@@ -192,6 +197,7 @@ fn task(values: &mut Values, mut handlers: Handlers) -> Result<TaskSettings> {
         timestamps: values.choice("default.timestamp.extractor", &extractors)?.unwrap_or_default(),
         handlers,
         throttles_joins: true,
+        limits: Limits::of_producer(producer).map_err(|it| Error::new(ErrorKind::Config, it))?,
     })
 }
 

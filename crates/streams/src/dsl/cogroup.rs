@@ -193,13 +193,10 @@ impl<K: Serde, A: Serde> Input<K, A> {
         let aggregator = Arc::new(aggregator);
         let processor: Factory<K, A> = Arc::new(move |kind, initializer, emitter| {
             let aggregator = Arc::clone(&aggregator);
-            let add = move |key: &K, value: &V, aggregate| aggregator(key, value, aggregate);
+            let add = move |key: &K, value: &V, aggregate| Ok(aggregator(key, value, aggregate));
             let initial = move || initializer();
             match kind {
-                Kind::Unwindowed => {
-                    let add = move |key: &K, value: &V, old| Ok(add(key, value, old));
-                    updater(emitter, aggregation(initial, add))
-                }
+                Kind::Unwindowed => updater(emitter, aggregation(initial, add)),
                 Kind::Fixed(shape) => shape.processor(
                     emitter,
                     Writers::Cogrouped,
@@ -207,7 +204,7 @@ impl<K: Serde, A: Serde> Input<K, A> {
                     aggregating(add),
                 ),
                 Kind::Sessions(windows, merger) => {
-                    let merge = move |key: &K, first, second| merger(key, first, second);
+                    let merge = move |key: &K, first, second| Ok(merger(key, first, second));
                     let (add, merge) = sessions::steps(initial, add, merge);
                     sessions::processor(emitter, Writers::Cogrouped, windows, add, merge)
                 }

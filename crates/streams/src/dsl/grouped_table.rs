@@ -34,7 +34,7 @@ impl<K: Data, V: Data> Table<K, V> {
         selector: impl Fn(&K, &V) -> (K2, V2) + Send + Sync + 'static,
     ) -> GroupedTable<K2, V2> {
         let select = from_fn(move |record: Record<K, Change<V>>, context: &mut Changes<K2, V2>| {
-            if !record.value.is_latest {
+            if record.value.is_superseded(context) {
                 return Ok(());
             }
             let select = |value: Option<V>| {

@@ -66,6 +66,8 @@ define! {
         RECORDING_LEVEL = Info "recording-level" VALUE;
         ALIVE_THREADS = Info "alive-stream-threads" VALUE;
         FAILED_THREADS = Info "failed-stream-threads" &[("", CountTotal)];
+        INCOMPLETE_DEAD_LETTERS = Info "incomplete-dead-letters" &[("-total", CountTotal)];
+        DELETED_TASK_STATES = Info "deleted-task-states-total" VALUE;
     }
     "stream-thread-metrics" {
         THREAD_STATE_NAME = Info "state" VALUE;
@@ -76,6 +78,7 @@ define! {
         THREAD_PUNCTUATE = Info "punctuate" COUNT, LATENCY_MS, RATIO;
         THREAD_COMMIT = Info "commit" COUNT, LATENCY_MS, RATIO;
         THREAD_POLL = Info "poll" COUNT, &[("-records-avg", Average), ("-records-max", Max)];
+        OFFSET_RESETS = Info "offset-reset" &[("-total", SumTotal)];
         TASK_CREATED = Info "task-created" COUNT;
         TASK_CLOSED = Info "task-closed" COUNT;
         TASKS_ASSIGNED = Info "tasks-assigned" LATENCY_MS;
@@ -114,6 +117,7 @@ define! {
     }
     "stream-state-metrics" {
         ESTIMATED_KEYS = Info "estimate-num-keys" VALUE;
+        STORE_RESETS = Info "reset-total" VALUE;
         PUT = Debug "put" RATE, LATENCY_NS;
         GET = Debug "get" RATE, LATENCY_NS;
         DELETE = Debug "delete" RATE, LATENCY_NS;

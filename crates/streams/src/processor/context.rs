@@ -167,6 +167,11 @@ impl<'a, K: Data, V: Data> Context<'a, K, V> {
         self.graph.drop_record(self.index, reason, details);
     }
 
+    /// Lets the handler decide about an error after which the processor can continue.
+    pub(crate) fn handle(&mut self, error: Error) -> Result<()> {
+        self.graph.handle(self.index, error)
+    }
+
     /// The input record or punctuation that is being processed.
     pub(crate) fn origin(&self) -> &Origin {
         &self.graph.origin

@@ -230,6 +230,11 @@ impl Graph {
 
     /// Lets the handler of a node decide about an error. Returns `Ok` if the record is skipped.
     pub(crate) fn handle(&mut self, index: usize, error: Error) -> Result<()> {
+        self.handle_as(self.nodes[index].stage, index, error)
+    }
+
+    /// As [`Self::handle`], with the handler of another stage.
+    pub(crate) fn handle_as(&mut self, stage: Stage, index: usize, error: Error) -> Result<()> {
         let failure = Failure {
             error: error.at(self.location(index)),
             key: self.input.0.clone(),
@@ -237,7 +242,7 @@ impl Graph {
             headers: self.origin.headers.clone(),
             timestamp: self.origin.timestamp,
         };
-        let handled = self.handlers.handle(self.nodes[index].stage, &failure);
+        let handled = self.handlers.handle(stage, &failure);
         let dead_letter = handled.map_err(|error| self.fail(index, error))?;
         let kind = OutputKind::DeadLetter(failure.error.location().cloned());
         self.output.extend(dead_letter.map(|record| Output::new(record, kind)));
@@ -258,9 +263,23 @@ impl Graph {
         reason: DropReason,
         details: impl FnOnce() -> String,
     ) {
-        let location = self.location(index);
+        self.drop_at(self.location(index), reason, details);
+    }
+
+    /// Counts any record as dropped.
+    pub(crate) fn drop_at(
+        &mut self,
+        location: Location,
+        reason: DropReason,
+        details: impl FnOnce() -> String,
+    ) {
         self.dropped.add(location, reason, details);
         self.meter.on_dropped();
+    }
+
+    /// Makes the wall-clock punctuations due that an earlier task may have run from `since_ms` on.
+    pub(crate) fn repeat_punctuations(&mut self, since_ms: i64) {
+        self.schedules.repeat_since(since_ms, self.wall_clock_ms);
     }
 
     /// The wall-clock time of the next punctuation.

@@ -100,6 +100,16 @@ impl Schedules {
         Some((repetition.node, Punctuation { schedule, timestamp: now_ms }))
     }
 
+    /// Makes the wall-clock punctuations due whose last time was from `since_ms` on.
+    pub(super) fn repeat_since(&mut self, since_ms: i64, now_ms: i64) {
+        let queue = &mut self.queues[PunctuationType::WallClockTime as usize];
+        for (due_ms, schedule) in std::mem::take(queue).into_entries() {
+            let Some(Repetition { interval_ms, .. }) = self.active.get(&schedule) else { continue };
+            let previous_ms = due_ms.saturating_sub(*interval_ms).min(now_ms);
+            queue.push(if previous_ms >= since_ms { previous_ms } else { due_ms }, schedule);
+        }
+    }
+
     /// Removes cancelled schedules from the front of a queue, and all once they are the majority.
     fn remove_cancelled(&mut self) {
         let is_active = |schedule: &Schedule| self.active.contains_key(schedule);
@@ -158,6 +168,18 @@ mod tests {
         assert_eq!(schedules.queues[WallClockTime as usize].len(), 2);
         assert_eq!(schedules.next_due(WallClockTime, 15).unwrap().0, 0);
         assert_eq!(schedules.next_time(WallClockTime), Some(20));
+    }
+
+    #[test]
+    fn a_punctuation_is_repeated_unless_its_anchor_shows_that_it_was_not_due() {
+        for (start_ms, since_ms, expected) in
+            [(None, 99, 103), (Some(0), 100, 100), (Some(0), 101, 110)]
+        {
+            let mut schedules = Schedules::default();
+            schedules.add(0, WallClockTime, Duration::from_millis(10), start_ms, 103).unwrap();
+            schedules.repeat_since(since_ms, 103);
+            assert_eq!(schedules.next_time(WallClockTime), Some(expected));
+        }
     }
 
     #[test]

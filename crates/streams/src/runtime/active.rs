@@ -7,8 +7,7 @@
 //!   owner starts.
 
 use std::collections::{BTreeSet, VecDeque};
-use std::mem;
-use std::sync::Arc;
+use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use client::TopicPartition;
@@ -19,11 +18,12 @@ use tokio::time::{Instant, sleep};
 
 use super::fault::retry;
 use super::feeder::{Feed, Feeder, Fetches};
+use super::held::HeldOutput;
 use super::local_state::{Lease, Role};
 use super::memory::MemoryShare;
 use super::meters::{Counted, ThreadMeters};
 use super::pacing::{CHECKPOINTS_IN_FLIGHT_MAX, Load, Pacing, Step};
-use super::sender::{ChangelogOffsets, record_bytes};
+use super::sender::{ChangelogOffsets, output_bytes};
 use super::shared::Shared;
 use super::status::Rebalancing;
 use super::task_log::{TaskLog, log_dropped};
@@ -31,12 +31,11 @@ use super::watchdog::{Watchdog, WriterEnded};
 use super::writer::Write;
 use crate::blocking::Blocking;
 use crate::error::{Error, Result};
-use crate::processor::Output;
 use crate::record::TaskId;
 use crate::restore::Mode;
 use crate::state::BufferedBytes;
 use crate::sync::lock;
-use crate::task::{Offsets, Progress, Task, TaskStart};
+use crate::task::{Offsets, Progress, Task, TaskSettings, TaskStart};
 use crate::topology::NodeKind;
 
 /// An idle task wakes at least this often, to log what it waits for.
@@ -63,6 +62,7 @@ enum End {
 
 struct Active {
     shared: Arc<Shared>,
+    id: TaskId,
     /// None while the executor has it.
     task: Option<Task>,
     feed: Feed,
@@ -71,10 +71,10 @@ struct Active {
     memory: MemoryShare,
     /// None if there may be records to process.
     blocked: Option<Progress>,
-    /// With exactly-once, the output since the last checkpoint.
-    held_output: Vec<Vec<Output>>,
-    held_output_bytes: usize,
-    changelog_offsets: Arc<ChangelogOffsets>,
+    /// Shared with a running job.
+    held: Arc<Mutex<HeldOutput>>,
+    /// The time at which the wall-clock punctuation of the last batch was due, if it had one.
+    punctuation_ms: Option<i64>,
     /// Checkpoints that the writer has, oldest first.
     in_flight: VecDeque<InFlight>,
     log: TaskLog,
@@ -86,6 +86,8 @@ struct InFlight {
     /// The output that the writer holds until the commit.
     transaction_bytes: usize,
     changelog_offsets: Arc<ChangelogOffsets>,
+    /// The time of the wall-clock punctuation that has opened its transaction early, if any.
+    punctuation_ms: Option<i64>,
     committed: oneshot::Receiver<()>,
 }
 
@@ -145,31 +147,44 @@ impl Active {
         };
         let of_job = Arc::clone(&shared);
         let create = move || {
-            Task::start(&of_job.plan, &of_job.settings.task, start, of_job.cluster.wall_ms())
+            let limits = of_job.current_limits();
+            let settings = TaskSettings { limits, ..of_job.settings.task.clone() };
+            Task::start(&of_job.plan, &settings, start, of_job.cluster.wall_ms())
         };
         let mut task = shared.executor.run(create).await?;
         task.attach_metrics(&connections.meters.task_parents(id));
+        if let Some(since_ms) = lock(&shared.aborted_punctuations).remove(&id) {
+            task.repeat_punctuations(since_ms);
+        }
         let watchdog = Watchdog::new(&task, shared.settings.poll_interval_max);
+        let held = Arc::<Mutex<HeldOutput>>::default();
         if matches!(shared.executor.blocking, Blocking::Threads) {
             task.set_runtime(tokio::runtime::Handle::current());
-            if !shared.settings.is_exactly_once {
-                watchdog.connect(&mut task, connections.writes.downgrade());
-            }
+            let (shared, held) = (Arc::clone(&shared), Arc::clone(&held));
+            watchdog.connect(&mut task, connections.writes.downgrade(), move |output| {
+                if !shared.settings.is_exactly_once {
+                    return Some((Write::results(vec![output], Arc::default()), None));
+                }
+                let (mut held, may_stream) =
+                    (lock(&held), lock(&shared.transaction_size).may_stream);
+                held.push(output);
+                held.take_excess(may_stream)
+            });
         }
         let starts = inputs.iter().map(|partition| {
             let offset = committed.get(partition).cloned();
             (partition.clone(), (offset, offset_reset(&shared, id, partition)))
         });
         Ok(Self {
+            id,
             task: Some(task),
+            punctuation_ms: None,
             feed: connections.feeder.feed(id, starts.collect()),
             writes: connections.writes,
             pacing: Pacing::new(shared.settings.commit_interval, shared.started_at.elapsed()),
             memory: shared.memory.share(),
             blocked: None,
-            held_output: Vec::new(),
-            held_output_bytes: 0,
-            changelog_offsets: Arc::default(),
+            held,
             in_flight: VecDeque::new(),
             log: TaskLog::default(),
             watchdog,
@@ -221,10 +236,12 @@ impl Active {
         let before: Vec<usize> = self.task().buffered_counts().map(|(_, count)| count).collect();
         let (limit, cluster) = (self.pacing.batch_len(), self.shared.cluster.clone());
         let (processed_before, memory_before) = (self.task().processed_count(), self.used_memory());
+        let now_ms = cluster.wall_ms();
+        self.punctuation_ms = self.task().next_punctuation_ms().filter(|due_ms| *due_ms <= now_ms);
         let (progress, duration_ms) = self
             .execute(move |task| {
-                let now_ms = cluster.wall_ms();
-                Ok((task.process(limit, now_ms)?, cluster.wall_ms().abs_diff(now_ms)))
+                let start_ms = cluster.wall_ms();
+                Ok((task.process(limit, now_ms)?, cluster.wall_ms().abs_diff(start_ms)))
             })
             .await?;
         let task = self.task.as_mut().expect("the executor has returned the task");
@@ -249,7 +266,7 @@ impl Active {
     fn used_memory(&mut self) -> BufferedBytes {
         let mut memory = self.task().buffered_bytes();
         let queued_bytes: usize = self.in_flight.iter().map(|it| it.transaction_bytes).sum();
-        memory.uncommitted += self.held_output_bytes + queued_bytes;
+        memory.uncommitted += lock(&self.held).bytes + queued_bytes;
         memory
     }
 
@@ -261,55 +278,47 @@ impl Active {
     /// Sends the task's output to the writer or, with exactly-once, holds it for the checkpoint.
     async fn pass_output(&mut self) -> Result<(), End> {
         let output = self.task().take_output();
-        if output.is_empty() {
-            return Ok(());
-        }
-        if self.shared.settings.is_exactly_once {
-            let bytes: usize = output.iter().map(|it| record_bytes(&it.record)).sum();
-            self.held_output_bytes += bytes + output.capacity() * size_of::<Output>();
-            self.held_output.push(output);
-        } else {
-            let write = Write::results(output, Arc::clone(&self.changelog_offsets));
+        if !output.is_empty() && self.shared.settings.is_exactly_once {
+            lock(&self.held).push(output);
+        } else if !output.is_empty() {
+            let changelog_offsets = Arc::clone(&lock(&self.held).changelog_offsets);
+            let write = Write::results(vec![output], changelog_offsets);
             self.writes.send(write).await.map_err(|_| End::Abandoned)?;
         }
-        Ok(())
+        let is_transaction_open = lock(&self.held).is_transaction_open();
+        if is_transaction_open { self.checkpoint().await } else { Ok(()) }
     }
 
     async fn checkpoint(&mut self) -> Result<(), End> {
         self.pacing.on_checkpoint(self.shared.started_at.elapsed());
-        if !self.task().needs_checkpoint() && self.held_output.is_empty() {
+        if !self.task().needs_checkpoint() && lock(&self.held).is_empty() {
             return Ok(());
         }
         let checkpoint = self.execute(Task::checkpoint).await?;
-        let mut output = mem::take(&mut self.held_output);
-        output.push(checkpoint.output);
-        self.held_output_bytes = 0;
-        let transactional = output.iter().filter(|_| self.shared.settings.is_exactly_once);
-        let transaction_bytes = transactional.flatten().map(|it| record_bytes(&it.record)).sum();
-        let changelog_offsets = mem::take(&mut self.changelog_offsets);
+        let (mut write, transaction) = lock(&self.held).take();
+        write.output.push(checkpoint.output);
+        if self.shared.settings.is_exactly_once {
+            write.transaction_bytes = write.output.iter().map(|batch| output_bytes(batch)).sum();
+        }
         let (signal, committed) = oneshot::channel();
         self.in_flight.push_back(InFlight {
             checkpoint_id: checkpoint.id,
-            transaction_bytes,
-            changelog_offsets: Arc::clone(&changelog_offsets),
+            transaction_bytes: write.transaction_bytes,
+            changelog_offsets: Arc::clone(&write.changelog_offsets),
+            punctuation_ms: self.punctuation_ms.take().filter(|_| transaction.is_some()),
             committed,
         });
-        let checkpoint = Some((checkpoint.offsets, signal));
-        self.writes
-            .send(Write { output, transaction_bytes, changelog_offsets, checkpoint })
-            .await
-            .map_err(|_| End::Abandoned)
+        write.checkpoint = Some((checkpoint.offsets, signal));
+        transaction.as_ref().unwrap_or(&self.writes).send(write).await.map_err(|_| End::Abandoned)
     }
 
     async fn on_committed(&mut self, committed: InFlight) -> Result<(), End> {
-        let metadata = self.shared.cluster.metadata();
-        let offsets = committed.changelog_offsets.take(self.task().id().partition, &metadata);
+        let offsets = committed.changelog_offsets.take(self.id.partition);
         self.execute(move |task| task.on_committed(committed.checkpoint_id, &offsets)).await
     }
 
     async fn close(mut self) -> Result<(), End> {
         self.checkpoint().await?;
-        log_dropped(self.task());
         while !self.in_flight.is_empty() {
             let committed = oldest_commit(&mut self.in_flight).await?;
             self.on_committed(committed).await?;
@@ -343,7 +352,7 @@ impl Active {
         let deadlines = [idle_until_ms, self.task().next_punctuation_ms()].into_iter().flatten();
         let times =
             deadlines.map(|it| Duration::from_millis(it.saturating_sub(now_ms).max(0) as u64));
-        let has_changes = self.task().needs_checkpoint() || !self.held_output.is_empty();
+        let has_changes = self.task().needs_checkpoint() || !lock(&self.held).is_empty();
         let commit = (has_changes && self.in_flight.len() < CHECKPOINTS_IN_FLIGHT_MAX)
             .then(|| self.pacing.next_commit().saturating_sub(self.shared.started_at.elapsed()));
         times.chain(commit).fold(IDLE_MAX, Duration::min)
@@ -351,6 +360,16 @@ impl Active {
 
     fn task(&mut self) -> &mut Task {
         self.task.as_mut().expect("the executor has returned the task")
+    }
+}
+
+impl Drop for Active {
+    fn drop(&mut self) {
+        self.task.as_mut().map(log_dropped);
+        // No input record repeats a wall-clock punctuation, and the next may be a day away.
+        let running = self.punctuation_ms.filter(|_| lock(&self.held).is_transaction_open());
+        let aborted = self.in_flight.iter().find_map(|it| it.punctuation_ms).or(running);
+        lock(&self.shared.aborted_punctuations).extend(aborted.map(|due_ms| (self.id, due_ms)));
     }
 }
 

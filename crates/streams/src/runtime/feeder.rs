@@ -16,8 +16,8 @@ use tokio::sync::mpsc;
 use tokio::time::{MissedTickBehavior, interval, sleep};
 
 use super::fault::RETRY_BACKOFF;
+use super::meters::ThreadMeters;
 use crate::error::Result;
-use crate::metrics::Sensor;
 use crate::record::TaskId;
 use crate::task::Fetched;
 
@@ -50,7 +50,9 @@ enum Command {
 struct Feeding {
     consumer: Consumer,
     buffered_max: usize,
-    polls: Sensor,
+    meters: Arc<ThreadMeters>,
+    /// The consumer's count of offset resets at the last report.
+    reset_count: u64,
     partitions: BTreeMap<Arc<TopicPartition>, Partition>,
     tasks: BTreeMap<TaskId, FedTask>,
 }
@@ -73,11 +75,12 @@ impl Feeder {
     pub(super) fn new(
         consumer: Consumer,
         buffered_max: usize,
-        polls: Sensor,
+        meters: Arc<ThreadMeters>,
     ) -> (Self, impl Future<Output = Result<()>>) {
         let (sender, commands) = mpsc::unbounded_channel();
         let (partitions, tasks) = (BTreeMap::new(), BTreeMap::new());
-        (Self(sender), Feeding { consumer, buffered_max, polls, partitions, tasks }.run(commands))
+        let feeding = Feeding { consumer, buffered_max, meters, reset_count: 0, partitions, tasks };
+        (Self(sender), feeding.run(commands))
     }
 
     /// Starts to fetch the partitions of a task, which must have no other feed.
@@ -166,7 +169,7 @@ impl Feeding {
     }
 
     fn distribute(&mut self, records: Vec<ConsumerRecord>) -> client::Result<()> {
-        self.polls.record(records.len());
+        self.meters.poll.record(records.len());
         let mut by_partition = BTreeMap::<TopicPartition, Vec<ConsumerRecord>>::new();
         let mut records = records.into_iter().peekable();
         while let Some(first) = records.peek() {
@@ -197,6 +200,9 @@ impl Feeding {
     }
 
     fn report_progress(&mut self) {
+        let reset_count = self.consumer.metrics().fetches.reset_count;
+        let new_count = reset_count - std::mem::replace(&mut self.reset_count, reset_count);
+        self.meters.offset_resets.record(new_count as usize);
         let mut positions = self.consumer.positions();
         let mut changes = BTreeMap::<TaskId, Fetches>::new();
         for (partition, state) in &mut self.partitions {

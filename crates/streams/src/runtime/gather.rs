@@ -72,7 +72,10 @@ mod tests {
     #[tokio::test(start_paused = true)]
     async fn a_transaction_ends_at_its_size_limit() {
         let (mut size, duration) = (TransactionSize::default(), Duration::from_secs(10));
-        size.on_attempt(Attempt { bytes: 400_000, duration, is_committed: true }, duration);
+        size.on_attempt(
+            Attempt { bytes: 400_000, duration, is_committed: true, is_streamed: false },
+            duration,
+        );
         assert_eq!(gathered_count(size).await, 100);
     }
 }

@@ -12,9 +12,7 @@ use tokio::time::sleep;
 
 use super::fault::{RETRY_BACKOFF, is_invalid_record, retry};
 use super::meters::StateMeters;
-use super::sender::{
-    await_topic, fit_dead_letter, omit_record, production_error, record_bytes_max,
-};
+use super::sender::{await_topic, fit_dead_letter, omit_record, production_error};
 use super::shared::Shared;
 use super::task_log::TaskLog;
 use super::watchdog::Watchdog;
@@ -189,7 +187,7 @@ impl GlobalTask {
         let Shared { cluster, settings, .. } = &*self.shared;
         let mut properties = settings.producer_properties(None);
         properties.set("linger.ms", "0");
-        fit_dead_letter(&mut record, record_bytes_max(&properties)?, cluster.wall_ms());
+        fit_dead_letter(&mut record, &settings.task.limits, &self.shared);
         if cluster.metadata().topic(&record.topic).is_none() {
             await_topic(cluster, &record.topic, &kind).await?;
         }
@@ -199,7 +197,7 @@ impl GlobalTask {
         };
         let mut written = retry(|| producer.send_and_wait(record.clone())).await;
         if let Some(error) = written.as_ref().err().filter(|error| is_invalid_record(error)) {
-            omit_record(&mut record, error);
+            omit_record(&mut record, error, &self.shared);
             written = retry(|| producer.send_and_wait(record.clone())).await;
         }
         written.map(drop).map_err(|error| production_error(&record.topic, &kind, &error))

@@ -9,6 +9,7 @@
 //! - Only stores of this topology are deleted, unless the whole directory is outdated (KIP-1259).
 
 use std::collections::BTreeMap;
+use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard};
 use std::time::Duration;
 
@@ -29,6 +30,8 @@ pub(super) struct LocalState {
     pub(super) directory: Box<dyn Directory>,
     /// Readable by all tasks.
     pub(super) global_stores: Vec<Store>,
+    /// The number of tasks whose stores were deleted.
+    pub(super) deleted_count: Arc<AtomicUsize>,
     plan: Arc<Plan>,
     has_cache: bool,
     is_dsl_in_memory: bool,
@@ -65,17 +68,20 @@ impl LocalState {
         plan: Arc<Plan>,
         settings: &Settings,
     ) -> Result<Self> {
+        let mut deleted_count = 0;
         if settings.state_age_max.is_some_and(|max| directory.age() > Some(max)) {
             tracing::info!("Deleting local state that is older than state.cleanup.dir.max.age.ms");
             directory
                 .stored_tasks()?
                 .into_keys()
+                .inspect(|_| deleted_count += 1)
                 .try_for_each(|task| directory.remove_task(task))?;
             directory.sync()?;
         }
         let mut state = Self {
             directory,
             global_stores: Vec::new(),
+            deleted_count: Arc::new(deleted_count.into()),
             plan: Arc::clone(&plan),
             has_cache: settings.cache_bytes > 0,
             is_dsl_in_memory: settings.is_default_store_in_memory,
@@ -122,6 +128,7 @@ impl LocalState {
         for (task, _) in tasks.extract_if(.., is_obsolete).filter(|(_, it)| !it.stores.is_empty()) {
             tracing::info!("Deleting the local state of task {task}, which is no longer assigned");
             self.directory.remove_task(task)?;
+            self.deleted_count.fetch_add(1, Ordering::Relaxed);
         }
         Ok(())
     }

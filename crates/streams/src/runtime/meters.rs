@@ -5,6 +5,7 @@
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::{Arc, Mutex};
 
+use super::local_state::LocalState;
 use super::status::{State, Status};
 use crate::config::Settings;
 use crate::metrics::catalog::{self, Definition};
@@ -24,6 +25,7 @@ pub(super) struct ClientMeters {
     is_dsl_in_memory: bool,
     pub(super) alive_threads: Census,
     pub(super) failed_threads: Sensor,
+    pub(super) incomplete_dead_letters: Sensor,
     _gauges: Vec<Sensor>,
 }
 
@@ -32,6 +34,7 @@ pub(super) struct ThreadMeters {
     is_dsl_in_memory: bool,
     state: Arc<Mutex<ThreadState>>,
     pub(super) poll: Sensor,
+    pub(super) offset_resets: Sensor,
     pub(super) commit: Sensor,
     pub(super) tasks_assigned: Sensor,
     pub(super) tasks_revoked: Sensor,
@@ -81,6 +84,7 @@ impl ClientMeters {
         topology: &Topology,
         process_id: u128,
         status: &Arc<Status>,
+        local_state: &LocalState,
     ) -> Self {
         let hex = format!("{process_id:032x}");
         let process_id = [&hex[..8], &hex[8..12], &hex[12..16], &hex[16..20], &hex[20..]].join("-");
@@ -94,7 +98,7 @@ impl ClientMeters {
         let text = |definition, text: String| client.gauge(definition, move || text.clone());
         let (named, numbered, level) = (Arc::clone(status), Arc::clone(status), root.level());
         let description = topology.describe().map(|description| description.to_string());
-        let alive_threads = Census::default();
+        let (alive_threads, deleted) = (Census::default(), Arc::clone(&local_state.deleted_count));
         Self {
             _gauges: vec![
                 text(catalog::VERSION, env!("CARGO_PKG_VERSION").to_owned()),
@@ -104,8 +108,12 @@ impl ClientMeters {
                 application.gauge(catalog::CLIENT_STATE, move || state_number(numbered.state())),
                 process.gauge(catalog::RECORDING_LEVEL, move || f64::from(level as u8)),
                 alive_threads.gauge(&client, catalog::ALIVE_THREADS),
+                client.gauge(catalog::DELETED_TASK_STATES, move || {
+                    deleted.load(Ordering::Relaxed) as f64
+                }),
             ],
             failed_threads: client.sensor(catalog::FAILED_THREADS),
+            incomplete_dead_letters: client.sensor(catalog::INCOMPLETE_DEAD_LETTERS),
             is_dsl_in_memory: settings.is_default_store_in_memory,
             root,
             client_id,
@@ -140,6 +148,7 @@ impl ClientMeters {
                 standby_tasks.gauge(&updater, catalog::STANDBY_TASKS),
             ],
             poll: scope.sensor(catalog::THREAD_POLL),
+            offset_resets: scope.sensor(catalog::OFFSET_RESETS),
             commit: scope.sensor(catalog::THREAD_COMMIT),
             tasks_assigned: scope.sensor(catalog::TASKS_ASSIGNED),
             tasks_revoked: scope.sensor(catalog::TASKS_REVOKED),
@@ -255,6 +264,8 @@ impl StateMeters {
             let len = move || counted.approximate_len() as f64;
             self.gauges.push(scope.gauge(catalog::ESTIMATED_KEYS, len));
         }
+        let cleared = store.clone();
+        self.gauges.push(scope.gauge(catalog::STORE_RESETS, move || cleared.reset_count() as f64));
         let cache = store.is_cached().then(|| task.tagged("record-cache-id", &spec.name));
         let sensors = Arc::new(StoreSensors {
             restore_time: scope.child(catalog::STORE_RESTORE, &self.restore_time),

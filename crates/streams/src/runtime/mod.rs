@@ -20,6 +20,7 @@ mod fault;
 mod feeder;
 mod gather;
 mod global;
+mod held;
 mod instance;
 mod local_state;
 mod memory;

@@ -1,6 +1,8 @@
 //! Sends the output of tasks with a producer, and decides about the records that are rejected.
 //!
 //! Invariant: a record is acknowledged, is skipped by the production handler, or causes a fault.
+//! An invalid record that cannot be skipped restarts the tasks once, with a new rule in the
+//! [limits](crate::limits).
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::mem;
@@ -8,7 +10,7 @@ use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use client::producer::RecordMetadata;
-use client::{ErrorCode, OffsetAndMetadata, Producer, TopicPartition};
+use client::{ErrorCode, Producer, TopicPartition};
 use tokio::sync::mpsc;
 use tokio::time::{Instant, sleep};
 
@@ -17,15 +19,14 @@ use super::meters::ThreadMeters;
 use super::shared::Shared;
 use crate::error::{Error, ErrorKind};
 use crate::handler::{ERROR_HEADER_PREFIX, Failure, Stage};
+use crate::limits::{Limits, Outline};
 use crate::processor::{Output, OutputKind};
+use crate::state::NextOffset;
 use crate::sync::lock;
 use crate::task::Offsets;
 
 /// The time within which a topic that a broker creates automatically appears in the metadata.
 const TOPIC_TIMEOUT: Duration = Duration::from_secs(5);
-
-/// An upper bound of the bytes of a batch with one record, without key, value and headers.
-const RECORD_OVERHEAD_BYTES: usize = 100;
 
 /// Just below the default of `message.timestamp.after.max.ms`.
 const FUTURE_MS_MAX: i64 = 50 * 60 * 1000;
@@ -34,8 +35,8 @@ pub(super) struct Sender {
     shared: Arc<Shared>,
     meters: Arc<ThreadMeters>,
     producer: Producer,
-    /// `max.request.size`.
-    record_bytes_max: usize,
+    /// The limits when the writer started. Its tasks have started later.
+    limits: Limits,
     /// The topics that are known to exist.
     topics: BTreeSet<Arc<str>>,
     /// The owner passes each to [`Self::handle`] while it has nothing to send.
@@ -45,7 +46,7 @@ pub(super) struct Sender {
 
 /// The offset after the last acknowledged record of each changelog of a task.
 #[derive(Default)]
-pub(super) struct ChangelogOffsets(Mutex<BTreeMap<Arc<str>, i64>>);
+pub(super) struct ChangelogOffsets(Mutex<BTreeMap<Arc<str>, NextOffset>>);
 
 /// The part of a callback that consecutive records of one topic share.
 struct Target {
@@ -58,20 +59,18 @@ struct Target {
 pub(super) struct Rejection {
     topic: Arc<str>,
     kind: OutputKind,
+    /// None if the record has not reached a broker.
+    record: Option<Outline>,
     error: client::Error,
 }
 
 impl Sender {
-    pub(super) fn new(
-        shared: Arc<Shared>,
-        meters: Arc<ThreadMeters>,
-        producer: Producer,
-        record_bytes_max: usize,
-    ) -> Self {
+    pub(super) fn new(shared: Arc<Shared>, meters: Arc<ThreadMeters>, producer: Producer) -> Self {
         // Otherwise the handler would also skip the valid records of a rejected batch.
         producer.isolate_invalid_records();
         let (topics, (reject, rejections)) = (BTreeSet::new(), mpsc::unbounded_channel());
-        Self { shared, meters, producer, record_bytes_max, topics, rejections, reject }
+        let limits = shared.current_limits();
+        Self { shared, meters, producer, limits, topics, rejections, reject }
     }
 
     /// Waits until every record, including dead letters, is acknowledged or skipped.
@@ -91,9 +90,12 @@ impl Sender {
         changelog_offsets: &Arc<ChangelogOffsets>,
     ) -> Result<(), Fault> {
         let mut current: Option<Arc<Target>> = None;
+        if self.limits.has_rules() {
+            self.limits.expire(self.shared.cluster.wall_ms());
+        }
         for Output { mut record, kind, partitioner } in output {
             if matches!(kind, OutputKind::DeadLetter(_)) {
-                fit_dead_letter(&mut record, self.record_bytes_max, self.shared.cluster.wall_ms());
+                fit_dead_letter(&mut record, &self.limits, &self.shared);
             }
             let target = match &mut current {
                 Some(target) if target.topic == record.topic => target,
@@ -103,11 +105,12 @@ impl Sender {
                 }
             };
             // The producer would reject the record too, but then its transaction could not commit.
-            let bytes = record_bytes(&record);
-            if bytes > self.record_bytes_max && matches!(kind, OutputKind::Sink(_)) {
-                let max = self.record_bytes_max;
-                let cause = format!("it has about {bytes} bytes, and max.request.size is {max}");
-                self.skip(production_error(&record.topic, &kind, &cause)).await?;
+            if let Some(cause) = self.limits.refusal(&record.topic, Outline::of(&record)) {
+                let error = production_error(&record.topic, &kind, &cause);
+                if !matches!(kind, OutputKind::Sink(_)) {
+                    return Err(error.into());
+                }
+                self.skip(error).await?;
                 continue;
             }
             let Some(partitioner) = partitioner else {
@@ -146,6 +149,9 @@ impl Sender {
             return Ok(());
         };
         // An earlier rejection may be the cause.
+        if is_invalid_record(&rejection.error) {
+            self.producer.flush().await;
+        }
         self.handle_rejections().await?;
         self.handle(rejection).await
     }
@@ -156,17 +162,20 @@ impl Sender {
         kind: OutputKind,
         target: &Arc<Target>,
     ) -> Result<(), Rejection> {
-        let (of_callback, unsent) = (Arc::clone(target), kind.clone());
+        let (of_callback, unsent, outline) =
+            (Arc::clone(target), kind.clone(), Outline::of(&record));
         let callback = move |result: client::Result<RecordMetadata>| match (result, kind) {
             (Ok(written), OutputKind::Changelog(_)) => {
-                of_callback.changelog_offsets.advance(&of_callback.topic, written.offset);
+                of_callback.changelog_offsets.advance(&of_callback.topic, written);
             }
             (Ok(_), _) => {}
-            // The writer may have ended.
-            (Err(error), kind) => drop(of_callback.reject.send(of_callback.rejection(kind, error))),
+            (Err(error), kind) => {
+                // The writer may have ended.
+                let _ = of_callback.reject.send(of_callback.rejection(kind, Some(outline), error));
+            }
         };
         let sent = self.producer.send_with_callback(record, callback).await;
-        sent.map_err(|error| target.rejection(unsent, error))
+        sent.map_err(|error| target.rejection(unsent, None, error))
     }
 
     fn target(&self, topic: &Arc<str>, changelog_offsets: Arc<ChangelogOffsets>) -> Arc<Target> {
@@ -193,12 +202,26 @@ impl Sender {
             (Fault::Fatal(error), OutputKind::Sink(_)) if is_skippable => self.skip(error).await,
             (Fault::Fatal(error), OutputKind::DeadLetter(Some(location))) if is_skippable => {
                 tracing::warn!("Writing a dead letter without its record: {error}");
+                self.shared.meters.incomplete_dead_letters.record(1);
                 let failure = Failure::without_record(error, self.shared.cluster.wall_ms());
                 let kind = OutputKind::EmptyDeadLetter(location.clone());
                 self.send_dead_letter(failure.dead_letter(&rejection.topic), kind).await
             }
+            (Fault::Fatal(error), _) if self.learn(&rejection) => {
+                Err(Fault::Recoverable(rejection.error.with_message(error.to_string())))
+            }
             (fault, _) => Err(fault),
         }
+    }
+
+    /// Returns whether restarted tasks will refuse the record, and the current ones could not.
+    fn learn(&self, rejection: &Rejection) -> bool {
+        let Rejection { topic, record, error, .. } = rejection;
+        let record = record.filter(|record| self.limits.refusal(topic, *record).is_none());
+        record.zip(error.code()).is_some_and(|(record, code)| {
+            let now_ms = self.shared.cluster.wall_ms();
+            lock(&self.shared.limits).learn((topic, record), code, rejection.cause(), now_ms)
+        })
     }
 
     /// Lets the production handler decide about a result that cannot be written.
@@ -219,14 +242,22 @@ impl Sender {
         record: client::Record,
         kind: OutputKind,
     ) -> Result<(), Fault> {
+        if let Some(cause) = self.limits.refusal(&record.topic, Outline::of(&record)) {
+            return Err(production_error(&record.topic, &kind, &cause).into());
+        }
         let target = self.target(&record.topic, Arc::default());
         self.try_send(record, kind, &target).await.map_err(|it| it.fault())
     }
 }
 
 impl Target {
-    fn rejection(&self, kind: OutputKind, error: client::Error) -> Rejection {
-        Rejection { topic: Arc::clone(&self.topic), kind, error }
+    fn rejection(
+        &self,
+        kind: OutputKind,
+        record: Option<Outline>,
+        error: client::Error,
+    ) -> Rejection {
+        Rejection { topic: Arc::clone(&self.topic), kind, record, error }
     }
 }
 
@@ -235,6 +266,10 @@ impl Rejection {
         if is_recoverable(&self.error) {
             return Fault::Recoverable(self.error.clone());
         }
+        Fault::Fatal(production_error(&self.topic, &self.kind, &self.cause()))
+    }
+
+    fn cause(&self) -> String {
         let mut cause = self.error.to_string();
         if self.error.code() == Some(ErrorCode::INVALID_TIMESTAMP) {
             cause.push_str(
@@ -243,27 +278,25 @@ impl Rejection {
                  broker's clock",
             );
         }
-        Fault::Fatal(production_error(&self.topic, &self.kind, &cause))
+        cause
     }
 }
 
 impl ChangelogOffsets {
-    /// Produce responses have no leader epoch. That of the metadata may be too low, in which case
-    /// the next start restores the store from scratch.
-    pub(super) fn take(&self, partition: i32, metadata: &client::Metadata) -> Offsets {
-        let offsets = mem::take(&mut *lock(&self.0)).into_iter().map(|(topic, offset)| {
-            let known = metadata.topic(&topic).and_then(|topic| topic.partition(partition));
-            let leader_epoch = known.map(|it| it.leader_epoch).filter(|epoch| *epoch >= 0);
-            let next = OffsetAndMetadata { leader_epoch, ..OffsetAndMetadata::new(offset) };
-            (TopicPartition::new(&*topic, partition), next)
-        });
-        offsets.collect()
+    pub(super) fn take(&self, partition: i32) -> Offsets {
+        let offsets = mem::take(&mut *lock(&self.0)).into_iter();
+        offsets
+            .map(|(topic, next)| (TopicPartition::new(&*topic, partition), next.into()))
+            .collect()
     }
 
-    /// An unknown offset leaves the position behind, which only lengthens the next restoration.
-    fn advance(&self, topic: &Arc<str>, written_offset: i64) {
-        if written_offset >= 0 {
-            lock(&self.0).insert(Arc::clone(topic), written_offset + 1);
+    /// An unknown offset leaves the position behind, and an outdated epoch restores the store from
+    /// scratch. Both only lengthen the next restoration.
+    fn advance(&self, topic: &Arc<str>, written: RecordMetadata) {
+        if written.offset >= 0 {
+            let next =
+                NextOffset { offset: written.offset + 1, leader_epoch: written.leader_epoch };
+            lock(&self.0).insert(Arc::clone(topic), next);
         }
     }
 }
@@ -289,29 +322,34 @@ pub(super) async fn await_topic(
 }
 
 /// Removes what would have a dead letter rejected. Its headers still locate the input record.
-pub(super) fn fit_dead_letter(letter: &mut client::Record, bytes_max: usize, now_ms: i64) {
+pub(super) fn fit_dead_letter(letter: &mut client::Record, limits: &Limits, shared: &Shared) {
+    let now_ms = shared.cluster.wall_ms();
     letter.timestamp.take_if(|timestamp| *timestamp > now_ms + FUTURE_MS_MAX);
-    if record_bytes(letter) > bytes_max {
-        omit_record(letter, &"it exceeds max.request.size");
+    if let Some(reason) = limits.refusal(&letter.topic, Outline::of(letter)) {
+        omit_record(letter, &reason, shared);
     }
 }
 
-pub(super) fn omit_record(letter: &mut client::Record, reason: &dyn std::fmt::Display) {
+pub(super) fn omit_record(
+    letter: &mut client::Record,
+    reason: &dyn std::fmt::Display,
+    shared: &Shared,
+) {
     tracing::warn!("Writing a dead letter to {} without its record: {reason}", letter.topic);
+    shared.meters.incomplete_dead_letters.record(1);
     (letter.key, letter.value, letter.timestamp) = (None, None, None);
-    letter.headers.retain(|header| header.key.starts_with(ERROR_HEADER_PREFIX));
+    // An input record that was a dead letter itself has earlier headers with these keys.
+    let mut keys = BTreeSet::new();
+    letter.headers.reverse();
+    letter
+        .headers
+        .retain(|it| it.key.starts_with(ERROR_HEADER_PREFIX) && keys.insert(it.key.clone()));
+    letter.headers.reverse();
 }
 
-/// `max.request.size`.
-pub(super) fn record_bytes_max(producer: &client::Properties) -> client::Result<usize> {
-    Ok(producer.number("max.request.size")?.unwrap_or(1 << 20))
-}
-
-/// An upper bound of the size of a record in a batch of its own.
-pub(super) fn record_bytes(record: &client::Record) -> usize {
-    let len = |bytes: &Option<bytes::Bytes>| bytes.as_ref().map_or(0, bytes::Bytes::len);
-    let headers = record.headers.iter().map(|header| 10 + header.key.len() + len(&header.value));
-    RECORD_OVERHEAD_BYTES + len(&record.key) + len(&record.value) + headers.sum::<usize>()
+/// An upper bound of the size of records, each in a batch of its own.
+pub(super) fn output_bytes(output: &[Output]) -> usize {
+    output.iter().map(|it| Outline::of(&it.record).bytes).sum()
 }
 
 pub(super) fn is_unknown_topic(code: Option<ErrorCode>) -> bool {

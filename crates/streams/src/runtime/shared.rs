@@ -1,5 +1,6 @@
 //! The parts of an instance that all its threads and tasks use.
 
+use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex};
 
 use client::Cluster;
@@ -14,8 +15,11 @@ use super::router::Router;
 use super::status::Status;
 use super::transaction_size::TransactionSize;
 use crate::config::Settings;
+use crate::limits::Limits;
+use crate::record::TaskId;
 use crate::restore::Restorer;
 use crate::state::BufferedBytes;
+use crate::sync::lock;
 use crate::topology::Plan;
 
 /// The part of `statestore.memory.max.bytes` for uncommitted writes is one in so many.
@@ -30,6 +34,10 @@ pub(super) struct Shared {
     pub(super) executor: Executor,
     pub(super) memory: MemoryPool,
     pub(super) transaction_size: Mutex<TransactionSize>,
+    /// Copied by each task and writer that starts.
+    pub(super) limits: Mutex<Limits>,
+    /// The tasks whose early transaction has failed, with the time of its wall-clock punctuation.
+    pub(super) aborted_punctuations: Mutex<BTreeMap<TaskId, i64>>,
     pub(super) purgeable: Purgeable,
     pub(super) router: Router,
     pub(super) status: Arc<Status>,
@@ -38,6 +46,12 @@ pub(super) struct Shared {
 }
 
 impl Shared {
+    pub(super) fn current_limits(&self) -> Limits {
+        let mut limits = lock(&self.limits);
+        limits.expire(self.cluster.wall_ms());
+        limits.clone()
+    }
+
     /// Divides `statestore.memory.max.bytes` into the bytes for engines and for uncommitted writes.
     pub(super) fn split_memory(settings: &Settings) -> (usize, usize) {
         let uncommitted_bytes = settings.memory_bytes / UNCOMMITTED_SHARE;

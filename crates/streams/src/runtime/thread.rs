@@ -298,7 +298,7 @@ impl Thread {
         self.workers.spawn(writer.run(queue));
         let consumer = Consumer::new(cluster, &settings.consumer_properties())?;
         let (feeder, feeding) =
-            Feeder::new(consumer, settings.buffered_records_max, meters.poll.clone());
+            Feeder::new(consumer, settings.buffered_records_max, Arc::clone(&meters));
         self.workers.spawn(async { Ok(feeding.await?) });
         Ok(self.connections.insert(Connections { feeder, writes, group_offsets, meters }).clone())
     }

@@ -16,6 +16,8 @@ const BYTES_MIN: usize = 64 << 10;
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) struct TransactionSize {
     bytes_max: usize,
+    /// Whether output may be sent while it is computed, which counts towards the timeout.
+    pub(super) may_stream: bool,
 }
 
 /// An attempt to commit a transaction.
@@ -24,18 +26,24 @@ pub(super) struct Attempt {
     pub(super) bytes: usize,
     pub(super) duration: Duration,
     pub(super) is_committed: bool,
+    /// Whether it has waited for output that was still being computed.
+    pub(super) is_streamed: bool,
 }
 
 impl Default for TransactionSize {
     fn default() -> Self {
-        Self { bytes_max: usize::MAX }
+        Self { bytes_max: usize::MAX, may_stream: true }
     }
 }
 
 impl TransactionSize {
     /// Aims at a quarter of the timeout, because the last checkpoint may exceed the limit.
     pub(super) fn on_attempt(&mut self, attempt: Attempt, timeout: Duration) {
-        let Attempt { bytes, duration, is_committed } = attempt;
+        let Attempt { bytes, duration, is_committed, is_streamed } = attempt;
+        if is_streamed {
+            self.may_stream &= is_committed || duration <= timeout / 2;
+            return;
+        }
         let fitting = ((timeout / 4).div_duration_f64(duration) * bytes as f64) as usize;
         if duration > timeout / 2 && bytes > BYTES_MIN {
             // A failed commit would have taken longer than its duration.
@@ -73,6 +81,17 @@ mod tests {
 
     const TIMEOUT: Duration = Duration::from_secs(10);
     const LATENCY: Duration = Duration::from_millis(450);
+
+    #[test]
+    fn output_is_held_again_after_a_streamed_transaction_has_timed_out() {
+        let mut size = TransactionSize::default();
+        for (duration, is_committed) in [(TIMEOUT, true), (LATENCY, false), (TIMEOUT, false)] {
+            assert!(size.may_stream);
+            let attempt = Attempt { bytes: 1 << 30, duration, is_committed, is_streamed: true };
+            size.on_attempt(attempt, TIMEOUT);
+        }
+        assert!(!size.may_stream && size.has_room(1 << 30));
+    }
     const BACKLOG_BYTES: usize = 64 << 20;
 
     /// Commits twice the limit, as if the last checkpoint were as large as the limit.
@@ -80,7 +99,10 @@ mod tests {
         let bytes = size.bytes_max.saturating_mul(2).min(BACKLOG_BYTES);
         let needed = LATENCY + Duration::from_secs_f64(bytes as f64 / bytes_per_second);
         let is_committed = needed < TIMEOUT;
-        size.on_attempt(Attempt { bytes, duration: needed.min(TIMEOUT), is_committed }, TIMEOUT);
+        size.on_attempt(
+            Attempt { bytes, duration: needed.min(TIMEOUT), is_committed, is_streamed: false },
+            TIMEOUT,
+        );
         is_committed
     }
 
@@ -98,7 +120,7 @@ mod tests {
 
     #[test]
     fn small_commits_and_early_failures_leave_the_limit_unchanged() {
-        let before = TransactionSize { bytes_max: 1 << 20 };
+        let before = TransactionSize { bytes_max: 1 << 20, may_stream: true };
         for (bytes, duration, is_committed) in [
             (0, Duration::ZERO, true),
             (1000, LATENCY, true),
@@ -106,7 +128,7 @@ mod tests {
             (1 << 20, LATENCY, false),
         ] {
             let mut size = before;
-            size.on_attempt(Attempt { bytes, duration, is_committed }, TIMEOUT);
+            size.on_attempt(Attempt { bytes, duration, is_committed, is_streamed: false }, TIMEOUT);
             assert_eq!(size, before);
         }
     }
@@ -115,7 +137,7 @@ mod tests {
     fn the_limit_bounds_the_budget_and_the_batches_of_a_task() {
         let budget = BufferedBytes { cached: 10 << 20, uncommitted: 32 << 20 };
         assert_eq!(TransactionSize::default().limit_budget(budget), budget);
-        let size = TransactionSize { bytes_max: 400_000 };
+        let size = TransactionSize { bytes_max: 400_000, may_stream: true };
         let limited = BufferedBytes { cached: 100_000, uncommitted: 400_000 };
         assert_eq!(size.limit_budget(budget), limited);
         assert_eq!([0, 1000, 1 << 20].map(|it| size.batch_len_max(it)), [100_000, 100, 1]);

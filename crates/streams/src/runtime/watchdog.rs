@@ -10,9 +10,11 @@ use std::time::Duration;
 use tokio::sync::mpsc;
 use tokio::time::sleep;
 
+use super::held::Addressed;
 use super::writer::Write;
 use crate::blocking::block_on;
 use crate::error::Error;
+use crate::processor::Output;
 use crate::record::TaskId;
 use crate::task::Task;
 
@@ -41,13 +43,19 @@ impl Watchdog {
     }
 
     /// Lets the task send large amounts of results from its blocking thread, so that a full queue
-    /// slows their processor down.
-    pub(super) fn connect(&self, task: &mut Task, writes: mpsc::WeakSender<Write>) {
+    /// slows their processor down. `address` returns none for results that it holds.
+    pub(super) fn connect(
+        &self,
+        task: &mut Task,
+        writes: mpsc::WeakSender<Write>,
+        address: impl Fn(Vec<Output>) -> Option<Addressed> + Send + 'static,
+    ) {
         let waits = Arc::clone(&self.writer_waits);
         task.set_overflow(Box::new(move |output| {
-            let write = Write::results(output, Arc::default());
+            let Some((write, transaction)) = address(output) else { return Ok(()) };
             waits.is_waiting.store(true, Ordering::Relaxed);
-            let sent = writes.upgrade().and_then(|writes| block_on(writes.send(write)).ok());
+            let writes = transaction.or_else(|| writes.upgrade());
+            let sent = writes.and_then(|writes| block_on(writes.send(write)).ok());
             waits.has_waited.store(true, Ordering::Relaxed);
             waits.is_waiting.store(false, Ordering::Relaxed);
             sent.ok_or_else(|| Error::processing(WriterEnded))

@@ -1,7 +1,8 @@
 //! The producer of a thread, which sends the output of its tasks and commits their checkpoints.
 //!
 //! With exactly-once, output arrives only with its checkpoint, and a transaction consists of whole
-//! checkpoints. No transaction is open between commits, and no task waits for another.
+//! checkpoints. No transaction is open between commits, and no task waits for another, unless one
+//! call has [too much output to hold](super::held).
 //!
 //! Invariants:
 //! - Offsets are committed only after all earlier output has been acknowledged, or skipped by the
@@ -23,7 +24,7 @@ use tokio::time::{Instant, sleep_until, timeout};
 use super::fault::{Fault, retry};
 use super::gather::gather;
 use super::meters::ThreadMeters;
-use super::sender::{ChangelogOffsets, Sender, is_unknown_topic, record_bytes, record_bytes_max};
+use super::sender::{ChangelogOffsets, Sender, is_unknown_topic, output_bytes};
 use super::shared::Shared;
 use super::transaction_size::Attempt;
 use crate::processor::{Output, OutputKind};
@@ -47,6 +48,8 @@ pub(super) struct Write {
     pub(super) changelog_offsets: Arc<ChangelogOffsets>,
     /// The offsets to commit, and the signal that they are committed.
     pub(super) checkpoint: Option<(Offsets, oneshot::Sender<()>)>,
+    /// With exactly-once and without a checkpoint: the task's next writes, up to its checkpoint.
+    pub(super) rest: Option<mpsc::Receiver<Self>>,
 }
 
 pub(super) struct Writer {
@@ -71,9 +74,12 @@ struct Deferred {
 }
 
 impl Write {
-    /// Output without a checkpoint, with at-least-once.
-    pub(super) fn results(output: Vec<Output>, changelog_offsets: Arc<ChangelogOffsets>) -> Self {
-        Self { output: vec![output], transaction_bytes: 0, changelog_offsets, checkpoint: None }
+    /// Output without a checkpoint.
+    pub(super) fn results(
+        output: Vec<Vec<Output>>,
+        changelog_offsets: Arc<ChangelogOffsets>,
+    ) -> Self {
+        Self { output, transaction_bytes: 0, changelog_offsets, checkpoint: None, rest: None }
     }
 }
 
@@ -96,15 +102,9 @@ impl Writer {
                 error.with_message(message)
             })?;
         }
-        let record_bytes_max = record_bytes_max(&properties)?;
         let name = if is_exactly_once { "transaction.timeout.ms" } else { "delivery.timeout.ms" };
         let commit_timeout = properties.milliseconds(name)?.unwrap_or(Duration::from_secs(120));
-        let sender = Sender::new(
-            Arc::clone(shared),
-            Arc::clone(&meters),
-            producer.clone(),
-            record_bytes_max,
-        );
+        let sender = Sender::new(Arc::clone(shared), Arc::clone(&meters), producer.clone());
         let shared = Arc::clone(shared);
         Ok(Self {
             depths: shared.plan.changelog_depths(),
@@ -132,7 +132,7 @@ impl Writer {
                     self.send_deferred().await
                 }
                 write = writes.recv() => match write {
-                    Some(write) if write.checkpoint.is_some() => {
+                    Some(write) if write.checkpoint.is_some() || write.rest.is_some() => {
                         self.commit(write, &mut writes).await
                     }
                     Some(write) => self.write(write.output, &write.changelog_offsets).await,
@@ -159,11 +159,12 @@ impl Writer {
         let membership = Arc::clone(&self.membership).lock_owned().await;
         let size = *lock(&self.shared.transaction_size);
         let (writes, bytes) = gather(first, queue, size, |it| it.transaction_bytes).await;
+        let is_streamed = writes.iter().any(|write| write.rest.is_some());
         let _timer = self.meters.commit.time();
         let (limit, started_at) = (self.commit_timeout, Instant::now());
         let result = timeout(limit, self.commit_as(&membership, writes)).await;
         let is_committed = matches!(result, Ok(Ok(())));
-        let attempt = Attempt { bytes, duration: started_at.elapsed(), is_committed };
+        let attempt = Attempt { bytes, duration: started_at.elapsed(), is_committed, is_streamed };
         lock(&self.shared.transaction_size).on_attempt(attempt, limit);
         result.unwrap_or_else(|_| {
             let message = format!("the commit has not completed within {limit:?}");
@@ -176,7 +177,17 @@ impl Writer {
             self.producer.begin_transaction()?;
         }
         let (mut offsets, mut signals) = (Offsets::new(), Vec::new());
-        for write in writes {
+        for mut write in writes {
+            if let Some(mut rest) = write.rest.take() {
+                while write.checkpoint.is_none() {
+                    self.write(write.output, &write.changelog_offsets).await?;
+                    write = rest.recv().await.ok_or_else(|| {
+                        let message = "a task has ended in the middle of its transaction";
+                        let error = client::Error::new(client::ErrorKind::IllegalState, message);
+                        Fault::Recoverable(error)
+                    })?;
+                }
+            }
             self.write(write.output, &write.changelog_offsets).await?;
             if let Some((task_offsets, signal)) = write.checkpoint {
                 offsets.extend(task_offsets);
@@ -229,7 +240,7 @@ impl Writer {
                     bytes: 0,
                     deadline: Instant::now() + DEFERRAL_MAX,
                 });
-                deferred.bytes += changes.iter().map(|it| record_bytes(&it.record)).sum::<usize>();
+                deferred.bytes += output_bytes(&changes);
                 deferred.batches.push((changes, Arc::clone(changelog_offsets)));
             }
             self.sender.send_all(batch, changelog_offsets).await?;

@@ -65,9 +65,11 @@ impl BufferStore {
     }
 
     /// Sets or removes the change of a key, without logging it.
-    pub(crate) fn put(&self, key: &[u8], buffered: Option<&Buffered>) {
+    pub(crate) fn put(&self, key: &[u8], buffered: Option<&Buffered>) -> Result<()> {
         let entry = buffered.map(|buffered| Entry::new(buffered.encode(), -1));
+        entry.as_ref().map_or(Ok(()), |entry| self.0.check(key, Some(entry)))?;
         self.0.store.put_deferred(key.to_vec(), entry);
+        Ok(())
     }
 
     /// Reports the number and the size of the buffered changes as metrics.
@@ -79,7 +81,7 @@ impl BufferStore {
     /// Logs the current change of a key, or a tombstone.
     pub(crate) fn log(&self, key: Vec<u8>) -> Result<()> {
         let entry = self.0.store.get(&key)?;
-        self.0.put(key, entry)
+        self.0.store.put(key, entry, self.0.origin()?)
     }
 }
 

@@ -158,7 +158,16 @@ impl StoreAccess {
 
     /// Writes an entry, or deletes the key.
     pub(crate) fn put(&self, key: Vec<u8>, entry: Option<Entry>) -> Result<()> {
+        self.check(&key, entry.as_ref())?;
         self.store.put(key, entry, self.origin()?)
+    }
+
+    /// Fails if the changelog would not accept a write.
+    pub(super) fn check(&self, key: &[u8], entry: Option<&Entry>) -> Result<()> {
+        let origin = self.origin()?;
+        let (bytes, timestamp) =
+            entry.map_or((0, origin.timestamp), |entry| (entry.value.len(), entry.timestamp));
+        self.store.check(key.len() + bytes, timestamp, origin)
     }
 
     /// The record that is being processed. Fails for a read-only view.

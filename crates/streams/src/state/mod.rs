@@ -34,5 +34,5 @@ pub(crate) use format::PlainFormat;
 pub(crate) use join_buffer::JoinBuffer;
 pub(crate) use position::{NextOffset, Position};
 pub(crate) use scan::Scan;
-pub(crate) use segments::TimeIndex;
+pub(crate) use segments::{PreparedWrite, TimeIndex};
 pub(crate) use store::{BufferedBytes, Store};

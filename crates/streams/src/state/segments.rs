@@ -104,6 +104,29 @@ impl TimeIndex<'_> {
     }
 }
 
+/// A write that the changelog accepts. An aggregation prepares all writes of a record before it
+/// applies any, so that a skipped record changes nothing.
+pub(crate) struct PreparedWrite {
+    key: Vec<u8>,
+    entry: Option<Entry>,
+    index_row: Option<(Vec<u8>, Option<Entry>)>,
+    is_expired: bool,
+}
+
+impl PreparedWrite {
+    pub(crate) fn apply(self, access: &StoreAccess) -> Result<()> {
+        let (store, origin) = (&access.store, access.origin()?);
+        store.put(self.key, self.entry, origin)?;
+        if let Some((key, entry)) = self.index_row {
+            store.put_unlogged(key, entry);
+        }
+        if self.is_expired {
+            store.note_expired(origin);
+        }
+        Ok(())
+    }
+}
+
 impl Segments {
     pub(super) fn new(retention_ms: i64, kind: SegmentsKind) -> Self {
         Self { retention_ms, kind, is_indexed: false }
@@ -119,21 +142,21 @@ impl Segments {
         encode_key(self.segment(time), key, time, suffix)
     }
 
-    /// Writes or deletes an entry, and its row of the time index.
-    pub(super) fn put(
+    /// Checks the write or deletion of an entry, without changing the store.
+    pub(super) fn prepare(
         &self,
         access: &StoreAccess,
         key: &[u8],
         time: i64,
         suffix: i64,
         entry: Option<Entry>,
-    ) -> Result<()> {
+    ) -> Result<PreparedWrite> {
         let index_row = self.index_row(key, time, suffix, entry.is_some());
-        access.put(self.local_key(key, time, suffix), entry)?;
-        if let Some((key, entry)) = index_row {
-            access.store.put_unlogged(key, entry);
-        }
-        Ok(())
+        let key = self.local_key(key, time, suffix);
+        access.check(&key, entry.as_ref())?;
+        let is_expired =
+            entry.is_some() && time < self.first_live_time(access.store.flushed_time());
+        Ok(PreparedWrite { key, entry, index_row, is_expired })
     }
 
     /// An entry, unless it had expired at the last flush of the cache.

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use super::builder::{StoreAccess, StoreBuilder, StoreView};
 use super::key_value::{Timestamped, encode_key};
-use super::segments::{SegmentedKey, Segments, SegmentsKind};
+use super::segments::{PreparedWrite, SegmentedKey, Segments, SegmentsKind};
 use crate::engine::{Direction, Entry};
 use crate::error::Result;
 use crate::serdes::{Serde, decode, encode_stored};
@@ -48,13 +48,12 @@ impl<K: Serde, V: Serde> SessionStore<K, V> {
 
     /// Sets the value of a session. Null removes the session.
     pub fn put(&self, session: &SessionWindowed<K>, value: &V) -> Result<()> {
-        let timestamp = self.access.origin()?.timestamp;
-        self.write(session, encode_stored(value)?.map(|value| Entry::new(value, timestamp)))
+        self.prepare(session, Some(value))?.apply(&self.access)
     }
 
     /// Removes a session.
     pub fn remove(&self, session: &SessionWindowed<K>) -> Result<()> {
-        self.write(session, None)
+        self.prepare(session, None)?.apply(&self.access)
     }
 
     /// All sessions of a key, ordered by their end.
@@ -83,9 +82,17 @@ impl<K: Serde, V: Serde> SessionStore<K, V> {
         }))
     }
 
-    fn write(&self, session: &SessionWindowed<K>, entry: Option<Entry>) -> Result<()> {
+    /// As [`Self::put`] or [`Self::remove`], but the caller applies the write.
+    pub(crate) fn prepare(
+        &self,
+        session: &SessionWindowed<K>,
+        value: Option<&V>,
+    ) -> Result<PreparedWrite> {
+        let timestamp = self.access.origin()?.timestamp;
+        let value = value.map_or(Ok(None), encode_stored)?;
+        let entry = value.map(|value| Entry::new(value, timestamp));
         let Window { start, end } = session.window;
-        self.segments.put(&self.access, &encode_key(&session.key)?, end, start, entry)
+        self.segments.prepare(&self.access, &encode_key(&session.key)?, end, start, entry)
     }
 }
 

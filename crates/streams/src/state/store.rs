@@ -26,9 +26,13 @@ use crate::engine::{
     Backpressure, Direction, Engine, Entry, HeapSize, Key, KeyMap, KeyRange, Writes, iterate,
 };
 use crate::error::{Error, ErrorKind, Result};
+use crate::limits::{Limits, Outline, header_bytes};
 use crate::metrics::StoreMeter;
 use crate::record::{Origin, RecordMetadata};
 use crate::sync::lock;
+
+/// The bytes by which a changelog record can exceed the local key and value.
+const CHANGELOG_EXTRA_BYTES: usize = 32;
 
 /// A shared handle of a store. Its task writes; queries and, for a global store, other tasks read.
 #[derive(Clone)]
@@ -62,6 +66,12 @@ struct Layers {
     sequence: i32,
     /// The highest time of any key that was found on disk or restored, or -1.
     inherited_time: i64,
+    /// The changelog topic that the task logs to, and what it accepts.
+    limits: Option<(Arc<str>, Limits)>,
+    /// The processor and the input record of each write that had expired already.
+    expired: Vec<(usize, Option<RecordMetadata>)>,
+    /// The number of times that the data was cleared.
+    reset_count: u64,
 }
 
 #[derive(Default)]
@@ -110,7 +120,7 @@ impl Store {
         mut engine: Box<dyn Engine>,
         has_cache: bool,
     ) -> Result<Self> {
-        let position = load_position(spec, &mut *engine)?;
+        let (position, is_cleared) = load_position(spec, &mut *engine)?;
         if let Some(suffix_len) = spec.format.suffix_len() {
             engine.index_prefixes(suffix_len);
         }
@@ -127,11 +137,43 @@ impl Store {
             log: Log::default(),
             has_deferred_writes: false,
             sequence: 0,
+            limits: None,
+            expired: Vec::new(),
+            reset_count: is_cleared.into(),
         };
         let (layers, meter) = (Mutex::new(layers), StoreMeter::default());
         Ok(Self(Arc::new(Shared { spec: spec.clone(), layers, meter, await_space })))
     }
 
+    pub(crate) fn set_limits(&self, changelog_topic: &Arc<str>, limits: &Limits) {
+        self.lock().limits = Some((Arc::clone(changelog_topic), limits.clone()));
+    }
+
+    /// Fails if the changelog would not accept a write with a key and value of this size.
+    pub(super) fn check(&self, bytes: usize, timestamp: i64, origin: &Origin) -> Result<()> {
+        let headers = if self.spec().logs_headers { header_bytes(&origin.headers) } else { 0 };
+        let record = Outline::new(bytes + headers + CHANGELOG_EXTRA_BYTES, timestamp);
+        let layers = self.lock();
+        let Some((topic, limits)) = &layers.limits else { return Ok(()) };
+        let Some(reason) = limits.refusal(topic, record) else { return Ok(()) };
+        let message = format!("write a change of a store to topic {topic}: {reason}");
+        Err(Error::new(ErrorKind::Production, message))
+    }
+
+    /// Notes a write that no read will see.
+    pub(super) fn note_expired(&self, origin: &Origin) {
+        self.lock().expired.push((origin.node, origin.record.clone()));
+    }
+
+    pub(crate) fn take_expired(&self) -> Vec<(usize, Option<RecordMetadata>)> {
+        mem::take(&mut self.lock().expired)
+    }
+
+    pub(crate) fn reset_count(&self) -> u64 {
+        self.lock().reset_count
+    }
+
+    /// The caller has [checked](Self::check) the write.
     pub(super) fn put(&self, key: Vec<u8>, entry: Option<Entry>, origin: &Origin) -> Result<()> {
         let _timer =
             self.meter().time(if entry.is_some() { |it| &it.put } else { |it| &it.delete });
@@ -268,7 +310,7 @@ impl Store {
         layers.cache = layers.cache.take().map(|_| Cache::default());
         layers.open = Writes::new();
         layers.sealed.clear();
-        (layers.log, layers.has_deferred_writes) = Default::default();
+        (layers.log, layers.has_deferred_writes, layers.expired) = Default::default();
         layers.observed_time = layers.position.observed_time;
         layers.flushed_time = layers.observed_time;
     }
@@ -278,6 +320,7 @@ impl Store {
         let mut layers = self.lock();
         layers.engine.clear()?;
         layers.position = empty_position(self.spec());
+        layers.reset_count += 1;
         drop(layers);
         self.discard_uncommitted();
         Ok(())
@@ -483,15 +526,16 @@ impl HeapSize for CachedWrite {
     }
 }
 
-/// The position of an engine, which is cleared if its keys no longer fit the definition.
-fn load_position(spec: &StoreSpec, engine: &mut dyn Engine) -> Result<Position> {
+/// The position of an engine, which is cleared if its keys no longer fit the definition. Also
+/// returns whether it was.
+fn load_position(spec: &StoreSpec, engine: &mut dyn Engine) -> Result<(Position, bool)> {
     let name = &spec.name;
     let failure = |cause: &str| Error::new(ErrorKind::Store, format!("open store {name}: {cause}"));
     if let Some(bytes) = engine.position()? {
         let position =
             Position::decode(&bytes).ok_or_else(|| failure("its format is not known"))?;
         if position.key_layout == spec.format.key_layout() {
-            return Ok(position);
+            return Ok((position, false));
         }
         if spec.changelog == Changelog::Disabled {
             return Err(failure(
@@ -501,8 +545,9 @@ fn load_position(spec: &StoreSpec, engine: &mut dyn Engine) -> Result<Position> 
         }
         tracing::warn!("Restoring store {name} from scratch: its kind or retention has changed");
         engine.clear()?;
+        return Ok((empty_position(spec), true));
     }
-    Ok(empty_position(spec))
+    Ok((empty_position(spec), false))
 }
 
 fn empty_position(spec: &StoreSpec) -> Position {
@@ -528,10 +573,10 @@ mod tests {
                 Position { offsets: [(0, 7.into())].into(), ..empty_position(&builder(1).spec) };
             let mut engine = MemoryEngine::default();
             engine.commit(Writes::new(), &written.encode()).unwrap();
-            load_position(spec, &mut engine).map(|position| position.offsets.len())
+            load_position(spec, &mut engine).map(|(it, is_cleared)| (it.offsets.len(), is_cleared))
         };
-        assert_eq!(reopen(&builder(1).spec).unwrap(), 1);
-        assert_eq!(reopen(&builder(2).spec).unwrap(), 0);
+        assert_eq!(reopen(&builder(1).spec).unwrap(), (1, false));
+        assert_eq!(reopen(&builder(2).spec).unwrap(), (0, true));
         assert!(reopen(&builder(2).with_logging_disabled().spec).is_err());
     }
 }

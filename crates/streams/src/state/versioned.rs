@@ -69,13 +69,21 @@ impl<K: Serde, V: Serde> VersionedKeyValueStore<K, V> {
 
     /// Adds a version, or replaces the version with this timestamp. Null is a deletion.
     pub fn put(&self, key: &K, value: &V, timestamp: i64) -> Result<PutResult> {
-        self.put_bytes(key, encode_stored(value)?, timestamp)
+        let result = self.put_bytes(key, encode_stored(value)?, timestamp)?;
+        if result == PutResult::Expired {
+            self.access.store.note_expired(self.access.origin()?);
+        }
+        Ok(result)
     }
 
     /// Deletes a key from this timestamp until its next version. Returns the version that was
     /// valid at the timestamp, unless that is older than the history retention.
     pub fn delete(&self, key: &K, timestamp: i64) -> Result<Option<Versioned<V>>> {
-        self.write(key, None, timestamp)?.map_or(Ok(None), versioned)
+        let split = self.write(key, None, timestamp)?;
+        if split.is_none() {
+            self.access.store.note_expired(self.access.origin()?);
+        }
+        split.map_or(Ok(None), versioned)
     }
 
     pub(crate) fn put_bytes(
@@ -99,11 +107,12 @@ impl<K: Serde, V: Serde> VersionedKeyValueStore<K, V> {
             let message = format!("write to store {name}: timestamp {timestamp} is negative");
             return Err(Error::new(ErrorKind::Timestamp, message));
         }
+        store.check(key.len() + value.as_ref().map_or(0, Vec::len), timestamp, origin)?;
         let insertion = self.versions.insert(store, &key, value.as_deref(), timestamp)?;
         let (value, cause) = (value.map(Into::into), (origin.node, origin.record.clone()));
         store.log(ChangelogRecord { value, cause, ..ChangelogRecord::new(&key, None, timestamp) });
         let Some(insertion) = insertion else { return Ok(None) };
-        insertion.rows.into_iter().try_for_each(|(key, entry)| self.access.put(key, entry))?;
+        insertion.rows.into_iter().try_for_each(|(key, entry)| store.put(key, entry, origin))?;
         Ok(Some(insertion.split))
     }
 }

@@ -9,7 +9,7 @@ use std::time::Duration;
 
 use super::builder::{Persistence, StoreAccess, StoreBuilder, StoreView};
 use super::key_value::{Timestamped, encode_key};
-use super::segments::{SegmentedKey, Segments, SegmentsKind};
+use super::segments::{PreparedWrite, SegmentedKey, Segments, SegmentsKind};
 use crate::engine::{Direction, Entry};
 use crate::error::Result;
 use crate::serdes::{Serde, decode, encode_stored};
@@ -142,24 +142,41 @@ impl<K: Serde, V: Serde> WindowStore<K, V> {
         }))
     }
 
+    /// As [`Self::put_timestamped`] in a store without duplicates, but the caller applies the
+    /// write.
+    pub(crate) fn prepare(
+        &self,
+        key: &K,
+        value: &V,
+        start: i64,
+        timestamp: i64,
+    ) -> Result<PreparedWrite> {
+        let entry = encode_stored(value)?.map(|value| Entry::new(value, timestamp));
+        self.segments.prepare(&self.access, &encode_key(key)?, start, 0, entry)
+    }
+
     fn write(&self, key: &K, start: i64, entry: Option<Entry>) -> Result<()> {
         let (store, key) = (&self.access.store, encode_key(key)?);
-        if !self.retains_duplicates {
-            return self.segments.put(&self.access, &key, start, 0, entry);
-        }
-        let local = loop {
+        let sequence = loop {
+            if !self.retains_duplicates {
+                break 0;
+            }
             let (sequence, may_be_used) = store.next_sequence(start);
-            let sequence = sequence.into();
-            if !may_be_used || self.segments.get(store, &key, start, sequence)?.is_none() {
-                break self.segments.local_key(&key, start, sequence);
+            if !may_be_used || self.segments.get(store, &key, start, sequence.into())?.is_none() {
+                break sequence.into();
             }
         };
         // Java logs a null, but only its in-memory store lets the null expire earlier windows.
-        if entry.is_none() && store.spec().persistence != Persistence::Memory {
+        if self.retains_duplicates
+            && entry.is_none()
+            && store.spec().persistence != Persistence::Memory
+        {
+            let local = self.segments.local_key(&key, start, sequence);
+            self.access.check(&local, None)?;
             store.log_tombstone(&local, self.access.origin()?);
             return Ok(());
         }
-        self.access.put(local, entry)
+        self.segments.prepare(&self.access, &key, start, sequence, entry)?.apply(&self.access)
     }
 }
 

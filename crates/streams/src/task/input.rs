@@ -9,7 +9,8 @@ use std::collections::VecDeque;
 
 use client::{ConsumerRecord, OffsetAndMetadata, TopicPartition};
 
-use crate::error::Result;
+use crate::error::{Error, Result};
+use crate::handler::Stage;
 use crate::processor::{DropReason, Graph, Source};
 use crate::record::Origin;
 
@@ -103,6 +104,13 @@ impl Input {
         graph.meter.on_node(self.node, timestamp, graph.wall_clock_ms);
         set_origin(graph, record);
         self.source.forward(graph, self.node)
+    }
+
+    /// Passes that record to the processing handler instead, without advancing the stream time.
+    pub(super) fn refuse_head(&mut self, graph: &mut Graph, error: Error) -> Result<()> {
+        self.head_timestamp = None;
+        set_origin(graph, self.records.pop_front().expect("the head was deserialized"));
+        graph.handle_as(Stage::Processing, self.node, error)
     }
 
     /// Decides for a partition that has no records.

@@ -30,9 +30,11 @@ use client::{ConsumerRecord, OffsetAndMetadata, TopicPartition};
 use crate::error::{Error, ErrorKind, Result, catch_panic};
 use crate::handler::{Handlers, Stage};
 use crate::layout::ChangelogRetention;
+use crate::limits::{Limits, Outline};
 use crate::metrics::TaskParents;
 use crate::processor::{
-    Call, Dropped, Graph, GraphNode, Output, OutputKind, Overflow, PunctuationType, Timestamps,
+    Call, DropReason, Dropped, Graph, GraphNode, Output, OutputKind, Overflow, PunctuationType,
+    Timestamps,
 };
 use crate::record::TaskId;
 use crate::state::{BufferedBytes, Changelog, Store};
@@ -55,6 +57,7 @@ pub(crate) struct TaskSettings {
     pub(crate) handlers: Handlers,
     /// Whether left and outer joins look for closed windows at most once per second.
     pub(crate) throttles_joins: bool,
+    pub(crate) limits: Limits,
 }
 
 /// The partitions and the state that a task starts with.
@@ -109,6 +112,7 @@ pub(crate) struct Task {
     inputs: Vec<Input>,
     /// Each with its changelog topic.
     stores: Vec<(Store, Option<Arc<str>>)>,
+    limits: Limits,
     /// The offsets as of the last checkpoint.
     checkpointed: Offsets,
     /// The id and offsets of each checkpoint whose commit is in flight, oldest first.
@@ -147,6 +151,7 @@ impl Task {
             graph,
             inputs: Vec::new(),
             stores: stores.collect(),
+            limits: settings.limits.clone(),
             checkpointed: Offsets::new(),
             uncommitted: VecDeque::new(),
             checkpoint_count: 0,
@@ -157,6 +162,7 @@ impl Task {
         for (partition, committed) in inputs {
             task.add_partition(plan, settings, partition, committed)?;
         }
+        task.limit_stores();
         task.graph.call_all(|| Call::Init)?;
         task.is_dirty =
             task.buffered_bytes() != BufferedBytes::default() || !task.graph.output.is_empty();
@@ -215,6 +221,7 @@ impl Task {
     pub(crate) fn process(&mut self, limit: usize, now_ms: i64) -> Result<Progress> {
         let started_at = self.graph.meter.start();
         let progress = self.process_batch(limit, now_ms);
+        self.count_expired_writes();
         self.graph.meter.end_batch(started_at, self.inputs.iter().map(Input::buffered_count).sum());
         progress
     }
@@ -222,9 +229,12 @@ impl Task {
     fn process_batch(&mut self, limit: usize, now_ms: i64) -> Result<Progress> {
         self.graph.check()?;
         self.graph.wall_clock_ms = now_ms;
+        if self.limits.expire(now_ms) {
+            self.limit_stores();
+        }
         self.is_dirty |= self.graph.punctuate(PunctuationType::WallClockTime)?;
         for _ in 0..limit {
-            let Some(next) = self.earliest_input()? else {
+            let Some((timestamp, next)) = self.earliest_input()? else {
                 return self.graph.complete_calls(None).map(|()| Progress::Drained);
             };
             if let Some(waiting) = self.waiting(now_ms) {
@@ -235,7 +245,10 @@ impl Task {
             if self.inputs.iter().any(|input| input.buffered_count() == 0) {
                 self.graph.meter.on_enforced();
             }
-            self.inputs[next].process_head(&mut self.graph)?;
+            match self.refusal(timestamp) {
+                Some(error) => self.inputs[next].refuse_head(&mut self.graph, error)?,
+                None => self.inputs[next].process_head(&mut self.graph)?,
+            }
             self.graph.punctuate(PunctuationType::StreamTime)?;
             if self.graph.output.len() >= BATCH_OUTPUT_MAX
                 || self.must_yield.load(Ordering::Relaxed)
@@ -255,6 +268,7 @@ impl Task {
             store.flush_cache(false)?;
             store.end_flush();
         }
+        self.count_expired_writes();
         self.graph.meter.publish();
         Ok(())
     }
@@ -357,6 +371,11 @@ impl Task {
         self.graph.next_punctuation_ms()
     }
 
+    /// Makes the wall-clock punctuations due that an earlier task may have run from `since_ms` on.
+    pub(crate) fn repeat_punctuations(&mut self, since_ms: i64) {
+        self.graph.repeat_punctuations(since_ms);
+    }
+
     /// The number of unprocessed records of each input partition.
     pub(crate) fn buffered_counts(&self) -> impl Iterator<Item = (&TopicPartition, usize)> {
         self.inputs.iter().map(|input| (&input.partition, input.buffered_count()))
@@ -401,8 +420,40 @@ impl Task {
         self.inputs.push(input);
     }
 
-    /// The input whose next record has the lowest timestamp; the first of several.
-    fn earliest_input(&mut self) -> Result<Option<usize>> {
+    /// The stores that the task logs to, with their changelog topics.
+    fn logged_stores(&self) -> impl Iterator<Item = (&Store, &Arc<str>)> {
+        let stores = self.stores.iter().filter_map(|(store, topic)| Some((store, topic.as_ref()?)));
+        stores.filter(|(store, _)| matches!(store.spec().changelog, Changelog::Internal(_)))
+    }
+
+    fn limit_stores(&self) {
+        self.logged_stores().for_each(|(store, topic)| store.set_limits(topic, &self.limits));
+    }
+
+    /// The error for an input record whose event time a changelog does not accept. A store would
+    /// refuse it too, but only after it has closed all windows.
+    fn refusal(&self, timestamp: i64) -> Option<Error> {
+        if !self.limits.has_rules() {
+            return None;
+        }
+        self.logged_stores().find_map(|(_, topic)| {
+            let reason = self.limits.refusal(topic, Outline::timestamp(timestamp))?;
+            let message = format!("topic {topic} does not accept timestamp {timestamp}: {reason}");
+            Some(Error::new(ErrorKind::Timestamp, message))
+        })
+    }
+
+    fn count_expired_writes(&mut self) {
+        for (store, _) in &self.stores {
+            for (node, record) in store.take_expired() {
+                let details = || format!("the retention of store {} has passed", store.spec().name);
+                self.graph.drop_at(self.graph.location_of(node, record), DropReason::Late, details);
+            }
+        }
+    }
+
+    /// The lowest timestamp of any input's next record, and the first input that has it.
+    fn earliest_input(&mut self) -> Result<Option<(i64, usize)>> {
         let mut earliest: Option<(i64, usize)> = None;
         for (index, input) in self.inputs.iter_mut().enumerate() {
             if let Some(timestamp) = input.head_timestamp(&mut self.graph)?
@@ -411,7 +462,7 @@ impl Task {
                 earliest = Some((timestamp, index));
             }
         }
-        Ok(earliest.map(|(_, index)| index))
+        Ok(earliest)
     }
 
     /// The empty input that has to be waited for, if any (KIP-695).

@@ -1,9 +1,12 @@
 //! Closures that can fail, and asynchronous ones.
 
 use std::num::ParseIntError;
+use std::time::Duration;
 
 use klamm_streams::testing::TestDriver;
-use klamm_streams::{BoxError, Response, Stream, Streams};
+use klamm_streams::{
+    BoxError, Response, SessionWindows, SlidingWindows, Stream, Streams, TimeWindows,
+};
 
 use crate::script::{config, pairs};
 
@@ -62,4 +65,52 @@ fn a_future_that_panics_is_a_processing_error() {
     let driver = TestDriver::new(&app).unwrap();
     let error = driver.input::<String, i64>("in").pipe("a", 0).unwrap_err().to_string();
     assert!(error.contains("offset 0: panicked: attempt to divide by zero"), "{error}");
+}
+
+/// The second record fits a window of its own, but none that it shares with the first record.
+#[test]
+fn a_record_that_one_window_cannot_take_changes_no_window() {
+    type Texts = Stream<String, String>;
+    const SIZE: Duration = Duration::from_millis(10);
+    fn append(text: String, more: &String) -> Result<String, BoxError> {
+        if more == "bad" { Err("bad".into()) } else { Ok(text + more) }
+    }
+    let windows: [fn(&Texts); 3] = [
+        |texts| {
+            let windows = TimeWindows::hopping(SIZE, SIZE / 2).with_grace(SIZE * 9);
+            texts.group_by_key().windowed_by(windows).try_reduce(append, "texts");
+        },
+        |texts| {
+            let windows = SlidingWindows::new(SIZE).with_grace(SIZE * 9);
+            texts.group_by_key().windowed_by(windows).try_reduce(append, "texts");
+        },
+        |texts| {
+            let windows = SessionWindows::new(SIZE).with_grace(SIZE * 9);
+            texts.group_by_key().windowed_by(windows).try_reduce(append, "texts");
+        },
+    ];
+    let large = "x".repeat(600_000);
+    for (add_windows, second) in windows.into_iter().flat_map(|it| [(it, "bad"), (it, &large)]) {
+        let app = Streams::new("app");
+        add_windows(&app.stream("in"));
+        let config = config().on_processing_error(|_| Response::DeadLetter("dead".into()));
+        let driver = TestDriver::builder(&app).config(config).build().unwrap();
+        let input = driver.input::<String, String>("in");
+        input.pipe_at("a", large.as_str(), 107).unwrap();
+        let logged_count = driver.records("app-texts-changelog").len();
+        input.pipe_at("a", second, 102).unwrap();
+        assert_eq!(driver.records("app-texts-changelog").len(), logged_count);
+        assert_eq!(driver.records("dead").len(), 1);
+    }
+}
+
+#[test]
+fn a_value_that_exceeds_its_changelog_goes_to_the_processing_handler() {
+    let app = Streams::new("app");
+    app.table::<String, String>("in").materialize_next("texts").map_values(|it| it.repeat(1 << 19));
+    let driver = TestDriver::new(&app).unwrap();
+    let input = driver.input::<String, String>("in");
+    input.pipe("a", "1").unwrap();
+    let error = input.pipe("a", "12").unwrap_err().to_string();
+    assert!(error.contains("offset 1: write a change of a store to topic app-texts-"), "{error}");
 }

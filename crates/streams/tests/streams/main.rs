@@ -18,6 +18,7 @@ mod script;
 mod stores;
 mod stream_joins;
 mod timestamps;
+mod user_streams;
 mod user_types;
 mod versioned;
 mod window_close;

@@ -11,11 +11,11 @@ use serde::{Deserialize, Serialize};
 const CUSTOMER_COUNT: i64 = 3;
 
 #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
-struct Order {
-    customer: i64,
-    price: f64,
-    tags: HashMap<String, Option<f64>>,
-    note: Option<String>,
+pub(crate) struct Order {
+    pub(crate) customer: i64,
+    pub(crate) price: f64,
+    pub(crate) tags: HashMap<String, Option<f64>>,
+    pub(crate) note: Option<String>,
 }
 
 impl Json for Order {}
@@ -33,18 +33,18 @@ enum Operator {
     LeftForeignKeyJoin,
 }
 
-fn order(cents: i32, tag_count: i32) -> Order {
+pub(crate) fn order(cents: i32, tag_count: i32) -> Order {
     let (customer, price) = (i64::from(cents) % CUSTOMER_COUNT, f64::from(cents) / 119.0);
     let tags = (0..tag_count).map(|tag| (tag.to_string(), (tag > 0).then(|| price / 7.0)));
     let note = (cents % 4 == 0).then(|| "ü\"".repeat(5_000));
     Order { customer, price, tags: tags.collect(), note }
 }
 
-fn is_kept(order: &Order) -> bool {
+pub(crate) fn is_kept(order: &Order) -> bool {
     order.tags.len() != 3
 }
 
-fn taxed(order: &Order, rate: Option<&f64>) -> Order {
+pub(crate) fn taxed(order: &Order, rate: Option<&f64>) -> Order {
     Order { price: order.price * rate.unwrap_or(&1.07), ..order.clone() }
 }
 
@@ -114,9 +114,7 @@ proptest! {
         operators in operators(),
         updates in prop::collection::vec(
             (any::<bool>(), 0..5_i64, prop::option::weighted(0.8, (1..9_999, 0..6))), 0..30),
-        (is_exactly_once, has_cache) in any::<(bool, bool)>(),
-        (partition_count, batch_len) in (1..4, 1..9_usize),
-        seed: u64,
+        setup in setups(),
     ) {
         let app = Streams::new("app");
         let (mut table, rates) = (app.table::<i64, Order>("orders"), app.table("rates"));
@@ -124,12 +122,7 @@ proptest! {
             table = operator.add(&format!("step{index}"), &table, &rates);
         }
         table.to_stream().to("out");
-        let cache_bytes = u32::from(has_cache) << 20;
-        let config = Config::new("unused:1").set("statestore.cache.max.bytes", cache_bytes);
-        let builder = TestDriver::builder(&app).config(config).partitions(partition_count);
-        let builder = builder.commit_every(batch_len).crashes(seed);
-        let builder = if is_exactly_once { builder } else { builder.at_least_once() };
-        let driver = builder.build().unwrap();
+        let driver = crashing_driver(&app, setup);
         let (mut orders, mut rates) = (BTreeMap::new(), BTreeMap::new());
         for (is_order, key, value) in updates {
             if is_order {
@@ -155,6 +148,22 @@ proptest! {
         }
         prop_assert!(results == orders, "{:?} instead of {:?}", results.keys(), orders.keys());
     }
+}
+
+/// The guarantee, the cache, the number of partitions, the records per commit, and the seed.
+pub(crate) type Setup = (bool, bool, i32, usize, u64);
+
+pub(crate) fn setups() -> impl Strategy<Value = Setup> {
+    (any::<bool>(), any::<bool>(), 1..4, 1..9_usize, any::<u64>())
+}
+
+pub(crate) fn crashing_driver(app: &Streams, setup: Setup) -> TestDriver {
+    let (is_exactly_once, has_cache, partition_count, batch_len, seed) = setup;
+    let cache_bytes = u32::from(has_cache) << 20;
+    let config = Config::new("unused:1").set("statestore.cache.max.bytes", cache_bytes);
+    let builder = TestDriver::builder(app).config(config).partitions(partition_count);
+    let builder = builder.commit_every(batch_len).crashes(seed);
+    if is_exactly_once { builder } else { builder.at_least_once() }.build().unwrap()
 }
 
 #[test]

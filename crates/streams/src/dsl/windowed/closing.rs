@@ -79,7 +79,6 @@ impl Closing {
         self.pending_time = closed.end;
         context.processor_metadata().insert(store.spec().name.to_string(), close_time);
         // A handler may skip an undecodable window, which must not cost the other windows.
-        let mut outcome = Ok(());
         index.visit(closed, |local, entry| {
             match (complete(local, entry.timestamp), Timestamped::decode(entry)) {
                 (Ok((key, timestamp)), Ok(stored)) => {
@@ -87,10 +86,9 @@ impl Closing {
                     let headers = context.origin().headers.clone();
                     context.forward(Record { key, value, timestamp, headers })?;
                 }
-                (Err(error), _) | (_, Err(error)) => outcome = Err(error),
+                (Err(error), _) | (_, Err(error)) => context.handle(error)?,
             }
             Ok(())
-        })?;
-        outcome
+        })
     }
 }

@@ -11,6 +11,7 @@ use crate::dsl::grouped_stream::{AGGREGATE, REDUCE};
 use crate::dsl::materialized::Materialized;
 use crate::dsl::stored::{Emitter, Stored};
 use crate::dsl::table::Table;
+use crate::error::BoxError;
 use crate::processor::NodeFactory;
 use crate::serdes::Serde;
 use crate::state::WindowStore;
@@ -58,6 +59,16 @@ impl<K: Serde, V: Serde, W: FixedWindows> WindowedStream<K, V, W> {
         reducer: impl Fn(V, &V) -> V + Send + Sync + 'static,
         store: impl Into<Materialized>,
     ) -> Table<Windowed<K>, V> {
+        self.try_reduce(move |result, value| Ok(reducer(result, value)), store)
+    }
+
+    /// As [`Self::reduce`]. An error leaves all windows unchanged, and goes to the processing error
+    /// handler.
+    pub fn try_reduce(
+        &self,
+        reducer: impl Fn(V, &V) -> Result<V, BoxError> + Send + Sync + 'static,
+        store: impl Into<Materialized>,
+    ) -> Table<Windowed<K>, V> {
         self.fold(REDUCE, &store.into(), Arc::new(|| None), reducing(reducer))
     }
 
@@ -66,6 +77,21 @@ impl<K: Serde, V: Serde, W: FixedWindows> WindowedStream<K, V, W> {
         &self,
         initializer: impl Fn() -> A + Send + Sync + 'static,
         aggregator: impl Fn(&K, &V, A) -> A + Send + Sync + 'static,
+        store: impl Into<Materialized>,
+    ) -> Table<Windowed<K>, A> {
+        self.try_aggregate(
+            initializer,
+            move |key, value, old| Ok(aggregator(key, value, old)),
+            store,
+        )
+    }
+
+    /// As [`Self::aggregate`]. An error leaves all windows unchanged, and goes to the processing
+    /// error handler.
+    pub fn try_aggregate<A: Serde>(
+        &self,
+        initializer: impl Fn() -> A + Send + Sync + 'static,
+        aggregator: impl Fn(&K, &V, A) -> Result<A, BoxError> + Send + Sync + 'static,
         store: impl Into<Materialized>,
     ) -> Table<Windowed<K>, A> {
         let initial = Arc::new(move || Some(initializer()));

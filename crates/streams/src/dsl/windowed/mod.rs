@@ -2,6 +2,9 @@
 //!
 //! Each processor has its own observed time: the highest timestamp that it has received.
 //!
+//! Invariant: all aggregates of a record are computed and checked before any is written, so a
+//! record that a handler skips changes no window.
+//!
 //! Difference from Kafka: Java forgets the observed time at a restart, and then restarts the
 //! aggregate of an expired window from nothing. Here it resumes at the latest window in the store,
 //! so such a record is dropped as late.
@@ -16,16 +19,18 @@ mod time;
 
 use std::sync::Arc;
 
-use super::change::non_null;
+use super::change::{Change, non_null};
 use super::graph::Cursor;
 use super::grouped_stream::GroupedStream;
 use super::materialized::Materialized;
+use super::stored::{Changes, Emitter};
+use crate::error::{BoxError, Error, Result};
 use crate::layout::ChangelogRetention;
 use crate::processor::{Context, DropReason};
-use crate::record::Data;
+use crate::record::{Data, Record};
 use crate::serdes::Serde;
-use crate::state::Store;
-use crate::windows::{Window, millis};
+use crate::state::{PreparedWrite, Store, WindowStore};
+use crate::windows::{Window, Windowed, millis};
 
 pub use closing::EmitStrategy;
 pub use fixed::FixedWindows;
@@ -68,7 +73,7 @@ pub struct WindowedStream<K, V, W> {
 }
 
 /// Adds a value to the aggregate of a window, which is none before the first value.
-pub(super) type Add<K, V, A> = Arc<dyn Fn(&K, &V, Option<A>) -> A + Send + Sync>;
+pub(super) type Add<K, V, A> = Arc<dyn Fn(&K, &V, Option<A>) -> Result<A> + Send + Sync>;
 
 /// The aggregate of an empty window; none for a `reduce`.
 type Initial<A> = Arc<dyn Fn() -> Option<A> + Send + Sync>;
@@ -115,17 +120,44 @@ fn retention_ms(store: &Materialized, cursor: &Cursor, open_ms: i64) -> i64 {
 
 /// The step of an `aggregate` whose windows start with the initial aggregate.
 pub(super) fn aggregating<K, V, A>(
-    aggregator: impl Fn(&K, &V, A) -> A + Send + Sync + 'static,
+    aggregator: impl Fn(&K, &V, A) -> Result<A, BoxError> + Send + Sync + 'static,
 ) -> Add<K, V, A> {
     Arc::new(move |key, value, aggregate| {
-        aggregator(key, value, aggregate.expect("an aggregate has an initial value"))
+        let aggregate = aggregate.expect("an aggregate has an initial value");
+        aggregator(key, value, aggregate).map_err(Error::processing)
     })
 }
 
 /// The step of a `reduce`: the first value is the result.
-fn reducing<K, V: Serde>(reducer: impl Fn(V, &V) -> V + Send + Sync + 'static) -> Add<K, V, V> {
-    Arc::new(move |_, value, result| {
-        result.and_then(non_null).map_or_else(|| value.clone(), |result| reducer(result, value))
+fn reducing<K, V: Serde>(
+    reducer: impl Fn(V, &V) -> Result<V, BoxError> + Send + Sync + 'static,
+) -> Add<K, V, V> {
+    Arc::new(move |_, value, result| match result.and_then(non_null) {
+        Some(result) => reducer(result, value).map_err(Error::processing),
+        None => Ok(value.clone()),
+    })
+}
+
+/// The new aggregate of one window of a record, which is not in the store yet.
+struct Pending<A> {
+    write: PreparedWrite,
+    window: Window,
+    change: Change<A>,
+    timestamp: i64,
+}
+
+/// Writes and forwards the aggregates of a record's windows.
+fn apply_pending<K: Serde, V, A: Serde>(
+    pending: &mut Vec<Pending<A>>,
+    record: &Record<K, V>,
+    (store, emitter): (&WindowStore<K, A>, &Emitter),
+    context: &mut Changes<Windowed<K>, A>,
+) -> Result<()> {
+    pending.drain(..).try_for_each(|Pending { write, window, change, timestamp }| {
+        write.apply(&store.access)?;
+        let (key, headers) = (Windowed { key: record.key.clone(), window }, record.headers.clone());
+        let update = Record { key, value: change, timestamp, headers };
+        emitter.forward(&store.access.store, update, context)
     })
 }
 

@@ -14,7 +14,7 @@ use crate::dsl::grouped_stream::{AGGREGATE, REDUCE};
 use crate::dsl::materialized::Materialized;
 use crate::dsl::stored::{Changes, Emitter, Stored};
 use crate::dsl::table::Table;
-use crate::error::Result;
+use crate::error::{BoxError, Error, Result};
 use crate::processor::{DropReason, NodeFactory, Processor, node_factory};
 use crate::record::Record;
 use crate::serdes::Serde;
@@ -36,6 +36,16 @@ impl<K: Serde, V: Serde> WindowedStream<K, V, SessionWindows> {
         reducer: impl Fn(V, &V) -> V + Send + Sync + 'static,
         store: impl Into<Materialized>,
     ) -> Table<SessionWindowed<K>, V> {
+        self.try_reduce(move |result, value| Ok(reducer(result, value)), store)
+    }
+
+    /// As [`Self::reduce`]. An error leaves all sessions unchanged, and goes to the processing
+    /// error handler.
+    pub fn try_reduce(
+        &self,
+        reducer: impl Fn(V, &V) -> Result<V, BoxError> + Send + Sync + 'static,
+        store: impl Into<Materialized>,
+    ) -> Table<SessionWindowed<K>, V> {
         let add = reducing(reducer);
         self.fold(REDUCE, &store.into(), Arc::clone(&add), add)
     }
@@ -47,6 +57,20 @@ impl<K: Serde, V: Serde> WindowedStream<K, V, SessionWindows> {
         initializer: impl Fn() -> A + Send + Sync + 'static,
         aggregator: impl Fn(&K, &V, A) -> A + Send + Sync + 'static,
         merger: impl Fn(&K, A, A) -> A + Send + Sync + 'static,
+        store: impl Into<Materialized>,
+    ) -> Table<SessionWindowed<K>, A> {
+        let aggregator = move |key: &K, value: &V, old| Ok(aggregator(key, value, old));
+        let merger = move |key: &K, first, second| Ok(merger(key, first, second));
+        self.try_aggregate(initializer, aggregator, merger, store)
+    }
+
+    /// As [`Self::aggregate`]. An error leaves all sessions unchanged, and goes to the processing
+    /// error handler.
+    pub fn try_aggregate<A: Serde>(
+        &self,
+        initializer: impl Fn() -> A + Send + Sync + 'static,
+        aggregator: impl Fn(&K, &V, A) -> Result<A, BoxError> + Send + Sync + 'static,
+        merger: impl Fn(&K, A, A) -> Result<A, BoxError> + Send + Sync + 'static,
         store: impl Into<Materialized>,
     ) -> Table<SessionWindowed<K>, A> {
         let (add, merge) = steps(initializer, aggregator, merger);
@@ -76,16 +100,17 @@ impl<K: Serde, V: Serde> WindowedStream<K, V, SessionWindows> {
 /// The steps of an `aggregate` that add a value and a session.
 pub(in crate::dsl) fn steps<K, V, A: Clone>(
     initializer: impl Fn() -> A + Send + Sync + 'static,
-    aggregator: impl Fn(&K, &V, A) -> A + Send + Sync + 'static,
-    merger: impl Fn(&K, A, A) -> A + Send + Sync + 'static,
+    aggregator: impl Fn(&K, &V, A) -> Result<A, BoxError> + Send + Sync + 'static,
+    merger: impl Fn(&K, A, A) -> Result<A, BoxError> + Send + Sync + 'static,
 ) -> (Add<K, V, A>, Add<K, A, A>) {
     let initializer = Arc::new(initializer);
     let shared = Arc::clone(&initializer);
     let add: Add<K, V, A> = Arc::new(move |key, value, aggregate| {
-        aggregator(key, value, aggregate.unwrap_or_else(&*shared))
+        aggregator(key, value, aggregate.unwrap_or_else(&*shared)).map_err(Error::processing)
     });
     let merge: Add<K, A, A> = Arc::new(move |key, session, aggregate| {
         merger(key, aggregate.unwrap_or_else(&*initializer), session.clone())
+            .map_err(Error::processing)
     });
     (add, merge)
 }
@@ -166,7 +191,7 @@ impl<K: Serde, V: Serde, A: Serde> Processor<K, V> for Aggregation<K, V, A> {
         let mut window = Window { start: timestamp, end: timestamp };
         let mut merged = None;
         for (session, aggregate) in &joined {
-            merged = Some((self.merge)(&key, aggregate, merged));
+            merged = Some((self.merge)(&key, aggregate, merged)?);
             window.start = window.start.min(session.window.start);
             window.end = window.end.max(session.window.end);
         }
@@ -174,8 +199,9 @@ impl<K: Serde, V: Serde, A: Serde> Processor<K, V> for Aggregation<K, V, A> {
             drop_late(context, timestamp, window, self.observed_time);
             return self.emit_closed(&store, context);
         }
-        // The application's code runs before any write, so a skipped record deletes no session.
-        let new = (self.add)(&key, &value, merged);
+        let new = (self.add)(&key, &value, merged)?;
+        let session = SessionWindowed { key, window };
+        let write = store.prepare(&session, Some(&new))?;
         // As in Java, a session of one instant is overwritten without a deletion.
         if window.start == window.end {
             joined.clear();
@@ -185,8 +211,7 @@ impl<K: Serde, V: Serde, A: Serde> Processor<K, V> for Aggregation<K, V, A> {
             let deletion = change(session, None, Some(old));
             self.emitter.forward(&store.access.store, deletion, context)?;
         }
-        let session = SessionWindowed { key, window };
-        store.put(&session, &new)?;
+        write.apply(&store.access)?;
         self.emitter.forward(&store.access.store, change(session, non_null(new), None), context)?;
         self.emit_closed(&store, context)
     }

@@ -11,7 +11,7 @@
 use std::sync::Arc;
 
 use super::closing::Closing;
-use super::{Add, Initial, Writers, drop_late};
+use super::{Add, Initial, Pending, Writers, apply_pending, drop_late};
 use crate::dsl::change::{Change, non_null};
 use crate::dsl::stored::{Changes, Emitter};
 use crate::engine::Direction;
@@ -62,6 +62,7 @@ struct Update<'a, 'context, K, V, A> {
     context: &'a mut Changes<'context, Windowed<K>, A>,
     /// The starts of the stored windows that have been read.
     starts: Vec<i64>,
+    pending: Vec<Pending<A>>,
 }
 
 impl<K: Serde, V: Serde, A: Serde> Processor<K, V> for Aggregation<K, V, A> {
@@ -86,17 +87,22 @@ impl<K: Serde, V: Serde, A: Serde> Processor<K, V> for Aggregation<K, V, A> {
         }
         self.observed_time = self.observed_time.max(record.timestamp);
         let store = context.store(&self.emitter.store)?;
-        let mut update =
-            Update { aggregation: self, record: &record, store, context, starts: Vec::new() };
+        let mut update = Update {
+            aggregation: self,
+            record: &record,
+            store,
+            context,
+            starts: Vec::new(),
+            pending: Vec::new(),
+        };
         if update.drops(self.windows.window(record.timestamp)) {
             return Ok(());
         }
-        if record.timestamp < self.windows.size_ms {
-            return update.add_early_record();
-        }
-        update.add_record()?;
-        let store = update.store;
-        let Some(closing) = &mut self.closing else { return Ok(()) };
+        let is_early = record.timestamp < self.windows.size_ms;
+        if is_early { update.add_early_record() } else { update.add_record() }?;
+        let Update { store, mut pending, .. } = update;
+        apply_pending(&mut pending, &record, (&store, &self.emitter), context)?;
+        let Some(closing) = self.closing.as_mut().filter(|_| !is_early) else { return Ok(()) };
         let complete = |key: &[u8], timestamp| Ok((store.decode_key(key)?, timestamp));
         closing.emit(&store.access.store, self.observed_time, complete, context)
     }
@@ -195,20 +201,16 @@ impl<K: Serde, V: Serde, A: Serde> Update<'_, '_, K, V, A> {
             return Ok(());
         }
         let sent_old = emitter.sends_old_values.then(|| old.clone()).flatten();
-        let new = add(&self.record.key, &self.record.value, old);
+        let new = add(&self.record.key, &self.record.value, old)?;
         self.write(start, new, sent_old, self.record.timestamp.max(old_timestamp))
     }
 
     fn write(&mut self, start: i64, new: A, old: Option<A>, timestamp: i64) -> Result<()> {
-        let Aggregation { emitter, windows, .. } = self.aggregation;
-        self.store.put_timestamped(&self.record.key, &new, start, timestamp)?;
-        let update = Record {
-            key: Windowed { key: self.record.key.clone(), window: windows.window(start) },
-            value: Change::new(non_null(new), old.and_then(non_null)),
-            timestamp,
-            headers: self.record.headers.clone(),
-        };
-        emitter.forward(&self.store.access.store, update, self.context)
+        let write = self.store.prepare(&self.record.key, &new, start, timestamp)?;
+        let change = Change::new(non_null(new), old.and_then(non_null));
+        let window = self.aggregation.windows.window(start);
+        self.pending.push(Pending { write, window, change, timestamp });
+        Ok(())
     }
 
     /// Whether the window has closed. If so, the record is counted as late.

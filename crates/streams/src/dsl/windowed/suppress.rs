@@ -177,7 +177,7 @@ impl<K: Serde, V: Serde> Suppression<K, V> {
             }
         };
         let buffered = Buffered { time, origin: context.origin().clone(), prior, old, new };
-        store.put(&key, Some(&buffered));
+        store.put(&key, Some(&buffered))?;
         self.unlogged.insert(key.clone());
         self.track(key, &buffered);
         Ok(())
@@ -195,7 +195,7 @@ impl<K: Serde, V: Serde> Suppression<K, V> {
         let buffered = store.get(&key)?.expect("each tracked key is in the store");
         // As in Java, a lookup during the forwarding still sees the prior value.
         let forwarded = self.forward(&key, buffered, context);
-        store.put(&key, None);
+        store.put(&key, None)?;
         self.unlogged.insert(key);
         forwarded
     }

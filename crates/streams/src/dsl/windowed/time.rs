@@ -6,7 +6,7 @@
 use std::sync::Arc;
 
 use super::closing::Closing;
-use super::{Add, Initial, Writers, drop_late};
+use super::{Add, Initial, Pending, Writers, apply_pending, drop_late};
 use crate::dsl::change::{Change, non_null};
 use crate::dsl::stored::{Changes, Emitter};
 use crate::error::Result;
@@ -33,7 +33,16 @@ pub(super) fn processor<K: Serde, V: Serde, A: Serde>(
         let (emitter, initial, add) = (emitter.clone(), Arc::clone(&initial), Arc::clone(&add));
         let closing =
             emitter.emits_on_close.then(|| Closing::new(windows.grace_ms, windows.size_ms - 1));
-        Aggregation { emitter, writers, closing, windows, initial, add, observed_time: -1 }
+        Aggregation {
+            emitter,
+            writers,
+            closing,
+            windows,
+            initial,
+            add,
+            observed_time: -1,
+            pending: Vec::new(),
+        }
     })
 }
 
@@ -45,6 +54,8 @@ struct Aggregation<K, V, A> {
     initial: Initial<A>,
     add: Add<K, V, A>,
     observed_time: i64,
+    /// Kept for its capacity.
+    pending: Vec<Pending<A>>,
 }
 
 impl<K: Serde, V: Serde, A: Serde> Processor<K, V> for Aggregation<K, V, A> {
@@ -67,6 +78,7 @@ impl<K: Serde, V: Serde, A: Serde> Processor<K, V> for Aggregation<K, V, A> {
         }
         self.observed_time = self.observed_time.max(record.timestamp);
         let store: WindowStore<K, A> = context.store(&self.emitter.store)?;
+        self.pending.clear();
         for window in self.windows.containing(record.timestamp) {
             if window.end <= self.observed_time - self.windows.grace_ms {
                 drop_late(context, record.timestamp, window, self.observed_time);
@@ -77,16 +89,12 @@ impl<K: Serde, V: Serde, A: Serde> Processor<K, V> for Aggregation<K, V, A> {
             // As in Java, the old value of a new window is the initial aggregate.
             let old = stored.map(|old| old.value).or_else(|| (self.initial)());
             let sent_old = self.emitter.sends_old_values.then(|| old.clone()).flatten();
-            let new = (self.add)(&record.key, &record.value, old);
-            store.put_timestamped(&record.key, &new, window.start, timestamp)?;
-            let update = Record {
-                key: Windowed { key: record.key.clone(), window },
-                value: Change::new(non_null(new), sent_old.and_then(non_null)),
-                timestamp,
-                headers: record.headers.clone(),
-            };
-            self.emitter.forward(&store.access.store, update, context)?;
+            let new = (self.add)(&record.key, &record.value, old)?;
+            let write = store.prepare(&record.key, &new, window.start, timestamp)?;
+            let change = Change::new(non_null(new), sent_old.and_then(non_null));
+            self.pending.push(Pending { write, window, change, timestamp });
         }
+        apply_pending(&mut self.pending, &record, (&store, &self.emitter), context)?;
         let Some(closing) = &mut self.closing else { return Ok(()) };
         let complete = |key: &[u8], timestamp| Ok((store.decode_key(key)?, timestamp));
         closing.emit(&store.access.store, self.observed_time, complete, context)
