@@ -10,6 +10,7 @@ pub mod config;
 mod connector;
 mod converter;
 pub mod data;
+pub mod drops;
 mod error;
 mod plugins;
 mod record;

@@ -10,6 +10,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use connect_api::drops;
 use connect_api::sink::{Offsets, SinkContext, SinkRecord, SinkTask};
 use connect_api::{Error, ErrorKind, Parts, Result, TopicPartition, async_trait};
 use futures_util::future::{join, join_all};
@@ -71,6 +72,7 @@ impl S3SinkTask {
             tracing::warn!(
                 "topic {topic} was recreated: dropping {count} object(s) from {path} on"
             );
+            drops::count("object-of-deleted-topic", count as u64);
             self.bucket.abort(outdated).await;
         }
     }

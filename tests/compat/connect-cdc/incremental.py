@@ -1,9 +1,11 @@
 """Incremental snapshots: signals, `klamm connectors snapshot`, odd tables, and the order of rows and changes."""
 
 import json
+import os
 import subprocess
 import time
 from concurrent.futures import ThreadPoolExecutor
+from signal import SIGCONT, SIGSTOP
 from typing import Any
 
 from confluent_kafka import TopicPartition
@@ -21,10 +23,11 @@ def check(servers: Servers) -> None:
     def command(capture: Capture) -> None:
         added_table(servers.klamm, capture)
 
-    cases = [command, new_table, odd_tables, bad_signals, interruptions, hot_rows]
+    cases = [command, new_table, odd_tables, bad_signals, interruptions, hot_rows, large_ties]
     with servers.worker("incremental", False, NO_SCHEMAS) as worker, ThreadPoolExecutor(len(cases)) as pool:
         worker.wait_until_healthy()
         list(pool.map(lambda case: run_case(servers, worker, case), cases))
+        run_case(servers, worker, asynchronous_commit)
 
 
 def start(capture: Capture, tables: str, keys: dict[str, Any] | None = None) -> None:
@@ -100,6 +103,38 @@ def odd_tables(capture: Capture) -> None:
     capture.put({"incremental.snapshot.chunk.size": 1024})
     signal(capture, "execute", "public.large")
     expect("large rows", [row["id"] for row in rows(capture, "large", 25)], list(range(1, 26)))
+
+
+def large_ties(capture: Capture) -> None:
+    """A chunk that is cut by its size ends neither between `1.0` and `1.00`, nor never."""
+    create = "CREATE TABLE {0} AS SELECT {1} AS id, n, repeat('x', 900000) AS v FROM generate_series(1, {2}) n"
+    tables = [create.format("scales", "round(n / 23, n)", 25), create.format("equal", 1, 160)]
+    start(capture, ";".join(tables), {"incremental.snapshot.chunk.size": 1024})
+    signal(capture, "execute", "public.scales", "public.equal", surrogate_key="id")
+    capture.expect_log("too many rows have the same key")
+    capture.expect_log("public.scales has read")
+    expect("the count", "public.scales has read 25 row(s)" in capture.worker.log(), True)
+    expect("the rows", sorted(row["n"] for row in rows(capture, "scales", 25)), list(range(1, 26)))
+
+
+def asynchronous_commit(capture: Capture) -> None:
+    """No row is sent while a crash could still lose its commit. This stops the whole server's WAL writer."""
+    capture.sql("ALTER SYSTEM SET wal_writer_delay = '10s'; SELECT pg_reload_conf()")
+    start(capture, "")
+    writer = int(capture.sql("SELECT pid FROM pg_stat_activity WHERE backend_type = 'walwriter'"))
+    is_waiting = "SELECT 1 FROM pg_stat_activity WHERE datname = current_database() AND query ~ '^SELECT\\s+CASE WHEN'"
+    try:
+        with capture.transaction("SET synchronous_commit = off; UPDATE t SET v = 'unflushed'"):
+            signal(capture, "execute", "public.t")
+            until("the signal is stored", lambda: "incremental_snapshot_collections" in capture.offset())
+            os.kill(writer, SIGSTOP)
+        topic = f"{capture.prefix}public.t"
+        capture.wait("the chunk waits or is sent", lambda: capture.topics.get(topic) or capture.sql(is_waiting))
+        expect("rows before the flush", capture.topics.get(topic, []), [])
+    finally:
+        os.kill(writer, SIGCONT)
+        capture.sql("ALTER SYSTEM RESET wal_writer_delay; SELECT pg_reload_conf()")
+    capture.expect_events("u1 r1")
 
 
 def bad_signals(capture: Capture) -> None:

@@ -5,7 +5,7 @@ import os
 import signal
 from concurrent.futures import ThreadPoolExecutor
 
-from capture import NO_SCHEMAS, Capture, run_case
+from capture import NO_SCHEMAS, Capture, event, run_case
 from pipeline import Servers, expect
 from postgres import Postgres
 from waiting import until
@@ -23,7 +23,7 @@ def check(servers: Servers) -> None:
         with servers.worker("outages", False, properties) as worker:
             worker.wait_until_healthy()
             cases = [restarted_server, busy_server, silent_server, paused_task]
-            cases += [altered_before_snapshot, late_publication, failover, lost_slot]
+            cases += [altered_before_snapshot, late_publication, failover, restored_volume, unconfirmed_slot, lost_slot]
             for case in cases:
                 run_case(servers, worker, case)
 
@@ -131,6 +131,59 @@ def failover(capture: Capture) -> None:
     expect("a restart", "Automatic restart" in str(capture.worker.status(capture.name)), False)
     capture.put({"offset.mismatch.strategy": "trust_slot"})
     capture.expect_events("r1 c2 c3 c5")
+
+
+def restored_volume(capture: Capture) -> None:
+    """The restored server keeps its timeline, and writes more WAL than the offset has passed."""
+    capture.put({"heartbeat.interval.ms": 100, "topic.heartbeat.prefix": f"{capture.name}.heartbeat"})
+    capture.expect_events("r1")
+    for row, is_lost in ((2, False), (4, True)):
+        capture.stop()
+        capture.postgres.stop()
+        with capture.postgres.standby(is_promoted=False) as restore:
+            capture.postgres.start()
+            if is_lost:
+                capture.sql("INSERT INTO t VALUES (3)")
+            # Only keepalives cover the WAL of another database.
+            end = int(capture.postgres.sql(f"{SWITCH_WAL} SELECT pg_current_wal_lsn() - '0/0'").split()[-1])
+            pass_wal(capture, end)
+            restore()
+        capture.sql(f"INSERT INTO t VALUES ({row})")
+        capture.postgres.sql(SWITCH_WAL * 3)
+        capture.resume()
+        if not is_lost:
+            capture.expect_events("r1 c2")
+    capture.expect_failure("which lacks the last transaction")
+    capture.put({"offset.mismatch.strategy": "trust_slot"})
+    # The restored slot may be older than row 2.
+    capture.wait("row 4", lambda: event(capture.records(1)[-1]) == "c4")
+
+
+def pass_wal(capture: Capture, lsn: int) -> None:
+    """Runs the connector until it stops with an offset from this LSN on."""
+    topic = f"heartbeat.{capture.name}"
+    while capture.offset()["lsn"] < lsn:
+        count = len(capture.topics.get(capture.prefix + topic, ()))
+        capture.resume()
+        capture.records(count + 5, topic)
+        capture.stop()
+
+
+def unconfirmed_slot(capture: Capture) -> None:
+    """A server that has the last transaction is not taken for a restored one."""
+    capture.put({"lsn.flush.mode": "manual"})
+    capture.expect_events("r1")
+    for row, events in ((2, "r1 c2"), (3, "r1 c2 c3"), (4, "r1 c2 c3 c4")):
+        capture.sql(f"INSERT INTO t VALUES ({row})")
+        capture.expect_events(events)
+        if row == 3:
+            capture.sql("SELECT pg_logical_emit_message(false, 'prefix', 'text'); CHECKPOINT")
+            capture.records(1, "message")
+        capture.stop()
+        capture.resume()
+    capture.sql("INSERT INTO t VALUES (5)")
+    capture.expect_events("r1 c2 c3 c4 c5")
+    expect("the messages", len(capture.records(1, "message")), 1)
 
 
 def lost_slot(capture: Capture) -> None:

@@ -10,6 +10,7 @@ from connect_worker import JSON_CONVERTER, connector_path
 from mocks import CommitDropper, serving
 from postgres import identifier
 from stage import Stage, expect, keyed, struct
+from waiting import until
 
 UPSERT = {"insert.mode": "upsert", "pk.mode": "record_key", "delete.enabled": True}
 EXACTLY_ONCE = {"klamm.exactly.once": True}
@@ -31,6 +32,7 @@ def update_with_folded_names(stage: Stage) -> None:
     names = {"quote.sql.identifiers": "never", "table.name.format": "T_${topic}", "connection.currentSchema": "other"}
     stage.jdbc_sink("Updated", config | names)
     stage.expect_rows("TABLE other.t_updated ORDER BY 1", "1|a\n2|new")
+    until("the update of row 3 is reported", lambda: "offset 0 of topic Updated updates no row" in stage.worker.log())
 
 
 def created_types_and_odd_names(stage: Stage) -> None:

@@ -85,8 +85,11 @@ class Postgres:
         self.start()
 
     @contextmanager
-    def standby(self) -> Iterator[Callable[[], None]]:
-        """Copies the stopped server with its slots. The result replaces it by that copy, promoted."""
+    def standby(self, is_promoted: bool = True) -> Iterator[Callable[[], None]]:
+        """Copies the stopped server with its slots. The result replaces it by that copy.
+
+        Without a promotion, the copy keeps its timeline, as a restored volume does.
+        """
         copy = self.data.with_suffix(".standby")
         subprocess.run(["cp", "-a", self.data, copy], check=True)
 
@@ -94,9 +97,11 @@ class Postgres:
             self.kill()
             shutil.rmtree(self.data)
             copy.rename(self.data)
-            (self.data / "standby.signal").touch()
+            if is_promoted:
+                (self.data / "standby.signal").touch()
             self.start()
-            self.sql("SELECT pg_promote()")
+            if is_promoted:
+                self.sql("SELECT pg_promote()")
 
         try:
             yield fail_over

@@ -4,6 +4,7 @@
 //! web's encodings, which libraries implement, differ: they treat ISO-8859-1 as windows-1252.
 
 use connect_api::data::Text;
+use connect_api::drops;
 use connect_api::{Bytes, Error, Result};
 
 use crate::exception;
@@ -73,14 +74,18 @@ impl Charset {
                     let mut candidates = [character as u8].into_iter().chain(0x80..=0xff);
                     candidates.find(|byte| decode(*byte) == character && character != REPLACEMENT)
                 };
-                text.chars().map(|character| encode(character).unwrap_or(b'?')).collect()
+                text.chars()
+                    .map(|character| encode(character).unwrap_or_else(|| replaced(b'?')))
+                    .collect()
             }
         }
     }
 
     pub(super) fn decode(self, bytes: &Bytes) -> Text {
-        match self {
-            Self::Utf8 => bytes.clone().try_into().unwrap_or_else(|_| repair_utf8(bytes).into()),
+        let text: Text = match self {
+            Self::Utf8 => {
+                bytes.clone().try_into().unwrap_or_else(|_| replaced(repair_utf8(bytes).into()))
+            }
             Self::Utf16(order) => decode_utf16(bytes, order).into(),
             Self::Utf32(order) => {
                 let mut units = order.units::<4>(bytes).peekable();
@@ -89,8 +94,19 @@ impl Charset {
                     .into()
             }
             Self::SingleByte(decode) => String::from_iter(bytes.iter().copied().map(decode)).into(),
+        };
+        if !matches!(self, Self::Utf8) && text.contains(REPLACEMENT) {
+            replaced(text)
+        } else {
+            text
         }
     }
+}
+
+/// Reports that a value has a replacement character.
+fn replaced<T>(value: T) -> T {
+    drops::report("replaced-character", || "a string does not fit the converter's encoding".into());
+    value
 }
 
 impl ByteOrder {

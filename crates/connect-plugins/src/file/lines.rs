@@ -5,6 +5,7 @@
 
 use bytes::{Buf, Bytes};
 use connect_api::data::Text;
+use connect_api::drops;
 
 #[derive(Default)]
 pub(super) struct Lines {
@@ -41,8 +42,10 @@ impl Iterator for Lines {
         let end = memchr::memchr2(b'\n', b'\r', &self.complete)?;
         let size = end + 1 + usize::from(self.complete[end..].starts_with(b"\r\n"));
         let text = Text::try_from(self.complete.slice(..end));
-        let text =
-            text.unwrap_or_else(|_| String::from_utf8_lossy(&self.complete[..end]).as_ref().into());
+        let text = text.unwrap_or_else(|_| {
+            drops::report("replaced-character", || "a line is not valid UTF-8".into());
+            String::from_utf8_lossy(&self.complete[..end]).as_ref().into()
+        });
         self.complete.advance(size);
         Some((text, size))
     }

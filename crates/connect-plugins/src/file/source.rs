@@ -10,6 +10,7 @@ use std::time::{Duration, UNIX_EPOCH};
 
 use connect_api::config::{ConfigDef, ConfigKey, ConfigType, ConfigValue, Importance};
 use connect_api::data::{Schema, SchemaAndValue, Type, Value};
+use connect_api::drops;
 use connect_api::source::{OffsetMap, SourceConnector, SourceContext, SourceRecord, SourceTask};
 use connect_api::{ConfigMap, Connector, Error, Record, Result, async_trait};
 use tokio::time::{sleep, timeout};
@@ -217,6 +218,7 @@ impl FileSourceTask {
             self.connector,
             self.position.unwrap_or(0)
         );
+        drops::count("replaced-file", 1);
         (self.input, self.position, self.checksum) = (None, Some(0), None);
         false
     }

@@ -53,19 +53,28 @@ impl Session {
 
     /// Runs statements in one round trip, and returns the rows of the last query.
     pub(super) async fn run(&self, statements: &str) -> Result<Vec<SimpleQueryRow>> {
+        Ok(self.run_counting(statements).await?.0)
+    }
+
+    /// Also returns the number of rows that each statement has affected.
+    pub(super) async fn run_counting(
+        &self,
+        statements: &str,
+    ) -> Result<(Vec<SimpleQueryRow>, Vec<u64>)> {
         let request = self.connection.simple_query(statements);
         let timed_out = |_| DatabaseError::new(Cause::Unavailable, "no response in socketTimeout");
-        let mut rows = Vec::new();
+        let (mut rows, mut counts) = (Vec::new(), Vec::new());
         for message in
             tokio::time::timeout(self.request_timeout, request).await.map_err(timed_out)??
         {
             match message {
                 SimpleQueryMessage::RowDescription(_) => rows.clear(),
                 SimpleQueryMessage::Row(row) => rows.push(row),
+                SimpleQueryMessage::CommandComplete(count) => counts.push(count),
                 _ => {}
             }
         }
-        Ok(rows)
+        Ok((rows, counts))
     }
 }
 

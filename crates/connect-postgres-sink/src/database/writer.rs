@@ -9,6 +9,7 @@
 use std::mem::take;
 use std::sync::Arc;
 
+use connect_api::drops;
 use connect_api::sink::{LogIdentity, Offsets, SinkContext, SinkRecord};
 use connect_api::{Error, ErrorKind, Result, TopicPartition};
 use connect_postgres::{Cause, DatabaseError};
@@ -36,6 +37,8 @@ struct Transaction<'a> {
     request_rows_max: usize,
     /// The records for which there is no statement.
     rejected: Vec<(&'a SinkRecord, Error)>,
+    /// The updates that have found no row.
+    unmatched: Vec<&'a SinkRecord>,
 }
 
 impl Writer {
@@ -94,6 +97,7 @@ impl Writer {
             batch: Batch::new(&self.config.mapping),
             request_rows_max: self.config.request_rows_max,
             rejected: Vec::new(),
+            unmatched: Vec::new(),
         };
         for record in records {
             match transaction.add(catalog, &self.config.mapping, record).await {
@@ -153,8 +157,13 @@ impl<'a> Transaction<'a> {
         while let Some(rows) = pending.pop() {
             let mut sql = String::new();
             self.batch.write_sql(&mut sql, rows);
-            let Err(error) = self.session.run(&(sql + "RELEASE s;SAVEPOINT s")).await else {
-                continue;
+            let error = match self.session.run_counting(&(sql + "RELEASE s;SAVEPOINT s")).await {
+                Ok((_, counts)) => {
+                    let counts = &counts[..counts.len().saturating_sub(2)];
+                    self.unmatched.extend(self.batch.unmatched(rows, counts));
+                    continue;
+                }
+                Err(error) => error,
             };
             let action = format!("write to table {}", self.batch.table_of(&rows[0]));
             let error = error.context(&action);
@@ -197,23 +206,33 @@ impl<'a> Transaction<'a> {
         for rows in self.batch.requests(self.request_rows_max) {
             let mut sql = take(&mut self.prefix);
             self.batch.write_sql(&mut sql, rows);
-            self.session.run(&sql).await?;
+            let (_, counts) = self.session.run_counting(&sql).await?;
+            self.unmatched.extend(self.batch.unmatched(rows, &counts));
         }
         self.commit().await
     }
 
     async fn commit(&mut self) -> Result<(), DatabaseError> {
-        let prefix = take(&mut self.prefix);
-        if !self.batch.placeholders.may_mark {
-            return self.session.run(&(prefix + "COMMIT")).await.map(drop);
+        let mut sql = take(&mut self.prefix);
+        if self.batch.placeholders.may_mark {
+            sql += &format!("SELECT c FROM current_setting('{MARKED_COLUMN}',true) c WHERE c<>'';");
         }
-        let query = format!("SELECT c FROM current_setting('{MARKED_COLUMN}',true) c WHERE c<>''");
-        for row in self.session.run(&format!("{prefix}{query};COMMIT")).await? {
+        for row in self.session.run(&(sql + "COMMIT")).await? {
+            drops::count("placeholder", 1);
             let column = cell::<String>(&row, 0)?;
             tracing::warn!(
                 "wrote the placeholder to {column}, because the record lacks the value and the \
                  row was missing; set REPLICA IDENTITY FULL on the source table"
             );
+        }
+        if !self.batch.rounded.is_empty() {
+            drops::count("rounded-column", self.batch.rounded.len() as u64);
+        }
+        for SinkRecord { origin, .. } in take(&mut self.unmatched) {
+            drops::report("unmatched-update", || {
+                let (topic, offset) = (&origin.topic, origin.offset);
+                format!("offset {offset} of topic {topic} updates no row; see insert.mode")
+            });
         }
         Ok(())
     }

@@ -120,6 +120,18 @@ impl<'a> Batch<'a> {
         })
     }
 
+    /// The updates among `rows` that have found no row. `counts` ends with those of their
+    /// statements.
+    pub(crate) fn unmatched(&self, rows: &[Row<'a>], counts: &[u64]) -> Vec<&'a SinkRecord> {
+        if self.mapping.insert_mode != InsertMode::Update {
+            return Vec::new();
+        }
+        let results = rows.iter().rev().zip(counts.iter().rev());
+        let unmatched =
+            results.filter(|(row, count)| **count == 0 && !self.layouts[row.layout].is_delete());
+        unmatched.map(|(row, _)| row.record).collect()
+    }
+
     /// Divides the rows into requests.
     pub(crate) fn requests(&self, rows_max: usize) -> Vec<&[Row<'a>]> {
         let (mut requests, mut rest) = (Vec::new(), self.rows.as_slice());

@@ -1,6 +1,7 @@
 //! Decides which events a change of a row causes.
 
 use connect_api::data::Text;
+use connect_api::drops;
 use connect_api::{Header, Result};
 
 use super::table::{Event, Table};
@@ -23,6 +24,7 @@ pub(super) fn events(
                     "table {} was truncated, which skipped.operations omits: sinks keep its rows",
                     table.qualified_name
                 );
+                drops::count("truncate", 1);
             }
             table.event("t", None, None)?
         }
@@ -59,6 +61,9 @@ fn delete(table: &mut Table, old: &[Cell], settings: &Settings) -> Result<Event>
             and no tombstone: set REPLICA IDENTITY FULL",
             table.qualified_name
         );
+    }
+    if is_key_absent {
+        drops::count("delete-without-key", 1);
     }
     let has_tombstone = settings.has_tombstones && !is_key_absent;
     Ok(Event { has_tombstone, ..table.event("d", Some(old), None)? })

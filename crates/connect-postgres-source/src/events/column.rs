@@ -1,6 +1,7 @@
 //! One field of a table's key or value.
 
 use connect_api::data::{Field, SchemaBuilder, Type, Value};
+use connect_api::drops;
 use connect_api::{Error, Result};
 use tracing::warn;
 
@@ -95,6 +96,7 @@ impl Column {
             return Ok(None);
         }
         let Some(mut column) = Self::new(table, index, definition, settings) else {
+            drops::count("omitted-column", 1);
             let kind = &definition.source.name;
             warn!("column {name} of type {kind} is omitted: set include.unknown.datatypes=true");
             return Ok(None);
@@ -123,11 +125,11 @@ impl Column {
     pub(super) fn read(&mut self, row: &[Cell]) -> Result<Option<Value>> {
         let converted = match (row.get(self.index), &self.unavailable) {
             (Some(Cell::Text(text)), _) => {
-                if !self.has_reported_loss
-                    && let Some(loss) = self.codec.loss(text)
-                {
-                    warn!("column {} has values whose {loss} not sent", self.qualified_name);
-                    self.has_reported_loss = true;
+                if let Some(loss) = self.codec.loss(text) {
+                    drops::count("inexact-value", 1);
+                    if !std::mem::replace(&mut self.has_reported_loss, true) {
+                        warn!("column {} has values whose {loss} not sent", self.qualified_name);
+                    }
                 }
                 self.codec.parse(text)
             }
@@ -172,6 +174,7 @@ impl Column {
             warn!("{message}: such values are sent as null");
             self.on_failure = ConversionFailure::Skip;
         }
+        drops::count("unconvertible-value", 1);
         Ok(Value::Null)
     }
 

@@ -8,7 +8,6 @@ use std::collections::HashMap;
 use std::sync::Arc;
 
 use connect_api::data::{Text, Value};
-use connect_api::source::OffsetMap;
 use connect_api::{Bytes, Error, Record, Result};
 
 use super::changes;
@@ -77,7 +76,7 @@ impl Decoder {
     pub(crate) fn decode(&mut self, lsn: Lsn, message: Message) -> Result<()> {
         self.source.lsn = lsn;
         match message {
-            Message::Begin { xid, time_us } => self.begin(xid, time_us),
+            Message::Begin { xid, time_us, .. } => self.begin(xid, time_us),
             Message::Origin { lsn, name } => self.source.origin = Some((name.into(), lsn)),
             Message::Commit { end } => {
                 self.records.extend(self.metadata.as_mut().map(|it| it.end(end)));
@@ -202,11 +201,11 @@ impl Decoder {
         self.position
     }
 
-    pub(crate) fn offset(&self) -> OffsetMap {
+    pub(crate) fn offset_entries(&self) -> Vec<(Text, Value)> {
         let mut entries = self.position.offset_entries(self.source.committed_us);
         if let (Some(metadata), Some(_)) = (&self.metadata, self.current) {
             entries.extend(metadata.offset_entries());
         }
-        entries.into_iter().collect()
+        entries
     }
 }

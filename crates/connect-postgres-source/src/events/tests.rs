@@ -55,7 +55,7 @@ fn stream(transactions: &[Vec<(u8, u64)>], start: Lsn) -> Vec<(Lsn, Message)> {
         if end <= start {
             continue;
         }
-        messages.push((lsn, Message::Begin { xid, time_us: 1 }));
+        messages.push((lsn, Message::Begin { commit: Lsn::default(), xid, time_us: 1 }));
         for (index, (kind, distance)) in changes.iter().enumerate() {
             lsn.0 += distance;
             let row = vec![cell(index); 2];
@@ -102,7 +102,7 @@ fn run(transactions: &[Vec<(u8, u64)>], kills: &[usize]) -> Vec<Record> {
         for (lsn, message) in stream(transactions, position.commit).into_iter().take(count) {
             decoder.decode(lsn, message).unwrap();
         }
-        position = Position::from_offset(&decoder.offset()).unwrap();
+        position = Position::from_offset(&decoder.offset_entries().into_iter().collect()).unwrap();
         records.append(&mut decoder.records);
     }
     records
@@ -133,7 +133,7 @@ fn a_keepalive_advances_the_position_only_between_transactions() {
     let mut decoder = decoder("", Position::at(Lsn(5)));
     decoder.advance(Lsn(9));
     decoder.advance(Lsn(3));
-    decoder.decode(Lsn(7), Message::Begin { xid: 1, time_us: 1 }).unwrap();
+    decoder.decode(Lsn(7), Message::Begin { commit: Lsn::default(), xid: 1, time_us: 1 }).unwrap();
     decoder.advance(Lsn(20));
     assert_eq!(decoder.position().commit, Lsn(9));
 }

@@ -17,6 +17,7 @@ use std::time::Duration;
 
 use connect_api::Result;
 use connect_api::data::{Text, Value};
+use connect_api::drops;
 use connect_api::source::OffsetMap;
 use connect_postgres::{Cause, DatabaseError};
 use tokio::time::{Instant, sleep};
@@ -96,6 +97,7 @@ impl Snapshots {
                 let (found, unmatched) =
                     find(connection, &selections, data, &self.settings).await?;
                 if !unmatched.is_empty() || data.data_collections.is_empty() {
+                    drops::count("ignored-signal", 1);
                     warn!("a snapshot is requested of no captured table: {unmatched:?}");
                 }
                 found.into_iter().for_each(|(_, request)| self.backlog.add(request));
@@ -117,7 +119,10 @@ impl Snapshots {
             "log" => info!("signal: {}", data.message.as_deref().unwrap_or_default()),
             // Debezium's watermarks.
             "snapshot-window-open" | "snapshot-window-close" => return Ok(()),
-            _ => warn!("ignoring a signal of the unknown type {kind:?}"),
+            _ => {
+                warn!("ignoring a signal of the unknown type {kind:?}");
+                drops::count("ignored-signal", 1);
+            }
         }
         let count = self.backlog.requests.len();
         info!("after the signal {kind:?}, {count} table(s) await an incremental snapshot");
@@ -152,6 +157,7 @@ impl Snapshots {
             error!(
                 "the incremental snapshot of table {table} has failed, and is dropped: {failure}"
             );
+            drops::count("incomplete-snapshot", 1);
             self.end_table();
         }
         false
@@ -179,6 +185,7 @@ impl Snapshots {
             none => none.insert(Reading::open(connection, request, &self.settings).await?),
         };
         if self.backlog.cursor.take_if(|cursor| !reading.scan.continues(cursor)).is_some() {
+            drops::count("restarted-snapshot", 1);
             warn!("table {} or its key was replaced, so its snapshot starts again", request.table);
         }
         if !reading.await_visibility(connection, request).await? {

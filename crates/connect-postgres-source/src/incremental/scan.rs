@@ -5,11 +5,15 @@
 //! - A chunk never ends between rows with the same key, which a surrogate key can have.
 //! - The order names the same operators as the bounds. A type's own order can differ from them, as
 //!   that of a `citext` whose schema is not in the search path.
+//! - A chunk has no commit that a crash could still lose, unless the server's flushes are overdue.
 //! - Nothing is written to the database.
+
+use std::time::Duration;
 
 use connect_postgres::{Cause, DatabaseError, quote_identifier, quote_literal};
 use serde::Deserialize;
 use serde::de::IgnoredAny;
+use tokio::time::{Instant, sleep};
 
 use super::backlog::{Cursor, Request};
 use super::window::{VISIBILITY, Visibility};
@@ -28,9 +32,20 @@ const TIED_BYTES_MAX: usize = 8 * CHUNK_BYTES_MAX;
 /// Each statement sees the commits before it. The stream waits meanwhile, so DDL is not waited for.
 const BEGIN: &str = "BEGIN READ ONLY ISOLATION LEVEL READ COMMITTED; SET LOCAL lock_timeout = 100";
 
-/// The WAL that the stream can reach.
-const FLUSHED_WAL: &str = "SELECT (CASE WHEN pg_is_in_recovery() THEN pg_last_wal_replay_lsn()
-    ELSE pg_current_wal_flush_lsn() END) - '0/0'";
+/// The WAL that the stream can reach, and the WAL that is written.
+const WAL_ENDS: &str = "SELECT
+    CASE WHEN pg_is_in_recovery() THEN pg_last_wal_replay_lsn() ELSE pg_current_wal_flush_lsn() END
+        - '0/0',
+    CASE WHEN pg_is_in_recovery() THEN '0/0' ELSE pg_current_wal_insert_lsn() END - '0/0'";
+
+/// The milliseconds within which the server flushes an asynchronous commit.
+const FLUSH_DELAY: &str =
+    "SELECT 3 * setting::int FROM pg_settings WHERE name = 'wal_writer_delay'";
+const FLUSH_POLL_INTERVAL: Duration = Duration::from_millis(2);
+/// After more polls, chunks grow by this factor and up to this size, so that there are fewer waits.
+const FAST_FLUSH_POLLS_MAX: usize = 5;
+const GROWTH: usize = 4;
+const GROWN_ROWS_MAX: usize = 16_384;
 
 pub(super) struct Scan {
     pub(super) table: Table,
@@ -49,6 +64,8 @@ pub(super) struct Scan {
     /// The highest key at the start. The stream has all later rows.
     pub(super) end: Option<Vec<String>>,
     row_count_max: usize,
+    /// The transactions that are known to be flushed.
+    flushed: Option<Visibility>,
 }
 
 struct OrderColumn {
@@ -110,6 +127,7 @@ impl Scan {
             order_version,
             end: None,
             row_count_max: settings.chunk_rows_max,
+            flushed: None,
         };
         // Checks the privileges, and that the filter's parentheses are balanced by themselves.
         let select = format!("SELECT {} FROM", scan.columns);
@@ -182,11 +200,10 @@ impl Scan {
         connection.start_query(&self.query(cursor, limit)).await?;
         let (mut rows, mut bytes, mut is_cut) = (Vec::<Vec<Cell>>::new(), 0, false);
         let mut previous = next_row(connection).await?.ok_or_else(malformed)?;
-        // The last row of the response is that of `FLUSHED_WAL`.
+        // The last row of the response is that of `WAL_ENDS`.
         while let Some(next) = next_row(connection).await? {
             let (row, size) = std::mem::replace(&mut previous, next);
-            let has_other_key = |last: &Vec<Cell>| self.key(last).ne(self.key(&row));
-            is_cut |= bytes >= CHUNK_BYTES_MAX && rows.last().is_some_and(has_other_key);
+            is_cut |= bytes >= CHUNK_BYTES_MAX && matches!(row.last(), Some(Cell::Null));
             if !is_cut && bytes >= TIED_BYTES_MAX {
                 return Err(invalid("too many rows have the same key: choose another"));
             }
@@ -195,10 +212,20 @@ impl Scan {
                 rows.push(row);
             }
         }
-        let wal_end = texts(&previous.0)?.concat().parse().map(Lsn).map_err(|_| malformed())?;
         let Some(first) = rows.first_mut() else { return Ok(None) };
         let visibility = parse_visibility(first.pop())?;
-        self.row_count_max = (CHUNK_BYTES_MAX * rows.len() / bytes).clamp(1, row_count_max);
+        let ([mut wal_end, written], mut poll_count) = (numbers(&previous.0)?.map(Lsn), 0);
+        if wal_end < written && self.flushed.as_ref() != Some(&visibility) {
+            (wal_end, poll_count) = await_flush(connection, written).await?;
+        }
+        self.flushed = Some(visibility.clone());
+        let wanted = if poll_count > FAST_FLUSH_POLLS_MAX {
+            GROWN_ROWS_MAX.min(limit * GROWTH)
+        } else {
+            limit / 2
+        };
+        let fitting = CHUNK_BYTES_MAX * rows.len() / bytes;
+        self.row_count_max = fitting.clamp(1, wanted.max(row_count_max));
         Ok(Some(Chunk { is_last: !is_cut && rows.len() < limit, rows, visibility, wal_end }))
     }
 
@@ -212,7 +239,8 @@ impl Scan {
         cursor.table_id == self.table_id && cursor.order == self.order_text()
     }
 
-    /// Only the first row has the visibility, which can be long.
+    /// The last column has the visibility in the first row, because that can be long. In other rows
+    /// it is null unless the key equals the previous one, which the text of keys does not tell.
     fn query(&self, cursor: Option<&Cursor>, limit: usize) -> String {
         let Self { columns, rows, .. } = self;
         let keys = list(&self.order, |it| it.quoted.clone());
@@ -221,11 +249,12 @@ impl Scan {
             Some(format!(" AND ({keys}) {operator} ({})", list(key?, |it| quote_literal(it))))
         });
         format!(
-            "SELECT {columns}, CASE row_number() OVER (ORDER BY {} ROWS CURRENT ROW)
-                WHEN 1 THEN {VISIBILITY} END
-            FROM {rows}{} ORDER BY {} FETCH FIRST {limit} ROWS WITH TIES; {FLUSHED_WAL}; COMMIT",
-            list(&self.order, |it| format!("{} USING <", it.quoted)),
+            "SELECT {columns}, CASE WHEN row_number() OVER by_key = 1 THEN {VISIBILITY}
+                WHEN row_number() OVER by_key > rank() OVER by_key THEN '' END
+            FROM {rows}{} WINDOW by_key AS (ORDER BY {} ROWS CURRENT ROW)
+            ORDER BY {} FETCH FIRST {limit} ROWS WITH TIES; {WAL_ENDS}; COMMIT",
             String::from_iter(bounds),
+            list(&self.order, |it| format!("{} USING <", it.quoted)),
             list(&self.order, |it| format!("{} USING <", it.index + 1))
         )
     }
@@ -237,6 +266,31 @@ impl Scan {
     fn order_text(&self) -> Vec<String> {
         self.order.iter().map(|it| it.quoted.clone()).chain([self.order_version.clone()]).collect()
     }
+}
+
+/// Waits until the commits before `written` are flushed, and returns the flushed WAL and the number
+/// of polls. A commit with `synchronous_commit=off` is visible before. Other WAL may stay unflushed
+/// for long.
+async fn await_flush(connection: &mut Connection, written: Lsn) -> DatabaseResult<(Lsn, usize)> {
+    let (mut deadline, mut poll_count) = (None, 0);
+    loop {
+        poll_count += 1;
+        let is_overdue = deadline.is_some_and(|deadline| Instant::now() >= deadline);
+        let [flushed, _] = numbers(&connection.cells(WAL_ENDS).await?)?.map(Lsn);
+        if flushed >= written || is_overdue {
+            return Ok((flushed, poll_count));
+        }
+        if deadline.is_none() {
+            let [delay_ms] = numbers(&connection.cells(FLUSH_DELAY).await?)?;
+            deadline = Some(Instant::now() + Duration::from_millis(delay_ms));
+        }
+        sleep(FLUSH_POLL_INTERVAL).await;
+    }
+}
+
+fn numbers<const COUNT: usize>(cells: &[Cell]) -> DatabaseResult<[u64; COUNT]> {
+    let numbers: Option<Vec<u64>> = texts(cells)?.iter().map(|it| it.parse().ok()).collect();
+    numbers.and_then(|numbers| numbers.try_into().ok()).ok_or_else(malformed)
 }
 
 /// Starts a transaction that locks a table, and returns the table's version.

@@ -16,7 +16,7 @@ use crate::position::Lsn;
 pub(super) const VISIBILITY: &str = "pg_is_in_recovery() || ':' || txid_current_snapshot()";
 
 /// The transactions that had ended before a query, with the 32-bit ids of the stream.
-#[derive(Debug, Clone)]
+#[derive(Debug, Clone, PartialEq, Eq)]
 pub(super) struct Visibility {
     is_standby: bool,
     oldest_running: u32,

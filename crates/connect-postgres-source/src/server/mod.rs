@@ -6,6 +6,7 @@ pub(crate) mod publication;
 pub(crate) mod selection;
 pub(crate) mod slot;
 mod status;
+pub(crate) mod trail;
 
 pub(crate) use status::ServerStatus;
 

@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use connect_postgres::{Cause, DatabaseError, quote_identifier};
 use serde::Deserialize;
+use tokio::time::Instant;
 use tracing::warn;
 
 use super::history::History;
@@ -44,6 +45,21 @@ pub(crate) async fn read_released(
         }
     }
     Ok(slot.inspect(|slot| report_retention(slot, replication)))
+}
+
+/// Waits until a closed stream has released the slot. While the server skips the unpublished
+/// changes of a transaction, it reads its connection only every half `wal_sender_timeout`.
+pub(crate) async fn await_release(
+    connection: &mut Connection,
+    settings: &Settings,
+) -> DatabaseResult<()> {
+    let deadline = Instant::now() + settings.response_timeout;
+    while read(connection, &settings.replication).await?.is_some_and(|it| it.active_pid.is_some())
+        && Instant::now() < deadline
+    {
+        tokio::time::sleep(RELEASE_BACKOFF).await;
+    }
+    Ok(())
 }
 
 /// Creates the slot as the first command of a transaction, which then sees exactly the commits

@@ -25,6 +25,8 @@ use crate::config::{Settings, SnapshotMode, TableFilter};
 use crate::events::{Decoder, Envelopes};
 use crate::incremental::Snapshots;
 use crate::position::Position;
+use crate::server::slot::Slot;
+use crate::server::trail::Trail;
 use crate::server::{ServerStatus, catalog, failure, publication, slot};
 use crate::types::uuid_text;
 use crate::wire::{self, Connection, DatabaseResult, Purpose};
@@ -41,6 +43,8 @@ pub(crate) struct PostgresTask {
     server: ServerStatus,
     /// The position of the stored offset.
     resumed_at: Option<Position>,
+    /// That of the stored offset, if the server has its WAL.
+    trail: Option<Trail>,
     snapshots: Snapshots,
     phase: Phase,
     /// Aborts the check of retained WAL when the task is dropped.
@@ -72,6 +76,7 @@ impl PostgresTask {
             partition,
             server,
             resumed_at: offset,
+            trail: None,
             snapshots: Snapshots::new(Arc::clone(&settings), stored.as_ref())?,
             phase: Phase::Ended,
             monitor: JoinSet::new(),
@@ -81,10 +86,7 @@ impl PostgresTask {
             Plan { resume, takes_snapshot: offset.is_none_or(|offset| offset.is_in_snapshot) }
         } else {
             let slot = slot::read_released(&mut connection, replication).await.map_err(failure)?;
-            let divergence = stored.as_ref().zip(offset).and_then(|(stored, position)| {
-                task.server.history.divergence(stored, position.latest_lsn())
-            });
-            let plan = plan::plan(replication, offset, divergence, slot.as_ref(), &task.server)?;
+            let plan = task.plan(&mut connection, stored.as_ref(), slot.as_ref()).await?;
             publication::prepare(&mut connection, &settings).await.map_err(failure)?;
             let former = stored.and_then(|stored| settings.captured.predecessor(&stored));
             if let Some(former) = former.filter(|_| !plan.takes_snapshot) {
@@ -100,6 +102,34 @@ impl PostgresTask {
         };
         task.phase = task.first_phase(connection, plan).await.map_err(failure)?;
         Ok(task)
+    }
+
+    /// Compares the stored offset with the server's WAL and the slot.
+    async fn plan(
+        &mut self,
+        connection: &mut Connection,
+        stored: Option<&OffsetMap>,
+        slot: Option<&Slot>,
+    ) -> Result<Plan> {
+        let Self { settings, server, resumed_at, .. } = &*self;
+        let plan =
+            |divergence| plan::plan(&settings.replication, *resumed_at, divergence, slot, server);
+        let Some((stored, position)) = stored.zip(*resumed_at) else { return plan(None) };
+        let divergence = server.history.divergence(stored, position.latest_lsn());
+        let is_plausible = divergence.is_none() && position.latest_lsn() <= server.wal_end;
+        let planned = plan(divergence)?;
+        let trail = Trail::from_offset(stored, position.commit, &settings.replication.publication);
+        let trail = trail.filter(|_| is_plausible);
+        let (Some(trail), Some(slot), Some(resume)) = (trail, slot, planned.resume) else {
+            return Ok(planned);
+        };
+        let divergence = trail.divergence(settings, server, slot).await.map_err(failure)?;
+        slot::await_release(connection, settings).await.map_err(failure)?;
+        if divergence.is_some() {
+            return plan(divergence);
+        }
+        self.trail = Some(trail);
+        Ok(Plan { resume: Some(trail.rewind(resume, slot)), ..planned })
     }
 
     async fn next_batch(&mut self) -> Result<(Vec<Record>, Option<(Position, OffsetMap)>)> {
@@ -154,7 +184,8 @@ impl PostgresTask {
         let previous_commit = self.resumed_at.map(|_| position.commit);
         let decoder = Decoder::new(Arc::clone(&self.envelopes), position, previous_commit);
         let (envelopes, signals) = (Arc::clone(&self.envelopes), self.snapshots.new_signals());
-        Ok(Phase::Streaming(Streaming::new(stream, envelopes, decoder, signals).into()))
+        let trail = self.trail.unwrap_or(Trail::starting_at(position.commit));
+        Ok(Phase::Streaming(Streaming::new(stream, envelopes, decoder, trail, signals).into()))
     }
 
     /// Adds the source partition, the identity of the WAL, the captured tables and the progress of

@@ -4,6 +4,7 @@
 //! replaces them or the configuration accepts the loss. It is not restarted, because the offset
 //! could seem valid again once the server has written more WAL.
 
+use connect_api::drops;
 use connect_api::{Error, Result};
 
 use crate::config::{Replication, SnapshotMode};
@@ -42,6 +43,7 @@ pub(super) fn plan(
         return Ok(Plan { resume: from_slot, takes_snapshot: mode != SnapshotMode::NoData });
     };
     if offset.is_in_snapshot && mode == SnapshotMode::NoData {
+        drops::count("incomplete-snapshot", 1);
         tracing::warn!("the interrupted snapshot stays incomplete, because of snapshot.mode");
     }
     let takes_snapshot =
@@ -83,6 +85,7 @@ pub(super) fn plan(
         let may_catch_up = server.is_standby && (lsn > wal_end || usable.is_none());
         return Err(if may_catch_up { Error::failed(message) } else { Error::permanent(message) });
     }
+    drops::count("slot-gap", 1);
     tracing::warn!("{message}");
     Ok(Plan { resume: from_slot, takes_snapshot })
 }

@@ -5,6 +5,7 @@ use std::sync::Arc;
 use std::time::Duration;
 use std::{mem, vec};
 
+use connect_api::drops;
 use connect_api::source::OffsetMap;
 use connect_api::{Record, Result};
 use tokio::time::{Instant, timeout_at};
@@ -14,6 +15,7 @@ use crate::config::Signal;
 use crate::events::{Decoder, Envelopes, TableDefinition};
 use crate::incremental::Snapshots;
 use crate::position::Position;
+use crate::server::trail::Trail;
 use crate::server::{catalog, failure};
 use crate::wire::pgoutput::{Change, Message, Relation};
 use crate::wire::{self, Cell, Connection, DatabaseResult, Purpose, Received, ReplicationStream};
@@ -22,6 +24,7 @@ pub(super) struct Streaming {
     pub(super) stream: ReplicationStream,
     envelopes: Arc<Envelopes>,
     decoder: Decoder,
+    trail: Trail,
     received: vec::IntoIter<Received>,
     /// The connection for the catalog and heartbeat queries; opened on demand.
     queries: Option<Connection>,
@@ -40,6 +43,7 @@ impl Streaming {
         stream: ReplicationStream,
         envelopes: Arc<Envelopes>,
         decoder: Decoder,
+        trail: Trail,
         signals: Vec<Signal>,
     ) -> Self {
         let next_heartbeat =
@@ -49,6 +53,7 @@ impl Streaming {
             stream,
             envelopes,
             decoder,
+            trail,
             received,
             queries: None,
             visible_xid: None,
@@ -90,7 +95,14 @@ impl Streaming {
         }
         let position = self.decoder.position();
         let is_new = snapshots.take_change() | (self.reported.replace(position) != Some(position));
-        let offset = is_new.then(|| (position, self.decoder.offset()));
+        let offset = is_new.then(|| {
+            let entries = self.decoder.offset_entries().into_iter();
+            let publication = &self.envelopes.settings.replication.publication;
+            (
+                position,
+                entries.chain([self.trail.offset_entry(position.commit, publication)]).collect(),
+            )
+        });
         Ok((mem::take(&mut self.decoder.records), offset))
     }
 
@@ -146,6 +158,7 @@ impl Streaming {
                         self.decoder.define(relation.id, definition.as_ref())?;
                     }
                     message => {
+                        self.trail.note(lsn, &message);
                         self.inspect(&message, snapshots)?;
                         self.decoder.decode(lsn, message)?;
                     }
@@ -172,6 +185,7 @@ impl Streaming {
                 match Signal::parse(kind.unwrap_or_default(), data) {
                     Ok(signal) => self.signals.push(signal),
                     Err(error) => {
+                        drops::count("ignored-signal", 1);
                         tracing::warn!("ignoring signal {:?}: {error}", id.unwrap_or_default());
                     }
                 }

@@ -9,6 +9,8 @@ use crate::position::Lsn;
 #[derive(Debug, Clone)]
 pub(crate) enum Message {
     Begin {
+        /// The start of the commit record.
+        commit: Lsn,
         xid: u32,
         time_us: i64,
     },
@@ -72,10 +74,7 @@ impl Message {
     pub(crate) fn parse(data: Bytes) -> DatabaseResult<Self> {
         let body = &mut Reader(data);
         Ok(match body.u8()? {
-            b'B' => {
-                let _commit = body.lsn()?;
-                Self::Begin { time_us: body.time_us()?, xid: body.u32()? }
-            }
+            b'B' => Self::Begin { commit: body.lsn()?, time_us: body.time_us()?, xid: body.u32()? },
             b'C' => {
                 let (_flags, _start) = (body.u8()?, body.lsn()?);
                 Self::Commit { end: body.lsn()? }

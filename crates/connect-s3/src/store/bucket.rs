@@ -4,6 +4,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
+use connect_api::drops;
 use connect_api::{ConfigMap, Error, Result, Secret, Uuid};
 use futures_util::future::join_all;
 use hyper::header::{HeaderMap, HeaderName, HeaderValue};
@@ -99,7 +100,10 @@ impl Bucket {
             Err(error) => return Err(classify(error)),
         };
         match existing.get(&TOPIC_ID) {
-            None => tracing::warn!("overwriting the object {path}, whose topic is unknown"),
+            None => {
+                tracing::warn!("overwriting the object {path}, whose topic is unknown");
+                drops::count("overwritten-object", 1);
+            }
             Some(own) if **own == topic_id.to_string() => {}
             Some(_) => {
                 return Err(Error::permanent(format!(

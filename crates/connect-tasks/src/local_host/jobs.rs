@@ -93,6 +93,7 @@ async fn run_connector(worker: &Arc<Worker>, config: &ConfigMap, control: &Contr
 
 async fn run_task(context: &Arc<TaskContext>) -> Result<()> {
     let (plugin, metrics) = (&context.connector.plugin, context.metrics());
+    metrics.drops.install();
     check_task_count(&context.connector, i64::from(context.id.task) + 1)?;
     metrics.add_plugin("connector", plugin.class, plugin.version);
     metrics.add_plugin(

@@ -7,6 +7,7 @@ use std::collections::BTreeMap;
 use std::sync::Mutex;
 use std::time::Duration;
 
+use connect_api::drops::Drops;
 use connect_core::TaskId;
 use tokio::time::Instant;
 
@@ -21,6 +22,7 @@ pub(crate) struct TaskMetrics {
     windows: Windows,
     started_at: Instant,
     values: Mutex<Values>,
+    pub(crate) drops: Drops,
 }
 
 struct Values {
@@ -46,7 +48,7 @@ impl TaskMetrics {
             status_since: started_at,
             status_times: BTreeMap::new(),
         };
-        Self { windows, started_at, values: values.into() }
+        Self { windows, started_at, values: values.into(), drops: Drops::default() }
     }
 
     /// Adds the metrics of a source or of a sink.
@@ -124,6 +126,12 @@ impl TaskMetrics {
         for (name, text) in &values.texts {
             add(&Group::TASK, name, MetricValue::Text(text.clone()));
         }
+        samples.extend(self.drops.counts().into_iter().map(|(reason, count)| Metric {
+            group: Group::ERRORS.name.into(),
+            name: "drop-total".into(),
+            tags: tags.iter().cloned().chain([("reason".into(), reason.into())]).collect(),
+            value: MetricValue::Number(count as f64),
+        }));
         samples
     }
 }

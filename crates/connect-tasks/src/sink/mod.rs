@@ -18,6 +18,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use client::{Consumer, ConsumerRecord, OffsetAndMetadata};
+use connect_api::drops;
 use connect_api::sink::{LogIdentity, SinkConnector, SinkRecord, SinkTask, without_metadata};
 use connect_api::{Error, ErrorKind, Result, TopicPartition};
 use connect_core::TargetState;
@@ -136,12 +137,19 @@ impl Sink {
                 self.put().await?;
             }
             if self.member.services.take_commit_request() || Instant::now() >= self.commit_at {
+                self.count_offset_resets();
                 self.commit().await.inspect_err(|_| self.may_commit = false)?;
             }
             // Lets heartbeats and fetches run even if the task never waits.
             tokio::task::yield_now().await;
         }
         Ok(())
+    }
+
+    /// The consumer logs them.
+    fn count_offset_resets(&self) {
+        let counted = drops::count("offset-reset", 0);
+        drops::count("offset-reset", self.member.consumer.metrics().fetches.reset_count - counted);
     }
 
     async fn convert(&mut self, batch: Vec<ConsumerRecord>) -> Result<()> {

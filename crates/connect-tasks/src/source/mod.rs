@@ -13,6 +13,7 @@ mod writer;
 use std::sync::Arc;
 use std::time::Duration;
 
+use connect_api::drops;
 use connect_api::source::{SourceConnector, SourceRecord, SourceTask, TransactionEnd};
 use connect_api::{Error, ErrorKind, Result};
 use connect_core::TargetState;
@@ -254,6 +255,7 @@ impl Source {
 
     /// Discards the records of the open transaction, and commits their offsets in another.
     async fn abort(&mut self) -> Result<()> {
+        drops::report("aborted-transaction", || "the connector has aborted a transaction".into());
         self.writer.drain_to(0).await?;
         let aborted = retry(|| self.writer.producer.abort_transaction()).await;
         aborted.map_err(kafka_error("abort transaction"))?;

@@ -42,6 +42,8 @@ impl Herder {
         // Any worker may have resumed the connector meanwhile.
         self.0.config_log.read_to_end().await?;
         let config = self.machine().read(stopped_config)?;
+        let action = if offsets.is_some() { "Altering" } else { "Resetting" };
+        tracing::info!("{action} the offsets of connector {name}");
         self.complete("modify offsets", MODIFICATION_TIMEOUT, async move |herder| {
             let _lock = lock;
             Ok(herder.host().modify_offsets(&config, offsets).await?)

@@ -9,6 +9,7 @@ mod payload;
 use std::sync::Arc;
 
 use connect_api::data::{Field, Schema, SchemaAndValue, Struct, Text, Type, Value};
+use connect_api::drops;
 use connect_api::{ConfigMap, Error, Header, Origin, Record, Result, Transformation};
 use connect_plugins::TopicRewriter;
 
@@ -43,6 +44,7 @@ impl Transformation for EventRouter {
                 OnUpdate::LogError => tracing::error!("{message}; the update is dropped"),
                 OnUpdate::Fail => return Err(Error::data(message)),
             }
+            drops::count("outbox-update", 1);
             return Ok(None);
         }
         let mut event = self.event(row)?;

@@ -12,6 +12,7 @@ use std::mem;
 use connect_api::data::{
     Schema, SchemaAndValue, SchemaBuilder, SchemaCache, Struct, Text, Type, Value,
 };
+use connect_api::drops;
 use connect_api::{ConfigMap, Error, Header, Origin, Record, Result, Transformation};
 
 use super::is_envelope;
@@ -58,6 +59,7 @@ impl ExtractNewRecordState {
     fn flatten(&mut self, mut record: Record, envelope: Struct) -> Result<Option<Record>> {
         let (options, schema) = (&self.options, envelope.schema());
         if envelope.get("op").and_then(Value::as_str) == Some("t") {
+            drops::count("truncate", 1);
             tracing::warn!(
                 "dropping a truncate event of topic {}: sinks keep its rows",
                 record.topic
