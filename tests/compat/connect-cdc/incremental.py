@@ -23,11 +23,12 @@ def check(servers: Servers) -> None:
     def command(capture: Capture) -> None:
         added_table(servers.klamm, capture)
 
-    cases = [command, new_table, odd_tables, bad_signals, interruptions, hot_rows, large_ties]
+    cases = [command, new_table, odd_tables, bad_signals, interruptions, hot_rows, large_ties, changed_key]
     with servers.worker("incremental", False, NO_SCHEMAS) as worker, ThreadPoolExecutor(len(cases)) as pool:
         worker.wait_until_healthy()
         list(pool.map(lambda case: run_case(servers, worker, case), cases))
-        run_case(servers, worker, asynchronous_commit)
+        for case in (asynchronous_commit, synchronous_replication):
+            run_case(servers, worker, case)
 
 
 def start(capture: Capture, tables: str, keys: dict[str, Any] | None = None) -> None:
@@ -135,6 +136,39 @@ def asynchronous_commit(capture: Capture) -> None:
         os.kill(writer, SIGCONT)
         capture.sql("ALTER SYSTEM RESET wal_writer_delay; SELECT pg_reload_conf()")
     capture.expect_events("u1 r1")
+
+
+def synchronous_replication(capture: Capture) -> None:
+    """A commit that waits for a standby is streamed, but not visible. This affects the whole server."""
+    start(capture, "")
+    capture.sql("ALTER SYSTEM SET synchronous_standby_names = 'absent'; SELECT pg_reload_conf()")
+    until("the setting is active", lambda: capture.sql("SELECT 1 FROM pg_stat_replication WHERE sync_state = 'async'"))
+    with ThreadPoolExecutor() as pool:
+        try:
+            pool.submit(capture.sql, "UPDATE t SET v = 'new'")
+            capture.expect_events("u1")
+            local = "SET synchronous_commit = local; INSERT INTO signals (type, data) VALUES"
+            capture.sql(f"""{local} ('execute-snapshot', '{{"data-collections": ["public.t"]}}')""")
+            until("the signal is stored", lambda: "incremental_snapshot_collections" in capture.offset())
+        finally:
+            capture.sql("ALTER SYSTEM RESET synchronous_standby_names; SELECT pg_reload_conf()")
+    expect("the snapshot's row", rows(capture, "t", 2)[1], {"id": 1, "v": "new"})
+
+
+def changed_key(capture: Capture) -> None:
+    """A stored cursor does not apply to a key whose type has changed."""
+    start(capture, "CREATE TABLE keyed (id int PRIMARY KEY); INSERT INTO keyed SELECT generate_series(1, 12)")
+    # A later chunk waits for this lock.
+    condition = {"data-collection": "public.keyed", "filter": "id::int < 7 OR pg_advisory_xact_lock_shared(1) IS NOT NULL"}
+    with capture.transaction("DO $$ BEGIN PERFORM pg_advisory_xact_lock(1); END $$"):
+        signal(capture, "execute", "public.keyed", additional_conditions=[condition])
+        until("a cursor is stored", lambda: "klamm_snapshot_cursor" in capture.offset())
+        capture.stop()
+    capture.sql("ALTER TABLE keyed ALTER id TYPE text")
+    capture.resume()
+    capture.expect_log("table public.keyed or its key was replaced")
+    expected = set(map(str, range(1, 13)))
+    capture.wait("all rows are read again", lambda: {row["id"] for row in rows(capture, "keyed", 1)} >= expected)
 
 
 def bad_signals(capture: Capture) -> None:

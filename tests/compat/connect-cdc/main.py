@@ -3,6 +3,7 @@
 Without an argument: the records against the digests of Debezium's, bad input, and incremental snapshots.
 `long`: the deliberate differences from Debezium, failures of the server, and exactly-once delivery under kills.
 `debezium`: the records against a running Debezium, and the takeover in both directions.
+`recent`: features of PostgreSQL 17 and later; `POSTGRES_BIN` names the folder of its programs.
 `snapshot-speed`: an incremental snapshot beside Debezium's.
 """
 
@@ -14,6 +15,7 @@ import differences
 import incremental
 import kills
 import outages
+import recent
 import records
 import takeover
 from cluster import Cluster
@@ -28,6 +30,7 @@ CHECKS = {
     "snapshot-speed": incremental.measure,
     "differences": differences.check,
     "outages": outages.check,
+    "recent": recent.check,
     "kills": kills.check,
     "comparison": records.compare,
     "takeover": takeover.check,

@@ -105,7 +105,8 @@ def altered_before_snapshot(capture: Capture) -> None:
 def late_publication(capture: Capture) -> None:
     capture.sql("SELECT pg_create_logical_replication_slot('late_publication', 'pgoutput'); INSERT INTO t VALUES (2)")
     capture.put({"snapshot.mode": "no_data"})
-    capture.expect_log('publication "late_publication" does not exist')
+    is_skipping = int(capture.sql("SHOW server_version_num")) >= 180000
+    capture.expect_log('skipped loading publication' if is_skipping else 'publication "late_publication" does not exist')
 
 
 def failover(capture: Capture) -> None:

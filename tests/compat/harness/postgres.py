@@ -1,5 +1,6 @@
 """A PostgreSQL server on a free port, with logical replication, which can be killed."""
 
+import copy
 import json
 import os
 import pwd
@@ -90,13 +91,13 @@ class Postgres:
 
         Without a promotion, the copy keeps its timeline, as a restored volume does.
         """
-        copy = self.data.with_suffix(".standby")
-        subprocess.run(["cp", "-a", self.data, copy], check=True)
+        files = self.data.with_suffix(".standby")
+        subprocess.run(["cp", "-a", self.data, files], check=True)
 
         def fail_over() -> None:
             self.kill()
             shutil.rmtree(self.data)
-            copy.rename(self.data)
+            files.rename(self.data)
             if is_promoted:
                 (self.data / "standby.signal").touch()
             self.start()
@@ -106,7 +107,24 @@ class Postgres:
         try:
             yield fail_over
         finally:
-            shutil.rmtree(copy, ignore_errors=True)
+            shutil.rmtree(files, ignore_errors=True)
+
+    @contextmanager
+    def replica(self) -> Iterator["Postgres"]:
+        """A running standby of this server, which needs a rule for local replication connections."""
+        replica = copy.copy(self)
+        replica.port, replica.child = free_ports(1), None
+        replica.data, replica.log = self.data.with_suffix(".replica"), self.log.with_suffix(".replica.log")
+        backup = [program("pg_basebackup"), "-h", self.data, "-p", str(self.port), "-U", self.user]
+        subprocess.run([*backup, "-D", replica.data, "-R", "-c", "fast"], check=True, cwd="/", **account())
+        settings = f"port = {replica.port}\nunix_socket_directories = '{replica.data}'\nhot_standby_feedback = on\n"
+        with open(replica.data / "postgresql.conf", "a") as file:
+            file.write(settings)
+        try:
+            replica.start()
+            yield replica
+        finally:
+            replica.__exit__()
 
     def jdbc_url(self, database: str = "postgres") -> str:
         return f"jdbc:postgresql://{self.host}:{self.port}/{database}"
@@ -215,7 +233,9 @@ def identifier(name: str) -> str:
 
 
 def program(name: str) -> str:
-    """A program of the newest server in Debian's layout, or else from PATH."""
+    """A program in `POSTGRES_BIN`, of the newest server in Debian's layout, or else from PATH."""
+    if folder := os.environ.get("POSTGRES_BIN"):
+        return str(Path(folder, name))
     installed = Path("/usr/lib/postgresql").glob("*/bin/postgres")
     newest = max(installed, key=lambda path: float(path.parts[-3]), default=None)
     found = newest.with_name(name) if newest else shutil.which(name)

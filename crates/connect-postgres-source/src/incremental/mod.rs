@@ -27,6 +27,7 @@ use crate::clock;
 use crate::config::{Patterns, Settings, Signal, SignalData, TableName};
 use crate::events::Decoder;
 use crate::position::Lsn;
+use crate::server::publication::RowFilters;
 use crate::server::selection::{self, Selection};
 use crate::server::{catalog, publication};
 use crate::wire::{Cell, Connection, DatabaseResult};
@@ -42,6 +43,9 @@ const WARNING_INTERVAL: Duration = Duration::from_secs(30);
 /// A stream that continued would always have a newer one under synchronous replication.
 const STREAM_PAUSE_MAX: Duration = Duration::from_millis(250);
 const STREAM_PAUSE_STEP: Duration = Duration::from_millis(2);
+/// From PostgreSQL 16 on, listing a publication locks its tables. The stream must not wait for DDL.
+const LIMIT_LOCK_WAITS: &str = "SET lock_timeout = 100";
+const RESET_LOCK_WAITS: &str = "RESET lock_timeout";
 /// The age up to which a signal is checked with the configuration. Its id is its time.
 const NEW_SIGNAL_AGE_MS_MAX: u64 = 60_000;
 
@@ -53,6 +57,8 @@ pub(crate) struct Snapshots {
     /// Only while the first table of the backlog is being read.
     reading: Option<Reading>,
     retry_at: Instant,
+    /// Whether a request may name a table that was created after the publication was prepared.
+    must_publish: bool,
 }
 
 struct Reading {
@@ -66,7 +72,15 @@ struct Reading {
 impl Snapshots {
     pub(crate) fn new(settings: Arc<Settings>, offset: Option<&OffsetMap>) -> Result<Self> {
         let backlog = offset.map(Backlog::from_offset).transpose()?.unwrap_or_default();
-        Ok(Self { settings, backlog, has_changed: false, reading: None, retry_at: Instant::now() })
+        let retry_at = Instant::now();
+        Ok(Self {
+            settings,
+            backlog,
+            has_changed: false,
+            reading: None,
+            retry_at,
+            must_publish: false,
+        })
     }
 
     pub(crate) fn offset_entries(&self) -> Vec<(Text, Value)> {
@@ -91,8 +105,7 @@ impl Snapshots {
         let first = self.backlog.requests.front().cloned();
         match kind.as_str() {
             "execute-snapshot" => {
-                // Publishes a table that was created after the task started, or warns about it.
-                publication::prepare(connection, &self.settings).await?;
+                self.must_publish = true;
                 let selections = captured(connection, &self.settings).await?;
                 let (found, unmatched) =
                     find(connection, &selections, data, &self.settings).await?;
@@ -182,7 +195,17 @@ impl Snapshots {
     ) -> DatabaseResult<()> {
         let reading = match &mut self.reading {
             Some(reading) => reading,
-            none => none.insert(Reading::open(connection, request, &self.settings).await?),
+            none => {
+                connection.execute(LIMIT_LOCK_WAITS).await?;
+                if self.must_publish {
+                    publication::prepare(connection, &self.settings).await?;
+                    self.must_publish = false;
+                }
+                let selections =
+                    selection::read(connection, &Patterns::default(), &self.settings).await?;
+                connection.execute(RESET_LOCK_WAITS).await?;
+                none.insert(Reading::open(connection, &selections, request, &self.settings).await?)
+            }
         };
         if self.backlog.cursor.take_if(|cursor| !reading.scan.continues(cursor)).is_some() {
             drops::count("restarted-snapshot", 1);
@@ -249,10 +272,10 @@ impl Snapshots {
 impl Reading {
     async fn open(
         connection: &mut Connection,
+        selections: &[Selection],
         request: &Request,
         settings: &Settings,
     ) -> DatabaseResult<Self> {
-        let selections = captured(connection, settings).await?;
         let selection = selections.iter().find(|it| it.table.name.is(&request.table));
         let selection =
             selection.ok_or_else(|| invalid("it is not captured, or does not exist"))?;
@@ -323,11 +346,23 @@ pub(crate) async fn check(connection: &mut Connection, settings: &Settings) -> D
     Ok(())
 }
 
+/// The tables that a signal can name. While DDL locks the publication's tables, the configuration
+/// alone decides whether a partition is named by its root.
 async fn captured(
     connection: &mut Connection,
     settings: &Settings,
 ) -> DatabaseResult<Vec<Selection>> {
-    selection::read(connection, &Patterns::default(), settings).await
+    let all = Patterns::default();
+    connection.execute(LIMIT_LOCK_WAITS).await?;
+    let selections = selection::read(connection, &all, settings).await;
+    connection.execute(RESET_LOCK_WAITS).await?;
+    match selections {
+        Err(error) if error.cause == Cause::Unavailable => {
+            let tables = catalog::tables(connection, settings).await?;
+            Ok(selection::select(tables, &RowFilters::new(), &all, settings)?)
+        }
+        selections => selections,
+    }
 }
 
 /// The tables that a signal means, and its entries that match none. A partitioned table stands for

@@ -40,7 +40,8 @@ pub(crate) async fn read(
     Ok(select(catalog::tables(connection, settings).await?, &published, patterns, settings)?)
 }
 
-fn select(
+/// As [`read`], for tables and a publication that were listed before.
+pub(crate) fn select(
     tables: Vec<ListedTable>,
     published: &RowFilters,
     patterns: &Patterns,

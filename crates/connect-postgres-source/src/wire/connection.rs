@@ -185,7 +185,7 @@ impl Connection {
             let body = Reader(self.input.split_to(size).freeze());
             match tag {
                 b'E' => return Err(server_error(body)?),
-                b'N' => tracing::warn!("PostgreSQL warns: {}", server_error(body)?),
+                b'N' => report_warning(&server_error(body)?),
                 _ => return Ok(Some((tag, body))),
             }
         }
@@ -221,5 +221,13 @@ fn server_error(mut body: Reader) -> DatabaseResult<DatabaseError> {
             b'H' => message = format!("{message}; hint: {}", body.string()?),
             _ => drop(body.string()?),
         }
+    }
+}
+
+fn report_warning(warning: &DatabaseError) {
+    tracing::warn!("PostgreSQL warns: {warning}");
+    // PostgreSQL 18 skips the changes that are older than the publication, where others fail.
+    if warning.code.as_deref() == Some("55000") {
+        connect_api::drops::count("slot-gap", 1);
     }
 }

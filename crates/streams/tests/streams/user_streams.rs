@@ -237,7 +237,8 @@ proptest! {
         }
         expected.retain(|_, orders| !orders.0.is_empty());
         let output = driver.output::<(i64, i64, i64), Option<Orders>>("out").read().unwrap();
-        let output = Vec::from_iter(output.into_iter().map(|(key, it)| (key, it.unwrap_or_default())));
+        let output = output.into_iter().map(|(key, it)| (key, it.unwrap_or_default()));
+        let output = Vec::from_iter(output);
         let count = output.iter().filter(|(_, orders)| !orders.0.is_empty()).count();
         let mut results = Results::from_iter(output);
         results.retain(|_, orders| !orders.0.is_empty());

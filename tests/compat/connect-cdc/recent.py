@@ -1,0 +1,49 @@
+"""Features of PostgreSQL 17 and later: `transaction_timeout`, and a source on a standby."""
+
+import dataclasses
+
+import incremental
+from capture import NO_SCHEMAS, Capture, run_case
+from pipeline import Servers, expect
+from postgres import Postgres
+from waiting import until
+
+ROW_COUNT = 50_000
+
+
+def check(servers: Servers) -> None:
+    hba = ["host all all 127.0.0.1/32 trust", "local replication all trust"]
+    with Postgres(servers.scratch, "recent", hba=hba) as postgres:
+        servers = dataclasses.replace(servers, postgres=postgres)
+        with servers.worker("recent", False, NO_SCHEMAS) as worker:
+            worker.wait_until_healthy()
+            for case in (transaction_timeout, standby):
+                run_case(servers, worker, case)
+
+
+def transaction_timeout(capture: Capture) -> None:
+    """The snapshot, and the decoding of a transaction, take longer than the timeout."""
+    insert = "INSERT INTO t SELECT n, md5(n::text) FROM generate_series({}, {}) n"
+    capture.sql(insert.format(2, ROW_COUNT))
+    capture.sql("ALTER DATABASE transaction_timeout SET transaction_timeout = '100ms'")
+    capture.start()
+    capture.sql(f"SET transaction_timeout = 0; {insert.format(ROW_COUNT + 1, 2 * ROW_COUNT)}")
+    ids = [record["key"]["id"] for record in capture.records(2 * ROW_COUNT)]
+    expect("the rows", ids, list(range(1, 2 * ROW_COUNT + 1)))
+    expect("a failure", "transaction timeout" in capture.worker.log(), False)
+
+
+def standby(capture: Capture) -> None:
+    """The stream, a restart and an incremental snapshot."""
+    capture.sql(f"{incremental.SIGNALS}; CREATE PUBLICATION standby FOR ALL TABLES")
+    with capture.postgres.replica() as replica:
+        capture.put(incremental.KEYS | {"database.port": replica.port, "lsn.flush.mode": "manual"})
+        # A standby creates a slot when the primary logs its running transactions.
+        is_streaming = "SELECT 1 FROM pg_stat_replication WHERE state = 'streaming'"
+        until("the stream starts", lambda: capture.sql("SELECT pg_log_standby_snapshot()") and replica.sql(is_streaming))
+        capture.sql("INSERT INTO t SELECT generate_series(2, 5)")
+        capture.expect_events("c2 c3 c4 c5")
+        capture.stop()
+        capture.resume()
+        incremental.signal(capture, "execute", "public.t")
+        capture.expect_events("c2 c3 c4 c5 r1 r2 r3 r4 r5")
