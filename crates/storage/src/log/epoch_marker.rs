@@ -118,7 +118,9 @@ impl Loaded {
         let Some((_, first_start)) = marked.earliest() else { return };
         let from = self.recovery_point.max(first_start);
         let last = end.plus(-1);
-        let found = [self.last_batch_epoch, self.epochs.epoch_at(last)];
+        // The inventory is complete only below the high watermark.
+        let listed = self.listed_epoch_at(last).filter(|_| end <= self.high_watermark);
+        let found = [self.last_batch_epoch, self.epochs.epoch_at(last), listed];
         if from >= end || !found.contains(&marked.epoch_at(last)) {
             return;
         }

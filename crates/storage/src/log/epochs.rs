@@ -23,9 +23,8 @@ impl Loader<'_> {
     ) -> Result<Flushed, DiskError> {
         // Recovery has noted those of all that was not flushed.
         let has_flushed = loaded.recovery_point > loaded.segments[0].base_offset();
-        // A log that ends below its recovery point may be a backup, whose file lacks epochs.
-        let is_short = loaded.missing.last().is_some_and(|it| it.start == loaded.log_end_offset);
-        if has_flushed && (loaded.saved_epochs.latest().is_none() || is_short)
+        loaded.believe_unsaved_epochs();
+        if has_flushed && loaded.saved_epochs.latest().is_none()
             || loaded.is_last_epoch_refuted().await?
         {
             loaded.epochs = self.epochs_of_batches(&loaded.segments).await?;
@@ -93,6 +92,18 @@ impl Loader<'_> {
 }
 
 impl Loaded {
+    /// A log that ends below its recovery point may be a backup, which no flush has completed.
+    fn believe_unsaved_epochs(&mut self) {
+        if self.missing.last().is_some_and(|it| it.start == self.log_end_offset) {
+            let mut all = Vec::from_iter(self.epochs.iter().chain(self.unsaved_epochs.drain(..)));
+            all.sort_by_key(|(_, start)| *start);
+            self.epochs.clear();
+            for (epoch, start) in all {
+                self.epochs.assign(epoch, start);
+            }
+        }
+    }
+
     /// Whether the last batches contradict the history, which decides elections. No checksum covers
     /// either, so a lone batch wins only with the lower epoch, which costs no committed record, and
     /// only if neither the marker nor the inventory confirms the history.
@@ -107,10 +118,13 @@ impl Loaded {
         let is_confirmed = previous == Some(found)
             && self.epochs.epoch_at(Offset(last.base_offset().0 - 1)) != previous;
         let offset = last.base_offset();
-        let listed = self.listed_epochs.range(..=offset).next_back().map(|(_, epoch)| *epoch);
         let marked = self.marked_epochs().and_then(|marked| marked.epoch_at(offset));
-        let is_history_confirmed = marked.or(listed) == Some(expected);
+        let is_history_confirmed = marked.or(self.listed_epoch_at(offset)) == Some(expected);
         Ok(is_confirmed || previous < Some(found) && found < expected && !is_history_confirmed)
+    }
+
+    pub(super) fn listed_epoch_at(&self, offset: Offset) -> Option<LeaderEpoch> {
+        self.listed_epochs.range(..=offset).next_back().map(|(_, epoch)| *epoch)
     }
 
     async fn batch_before(&self, end: Offset) -> Result<Option<BatchAt>, DiskError> {

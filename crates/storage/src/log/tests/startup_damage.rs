@@ -475,3 +475,13 @@ fn a_log_has_one_epoch_marker_while_it_is_written() {
     fixture.restart();
     assert!(markers(&fixture).is_empty());
 }
+
+#[test]
+fn a_committed_last_batch_keeps_an_epoch_that_a_flipped_bit_has_lowered() {
+    let fixture = with_epochs(&[0, 1]);
+    let (file, position, _) = batches(&fixture).swap_remove(1);
+    fixture.disk.flip_bit(&file, position + 15, 0).unwrap();
+    let log = recover_listed(&fixture, fixture.log.list_segments(), Offset::ZERO);
+    assert_eq!(log.leader_epochs(), fixture.log.leader_epochs());
+    assert_eq!(log.log_end_offset(), Offset(2));
+}
