@@ -6,7 +6,10 @@ use sim::{Host, StreamsCounters, Testbed, Violation};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::Duration;
-use streams::{BoxError, Consumed, Streams, TimeWindows, Topics};
+use streams::{
+    BoxError, Consumed, Context, Processor, Punctuation, PunctuationType, Streams, TimeWindows,
+    Topics,
+};
 use tokio::time::{Instant, sleep, timeout};
 
 type Result<T = ()> = std::result::Result<T, BoxError>;
@@ -265,6 +268,51 @@ fn a_store_is_rebuilt_if_its_changelog_was_truncated_before_the_commit() {
         let resets = metrics.named("stream-state-metrics", "reset-total").next();
         assert_eq!(resets.and_then(|it| it.value.number()), Some(1.0));
         first.stop().await
+    });
+}
+
+#[test]
+fn a_punctuation_with_a_rejected_result_is_repeated_for_the_handler() {
+    struct Periodic;
+    impl Processor<String, String> for Periodic {
+        type Key = String;
+        type Value = String;
+
+        fn init(&mut self, context: &mut Context<String, String>) -> streams::Result<()> {
+            context.schedule(360 * SECOND, PunctuationType::WallClockTime).map(drop)
+        }
+
+        fn process(
+            &mut self,
+            _: streams::Record<String, String>,
+            _: &mut Context<String, String>,
+        ) -> streams::Result<()> {
+            Ok(())
+        }
+
+        fn punctuate(
+            &mut self,
+            at: Punctuation,
+            context: &mut Context<String, String>,
+        ) -> streams::Result<()> {
+            let values = ["a".to_owned(), "b".repeat(600), "c".to_owned()];
+            values.into_iter().try_for_each(|it| {
+                context.forward(streams::Record::new(String::new(), it, at.timestamp))
+            })
+        }
+    }
+    check(&["in"], async |testbed| {
+        let out = NewTopic::new("out", 1, 3).with_config("max.message.bytes", "500");
+        testbed.create_topics(&[out]).await?;
+        let mut host = testbed.host(1, &[EXACTLY_ONCE], || {
+            let app = Streams::new("app");
+            app.stream::<String, String>("in").process(|| Periodic, &[]).to("out");
+            app
+        });
+        start(&mut host).await?;
+        sleep(380 * SECOND).await;
+        // The default handler gets the result, long before the next punctuation.
+        expect_failure(&host, "write a record to topic out").await
     });
 }
 

@@ -20,7 +20,7 @@ use tokio::runtime::Handle;
 use super::Processor;
 use super::context::Context;
 use super::notices::{DropReason, DroppedRecords};
-use super::punctuation::{Punctuation, PunctuationType, Schedules};
+use super::punctuation::{Punctuation, PunctuationType, Schedule, Schedules};
 use super::sink::{Output, OutputKind};
 use crate::error::{Error, ErrorKind, Location, Result, catch_panic};
 use crate::handler::{Failure, Handlers, Stage};
@@ -277,9 +277,12 @@ impl Graph {
         self.meter.on_dropped();
     }
 
-    /// Makes the wall-clock punctuations due that an earlier task may have run from `since_ms` on.
-    pub(crate) fn repeat_punctuations(&mut self, since_ms: i64) {
-        self.schedules.repeat_since(since_ms, self.wall_clock_ms);
+    pub(crate) fn due_punctuations(&self, now_ms: i64) -> impl Iterator<Item = Schedule> {
+        self.schedules.due(now_ms)
+    }
+
+    pub(crate) fn repeat_punctuations(&mut self, schedules: BTreeSet<Schedule>) {
+        self.schedules.repeat(schedules);
     }
 
     /// The wall-clock time of the next punctuation.

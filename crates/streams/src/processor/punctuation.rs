@@ -4,7 +4,7 @@
 //! wall-clock schedule is first due after one interval. Schedules that are due at the same time run
 //! in Java's order, unless schedules are cancelled or a punctuation adds one.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use super::time_heap::TimeHeap;
@@ -38,6 +38,8 @@ pub(super) struct Schedules {
     /// For each type, the times at which schedules are due. The first is never a cancelled one.
     queues: [TimeHeap<Schedule>; 2],
     active: BTreeMap<Schedule, Repetition>,
+    /// Wall-clock schedules that are due once more.
+    repeated: BTreeSet<Schedule>,
     schedule_count: u64,
 }
 
@@ -84,6 +86,13 @@ impl Schedules {
         kind: PunctuationType,
         now_ms: i64,
     ) -> Option<(usize, Punctuation)> {
+        while kind == PunctuationType::WallClockTime
+            && let Some(schedule) = self.repeated.pop_first()
+        {
+            if let Some(Repetition { node, .. }) = self.active.get(&schedule) {
+                return Some((*node, Punctuation { schedule, timestamp: now_ms }));
+            }
+        }
         let queue = &mut self.queues[kind as usize];
         let (due_ms, schedule) = *queue.first()?;
         if due_ms > now_ms || now_ms < 0 {
@@ -100,14 +109,17 @@ impl Schedules {
         Some((repetition.node, Punctuation { schedule, timestamp: now_ms }))
     }
 
-    /// Makes the wall-clock punctuations due whose last time was from `since_ms` on.
-    pub(super) fn repeat_since(&mut self, since_ms: i64, now_ms: i64) {
-        let queue = &mut self.queues[PunctuationType::WallClockTime as usize];
-        for (due_ms, schedule) in std::mem::take(queue).into_entries() {
-            let Some(Repetition { interval_ms, .. }) = self.active.get(&schedule) else { continue };
-            let previous_ms = due_ms.saturating_sub(*interval_ms).min(now_ms);
-            queue.push(if previous_ms >= since_ms { previous_ms } else { due_ms }, schedule);
-        }
+    /// The wall-clock schedules that are due.
+    pub(super) fn due(&self, now_ms: i64) -> impl Iterator<Item = Schedule> {
+        let queued = self.queues[PunctuationType::WallClockTime as usize].entries().iter();
+        let due =
+            queued.filter(move |(due_ms, _)| *due_ms <= now_ms).map(|(_, schedule)| *schedule);
+        due.chain(self.repeated.iter().copied())
+    }
+
+    /// Adds one punctuation of each wall-clock schedule, without moving its next time.
+    pub(super) fn repeat(&mut self, schedules: BTreeSet<Schedule>) {
+        self.repeated = schedules;
     }
 
     /// Removes cancelled schedules from the front of a queue, and all once they are the majority.
@@ -171,15 +183,16 @@ mod tests {
     }
 
     #[test]
-    fn a_punctuation_is_repeated_unless_its_anchor_shows_that_it_was_not_due() {
-        for (start_ms, since_ms, expected) in
-            [(None, 99, 103), (Some(0), 100, 100), (Some(0), 101, 110)]
-        {
-            let mut schedules = Schedules::default();
-            schedules.add(0, WallClockTime, Duration::from_millis(10), start_ms, 103).unwrap();
-            schedules.repeat_since(since_ms, 103);
-            assert_eq!(schedules.next_time(WallClockTime), Some(expected));
-        }
+    fn a_repetition_fires_only_its_schedule_and_keeps_the_next_time() {
+        let mut schedules = Schedules::default();
+        let [_, second] = [0, 1].map(|node| {
+            schedules.add(node, WallClockTime, Duration::from_millis(10), None, 0).unwrap()
+        });
+        schedules.repeat([second, Schedule(99)].into());
+        assert_eq!(Vec::from_iter(schedules.due(1)), [second, Schedule(99)]);
+        let fired = std::iter::from_fn(|| schedules.next_due(WallClockTime, 1)).map(|it| it.0);
+        assert_eq!(Vec::from_iter(fired), [1]);
+        assert_eq!(schedules.due(10).count(), 2);
     }
 
     #[test]

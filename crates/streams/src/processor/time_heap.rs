@@ -43,8 +43,8 @@ impl<T> TimeHeap<T> {
         kept.for_each(|(time, item)| self.push(time, item));
     }
 
-    pub(super) fn into_entries(self) -> Vec<(i64, T)> {
-        self.0
+    pub(super) fn entries(&self) -> &[(i64, T)] {
+        &self.0
     }
 
     pub(super) fn first(&self) -> Option<&(i64, T)> {

@@ -7,6 +7,8 @@
 //!   owner starts.
 
 use std::collections::{BTreeSet, VecDeque};
+use std::mem;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
@@ -28,9 +30,10 @@ use super::shared::Shared;
 use super::status::Rebalancing;
 use super::task_log::{TaskLog, log_dropped};
 use super::watchdog::{Watchdog, WriterEnded};
-use super::writer::Write;
+use super::writer::{Commit, Write};
 use crate::blocking::Blocking;
 use crate::error::{Error, Result};
+use crate::processor::Schedule;
 use crate::record::TaskId;
 use crate::restore::Mode;
 use crate::state::BufferedBytes;
@@ -73,8 +76,8 @@ struct Active {
     blocked: Option<Progress>,
     /// Shared with a running job.
     held: Arc<Mutex<HeldOutput>>,
-    /// The time at which the wall-clock punctuation of the last batch was due, if it had one.
-    punctuation_ms: Option<i64>,
+    /// The wall-clock schedules that have run since the last checkpoint.
+    punctuated: BTreeSet<Schedule>,
     /// Checkpoints that the writer has, oldest first.
     in_flight: VecDeque<InFlight>,
     log: TaskLog,
@@ -86,8 +89,8 @@ struct InFlight {
     /// The output that the writer holds until the commit.
     transaction_bytes: usize,
     changelog_offsets: Arc<ChangelogOffsets>,
-    /// The time of the wall-clock punctuation that has opened its transaction early, if any.
-    punctuation_ms: Option<i64>,
+    punctuated: BTreeSet<Schedule>,
+    is_committing: Arc<AtomicBool>,
     committed: oneshot::Receiver<()>,
 }
 
@@ -153,9 +156,8 @@ impl Active {
         };
         let mut task = shared.executor.run(create).await?;
         task.attach_metrics(&connections.meters.task_parents(id));
-        if let Some(since_ms) = lock(&shared.aborted_punctuations).remove(&id) {
-            task.repeat_punctuations(since_ms);
-        }
+        let punctuated = lock(&shared.aborted_punctuations).remove(&id).unwrap_or_default();
+        task.repeat_punctuations(punctuated.clone());
         let watchdog = Watchdog::new(&task, shared.settings.poll_interval_max);
         let held = Arc::<Mutex<HeldOutput>>::default();
         if matches!(shared.executor.blocking, Blocking::Threads) {
@@ -178,7 +180,7 @@ impl Active {
         Ok(Self {
             id,
             task: Some(task),
-            punctuation_ms: None,
+            punctuated,
             feed: connections.feeder.feed(id, starts.collect()),
             writes: connections.writes,
             pacing: Pacing::new(shared.settings.commit_interval, shared.started_at.elapsed()),
@@ -237,7 +239,10 @@ impl Active {
         let (limit, cluster) = (self.pacing.batch_len(), self.shared.cluster.clone());
         let (processed_before, memory_before) = (self.task().processed_count(), self.used_memory());
         let now_ms = cluster.wall_ms();
-        self.punctuation_ms = self.task().next_punctuation_ms().filter(|due_ms| *due_ms <= now_ms);
+        let task = self.task.as_ref().expect("the executor has returned the task");
+        if task.next_punctuation_ms().is_some_and(|due_ms| due_ms <= now_ms) {
+            self.punctuated.extend(task.due_punctuations(now_ms));
+        }
         let (progress, duration_ms) = self
             .execute(move |task| {
                 let start_ms = cluster.wall_ms();
@@ -300,15 +305,16 @@ impl Active {
         if self.shared.settings.is_exactly_once {
             write.transaction_bytes = write.output.iter().map(|batch| output_bytes(batch)).sum();
         }
-        let (signal, committed) = oneshot::channel();
+        let ((signal, committed), is_committing) = (oneshot::channel(), Arc::default());
         self.in_flight.push_back(InFlight {
             checkpoint_id: checkpoint.id,
             transaction_bytes: write.transaction_bytes,
             changelog_offsets: Arc::clone(&write.changelog_offsets),
-            punctuation_ms: self.punctuation_ms.take().filter(|_| transaction.is_some()),
+            punctuated: mem::take(&mut self.punctuated),
+            is_committing: Arc::clone(&is_committing),
             committed,
         });
-        write.checkpoint = Some((checkpoint.offsets, signal));
+        write.checkpoint = Some(Commit { offsets: checkpoint.offsets, is_committing, signal });
         transaction.as_ref().unwrap_or(&self.writes).send(write).await.map_err(|_| End::Abandoned)
     }
 
@@ -367,9 +373,12 @@ impl Drop for Active {
     fn drop(&mut self) {
         self.task.as_mut().map(log_dropped);
         // No input record repeats a wall-clock punctuation, and the next may be a day away.
-        let running = self.punctuation_ms.filter(|_| lock(&self.held).is_transaction_open());
-        let aborted = self.in_flight.iter().find_map(|it| it.punctuation_ms).or(running);
-        lock(&self.shared.aborted_punctuations).extend(aborted.map(|due_ms| (self.id, due_ms)));
+        let aborted = self.in_flight.iter().filter(|it| !it.is_committing.load(Ordering::Relaxed));
+        self.punctuated.extend(aborted.flat_map(|it| &it.punctuated));
+        if !self.punctuated.is_empty() {
+            lock(&self.shared.aborted_punctuations)
+                .insert(self.id, mem::take(&mut self.punctuated));
+        }
     }
 }
 

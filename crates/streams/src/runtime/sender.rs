@@ -105,7 +105,10 @@ impl Sender {
                 }
             };
             // The producer would reject the record too, but then its transaction could not commit.
-            if let Some(cause) = self.limits.refusal(&record.topic, Outline::of(&record)) {
+            // Stores apply the learned rules themselves, with their own estimate of the size.
+            let is_change = matches!(kind, OutputKind::Changelog(_));
+            let limits = if is_change { &self.shared.settings.task.limits } else { &self.limits };
+            if let Some(cause) = limits.refusal(&record.topic, Outline::of(&record)) {
                 let error = production_error(&record.topic, &kind, &cause);
                 if !matches!(kind, OutputKind::Sink(_)) {
                     return Err(error.into());
@@ -214,10 +217,9 @@ impl Sender {
         }
     }
 
-    /// Returns whether restarted tasks will refuse the record, and the current ones could not.
+    /// Returns whether restarted tasks will refuse the record.
     fn learn(&self, rejection: &Rejection) -> bool {
         let Rejection { topic, record, error, .. } = rejection;
-        let record = record.filter(|record| self.limits.refusal(topic, *record).is_none());
         record.zip(error.code()).is_some_and(|(record, code)| {
             let now_ms = self.shared.cluster.wall_ms();
             lock(&self.shared.limits).learn((topic, record), code, rejection.cause(), now_ms)

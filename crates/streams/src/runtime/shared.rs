@@ -1,6 +1,6 @@
 //! The parts of an instance that all its threads and tasks use.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, Mutex};
 
 use client::Cluster;
@@ -16,6 +16,7 @@ use super::status::Status;
 use super::transaction_size::TransactionSize;
 use crate::config::Settings;
 use crate::limits::Limits;
+use crate::processor::Schedule;
 use crate::record::TaskId;
 use crate::restore::Restorer;
 use crate::state::BufferedBytes;
@@ -36,8 +37,8 @@ pub(super) struct Shared {
     pub(super) transaction_size: Mutex<TransactionSize>,
     /// Copied by each task and writer that starts.
     pub(super) limits: Mutex<Limits>,
-    /// The tasks whose early transaction has failed, with the time of its wall-clock punctuation.
-    pub(super) aborted_punctuations: Mutex<BTreeMap<TaskId, i64>>,
+    /// The wall-clock punctuations that have run and were not committed.
+    pub(super) aborted_punctuations: Mutex<BTreeMap<TaskId, BTreeSet<Schedule>>>,
     pub(super) purgeable: Purgeable,
     pub(super) router: Router,
     pub(super) status: Arc<Status>,

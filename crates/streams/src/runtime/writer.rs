@@ -14,6 +14,7 @@
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use client::group::GroupOffsets;
@@ -46,10 +47,18 @@ pub(super) struct Write {
     pub(super) transaction_bytes: usize,
     /// Shared by all writes up to the task's next checkpoint.
     pub(super) changelog_offsets: Arc<ChangelogOffsets>,
-    /// The offsets to commit, and the signal that they are committed.
-    pub(super) checkpoint: Option<(Offsets, oneshot::Sender<()>)>,
+    pub(super) checkpoint: Option<Commit>,
     /// With exactly-once and without a checkpoint: the task's next writes, up to its checkpoint.
     pub(super) rest: Option<mpsc::Receiver<Self>>,
+}
+
+/// The end of a checkpoint.
+pub(super) struct Commit {
+    pub(super) offsets: Offsets,
+    /// Set from the request on that may commit it, whether or not that gets a response.
+    pub(super) is_committing: Arc<AtomicBool>,
+    /// Sent when it is committed.
+    pub(super) signal: oneshot::Sender<()>,
 }
 
 pub(super) struct Writer {
@@ -176,7 +185,7 @@ impl Writer {
         if self.shared.settings.is_exactly_once {
             self.producer.begin_transaction()?;
         }
-        let (mut offsets, mut signals) = (Offsets::new(), Vec::new());
+        let (mut offsets, mut commits) = (Offsets::new(), Vec::new());
         for mut write in writes {
             if let Some(mut rest) = write.rest.take() {
                 while write.checkpoint.is_none() {
@@ -189,9 +198,9 @@ impl Writer {
                 }
             }
             self.write(write.output, &write.changelog_offsets).await?;
-            if let Some((task_offsets, signal)) = write.checkpoint {
-                offsets.extend(task_offsets);
-                signals.push(signal);
+            if let Some(mut commit) = write.checkpoint {
+                offsets.append(&mut commit.offsets);
+                commits.push(commit);
             }
         }
         self.send_deferred().await?;
@@ -205,6 +214,7 @@ impl Writer {
         // A rejected record also fails the offsets, and its error says more.
         self.sender.flush().await?;
         offsets_sent?;
+        commits.iter().for_each(|it| it.is_committing.store(true, Ordering::Relaxed));
         if self.shared.settings.is_exactly_once {
             retry(|| self.producer.commit_transaction()).await?;
         } else if !offsets.is_empty() {
@@ -218,7 +228,7 @@ impl Writer {
             .await?;
         }
         self.shared.purgeable.add(&self.shared.plan, offsets);
-        for signal in signals {
+        for Commit { signal, .. } in commits {
             // The task may have failed meanwhile.
             let _ = signal.send(());
         }

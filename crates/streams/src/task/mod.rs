@@ -21,7 +21,7 @@ mod input;
 #[cfg(test)]
 mod tests;
 
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
@@ -34,7 +34,7 @@ use crate::limits::{Limits, Outline};
 use crate::metrics::TaskParents;
 use crate::processor::{
     Call, DropReason, Dropped, Graph, GraphNode, Output, OutputKind, Overflow, PunctuationType,
-    Timestamps,
+    Schedule, Timestamps,
 };
 use crate::record::TaskId;
 use crate::state::{BufferedBytes, Changelog, Store};
@@ -371,9 +371,15 @@ impl Task {
         self.graph.next_punctuation_ms()
     }
 
-    /// Makes the wall-clock punctuations due that an earlier task may have run from `since_ms` on.
-    pub(crate) fn repeat_punctuations(&mut self, since_ms: i64) {
-        self.graph.repeat_punctuations(since_ms);
+    /// The wall-clock schedules that [`Self::process`] would run.
+    pub(crate) fn due_punctuations(&self, now_ms: i64) -> impl Iterator<Item = Schedule> {
+        self.graph.due_punctuations(now_ms)
+    }
+
+    /// Runs these wall-clock schedules of an earlier instance of the task with the next batch.
+    /// Schedules that `init` creates have the same ids in each instance.
+    pub(crate) fn repeat_punctuations(&mut self, schedules: BTreeSet<Schedule>) {
+        self.graph.repeat_punctuations(schedules);
     }
 
     /// The number of unprocessed records of each input partition.
