@@ -27,7 +27,6 @@ use crate::clock;
 use crate::config::{Patterns, Settings, Signal, SignalData, TableName};
 use crate::events::Decoder;
 use crate::position::Lsn;
-use crate::server::publication::RowFilters;
 use crate::server::selection::{self, Selection};
 use crate::server::{catalog, publication};
 use crate::wire::{Cell, Connection, DatabaseResult};
@@ -198,7 +197,12 @@ impl Snapshots {
             none => {
                 connection.execute(LIMIT_LOCK_WAITS).await?;
                 if self.must_publish {
-                    publication::prepare(connection, &self.settings).await?;
+                    match publication::prepare(connection, &self.settings).await {
+                        Err(error) if error.cause != Cause::Unavailable => {
+                            warn!("a new table may have a snapshot but no changes: {error}");
+                        }
+                        prepared => prepared?,
+                    }
                     self.must_publish = false;
                 }
                 let selections =
@@ -346,8 +350,7 @@ pub(crate) async fn check(connection: &mut Connection, settings: &Settings) -> D
     Ok(())
 }
 
-/// The tables that a signal can name. While DDL locks the publication's tables, the configuration
-/// alone decides whether a partition is named by its root.
+/// The tables that a signal can name, also while DDL locks those of the publication.
 async fn captured(
     connection: &mut Connection,
     settings: &Settings,
@@ -359,7 +362,11 @@ async fn captured(
     match selections {
         Err(error) if error.cause == Cause::Unavailable => {
             let tables = catalog::tables(connection, settings).await?;
-            Ok(selection::select(tables, &RowFilters::new(), &all, settings)?)
+            let name = &settings.replication.publication;
+            let is_via_root = publication::is_via_root(connection, name).await?;
+            let roots = tables.iter().filter(|table| is_via_root && table.is_partitioned);
+            let published = roots.map(|table| (table.id, None)).collect();
+            Ok(selection::select(tables, &published, &all, settings)?)
         }
         selections => selections,
     }

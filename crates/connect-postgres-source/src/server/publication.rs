@@ -83,6 +83,13 @@ pub(crate) async fn row_filters(
     Ok(tables.into_iter().map(|table| (table.id, table.row_filter)).collect())
 }
 
+/// Whether the changes of partitions are sent under the name of their root. This locks no table.
+pub(crate) async fn is_via_root(connection: &mut Connection, name: &str) -> DatabaseResult<bool> {
+    let name = quote_literal(name);
+    let query = format!("SELECT FROM pg_publication WHERE pubviaroot AND pubname = {name}");
+    Ok(!connection.rows::<serde::de::IgnoredAny>(&query).await?.is_empty())
+}
+
 async fn set_replica_identities(
     connection: &mut Connection,
     tables: &mut [ListedTable],
