@@ -118,9 +118,10 @@ impl Loaded {
         let Some((_, first_start)) = marked.earliest() else { return };
         let from = self.recovery_point.max(first_start);
         let last = end.plus(-1);
-        // The inventory is complete only below the high watermark.
+        // The inventory is complete only below the high watermark, and may precede a truncation.
+        let known = self.epochs.epoch_at(last);
         let listed = self.listed_epoch_at(last).filter(|_| end <= self.high_watermark);
-        let found = [self.last_batch_epoch, self.epochs.epoch_at(last), listed];
+        let found = [self.last_batch_epoch, known, listed.max(known)];
         if from >= end || !found.contains(&marked.epoch_at(last)) {
             return;
         }

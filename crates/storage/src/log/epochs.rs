@@ -4,6 +4,7 @@
 use std::sync::Arc;
 
 use protocol::ids::{LeaderEpoch, Offset};
+use protocol::records::BatchHeader;
 
 use super::Flushed;
 use super::load::Loaded;
@@ -23,11 +24,19 @@ impl Loader<'_> {
     ) -> Result<Flushed, DiskError> {
         // Recovery has noted those of all that was not flushed.
         let has_flushed = loaded.recovery_point > loaded.segments[0].base_offset();
-        loaded.believe_unsaved_epochs();
         if has_flushed && loaded.saved_epochs.latest().is_none()
             || loaded.is_last_epoch_refuted().await?
         {
             loaded.epochs = self.epochs_of_batches(&loaded.segments).await?;
+        } else if loaded.missing.last().is_some_and(|it| it.start == loaded.log_end_offset) {
+            // A log that ends below its recovery point may be a backup that was not flushed.
+            loaded.epochs = loaded.saved_epochs.clone();
+            let saved = loaded.epochs.latest();
+            for (epoch, start) in self.epochs_of_batches(&loaded.segments).await?.iter() {
+                if saved.is_none_or(|(latest, from)| epoch > latest && start > from) {
+                    loaded.epochs.assign(epoch, start);
+                }
+            }
         }
         loaded.adopt_marked_epochs();
         loaded.epochs.truncate_from_end(loaded.log_end_offset);
@@ -77,7 +86,11 @@ impl Loader<'_> {
             let mut scan = segment.scan_headers(0, segment.size());
             while let Some(batch) = scan.next_sound().await?.batch {
                 let epoch = epoch_of(&batch);
-                if epochs.latest().is_none_or(|(latest, _)| epoch > latest) {
+                let is_lower =
+                    |next: BatchHeader| (0..epoch.0).contains(&next.partition_leader_epoch);
+                if epochs.latest().is_none_or(|(latest, _)| epoch > latest)
+                    && !scan.peek_sound().await?.is_some_and(is_lower)
+                {
                     epochs.assign(epoch, end);
                 }
                 end = batch.next_offset();
@@ -92,18 +105,6 @@ impl Loader<'_> {
 }
 
 impl Loaded {
-    /// A log that ends below its recovery point may be a backup, which no flush has completed.
-    fn believe_unsaved_epochs(&mut self) {
-        if self.missing.last().is_some_and(|it| it.start == self.log_end_offset) {
-            let mut all = Vec::from_iter(self.epochs.iter().chain(self.unsaved_epochs.drain(..)));
-            all.sort_by_key(|(_, start)| *start);
-            self.epochs.clear();
-            for (epoch, start) in all {
-                self.epochs.assign(epoch, start);
-            }
-        }
-    }
-
     /// Whether the last batches contradict the history, which decides elections. No checksum covers
     /// either, so a lone batch wins only with the lower epoch, which costs no committed record, and
     /// only if neither the marker nor the inventory confirms the history.

@@ -34,8 +34,6 @@ pub(super) struct Loaded {
     pub(super) epoch_marker: Option<EpochMarker>,
     /// The base offset of the last segment that is not empty.
     pub(super) last_written: Option<Offset>,
-    /// Epochs of single flushed batches that only `saved_epochs` refutes.
-    pub(super) unsaved_epochs: Vec<(LeaderEpoch, Offset)>,
     /// The epoch of the last batch that recovery has accepted.
     pub(super) last_batch_epoch: Option<LeaderEpoch>,
     pub(super) epochs: LeaderEpochs,
@@ -323,7 +321,6 @@ impl Loaded {
             listed_epochs: listing.epochs.clone(),
             epoch_marker: listing.epoch_marker.clone(),
             last_written: written.next_back(),
-            unsaved_epochs: Vec::new(),
             last_batch_epoch: None,
             epochs: epochs.clone(),
             saved_epochs: epochs,

@@ -297,8 +297,6 @@ impl Loaded {
         mutant!(recovery_trusts_what_no_checksum_covers: is_refuted = false);
         if !is_refuted {
             self.epochs.assign(epoch, batch.base_offset());
-        } else if next > Some(epoch.0) {
-            self.unsaved_epochs.push((epoch, batch.base_offset()));
         }
         Ok(())
     }

@@ -429,15 +429,30 @@ fn the_checkpoint_or_the_inventory_overrules_an_outdated_epoch_marker() {
 
 #[test]
 fn a_backup_below_the_recovery_point_keeps_the_epochs_that_its_checkpoint_lacks() {
-    let mut fixture = with_epochs(&[0]);
-    fixture.restart();
-    for epoch in [0, 1, 2, 2] {
-        fixture.leader_epoch = LeaderEpoch(epoch);
-        fixture.append(Records::plain(&[NOW_MS]).build()).unwrap();
+    for (is_clean, last_count) in [(false, 1), (true, 1), (false, 3000), (true, 3000)] {
+        let mut fixture = with_epochs(&[0]);
+        fixture.restart();
+        for epoch in [0, 1].into_iter().chain(vec![2; last_count]) {
+            fixture.leader_epoch = LeaderEpoch(epoch);
+            fixture.append(Records::plain(&[NOW_MS]).build()).unwrap();
+        }
+        let epochs = fixture.log.leader_epochs();
+        fixture.reopen(is_clean, Offset(9999)).unwrap();
+        assert_eq!(fixture.log.leader_epochs(), epochs, "{is_clean} {last_count}");
     }
-    let epochs = fixture.log.leader_epochs();
-    fixture.reopen(false, Offset(9)).unwrap();
-    assert_eq!(fixture.log.leader_epochs(), epochs);
+}
+
+#[test]
+fn a_flipped_epoch_does_not_enter_the_history_of_a_log_below_its_recovery_point() {
+    for index in 0..3 {
+        let mut fixture = with_epochs(&[0, 0, 1, 1]);
+        fixture.restart();
+        let (file, position, _) = batches(&fixture).swap_remove(index);
+        fixture.disk.flip_bit(&file, position + 15, 2).unwrap();
+        let epochs = fixture.log.leader_epochs();
+        fixture.reopen(false, Offset(9)).unwrap();
+        assert_eq!(fixture.log.leader_epochs(), epochs, "{index}");
+    }
 }
 
 #[test]
