@@ -4,6 +4,7 @@
 
 use std::collections::{HashMap, HashSet};
 
+use connect_api::drops;
 use connect_api::{Error, Result};
 use connect_postgres::{quote_identifier, quote_literal};
 
@@ -39,7 +40,9 @@ impl Catalog {
         for _ in 0..3 {
             let statement = match describe(session, &layout.table).await? {
                 Some(table) if table.bind(layout) => {
-                    table.hazards(layout, mapping).into_iter().for_each(|it| self.warn_once(it));
+                    let hazards = table.hazards(layout, mapping);
+                    drops::count("differing-column", hazards.len() as u64);
+                    hazards.into_iter().for_each(|it| self.warn_once(it));
                     self.tables.insert(layout.table.clone(), table);
                     return Ok(true);
                 }

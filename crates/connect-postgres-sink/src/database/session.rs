@@ -11,9 +11,11 @@ use crate::config::Target;
 type Result<T> = std::result::Result<T, DatabaseError>;
 
 /// The timeout releases the locks of a frozen task. Offsets are committed to Kafka after the rows,
-/// so the commit must be durable.
+/// so the commit must be durable. A batch that exceeded `transaction_timeout` would never succeed.
 const BEGIN: &str = "BEGIN ISOLATION LEVEL READ COMMITTED;\
     SET LOCAL idle_in_transaction_session_timeout='60s';\
+    SELECT set_config('transaction_timeout','0',true) \
+    WHERE current_setting('transaction_timeout',true)<>'0';\
     SELECT set_config('synchronous_commit','local',true) \
     WHERE current_setting('synchronous_commit')='off';";
 

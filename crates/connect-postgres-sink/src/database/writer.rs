@@ -217,9 +217,11 @@ impl<'a> Transaction<'a> {
         if self.batch.placeholders.may_mark {
             sql += &format!("SELECT c FROM current_setting('{MARKED_COLUMN}',true) c WHERE c<>'';");
         }
-        for row in self.session.run(&(sql + "COMMIT")).await? {
+        let rows = self.session.run(&(sql + "COMMIT")).await?;
+        // Without that query, the rows are those of the prefix.
+        for row in rows.iter().filter(|_| self.batch.placeholders.may_mark) {
             drops::count("placeholder", 1);
-            let column = cell::<String>(&row, 0)?;
+            let column = cell::<String>(row, 0)?;
             tracing::warn!(
                 "wrote the placeholder to {column}, because the record lacks the value and the \
                  row was missing; set REPLICA IDENTITY FULL on the source table"

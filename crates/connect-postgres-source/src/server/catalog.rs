@@ -190,10 +190,12 @@ pub(crate) async fn streamed(
         }
         if *is_generated {
             tracing::warn!("PostgreSQL does not stream the generated column {table}.{name}");
+            connect_api::drops::count("omitted-column", 1);
         }
         if key_index.is_some() && (*is_generated || *is_unpublished || definition.key.is_empty()) {
             // The rest of the key is not unique.
             definition.key.clear();
+            connect_api::drops::count("missing-key", 1);
             tracing::warn!(
                 "changes of table {table} lack column {name}, so they have no key without \
                 message.key.columns"
