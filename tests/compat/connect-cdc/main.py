@@ -1,6 +1,6 @@
 """Change data capture from PostgreSQL: run connect-cdc KLAMM SCRATCH [long | debezium | CHECK]...
 
-Without an argument: the records against the digests of Debezium's, bad input, and incremental snapshots.
+Without an argument: the records against the digests of Debezium's, bad input, drops, and incremental snapshots.
 `long`: the deliberate differences from Debezium, failures of the server, and exactly-once delivery under kills.
 `debezium`: the records against a running Debezium, and the takeover in both directions.
 `recent`: features of PostgreSQL 17 and later; `POSTGRES_BIN` names the folder of its programs.
@@ -12,6 +12,7 @@ from pathlib import Path
 
 import bad_input
 import differences
+import drops
 import incremental
 import kills
 import outages
@@ -28,6 +29,7 @@ CHECKS = {
     "bad-input": bad_input.check,
     "incremental": incremental.check,
     "snapshot-speed": incremental.measure,
+    "drops": drops.check,
     "differences": differences.check,
     "outages": outages.check,
     "recent": recent.check,
@@ -42,7 +44,7 @@ def main(klamm: str, folder: str, *arguments: str) -> None:
     scratch = Path(folder)
     names = [name for argument in arguments for name in GROUPS.get(argument, [argument])]
     with Cluster(klamm, scratch, 1) as cluster, Postgres(scratch, password="it's secret", tls=True) as postgres:
-        for name in names or ["records", "bad-input", "incremental"]:
+        for name in names or ["records", "bad-input", "drops", "incremental"]:
             CHECKS[name](Servers(klamm, scratch, cluster.bootstrap, postgres))
             print(f"{name}: ok", flush=True)
 

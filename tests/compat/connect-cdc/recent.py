@@ -19,6 +19,8 @@ def check(servers: Servers) -> None:
             worker.wait_until_healthy()
             for case in (transaction_timeout, standby):
                 run_case(servers, worker, case)
+        with servers.worker("recent_sink", False) as worker:
+            run_case(servers, worker, slow_sink)
 
 
 def transaction_timeout(capture: Capture) -> None:
@@ -31,6 +33,17 @@ def transaction_timeout(capture: Capture) -> None:
     ids = [record["key"]["id"] for record in capture.records(2 * ROW_COUNT)]
     expect("the rows", ids, list(range(1, 2 * ROW_COUNT + 1)))
     expect("a failure", "transaction timeout" in capture.worker.log(), False)
+
+
+def slow_sink(capture: Capture) -> None:
+    capture.sql("CREATE TABLE replica (id int PRIMARY KEY, v text, CHECK (pg_sleep(0.3) IS NOT NULL))")
+    capture.start({"table.include.list": "public.t"})
+    capture.sql("ALTER DATABASE slow_sink SET transaction_timeout = '100ms'")
+    sink = {"connection.url": capture.postgres.jdbc_url(capture.name), "topics": f"{capture.name}.public.t"}
+    sink |= {"table.name.format": "replica", "insert.mode": "upsert", "pk.mode": "record_key"}
+    sink |= {"transforms": "row", "transforms.row.type": "io.debezium.transforms.ExtractNewRecordState"}
+    capture.worker.put("sink", capture.postgres.sink_config() | sink)
+    until("the row arrives", lambda: capture.sql("SET transaction_timeout = 0; SELECT id FROM replica"))
 
 
 def standby(capture: Capture) -> None:

@@ -1,0 +1,57 @@
+"""Data that the connectors drop is counted at the metrics endpoint."""
+
+from urllib.request import urlopen
+
+from capture import NO_SCHEMAS, Capture, run_case, wait_for_text
+from cluster import free_ports
+from pipeline import Servers, expect
+
+OUTBOX = """CREATE TABLE outbox (id int PRIMARY KEY, aggregatetype text DEFAULT 'order', aggregateid text, payload text);
+    INSERT INTO outbox (id) VALUES (1)"""
+ROUTER = {
+    "table.include.list": "public.outbox",
+    "transforms": "t",
+    "transforms.t.type": "io.debezium.transforms.outbox.EventRouter",
+    "transforms.t.route.topic.replacement": "outbox_updates.${routedByValue}",
+    "transforms.t.table.fields.additional.placement": "absent:header",
+}
+
+
+def check(servers: Servers) -> None:
+    address = f"127.0.0.1:{free_ports(1)}"
+
+    def scrape() -> str:
+        with urlopen(f"http://{address}/metrics") as response:
+            return str(response.read().decode())
+
+    def expect_count(capture: Capture, reason: str, count: int) -> None:
+        labels = f'connector="{capture.name}",task="0",reason="{reason}"'
+        wait_for_text(f"kafka_connect_task_error_metrics_drop_total{{{labels}}} {count}\n", scrape)
+
+    def lost_values(capture: Capture) -> None:
+        capture.sql("CREATE TABLE u (id int PRIMARY KEY, zoned timetz, amount numeric(4, 1))")
+        capture.start()
+        expect("a count before any drop", "drop_total" in scrape(), False)
+        capture.sql("INSERT INTO u VALUES (1, '12:00+02', 'NaN'), (2, '13:00+02', 1); TRUNCATE t")
+        for reason, count in (("inexact-value", 2), ("unconvertible-value", 1), ("truncate", 1)):
+            expect_count(capture, reason, count)
+
+    def outbox_updates(capture: Capture) -> None:
+        capture.sql(OUTBOX)
+        capture.put(ROUTER)
+        capture.expect_failure("the outbox table has no column absent")
+        keys = {"table.fields.additional.error.on.missing": "false", "table.op.invalid.behavior": "error"}
+        capture.start({f"transforms.t.{key}": value for key, value in keys.items()})
+        capture.records(1, "order")
+        capture.sql("UPDATE outbox SET payload = 'first'")
+        expect_count(capture, "outbox-update", 1)
+        capture.stop()
+        capture.put({"transforms.t.table.op.invalid.behavior": "fatal"})
+        capture.resume()
+        capture.sql("UPDATE outbox SET payload = 'second'")
+        capture.expect_failure("an outbox event of topic outbox_updates.public.outbox was updated")
+
+    with servers.worker("drops", False, NO_SCHEMAS | {"klamm.metrics.listener": address}) as worker:
+        worker.wait_until_healthy()
+        for case in (lost_values, outbox_updates):
+            run_case(servers, worker, case)
