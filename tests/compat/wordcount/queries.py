@@ -18,6 +18,12 @@ TIMEOUT_SECONDS = 60
 SAMPLE = re.compile(r"^kafka_streams_(\w+)\{(.*)\} (\S+)$", re.MULTILINE)
 # The values of these labels differ between instances.
 OWN_LABELS = {"client_id", "process_id", "task_id"}
+ADDED_METRICS = {
+    "stream_metrics_deleted_task_states_total",
+    "stream_metrics_incomplete_dead_letters_total",
+    "stream_state_metrics_reset_total",
+    "stream_thread_metrics_offset_reset_total",
+}
 # Java has the rebalance latencies only in streams groups, and can lack the cache size of a task
 # after a rebalance.
 OPTIONAL_IN_JAVA = ("stream_thread_metrics_tasks_", "stream_task_metrics_cache_size_bytes_total")
@@ -52,14 +58,14 @@ def check_counts(rust: str, totals: Counter[str]) -> None:
 
 
 def check_metrics(java: str, rust: str) -> None:
-    """Java has every metric, with the same labels, and only current tasks have metrics."""
+    """Java has every metric that is not an addition, with the same labels, and only current tasks have metrics."""
     samples = [
         (name, dict(re.findall(r'(\w+)="([^"]*)"', labels)), float(value))
         for name, labels, value in SAMPLE.findall(read(rust, "metrics"))
     ]
     known = {shape(f"{group}_{name}", tags) for group, name, tags in query(java, "metric-names")}
     own = {shape(name, tags) for name, tags, _ in samples if not name.startswith(OPTIONAL_IN_JAVA)}
-    if unknown := own - known:
+    if (unknown := {name for name, *_ in own - known}) != ADDED_METRICS:
         raise Failure(f"Java does not have the metrics {sorted(unknown)}")
     if idle := set(POSITIVE) - {name for name, _, value in samples if value > 0}:
         raise Failure(f"the metrics {sorted(idle)} are not positive")
