@@ -111,7 +111,7 @@ impl Loaded {
     }
 
     /// Takes the epochs of the unflushed batches from the marker, if both end with the same epoch.
-    /// Scrubbing then finds a batch that has another one.
+    /// Scrubbing then finds any batch with a different epoch.
     pub(super) fn adopt_marked_epochs(&mut self) {
         let end = self.log_end_offset;
         let Some(marked) = self.marked_epochs().cloned() else { return };
