@@ -86,6 +86,9 @@ pub trait SinkTask: Send {
 
     /// Returns the offsets that are safe to commit, given those after the last `put`. An offset
     /// above the current one, or below a committed one, is ignored.
+    ///
+    /// After a retriable error, all partitions are closed and opened again, and the records since
+    /// the last commit are passed again. So the task may discard what it could not flush.
     async fn pre_commit(&mut self, current: Offsets) -> Result<Offsets> {
         Ok(current)
     }

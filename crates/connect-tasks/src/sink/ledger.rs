@@ -1,10 +1,12 @@
 //! The delivered and the committed offset of each open partition of a sink task.
 //!
-//! Invariant: a regular commit neither passes the delivered records nor moves an offset back.
+//! Invariant: a regular commit never passes the delivered records, and moves an offset back only
+//! after the log was truncated or recreated.
 
 use std::collections::BTreeMap;
 use std::ops::RangeInclusive;
 
+use client::OffsetAndMetadata;
 use connect_api::TopicPartition;
 use connect_api::sink::Offsets;
 
@@ -30,19 +32,18 @@ impl Ledger {
         self.0.remove(partition);
     }
 
-    /// Records the first position of a partition; later calls change nothing.
-    pub(super) fn start_at(&mut self, partition: &TopicPartition, offset: i64) {
-        if let Some(entry) = self.0.get_mut(partition) {
-            entry.start.get_or_insert(offset);
-        }
+    /// Records the offset of the next record to deliver. If the log was truncated or recreated, it
+    /// is below the known offsets, which belong to the former log and are replaced.
+    pub(super) fn note_position(&mut self, partition: &TopicPartition, offset: i64) {
+        let Some(entry) = self.0.get_mut(partition) else { return };
+        let is_replaced = entry.committed.take_if(|committed| *committed > offset).is_some();
+        let start = entry.start.filter(|_| !is_replaced);
+        entry.start = Some(start.map_or(offset, |start| start.min(offset)));
+        entry.delivered = entry.delivered.map(|delivered| delivered.min(offset));
     }
 
     pub(super) fn set_delivered(&mut self, partition: &TopicPartition, next_offset: i64) {
         if let Some(entry) = self.0.get_mut(partition) {
-            if entry.current() > Some(next_offset) {
-                // The log was truncated or recreated, and the consumer has reset its position.
-                entry.committed = None;
-            }
             entry.delivered = Some(next_offset);
         }
     }
@@ -65,9 +66,22 @@ impl Ledger {
     }
 
     /// The leader epoch to commit with an offset, by which the next consumer detects truncation.
+    /// The epoch of the record at the offset serves if the task has read none before it.
     pub(super) fn epoch_before(&self, partition: &TopicPartition, offset: i64) -> Option<i32> {
-        let mut epochs = self.0.get(partition)?.epochs.iter();
-        epochs.rfind(|(positions, _)| positions.contains(&offset)).map(|(_, epoch)| *epoch)
+        let epochs = &self.0.get(partition)?.epochs;
+        let at = |offset| epochs.iter().rfind(|(positions, _)| positions.contains(&offset));
+        at(offset).or_else(|| at(offset.checked_add(1)?)).map(|(_, epoch)| *epoch)
+    }
+
+    /// The position of the first record that is not committed.
+    pub(super) fn first_uncommitted(
+        &self,
+        partition: &TopicPartition,
+    ) -> Option<OffsetAndMetadata> {
+        let entry = self.0.get(partition)?;
+        let offset = entry.committed.or(entry.start)?;
+        let leader_epoch = self.epoch_before(partition, offset);
+        Some(OffsetAndMetadata { leader_epoch, ..offset.into() })
     }
 
     pub(super) fn set_committed(&mut self, offsets: &Offsets) {
@@ -128,8 +142,8 @@ mod tests {
             |it: &Ledger| Vec::from_iter((-1..9).filter(|n| !it.committable(at(*n)).is_empty()));
         ledger.open(&partition);
         assert!(valid(&ledger).is_empty());
-        ledger.start_at(&partition, 2);
-        ledger.start_at(&partition, 7);
+        ledger.note_position(&partition, 2);
+        ledger.note_position(&partition, 7);
         assert_eq!(ledger.current(), at(2));
         ledger.set_delivered(&partition, 5);
         ledger.set_committed(&at(3));
@@ -146,10 +160,10 @@ mod tests {
         for (positions, epoch) in [(2..=3, 0), (5..=5, 0), (6..=8, 1)] {
             ledger.note_epoch(&partition, positions, Some(epoch));
         }
-        assert_eq!(epochs(&ledger), [None, Some(0), Some(0), Some(1), Some(1), None]);
+        assert_eq!(epochs(&ledger), [Some(0), Some(0), Some(0), Some(1), Some(1), None]);
         // The log was truncated.
         ledger.note_epoch(&partition, 5..=6, Some(2));
-        assert_eq!(epochs(&ledger), [None, Some(0), Some(2), Some(2), None, None]);
+        assert_eq!(epochs(&ledger), [Some(0), Some(0), Some(2), Some(2), None, None]);
     }
 
     #[test]
@@ -158,7 +172,8 @@ mod tests {
         ledger.open(&partition);
         ledger.set_delivered(&partition, 100);
         ledger.set_committed(&ledger.current());
-        ledger.set_delivered(&partition, 3);
+        ledger.note_position(&partition, 3);
+        assert_eq!(ledger.first_uncommitted(&partition), Some(3.into()));
         assert_eq!(ledger.committable(ledger.current()), [(partition, 3)].into());
     }
 }

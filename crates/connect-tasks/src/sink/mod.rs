@@ -17,7 +17,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
-use client::{Consumer, ConsumerRecord, OffsetAndMetadata};
+use client::{Consumer, ConsumerRecord, OffsetAndMetadata, Uuid};
 use connect_api::drops;
 use connect_api::sink::{LogIdentity, SinkConnector, SinkRecord, SinkTask, without_metadata};
 use connect_api::{Error, ErrorKind, Result, TopicPartition};
@@ -49,6 +49,8 @@ struct Sink {
     invalid_record: Option<Error>,
     /// False after a failure that leaves the task's offsets or the assignment in doubt.
     may_commit: bool,
+    /// True from a failure of `pre_commit` until the rewind. Nothing is committed meanwhile.
+    must_rewind: bool,
     /// The consumer's offset resets that were counted.
     reset_count: u64,
     backoff: Backoff,
@@ -101,6 +103,7 @@ impl Sink {
             records: Vec::new(),
             invalid_record: None,
             may_commit: true,
+            must_rewind: false,
             reset_count: 0,
             backoff: Backoff::default(),
             put_at: Instant::now() + IDLE_INTERVAL,
@@ -111,6 +114,9 @@ impl Sink {
     async fn run(&mut self) -> Result<()> {
         while let Some(state) = self.context.control.target_state() {
             self.progress.reach(state);
+            if self.must_rewind {
+                self.rewind().await.inspect_err(|_| self.may_commit = false)?;
+            }
             let is_paused = state != TargetState::Started;
             self.member.set_paused(
                 is_paused || !self.member.batch.is_empty() || self.invalid_record.is_some(),
@@ -165,7 +171,7 @@ impl Sink {
         for [first, last] in runs(&batch) {
             let (partition, leader_epoch) = (first.topic_partition(), first.leader_epoch);
             self.progress.use_topic(&first.topic, self.put_at);
-            self.member.ledger.start_at(&partition, first.offset);
+            self.member.ledger.note_position(&partition, first.offset);
             self.member.ledger.note_epoch(
                 &partition,
                 first.offset + 1..=last.offset + 1,
@@ -232,19 +238,19 @@ impl Sink {
     }
 
     async fn commit(&mut self) -> Result<()> {
-        // Without a commit, `auto.offset.reset=latest` would skip records at the next start.
-        for (partition, OffsetAndMetadata { offset, leader_epoch, .. }) in
-            self.member.consumer.positions()
-        {
-            self.member.ledger.start_at(&partition, offset);
-            self.member.ledger.note_epoch(&partition, offset..=offset, leader_epoch);
+        if self.must_rewind {
+            return Ok(());
         }
+        self.note_positions();
         let current = self.member.ledger.current();
         let result = match self.member.attend(self.task.pre_commit(current)).await {
             Ok(proposed) => {
                 self.member.commit(without_metadata(self.member.ledger.committable(proposed))).await
             }
-            Err(error) => Err(error),
+            Err(error) => {
+                self.must_rewind = true;
+                Err(error)
+            }
         };
         self.commit_at = Instant::now() + self.context.commit_interval();
         match result {
@@ -254,6 +260,48 @@ impl Sink {
             result => result?,
         }
         Ok(())
+    }
+
+    /// Notes the positions that no undelivered record precedes. Without a commit of the first
+    /// position, `auto.offset.reset=latest` would skip records at the next start.
+    fn note_positions(&mut self) {
+        let mut positions = self.member.consumer.positions();
+        for [first, _] in runs(&self.member.batch) {
+            positions.remove(&first.topic_partition());
+        }
+        for (partition, OffsetAndMetadata { offset, leader_epoch, .. }) in positions {
+            self.member.ledger.note_position(&partition, offset);
+            self.member.ledger.note_epoch(&partition, offset..=offset, leader_epoch);
+        }
+    }
+
+    /// Delivers the uncommitted records again, which the task may have discarded. The partitions
+    /// are reopened, so that a task that stores offsets resumes at its own.
+    async fn rewind(&mut self) -> Result<()> {
+        let partitions = self.member.ledger.partitions();
+        for partition in &partitions {
+            if let Some(position) = self.member.ledger.first_uncommitted(partition) {
+                let topic_id = self.member.consumer.topic_id(partition);
+                self.seek(partition, &position, topic_id)?;
+            }
+        }
+        if !partitions.is_empty() {
+            self.close(&partitions).await?;
+            self.member.attend(sleep(RETRY_BACKOFF)).await;
+            self.open(&partitions).await?;
+        }
+        self.must_rewind = false;
+        Ok(())
+    }
+
+    fn seek(
+        &mut self,
+        partition: &TopicPartition,
+        to: &OffsetAndMetadata,
+        topic_id: Option<Uuid>,
+    ) -> Result<()> {
+        let sought = self.member.consumer.seek_validated(partition, to, topic_id);
+        sought.map_err(kafka_error(format!("resume {partition} at offset {}", to.offset)))
     }
 
     async fn rebalance(&mut self, change: &Change) -> Result<()> {
@@ -281,8 +329,7 @@ impl Sink {
         for (partition, offset) in partitions.iter().filter_map(|it| stored.get_key_value(it)) {
             let LogIdentity { topic_id, leader_epoch } = self.task.stored_identity(partition);
             let position = OffsetAndMetadata { leader_epoch, ..(*offset).into() };
-            let sought = self.member.consumer.seek_validated(partition, &position, topic_id);
-            sought.map_err(kafka_error(format!("resume {partition} at offset {offset}")))?;
+            self.seek(partition, &position, topic_id)?;
         }
         Ok(())
     }

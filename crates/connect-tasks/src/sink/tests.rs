@@ -2,13 +2,14 @@
 
 use std::net::TcpListener;
 
+use client::SeekTo;
 use connect_api::sink::{Offsets, SinkContext};
 use connect_api::{ConfigMap, Connector, TimestampType, async_trait};
 
 use super::*;
 use crate::task::testing::task_context;
 
-/// A connector whose task reports every record, and ignores the result.
+/// A connector whose task reports every record, ignores the result, and cannot flush.
 struct Careless;
 
 struct CarelessTask(Arc<dyn SinkContext>);
@@ -35,6 +36,10 @@ impl SinkTask for CarelessTask {
     async fn put(&mut self, records: &[SinkRecord]) -> Result<()> {
         records.iter().for_each(|record| drop(self.0.report(record, Error::data("invalid"))));
         Ok(())
+    }
+
+    async fn pre_commit(&mut self, _current: Offsets) -> Result<Offsets> {
+        Err(Error::retriable("the buffer is lost"))
     }
 }
 
@@ -84,4 +89,36 @@ async fn revoking_the_partition_of_an_invalid_record_skips_nothing_in_other_part
     sink.close(&[partition(0)]).await.unwrap();
     assert!(sink.put().await.unwrap_err().message.contains("partition 0, offset 5"));
     assert_eq!(sink.member.ledger.current(), Offsets::from([(partition(1), 5)]));
+}
+
+/// A sink that has delivered offsets 40 to 99 of leader epoch 0, and whose consumer is at `position`.
+async fn sink_at(position: i64) -> (Sink, TcpListener) {
+    let (mut sink, listener) = sink_with(&[]).await;
+    let consumer = &mut sink.member.consumer;
+    consumer.unsubscribe().await.unwrap();
+    consumer.assign([partition(0)]).unwrap();
+    consumer.seek(&partition(0), SeekTo::Offset(position)).unwrap();
+    sink.open(&[partition(0)]).await.unwrap();
+    sink.member.ledger.note_position(&partition(0), 40);
+    sink.member.ledger.note_epoch(&partition(0), 41..=100, Some(0));
+    sink.member.ledger.set_delivered(&partition(0), 100);
+    (sink, listener)
+}
+
+#[tokio::test]
+async fn no_offset_beyond_a_truncation_is_committed() {
+    let (mut sink, _listener) = sink_at(50).await;
+    sink.note_positions();
+    assert_eq!(sink.member.ledger.current(), Offsets::from([(partition(0), 50)]));
+}
+
+#[tokio::test]
+async fn uncommitted_records_are_delivered_again_after_a_failed_flush() {
+    let (mut sink, _listener) = sink_at(100).await;
+    sink.commit().await.unwrap();
+    assert!(sink.must_rewind);
+    sink.rewind().await.unwrap();
+    let position = &sink.member.consumer.positions()[&partition(0)];
+    assert_eq!((position.offset, position.leader_epoch), (40, Some(0)));
+    assert_eq!(sink.member.ledger.current(), Offsets::new());
 }
