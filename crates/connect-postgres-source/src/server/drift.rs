@@ -4,7 +4,7 @@
 //! change is also found while no task runs. A check takes a constant number of queries.
 //!
 //! A check never fails the task. One that fails keeps the former fingerprint, so the next one finds
-//! the same changes.
+//! the same changes. Without a fingerprint, the failure is counted as a gap.
 
 use std::collections::{BTreeSet, HashSet};
 use std::fmt::Display;
@@ -90,14 +90,28 @@ impl Drift {
             DatabaseResult::Ok(())
         };
         match timeout(START_TIMEOUT, check).await {
-            Ok(result) => result.unwrap_or_else(report_failure),
-            Err(elapsed) => report_failure(elapsed),
+            Ok(Ok(())) => {}
+            Ok(Err(error)) => self.report_failure(error),
+            Err(elapsed) => self.report_failure(elapsed),
         }
     }
 
     /// The caller must close the connection afterwards.
     pub(crate) async fn check(&mut self, connection: &mut Connection, settings: &Settings) {
-        self.refresh(connection, settings, true).await.unwrap_or_else(report_failure);
+        if let Err(error) = self.refresh(connection, settings, true).await {
+            self.report_failure(error);
+        }
+    }
+
+    fn report_failure(&self, error: impl Display) {
+        warn!("the check for DDL is postponed by klamm.wal.check.interval.ms: {error}");
+        if self.fingerprint.is_none() {
+            drops::count("unchecked-ddl", 1);
+            warn!(
+                "DDL before the first successful check is not reported; if you alter a captured \
+                table meanwhile, run `klamm connectors snapshot` for it"
+            );
+        }
     }
 
     /// Warns of the changes since the last check, after all its queries. Leaves a transaction open.
@@ -142,10 +156,6 @@ impl Drift {
         *self = Self { fingerprint: Some(current), catalog_version: version, added: Vec::new() };
         Ok(())
     }
-}
-
-fn report_failure(error: impl Display) {
-    warn!("the check for DDL is postponed by klamm.wal.check.interval.ms: {error}");
 }
 
 async fn report(
@@ -292,5 +302,16 @@ fn report_unpublished(settings: &Settings, tables: &[ListedTable], published: &R
                 settings.snapshot_command(name)
             );
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_failed_check_without_a_fingerprint_is_counted() {
+        Drift::default().report_failure("timed out");
+        assert_eq!(drops::count("unchecked-ddl", 0), 1);
     }
 }
