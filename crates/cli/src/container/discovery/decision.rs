@@ -18,6 +18,8 @@ const SETTLE_TIME: Duration = Duration::from_secs(2);
 const SINGLE_BROKER_TIMEOUT: Duration = Duration::from_secs(20);
 /// The limit of a new broker's wait if there is a sign of other brokers.
 const PEER_TIMEOUT: Duration = Duration::from_secs(120);
+/// The first connection gets this time with any timeout, so that a running ZooKeeper is read.
+const CONNECT_TIME: Duration = Duration::from_secs(2);
 /// Replaces both timeouts.
 pub(crate) const TIMEOUT_VARIABLE: &str = "KLAMM_DISCOVERY_TIMEOUT_MS";
 
@@ -60,6 +62,8 @@ pub(super) struct Situation<'a> {
     pub(super) timeout: Option<Duration>,
     /// None while ZooKeeper is unavailable.
     pub(super) view: Option<&'a View>,
+    /// Whether an earlier view [showed a cluster](View::shows_cluster).
+    pub(super) has_seen_cluster: bool,
     /// The time since a member came or went, or ZooKeeper did.
     pub(super) unchanged_for: Duration,
 }
@@ -93,17 +97,22 @@ impl Start {
 impl Situation<'_> {
     fn wait_or_start(&self, default_timeout: Duration, reason: String, start: Start) -> Decision {
         let timeout = self.timeout.unwrap_or(default_timeout);
+        let timeout = if self.view.is_some() { timeout } else { timeout.max(CONNECT_TIME) };
         if self.unchanged_for >= timeout {
             return Decision::StartAfterTimeout(start, reason);
         }
         Decision::Wait(format!(
-            "{reason}; this broker starts a new cluster after {timeout:?}, or immediately with \
-             {TIMEOUT_VARIABLE}=0"
+            "{reason}; this broker starts a new cluster after {timeout:?} ({TIMEOUT_VARIABLE})"
         ))
     }
 }
 
 impl View {
+    /// Whether a broker has data, or several had. An outage of ZooKeeper does not change that.
+    pub(super) fn shows_cluster(&self) -> bool {
+        self.known.len() > 1 || self.members.iter().any(|it| it.cluster.is_some())
+    }
+
     /// The ready member with the lowest id. Of separate clusters, new brokers join this one's.
     pub(super) fn first_ready(&self) -> Option<&Member> {
         self.members.iter().filter(|it| it.is_ready).min_by_key(|it| it.id)
@@ -141,6 +150,9 @@ pub(super) fn decide(situation: &Situation<'_>) -> Decision {
     match (own.id.filter(|_| own.cluster.is_some()), situation.view) {
         (Some(id), _) => restart(situation, id),
         (None, Some(view)) => first_start(situation, view),
+        (None, None) if situation.has_seen_cluster => {
+            Decision::Wait("ZooKeeper, which has listed the brokers of a cluster".to_owned())
+        }
         (None, None) => {
             let id = own.id.unwrap_or(1);
             let expects_peers = id > 1 || situation.needs_peers;
@@ -220,7 +232,7 @@ fn first_start(situation: &Situation<'_>, view: &View) -> Decision {
         let reason = format!("the brokers {ids}, which may have the cluster's data");
         if view.known.len() > 1 && situation.timeout.is_none() {
             return Decision::Wait(format!(
-                "{reason}; if their volumes are gone, {TIMEOUT_VARIABLE}=0 starts a new cluster"
+                "{reason}; if their volumes are gone, {TIMEOUT_VARIABLE}=10000 starts a new cluster"
             ));
         }
         return situation.wait_or_start(PEER_TIMEOUT, reason, start);

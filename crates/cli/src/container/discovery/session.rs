@@ -44,8 +44,10 @@ impl Session {
     pub(super) fn decide(&mut self) -> Result<NodeStart> {
         let (began, mut changed) = (Instant::now(), Instant::now());
         let (mut tokens, mut reported) = (None, String::new());
+        let mut has_seen_cluster = false;
         loop {
             let view = self.exchange();
+            has_seen_cluster |= view.as_ref().is_ok_and(View::shows_cluster);
             let current = view.is_ok().then(|| self.own.seen.clone());
             if current != tokens {
                 (tokens, changed) = (current, Instant::now());
@@ -56,6 +58,7 @@ impl Session {
                 needs_peers: self.discovery.needs_peers(),
                 timeout: self.discovery.timeout,
                 view: view.as_ref().ok(),
+                has_seen_cluster,
                 unchanged_for: changed.elapsed(),
             });
             let reason = match (decision, view) {

@@ -14,6 +14,7 @@ use crate::container::discovery::{AUTO_JOIN, Discovery, INTERNAL_TOPICS, TIMEOUT
 use crate::server::CLUSTER_IDS;
 
 const CONTROLLER: &str = "CONTROLLER";
+const ANONYMOUS_VOTERS: &str = "klamm.quorum.anonymous.voters";
 const ALLOW_EVERYONE: &str = "allow.everyone.if.no.acl.found";
 
 /// `properties` includes the node's presets. None for settings that the node will reject.
@@ -72,6 +73,7 @@ fn has_open_authorizer(settings: &NodeSettings<'_, '_>) -> bool {
     settings.get("authorizer.class.name").is_some()
         && settings.protocol_map().get(CONTROLLER).is_none_or(|protocol| protocol == "PLAINTEXT")
         && settings.get(ALLOW_EVERYONE).is_some_and(|it| it.eq_ignore_ascii_case("true"))
+        && settings.get(ANONYMOUS_VOTERS).is_none_or(|it| !it.eq_ignore_ascii_case("false"))
 }
 
 fn obstacle(settings: &NodeSettings<'_, '_>, has_cluster_id: bool) -> Option<&'static str> {

@@ -40,7 +40,15 @@ fn view(members: &[Member], known: &[i32]) -> View {
 fn situation<'a>(own: &'a Member, view: Option<&'a View>, time: Duration) -> Situation<'a> {
     static NO_VOTERS: BTreeSet<i32> = BTreeSet::new();
     let voters = &NO_VOTERS;
-    Situation { own, voters, needs_peers: false, timeout: None, view, unchanged_for: time }
+    Situation {
+        own,
+        voters,
+        needs_peers: false,
+        timeout: None,
+        view,
+        has_seen_cluster: false,
+        unchanged_for: time,
+    }
 }
 
 fn outcome(situation: &Situation<'_>) -> String {
@@ -138,7 +146,7 @@ fn the_wait_of_a_new_broker_is_limited_and_names_the_variable_that_skips_it() {
         for text in [after(SINGLE_BROKER_TIMEOUT, None), after(PEER_TIMEOUT, Some(LONG))] {
             assert!(text.starts_with("waits") && text.contains(TIMEOUT_VARIABLE), "{text}");
         }
-        for text in [after(PEER_TIMEOUT, None), after(Duration::ZERO, Some(Duration::ZERO))] {
+        for text in [after(PEER_TIMEOUT, None), after(CONNECT_TIME, Some(Duration::ZERO))] {
             assert!(text.starts_with(expected), "{text}");
         }
     }
@@ -231,4 +239,21 @@ fn only_distinct_brokers_that_can_join_count_for_replication() {
         assert_eq!(count(&own, &[ready(2, "A"), own.clone(), other]), 2 + added);
     }
     assert_eq!(count(&own, &[ready(2, "A"), ready(3, "B"), own.clone()]), 2);
+}
+
+#[test]
+fn a_timeout_of_zero_still_reads_a_running_zookeeper() {
+    let (own, timeout) = (empty(2), Some(Duration::ZERO));
+    let after = |time| outcome(&Situation { timeout, ..situation(&own, None, time) });
+    assert!(after(Duration::ZERO).starts_with("waits"));
+    assert_eq!(after(CONNECT_TIME), "2 times out");
+}
+
+#[test]
+fn an_outage_of_zookeeper_does_not_end_the_wait_for_a_cluster() {
+    let own = empty(1);
+    let has_seen_cluster = view(&[empty(1)], &[1, 2, 3]).shows_cluster();
+    let text = outcome(&Situation { has_seen_cluster, ..situation(&own, None, LONG) });
+    assert!(text.starts_with("waits for ZooKeeper"), "{text}");
+    assert!(!view(&[empty(1), empty(2)], &[1]).shows_cluster());
 }

@@ -75,6 +75,7 @@ fn the_controller_stays_on_loopback_unless_it_is_safe_to_open() {
     assert_eq!(obstacle(&open), "");
     let has_anonymous_voters = |variables: &str| discovery(variables).unwrap().has_anonymous_voters;
     assert!(has_anonymous_voters(&open) && !has_anonymous_voters(authorizer));
+    assert!(!has_anonymous_voters(&format!("{open} KAFKA_KLAMM_QUORUM_ANONYMOUS_VOTERS=false")));
     assert!(obstacle(&format!("{open} {secured}")).contains("secured listeners"));
     assert!(obstacle("CLUSTER_ID=MkU3OEVBNTcwNTJENDM2Qk").contains("CLUSTER_ID"));
 }
