@@ -94,6 +94,9 @@ pub trait SinkTask: Send {
     }
 
     /// Called after the last commit for revoked partitions, and without a commit for lost ones.
+    ///
+    /// A partition whose log was truncated or recreated is closed after [`Self::pre_commit`], and
+    /// opened again before the first record of the new log. The task must discard what it buffers.
     async fn close(&mut self, _partitions: &[TopicPartition]) -> Result<()> {
         Ok(())
     }
@@ -129,7 +132,8 @@ pub trait SinkContext: Send + Sync {
     /// `put`. It completes only while a call of the task other than `stop` is running.
     ///
     /// # Errors
-    /// A retriable error if the commit fails, or if a partition is no longer assigned to the task.
+    /// A retriable error if the commit fails, if a partition is no longer assigned to the task, or
+    /// if its log was truncated or recreated since it was opened.
     async fn commit(&self, offsets: Offsets) -> Result<()> {
         self.commit_with_metadata(without_metadata(offsets)).await
     }

@@ -10,7 +10,6 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use connect_api::drops;
 use connect_api::sink::{Offsets, SinkContext, SinkRecord, SinkTask};
 use connect_api::{Error, ErrorKind, Parts, Result, TopicPartition, async_trait};
 use futures_util::future::{join, join_all};
@@ -41,13 +40,12 @@ impl S3SinkTask {
     pub(crate) async fn put_at(&mut self, records: &[SinkRecord], now_ms: i64) -> Result<()> {
         self.buffer.rotate(now_ms);
         self.upload().await?;
-        let is_same_log = |first: &SinkRecord, next: &SinkRecord| {
+        let is_same_partition = |first: &SinkRecord, next: &SinkRecord| {
             let (first, next) = (&first.origin, &next.origin);
             (first.partition, &first.topic) == (next.partition, &next.topic)
-                && first.offset < next.offset
         };
-        for run in records.chunk_by(is_same_log) {
-            self.note_topic(&run[0]).await;
+        for run in records.chunk_by(is_same_partition) {
+            self.buffer.set_topic_id(&run[0].origin, self.context.log_identity(&run[0]).topic_id);
             let epoch_of = |record| self.context.log_identity(record).leader_epoch;
             let (first, last) = (epoch_of(&run[0]), epoch_of(&run[run.len() - 1]));
             for record in run {
@@ -64,19 +62,6 @@ impl S3SinkTask {
                 Ok(())
             }
             outcome => outcome,
-        }
-    }
-
-    async fn note_topic(&mut self, record: &SinkRecord) {
-        let Some(topic_id) = self.context.log_identity(record).topic_id else { return };
-        let outdated = self.buffer.set_topic_id(&record.origin, topic_id);
-        if let Some(first) = outdated.first() {
-            let (topic, count, path) = (&record.origin.topic, outdated.len(), &first.path);
-            tracing::warn!(
-                "topic {topic} was recreated: dropping {count} object(s) from {path} on"
-            );
-            drops::count("object-of-deleted-topic", count as u64);
-            self.bucket.abort(outdated).await;
         }
     }
 

@@ -49,16 +49,11 @@ impl Buffer {
         }
     }
 
-    /// Notes the topic of the next records of a partition. If it was recreated, returns the
-    /// unpublished objects of the deleted topic, whose offsets must not be committed.
-    pub(crate) fn set_topic_id(&mut self, origin: &Origin, topic_id: Uuid) -> Vec<Object> {
+    /// Notes the topic of a partition's records. The worker closes the partition before it changes.
+    pub(crate) fn set_topic_id(&mut self, origin: &Origin, topic_id: Option<Uuid>) {
         let key = (origin.partition, Arc::clone(&origin.topic));
         let partition = self.partitions.entry(key).or_default();
-        if partition.topic_id.replace(topic_id).is_none_or(|former| former == topic_id) {
-            return Vec::new();
-        }
-        let empty = Partition { topic_id: Some(topic_id), ..Partition::default() };
-        std::mem::replace(partition, empty).into_objects().collect()
+        partition.topic_id = topic_id.or(partition.topic_id);
     }
 
     /// # Errors

@@ -59,6 +59,9 @@ fn a_recreated_topic_overwrites_no_object_and_inherits_no_offset() {
     let mut running = world.task("flush.size=2");
     run(running.put_at(&records(&["0", "1", "2"]), 0)).unwrap();
     world.recreate_topic();
+    let partitions = [TopicPartition::new("t", 0)];
+    run(running.close(&partitions)).unwrap();
+    run(running.open(&partitions)).unwrap();
     for mut task in [running, world.task("flush.size=2")] {
         assert!(run(task.put_at(&new, 0)).unwrap_err().is_permanent());
         assert_eq!(Vec::from_iter(world.objects().into_values()), ["0\n1\n"]);

@@ -4,19 +4,20 @@
 //! - There is one batch at most, and no record is fetched until it is delivered.
 //! - The consumer is polled during every call of the task, so it stays in its group.
 //! - An offset is committed only after the dead letters before it are stored.
+//! - No offset of a log that the consumer has left is committed, whoever requests it.
 
 use std::convert::Infallible;
 use std::sync::Arc;
 use std::time::Duration;
 
 use client::{Consumer, ConsumerRecord};
-use connect_api::sink::Commits;
+use connect_api::sink::{Commits, LogIdentity};
 use connect_api::{Error, Result};
 use tokio::sync::mpsc;
 use tokio::time::{Instant, sleep, timeout};
 
 use super::dead_letters::DeadLetters;
-use super::ledger::Ledger;
+use super::ledger::{Ledger, Position};
 use super::services::{CommitRequest, Services};
 use crate::kafka::{RETRY_BACKOFF, kafka_error};
 use crate::metrics::Measure;
@@ -71,6 +72,23 @@ impl Member {
         }
     }
 
+    /// Notes the consumer's positions, which any poll may have reset. Without a commit of the first
+    /// position, `auto.offset.reset=latest` would skip records at the next start.
+    pub(super) fn note_positions(&mut self) {
+        let positions = self.consumer.positions();
+        for partition in self.consumer.assignment() {
+            let topic_id = self.consumer.topic_id(&partition);
+            let next = positions.get(&partition).map(|it| Position {
+                offset: it.offset,
+                log: LogIdentity { topic_id, leader_epoch: it.leader_epoch },
+            });
+            self.ledger.note_position(&partition, next);
+            if let Some(Position { offset, log }) = next {
+                self.ledger.note_epoch(&partition, offset..=offset, log.leader_epoch);
+            }
+        }
+    }
+
     /// Fails if the task has reported a record of an earlier batch, whose bytes are gone.
     pub(super) fn queue_dead_letters(&mut self) -> Result<()> {
         let failures = self.services.take_failures();
@@ -92,6 +110,10 @@ impl Member {
         }
         if let Some(partition) = offsets.keys().find(|it| !self.ledger.is_open(it)) {
             return Err(Error::retriable(format!("{partition} is not assigned to this task")));
+        }
+        self.note_positions();
+        if let Some(partition) = offsets.keys().find(|it| self.ledger.is_in_doubt(it)) {
+            return Err(Error::retriable(format!("the position of {partition} was reset")));
         }
         for (partition, next) in &mut offsets {
             next.leader_epoch =

@@ -4,6 +4,8 @@
 //! - The task's methods are called one at a time, so a rebalance waits for a running `put`.
 //! - A record that fails the task is the first one that is neither delivered nor committed, so a
 //!   restart repeats nothing before it.
+//! - A task never holds records of two logs of a partition: after a truncation, or if the topic was
+//!   recreated, the partition is closed and opened again.
 
 mod dead_letters;
 mod ledger;
@@ -17,7 +19,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
-use client::{Consumer, ConsumerRecord, OffsetAndMetadata, Uuid};
+use client::{Consumer, ConsumerRecord, OffsetAndMetadata};
 use connect_api::drops;
 use connect_api::sink::{LogIdentity, SinkConnector, SinkRecord, SinkTask, without_metadata};
 use connect_api::{Error, ErrorKind, Result, TopicPartition};
@@ -29,6 +31,7 @@ use crate::control::CLEANUP_TIMEOUT;
 use crate::kafka::{RETRY_BACKOFF, connect, kafka_error};
 use crate::metrics::Measure;
 use crate::task::{Backoff, Pipeline, Progress, Retries, TaskContext};
+use ledger::Position;
 use member::{Member, runs};
 use subscription::{Change, ChangeKind};
 
@@ -49,7 +52,7 @@ struct Sink {
     invalid_record: Option<Error>,
     /// False after a failure that leaves the task's offsets or the assignment in doubt.
     may_commit: bool,
-    /// True from a failure of `pre_commit` until the rewind. Nothing is committed meanwhile.
+    /// True from a failure of `pre_commit` until `reopen`. Nothing is committed meanwhile.
     must_rewind: bool,
     /// The consumer's offset resets that were counted.
     reset_count: u64,
@@ -114,8 +117,8 @@ impl Sink {
     async fn run(&mut self) -> Result<()> {
         while let Some(state) = self.context.control.target_state() {
             self.progress.reach(state);
-            if self.must_rewind {
-                self.rewind().await.inspect_err(|_| self.may_commit = false)?;
+            if self.must_reopen() {
+                self.reopen().await.inspect_err(|_| self.may_commit = false)?;
             }
             let is_paused = state != TargetState::Started;
             self.member.set_paused(
@@ -142,11 +145,10 @@ impl Sink {
                     Err(error) => return Err(kafka_error("consume")(error)),
                 },
             }
-            if !is_paused && Instant::now() >= self.put_at {
+            if !is_paused && Instant::now() >= self.put_at && !self.must_reopen() {
                 self.put().await?;
             }
             if self.member.services.take_commit_request() || Instant::now() >= self.commit_at {
-                self.count_offset_resets();
                 self.commit().await.inspect_err(|_| self.may_commit = false)?;
             }
             // Lets heartbeats and fetches run even if the task never waits.
@@ -163,7 +165,7 @@ impl Sink {
         }
     }
 
-    async fn convert(&mut self, batch: Vec<ConsumerRecord>) -> Result<()> {
+    async fn convert(&mut self, mut batch: Vec<ConsumerRecord>) -> Result<()> {
         let (services, parts) = (Arc::clone(&self.member.services), self.task.inspects());
         self.put_at = Instant::now();
         self.context.metrics().count(Measure::Read, batch.len());
@@ -171,14 +173,17 @@ impl Sink {
         for [first, last] in runs(&batch) {
             let (partition, leader_epoch) = (first.topic_partition(), first.leader_epoch);
             self.progress.use_topic(&first.topic, self.put_at);
-            self.member.ledger.note_position(&partition, first.offset);
-            self.member.ledger.note_epoch(
-                &partition,
-                first.offset + 1..=last.offset + 1,
-                leader_epoch,
-            );
             let topic_id = self.member.consumer.topic_id(&partition);
-            logs.insert(first.into(), LogIdentity { topic_id, leader_epoch });
+            let (ledger, log) = (&mut self.member.ledger, LogIdentity { topic_id, leader_epoch });
+            ledger.note_position(&partition, Some(Position { offset: first.offset, log }));
+            ledger.note_epoch(&partition, first.offset + 1..=last.offset + 1, leader_epoch);
+            ledger.set_consumed(&partition, last.offset + 1);
+            logs.insert(first.into(), log);
+        }
+        // These records are consumed again once their partition is reopened.
+        let replaced = self.member.ledger.replacements();
+        if !replaced.is_empty() {
+            batch.retain(|record| !replaced.contains_key(&record.topic_partition()));
         }
         services.begin_batch(logs);
         self.member.batch = batch;
@@ -238,14 +243,17 @@ impl Sink {
     }
 
     async fn commit(&mut self) -> Result<()> {
+        self.count_offset_resets();
+        self.member.note_positions();
         if self.must_rewind {
             return Ok(());
         }
-        self.note_positions();
         let current = self.member.ledger.current();
         let result = match self.member.attend(self.task.pre_commit(current)).await {
             Ok(proposed) => {
-                self.member.commit(without_metadata(self.member.ledger.committable(proposed))).await
+                self.member.note_positions();
+                let accepted = self.member.ledger.accept(proposed);
+                self.member.commit(without_metadata(accepted)).await
             }
             Err(error) => {
                 self.must_rewind = true;
@@ -262,27 +270,20 @@ impl Sink {
         Ok(())
     }
 
-    /// Notes the positions that no undelivered record precedes. Without a commit of the first
-    /// position, `auto.offset.reset=latest` would skip records at the next start.
-    fn note_positions(&mut self) {
-        let mut positions = self.member.consumer.positions();
-        for [first, _] in runs(&self.member.batch) {
-            positions.remove(&first.topic_partition());
-        }
-        for (partition, OffsetAndMetadata { offset, leader_epoch, .. }) in positions {
-            self.member.ledger.note_position(&partition, offset);
-            self.member.ledger.note_epoch(&partition, offset..=offset, leader_epoch);
-        }
+    fn must_reopen(&self) -> bool {
+        self.must_rewind || !self.member.ledger.replacements().is_empty()
     }
 
-    /// Delivers the uncommitted records again, which the task may have discarded. The partitions
-    /// are reopened, so that a task that stores offsets resumes at its own.
-    async fn rewind(&mut self) -> Result<()> {
-        let partitions = self.member.ledger.partitions();
+    /// Closes and opens the partitions whose log was replaced, or all after a failed flush. Their
+    /// uncommitted records, which the task may discard, are delivered again if they still exist.
+    async fn reopen(&mut self) -> Result<()> {
+        self.commit().await?;
+        let replacements = self.member.ledger.replacements();
+        let mut partitions = self.member.ledger.partitions();
+        partitions.retain(|it| self.must_rewind || replacements.contains_key(it));
         for partition in &partitions {
             if let Some(position) = self.member.ledger.first_uncommitted(partition) {
-                let topic_id = self.member.consumer.topic_id(partition);
-                self.seek(partition, &position, topic_id)?;
+                self.seek(partition, position)?;
             }
         }
         if !partitions.is_empty() {
@@ -290,17 +291,20 @@ impl Sink {
             self.member.attend(sleep(RETRY_BACKOFF)).await;
             self.open(&partitions).await?;
         }
+        // An offset that the task has stored must not skip records of the new log.
+        let positions = self.member.consumer.positions();
+        for (partition, next) in replacements {
+            if positions.get(&partition).is_some_and(|it| it.offset > next.offset) {
+                self.seek(&partition, next)?;
+            }
+        }
         self.must_rewind = false;
         Ok(())
     }
 
-    fn seek(
-        &mut self,
-        partition: &TopicPartition,
-        to: &OffsetAndMetadata,
-        topic_id: Option<Uuid>,
-    ) -> Result<()> {
-        let sought = self.member.consumer.seek_validated(partition, to, topic_id);
+    fn seek(&mut self, partition: &TopicPartition, to: Position) -> Result<()> {
+        let next = OffsetAndMetadata { leader_epoch: to.log.leader_epoch, ..to.offset.into() };
+        let sought = self.member.consumer.seek_validated(partition, &next, to.log.topic_id);
         sought.map_err(kafka_error(format!("resume {partition} at offset {}", to.offset)))
     }
 
@@ -327,9 +331,8 @@ impl Sink {
             }
         };
         for (partition, offset) in partitions.iter().filter_map(|it| stored.get_key_value(it)) {
-            let LogIdentity { topic_id, leader_epoch } = self.task.stored_identity(partition);
-            let position = OffsetAndMetadata { leader_epoch, ..(*offset).into() };
-            self.seek(partition, &position, topic_id)?;
+            let log = self.task.stored_identity(partition);
+            self.seek(partition, Position { offset: *offset, log })?;
         }
         Ok(())
     }
@@ -341,7 +344,17 @@ impl Sink {
 
     async fn close(&mut self, partitions: &[TopicPartition]) -> Result<()> {
         let ledger = &mut self.member.ledger;
-        partitions.iter().for_each(|partition| ledger.close(partition));
+        for partition in partitions {
+            if let Some(offsets) = ledger.close(partition) {
+                let (first, last) = (offsets.start, offsets.end - 1);
+                let loss = format!(
+                    "the log was truncated or recreated, and its former offsets {first} to {last} \
+                     may not have been written"
+                );
+                self.context.warn(&format!("close {partition}"), &loss);
+                drops::count("record-of-replaced-log", offsets.end.abs_diff(first));
+            }
+        }
         let is_open = |topic: &str, index| ledger.is_open(&TopicPartition::new(topic, index));
         self.member.batch.retain(|record| is_open(&record.topic, record.partition));
         self.records.retain(|record| is_open(&record.origin.topic, record.origin.partition));

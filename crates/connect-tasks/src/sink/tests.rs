@@ -3,6 +3,7 @@
 use std::net::TcpListener;
 
 use client::SeekTo;
+use connect_api::drops::Drops;
 use connect_api::sink::{Offsets, SinkContext};
 use connect_api::{ConfigMap, Connector, TimestampType, async_trait};
 
@@ -56,20 +57,24 @@ async fn sink_with(values: &[&'static str]) -> (Sink, TcpListener) {
     let (mut sink, mut batch) = (Sink::start(&context, &Careless).await.unwrap(), Vec::new());
     for (index, value) in (0..).zip(values) {
         sink.open(&[partition(index)]).await.unwrap();
-        batch.push(ConsumerRecord {
-            topic: "t".into(),
-            partition: index,
-            offset: 5,
-            leader_epoch: None,
-            timestamp: 0,
-            timestamp_type: TimestampType::CreateTime,
-            key: None,
-            value: Some((*value).into()),
-            headers: Vec::new(),
-        });
+        batch.push(record(index, 5, value));
     }
     sink.convert(batch).await.unwrap();
     (sink, silent)
+}
+
+fn record(partition: i32, offset: i64, value: &'static str) -> ConsumerRecord {
+    ConsumerRecord {
+        topic: "t".into(),
+        partition,
+        offset,
+        leader_epoch: None,
+        timestamp: 0,
+        timestamp_type: TimestampType::CreateTime,
+        key: None,
+        value: Some(value.into()),
+        headers: Vec::new(),
+    }
 }
 
 fn partition(index: i32) -> TopicPartition {
@@ -91,34 +96,81 @@ async fn revoking_the_partition_of_an_invalid_record_skips_nothing_in_other_part
     assert_eq!(sink.member.ledger.current(), Offsets::from([(partition(1), 5)]));
 }
 
-/// A sink that has delivered offsets 40 to 99 of leader epoch 0, and whose consumer is at `position`.
-async fn sink_at(position: i64) -> (Sink, TcpListener) {
+/// A task that has flushed the records before offset 90, and may store an offset.
+struct Buffering(Option<i64>);
+
+#[async_trait]
+impl SinkTask for Buffering {
+    async fn open(&mut self, _partitions: &[TopicPartition]) -> Result<Offsets> {
+        Ok(Offsets::from_iter(self.0.map(|offset| (partition(0), offset))))
+    }
+
+    async fn put(&mut self, _records: &[SinkRecord]) -> Result<()> {
+        Ok(())
+    }
+
+    async fn pre_commit(&mut self, _current: Offsets) -> Result<Offsets> {
+        Ok([(partition(0), 90)].into())
+    }
+}
+
+fn position(topic: u8, offset: i64) -> Position {
+    let topic_id = Some(client::Uuid::from_bytes([topic; 16]));
+    Position { offset, log: LogIdentity { topic_id, leader_epoch: Some(0) } }
+}
+
+/// A sink that has delivered offsets 40 to 99 of topic 1, and whose consumer is at `next`.
+async fn sink_at(next: Position) -> (Sink, TcpListener) {
     let (mut sink, listener) = sink_with(&[]).await;
-    let consumer = &mut sink.member.consumer;
-    consumer.unsubscribe().await.unwrap();
-    consumer.assign([partition(0)]).unwrap();
-    consumer.seek(&partition(0), SeekTo::Offset(position)).unwrap();
+    sink.member.consumer.unsubscribe().await.unwrap();
+    sink.member.consumer.assign([partition(0)]).unwrap();
     sink.open(&[partition(0)]).await.unwrap();
-    sink.member.ledger.note_position(&partition(0), 40);
-    sink.member.ledger.note_epoch(&partition(0), 41..=100, Some(0));
-    sink.member.ledger.set_delivered(&partition(0), 100);
+    sink.seek(&partition(0), next).unwrap();
+    let ledger = &mut sink.member.ledger;
+    ledger.note_position(&partition(0), Some(position(1, 40)));
+    ledger.note_epoch(&partition(0), 41..=100, Some(0));
+    ledger.set_consumed(&partition(0), 100);
+    ledger.set_delivered(&partition(0), 100);
     (sink, listener)
 }
 
 #[tokio::test]
-async fn no_offset_beyond_a_truncation_is_committed() {
-    let (mut sink, _listener) = sink_at(50).await;
-    sink.note_positions();
-    assert_eq!(sink.member.ledger.current(), Offsets::from([(partition(0), 50)]));
+async fn a_task_cannot_commit_an_offset_of_a_former_log() {
+    for next in [Some(position(1, 50)), Some(position(2, 100)), None] {
+        let (mut sink, _listener) = sink_at(next.unwrap_or(position(1, 100))).await;
+        if next.is_none() {
+            sink.member.consumer.seek(&partition(0), SeekTo::Beginning).unwrap();
+        }
+        let error = sink.member.commit([(partition(0), 90.into())].into()).await.unwrap_err();
+        assert!(error.message.contains("was reset"), "{error}");
+    }
+}
+
+#[tokio::test]
+async fn records_of_a_new_log_wait_until_the_partition_is_reopened() {
+    for (topic, offset, stored) in [(1, 50, None), (1, 50, Some(90)), (2, 0, Some(90))] {
+        let (mut sink, _listener) = sink_at(position(topic, offset + 1)).await;
+        let drops = Drops::default();
+        drops.install();
+        sink.task = Box::new(Buffering(stored));
+        sink.convert(vec![record(0, offset, "1")]).await.unwrap();
+        assert!(sink.records.is_empty() && sink.must_reopen());
+        sink.reopen().await.unwrap();
+        assert!(!sink.must_reopen());
+        assert_eq!(sink.member.consumer.positions()[&partition(0)].offset, offset);
+        assert_eq!(drops.counts(), [("record-of-replaced-log", 10)].into());
+    }
 }
 
 #[tokio::test]
 async fn uncommitted_records_are_delivered_again_after_a_failed_flush() {
-    let (mut sink, _listener) = sink_at(100).await;
-    sink.commit().await.unwrap();
-    assert!(sink.must_rewind);
-    sink.rewind().await.unwrap();
-    let position = &sink.member.consumer.positions()[&partition(0)];
-    assert_eq!((position.offset, position.leader_epoch), (40, Some(0)));
-    assert_eq!(sink.member.ledger.current(), Offsets::new());
+    for (next, offset) in [(position(1, 100), 40), (position(2, 0), 0)] {
+        let (mut sink, _listener) = sink_at(next).await;
+        sink.commit().await.unwrap();
+        assert!(sink.must_rewind);
+        sink.reopen().await.unwrap();
+        let position = &sink.member.consumer.positions()[&partition(0)];
+        assert_eq!((position.offset, position.leader_epoch), (offset, Some(0)));
+        assert_eq!(sink.member.ledger.current(), Offsets::new());
+    }
 }
