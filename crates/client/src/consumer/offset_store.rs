@@ -72,6 +72,8 @@ struct Returned {
     pending: BTreeMap<i64, Pending>,
     /// The offset after the latest record.
     next: Option<OffsetAndMetadata>,
+    /// The offset after the highest record that was ever returned. A seek does not lower it.
+    end: i64,
     /// Below this offset, different records may have been returned with the same offset.
     ambiguous_end: i64,
     /// Whether the offset at which a reset continues is still unknown.
@@ -219,11 +221,12 @@ impl Progress {
         let mut has_restarted = false;
         for record in records {
             let topic = self.topics.entry(Arc::clone(&record.topic)).or_default();
-            let Returned { pending, next, is_resetting, .. } =
+            let Returned { pending, next, end, is_resetting, .. } =
                 topic.entry(record.partition).or_default();
             if std::mem::take(is_resetting) {
                 pending.retain(|offset, _| *offset < record.offset);
             }
+            *end = record.next_offset().offset.max(*end);
             let previous = next.replace(record.next_offset());
             has_restarted |= previous.is_none_or(|it| it.offset > record.offset);
             pending.insert(record.offset, Pending::of(record));
@@ -307,9 +310,8 @@ impl Progress {
 impl Returned {
     /// Forgets the records from `offset` on, or else from that of the next returned record.
     fn reset(&mut self, offset: Option<i64>) {
-        let returned_end = self.next.take().map(|next| next.offset);
-        let pending_end = self.pending.last_key_value().map(|(last, _)| last + 1);
-        self.ambiguous_end = self.ambiguous_end.max(returned_end.max(pending_end).unwrap_or(0));
+        self.next = None;
+        self.ambiguous_end = self.end;
         self.is_resetting = offset.is_none();
         self.pending.retain(|pending, _| offset.is_none_or(|it| *pending < it));
     }
@@ -380,6 +382,20 @@ mod tests {
         assert_eq!(stored(&progress), [(0, 5)]);
         store(&mut progress, &record(0, 5, 2));
         assert_eq!(stored(&progress), [(0, 6)]);
+    }
+
+    #[test]
+    fn a_record_from_before_a_seek_stores_nothing_in_a_recreated_topic() {
+        let mut progress = Progress { topic_ids: ids(1), ..Progress::default() };
+        // The second record follows a seek.
+        for former in [record(0, 99, 1), record(0, 10, 1)] {
+            progress.add(std::slice::from_ref(&former));
+            store(&mut progress, &former);
+        }
+        progress.follow_resets(ids(2), |_| None);
+        progress.add(&[record(0, 0, 2)]);
+        assert!(progress.pending_for(&record(0, 95, 1)).is_none());
+        assert!(progress.pending_for(&record(0, 0, 2)).is_some());
     }
 
     #[test]
