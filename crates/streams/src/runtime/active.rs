@@ -26,6 +26,7 @@ use super::local_state::{Lease, Role};
 use super::memory::MemoryShare;
 use super::meters::{Counted, ThreadMeters};
 use super::pacing::{CHECKPOINTS_IN_FLIGHT_MAX, Load, Pacing, Step};
+use super::purge::TopicIds;
 use super::sender::{ChangelogOffsets, output_bytes};
 use super::shared::Shared;
 use super::status::Rebalancing;
@@ -73,6 +74,8 @@ struct Active {
     /// None while the executor has it.
     task: Option<Task>,
     feed: Feed,
+    /// The input topics that the task's offsets belong to.
+    topic_ids: TopicIds,
     writes: mpsc::Sender<Write>,
     pacing: Pacing,
     memory: MemoryShare,
@@ -90,6 +93,8 @@ struct Active {
 
 struct InFlight {
     checkpoint_id: u64,
+    /// Its input offsets, without those that a reset has voided since.
+    purgeable: Offsets,
     /// The output that the writer holds until the commit.
     transaction_bytes: usize,
     changelog_offsets: Arc<ChangelogOffsets>,
@@ -206,6 +211,7 @@ impl Active {
             task: Some(task),
             punctuated,
             feed: connections.feeder.feed(id, starts.collect()),
+            topic_ids: TopicIds::new(),
             writes: connections.writes,
             pacing: Pacing::new(shared.settings.commit_interval, shared.started_at.elapsed()),
             memory: shared.memory.share(),
@@ -253,6 +259,15 @@ impl Active {
 
     fn add(&mut self, fetches: Fetches) {
         for (partition, fetched) in fetches {
+            if fetched.reset.is_some() {
+                let in_flight = self.in_flight.iter_mut().map(|it| &mut it.purgeable);
+                self.shared.purgeable.forget(&partition, in_flight);
+            }
+            if let Some(id) = fetched.topic_id
+                && self.topic_ids.get(&partition.topic) != Some(&id)
+            {
+                self.topic_ids.insert(partition.topic.clone(), id);
+            }
             self.task().add(&partition, fetched);
         }
         self.blocked = None;
@@ -340,6 +355,7 @@ impl Active {
         let ((signal, committed), is_committing) = (oneshot::channel(), Arc::default());
         self.in_flight.push_back(InFlight {
             checkpoint_id: checkpoint.id,
+            purgeable: checkpoint.offsets.clone(),
             transaction_bytes: write.transaction_bytes,
             changelog_offsets: Arc::clone(&write.changelog_offsets),
             punctuated: mem::take(&mut self.punctuated),
@@ -351,6 +367,7 @@ impl Active {
     }
 
     async fn on_committed(&mut self, committed: InFlight) -> Result<(), End> {
+        self.shared.purgeable.add(&self.shared.plan, committed.purgeable, &self.topic_ids);
         let offsets = committed.changelog_offsets.take(self.id.partition);
         self.execute(move |task| task.on_committed(committed.checkpoint_id, &offsets)).await
     }

@@ -3,15 +3,17 @@
 //! A partition is paused while its task has more than `buffered.records.per.partition` of its
 //! records, so a slow task neither fills the memory nor holds up the fetches of other tasks.
 //!
-//! Invariant: a task receives the lags of all its partitions together with any records, so that it
-//! can tell a partition that is caught up from one whose records have not been fetched yet.
+//! Invariants:
+//! - A task receives the lags of all its partitions together with any records, so that it can tell
+//!   a partition that is caught up from one whose records have not been fetched yet.
+//! - A task learns of a truncated log or a recreated topic no later than of the records after it.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 
 use client::consumer::OffsetReset;
-use client::{Consumer, ConsumerRecord, OffsetAndMetadata, TopicPartition};
+use client::{Consumer, ConsumerRecord, OffsetAndMetadata, TopicPartition, Uuid};
 use tokio::sync::mpsc;
 use tokio::time::{MissedTickBehavior, interval, sleep};
 
@@ -19,7 +21,7 @@ use super::fault::RETRY_BACKOFF;
 use super::meters::ThreadMeters;
 use crate::error::Result;
 use crate::record::TaskId;
-use crate::task::Fetched;
+use crate::task::{Fetched, Reset};
 
 /// The interval at which positions and lags that changed without a record are passed on.
 const PROGRESS_INTERVAL: Duration = Duration::from_millis(100);
@@ -68,6 +70,15 @@ struct Partition {
     buffered_count: usize,
     /// The position and the lag that the task knows.
     reported: (Option<i64>, Option<u64>),
+    log: ReadLog,
+}
+
+/// The log that a partition was read from.
+#[derive(Default)]
+struct ReadLog {
+    topic_id: Option<Uuid>,
+    /// The last known position.
+    offset: i64,
 }
 
 impl Feeder {
@@ -134,7 +145,8 @@ impl Feeding {
             Command::Add(task, starts, sender) => {
                 let partitions: Vec<_> = starts.keys().cloned().map(Arc::new).collect();
                 for partition in &partitions {
-                    let state = Partition { task, buffered_count: 0, reported: (None, None) };
+                    let (reported, log) = ((None, None), ReadLog::default());
+                    let state = Partition { task, buffered_count: 0, reported, log };
                     self.partitions.insert(Arc::clone(partition), state);
                 }
                 self.tasks.insert(task, FedTask { partitions, sender });
@@ -189,9 +201,12 @@ impl Feeding {
                 if state.buffered_count > self.buffered_max {
                     self.consumer.pause([&**partition])?;
                 }
+                let reset = state.log.follow_records(self.consumer.topic_id(partition), &records);
                 let position = records.last().map(|last| last.offset + 1).or(state.reported.0);
                 state.reported = (position, lag);
-                fetches.push((Arc::clone(partition), Fetched { records, position: None, lag }));
+                let topic_id = state.log.topic_id;
+                let fetched = Fetched { reset, topic_id, records, position: None, lag };
+                fetches.push((Arc::clone(partition), fetched));
             }
             // A task that has ended is about to be removed.
             let _ = sender.send(fetches);
@@ -208,13 +223,71 @@ impl Feeding {
         for (partition, state) in &mut self.partitions {
             let (position, lag) = (positions.remove(&**partition), self.consumer.lag(partition));
             let current = (position.as_ref().map(|position| position.offset), lag);
-            if std::mem::replace(&mut state.reported, current) != current {
-                let fetched = Fetched { records: Vec::new(), position, lag };
+            let reset = state.log.follow(self.consumer.topic_id(partition), position.as_ref());
+            if std::mem::replace(&mut state.reported, current) != current || reset.is_some() {
+                let topic_id = state.log.topic_id;
+                let fetched = Fetched { reset, topic_id, records: Vec::new(), position, lag };
                 changes.entry(state.task).or_default().push((Arc::clone(partition), fetched));
             }
         }
         for (task, fetches) in changes {
             let _ = self.tasks[&task].sender.send(fetches);
         }
+    }
+}
+
+impl ReadLog {
+    /// Notes the consumer's position, and returns the reset that has led to it, if any. A recreated
+    /// topic starts at offset 0 while its position is unknown, which skips no record.
+    fn follow(
+        &mut self,
+        topic_id: Option<Uuid>,
+        position: Option<&OffsetAndMetadata>,
+    ) -> Option<Reset> {
+        let is_recreated = self.topic_id.zip(topic_id).is_some_and(|(former, id)| former != id);
+        self.topic_id = topic_id.or(self.topic_id);
+        let position =
+            position.cloned().or_else(|| is_recreated.then(|| OffsetAndMetadata::new(0)))?;
+        let former_offset = std::mem::replace(&mut self.offset, position.offset);
+        (is_recreated || position.offset < former_offset)
+            .then_some(Reset { position, is_recreated })
+    }
+
+    /// Notes fetched records, and returns the reset that precedes them, if any.
+    fn follow_records(
+        &mut self,
+        topic_id: Option<Uuid>,
+        records: &[ConsumerRecord],
+    ) -> Option<Reset> {
+        let (first, last) = records.first().zip(records.last())?;
+        let start = OffsetAndMetadata { offset: first.offset, ..first.next_offset() };
+        let reset = self.follow(topic_id, Some(&start));
+        self.offset = last.offset + 1;
+        reset
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::task::tests::record;
+
+    fn id(byte: u8) -> Option<Uuid> {
+        (byte > 0).then(|| Uuid::from_bytes([byte; 16]))
+    }
+
+    #[test]
+    fn a_new_topic_id_or_a_lower_position_is_a_reset() {
+        let mut log = ReadLog::default();
+        let reset =
+            |offset, is_recreated| Reset { position: OffsetAndMetadata::new(offset), is_recreated };
+        assert_eq!(log.follow_records(id(1), &[record("t", 5), record("t", 9)]), None);
+        assert_eq!(log.follow(id(0), None), None);
+        assert_eq!(log.follow_records(id(1), &[record("t", 9)]), Some(reset(9, false)));
+        assert_eq!(log.follow(id(1), Some(&OffsetAndMetadata::new(12))), None);
+        assert_eq!(log.follow(id(1), Some(&OffsetAndMetadata::new(7))), Some(reset(7, false)));
+        assert_eq!(log.follow_records(id(2), &[record("t", 20)]), Some(reset(20, true)));
+        assert_eq!(log.follow(id(3), None), Some(reset(0, true)));
+        assert_eq!(log.follow_records(id(3), &[record("t", 0)]), None);
     }
 }

@@ -1,32 +1,106 @@
 //! Deletes the committed records of repartition topics, which have no retention time.
+//!
+//! An offset of a replaced log would delete records that were not read. A task withdraws it when it
+//! learns of the reset. That may take as long as its backlog, so the topic id is checked too.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::mem;
 use std::sync::Mutex;
 
-use client::{Admin, TopicPartition};
+use client::{Admin, TopicPartition, Uuid};
 
 use crate::sync::lock;
 use crate::task::Offsets;
 use crate::topology::Plan;
 
+/// By topic name. An id is zero or missing if the broker reports none.
+pub(super) type TopicIds = BTreeMap<String, Uuid>;
+
+/// Offsets, each with the id of the topic that it belongs to.
+type Ends = BTreeMap<TopicPartition, (i64, Uuid)>;
+
 /// The offsets below which records can be deleted, and have not been deleted yet.
 #[derive(Default)]
-pub(super) struct Purgeable(Mutex<BTreeMap<TopicPartition, i64>>);
+pub(super) struct Purgeable(Mutex<Ends>);
 
 impl Purgeable {
-    pub(super) fn add(&self, plan: &Plan, committed: Offsets) {
+    pub(super) fn add(&self, plan: &Plan, committed: Offsets, topic_ids: &TopicIds) {
         let topics = &plan.topology.repartition_topics;
         let offsets = committed.into_iter().filter(|(it, _)| topics.contains_key(&it.topic));
-        lock(&self.0).extend(offsets.map(|(partition, next)| (partition, next.offset)));
+        lock(&self.0).extend(offsets.map(|(partition, next)| {
+            let topic_id = topic_ids.get(&partition.topic).copied().unwrap_or_default();
+            (partition, (next.offset, topic_id))
+        }));
+    }
+
+    /// Withdraws the offset of a partition, also from the checkpoints whose commits are in flight.
+    pub(super) fn forget<'a>(
+        &self,
+        partition: &TopicPartition,
+        in_flight: impl IntoIterator<Item = &'a mut Offsets>,
+    ) {
+        lock(&self.0).remove(partition);
+        for offsets in in_flight {
+            offsets.remove(partition);
+        }
     }
 
     /// A failure is only logged: the next commit makes up for it.
     pub(super) async fn purge(&self, admin: &Admin) {
-        let offsets = mem::take(&mut *lock(&self.0));
+        let names: BTreeSet<String> = lock(&self.0).keys().map(|it| it.topic.clone()).collect();
+        if names.is_empty() {
+            return;
+        }
+        let (names, mut topic_ids) = (Vec::from_iter(names), TopicIds::new());
+        for (name, described) in admin.describe_topics(&names).await {
+            match described {
+                Ok(topic) => _ = topic_ids.insert(name, topic.id),
+                Err(error) => {
+                    tracing::warn!("Failed to describe topic {name} for a purge: {error}")
+                }
+            }
+        }
+        let offsets = self.take(&topic_ids);
         let outcomes = admin.delete_records(&offsets).await;
         if let Some((partition, Err(error))) = outcomes.iter().find(|(_, it)| it.is_err()) {
             tracing::warn!("Failed to delete the processed records of {partition}: {error}");
         }
+    }
+
+    /// Removes the offsets of these topics, and returns those that belong to these ids.
+    fn take(&self, topic_ids: &TopicIds) -> BTreeMap<TopicPartition, i64> {
+        let (mut ends, mut offsets) = (lock(&self.0), BTreeMap::new());
+        for (partition, (offset, id)) in mem::take(&mut *ends) {
+            match topic_ids.get(&partition.topic) {
+                Some(current) if *current == id => _ = offsets.insert(partition, offset),
+                Some(_) => {}
+                None => _ = ends.insert(partition, (offset, id)),
+            }
+        }
+        offsets
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use client::OffsetAndMetadata;
+
+    use super::*;
+
+    #[test]
+    fn no_offset_of_a_replaced_log_is_purged() {
+        let [former_id, id] = [1, 2].map(|byte| Uuid::from_bytes([byte; 16]));
+        let [truncated, deleted, kept] = [0, 1, 2].map(|index| TopicPartition::new("t", index));
+        let purgeable = Purgeable(Mutex::new(Ends::from([
+            (truncated.clone(), (900, id)),
+            (deleted, (900, former_id)),
+            (kept.clone(), (7, id)),
+        ])));
+        let mut in_flight = Offsets::from([(truncated.clone(), OffsetAndMetadata::new(950))]);
+        purgeable.forget(&truncated, [&mut in_flight]);
+        assert!(in_flight.is_empty());
+        assert!(purgeable.take(&TopicIds::new()).is_empty());
+        let topic_ids = TopicIds::from([("t".to_owned(), id)]);
+        assert_eq!(purgeable.take(&topic_ids), BTreeMap::from([(kept, 7)]));
     }
 }

@@ -228,7 +228,6 @@ impl Writer {
             .await?;
         }
         lock(&self.shared.limits).on_commit();
-        self.shared.purgeable.add(&self.shared.plan, offsets);
         for Commit { signal, .. } in commits {
             // The task may have failed meanwhile.
             let _ = signal.send(());

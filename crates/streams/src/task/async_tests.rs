@@ -38,7 +38,7 @@ fn start(app: &Streams, inputs: &[(&str, &[i64])]) -> Task {
             value: Some(value.to_be_bytes().to_vec().into()),
             headers: Vec::new(),
         });
-        let fetched = Fetched { records: records.collect(), position: None, lag: Some(0) };
+        let fetched = Fetched { records: records.collect(), lag: Some(0), ..Fetched::default() };
         task.add(&TopicPartition::new(*topic, 0), fetched);
     }
     task

@@ -4,12 +4,15 @@
 //! processed | head: deserialized, with its event time | fetched | not fetched yet (lag)
 //!           ^ the offset to commit                              ^ position
 //! ```
+//!
+//! Invariant: records of a deleted topic or a truncated log are still processed, but their offsets
+//! are not committed after the reset, because they would skip records of the current log.
 
 use std::collections::VecDeque;
 
 use client::{ConsumerRecord, OffsetAndMetadata, TopicPartition};
 
-use super::Horizons;
+use super::{Horizons, Reset};
 use crate::error::{Error, Result};
 use crate::handler::Stage;
 use crate::processor::{DropReason, Graph, Source};
@@ -22,6 +25,10 @@ pub(super) struct Input {
     source: Box<dyn Source>,
     /// Includes the head.
     records: VecDeque<ConsumerRecord>,
+    /// The number of records that were ever added.
+    added_count: u64,
+    /// The resets that buffered records may precede, oldest first, each with its `added_count`.
+    resets: Vec<(u64, Reset)>,
     /// The event time of the first record, once it is deserialized.
     head_timestamp: Option<i64>,
     /// The highest event time that was processed, or -1.
@@ -51,6 +58,8 @@ impl Input {
             node,
             source,
             records: VecDeque::new(),
+            added_count: 0,
+            resets: Vec::new(),
             head_timestamp: None,
             partition_time: -1,
             position: None,
@@ -60,12 +69,19 @@ impl Input {
     }
 
     pub(super) fn add(&mut self, fetched: super::Fetched) {
+        if let Some(reset) = fetched.reset {
+            let taken_count = self.taken_count();
+            self.resets.retain(|(count, _)| taken_count < *count);
+            self.position = Some(reset.position.clone());
+            self.resets.push((self.added_count, reset));
+        }
         let after_last = fetched.records.last().map(ConsumerRecord::next_offset);
         if after_last.is_some() {
             self.idle_since_ms = None;
         }
         self.position = fetched.position.or(after_last).or(self.position.take());
         self.lag = fetched.lag;
+        self.added_count += fetched.records.len() as u64;
         self.records.extend(fetched.records);
     }
 
@@ -142,15 +158,22 @@ impl Input {
         if idle_ms > 0 && now_ms < deadline_ms { Wait::Until(deadline_ms) } else { Wait::No }
     }
 
-    /// The offset of the next record to process, without metadata.
+    /// The offset of the next record to process that is still in the log, without metadata.
     pub(super) fn next_offset(&self) -> Option<OffsetAndMetadata> {
-        match self.records.front() {
-            Some(head) => Some(OffsetAndMetadata {
-                leader_epoch: head.leader_epoch,
-                ..OffsetAndMetadata::new(head.offset)
-            }),
-            None => self.position.clone(),
+        let Some(head) = self.records.front() else { return self.position.clone() };
+        let mut next = OffsetAndMetadata::new(head.offset);
+        next.leader_epoch = head.leader_epoch;
+        for (_, reset) in self.resets.iter().filter(|(count, _)| self.taken_count() < *count) {
+            if reset.is_recreated || reset.position.offset <= next.offset {
+                next = reset.position.clone();
+            }
         }
+        Some(next)
+    }
+
+    /// The number of records that have left the buffer.
+    fn taken_count(&self) -> u64 {
+        self.added_count - self.records.len() as u64
     }
 
     pub(super) fn buffered_count(&self) -> usize {

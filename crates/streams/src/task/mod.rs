@@ -26,7 +26,7 @@ use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
-use client::{ConsumerRecord, OffsetAndMetadata, TopicPartition};
+use client::{ConsumerRecord, OffsetAndMetadata, TopicPartition, Uuid};
 
 use crate::error::{Error, ErrorKind, Result, catch_panic};
 use crate::handler::{Handlers, Stage};
@@ -77,12 +77,25 @@ pub(crate) struct TaskStart {
 /// The result of fetching from an input partition.
 #[derive(Debug, Default)]
 pub(crate) struct Fetched {
+    /// A reset of the position between the earlier records and these.
+    pub(crate) reset: Option<Reset>,
+    /// The id of the topic that was read last, if it is known.
+    pub(crate) topic_id: Option<Uuid>,
     /// May be empty.
     pub(crate) records: Vec<ConsumerRecord>,
     /// The consumer's position after these records, which may be past transaction markers.
     pub(crate) position: Option<OffsetAndMetadata>,
     /// The consumer's lag at that position, if it is known.
     pub(crate) lag: Option<u64>,
+}
+
+/// A move of the consumer's position because its log was truncated or its topic was recreated.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) struct Reset {
+    /// The position at which the consumer continues.
+    pub(crate) position: OffsetAndMetadata,
+    /// Whether all earlier offsets are void, and not only those from `position` on.
+    pub(crate) is_recreated: bool,
 }
 
 /// The reason why [`Task::process`] has returned.

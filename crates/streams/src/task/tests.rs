@@ -70,7 +70,7 @@ fn partition(topic: &str) -> TopicPartition {
 /// Adds records whose offsets equal their timestamps.
 fn add(task: &mut Task, topic: &str, timestamps: &[i64], lag: Option<u64>) {
     let records = timestamps.iter().map(|&timestamp| record(topic, timestamp)).collect();
-    task.add(&partition(topic), Fetched { records, position: None, lag });
+    task.add(&partition(topic), Fetched { records, lag, ..Fetched::default() });
 }
 
 pub(crate) fn record(topic: &str, timestamp: i64) -> ConsumerRecord {
@@ -209,6 +209,44 @@ fn a_checkpoint_stops_at_the_first_unprocessed_record_and_skips_transaction_mark
     task.add(&partition("right"), Fetched { position, ..Fetched::default() });
     assert!(task.needs_checkpoint());
     assert_eq!(offsets(&task.checkpoint().unwrap()), [("right", 3)]);
+}
+
+/// Resets the position of `left`.
+fn reset(task: &mut Task, offset: i64, is_recreated: bool) {
+    let reset = Some(Reset { position: OffsetAndMetadata::new(offset), is_recreated });
+    task.add(&partition("left"), Fetched { reset, ..Fetched::default() });
+}
+
+/// The offset of `left` to commit now, and after each of its records.
+fn offsets_while_draining(task: &mut Task) -> Vec<i64> {
+    let mut committed = Vec::new();
+    loop {
+        committed.push(task.checkpoint().unwrap().offsets[&partition("left")].offset);
+        if task.process(1, 0).unwrap() == Progress::Drained {
+            return committed;
+        }
+    }
+}
+
+#[test]
+fn the_backlog_of_a_deleted_topic_commits_the_reset_position() {
+    for start_offset in [0, 2000] {
+        let (mut task, _) = start(-1);
+        add(&mut task, "left", &[900, 901], None);
+        reset(&mut task, start_offset, true);
+        add(&mut task, "left", &[start_offset, start_offset + 1], None);
+        assert_eq!(offsets_while_draining(&mut task), [0, 0, 0, 1, 2].map(|it| start_offset + it));
+    }
+}
+
+#[test]
+fn the_backlog_of_a_truncated_log_commits_no_offset_beyond_the_truncation() {
+    let (mut task, _) = start(-1);
+    add(&mut task, "left", &[4, 5, 6], None);
+    reset(&mut task, 5, false);
+    add(&mut task, "left", &[5, 6, 7], None);
+    reset(&mut task, 6, false);
+    assert_eq!(offsets_while_draining(&mut task), [4, 5, 5, 5, 6, 6, 6]);
 }
 
 #[test]

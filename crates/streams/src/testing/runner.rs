@@ -208,7 +208,7 @@ fn step(task: &mut Task, environment: &Environment) -> Result<Progress> {
 }
 
 fn caught_up(records: Vec<ConsumerRecord>) -> Fetched {
-    Fetched { records, position: None, lag: Some(0) }
+    Fetched { records, lag: Some(0), ..Fetched::default() }
 }
 
 /// The records for an output: one for each partition that its partitioner chooses.
