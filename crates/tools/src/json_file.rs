@@ -116,6 +116,21 @@ impl<'a> Field<'a> {
         elements.into_iter().map(Self::object).collect()
     }
 
+    /// As [`Self::objects`], for the array that is the only content of a file besides `version`.
+    ///
+    /// # Errors
+    /// Also when the array is missing and another field is there: its name is likely misspelled.
+    pub(crate) fn content(&self, name: &'static str) -> Result<Vec<Self>> {
+        let mut keys = self.value.as_object().into_iter().flat_map(|object| object.keys());
+        if self.get(name).is_none()
+            && let Some(unknown) = keys.find(|key| *key != "version")
+        {
+            let message = format!("Unknown field `{}`; expected `{name}`", unknown.escape_debug());
+            return Err(self.error_about(name, &message));
+        }
+        self.objects(name)
+    }
+
     /// The partition that the fields `topic` and `partition` name.
     ///
     /// # Errors

@@ -106,7 +106,7 @@ impl Wanted {
 /// The topics that a file names.
 fn topics(text: &str) -> Result<Vec<String>> {
     let json = json_file::parse(text, "The input string is not a valid JSON")?;
-    let topics = json.root_of_version_1()?.objects("topics")?.into_iter();
+    let topics = json.root_of_version_1()?.content("topics")?.into_iter();
     topics.map(|topic| Ok(topic.field("topic")?.string()?.to_owned())).collect()
 }
 
@@ -137,5 +137,7 @@ mod tests {
         assert_eq!(refusal("1", topics), twice);
         let none = "The input string is not a valid JSON: expected value at line 1 column 1";
         assert_eq!(refusal("1", "b"), none);
+        let misspelled = "Unknown field `topic`; expected `topics`";
+        assert_eq!(refusal("1", r#"{"topic": [{"topic": "b"}]}"#), misspelled);
     }
 }

@@ -2,7 +2,8 @@
 //! other log directories.
 //!
 //! Departures from Kafka's tool: brokers and topics are named in their order, where Kafka's
-//! tool has no fixed order in part; a file that is no JSON is refused in other words.
+//! tool has no fixed order in part; a file that is no JSON is refused in other words; a file whose
+//! list has a misspelled name is refused, where Kafka's tool reads it as empty.
 //! `--drain-broker`, `--replication-factor`, `--clear-throttles`, `--wait` and the progress at a
 //! terminal are additions.
 

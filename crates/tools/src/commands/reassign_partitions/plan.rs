@@ -39,7 +39,7 @@ impl Plan {
     /// # Errors
     /// When the text is no such file.
     pub(super) fn parse(text: &str) -> Result<Self> {
-        Self::of(&json_file::parse(text, NOT_JSON)?.root_of_version_1()?.objects("partitions")?)
+        Self::of(&json_file::parse(text, NOT_JSON)?.root_of_version_1()?.content("partitions")?)
     }
 
     /// Parses a plan to be executed: it is not empty and names nothing twice.
@@ -173,6 +173,16 @@ mod tests {
         check(r#""partition": 1, "replicas": [2, "3"]"#, ".replicas[1]");
         check(r#""partition": 1, "replicas": [2], "log_dirs": []"#, ".log_dirs");
         assert_eq!(json_file::place_of(&plan("").unwrap_err()), "line 1, field partitions");
+    }
+
+    #[test]
+    fn a_misspelled_plan_is_not_an_empty_plan() {
+        let error = Plan::parse(r#"{"version": 1, "partition": []}"#).unwrap_err();
+        assert_eq!(error.to_string(), "Unknown field `partition`; expected `partitions`");
+        assert_eq!(json_file::place_of(&error), "line 1, where field partitions is missing");
+        for empty in ["{}", r#"{"version": 1}"#, r#"{"note": "", "partitions": []}"#] {
+            assert!(Plan::parse(empty).unwrap().partitions.is_empty());
+        }
     }
 
     #[test]
