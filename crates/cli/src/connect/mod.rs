@@ -4,6 +4,7 @@
 
 pub(crate) mod connectors;
 pub(crate) mod endpoint;
+pub(crate) mod health;
 pub(crate) mod worker;
 
 use connect::api::Plugins;

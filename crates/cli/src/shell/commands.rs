@@ -18,7 +18,7 @@ use tools::shell::arguments::Grammar;
 use tools::shell::output::Output;
 
 use super::{completions, links, manual};
-use crate::connect::{connectors, worker};
+use crate::connect::{connectors, health, worker};
 use crate::node_tools::{metadata_shell, storage};
 use crate::{console, container, server, zookeeper};
 
@@ -115,7 +115,7 @@ pub(crate) const COMMANDS: &[Command] = &[
         about: "Check a cluster and list its problems.",
         grammar: cluster::health::TOOL.grammar(),
         marks_failures: false,
-        run: cluster::health::run,
+        run: health::run,
     },
     Command {
         words: &["console"],

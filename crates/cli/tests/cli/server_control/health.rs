@@ -179,6 +179,20 @@ fn local_commands_find_the_running_node_and_its_worker() {
     eventually(|| finds_worker(&[]).then_some(()));
     assert!(!finds_worker(&["--bootstrap-server", "127.0.0.1:1"]));
     assert!(!finds_worker(&["--public-url", "https://console.example"]));
+
+    let sink = "name=lost\nconnector.class=FileStreamSink\ntopics=t\nfile=missing/lost.txt\n";
+    stage.directory.write("sink.properties", sink);
+    let applied =
+        klamm(&stage, &format!("connectors apply --url 127.0.0.1:{port} sink.properties"));
+    assert_eq!(applied.code, Some(0), "{applied:?}");
+    let failed = json!([{"name": "lost", "isFailed": false, "failedTasks": [0]}]);
+    eventually(|| {
+        let (_, report) = expect_health(&stage, "", &[]);
+        let worker = &report["connectWorker"];
+        assert_eq!(worker["url"], format!("http://127.0.0.1:{port}"));
+        (worker["failedConnectors"] == failed).then_some(())
+    });
+    assert!(klamm(&stage, "cluster health").out.contains("FAILED lost: task 0"));
 }
 
 /// Stops the Connect workers of a stage when it is dropped.

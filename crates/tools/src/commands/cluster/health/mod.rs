@@ -4,6 +4,7 @@
 //! `inspection` collects a snapshot and its findings, and `report` prints both.
 
 mod report;
+mod worker;
 
 use std::process::ExitCode;
 use std::time::Duration;
@@ -24,6 +25,8 @@ use crate::shell::arguments::{OptionSpec, Values};
 use crate::shell::output::Output;
 use crate::shell::words::quote;
 use crate::system;
+
+pub use worker::Worker;
 
 pub static TOOL: Subcommand = Subcommand {
     name: "",
@@ -75,11 +78,16 @@ struct Check {
     probe: Option<Probe>,
 }
 
-/// Runs the tool.
+/// Runs the tool. `local_worker` queries the Connect worker on this machine that uses the given
+/// bootstrap servers, within the given timeout.
 ///
 /// # Errors
 /// When the arguments are wrong, or the output cannot be written.
-pub fn run(call: &Call, out: &mut dyn Output) -> Result<ExitCode> {
+pub fn run(
+    call: &Call,
+    out: &mut dyn Output,
+    local_worker: impl AsyncFn(&str, Duration) -> Option<Worker>,
+) -> Result<ExitCode> {
     let values = match TOOL.parse(&call.program, &call.arguments)? {
         Parsed::Run { values, .. } => values,
         Parsed::Help(text) => {
@@ -103,13 +111,15 @@ pub fn run(call: &Call, out: &mut dyn Output) -> Result<ExitCode> {
     cluster::run(async {
         if !values.has("watch") {
             let snapshot = check.collect().await;
-            return check.print(snapshot, out);
+            let worker = local_worker(&check.servers, timeout).await;
+            return check.print(snapshot, worker.as_ref(), out);
         }
         loop {
             let snapshot = check.collect().await;
+            let worker = local_worker(&check.servers, timeout).await;
             let start = if out.is_terminal() { CLEAR_SCREEN } else { "\n" };
             out.heading(&format!("{start}{} UTC", Moment::at(system::wall_ms())))?;
-            check.print(snapshot, out)?;
+            check.print(snapshot, worker.as_ref(), out)?;
             out.flush()?;
             sleep(Duration::from_secs(interval.into())).await;
         }
@@ -156,7 +166,12 @@ impl Check {
         Ok(Probe::new(&cluster, self.timeout))
     }
 
-    fn print(&self, snapshot: Result<Snapshot>, out: &mut dyn Output) -> Result<ExitCode> {
+    fn print(
+        &self,
+        snapshot: Result<Snapshot>,
+        worker: Option<&Worker>,
+        out: &mut dyn Output,
+    ) -> Result<ExitCode> {
         let snapshot = match snapshot {
             Ok(snapshot) => snapshot,
             // Invalid properties and addresses end a watch too.
@@ -187,7 +202,7 @@ impl Check {
             }
         };
         let findings = findings(&snapshot, &self.connection_options);
-        report::print(&snapshot, &findings, system::wall_ms(), out)?;
+        report::print(&snapshot, &findings, worker, system::wall_ms(), out)?;
         Ok(ExitCode::from(match findings.first().map(|finding| finding.severity) {
             Some(Severity::Critical) => 3,
             Some(Severity::Warning) => 2,

@@ -5,6 +5,7 @@ use std::io;
 
 use serde_json::{Value, json};
 
+use super::Worker;
 use crate::cluster::quorum::{Quorum, QuorumState};
 use crate::inspection::findings::{Condition, Finding, Severity, cause_of, condition, out_of_sync};
 use crate::inspection::{LogDir, Snapshot};
@@ -32,11 +33,13 @@ struct Load {
 pub(super) fn print(
     snapshot: &Snapshot,
     findings: &[Finding],
+    worker: Option<&Worker>,
     now_ms: i64,
     out: &mut dyn Output,
 ) -> io::Result<()> {
     if let Some(objects) = out.objects() {
-        return objects.print(object(snapshot, findings, now_ms));
+        let report = object(snapshot, findings, now_ms);
+        return objects.print(report.with("connectWorker", worker.map(Worker::json)));
     }
     writeln!(out, "Cluster {}: {}", snapshot.topology.cluster_id, status(findings))?;
     let shows_colours = out.is_terminal() && terminal::shows_colours(&io::stdout());
@@ -53,7 +56,7 @@ pub(super) fn print(
     if let Some(quorum) = snapshot.quorum.active() {
         out.table(&voter_table(quorum))?;
     }
-    write!(out, "\n{}", summary(snapshot))
+    write!(out, "\n{}{}", summary(snapshot), worker.map(Worker::text).unwrap_or_default())
 }
 
 fn status(findings: &[Finding]) -> &'static str {

@@ -1,0 +1,35 @@
+//! `klamm cluster health` with the Connect worker on this machine, which `tools` cannot query.
+
+use std::process::ExitCode;
+use std::time::Duration;
+
+use anyhow::{Context, Result, anyhow, ensure};
+use connect::{Method, RestClient, RestRequest};
+use security::ConfigMap;
+use serde_json::Value;
+use tools::call::Call;
+use tools::commands::cluster::health::{self, Worker};
+use tools::inspection::collected;
+use tools::shell::output::Output;
+
+use super::endpoint;
+use crate::server;
+
+pub(crate) fn run(call: &Call, out: &mut dyn Output) -> Result<ExitCode> {
+    health::run(call, out, local_worker)
+}
+
+async fn local_worker(servers: &str, timeout: Duration) -> Option<Worker> {
+    let url = server::local_worker(servers)?;
+    let (url, client) = endpoint::resolve(url, ConfigMap::default(), None);
+    let connectors = collected(statuses(&client, &url, timeout).await);
+    Some(Worker { url, connectors })
+}
+
+async fn statuses(client: &RestClient, url: &str, timeout: Duration) -> Result<Value> {
+    let request = RestRequest::new(Method::GET, "/connectors?expand=status", "");
+    let sent = tokio::time::timeout(timeout, client.send(url, request)).await;
+    let response = sent.map_err(|_| anyhow!("no response within {} ms", timeout.as_millis()))??;
+    ensure!(response.status.is_success(), "{}", response.error_message());
+    serde_json::from_slice(&response.body).context("read the response")
+}
