@@ -53,21 +53,37 @@ pub(crate) enum SignInMethod {
 }
 
 impl Identity {
-    /// Pages use `cluster`, and each poller gets a client from `builder`.
+    /// The pages and each poller get a client from `build`.
     pub(crate) fn start(
         user: Option<String>,
-        cluster: &Cluster,
-        builder: impl Fn() -> ClusterBuilder,
+        build: impl Fn() -> client::Result<Cluster>,
     ) -> client::Result<Self> {
-        let clients = Clients::new(cluster)?;
-        let for_poller = || clients.for_poller(&builder().build()?);
+        let cluster = build()?;
+        let clients = Clients::new(&cluster)?;
+        let for_poller = || clients.for_poller(&build()?);
         let monitor = Monitor::new(clients.clone(), for_poller()?);
         let (groups, timeline) = (Arc::new(Groups::new(&clients, &monitor)), Arc::default());
         let mut tasks = JoinSet::new();
         tasks.spawn(monitor.clone().run(for_poller()?));
         tasks.spawn(Arc::clone(&groups).run(for_poller()?));
-        tasks.spawn(timeline::record(Arc::clone(&timeline), monitor.clone(), cluster.clone()));
+        tasks.spawn(timeline::record(Arc::clone(&timeline), monitor.clone(), cluster));
         Ok(Self { user, clients, monitor, groups, timeline, _tasks: tasks })
+    }
+
+    /// The identity of a person whose `login` has succeeded. Its clients begin with the brokers
+    /// that the login has found, and forget them when the cluster no longer lists them.
+    pub(crate) fn of_person(
+        settings: &Settings,
+        method: SignInMethod,
+        Credentials { user, password }: &Credentials,
+        login: &Cluster,
+    ) -> client::Result<Self> {
+        let servers = &settings.bootstrap_servers;
+        Self::start(Some(user.clone()), || {
+            let cluster = method.builder(settings, servers, user, password.reveal()).build()?;
+            cluster.copy_metadata_from(login);
+            Ok(cluster)
+        })
     }
 
     /// The advertised brokers; none while the cluster is unreachable, as they may have moved.
@@ -123,7 +139,7 @@ impl SignInMethod {
         Ok(Some(method))
     }
 
-    pub(crate) fn builder(
+    fn builder(
         self,
         settings: &Settings,
         servers: &str,
@@ -183,7 +199,26 @@ pub(crate) fn secret<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Secre
 
 #[cfg(test)]
 mod tests {
+    use std::net::TcpListener;
+
+    use client::Properties;
+
     use super::*;
+    use crate::http::tests::settings_for;
+
+    #[tokio::test]
+    async fn the_fallback_of_a_login_does_not_become_a_bootstrap_server() {
+        let [configured, discovered] = [(); 2].map(|()| TcpListener::bind("127.0.0.1:0").unwrap());
+        let client_properties = Properties::from_iter([("security.protocol", "sasl_plaintext")]);
+        let settings = Settings { client_properties, ..settings_for(&configured) };
+        let method = SignInMethod::Password(SaslMechanism::Plain);
+        let both = format!("{},{}", settings.bootstrap_servers, discovered.local_addr().unwrap());
+        let login = method.builder(&settings, &both, "alice", "secret").build().unwrap();
+        let credentials = Credentials { user: "alice".into(), password: Secret::new("secret") };
+        let identity = Identity::of_person(&settings, method, &credentials, &login).unwrap();
+        let servers = identity.clients.cluster.bootstrap_addresses();
+        assert_eq!(servers, login.bootstrap_addresses()[..1]);
+    }
 
     #[tokio::test(start_paused = true)]
     async fn discovered_brokers_decide_a_login_only_if_the_bootstrap_servers_do_not() {

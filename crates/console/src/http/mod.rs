@@ -16,7 +16,7 @@ mod server;
 mod sessions;
 mod stall;
 #[cfg(test)]
-mod tests;
+pub(crate) mod tests;
 
 use std::sync::Arc;
 

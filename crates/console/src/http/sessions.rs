@@ -208,16 +208,11 @@ impl Sessions {
         method: SignInMethod,
         credentials: &Credentials,
     ) -> Result<Arc<Identity>> {
-        let cluster = credentials.connect(&self.settings, method, &self.discovered()).await?;
-        // The pollers need the servers through which the login has succeeded.
-        let servers = Vec::from_iter(cluster.bootstrap_addresses().iter().map(Address::to_string));
-        let servers = servers.join(",");
-        let Credentials { user, password } = credentials;
-        let builder = || method.builder(&self.settings, &servers, user, password.reveal());
+        let login = credentials.connect(&self.settings, method, &self.discovered()).await?;
         let sessions = lock(&self.by_digest);
         match sessions.values().find(|session| session.credentials.as_ref() == Some(credentials)) {
             Some(session) => Ok(Arc::clone(&session.identity)),
-            None => Ok(Arc::new(Identity::start(Some(user.clone()), &cluster, builder)?)),
+            None => Ok(Arc::new(Identity::of_person(&self.settings, method, credentials, &login)?)),
         }
     }
 
@@ -247,8 +242,8 @@ impl Drop for Session {
 }
 
 fn shared_identity(settings: &Settings) -> client::Result<Arc<Identity>> {
-    let builder = || identity::builder(settings, &settings.bootstrap_servers);
-    Ok(Arc::new(Identity::start(None, &builder().build()?, builder)?))
+    let build = || identity::builder(settings, &settings.bootstrap_servers).build();
+    Ok(Arc::new(Identity::start(None, build)?))
 }
 
 /// Fails if the cluster has neither accepted nor rejected the login.

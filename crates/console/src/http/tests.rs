@@ -21,7 +21,7 @@ struct Browser {
     _cluster: TcpListener,
 }
 
-pub(super) fn settings_for(cluster: &TcpListener) -> Settings {
+pub(crate) fn settings_for(cluster: &TcpListener) -> Settings {
     Settings {
         listen: Address::new("localhost", 80),
         tls: None,
