@@ -59,7 +59,7 @@ impl Details {
         Ok(details)
     }
 
-    fn of(snapshot: Snapshot) -> Self {
+    pub(super) fn of(snapshot: Snapshot) -> Self {
         let gaps =
             snapshot.topology.brokers.keys().filter_map(|id| match snapshot.reports.get(id) {
                 Some(report) => report.as_ref().err().map(|reason| Gap::new(*id, reason)),

@@ -4,6 +4,8 @@
 //! Invariants:
 //! - The topology comes from the same broker while that is healthy. Brokers apply metadata at
 //!   different times, so alternating between them would show changes that never happened.
+//! - Details with another topology are published only after a new poll of the topology, so rows do
+//!   not lag behind the findings.
 //! - While the cluster is unreachable, the last state is kept, with the error.
 
 use std::sync::Arc;
@@ -217,13 +219,61 @@ impl Monitor {
             return;
         };
         let details = Arc::new(details);
-        self.0.view.send_modify(|view| view.details = Some(Arc::clone(&details)));
+        self.publish(Arc::clone(&details)).await;
         let mut source = self.0.source.lock().await;
         let current: Vec<_> = details.brokers_with_current_metadata().collect();
         if let Some(&first) = current.first()
             && !source.as_ref().is_some_and(|source| current.contains(&source))
         {
             *source = Some(first.clone());
+        }
+    }
+
+    async fn publish(&self, details: Arc<Details>) {
+        let topology = self.0.view.borrow().topology.clone();
+        if topology.as_deref() != Some(&details.snapshot.topology) {
+            self.refresh().await;
+        }
+        self.0.view.send_modify(|view| view.details = Some(details));
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::collections::{BTreeMap, BTreeSet};
+    use std::net::TcpListener;
+
+    use client::Cluster;
+    use tools::cluster::quorum::QuorumState;
+    use tools::inspection::{Snapshot, Transactions, Transfer};
+
+    use super::*;
+
+    fn details(topology: Topology) -> Arc<Details> {
+        Arc::new(Details::of(Snapshot {
+            source: Address::new("localhost", 1),
+            topology,
+            quorum: QuorumState::Missing,
+            reports: BTreeMap::new(),
+            min_isr: BTreeMap::new(),
+            reassignments: Ok(BTreeMap::new()),
+            transfer: Transfer::default(),
+            transactions: Transactions { idle: Vec::new(), coordinated: Ok(BTreeSet::new()) },
+        }))
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn details_with_another_topology_wait_for_a_poll_of_the_topology() {
+        let silent_cluster = TcpListener::bind("127.0.0.1:0").unwrap();
+        let servers = silent_cluster.local_addr().unwrap().to_string();
+        let clients = Clients::new(&Cluster::builder(&servers).build().unwrap()).unwrap();
+        let monitor = Monitor::new(clients.clone(), clients);
+        monitor.0.view.send_modify(|view| view.topology = Some(Arc::default()));
+        let other = Topology { cluster_id: "other".to_owned(), ..Topology::default() };
+        for (topology, is_polled) in [(Topology::default(), false), (other, true)] {
+            monitor.publish(details(topology)).await;
+            // A poll of this cluster leaves an error.
+            assert_eq!(monitor.0.view.borrow().error.is_some(), is_polled);
         }
     }
 }
