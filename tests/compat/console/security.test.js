@@ -82,7 +82,8 @@ test("every route checks the session, the origin and the options", async (t) => 
 test("GET changes nothing", async (t) => {
   await createTopic("untouched", 1);
   await produce("untouched", ["only"]);
-  const { request } = await open(t, await startConsole("--connect", fixture.connectUrl));
+  const writable = await startConsole("--connect", fixture.connectUrl);
+  const { request } = await open(t, writable);
   const state = () =>
     Promise.all([
       tool("get-offsets", "--topic", "untouched.*"),
@@ -105,6 +106,16 @@ test("GET changes nothing", async (t) => {
       assert.ok([200, 404].includes(response.status()), `${path}: ${await response.text()}`);
     }
   }
+  const api = await signInToApi(writable);
+  const read = async (events, count) => {
+    for (let index = 0; index < count; index++) assert.equal((await events.next()).done, false);
+    await events.return();
+  };
+  const follow = (topic) => api.events("update", `records/follow?topic=${topic}`);
+  await read(api.events("status", "events?topic=untouched-missing"), 1);
+  // The second update comes after a fetch.
+  await read(follow("untouched"), 2);
+  await assert.rejects(read(follow("untouched-missing"), 1), { actual: "failure" });
   assert.deepEqual(await state(), before);
 });
 
