@@ -213,6 +213,13 @@ impl Cluster {
         self.0.dialer.set_listener(Arc::new(listener));
     }
 
+    /// Replaces the cached metadata with that of another client of the same cluster, so that this
+    /// one works while its bootstrap servers are down. The next refresh replaces the nodes.
+    pub fn copy_metadata_from(&self, other: &Self) {
+        let metadata = other.metadata();
+        *lock(&self.0.metadata) = metadata;
+    }
+
     /// The cached metadata. It has only the topics that were requested so far.
     pub fn metadata(&self) -> Arc<Metadata> {
         Arc::clone(&lock(&self.0.metadata))

@@ -192,7 +192,7 @@ fn local_commands_find_the_running_node_and_its_worker() {
         assert_eq!(worker["url"], format!("http://127.0.0.1:{port}"));
         (worker["failedConnectors"] == failed).then_some(())
     });
-    assert!(klamm(&stage, "cluster health").out.contains("FAILED lost: task 0"));
+    eventually(|| klamm(&stage, "cluster health").out.find("FAILED lost: task 0"));
 }
 
 /// Stops the Connect workers of a stage when it is dropped.

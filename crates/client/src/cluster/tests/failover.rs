@@ -174,3 +174,12 @@ async fn a_leader_hint_outlasts_older_metadata() {
     mock.set_leader(0, 1);
     assert_eq!(cluster.refresh(&["a"]).await.unwrap().leader("a", 0), Some(1));
 }
+
+#[tokio::test(start_paused = true)]
+async fn copied_nodes_serve_without_a_bootstrap_server_until_they_leave() {
+    let mock = nodes(&[1, 2]).await;
+    let cluster = mock.builder(&servers(&[3])).build().unwrap();
+    cluster.copy_metadata_from(&mock.connect().await);
+    mock.set_listed(2, false);
+    assert_eq!(cluster.refresh(&[]).await.unwrap().nodes().len(), 1);
+}
