@@ -18,9 +18,10 @@ use crate::codegen::model::{Api, Definitions, Message, Versions};
 const PAGE: &str = "COMPAT.md";
 /// Samples written by the classes of Kafka 4.4.0, and by those of 3.9.2 for versions that only it
 /// has.
-const GOLDEN: [&str; 2] = ["crates/protocol/tests/golden", "crates/protocol/tests/golden_legacy"];
+const GOLDEN: [&str; 2] =
+    ["crates/base/protocol/tests/golden", "crates/base/protocol/tests/golden_legacy"];
 /// Where the tables of the handlers are.
-const HANDLERS: &str = "crates/broker/src/api/mod.rs";
+const HANDLERS: &str = "crates/node/broker/src/api/mod.rs";
 /// Recorded answers of Apache Kafka, a file for each API.
 const ANSWERS: &str = "tests/compat/java/sweep/recorded";
 

@@ -13,9 +13,9 @@ use crate::codegen;
 use crate::codegen::model::Api;
 use crate::workspace;
 
-const GOLDEN_MESSAGES: &str = "crates/protocol/tests/golden";
-const GOLDEN_BATCHES: &str = "crates/protocol/tests/golden_batches";
-const GOLDEN_ZNODES: &str = "crates/znode/tests/znodes/golden";
+const GOLDEN_MESSAGES: &str = "crates/base/protocol/tests/golden";
+const GOLDEN_BATCHES: &str = "crates/base/protocol/tests/golden_batches";
+const GOLDEN_ZNODES: &str = "crates/zookeeper/znode/tests/znodes/golden";
 const STORES: &str = "tests/certificates/stores";
 const OAUTH: &str = "tests/oauth";
 const JAAS_SEEDS: [&str; 2] = [

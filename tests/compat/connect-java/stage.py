@@ -18,7 +18,7 @@ from topics import read
 from waiting import Failure, until
 
 HERE = Path(__file__).resolve().parent
-HOST = HERE.parents[2] / "crates/connect-hosts/java"
+HOST = HERE.parents[2] / "crates/connect/hosts/java"
 SERVICES = {
     "org.apache.kafka.connect.source.SourceConnector": "probe.Counter",
     "org.apache.kafka.connect.transforms.Transformation": "probe.Shout",

@@ -1,4 +1,4 @@
-"""Requests and responses as dictionaries, encoded by the definitions in crates/protocol/messages.
+"""Requests and responses as dictionaries, encoded by the definitions in crates/base/protocol/messages.
 
 A request may set fields of any version, and each version sends those that it has.
 """
@@ -13,7 +13,7 @@ from pathlib import Path
 
 from waiting import SECONDS_MAX, Failure
 
-DEFINITIONS = Path(__file__).resolve().parents[3] / "crates/protocol/messages"
+DEFINITIONS = Path(__file__).resolve().parents[3] / "crates/base/protocol/messages"
 FORMATS = {
     "bool": ">?",
     "int8": ">b",

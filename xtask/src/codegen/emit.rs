@@ -15,7 +15,7 @@ use super::names::snake;
 use std::collections::BTreeMap;
 use std::fmt::Write as _;
 
-/// Files by their path below `crates/protocol`.
+/// Files by their path below `crates/base/protocol`.
 pub(super) type Files = BTreeMap<String, String>;
 
 /// All files that the definitions make.
@@ -68,7 +68,7 @@ fn header(about: &str, origin: &str) -> String {
 fn root_module(definitions: &Definitions, messages: &[&Message]) -> String {
     let mut text = header(
         "Every message as plain data with its encoding, and tables over all of them.",
-        "crates/protocol/messages",
+        "crates/base/protocol/messages",
     );
     text.push_str(
         "#![allow(clippy::too_many_lines, reason = \"the length follows the definitions\")]\n\

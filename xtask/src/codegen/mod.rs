@@ -1,4 +1,4 @@
-//! `cargo xtask codegen`: from `crates/protocol/messages` to `crates/protocol/src/generated`.
+//! `cargo xtask codegen`: from `crates/base/protocol/messages` to `crates/base/protocol/src/generated`.
 //!
 //! The committed output must match the definitions, which `--check` and a test compare. Output is
 //! formatted in a separate folder, so that a failure does not change the tree.
@@ -17,7 +17,7 @@ use std::path::Path;
 use std::process::Command;
 
 /// The crate that definitions and output belong to.
-const CRATE: &str = "crates/protocol";
+const CRATE: &str = "crates/base/protocol";
 /// The folder below the crate that holds nothing but output.
 const OUTPUT: &str = "src/generated";
 

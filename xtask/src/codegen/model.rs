@@ -5,7 +5,7 @@
 
 use std::fmt;
 
-/// Everything under `crates/protocol/messages`.
+/// Everything under `crates/base/protocol/messages`.
 #[derive(Debug, Default)]
 pub(crate) struct Definitions {
     pub(crate) apis: Vec<Api>,

@@ -1,4 +1,4 @@
-//! Reads the definitions under `crates/protocol/messages` and checks them.
+//! Reads the definitions under `crates/base/protocol/messages` and checks them.
 //!
 //! Their language is described in `docs/format/message-definitions.md`. What that page does not
 //! allow is refused, with file and line.

@@ -15,7 +15,7 @@ use crate::workspace;
 const PROJECTS: [&str; 2] =
     ["tests/compat/java/golden/pom.xml", "tests/compat/java/golden/legacy.xml"];
 /// Where the Java program writes, below the root it is given.
-const FIXTURES: &str = "crates/protocol/tests";
+const FIXTURES: &str = "crates/base/protocol/tests";
 
 /// Writes the golden files into the target folder and compares them with those of the tree.
 pub(super) fn compare(root: &Path) -> Result<()> {
@@ -117,9 +117,9 @@ mod tests {
         let fresh = files(&[("golden/A.txt", "a"), ("golden/B.txt", "b")]);
         let committed = files(&[("golden/A.txt", "other"), ("golden/C.txt", "c")]);
         let expected = [
-            "crates/protocol/tests/golden/A.txt differs",
-            "crates/protocol/tests/golden/B.txt is not in the tree",
-            "crates/protocol/tests/golden/C.txt is written by none of Kafka's classes",
+            "crates/base/protocol/tests/golden/A.txt differs",
+            "crates/base/protocol/tests/golden/B.txt is not in the tree",
+            "crates/base/protocol/tests/golden/C.txt is written by none of Kafka's classes",
         ];
         assert_eq!(differences(&fresh, &committed), expected);
     }

@@ -19,8 +19,8 @@ const LINUX_ONLY: &str = r#"(?x)
 pub(super) fn linux_only(file: &TrackedFile) -> Vec<Finding> {
     static PATTERN: LazyLock<Regex> =
         LazyLock::new(|| Regex::new(LINUX_ONLY).expect("the pattern is valid"));
-    let parts: Vec<_> = file.path.split('/').collect();
-    let ["crates", _, "src", module, ..] = parts[..] else {
+    let below_src = file.path.strip_prefix("crates/").and_then(|path| path.split_once("/src/"));
+    let Some(module) = below_src.and_then(|(_, path)| path.split('/').next()) else {
         return Vec::new();
     };
     if !file.is_rust() || file.is_test() || matches!(module, "platform" | "platform.rs") {
@@ -44,7 +44,7 @@ mod tests {
     use super::*;
 
     fn found(path: &str, text: &str) -> usize {
-        linux_only(&TrackedFile::new(&format!("crates/a/{path}"), text)).len()
+        linux_only(&TrackedFile::new(&format!("crates/group/a/{path}"), text)).len()
     }
 
     #[test]

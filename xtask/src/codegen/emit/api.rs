@@ -29,7 +29,7 @@ impl Side {
 
 /// The file of `ApiKey`.
 pub(super) fn keys(apis: &[Api]) -> String {
-    let mut text = header("The keys of all APIs.", "crates/protocol/messages");
+    let mut text = header("The keys of all APIs.", "crates/base/protocol/messages");
     text.push_str(
         "use crate::api_key::Facts;
 
@@ -88,7 +88,7 @@ pub(super) fn keys(apis: &[Api]) -> String {
 pub(super) fn bodies(apis: &[Api], side: Side) -> String {
     let word = side.word();
     let lower = word.to_lowercase();
-    let mut text = header(&format!("A {lower} of any API."), "crates/protocol/messages");
+    let mut text = header(&format!("A {lower} of any API."), "crates/base/protocol/messages");
     let _ = writeln!(
         text,
         "use crate::api_key::ApiKey;
@@ -156,7 +156,7 @@ pub(super) fn bodies(apis: &[Api], side: Side) -> String {
 /// The file that ties each request to its key and response.
 pub(super) fn requests(apis: &[Api]) -> String {
     let about = "Ties each request to its key and its response.";
-    let mut text = header(about, "crates/protocol/messages");
+    let mut text = header(about, "crates/base/protocol/messages");
     text.push_str("use crate::api_key::{ApiKey, Request};\n\n");
     for api in apis {
         let borrows = api.request.borrows(&api.request.name);

@@ -6,7 +6,7 @@ use std::fmt::Write as _;
 
 /// The file of the list.
 pub(super) fn file(definitions: &Definitions) -> String {
-    let mut text = header("Every message there is.", "crates/protocol/messages");
+    let mut text = header("Every message there is.", "crates/base/protocol/messages");
     text.push_str(
         "use super::{Entry, Message, Reader, entry};\nuse protocol::generated as all;\n\n",
     );

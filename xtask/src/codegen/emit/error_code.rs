@@ -6,7 +6,7 @@ use std::fmt::Write as _;
 
 /// The file of the error codes.
 pub(super) fn file(errors: &[ErrorLine]) -> String {
-    let origin = "crates/protocol/messages/errors.txt";
+    let origin = "crates/base/protocol/messages/errors.txt";
     let mut text = header("All error codes.", origin);
     text.push_str("use crate::error_code::{ErrorCode, Facts};\n\nimpl ErrorCode {\n");
     for error in errors {

@@ -44,7 +44,7 @@ pub(super) fn enums(family: &Family) -> Vec<(&'static str, String)> {
 
 /// The folder with the definitions of a family.
 pub(super) fn origin(family: &Family) -> String {
-    format!("crates/protocol/messages/records/{}", family.folder)
+    format!("crates/base/protocol/messages/records/{}", family.folder)
 }
 
 /// The messages of one side with the ids and names of their records.

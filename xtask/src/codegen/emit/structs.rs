@@ -7,7 +7,7 @@ use std::fmt::Write as _;
 /// The file of a message.
 pub(super) fn file(message: &Message) -> String {
     let about = format!("`{}`: {}", message.name, message.summary);
-    let origin = format!("crates/protocol/messages/{}", message.file);
+    let origin = format!("crates/base/protocol/messages/{}", message.file);
     let mut text = header(&about, &origin);
     let mut body = String::new();
     for (index, structure) in message.structs.iter().enumerate() {

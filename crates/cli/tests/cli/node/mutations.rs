@@ -50,7 +50,7 @@ fn deliver(address: SocketAddr, bytes: &[u8]) {
 
 /// The key, version and body of each request among the samples of the crate `protocol`.
 fn golden_requests() -> Vec<(i16, i16, Vec<u8>)> {
-    let golden = Path::new(env!("CARGO_MANIFEST_DIR")).join("../protocol/tests/golden");
+    let golden = Path::new(env!("CARGO_MANIFEST_DIR")).join("../base/protocol/tests/golden");
     let mut requests = Vec::new();
     for id in 0..i16::MAX {
         let Some(key) = ApiKey::from_id(id) else {
