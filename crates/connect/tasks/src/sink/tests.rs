@@ -2,7 +2,7 @@
 
 use std::net::TcpListener;
 
-use client::SeekTo;
+use client::consumer::SeekTo;
 use connect_api::drops::Drops;
 use connect_api::sink::{Offsets, SinkContext};
 use connect_api::{ConfigMap, Connector, TimestampType, async_trait};
