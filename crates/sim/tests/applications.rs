@@ -1,6 +1,6 @@
 //! Whole `klamm-streams` applications: some seeds, and scripted faults. All time is virtual.
 
-use client::admin::{ElectionType, NewTopic};
+use client::admin::{ElectionType, NewTopic, OffsetSpec};
 use client::{Record, TopicPartition};
 use sim::{Host, StreamsCounters, Testbed, Violation};
 use std::sync::Arc;
@@ -314,6 +314,64 @@ fn no_record_of_a_truncated_input_is_skipped() {
         assert_eq!(metric(&host, "stream-thread-metrics", "offset-reset-total"), Some(1.0));
         host.stop().await
     });
+}
+
+/// The input is paused, so that only a periodic metadata request reveals the new topic. The task
+/// waits for a record of `other`, and then processes the first three records of the deleted topic.
+#[test]
+fn no_record_of_a_recreated_input_is_skipped_or_purged() {
+    const INPUT: &str = "app-input-repartition";
+    let topology = || {
+        let app = Streams::new("app");
+        let input = app.stream::<String, String>("in").name_next("input").repartition();
+        input.merge(&app.stream("other")).to("out");
+        app
+    };
+    let cases = [("at_least_once", false), ("exactly_once_v2", false), ("exactly_once_v2", true)];
+    for (guarantee, is_noticed) in cases {
+        check(&["in", INPUT, "other", "out"], async |testbed| {
+            let properties = [
+                ("processing.guarantee", guarantee),
+                ("metadata.max.age.ms", if is_noticed { "5000" } else { "300000" }),
+                ("buffered.records.per.partition", "1"),
+                ("commit.interval.ms", "100"),
+                ("max.task.idle.ms", "3600000"),
+                ("repartition.purge.interval.ms", "1000"),
+                ("session.timeout.ms", "10000"),
+            ];
+            let (admin, mut host) = (testbed.admin()?, testbed.host(1, &properties, topology));
+            send(&testbed, INPUT, &["a", "b", "c"]).await?;
+            let release = Record::new("other", "x").with_timestamp(admin.cluster().wall_ms() + 500);
+            sleep(SECOND).await;
+            send(&testbed, INPUT, &["d", "e", "f"]).await?;
+            start(&mut host).await?;
+            sleep(5 * SECOND).await;
+            host.isolate();
+            admin.delete_topics(&[INPUT]).await.into_values().try_for_each(|it| it.map(drop))?;
+            sleep(SECOND).await;
+            testbed.create_topics(&[NewTopic::new(INPUT, 1, 3)]).await?;
+            host.reconnect();
+            send(&testbed, INPUT, &["1", "2", "3", "4"]).await?;
+            sleep(15 * SECOND).await;
+            let producer = testbed.producer()?;
+            producer.send(release.with_key("x")).await?.await?;
+            sleep(5 * SECOND).await;
+            host.stop().await?;
+            // The offsets of a transaction are committed by topic name.
+            if guarantee == "at_least_once" || is_noticed {
+                assert_eq!(committed(&testbed, INPUT).await?, 0, "{guarantee}");
+            }
+            host.configure(|config| config.set("max.task.idle.ms", 0));
+            start(&mut host).await?;
+            sleep(5 * SECOND).await;
+            let expected = ["a", "b", "c", "x", "1", "2", "3", "4"];
+            assert_eq!(output(&testbed).await?, expected, "{guarantee}, {is_noticed}");
+            let partitions = [TopicPartition::new(INPUT, 0)];
+            let starts = admin.list_offsets(&partitions, OffsetSpec::Earliest).await;
+            assert_eq!(starts[&partitions[0]].clone()?.map(|it| it.offset), Some(4), "not purged");
+            host.stop().await
+        });
+    }
 }
 
 #[test]

@@ -5,6 +5,8 @@
 
 use std::collections::BTreeMap;
 
+use protocol::Uuid;
+
 use super::coordinator::Coordinator;
 use super::{Partitions, TopicIds};
 use crate::cluster::Cluster;
@@ -41,5 +43,19 @@ impl GroupOffsets {
         offsets: &BTreeMap<TopicPartition, OffsetAndMetadata>,
     ) -> Result<()> {
         self.0.commit(member, offsets, &TopicIds::new()).await
+    }
+
+    /// As [`Self::commit`], with the ids of the topics that the offsets belong to. The broker
+    /// checks them if it supports OffsetCommit version 10, and no id is missing or zero.
+    ///
+    /// # Errors
+    /// As [`Self::commit`]. After `UNKNOWN_TOPIC_ID`, the offsets of other topics are committed.
+    pub async fn commit_validated(
+        &self,
+        member: &GroupMetadata,
+        offsets: &BTreeMap<TopicPartition, OffsetAndMetadata>,
+        topic_ids: &BTreeMap<String, Uuid>,
+    ) -> Result<()> {
+        self.0.commit(member, offsets, topic_ids).await
     }
 }

@@ -198,6 +198,7 @@ fn task(
         handlers,
         throttles_joins: true,
         limits: Limits::of_producer(producer).map_err(|it| Error::new(ErrorKind::Config, it))?,
+        cluster_id: String::new(),
     })
 }
 

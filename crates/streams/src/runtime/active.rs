@@ -19,14 +19,13 @@ use tokio::sync::{mpsc, oneshot};
 use tokio::time::{Instant, sleep};
 
 use super::fault::retry;
-use super::feeder::{Feed, Feeder, Fetches};
+use super::feeder::{Feed, Feeder, Fetches, Start};
 use super::held::HeldOutput;
 use super::horizons;
 use super::local_state::{Lease, Role};
 use super::memory::MemoryShare;
 use super::meters::{Counted, ThreadMeters};
 use super::pacing::{CHECKPOINTS_IN_FLIGHT_MAX, Load, Pacing, Step};
-use super::purge::TopicIds;
 use super::sender::{ChangelogOffsets, output_bytes};
 use super::shared::Shared;
 use super::status::Rebalancing;
@@ -41,7 +40,7 @@ use crate::record::TaskId;
 use crate::restore::Mode;
 use crate::state::BufferedBytes;
 use crate::sync::lock;
-use crate::task::{Horizons, Offsets, Progress, Task, TaskSettings, TaskStart};
+use crate::task::{Horizons, Offsets, Progress, Task, TaskSettings, TaskStart, stamped_topic_id};
 use crate::topology::NodeKind;
 
 /// An idle task wakes at least this often, to log what it waits for.
@@ -74,8 +73,6 @@ struct Active {
     /// None while the executor has it.
     task: Option<Task>,
     feed: Feed,
-    /// The input topics that the task's offsets belong to.
-    topic_ids: TopicIds,
     writes: mpsc::Sender<Write>,
     pacing: Pacing,
     memory: MemoryShare,
@@ -202,16 +199,12 @@ impl Active {
                 held.take_excess(may_stream)
             });
         }
-        let starts = inputs.iter().map(|partition| {
-            let offset = committed.get(partition).cloned();
-            (partition.clone(), (offset, offset_reset(&shared, id, partition)))
-        });
+        let starts = inputs.iter().map(|it| (it.clone(), start_of(&shared, id, it, committed)));
         Ok(Self {
             id,
             task: Some(task),
             punctuated,
             feed: connections.feeder.feed(id, starts.collect()),
-            topic_ids: TopicIds::new(),
             writes: connections.writes,
             pacing: Pacing::new(shared.settings.commit_interval, shared.started_at.elapsed()),
             memory: shared.memory.share(),
@@ -262,11 +255,6 @@ impl Active {
             if fetched.reset.is_some() {
                 let in_flight = self.in_flight.iter_mut().map(|it| &mut it.purgeable);
                 self.shared.purgeable.forget(&partition, in_flight);
-            }
-            if let Some(id) = fetched.topic_id
-                && self.topic_ids.get(&partition.topic) != Some(&id)
-            {
-                self.topic_ids.insert(partition.topic.clone(), id);
             }
             self.task().add(&partition, fetched);
         }
@@ -367,7 +355,8 @@ impl Active {
     }
 
     async fn on_committed(&mut self, committed: InFlight) -> Result<(), End> {
-        self.shared.purgeable.add(&self.shared.plan, committed.purgeable, &self.topic_ids);
+        let cluster_id = &self.shared.settings.task.cluster_id;
+        self.shared.purgeable.add(&self.shared.plan, cluster_id, committed.purgeable);
         let offsets = committed.changelog_offsets.take(self.id.partition);
         self.execute(move |task| task.on_committed(committed.checkpoint_id, &offsets)).await
     }
@@ -437,6 +426,15 @@ async fn oldest_commit(in_flight: &mut VecDeque<InFlight>) -> Result<InFlight, E
     };
     (&mut oldest.committed).await.map_err(|_| End::Abandoned)?;
     Ok(in_flight.pop_front().expect("it was awaited"))
+}
+
+fn start_of(shared: &Shared, id: TaskId, partition: &TopicPartition, offsets: &Offsets) -> Start {
+    let (committed, cluster_id) = (offsets.get(partition), &shared.settings.task.cluster_id);
+    Start {
+        committed: committed.cloned(),
+        topic_id: committed.and_then(|next| stamped_topic_id(cluster_id, partition, next)),
+        reset: offset_reset(shared, id, partition),
+    }
 }
 
 fn offset_reset(shared: &Shared, id: TaskId, partition: &TopicPartition) -> OffsetReset {

@@ -29,8 +29,16 @@ const PROGRESS_INTERVAL: Duration = Duration::from_millis(100);
 /// The news about the input partitions of one task.
 pub(super) type Fetches = Vec<(Arc<TopicPartition>, Fetched)>;
 
-/// The committed offset of each partition, and its policy if that is missing or out of range.
-pub(super) type Starts = BTreeMap<TopicPartition, (Option<OffsetAndMetadata>, OffsetReset)>;
+pub(super) type Starts = BTreeMap<TopicPartition, Start>;
+
+/// Where the consumer starts to read a partition.
+pub(super) struct Start {
+    pub(super) committed: Option<OffsetAndMetadata>,
+    /// The topic that `committed` belongs to, if it is known.
+    pub(super) topic_id: Option<Uuid>,
+    /// Applies if `committed` is missing, out of range, or of a deleted topic.
+    pub(super) reset: OffsetReset,
+}
 
 /// A handle of the feeder, which ends when all handles are dropped.
 #[derive(Clone)]
@@ -151,10 +159,10 @@ impl Feeding {
                 }
                 self.tasks.insert(task, FedTask { partitions, sender });
                 self.assign()?;
-                for (partition, (committed, reset)) in &starts {
+                for (partition, Start { committed, topic_id, reset }) in &starts {
                     self.consumer.set_offset_reset(partition, *reset)?;
                     if let Some(offset) = committed {
-                        self.consumer.seek_validated(partition, offset, None)?;
+                        self.consumer.seek_validated(partition, offset, *topic_id)?;
                     }
                 }
                 Ok(())

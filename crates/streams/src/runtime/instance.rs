@@ -121,8 +121,9 @@ impl Topology {
             let directory = Box::new(open_directory(&settings, &of_job.topology.application_id)?);
             Ok((Arc::new(LocalState::open(directory, of_job, &settings)?), settings))
         };
-        let (local_state, settings) = executor.run(open).await?;
+        let (local_state, mut settings) = executor.run(open).await?;
         let cluster = connect(settings.cluster_properties()).await?;
+        settings.task.cluster_id = cluster.metadata().cluster_id().unwrap_or_default().to_owned();
         let restore_properties = settings.restore_properties();
         let (status, process_id) = (Arc::new(Status::new()), local_state.directory.process_id());
         let shared = Arc::new(Shared {

@@ -10,25 +10,25 @@ use std::sync::Mutex;
 use client::{Admin, TopicPartition, Uuid};
 
 use crate::sync::lock;
-use crate::task::Offsets;
+use crate::task::{Offsets, stamped_topic_id};
 use crate::topology::Plan;
 
-/// By topic name. An id is zero or missing if the broker reports none.
-pub(super) type TopicIds = BTreeMap<String, Uuid>;
+/// By topic name. An id is zero if the broker reports none.
+type TopicIds = BTreeMap<String, Uuid>;
 
-/// Offsets, each with the id of the topic that it belongs to.
-type Ends = BTreeMap<TopicPartition, (i64, Uuid)>;
+/// Offsets, each with the id of the topic that it belongs to, if that is known.
+type Ends = BTreeMap<TopicPartition, (i64, Option<Uuid>)>;
 
 /// The offsets below which records can be deleted, and have not been deleted yet.
 #[derive(Default)]
 pub(super) struct Purgeable(Mutex<Ends>);
 
 impl Purgeable {
-    pub(super) fn add(&self, plan: &Plan, committed: Offsets, topic_ids: &TopicIds) {
+    pub(super) fn add(&self, plan: &Plan, cluster_id: &str, committed: Offsets) {
         let topics = &plan.topology.repartition_topics;
         let offsets = committed.into_iter().filter(|(it, _)| topics.contains_key(&it.topic));
         lock(&self.0).extend(offsets.map(|(partition, next)| {
-            let topic_id = topic_ids.get(&partition.topic).copied().unwrap_or_default();
+            let topic_id = stamped_topic_id(cluster_id, &partition, &next);
             (partition, (next.offset, topic_id))
         }));
     }
@@ -67,13 +67,13 @@ impl Purgeable {
         }
     }
 
-    /// Removes the offsets of these topics, and returns those that belong to these ids.
+    /// Removes the offsets of these topics, and returns them unless their ids are known to differ.
     fn take(&self, topic_ids: &TopicIds) -> BTreeMap<TopicPartition, i64> {
         let (mut ends, mut offsets) = (lock(&self.0), BTreeMap::new());
         for (partition, (offset, id)) in mem::take(&mut *ends) {
             match topic_ids.get(&partition.topic) {
-                Some(current) if *current == id => _ = offsets.insert(partition, offset),
-                Some(_) => {}
+                Some(current) if !current.is_zero() && id.is_some_and(|it| it != *current) => {}
+                Some(_) => _ = offsets.insert(partition, offset),
                 None => _ = ends.insert(partition, (offset, id)),
             }
         }
@@ -92,9 +92,9 @@ mod tests {
         let [former_id, id] = [1, 2].map(|byte| Uuid::from_bytes([byte; 16]));
         let [truncated, deleted, kept] = [0, 1, 2].map(|index| TopicPartition::new("t", index));
         let purgeable = Purgeable(Mutex::new(Ends::from([
-            (truncated.clone(), (900, id)),
-            (deleted, (900, former_id)),
-            (kept.clone(), (7, id)),
+            (truncated.clone(), (900, Some(id))),
+            (deleted, (900, Some(former_id))),
+            (kept.clone(), (7, Some(id))),
         ])));
         let mut in_flight = Offsets::from([(truncated.clone(), OffsetAndMetadata::new(950))]);
         purgeable.forget(&truncated, [&mut in_flight]);
@@ -102,5 +102,14 @@ mod tests {
         assert!(purgeable.take(&TopicIds::new()).is_empty());
         let topic_ids = TopicIds::from([("t".to_owned(), id)]);
         assert_eq!(purgeable.take(&topic_ids), BTreeMap::from([(kept, 7)]));
+    }
+
+    #[test]
+    fn an_unknown_topic_id_does_not_prevent_a_purge() {
+        let (partition, id) = (TopicPartition::new("t", 0), Uuid::from_bytes([1; 16]));
+        for (stamped, described) in [(None, id), (Some(id), Uuid::ZERO), (None, Uuid::ZERO)] {
+            let purgeable = Purgeable(Mutex::new(Ends::from([(partition.clone(), (7, stamped))])));
+            assert_eq!(purgeable.take(&TopicIds::from([("t".to_owned(), described)])).len(), 1);
+        }
     }
 }

@@ -18,7 +18,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use client::group::GroupOffsets;
-use client::{GroupMetadata, Producer};
+use client::{ErrorCode, GroupMetadata, Producer, Uuid};
 use tokio::sync::{mpsc, oneshot};
 use tokio::time::{Instant, sleep_until, timeout};
 
@@ -30,7 +30,7 @@ use super::shared::Shared;
 use super::transaction_size::Attempt;
 use crate::processor::{Output, OutputKind};
 use crate::sync::lock;
-use crate::task::Offsets;
+use crate::task::{Offsets, stamped_topic_id};
 
 /// The limits of the changelog records that wait for earlier results.
 const DEFERRAL_MAX: Duration = Duration::from_secs(1);
@@ -218,9 +218,11 @@ impl Writer {
         if self.shared.settings.is_exactly_once {
             retry(|| self.producer.commit_transaction()).await?;
         } else if !offsets.is_empty() {
+            let topic_ids = topic_ids(&self.shared.settings.task.cluster_id, &offsets);
             // The offsets of other topics are committed even if one topic was deleted.
             retry(|| async {
-                match self.group_offsets.commit(member, &offsets).await {
+                match self.group_offsets.commit_validated(member, &offsets, &topic_ids).await {
+                    Err(error) if error.code() == Some(ErrorCode::UNKNOWN_TOPIC_ID) => Ok(()),
                     Err(error) if is_unknown_topic(error.code()) => Ok(()),
                     committed => committed,
                 }
@@ -284,4 +286,18 @@ impl Writer {
         }
         Ok(())
     }
+}
+
+/// The id of each topic. It is zero unless all offsets agree, since tasks learn of a recreated
+/// topic one by one. Their stamps then keep the former offsets from being used.
+fn topic_ids(cluster_id: &str, offsets: &Offsets) -> BTreeMap<String, Uuid> {
+    let mut topic_ids = BTreeMap::new();
+    for (partition, next) in offsets {
+        let id = stamped_topic_id(cluster_id, partition, next).unwrap_or_default();
+        let common = topic_ids.entry(partition.topic.clone()).or_insert(id);
+        if *common != id {
+            *common = Uuid::ZERO;
+        }
+    }
+    topic_ids
 }

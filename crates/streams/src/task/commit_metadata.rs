@@ -1,24 +1,51 @@
 //! The metadata that is committed with each input offset, in Java's format: Base64 of
 //!
 //! ```text
-//! version: u8 = 2 | partition time: i64 | [count: i32 | (key length: i32 | key | value: i64)*]
+//! version: u8 = 2 | partition time: i64 | [count: i32 | (key length: i32 | key | value: i64)*
+//!                                          | [topic id: 16 bytes | check: i32]]
 //! ```
 //!
-//! The entries are the processor metadata, and are omitted if there are none. Version 1 has only
-//! the partition time.
+//! The entries are the processor metadata. Version 1 has only the partition time.
+//!
+//! The stamp after the entries names the topic that the offset belongs to. Java ignores it, and
+//! does not copy it to its own commits as it would an entry. MirrorMaker and other tools copy the
+//! metadata to other clusters, topics and offsets, where the check voids the stamp.
 
 use std::collections::BTreeMap;
 
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use bytes::{Buf, BufMut};
+use client::{OffsetAndMetadata, TopicPartition, Uuid};
 
 const VERSION: u8 = 0x02;
 
-pub(super) fn encode(partition_time: i64, processors: &BTreeMap<String, i64>) -> String {
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) struct Stamp {
+    topic_id: Uuid,
+    check: i32,
+}
+
+impl Stamp {
+    pub(super) fn new(
+        topic_id: Uuid,
+        cluster_id: &str,
+        TopicPartition { topic, partition }: &TopicPartition,
+        offset: i64,
+    ) -> Self {
+        let check = java::hash::string(&format!("{cluster_id} {topic} {partition} {offset}"));
+        Self { topic_id, check }
+    }
+}
+
+pub(super) fn encode(
+    partition_time: i64,
+    processors: &BTreeMap<String, i64>,
+    stamp: Option<Stamp>,
+) -> String {
     let mut bytes = vec![VERSION];
     bytes.put_i64(partition_time);
-    if !processors.is_empty() {
+    if !processors.is_empty() || stamp.is_some() {
         bytes.put_u32(processors.len() as u32);
     }
     for (key, value) in processors {
@@ -26,12 +53,16 @@ pub(super) fn encode(partition_time: i64, processors: &BTreeMap<String, i64>) ->
         bytes.put_slice(key.as_bytes());
         bytes.put_i64(*value);
     }
+    if let Some(Stamp { topic_id, check }) = stamp {
+        bytes.put_slice(topic_id.as_bytes());
+        bytes.put_i32(check);
+    }
     STANDARD.encode(bytes)
 }
 
-/// The partition time and the processor metadata. None for metadata that Streams has not written,
-/// as after an offset reset.
-pub(super) fn decode(text: &str) -> Option<(i64, BTreeMap<String, i64>)> {
+/// The arguments of [`encode`]. None for metadata that Streams has not written, as after an offset
+/// reset.
+pub(super) fn decode(text: &str) -> Option<(i64, BTreeMap<String, i64>, Option<Stamp>)> {
     let bytes = STANDARD.decode(text).ok()?;
     let mut bytes = bytes.as_slice();
     if !(0x01..=VERSION).contains(&bytes.try_get_u8().ok()?) {
@@ -44,7 +75,20 @@ pub(super) fn decode(text: &str) -> Option<(i64, BTreeMap<String, i64>)> {
         let key = String::from_utf8_lossy(bytes.split_off(..len)?).into_owned();
         processors.insert(key, bytes.try_get_i64().ok()?);
     }
-    Some((partition_time, processors))
+    let stamp = bytes.try_get_u128().ok().zip(bytes.try_get_i32().ok());
+    let stamp = stamp.map(|(id, check)| Stamp { topic_id: Uuid::from_u128(id), check });
+    Some((partition_time, processors, stamp))
+}
+
+/// The id of the topic that an offset belongs to, if a task has stamped it.
+pub(crate) fn stamped_topic_id(
+    cluster_id: &str,
+    partition: &TopicPartition,
+    next: &OffsetAndMetadata,
+) -> Option<Uuid> {
+    let stamp = decode(&next.metadata)?.2?;
+    let is_valid = stamp == Stamp::new(stamp.topic_id, cluster_id, partition, next.offset);
+    is_valid.then_some(stamp.topic_id)
 }
 
 #[cfg(test)]
@@ -53,15 +97,32 @@ mod tests {
 
     #[test]
     fn metadata_round_trips_with_and_without_entries() {
-        assert_eq!(encode(258, &BTreeMap::new()), "AgAAAAAAAAEC");
-        assert_eq!(decode("AgAAAAAAAAEC"), Some((258, BTreeMap::new())));
+        assert_eq!(encode(258, &BTreeMap::new(), None), "AgAAAAAAAAEC");
+        assert_eq!(decode("AgAAAAAAAAEC"), Some((258, BTreeMap::new(), None)));
         let processors = BTreeMap::from([("counts".to_owned(), 7)]);
-        assert_eq!(decode(&encode(-1, &processors)), Some((-1, processors)));
+        for stamp in [None, Some(Stamp { topic_id: Uuid::from_u128(9), check: -3 })] {
+            let decoded = decode(&encode(-1, &processors, stamp));
+            assert_eq!(decoded, Some((-1, processors.clone(), stamp)));
+        }
+    }
+
+    #[test]
+    fn a_stamp_is_void_in_another_cluster_or_topic_or_at_another_offset() {
+        let id = Uuid::from_u128(9);
+        let stamp = Stamp::new(id, "east", &TopicPartition::new("t", 0), 5);
+        let metadata = encode(258, &BTreeMap::new(), Some(stamp));
+        assert!(metadata.starts_with("AgAAAAAAAAECAAAAA"), "the count is 0 in {metadata}");
+        let read = |cluster_id: &str, topic: &str, offset: i64| {
+            let next = OffsetAndMetadata { metadata: metadata.clone(), ..offset.into() };
+            stamped_topic_id(cluster_id, &TopicPartition::new(topic, 0), &next)
+        };
+        assert_eq!(read("east", "t", 5), Some(id));
+        assert_eq!([read("west", "t", 5), read("east", "u", 5), read("east", "t", 6)], [None; 3]);
     }
 
     #[test]
     fn version_1_is_read_and_other_metadata_is_ignored() {
-        assert_eq!(decode("AQAAAAAAAAEC"), Some((258, BTreeMap::new())));
+        assert_eq!(decode("AQAAAAAAAAEC"), Some((258, BTreeMap::new(), None)));
         for text in ["", "by hand", "AwAAAAAAAAEC", "AgAAAAAAAAEC/////w=="] {
             assert_eq!(decode(text), None, "{text}");
         }

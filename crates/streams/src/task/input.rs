@@ -10,7 +10,7 @@
 
 use std::collections::VecDeque;
 
-use client::{ConsumerRecord, OffsetAndMetadata, TopicPartition};
+use client::{ConsumerRecord, OffsetAndMetadata, TopicPartition, Uuid};
 
 use super::{Horizons, Reset};
 use crate::error::{Error, Result};
@@ -35,6 +35,8 @@ pub(super) struct Input {
     pub(super) partition_time: i64,
     /// The offset after the last record or transaction marker that was fetched.
     position: Option<OffsetAndMetadata>,
+    /// The topic that [`Self::next_offset`] belongs to, if it is known.
+    pub(super) topic_id: Option<Uuid>,
     /// The number of offsets after `position` that can be fetched; none if it is not known.
     lag: Option<u64>,
     /// The wall-clock time since which the partition has been empty and caught up.
@@ -63,6 +65,7 @@ impl Input {
             head_timestamp: None,
             partition_time: -1,
             position: None,
+            topic_id: None,
             lag: None,
             idle_since_ms: None,
         }
@@ -80,6 +83,7 @@ impl Input {
             self.idle_since_ms = None;
         }
         self.position = fetched.position.or(after_last).or(self.position.take());
+        self.topic_id = fetched.topic_id.or(self.topic_id);
         self.lag = fetched.lag;
         self.added_count += fetched.records.len() as u64;
         self.records.extend(fetched.records);

@@ -40,6 +40,8 @@ use crate::processor::{
 use crate::record::TaskId;
 use crate::state::{BufferedBytes, Changelog, Store};
 use crate::topology::{NodeKind, Plan, Subtopology};
+use commit_metadata::Stamp;
+pub(crate) use commit_metadata::stamped_topic_id;
 pub(crate) use horizon::Horizons;
 use input::{Input, Wait};
 
@@ -60,6 +62,8 @@ pub(crate) struct TaskSettings {
     /// Whether left and outer joins look for closed windows at most once per second.
     pub(crate) throttles_joins: bool,
     pub(crate) limits: Limits,
+    /// Empty until the instance has connected.
+    pub(crate) cluster_id: String,
 }
 
 /// The partitions and the state that a task starts with.
@@ -124,6 +128,7 @@ pub(crate) struct Checkpoint {
 
 pub(crate) struct Task {
     id: TaskId,
+    cluster_id: String,
     max_idle_ms: i64,
     graph: Graph,
     inputs: Vec<Input>,
@@ -168,6 +173,7 @@ impl Task {
         });
         let mut task = Self {
             id,
+            cluster_id: settings.cluster_id.clone(),
             max_idle_ms: if subtopology.is_global { -1 } else { settings.max_idle_ms },
             graph,
             inputs: Vec::new(),
@@ -473,7 +479,7 @@ impl Task {
                     input.partition
                 );
             }
-            let (time, values) = decoded.unwrap_or((-1, BTreeMap::new()));
+            let (time, values, _) = decoded.unwrap_or((-1, BTreeMap::new(), None));
             input.partition_time = time;
             self.graph.stream_time = self.graph.stream_time.max(time);
             for (key, value) in values {
@@ -567,9 +573,10 @@ impl Task {
 
     fn changed_offsets(&self) -> Offsets {
         let offsets = self.inputs.iter().filter_map(|input| {
-            let metadata =
-                commit_metadata::encode(input.partition_time, &self.graph.processor_metadata);
-            let next = OffsetAndMetadata { metadata, ..input.next_offset()? };
+            let mut next = input.next_offset()?;
+            let stamp = |id| Stamp::new(id, &self.cluster_id, &input.partition, next.offset);
+            let (stamp, processors) = (input.topic_id.map(stamp), &self.graph.processor_metadata);
+            next.metadata = commit_metadata::encode(input.partition_time, processors, stamp);
             let last = self.checkpointed.get(&input.partition);
             let is_unchanged = last
                 .is_some_and(|last| last.offset == next.offset && last.metadata == next.metadata);
