@@ -291,10 +291,14 @@ impl Sink {
             self.member.attend(sleep(RETRY_BACKOFF)).await;
             self.open(&partitions).await?;
         }
-        // An offset that the task has stored must not skip records of the new log.
+        // An offset that the task has stored must not skip records of the new log, and neither must
+        // the second reset that its former topic id would cause.
         let positions = self.member.consumer.positions();
         for (partition, next) in replacements {
-            if positions.get(&partition).is_some_and(|it| it.offset > next.offset) {
+            let ids = self.member.consumer.topic_id(&partition).zip(next.log.topic_id);
+            if ids.is_some_and(|(stored, id)| stored != id)
+                || positions.get(&partition).is_some_and(|it| it.offset > next.offset)
+            {
                 self.seek(&partition, next)?;
             }
         }

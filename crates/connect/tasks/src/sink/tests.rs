@@ -96,13 +96,17 @@ async fn revoking_the_partition_of_an_invalid_record_skips_nothing_in_other_part
     assert_eq!(sink.member.ledger.current(), Offsets::from([(partition(1), 5)]));
 }
 
-/// A task that has flushed the records before offset 90, and may store an offset.
+/// A task that has flushed the records before offset 90, and may store an offset of topic 1.
 struct Buffering(Option<i64>);
 
 #[async_trait]
 impl SinkTask for Buffering {
     async fn open(&mut self, _partitions: &[TopicPartition]) -> Result<Offsets> {
         Ok(Offsets::from_iter(self.0.map(|offset| (partition(0), offset))))
+    }
+
+    fn stored_identity(&self, _partition: &TopicPartition) -> LogIdentity {
+        position(1, 0).log
     }
 
     async fn put(&mut self, _records: &[SinkRecord]) -> Result<()> {
@@ -148,7 +152,8 @@ async fn a_task_cannot_commit_an_offset_of_a_former_log() {
 
 #[tokio::test]
 async fn records_of_a_new_log_wait_until_the_partition_is_reopened() {
-    for (topic, offset, stored) in [(1, 50, None), (1, 50, Some(90)), (2, 0, Some(90))] {
+    let cases = [(1, 50, None), (1, 50, Some(90)), (2, 0, Some(90)), (2, 200, Some(90))];
+    for (topic, offset, stored) in cases {
         let (mut sink, _listener) = sink_at(position(topic, offset + 1)).await;
         let drops = Drops::default();
         drops.install();
