@@ -221,7 +221,7 @@ impl Progress {
         let mut has_restarted = false;
         for record in records {
             let topic = self.topics.entry(Arc::clone(&record.topic)).or_default();
-            let Returned { pending, next, end, is_resetting, .. } =
+            let Returned { pending, next, end, ambiguous_end, is_resetting } =
                 topic.entry(record.partition).or_default();
             if std::mem::take(is_resetting) {
                 pending.retain(|offset, _| *offset < record.offset);
@@ -229,7 +229,11 @@ impl Progress {
             *end = record.next_offset().offset.max(*end);
             let previous = next.replace(record.next_offset());
             has_restarted |= previous.is_none_or(|it| it.offset > record.offset);
-            pending.insert(record.offset, Pending::of(record));
+            let former = pending.insert(record.offset, Pending::of(record));
+            // After a seek back, a truncation above the position causes no reset.
+            if former.is_some_and(|it| it != Pending::of(record)) {
+                *ambiguous_end = *end;
+            }
             if pending.len() == PENDING_WARNING_COUNT {
                 tracing::warn!(
                     "{PENDING_WARNING_COUNT} records of {} were not passed to OffsetStore::store, \
@@ -396,6 +400,17 @@ mod tests {
         progress.add(&[record(0, 0, 2)]);
         assert!(progress.pending_for(&record(0, 95, 1)).is_none());
         assert!(progress.pending_for(&record(0, 0, 2)).is_some());
+    }
+
+    #[test]
+    fn a_truncated_record_from_before_a_seek_does_not_store_its_successor() {
+        let mut progress = pending_progress();
+        progress.add(&[record(0, 5, 1), record(0, 9, 2)]);
+        store(&mut progress, &record(0, 5, 1));
+        store(&mut progress, &record(0, 9, 1));
+        assert_eq!(stored(&progress), [(0, 9), (1, 5)]);
+        store(&mut progress, &record(0, 9, 2));
+        assert_eq!(stored(&progress), [(0, 10), (1, 5)]);
     }
 
     #[test]

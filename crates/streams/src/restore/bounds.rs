@@ -14,6 +14,7 @@ use tokio::time::sleep;
 use super::rules::Bounds;
 use crate::error::{Error, ErrorKind, Result};
 use crate::state::Position;
+use crate::task::stamped_topic_id;
 
 /// The first retry backoff, which doubles with each failure.
 pub(super) const BACKOFF: Duration = Duration::from_millis(100);
@@ -103,7 +104,14 @@ impl Lister {
         }
         let mut committed = None;
         if !sources.names.is_empty() {
-            committed = Some(self.0.list_consumer_group_offsets(&sources.group_id).await?);
+            let mut offsets = self.0.list_consumer_group_offsets(&sources.group_id).await?;
+            // An offset of a deleted topic covers no record of its successor.
+            offsets.retain(|partition, next| {
+                let id = stamped_topic_id(metadata.cluster_id().unwrap_or(""), partition, next);
+                let ids = id.zip(metadata.topic(&partition.topic).map(|topic| topic.id));
+                ids.is_none_or(|(stamped, current)| current.is_zero() || stamped == current)
+            });
+            committed = Some(offsets);
         }
         // The admin client lists offsets with `read_uncommitted`.
         let (starts, ends, epoch_ends) = tokio::join!(
