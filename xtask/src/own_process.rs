@@ -1,10 +1,28 @@
 //! Processes that a chore starts, and that must not outlive it.
 
+use std::fs;
 use std::ops::{Deref, DerefMut};
-use std::process::Child;
+use std::path::Path;
+use std::process::{Child, Command};
+
+use anyhow::Result;
+
+use crate::workspace;
+
+const OUTPUT_LINES_MAX: usize = 40;
 
 /// A process that is killed when this is dropped.
 pub(crate) struct OwnProcess(pub(crate) Child);
+
+impl OwnProcess {
+    /// Sends a signal such as `STOP`.
+    ///
+    /// # Errors
+    /// When the process is gone.
+    pub(crate) fn signal(&self, name: &str) -> Result<()> {
+        workspace::run(Command::new("kill").args(["-s", name, &self.id().to_string()]))
+    }
+}
 
 impl Deref for OwnProcess {
     type Target = Child;
@@ -26,4 +44,12 @@ impl Drop for OwnProcess {
         let _ = self.0.kill();
         let _ = self.0.wait();
     }
+}
+
+/// The end of the output of a program, for messages; empty if it cannot be read.
+pub(crate) fn last_lines(output: &Path) -> String {
+    let text = fs::read(output).unwrap_or_default();
+    let text = String::from_utf8_lossy(&text);
+    let lines: Vec<&str> = text.lines().collect();
+    lines[lines.len().saturating_sub(OUTPUT_LINES_MAX)..].join("\n")
 }

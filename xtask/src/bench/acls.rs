@@ -11,11 +11,12 @@ use std::time::Duration;
 use anyhow::{Context, Result};
 
 use super::load::{Load, PASSWORD, USER};
-use super::servers::{Running, Server};
+use super::servers::Server;
 use super::statistics::summary;
 use super::traffic::{self, PARTITIONS};
 use super::warm_up::steady;
 use super::{Bench, Figure, Keep, process};
+use crate::launcher::Running;
 use crate::{certificates, workspace};
 
 const SASL: &str = "sasl.enabled.mechanisms=SCRAM-SHA-256

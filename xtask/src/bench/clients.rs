@@ -9,9 +9,10 @@ use std::path::{Path, PathBuf};
 use anyhow::{Context, Result};
 
 use super::load::{self, Load};
-use super::servers::{Running, Server};
+use super::servers::Server;
 use super::traffic::PARTITIONS;
 use super::{Bench, Keep, process};
+use crate::launcher::Running;
 use crate::workspace;
 
 /// Names of the measures: records per CPU second of each library.

@@ -7,8 +7,9 @@ use std::time::Instant;
 use anyhow::{Context, Result};
 
 use super::load::Load;
-use super::servers::{Running, Server};
+use super::servers::Server;
 use super::{Bench, Figure};
+use crate::launcher::Running;
 use crate::workspace;
 
 const TOPIC: &str = "stream";

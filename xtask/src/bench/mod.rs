@@ -38,13 +38,14 @@ use std::path::{Path, PathBuf};
 
 use anyhow::{Context, Result};
 
+use crate::launcher::{Program, Running};
 use crate::workspace;
 use load::Load;
 use machine::Ticks;
 use options::{Chosen, Options, Size};
 use results::{Measurement, Results};
 use scripts::{CONNECT, CONSOLE, ZOOKEEPER};
-use servers::{Program, Running, Server};
+use servers::Server;
 
 const RESULTS: &str = "docs/performance/results.tsv";
 const SCRATCH: &str = "target/bench";
@@ -116,7 +117,7 @@ struct Visit<'a> {
 /// The programs, built once, and the folder in which each server gets a fresh one.
 struct Bench<'a> {
     root: &'a Path,
-    programs: Vec<Program>,
+    programs: Vec<(Server, Program)>,
     scratch: PathBuf,
     size: Size,
     only: Option<String>,
@@ -306,8 +307,8 @@ impl Bench<'_> {
     }
 
     fn program(&self, server: Server) -> &Program {
-        let program = self.programs.iter().find(|each| each.server() == server);
-        program.expect("a run has the programs of all its servers")
+        let program = self.programs.iter().find(|(each, _)| *each == server);
+        &program.expect("a run has the programs of all its servers").1
     }
 }
 

@@ -8,14 +8,15 @@ use std::time::Duration;
 
 use anyhow::{Context, Result, ensure};
 
-use super::cluster::{BROKERS, Cluster};
+use super::cluster::Cluster;
 use super::load::{self, Latency, Load};
 use super::options::Size;
 use super::process::{self, Used};
-use super::servers::{Running, Server};
+use super::servers::Server;
 use super::traffic::{self, PARTITIONS};
 use super::warm_up::steady;
 use super::{Bench, Figure, Keep, machine};
+use crate::launcher::{BROKERS, Running};
 
 const TOPIC: &str = "busy";
 /// Records per second beside idle partitions.

@@ -16,8 +16,9 @@ use anyhow::{Context, Result, ensure};
 
 use super::load::{Load, Producing};
 use super::process;
-use super::servers::{Running, Server};
+use super::servers::Server;
 use super::{Bench, Figure, traffic};
+use crate::launcher::Running;
 use crate::workspace;
 
 const BUILD_AND_RUN: &str = "benches/slow-disk/run";

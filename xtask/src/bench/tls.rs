@@ -5,10 +5,11 @@ use std::fs;
 use anyhow::{Context, Result};
 
 use super::load::Load;
-use super::servers::{Running, Server};
+use super::servers::Server;
 use super::warm_up::steady;
 use super::{Bench, Figure, Keep, Visit, process, traffic};
 use crate::certificates;
+use crate::launcher::Running;
 
 /// The cipher suite that Java's clients prefer. Otherwise the servers would use different suites.
 const CIPHER_SUITE: &str = "ssl.cipher.suites=TLS_AES_256_GCM_SHA384\n";

@@ -14,8 +14,7 @@ use anyhow::{Context, Result, bail, ensure};
 use super::event::Event;
 use super::journal::Journal;
 use super::nodes::Nodes;
-use crate::own_process::OwnProcess;
-use crate::single_node::last_lines;
+use crate::own_process::{OwnProcess, last_lines};
 use crate::workspace;
 
 const FOLDER: &str = "tests/chaos";

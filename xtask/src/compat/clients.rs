@@ -22,7 +22,7 @@ use self::differences::differences;
 use self::roster::{ALWAYS, Client, LONG};
 use super::node::{Node, Server};
 use super::scratch;
-use crate::single_node::last_lines;
+use crate::own_process::last_lines;
 use crate::workspace;
 
 const FOLDER: &str = "tests/compat/clients";

@@ -8,7 +8,7 @@ use std::process::{Child, Command, Stdio};
 use anyhow::{Context, Result, bail, ensure};
 
 use super::{program, scratch, storage_program};
-use crate::single_node::RUN_KAFKA;
+use crate::launcher::RUN_KAFKA;
 use crate::workspace;
 
 const JAVA: &str = "tests/compat/java/directories";

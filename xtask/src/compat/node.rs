@@ -3,32 +3,26 @@
 //!
 //! All get the same configuration. What is said to the node is the clients' business.
 
-use std::fs::{self, File};
 use std::net::{Ipv4Addr, SocketAddr, TcpStream};
-use std::path::{Path, PathBuf};
-use std::process::{Command, ExitStatus};
-use std::thread;
-use std::time::{Duration, Instant};
+use std::path::Path;
+use std::time::Duration;
 
-use anyhow::{Context, Result, bail, ensure};
+use anyhow::Result;
 
 use super::program;
-use crate::own_process::OwnProcess;
-use crate::single_node::{self, RUN_KAFKA, last_lines};
+use crate::launcher::{self, Product, Profile, Program, RUN_KAFKA, Running, configuration};
 use crate::workspace;
 
-/// It lives for seconds only, so the optimising compiler would not pay.
-const KAFKA_HEAP: &str = "-Xms128m -Xmx512m -XX:TieredStopAtLevel=1";
-const START_MAX: Duration = Duration::from_secs(60);
-const STOP_MAX: Duration = Duration::from_secs(30);
-const LOOK_AGAIN: Duration = Duration::from_millis(20);
-/// Exit code of both after an orderly end by SIGTERM.
-const STOPPED: i32 = 143;
-
-/// The id of the controller of three brokers.
-const CONTROLLER: i32 = 100;
-/// The first line in the configuration of a broker that is no controller.
-const BROKER_ROLE: &str = "process.roles=broker\n";
+const PROFILE: Profile = Profile {
+    // Kafka runs for seconds only, so the optimising compiler would not pay.
+    kafka_variables: &[("KAFKA_HEAP_OPTS", "-Xms128m -Xmx512m -XX:TieredStopAtLevel=1")],
+    kafka_server_variables: &[],
+    probe: |address| Ok(TcpStream::connect(address).map(drop)?),
+    poll_interval: Duration::from_millis(20),
+    start_timeout: Duration::from_secs(60),
+    stop_timeout: Duration::from_secs(30),
+    exit_code: Some(143),
+};
 
 /// The last release that serves clients older than 2.1.
 const OLD_KAFKA: &str = "3.9.2";
@@ -47,37 +41,25 @@ pub(super) enum Server {
 }
 
 impl Server {
-    /// A tool of this server, by the words of Klamm's command: `["server", "start"]` is Kafka's
-    /// `kafka-server-start`.
-    ///
     /// # Errors
     /// When Klamm does not build.
-    pub(super) fn tool(self, root: &Path, words: &[&str]) -> Result<Command> {
-        if matches!(self, Self::Klamm | Self::KlammCluster) {
-            let mut command = Command::new(program::built(root, "klamm")?);
-            command.args(words);
-            return Ok(command);
-        }
-        let mut command = Command::new(root.join(RUN_KAFKA));
-        command.arg(format!("kafka-{}", words.join("-"))).env("KAFKA_HEAP_OPTS", KAFKA_HEAP);
-        if self == Self::OldKafka {
-            command.env("KAFKA_VERSION", OLD_KAFKA);
-        }
-        Ok(command)
+    pub(super) fn program(self, root: &Path) -> Result<Program> {
+        let (product, path) = if matches!(self, Self::Klamm | Self::KlammCluster) {
+            (Product::Klamm, program::built(root, "klamm")?)
+        } else {
+            let version = (self == Self::OldKafka).then_some(OLD_KAFKA);
+            (Product::Kafka { version }, root.join(RUN_KAFKA))
+        };
+        Ok(Program::new(product, path, &PROFILE))
     }
 }
 
 /// A server that runs; it is killed when it is dropped without [`Node::stop`].
 pub(super) struct Node {
     /// In the order in which they are stopped: the controller goes last.
-    processes: Vec<Process>,
+    processes: Vec<Running>,
     address: SocketAddr,
     controller_address: SocketAddr,
-}
-
-struct Process {
-    child: OwnProcess,
-    output: PathBuf,
 }
 
 impl Node {
@@ -99,26 +81,15 @@ impl Node {
         scratch: &Path,
         further: &str,
     ) -> Result<Self> {
-        let mut node = Self::on_free_ports()?;
+        let program = server.program(root)?;
         if !matches!(server, Server::KlammCluster | Server::KafkaCluster) {
-            return node.start_single(root, server, scratch, further, &[]);
+            return Self::start_single(&program, scratch, |_, _| further.to_owned(), &[]);
         }
-        let (broker, controller) = (node.address.port(), node.controller_address.port());
-        for id in [CONTROLLER, 1, 2, 3] {
-            let folder = scratch.join(id.to_string());
-            fs::create_dir_all(&folder).context("create a folder for a node")?;
-            let port = match id {
-                CONTROLLER => controller,
-                1 => broker,
-                _ => workspace::free_ports()?.0,
-            };
-            let properties =
-                member_properties(&folder, id, port, controller) + FEW_AND_FAST + further;
-            let address = SocketAddr::from((Ipv4Addr::LOCALHOST, port));
-            let process = Process::start(root, server, &folder, &properties, &[], address)?;
-            node.processes.insert(0, process);
-        }
-        Ok(node)
+        let further = format!("{FEW_AND_FAST}{further}");
+        let (controller, brokers) = launcher::start_cluster(&program, scratch, &further)?;
+        let (address, controller_address) = (brokers[0].address(), controller.address());
+        let processes = brokers.into_iter().rev().chain([controller]).collect();
+        Ok(Self { processes, address, controller_address })
     }
 
     /// Starts a single node whose only client listener is `SASL_SSL`. `further` has the keys that
@@ -133,43 +104,35 @@ impl Node {
         further: &str,
         credentials: &[String],
     ) -> Result<Self> {
-        let node = Self::on_free_ports()?;
-        let Self { address, controller_address, .. } = node;
-        let further =
-            format!("listeners=SASL_SSL://{address},CONTROLLER://{controller_address}\n{further}");
-        node.start_single(root, server, scratch, &further, credentials)
+        let further = |broker, controller| {
+            format!("listeners=SASL_SSL://{broker},CONTROLLER://{controller}\n{further}")
+        };
+        Self::start_single(&server.program(root)?, scratch, further, credentials)
     }
 
-    /// A server that has no processes yet.
-    fn on_free_ports() -> Result<Self> {
+    /// `further` gets the addresses of the broker and of the controller.
+    fn start_single(
+        program: &Program,
+        scratch: &Path,
+        further: impl FnOnce(SocketAddr, SocketAddr) -> String,
+        credentials: &[String],
+    ) -> Result<Self> {
         let (broker, controller) = workspace::free_ports()?;
         let address = SocketAddr::from((Ipv4Addr::LOCALHOST, broker));
         let controller_address = SocketAddr::from((Ipv4Addr::LOCALHOST, controller));
-        Ok(Self { processes: Vec::new(), address, controller_address })
-    }
-
-    fn start_single(
-        mut self,
-        root: &Path,
-        server: Server,
-        scratch: &Path,
-        further: &str,
-        credentials: &[String],
-    ) -> Result<Self> {
-        let (broker, controller) = (self.address.port(), self.controller_address.port());
-        let properties = single_node::properties(&log_dirs(scratch), broker, controller);
-        let properties = properties + FEW_AND_FAST + further;
-        let process = Process::start(root, server, scratch, &properties, credentials, self.address);
-        self.processes.push(process?);
-        Ok(self)
+        let properties =
+            configuration::single(&configuration::log_dirs(scratch), broker, controller);
+        let properties = properties + FEW_AND_FAST + &further(address, controller_address);
+        let node = Running::start_standalone(program, scratch, broker, &properties, credentials)?;
+        Ok(Self { processes: vec![node], address, controller_address })
     }
 
     /// Stops the server by SIGTERM.
     ///
     /// # Errors
     /// When it does not end cleanly within half a minute.
-    pub(super) fn stop(mut self) -> Result<()> {
-        self.processes.iter_mut().try_for_each(Process::stop)
+    pub(super) fn stop(self) -> Result<()> {
+        self.processes.into_iter().try_for_each(Running::stop)
     }
 
     pub(super) fn address(&self) -> SocketAddr {
@@ -182,94 +145,8 @@ impl Node {
 
     /// The last lines of its output.
     pub(super) fn last_words(&self) -> String {
-        self.processes.iter().map(Process::last_words).collect::<Vec<_>>().join("\n")
+        self.processes.iter().map(Running::last_words).collect::<Vec<_>>().join("\n")
     }
-}
-
-impl Process {
-    /// Formats and starts a node, and returns when it listens.
-    fn start(
-        root: &Path,
-        server: Server,
-        folder: &Path,
-        properties: &str,
-        credentials: &[String],
-        address: SocketAddr,
-    ) -> Result<Self> {
-        let configuration = folder.join("server.properties");
-        fs::write(&configuration, properties).context("write server.properties")?;
-        let mut storage = server.tool(root, &["storage"])?;
-        let is_voter = !properties.starts_with(BROKER_ROLE);
-        let voters = if is_voter { "--standalone" } else { "--no-initial-controllers" };
-        storage.args(["format", voters, "--cluster-id", "iykqZaBdSNekMPfftoQUpg", "--config"]);
-        storage.arg(&configuration);
-        storage.args(credentials.iter().flat_map(|credential| ["--add-scram", credential]));
-        workspace::output(&mut storage)?;
-        let output = folder.join("node.out");
-        let sink = File::create(&output).context("create node.out")?;
-        let mut start = server.tool(root, &["server", "start"])?;
-        start.stdout(sink.try_clone()?).stderr(sink);
-        let child = start.arg(&configuration).spawn().context("start a node")?;
-        let mut process = Self { child: OwnProcess(child), output };
-        process.listening(address)?;
-        Ok(process)
-    }
-
-    fn listening(&mut self, address: SocketAddr) -> Result<()> {
-        let deadline = Instant::now() + START_MAX;
-        while TcpStream::connect(address).is_err() {
-            if let Some(status) = self.ended()? {
-                bail!("start a node: {status}\n{}", self.last_words());
-            }
-            let has_time = Instant::now() < deadline;
-            ensure!(has_time, "start a node: it does not listen");
-            thread::sleep(LOOK_AGAIN);
-        }
-        Ok(())
-    }
-
-    fn stop(&mut self) -> Result<()> {
-        let id = self.child.id().to_string();
-        workspace::run(Command::new("kill").arg(id))?;
-        let deadline = Instant::now() + STOP_MAX;
-        while self.ended()?.is_none() && Instant::now() < deadline {
-            thread::sleep(LOOK_AGAIN);
-        }
-        let status = self.ended()?.context("stop the node: it does not end")?;
-        let is_orderly = status.code() == Some(STOPPED);
-        ensure!(is_orderly, "stop the node: {status}\n{}", self.last_words());
-        Ok(())
-    }
-
-    fn last_words(&self) -> String {
-        last_lines(&self.output)
-    }
-
-    fn ended(&mut self) -> Result<Option<ExitStatus>> {
-        self.child.try_wait().context("look after the node")
-    }
-}
-
-/// The configuration of a node of three brokers.
-fn member_properties(folder: &Path, id: i32, port: u16, controller: u16) -> String {
-    let (role, listener) = match id {
-        CONTROLLER => ("process.roles=controller\n", "CONTROLLER"),
-        _ => (BROKER_ROLE, "PLAINTEXT"),
-    };
-    format!(
-        "{role}node.id={id}
-listeners={listener}://127.0.0.1:{port}
-controller.listener.names=CONTROLLER
-controller.quorum.bootstrap.servers=127.0.0.1:{controller}
-log.dirs={}
-default.replication.factor=3
-",
-        log_dirs(folder)
-    )
-}
-
-fn log_dirs(folder: &Path) -> String {
-    folder.join("data").display().to_string()
 }
 
 /// The configuration of a server that has few groups and transactions, and those without delay.

@@ -6,7 +6,7 @@ use std::process::Command;
 
 use anyhow::Result;
 
-use crate::single_node::RUN_KAFKA;
+use crate::launcher::RUN_KAFKA;
 use crate::workspace;
 
 /// Runs the test of the tour. Java's clients log errors only: warnings, such as one about a

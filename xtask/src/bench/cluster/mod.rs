@@ -17,7 +17,8 @@ use super::servers::Server;
 use super::traffic::{self, PARTITIONS};
 use super::warm_up::steady;
 use super::{Bench, Figure, Keep, machine};
-pub(super) use nodes::{BROKERS, Cluster};
+use crate::launcher::BROKERS;
+pub(super) use nodes::Cluster;
 
 const TOPIC: &str = "stream";
 /// Records per second of the latency measurement.

@@ -1,18 +1,14 @@
 //! The processes of a cluster: a controller and three brokers of one program, with the same
 //! configuration for Apache Kafka and Klamm.
 
-use std::fs;
 use std::net::SocketAddr;
 use std::path::{Path, PathBuf};
 
 use anyhow::{Context, Result};
 
-use crate::bench::servers::{Program, Running, Voters};
+use crate::bench::servers::MIN_ISR;
 use crate::bench::traffic;
-use crate::workspace;
-
-pub(crate) const BROKERS: usize = 3;
-const CONTROLLER: usize = 100;
+use crate::launcher::{self, Program, Running};
 
 /// The processes, which are killed when this is dropped.
 pub(in crate::bench) struct Cluster<'a> {
@@ -31,21 +27,8 @@ impl<'a> Cluster<'a> {
         folder: &Path,
         properties: &str,
     ) -> Result<Self> {
-        let (controller_port, _) = workspace::free_ports()?;
-        let start = |id: usize| {
-            let is_controller = id == CONTROLLER;
-            let port = if is_controller { controller_port } else { workspace::free_ports()?.0 };
-            let home = folder.join(id.to_string());
-            fs::create_dir_all(home.join("data")).context("create a folder for a node")?;
-            let configuration = home.join("server.properties");
-            let properties = base_properties(&home, id, port, controller_port) + properties;
-            fs::write(&configuration, properties).context("write server.properties")?;
-            let voters = if is_controller { Voters::ItAlone } else { Voters::Others };
-            program.format(&configuration, voters)?;
-            Running::start(program, &home, port)
-        };
-        let controller = start(CONTROLLER)?;
-        let brokers = (1..=BROKERS).map(start).collect::<Result<_>>()?;
+        let further = format!("{MIN_ISR}{properties}");
+        let (controller, brokers) = launcher::start_cluster(program, folder, &further)?;
         Ok(Self { program, brokers, _controller: controller })
     }
 
@@ -92,22 +75,4 @@ impl<'a> Cluster<'a> {
 pub(super) struct Stopped {
     port: u16,
     folder: PathBuf,
-}
-
-/// Kafka's defaults, except for what three replicas need.
-fn base_properties(home: &Path, id: usize, port: u16, controller_port: u16) -> String {
-    let (role, listener) =
-        if id == CONTROLLER { ("controller", "CONTROLLER") } else { ("broker", "PLAINTEXT") };
-    format!(
-        "process.roles={role}
-node.id={id}
-listeners={listener}://127.0.0.1:{port}
-controller.listener.names=CONTROLLER
-controller.quorum.bootstrap.servers=127.0.0.1:{controller_port}
-log.dirs={}
-default.replication.factor=3
-min.insync.replicas=2
-",
-        home.join("data").display()
-    )
 }

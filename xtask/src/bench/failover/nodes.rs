@@ -1,14 +1,14 @@
 //! Three nodes of one program that are broker and controller, with the same configuration for
 //! Apache Kafka and Klamm.
 
-use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::thread;
 
 use anyhow::{Context, Result};
 
-use crate::bench::servers::{Program, Running, Voters};
+use crate::bench::servers::MIN_ISR;
+use crate::launcher::{Program, Running, configuration};
 use crate::{tool, workspace};
 
 pub(super) const NODES: usize = 3;
@@ -41,17 +41,10 @@ impl<'a> Nodes<'a> {
         folder: &Path,
     ) -> Result<Self> {
         let ports = (0..NODES).map(|_| workspace::free_ports()).collect::<Result<Vec<_>>>()?;
-        let voters = ports.iter().zip(1..);
-        let voters = voters.map(|((_, port), id)| format!("{id}@127.0.0.1:{port}"));
-        let voters = voters.collect::<Vec<_>>().join(",");
         let mut nodes = Vec::new();
-        for ((port, controller), id) in ports.into_iter().zip(1..) {
+        for (&(port, _), id) in ports.iter().zip(1_usize..) {
             let folder = folder.join(id.to_string());
-            fs::create_dir_all(folder.join("data")).context("create a folder for a node")?;
-            let configuration = folder.join("server.properties");
-            let properties = properties(&folder, id, [port, controller], &voters);
-            fs::write(&configuration, properties).context("write server.properties")?;
-            program.format(&configuration, Voters::Configured)?;
+            program.format(&folder, &(configuration::voter(&folder, id, &ports) + MIN_ISR), &[])?;
             nodes.push(Node { folder, port, running: None });
         }
         // None of them answers before two have elected a controller.
@@ -138,8 +131,7 @@ impl<'a> Nodes<'a> {
     /// # Errors
     /// When it does not run.
     pub(super) fn signal(&self, index: usize, signal: &str) -> Result<()> {
-        let running = self.nodes[index].running.as_ref().context("signal a node: it is down")?;
-        workspace::run(Command::new("kill").args(["-s", signal, &running.id().to_string()]))
+        self.nodes[index].running.as_ref().context("signal a node: it is down")?.signal(signal)
     }
 
     fn take(&mut self, index: usize) -> Result<Running> {
@@ -152,20 +144,4 @@ impl Node {
         self.running = Some(Running::start(program, &self.folder, self.port)?);
         Ok(())
     }
-}
-
-/// Kafka's defaults, except for what three replicas need.
-fn properties(folder: &Path, id: usize, [port, controller]: [u16; 2], voters: &str) -> String {
-    format!(
-        "process.roles=broker,controller
-node.id={id}
-listeners=PLAINTEXT://127.0.0.1:{port},CONTROLLER://127.0.0.1:{controller}
-controller.listener.names=CONTROLLER
-controller.quorum.voters={voters}
-log.dirs={}
-default.replication.factor=3
-min.insync.replicas=2
-",
-        folder.join("data").display()
-    )
 }

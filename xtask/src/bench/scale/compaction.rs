@@ -12,8 +12,9 @@ use anyhow::{Context, Result, ensure};
 
 use crate::bench::load::Load;
 use crate::bench::process;
-use crate::bench::servers::{Program, Running, Server};
+use crate::bench::servers::Server;
 use crate::bench::{Bench, Figure};
+use crate::launcher::{Program, Running};
 use crate::workspace;
 
 const TOPIC: &str = "compacted";

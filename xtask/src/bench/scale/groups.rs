@@ -6,8 +6,8 @@ use anyhow::Result;
 use super::restart;
 use crate::bench::load::Load;
 use crate::bench::process;
-use crate::bench::servers::{Program, Running};
 use crate::bench::{Bench, Figure};
+use crate::launcher::{Program, Running};
 
 const TOPIC: &str = "shared";
 const GROUPS: u32 = 100;

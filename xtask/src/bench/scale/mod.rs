@@ -11,8 +11,9 @@ mod transactions;
 use anyhow::{Context, Result};
 
 use super::options::Chosen;
-use super::servers::{Program, Running, Server};
+use super::servers::Server;
 use super::{Bench, Figure};
+use crate::launcher::{Program, Running};
 
 /// One kind of measurement, from an empty folder to its figures.
 pub(super) struct Scenario {

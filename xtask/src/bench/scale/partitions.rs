@@ -11,9 +11,10 @@ use anyhow::{Result, ensure};
 
 use super::restart;
 use crate::bench::process;
-use crate::bench::servers::{Program, Running, Server};
+use crate::bench::servers::Server;
 use crate::bench::statistics::summary;
 use crate::bench::{Bench, Figure};
+use crate::launcher::{Program, Running};
 use crate::workspace;
 
 /// A topic is created by one command, and a server creates 10,000 partitions at most for one.

@@ -4,9 +4,9 @@ use anyhow::Result;
 
 use crate::bench::load::Load;
 use crate::bench::process;
-use crate::bench::servers::{Program, Running};
 use crate::bench::warm_up::steady;
 use crate::bench::{Bench, Figure};
+use crate::launcher::{Program, Running};
 
 const TOPIC: &str = "transactions";
 const PARTITIONS: u32 = 6;

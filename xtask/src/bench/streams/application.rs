@@ -6,7 +6,6 @@ use std::process::{ChildStdout, Command, Stdio};
 use anyhow::{Context, Result, ensure};
 
 use crate::own_process::OwnProcess;
-use crate::workspace;
 
 /// Dropping it kills the process.
 pub(super) struct Application {
@@ -33,7 +32,7 @@ impl Application {
     }
 
     pub(super) fn signal(&self, name: &str) -> Result<()> {
-        workspace::run(Command::new("kill").args(["-s", name, &self.id().to_string()]))
+        self.process.signal(name)
     }
 
     pub(super) fn id(&self) -> u32 {

@@ -16,9 +16,10 @@ use std::time::Instant;
 use anyhow::{Context, Result, ensure};
 
 use super::process::{Used, watch};
-use super::servers::{Running, Server};
+use super::servers::Server;
 use super::warm_up::steady;
 use super::{Bench, Figure, Keep};
+use crate::launcher::Running;
 use crate::workspace;
 use application::Application;
 use memory_limit::MemoryLimit;

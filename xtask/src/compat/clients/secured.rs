@@ -76,7 +76,7 @@ pub(super) fn start(root: &Path, server: Server, scratch: &Path, further: &str) 
     // In the old release, the ACL tool has another class than `tests/compat/kafka/run` starts.
     let tools = if server == Server::OldKafka { Server::Kafka } else { server };
     let acls_as = |user: &User| -> Result<Command> {
-        let mut tool = tools.tool(root, &["acls"])?;
+        let mut tool = tools.program(root)?.tool(&["acls"]);
         tool.arg("--bootstrap-server").arg(node.address().to_string());
         tool.arg("--command-config").arg(user.command_config(root, scratch)?);
         Ok(tool)
