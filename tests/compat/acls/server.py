@@ -7,7 +7,7 @@ from contextlib import contextmanager
 
 from acl_sets import SUPER_USER, Acl, acl_filter, creation
 from cluster import free_ports
-from node import PLAIN_MODULE, STANDARD_AUTHORIZER, formatted_node, prefixed
+from node import PLAIN_MODULE, STANDARD_AUTHORIZER, formatted_node, prefixed, single_properties
 from outcome import error_codes
 from waiting import Failure, NotYet, until
 from wire_format import Connection, batch
@@ -31,14 +31,9 @@ def properties(ports, allow_everyone):
     users = " ".join(f'user_{user}="{password(user)}"' for user in USERS)
     login = f'username="node" password="{password("node")}"'
     jaas = {"plain.sasl.jaas.config": f"{PLAIN_MODULE} {login} {users};"}
-    return {
-        "process.roles": "broker,controller",
-        "node.id": 1,
-        "listeners": ",".join(f"{name}://127.0.0.1:{port}" for name, port in ports.items()),
+    return single_properties({name: f"127.0.0.1:{port}" for name, port in ports.items()}) | {
         "listener.security.protocol.map": ",".join(f"{name}:SASL_PLAINTEXT" for name in ports),
         "inter.broker.listener.name": BROKER,
-        "controller.listener.names": CONTROLLER,
-        "controller.quorum.bootstrap.servers": f"127.0.0.1:{ports[CONTROLLER]}",
         "sasl.enabled.mechanisms": "PLAIN",
         "sasl.mechanism.inter.broker.protocol": "PLAIN",
         "sasl.mechanism.controller.protocol": "PLAIN",
@@ -48,7 +43,6 @@ def properties(ports, allow_everyone):
         "super.users": f"User:node; User:{SUPER_USER.user}",
         "allow.everyone.if.no.acl.found": str(allow_everyone).lower(),
         "offsets.topic.num.partitions": 1,
-        "offsets.topic.replication.factor": 1,
         "transaction.state.log.num.partitions": 1,
         "transaction.state.log.replication.factor": 1,
         "transaction.state.log.min.isr": 1,

@@ -4,8 +4,7 @@ import subprocess
 from pathlib import Path
 
 from certificates import pem
-from cluster import free_ports
-from node import SCRAM_MODULE, STANDARD_AUTHORIZER, formatted_node, prefixed, scram_client
+from node import SCRAM_MODULE, STANDARD_AUTHORIZER, formatted_node, free_addresses, prefixed, scram_client, single_properties
 from waiting import Failure
 
 PASSWORD = "kept-out-of-logs"
@@ -17,15 +16,10 @@ class Broker:
 
     def __init__(self, server: str, klamm: str, scratch: Path) -> None:
         self.klamm = klamm
-        port = free_ports(3)
-        self.bootstrap, self.secured, controller = (f"127.0.0.1:{port + index}" for index in range(3))
-        properties = {
-            "process.roles": "broker,controller",
-            "node.id": 1,
-            "listeners": f"PLAINTEXT://{self.bootstrap},SASL_SSL://{self.secured},CONTROLLER://{controller}",
+        addresses = free_addresses(["PLAINTEXT", "SASL_SSL", "CONTROLLER"])
+        self.bootstrap, self.secured = addresses["PLAINTEXT"], addresses["SASL_SSL"]
+        properties = single_properties(addresses) | {
             "listener.security.protocol.map": "PLAINTEXT:PLAINTEXT,SASL_SSL:SASL_SSL,CONTROLLER:PLAINTEXT",
-            "controller.listener.names": "CONTROLLER",
-            "controller.quorum.bootstrap.servers": controller,
             "authorizer.class.name": STANDARD_AUTHORIZER,
             "super.users": "User:ANONYMOUS",
             "sasl.enabled.mechanisms": "SCRAM-SHA-512",

@@ -18,15 +18,12 @@ class ConsoleNodes(Nodes):
         return {node: Link(self.port(node, "DISTANT"), 0, 1e9) for node in IDS}
 
     def properties(self, node: int) -> dict[str, object]:
-        listeners = ",".join(f"{name}://{self.address(node, name)}" for name in self.LISTENERS)
+        properties = super().properties(node)
         link = f"127.0.0.1:{self.links[node].port}"
         protocols = dict.fromkeys(self.LISTENERS, "PLAINTEXT") | {"SASL": "SASL_PLAINTEXT"}
-        return super().properties(node) | {
-            "listeners": listeners,
-            "advertised.listeners": listeners.replace(self.address(node, "DISTANT"), link),
+        return properties | {
+            "advertised.listeners": properties["listeners"].replace(self.address(node, "DISTANT"), link),
             "listener.security.protocol.map": ",".join(map(":".join, protocols.items())),
-            "controller.listener.names": "CONTROLLER",
-            "controller.quorum.bootstrap.servers": self.addresses("CONTROLLER"),
             "authorizer.class.name": STANDARD_AUTHORIZER,
             "super.users": "User:ANONYMOUS",
             "sasl.enabled.mechanisms": "PLAIN,SCRAM-SHA-512",

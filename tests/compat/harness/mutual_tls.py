@@ -28,8 +28,6 @@ class MutualTlsNodes(Nodes):
             ),
             "listener.security.protocol.map": ",".join(f"{name}:SSL" for name in TLS_LISTENERS),
             "inter.broker.listener.name": "REPLICATION",
-            "controller.listener.names": "CONTROLLER",
-            "controller.quorum.bootstrap.servers": self.addresses("CONTROLLER"),
             "ssl.client.auth": "required",
         }
         for listener, stores in zip(TLS_LISTENERS, STORES[node], strict=True):

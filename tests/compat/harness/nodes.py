@@ -6,56 +6,18 @@ import subprocess
 from confluent_kafka import KafkaError, KafkaException
 from confluent_kafka.admin import AdminClient, NewTopic
 
-from cluster import free_ports
-from node import formatted_node, node_process, write_properties
+from node import Launcher, write_properties
 from waiting import SECONDS_MAX, NotYet, until
 
 IDS = (1, 2, 3)
-DIRECTORY_IDS = {
-    1: "AAAAAAAAAAAAAAAAAAAB6Q",
-    2: "AAAAAAAAAAAAAAAAAAAB6g",
-    3: "AAAAAAAAAAAAAAAAAAAB6w",
-}
 REQUEST_SECONDS = 10
 
 
-class Nodes:
-    """Formats the nodes, which run in the block that it is used in.
-
-    `servers` has "klamm" or "kafka" for each node. A subclass sets LISTENERS, which must include
-    CONTROLLER, and extends `properties`. The test's own clients use the first listener.
-    """
-
-    LISTENERS = ()
-    HOSTS = dict.fromkeys(IDS, "127.0.0.1")
-
-    def __init__(self, klamm, scratch, servers):
-        self.klamm = klamm
-        self.scratch = scratch
-        self.first_port = free_ports(len(IDS) * len(self.LISTENERS))
-        self.folders = {node: scratch / f"node-{node}" for node in IDS}
-        self.processes = {
-            node: self.create(node, server) for node, server in zip(IDS, servers, strict=True)
-        }
-
-    def __enter__(self):
-        for process in self.processes.values():
-            process.start()
-        return self
-
-    def __exit__(self, *_):
-        for process in self.processes.values():
-            process.kill()
-
-    def create(self, node, server):
-        """Formats a node, and returns its process, which is not started yet."""
-        folder, properties = self.folders[node], self.properties(node)
-        return formatted_node(server, self.klamm, folder, properties, self.format_options())
+class Nodes(Launcher):
+    """The test's own clients use the first of LISTENERS."""
 
     def properties(self, node):
-        return {
-            "process.roles": "broker,controller",
-            "node.id": node,
+        return super().properties(node) | {
             "min.insync.replicas": 2,
             "auto.create.topics.enable": "false",
             "auto.leader.rebalance.enable": "false",
@@ -63,38 +25,15 @@ class Nodes:
             "transaction.state.log.num.partitions": 3,
         }
 
-    def format_options(self):
-        voters = (
-            f"{node}@{self.address(node, 'CONTROLLER')}:{DIRECTORY_IDS[node]}" for node in IDS
-        )
-        return ["--initial-controllers", ",".join(voters)]
-
     def librdkafka_security(self):
         """The settings with which librdkafka connects to the first listener."""
         return {}
-
-    def port(self, node, listener):
-        return self.first_port + (node - 1) * len(self.LISTENERS) + self.LISTENERS.index(listener)
-
-    def address(self, node, listener):
-        return f"{self.HOSTS[node]}:{self.port(node, listener)}"
-
-    def addresses(self, listener):
-        return ",".join(self.address(node, listener) for node in IDS)
-
-    def config_file(self, node):
-        return self.folders[node] / "server.properties"
 
     def client(self, name, listener, security):
         """The options with which a tool connects to a listener."""
         file = self.scratch / f"{name}.properties"
         write_properties(file, security)
         return ["--bootstrap-server", self.addresses(listener), "--command-config", file]
-
-    def start(self, node, server):
-        """Starts a stopped node on its configuration file and its log directory."""
-        self.processes[node] = node_process(server, self.klamm, self.config_file(node))
-        self.processes[node].start()
 
     def run(self, *arguments):
         """Runs one of Klamm's tools, which may fail."""
@@ -117,8 +56,7 @@ class Nodes:
         """Like `waiting.until`, but fails as soon as a node has exited."""
 
         def attempt():
-            for process in self.processes.values():
-                process.check()
+            self.check()
             return is_true()
 
         return until(what, attempt)

@@ -65,7 +65,7 @@ def client_file(login, **more):
 
 def tool(nodes, login, name, *arguments, text="", **properties):
     nodes.check()
-    target = ["--bootstrap-server", nodes.address("CLIENT")]
+    target = ["--bootstrap-server", nodes.address(1, "CLIENT")]
     config = ["--command-config", client_file(login, **properties)]
     return output([KLAMM, name, *target, *config, *arguments], text)
 
@@ -100,7 +100,7 @@ def check_principals(realm, nodes):
 
 def check_address(realm, nodes):
     """A client that is given an IP address finds the principal of its host in /etc/hosts."""
-    command = [KLAMM, "topics", "--list", "--bootstrap-server", f"127.0.0.1:{nodes.port('CLIENT')}"]
+    command = [KLAMM, "topics", "--list", "--bootstrap-server", f"127.0.0.1:{nodes.port(1, 'CLIENT')}"]
     command += ["--command-config", client_file(keytab_login(realm, "alice"))]
     listed = output(command, KRB5_CONFIG=str(realm.configuration_with_lookups))
     expect("the topics by address", listed.split(), ["alice"])
@@ -109,11 +109,11 @@ def check_address(realm, nodes):
 def check_other_clients(realm, nodes):
     """Java's producer re-authenticates, and kcat consumes a record of Klamm's producer."""
     produce(realm, nodes, "first")
-    kcat = ["kcat", "-b", nodes.address("CLIENT"), "-X", "security.protocol=SASL_PLAINTEXT"]
+    kcat = ["kcat", "-b", nodes.address(1, "CLIENT"), "-X", "security.protocol=SASL_PLAINTEXT"]
     kcat += ["-X", "sasl.kerberos.min.time.before.relogin=0", "-t", "alice", "-C", "-c", "1"]
     expect("kcat's record", output(kcat), "first\n")
 
-    servers = {"bootstrap.servers": nodes.address("REPLICATION"), "linger.ms": 0}
+    servers = {"bootstrap.servers": nodes.address(1, "REPLICATION"), "linger.ms": 0}
     java = [KAFKA, "kafka-producer-perf-test", "--topic", "alice", "--print-metrics"]
     java += ["--num-records", 20, "--record-size", 1, "--throughput", 3]
     java += ["--command-config", client_file(keytab_login(realm, "alice"), **servers)]
@@ -130,7 +130,7 @@ def check_other_clients(realm, nodes):
 
 def check_frames(nodes, replay_error):
     """Handshake version 0, a replayed ticket, a ticket without a handshake, and garbage."""
-    port, context = nodes.port("CLIENT"), Context(f"{SERVICE}@{NAME}")
+    port, context = nodes.port(1, "CLIENT"), Context(f"{SERVICE}@{NAME}")
     with Connection(port) as connection:
         connection.handshake(0)
         expect("an offer of layers", bool(connection.exchange(context.ticket)), True)
@@ -164,7 +164,7 @@ def check_clock_skew(realm, nodes):
         realm.ticket_cache.write_bytes(header + tickets)
         with patch.dict(os.environ, KRB5_CONFIG=str(tolerant)):
             ticket = Context(f"{SERVICE}@{NAME}").ticket
-        with Connection(nodes.port("CLIENT")) as connection:
+        with Connection(nodes.port(1, "CLIENT")) as connection:
             connection.handshake(1)
             expect(f"a skew of {seconds} s", connection.authenticate(ticket), error)
     realm.ticket_cache.write_bytes(original)
@@ -192,7 +192,7 @@ def check_failed_logins(realm, nodes):
 
 
 def check_refused_starts(realm):
-    node = Nodes("klamm", KLAMM, SCRATCH / "refused", realm, 1).processes[0]
+    node = Nodes("klamm", KLAMM, SCRATCH / "refused", realm, 1).processes[1]
     jaas = SCRATCH / "refused/jaas.conf"
     jaas.write_text(jaas.read_text().replace(realm.keytab(SERVICE).name, "alice.keytab"))
     expect_failure(
@@ -235,7 +235,7 @@ def main():
         realm.wait_for_kdc()
         klamm = Nodes("klamm", KLAMM, SCRATCH / "klamm", realm, 3)
         kafka = Nodes("kafka", KLAMM, SCRATCH / "kafka", realm, 1)
-        for process in klamm.processes + kafka.processes:
+        for process in [*klamm.processes.values(), *kafka.processes.values()]:
             running.enter_context(process)
         check_refused_starts(realm)
         check_principals(realm, klamm)
@@ -246,7 +246,7 @@ def main():
         check_principals(realm, kafka)
         # Kafka 4.4 on Java 17 rejects a replay like any other invalid ticket.
         check_frames(kafka, replay_error=SASL_AUTHENTICATION_FAILED)
-        kafka.processes[0].kill()
+        kafka.processes[1].kill()
         check_other_clients(realm, klamm)
         check_renewal(realm, klamm)
         check_outage_and_rotation(realm, klamm)

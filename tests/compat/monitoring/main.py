@@ -21,12 +21,12 @@ from waiting import SECONDS_MAX, NotYet, expect
 class MonitoredNodes(Nodes):
     LISTENERS = ("PLAINTEXT", "SSL", "CONTROLLER", "metrics")
 
+    def listeners(self, node: int) -> tuple[str, ...]:
+        return self.LISTENERS[:-1]
+
     def properties(self, node: int) -> dict[str, object]:
         return super().properties(node) | pem("node") | {
-            "listeners": ",".join(f"{name}://{self.address(node, name)}" for name in self.LISTENERS[:-1]),
             "listener.security.protocol.map": "PLAINTEXT:PLAINTEXT,SSL:SSL,CONTROLLER:PLAINTEXT",
-            "controller.listener.names": "CONTROLLER",
-            "controller.quorum.bootstrap.servers": self.addresses("CONTROLLER"),
             "klamm.metrics.listener": self.address(node, "metrics"),
             "klamm.metrics.names": "confluent",
             "log.flush.interval.messages": 1,

@@ -11,7 +11,7 @@ from contextlib import closing
 from http.client import HTTPConnection
 
 from disks import empty
-from node import CLUSTER_ID, write_properties
+from node import CLUSTER_ID, quorum_property, write_properties
 from nodes import IDS, REQUEST_SECONDS, Nodes
 from process import Process
 from waiting import SECONDS_MAX, Failure, NotYet
@@ -58,22 +58,21 @@ class Deployment(Nodes):
         for node in nodes:
             self.layouts[node] = self.layouts[node]._replace(**changes)
 
+    def listeners(self, node: int) -> tuple[str, ...]:
+        return self.LISTENERS[: 2 if node in self.layouts[node].controllers else 1]
+
+    def quorum(self, node: int) -> dict[str, str]:
+        layout = self.layouts[node]
+        controllers = {each: self.address(each, "CONTROLLER") for each in layout.controllers}
+        return quorum_property(controllers, layout.is_static)
+
     def properties(self, node):
         layout = self.layouts[node]
         is_controller = node in layout.controllers
-        listeners = self.LISTENERS[: 2 if is_controller else 1]
-        voters = (
-            (f"{each}@" if layout.is_static else "") + self.address(each, "CONTROLLER")
-            for each in layout.controllers
-        )
-        quorum_key = "voters" if layout.is_static else "bootstrap.servers"
         return super().properties(node) | {
             "process.roles": "broker,controller" if is_controller else "broker",
             "log.dirs": ",".join(str(self.folders[node] / name) for name in layout.log_dirs),
             "metadata.log.dir": self.metadata_dir(node),
-            "listeners": ",".join(f"{name}://{self.address(node, name)}" for name in listeners),
-            "controller.listener.names": "CONTROLLER",
-            f"controller.quorum.{quorum_key}": ",".join(voters),
             "default.replication.factor": 3,
             "klamm.metrics.listener": self.address(node, "METRICS"),
         }

@@ -5,8 +5,7 @@ from contextlib import contextmanager
 from pathlib import Path
 
 from certificates import pem
-from cluster import free_ports
-from node import formatted_node, prefixed
+from node import formatted_node, free_addresses, prefixed, single_properties
 from waiting import until
 
 MECHANISMS = ["PLAIN", "SCRAM-SHA-256", "SCRAM-SHA-512"]
@@ -53,8 +52,7 @@ OAUTH = {
 @contextmanager
 def running(kind, klamm, folder):
     """Runs a node with the topic `logins` and a quota for bob. Yields its listeners' addresses."""
-    first = free_ports(len(LISTENERS))
-    addresses = {name: f"127.0.0.1:{port}" for port, name in enumerate(LISTENERS, first)}
+    addresses = free_addresses(LISTENERS)
     jaas = folder.with_suffix(".jaas")
     jaas.write_text(JAAS_FILE)
     options = ["--standalone"]
@@ -84,15 +82,9 @@ def running(kind, klamm, folder):
 
 
 def properties(addresses):
-    return {
-        "process.roles": "broker,controller",
-        "node.id": 1,
-        "listeners": ",".join(f"{name}://{address}" for name, address in addresses.items()),
+    return single_properties(addresses) | {
         "listener.security.protocol.map": ",".join(map(":".join, LISTENERS.items())),
-        "controller.listener.names": "CONTROLLER",
-        "controller.quorum.bootstrap.servers": addresses["CONTROLLER"],
         "offsets.topic.num.partitions": 1,
-        "offsets.topic.replication.factor": 1,
         "group.initial.rebalance.delay.ms": 0,
         "sasl.enabled.mechanisms": ",".join(MECHANISMS),
         "delegation.token.secret.key": "token-secret",

@@ -3,7 +3,7 @@
 from enum import IntEnum
 
 from certificates import pem
-from node import STANDARD_AUTHORIZER, prefixed, scram_client, write_properties
+from node import STANDARD_AUTHORIZER, prefixed, quorum_property, scram_client, write_properties
 from nodes import IDS, Nodes
 
 NODE_PASSWORD = "node-secret"
@@ -42,22 +42,19 @@ class MigratingNodes(Nodes):
         self.step = Step.PLAINTEXT
         super().__init__(klamm, scratch, ["klamm"] * len(IDS))
 
-    def format_options(self):
-        return [] if self.has_static_voters else super().format_options()
+    def listeners(self, node: int) -> list[str]:
+        return BROKER_LISTENERS[self.step] + CONTROLLER_LISTENERS[self.step]
+
+    def quorum(self, node: int) -> dict[str, str]:
+        listener = CONTROLLER_LISTENERS[self.step][0]
+        controllers = {each: self.address(each, listener) for each in IDS}
+        return quorum_property(controllers, self.has_static_voters)
 
     def properties(self, node):
-        brokers, controllers = BROKER_LISTENERS[self.step], CONTROLLER_LISTENERS[self.step]
-        listeners = (f"{name}://{self.address(node, name)}" for name in brokers + controllers)
         properties = super().properties(node) | {
-            "listeners": ",".join(listeners),
-            "inter.broker.listener.name": brokers[0],
-            "controller.listener.names": ",".join(controllers),
+            "inter.broker.listener.name": BROKER_LISTENERS[self.step][0],
+            "controller.listener.names": ",".join(CONTROLLER_LISTENERS[self.step]),
         }
-        if self.has_static_voters:
-            voters = (f"{voter}@{self.address(voter, controllers[0])}" for voter in IDS)
-            properties["controller.quorum.voters"] = ",".join(voters)
-        else:
-            properties["controller.quorum.bootstrap.servers"] = self.addresses(controllers[0])
         return properties if self.step == Step.PLAINTEXT else properties | self._security()
 
     def restart(self, node):
