@@ -1,5 +1,6 @@
-//! Behaviour of Java's library that shows in Kafka's output: dates, regular expressions and the
-//! order of hash maps. Where releases of Java differ, this crate follows Java 21 and later.
+//! Behaviour of Java's library that shows in Kafka's output: dates, numbers, properties files,
+//! regular expressions and the order of hash maps. Where releases of Java differ, this crate
+//! follows Java 21 and later.
 //!
 //! Not the job of this crate: clocks, time zones other than UTC, and locales other than `en_US`.
 
@@ -8,9 +9,12 @@
 pub mod calendar;
 mod date_format;
 pub mod hash;
+pub mod number;
 #[cfg(feature = "pattern")]
 mod pattern;
 mod pattern_syntax;
+pub mod properties;
+pub mod text_file;
 
 pub use date_format::{DateFormat, DateFormatError, date_to_string};
 #[cfg(feature = "pattern")]

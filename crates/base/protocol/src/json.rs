@@ -8,7 +8,8 @@
 
 use std::fmt;
 
-use crate::java_number::double;
+use java::number::double;
+
 use crate::uuid::Uuid;
 
 /// A JSON value.

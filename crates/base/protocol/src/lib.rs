@@ -20,11 +20,9 @@ pub mod error_code;
 mod error_message;
 pub mod generated;
 pub mod ids;
-pub mod java_number;
 pub mod json;
 pub mod mutants;
 pub mod nearest;
-pub mod properties;
 pub mod record_frame;
 pub mod records;
 pub mod time;
@@ -34,4 +32,5 @@ pub mod wire;
 
 pub use api_key::ApiKey;
 pub use error_code::ErrorCode;
+pub use java::{number as java_number, properties};
 pub use uuid::Uuid;

@@ -22,9 +22,9 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
 use std::path::{Component, Path, PathBuf};
 
-use protocol::properties::parse_config;
+use java::properties::parse_config;
+use java::text_file::to_utf8;
 use regex::Regex;
-use security::text_file::to_utf8;
 
 pub use dynamic::{DynamicResolver, Reach};
 

@@ -22,10 +22,10 @@ pub mod sasl;
 mod secret;
 mod security_protocol;
 mod setting;
-pub mod text_file;
 pub mod tls;
 
 pub use config_map::ConfigMap;
+pub use java::text_file;
 pub use principal::Principal;
 pub use secret::Secret;
 pub use security_protocol::SecurityProtocol;
