@@ -10,16 +10,16 @@ pub mod calendar;
 mod date_format;
 pub mod hash;
 pub mod number;
-#[cfg(feature = "pattern")]
+#[cfg(feature = "linear")]
 mod pattern;
-mod pattern_syntax;
 pub mod properties;
 pub mod text_file;
 
 pub use date_format::{DateFormat, DateFormatError, date_to_string};
+#[cfg(feature = "linear")]
+pub use pattern::{PatternError, linear};
 #[cfg(feature = "pattern")]
-pub use pattern::{Pattern, PatternError};
-pub use pattern_syntax::linear_pattern;
+pub use pattern::{backtracking::Pattern, lenient::LenientPattern};
 
 /// As `String.trim`, which removes spaces and control characters.
 pub fn trim(text: &str) -> &str {

@@ -24,7 +24,6 @@ use std::path::{Component, Path, PathBuf};
 
 use java::properties::parse_config;
 use java::text_file::to_utf8;
-use regex::Regex;
 
 pub use dynamic::{DynamicResolver, Reach};
 
@@ -163,8 +162,7 @@ fn allowed_variables(
     environment: &[(String, String)],
 ) -> Result<BTreeMap<String, String>, ProviderError> {
     let pattern = pattern.unwrap_or(".*");
-    let whole = Regex::new(&format!("^(?:{pattern})$"));
-    let whole = whole.map_err(|_| {
+    let whole = java::linear::whole(pattern).map_err(|_| {
         let reason = "it is no regular expression";
         ProviderError::value(ALLOWED_VARIABLES, pattern, reason)
     })?;

@@ -125,7 +125,7 @@ fn a_directory_has_a_file_for_each_value() {
 fn environment_variables_are_given_as_far_as_the_pattern_allows() {
     let class = "EnvVarConfigProvider";
     check(class, &[], "${p:DB_USER}@${p:HOME}", "scott@/root");
-    let users = [("allowlist.pattern", "DB_US.*|OTHER")];
+    let users = [("allowlist.pattern", r"\QDB_US\E.*|OTHER")];
     check(class, &users, "${p:DB_USER}/${p:DB_PASSWORD}", "scott/${p:DB_PASSWORD}");
     let part = [("allowlist.pattern", "USER")];
     check(class, &part, "${p:DB_USER}", "${p:DB_USER}");

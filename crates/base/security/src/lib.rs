@@ -15,7 +15,6 @@ pub mod acl;
 mod config_map;
 pub mod jaas;
 pub mod java_options;
-mod java_regex;
 pub mod log_line;
 mod principal;
 pub mod sasl;

@@ -7,7 +7,7 @@ use std::sync::Arc;
 use std::task::Context;
 use std::time::Duration;
 
-use regex::Regex;
+use java::linear::{self, Regex};
 use tokio::task::JoinSet;
 use tokio::time::sleep;
 
@@ -70,9 +70,7 @@ impl TopicPattern {
 
 /// Compiles a regular expression that must match a whole name, as Java's `matches` does.
 pub(super) fn compile(pattern: &str) -> Result<Regex> {
-    // On its own first: within the group, `a)(b` would be valid.
-    let whole = Regex::new(pattern).and_then(|_| Regex::new(&format!("^(?:{pattern})$")));
-    whole.map_err(|error| Error::new(ErrorKind::InvalidArgument, error.to_string()))
+    linear::whole(pattern).map_err(|reason| Error::new(ErrorKind::InvalidArgument, reason))
 }
 
 #[cfg(test)]
@@ -81,7 +79,7 @@ mod tests {
 
     #[test]
     fn a_pattern_matches_whole_names() {
-        let regex = compile("a|b.").unwrap();
+        let regex = compile(r"\Qa\E|b.").unwrap();
         assert_eq!(
             ["a", "bc", "ab", "xbc"].map(|it| regex.is_match(it)),
             [true, true, false, false]

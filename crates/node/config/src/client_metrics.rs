@@ -4,7 +4,7 @@
 
 use std::collections::BTreeMap;
 
-use regex::RegexBuilder;
+use java::linear;
 
 use crate::keys::client_metrics_key;
 use crate::value::Value;
@@ -81,8 +81,7 @@ pub(super) fn check_client_metrics(
 fn is_match(pattern: &str) -> bool {
     let parts: Vec<&str> = pattern.split('=').collect();
     let is_pattern = |value: &str| {
-        !value.is_empty()
-            && RegexBuilder::new(value.trim()).size_limit(PATTERN_BYTES_MAX).build().is_ok()
+        !value.is_empty() && linear::whole_within(value.trim(), PATTERN_BYTES_MAX).is_ok()
     };
     matches!(parts[..], [name, value] if MATCH_NAMES.contains(&name.trim()) && is_pattern(value))
 }

@@ -7,7 +7,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use client::topics::validate_name;
-use regex::Regex;
+use java::linear::{self, Regex};
 
 use super::Topology;
 use super::nodes::{NodeKind, Topics, invalid};
@@ -188,7 +188,7 @@ fn compile_patterns(topology: &Topology) -> Result<BTreeMap<usize, Regex>> {
         let NodeKind::Source { topics: Topics::Pattern(pattern), .. } = &node.kind else {
             continue;
         };
-        let regex = Regex::new(&format!("^(?:{pattern})$"))
+        let regex = linear::whole(pattern)
             .map_err(|error| invalid(format!("the pattern of source {}: {error}", node.name)))?;
         let mut named = topology.nodes.iter().flat_map(|node| node.kind.source_topics());
         if let Some(topic) = named.find(|topic| regex.is_match(topic)) {

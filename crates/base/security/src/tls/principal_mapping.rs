@@ -6,9 +6,9 @@
 //! Invariant: as in Kafka, a rule that matches and cannot be expanded rejects the name; no later
 //! rule is tried.
 
-use regex::Regex;
+use java::linear::{self, Regex};
 
-use crate::{Principal, SettingError, java_regex};
+use crate::{Principal, SettingError};
 
 const KEY: &str = "ssl.principal.mapping.rules";
 
@@ -73,9 +73,9 @@ impl Rule {
             _ => str::to_owned,
         };
         let invalid = |reason: String| SettingError::new(KEY, reason);
-        let pattern = java_regex::compile(pattern).map_err(invalid)?;
+        let pattern = linear::compile(pattern).map_err(invalid)?;
         let rule = Self::Replace {
-            whole: java_regex::anchor(&pattern).map_err(invalid)?,
+            whole: linear::anchor(&pattern).map_err(invalid)?,
             replacement: escape_missing_group(replacement, pattern.captures_len() - 1),
             pattern,
             change_case,
@@ -95,8 +95,7 @@ impl Rule {
             return Some(name.to_owned());
         };
         // Like Java, replace every match: the first one may be shorter than the whole name.
-        java_regex::is_valid_replacement(replacement, pattern)
-            .then(|| change_case(&java_regex::replace(pattern, name, replacement, usize::MAX)))
+        linear::replace(pattern, name, replacement, usize::MAX).ok().map(|it| change_case(&it))
     }
 }
 

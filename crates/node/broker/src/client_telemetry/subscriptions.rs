@@ -1,9 +1,9 @@
 //! The metrics that clients are asked for, from the resources of the kind `client-metrics`.
 
+use java::linear::{self, Regex};
 use metadata::image::{ConfigsImage, ResourceKind};
 use net::request_context::RequestContext;
 use protocol::Uuid;
-use regex::{Regex, RegexBuilder};
 use std::collections::BTreeSet;
 
 /// Kafka's default, five minutes.
@@ -131,10 +131,7 @@ fn pattern(part: &str) -> Result<(Attribute, Regex), String> {
     let illegal = || format!("{part} is not a valid pattern");
     let (name, pattern) = part.split_once('=').ok_or_else(illegal)?;
     let attribute = Attribute::named(name.trim()).ok_or_else(illegal)?;
-    let whole = format!("^(?:{})$", pattern.trim());
-    let mut builder = RegexBuilder::new(&whole);
-    let pattern = builder.size_limit(PATTERN_BYTES_MAX).build();
-    let pattern = pattern.map_err(|_| illegal())?;
+    let pattern = linear::whole_within(pattern.trim(), PATTERN_BYTES_MAX).map_err(|_| illegal())?;
     Ok((attribute, pattern))
 }
 

@@ -106,7 +106,7 @@ async fn clients_are_asked_for_what_all_subscriptions_that_match_them_want() {
     let telemetry = telemetry(&[
         ("a", "metrics", "org.apache.kafka.producer., x"),
         ("a", "interval.ms", "1000"),
-        ("a", "match", "client_id=c[0-9],client_software_name=apache-.*"),
+        ("a", "match", r"client_id=c[0-9],client_software_name=\Qapache-\E.*"),
         ("b", "metrics", "y"),
         ("b", "interval.ms", "100"),
         ("b", "match", "client_id=c"),

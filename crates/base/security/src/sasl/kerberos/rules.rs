@@ -8,11 +8,12 @@
 
 use std::sync::LazyLock;
 
+use java::linear;
 use protocol::mutant;
 use regex::Regex;
 use thiserror::Error;
 
-use crate::{SettingError, java_regex};
+use crate::SettingError;
 
 pub const RULES_KEY: &str = "sasl.kerberos.principal.to.local.rules";
 
@@ -136,8 +137,8 @@ impl FormatRule {
         let rule = RULE.captures(text).ok_or_else(malformed)?;
         let part = |name| rule.name(name).map(|part| part.as_str());
         let invalid = |reason: String| SettingError::new(RULES_KEY, reason);
-        let compile = |pattern: &str| java_regex::compile(pattern).map_err(invalid);
-        let anchor = |pattern: Regex| java_regex::anchor(&pattern).map_err(invalid);
+        let compile = |pattern: &str| linear::compile(pattern).map_err(invalid);
+        let anchor = |pattern: Regex| linear::anchor(&pattern).map_err(invalid);
         Ok(Self {
             component_count: rule["count"].parse().map_err(|_| malformed())?,
             format: rule["format"].to_owned(),
@@ -162,11 +163,9 @@ impl FormatRule {
         if self.filter.as_ref().is_some_and(|filter| !filter.is_match(&name)) {
             return Ok(None);
         }
-        let user = match self.from.as_ref().filter(|from| from.is_match(&name)) {
-            Some(from) if java_regex::is_valid_replacement(&self.to, from) => {
-                java_regex::replace(from, &name, &self.to, self.replacement_count)
-            }
-            Some(_) => return Err(RuleError::Reference(self.to.clone())),
+        let user = match &self.from {
+            Some(from) => linear::replace(from, &name, &self.to, self.replacement_count)
+                .map_err(|_| RuleError::Reference(self.to.clone()))?,
             None => name,
         };
         match user.contains(['/', '@']) {

@@ -37,15 +37,8 @@ enum Atom {
     Class(String),
 }
 
-/// Translates a pattern for the `regex` crate, which then rejects look-around, back references and
-/// atomic groups. As in Java, `(?i)` without `u` covers only ASCII.
-///
-/// # Errors
-/// When the pattern is malformed, or has a possessive quantifier.
-pub fn linear_pattern(source: &str) -> Result<String> {
-    translate(source, true)
-}
-
+/// A linear translation is for `regex`, which then rejects look-around, back references and atomic
+/// groups. It has no possessive quantifiers, and as in Java, `(?i)` without `u` covers only ASCII.
 pub(super) fn translate(source: &str, is_linear: bool) -> Result<String> {
     let source = expand_quotations(source);
     let mut translator = Translator {

@@ -1,0 +1,115 @@
+//! Java's regular expressions for text that clients choose, such as principals and client ids.
+//!
+//! Invariant: matching takes linear time, so there is no look-around, back reference, atomic group
+//! or possessive quantifier.
+
+pub use regex::Regex;
+use regex::RegexBuilder;
+
+use super::PatternError;
+use super::replacement::expand;
+use super::syntax::translate;
+
+/// The default limit of `regex` on the size of a compiled pattern.
+const BYTES_MAX: usize = 10 << 20;
+
+/// Compiles a pattern in Java's syntax, or returns the reason why it cannot.
+pub fn compile(source: &str) -> Result<Regex, String> {
+    translated(source, |it| build(it, BYTES_MAX))
+}
+
+/// A pattern that matches only a whole text, as `Matcher.matches`.
+pub fn anchor(pattern: &Regex) -> Result<Regex, String> {
+    build_anchored(pattern.as_str(), BYTES_MAX)
+}
+
+/// Compiles a pattern that must match a whole name. One that [`compile`] rejects is read in the
+/// syntax of `regex`, such as `(?P<name>a)`, which existing configurations and programs use.
+pub fn whole(source: &str) -> Result<Regex, String> {
+    whole_within(source, BYTES_MAX)
+}
+
+/// As [`whole`], with a limit on the size of the compiled pattern.
+pub fn whole_within(source: &str, bytes_max: usize) -> Result<Regex, String> {
+    translated(source, |it| build_anchored(it, bytes_max)).or_else(|reason| {
+        // On its own first: within the group, `a)(b` would be valid.
+        build(source, bytes_max).and_then(|_| build_anchored(source, bytes_max)).or(Err(reason))
+    })
+}
+
+/// Replaces the first `count` matches. Unlike `regex`, Java also finds an empty match directly
+/// after another match.
+///
+/// # Errors
+/// When there is a match, and the replacement is malformed or refers to a missing group.
+pub fn replace(
+    pattern: &Regex,
+    text: &str,
+    replacement: &str,
+    count: usize,
+) -> Result<String, PatternError> {
+    let names: Vec<_> = pattern.capture_names().collect();
+    let (mut replaced, mut copied, mut start) = (String::new(), 0, Some(0));
+    for _ in 0..count {
+        let Some(captures) = start.and_then(|start| pattern.captures_at(text, start)) else {
+            break;
+        };
+        let found = captures.get_match();
+        replaced += &text[copied..found.start()];
+        replaced +=
+            &expand(replacement, &names, |index| captures.get(index).map(|it| it.as_str()))?;
+        copied = found.end();
+        start = match found.is_empty() {
+            true => text[copied..].chars().next().map(|next| copied + next.len_utf8()),
+            false => Some(copied),
+        };
+    }
+    Ok(replaced + &text[copied..])
+}
+
+fn translated(
+    source: &str,
+    build: impl FnOnce(&str) -> Result<Regex, String>,
+) -> Result<Regex, String> {
+    let translation = translate(source, true).map_err(str::to_owned);
+    translation.and_then(|it| build(&it)).map_err(|reason| format!("`{source}`: {reason}"))
+}
+
+fn build_anchored(expression: &str, bytes_max: usize) -> Result<Regex, String> {
+    build(&format!(r"\A(?:{expression})\z"), bytes_max)
+}
+
+fn build(expression: &str, bytes_max: usize) -> Result<Regex, String> {
+    // The earlier lines of an error quote the translation, which would mislead.
+    RegexBuilder::new(expression).size_limit(bytes_max).build().map_err(|error| {
+        let message = error.to_string();
+        message.lines().next_back().unwrap_or_default().trim_start_matches("error: ").to_owned()
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_syntax_of_java_comes_first_and_that_of_regex_second() {
+        for (source, accepted, rejected) in [
+            (r"\Qa.b\E", "a.b", "axb"),
+            (r"[\w-.]+", "a-b.c", "é"),
+            ("[[:alpha:]]", ":", "b"),
+            ("(?P<a_b>a)|b", "a", "ab"),
+            (r"(?U)\u{61}**", "aa", "b"),
+            ("[a-z--b]++", "ac", "ab"),
+        ] {
+            let pattern = whole(source).unwrap();
+            assert!(pattern.is_match(accepted) && !pattern.is_match(rejected), "{source}");
+        }
+    }
+
+    #[test]
+    fn backtracking_unbalanced_and_large_patterns_are_rejected() {
+        for source in ["(?!a).*", r"(a)\1", "(?>a)", "a)|(b", "a{100000}"] {
+            assert!(whole_within(source, 1 << 16).is_err(), "{source}");
+        }
+    }
+}
