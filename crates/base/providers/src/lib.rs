@@ -18,20 +18,21 @@
 
 mod dynamic;
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::fs;
 use std::path::{Component, Path, PathBuf};
 
 use java::properties::parse_config;
 use java::text_file::to_utf8;
+use security::java_options::JavaOptions;
 
 pub use dynamic::{DynamicResolver, Reach};
 
 const PROVIDERS: &str = "config.providers";
 const ALLOWED_PATHS: &str = "allowed.paths";
 const ALLOWED_VARIABLES: &str = "allowlist.pattern";
-/// The system property of Java's that restricts the classes of providers, given in `KAFKA_OPTS`.
-const AUTOMATIC: &str = "-Dorg.apache.kafka.automatic.config.providers=";
+/// The system property of Java's that restricts the classes of providers, as in `KAFKA_OPTS`.
+const AUTOMATIC: &str = "org.apache.kafka.automatic.config.providers";
 
 /// The providers that a configuration names.
 pub struct Providers(BTreeMap<String, Provider>);
@@ -147,14 +148,12 @@ fn parameter_key(provider: &str, parameter: &str) -> String {
     format!("{PROVIDERS}.{provider}.param.{parameter}")
 }
 
-/// The classes that may be providers; none if nothing is said of them.
-fn allowed_classes(environment: &[(String, String)]) -> Option<BTreeSet<&str>> {
-    let options = environment.iter().find(|(name, _)| name == "KAFKA_OPTS");
-    let (_, options) = options?;
-    // As in Java, the last one counts.
-    let mut settings = options.split_whitespace().rev();
-    let classes = settings.find_map(|option| option.strip_prefix(AUTOMATIC))?;
-    Some(classes.split(',').map(str::trim).collect())
+/// Whether a class may be a provider. Without the system property, all may.
+fn is_class_allowed(class: &str, environment: &[(String, String)]) -> bool {
+    let options = JavaOptions::of_environment(|wanted| {
+        environment.iter().find(|(name, _)| name == wanted).map(|(_, value)| value.clone())
+    });
+    options.get(AUTOMATIC).is_none_or(|classes| classes.split(',').any(|it| it == class))
 }
 
 fn allowed_variables(
@@ -232,10 +231,9 @@ impl Provider {
                 "Configuration '{PROVIDERS}' names {name}, and there is no {class_key}"
             )));
         };
-        if allowed_classes(environment).is_some_and(|allowed| !allowed.contains(&**class)) {
-            let property = AUTOMATIC.trim_start_matches("-D").trim_end_matches('=');
+        if !is_class_allowed(class, environment) {
             return Err(ProviderError(format!(
-                "{class} is not allowed. Update System property '{property}' to allow {class}"
+                "{class} is not allowed. Update System property '{AUTOMATIC}' to allow {class}"
             )));
         }
         let param = |param: &str| values.get(&parameter_key(name, param)).map(String::as_str);

@@ -147,10 +147,11 @@ fn providers_that_are_not_there_or_not_allowed_refuse() {
         resolve(&mut values, environment).map(drop)
     };
     let options = |classes: &str| {
-        let options = format!("-Xmx1g {AUTOMATIC}{classes} -Da=b");
+        let options = format!("-Xmx1g -D{AUTOMATIC}={classes} -Da=b");
         named(&[("KAFKA_OPTS".to_owned(), options)])
     };
     assert_eq!(named(&[]), Ok(()));
+    assert!(named(&[("JAVA_TOOL_OPTIONS".to_owned(), format!("-D{AUTOMATIC}=none"))]).is_err());
     assert_eq!(options(&format!("x,{CLASSES}EnvVarConfigProvider")), Ok(()));
     let error = options("none").unwrap_err().to_string();
     assert!(error.ends_with("EnvVarConfigProvider"), "{error}");
