@@ -8,6 +8,8 @@
 
 use std::fmt;
 
+use base64::display::Base64Display;
+use base64::engine::general_purpose::STANDARD;
 use java::number::double;
 
 use crate::uuid::Uuid;
@@ -80,7 +82,7 @@ impl fmt::Display for Json {
             Self::Float(value) if value.is_finite() => formatter.write_str(&double(*value)),
             Self::Float(value) => write!(formatter, "\"{}\"", double(*value)),
             Self::Text(text) => write_text(formatter, text),
-            Self::Bytes(bytes) => write_base64(formatter, bytes),
+            Self::Bytes(bytes) => write!(formatter, "\"{}\"", Base64Display::new(bytes, &STANDARD)),
             Self::Array(elements) => {
                 formatter.write_str("[")?;
                 for (index, element) in elements.iter().enumerate() {
@@ -115,24 +117,6 @@ fn write_text(formatter: &mut fmt::Formatter<'_>, text: &str) -> fmt::Result {
             control if control < ' ' => write!(formatter, "\\u{:04X}", u32::from(control)),
             letter => write!(formatter, "{letter}"),
         }?;
-    }
-    formatter.write_str("\"")
-}
-
-fn write_base64(formatter: &mut fmt::Formatter<'_>, bytes: &[u8]) -> fmt::Result {
-    const LETTERS: &[u8; 64] = b"ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/";
-    formatter.write_str("\"")?;
-    for chunk in bytes.chunks(3) {
-        let byte = |index: usize| u32::from(chunk.get(index).copied().unwrap_or_default());
-        let bits = byte(0) << 16 | byte(1) << 8 | byte(2);
-        for position in 0..4 {
-            let letter = if position <= chunk.len() {
-                char::from(LETTERS[(bits >> (18 - 6 * position) & 0x3f) as usize])
-            } else {
-                '='
-            };
-            write!(formatter, "{letter}")?;
-        }
     }
     formatter.write_str("\"")
 }

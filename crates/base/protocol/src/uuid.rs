@@ -6,11 +6,18 @@
 use std::fmt;
 use std::str::FromStr;
 
+use base64::Engine;
+use base64::alphabet::URL_SAFE;
+use base64::display::Base64Display;
+use base64::engine::general_purpose::{GeneralPurpose, NO_PAD};
+
 /// A 16-byte identifier; the bytes are in the order of the wire.
 #[derive(Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Uuid([u8; 16]);
 
-const ALPHABET: &[u8; 64] = b"ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_";
+/// As Java's decoder, it ignores the four unused bits of the last character.
+const BASE64: GeneralPurpose =
+    GeneralPurpose::new(&URL_SAFE, NO_PAD.with_decode_allow_trailing_bits(true));
 
 impl Uuid {
     /// "No identifier": all bytes zero.
@@ -48,14 +55,7 @@ impl Uuid {
 
 impl fmt::Display for Uuid {
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
-        // 128 bits are 21 characters of six bits and one that holds the last two.
-        let number = u128::from_be_bytes(self.0);
-        let mut text = [0_u8; 22];
-        for (position, character) in text.iter_mut().enumerate() {
-            let six_bits = if position < 21 { number >> (122 - 6 * position) } else { number << 4 };
-            *character = ALPHABET[(six_bits & 0x3f) as usize];
-        }
-        formatter.write_str(str::from_utf8(&text).map_err(|_| fmt::Error)?)
+        write!(formatter, "{}", Base64Display::new(&self.0, &BASE64))
     }
 }
 
@@ -74,19 +74,9 @@ impl FromStr for Uuid {
     type Err = UuidError;
 
     fn from_str(text: &str) -> Result<Self, UuidError> {
-        let error = || UuidError(text.chars().take(64).collect());
         let unpadded = text.strip_suffix("==").unwrap_or(text);
-        if unpadded.len() != 22 {
-            return Err(error());
-        }
-        let mut number = 0_u128;
-        for (position, character) in unpadded.bytes().enumerate() {
-            let six_bits = ALPHABET.iter().position(|&known| known == character);
-            let six_bits = six_bits.ok_or_else(error)? as u128;
-            number =
-                if position < 21 { number << 6 | six_bits } else { number << 2 | six_bits >> 4 };
-        }
-        Ok(Self::from_u128(number))
+        let bytes = BASE64.decode(unpadded).ok().and_then(|bytes| bytes.try_into().ok());
+        bytes.map(Self).ok_or_else(|| UuidError(text.chars().take(64).collect()))
     }
 }
 
@@ -102,6 +92,7 @@ mod tests {
         let uuid: Uuid = text.parse().unwrap();
         assert_eq!(uuid.as_bytes()[..4], [0x2d, 0xef, 0x44, 0xfa]);
         assert_eq!(uuid.to_string(), text);
+        assert_eq!("Le9E-thxSbm6hFerTHjKBR==".parse(), Ok(uuid));
     }
 
     #[test]

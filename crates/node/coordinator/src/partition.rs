@@ -9,12 +9,7 @@
 #[must_use]
 pub fn partition_for(group_id: &str, partition_count: i32) -> i32 {
     assert!(partition_count > 0, "a topic has at least one partition, not {partition_count}");
-    java_hash(group_id).checked_abs().unwrap_or(0) % partition_count
-}
-
-fn java_hash(text: &str) -> i32 {
-    text.encode_utf16()
-        .fold(0, |hash: i32, unit| hash.wrapping_mul(31).wrapping_add(i32::from(unit)))
+    java::hash::string(group_id).checked_abs().unwrap_or(0) % partition_count
 }
 
 #[cfg(test)]
@@ -38,7 +33,7 @@ mod tests {
             ("polygenelubricants", i32::MIN, 0),
         ];
         for (group_id, hash, partition) in known {
-            assert_eq!(java_hash(group_id), hash, "{group_id}");
+            assert_eq!(java::hash::string(group_id), hash, "{group_id}");
             assert_eq!(partition_for(group_id, 50), partition, "{group_id}");
         }
     }
