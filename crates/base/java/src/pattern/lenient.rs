@@ -1,4 +1,4 @@
-//! The patterns of command lines: Java's syntax, or else that of `regex`, which existing scripts use.
+//! The patterns of the tools: Java's syntax, or else that of `regex`, which existing scripts use.
 //!
 //! Invariant: only a pattern that needs backtracking is subject to its limit.
 

@@ -243,11 +243,13 @@ impl<'a> Translator<'a> {
     fn range(&mut self, first: char) -> Result<()> {
         let low = self.atom(first)?;
         let mut bounds = if let Atom::Literal(it) = low { Some((it, it)) } else { None };
+        self.skip_blanks();
         let has_end = self.rest.strip_prefix('-').is_some_and(|it| !it.starts_with(['[', ']']));
         let is_range = has_end && bounds.is_some();
         self.output += &low.into_text();
         if is_range {
             self.copy_any(&["-"]);
+            self.skip_blanks();
             let Some(Atom::Literal(high)) = self.next().map(|it| self.atom(it)).transpose()? else {
                 return Err("Illegal character range");
             };
@@ -340,6 +342,12 @@ impl<'a> Translator<'a> {
                 blank if self.flags.has_comments && blank.is_ascii_whitespace() => {}
                 character => return Some(character),
             }
+        }
+    }
+
+    fn skip_blanks(&mut self) {
+        if self.flags.has_comments {
+            self.rest = self.rest.trim_ascii_start();
         }
     }
 
