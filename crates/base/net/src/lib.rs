@@ -1,5 +1,5 @@
 //! The network of a node: transports, TLS, frames, a budget for request bytes, servers, the
-//! connections that nodes and clients open, and timers.
+//! connections that nodes and clients open, an HTTP client, and timers.
 //!
 //! Not the job of this crate: the meaning of requests, authorisation, and the location of records.
 //!
@@ -21,6 +21,7 @@ pub mod descriptor_limit;
 pub mod file_slice;
 pub mod frame_budget;
 pub mod framing;
+pub mod http;
 pub mod kerberos;
 mod nonce;
 pub mod oauth;

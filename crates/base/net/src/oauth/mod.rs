@@ -6,28 +6,34 @@
 //! - A request is limited in time and size, and reaches only its own URL: a redirect is an error.
 //! - An error contains no text of the response, which may have a token or repeat a secret.
 
-mod http;
 #[cfg(test)]
 mod tests;
 mod tokens;
 
 use crate::BoxFuture;
+use crate::http::{self, Client, ClientOptions, HttpError, Proxy, Request};
 use crate::timers::Timers;
 use crate::tls::TlsConnector;
-use crate::transport::Transport;
+use crate::transport::{Address, Transport};
+use hyper::header::{ACCEPT, AUTHORIZATION, CACHE_CONTROL, CONNECTION, CONTENT_TYPE};
 use security::Secret;
-use security::sasl::oauth::{AccessToken, Endpoint, KeySet, Location, OAuthLogin, TokenRequest};
+use security::sasl::oauth::{
+    AccessToken, Endpoint, HttpLocation, KeySet, Location, OAuthLogin, TokenRequest,
+};
 use security::tls::{StoreError, StoreFault, StoreFiles, StoreSource, Stores, TlsConfig};
 use std::fmt::Debug;
 use std::io;
 use std::path::Path;
 use std::sync::Arc;
+use std::time::Duration;
 use thiserror::Error;
 
 pub use tokens::TokenSource;
 
 /// The largest key set or token response.
 const CONTENT_BYTES_MAX: usize = 1 << 20;
+/// For one of a host's addresses. The endpoint's timeout limits the whole request.
+const CONNECT_TIMEOUT: Duration = Duration::from_secs(60);
 
 /// Reads whole files, up to a size limit of its own.
 pub trait Files: Debug + Send + Sync {
@@ -70,8 +76,9 @@ enum Fault {
     Redirect(u16),
     #[error("the proxy has responded with HTTP status {0}")]
     Proxy(u16),
-    #[error("the response is not valid HTTP")]
-    Malformed,
+    /// The URL or the response is malformed.
+    #[error("{0}")]
+    Malformed(String),
     #[error("the content is larger than 1 MiB")]
     TooLarge,
     #[error("the content is not {0}")]
@@ -120,17 +127,43 @@ impl Fetcher {
             Location::File(path) => {
                 self.files.read(path).await.map_err(|error| Fault::File(error.to_string()))
             }
-            Location::Http(location) => {
-                let tls = match &location.tls {
-                    Some(config) => Some(self.tls_connector(config).await?),
-                    None => None,
-                };
-                let connection = http::connect(&*self.transport, location, &self.timers).await?;
-                let connection = match tls {
-                    Some(tls) => tls.connect(connection, &location.host).await?,
-                    None => connection,
-                };
-                http::exchange(connection, location, request).await
+            Location::Http(location) => self.exchange(location, request).await,
+        }
+    }
+
+    /// Sends a GET, or a POST for a token, and returns the body of a successful response.
+    async fn exchange(
+        &self,
+        HttpLocation { authority, target, tls, proxy, .. }: &HttpLocation,
+        request: Option<&TokenRequest>,
+    ) -> Result<Vec<u8>, Fault> {
+        let mut options = ClientOptions::new(CONNECT_TIMEOUT, CONTENT_BYTES_MAX);
+        if let Some(config) = tls {
+            options.tls = Some(self.tls_connector(config).await?);
+        }
+        if let Some((host, port)) = proxy {
+            let address = Address::new(host, *port);
+            options.proxy = Some(Proxy { address, authorization: None, forwards_http: true });
+        }
+        let scheme = if tls.is_some() { "https" } else { "http" };
+        let head = Request::get(format!("{scheme}://{authority}{target}"))
+            .header(ACCEPT, "application/json")
+            .header(CACHE_CONTROL, "no-cache")
+            .header(CONNECTION, "close");
+        let request = match request {
+            None => http::with_body(head, "")?,
+            Some(TokenRequest { authorization, form }) => {
+                let head = head.method("POST").header(AUTHORIZATION, authorization.reveal());
+                let head = head.header(CONTENT_TYPE, "application/x-www-form-urlencoded");
+                http::with_body(head, form.clone())?
+            }
+        };
+        let response = Client::new(Arc::clone(&self.transport), options).send(request).await?;
+        match response.status().as_u16() {
+            200 | 201 => Ok(response.into_body().into()),
+            status @ 300..=399 => Err(Fault::Redirect(status)),
+            status => {
+                Err(Fault::Status { status, code: TokenRequest::error_code(response.body()) })
             }
         }
     }
@@ -155,6 +188,18 @@ impl Fetcher {
         };
         let read = self.files.read(path).await.map(Secret::new);
         read.map_err(|cause| error(source, StoreFault::Unreadable(cause.to_string())))
+    }
+}
+
+impl From<HttpError> for Fault {
+    fn from(error: HttpError) -> Self {
+        match error {
+            HttpError::Proxy(status) => Self::Proxy(status),
+            HttpError::Tls(cause) if !cause.is_network_error() => Self::Tls(cause.to_string()),
+            HttpError::InvalidUrl | HttpError::Malformed => Self::Malformed(error.to_string()),
+            HttpError::TooLarge => Self::TooLarge,
+            _ => Self::Network(error.to_string()),
+        }
     }
 }
 

@@ -2,26 +2,23 @@
 //!
 //! Invariant: every request ends within a timeout, and every response has a bounded size.
 
+use std::fs;
 use std::sync::Arc;
 use std::time::Duration;
 
 use connect_api::{ConfigMap, Error, Result, Secret, async_trait};
-use http_body_util::{BodyExt, Limited};
 use hyper::header::{AUTHORIZATION, CONTENT_LENGTH, HeaderValue};
 use hyper::{Method, Uri};
-use hyper_rustls::{HttpsConnector, HttpsConnectorBuilder};
-use hyper_util::client::legacy::connect::proxy::Tunnel;
-use hyper_util::client::legacy::{Client, connect};
-use hyper_util::client::proxy::matcher::{Intercept, Matcher};
-use hyper_util::rt::{TokioExecutor, TokioTimer};
+use hyper_util::client::proxy::matcher::Matcher;
+use net::http::{self, Client, Proxy};
+use net::tls::TlsConnector;
+use net::transport::tcp::{TcpOptions, TcpTransport};
+use net::transport::{Address, Transport};
 use object_store::ClientOptions;
 use object_store::client::{
-    HttpClient, HttpConnector, HttpError, HttpErrorKind, HttpRequest, HttpRequestBody,
-    HttpResponse, HttpService,
+    HttpClient, HttpConnector, HttpError, HttpErrorKind, HttpRequest, HttpResponse, HttpService,
 };
-use rustls::pki_types::CertificateDer;
-use rustls::pki_types::pem::PemObject;
-use rustls::{ClientConfig, RootCertStore};
+use security::tls::TlsConfig;
 
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(5);
 /// Below the 20 s after which S3 closes an idle connection.
@@ -33,13 +30,11 @@ pub(super) const RESPONSE_BYTES_MAX: usize = 1 << 20;
 
 pub(super) type BoxError = Box<dyn std::error::Error + Send + Sync>;
 
-type HttpsClient<Transport> = Client<HttpsConnector<Transport>, HttpRequestBody>;
-
 #[derive(Debug, Clone)]
 pub(super) struct Http {
-    direct: HttpsClient<connect::HttpConnector>,
+    direct: Client,
     /// The URLs that need the proxy, and the client for them.
-    proxied: Option<(Arc<Matcher>, HttpsClient<Tunnel<connect::HttpConnector>>)>,
+    proxied: Option<(Arc<Matcher>, Client)>,
     /// Replaces the header of every request.
     authorization: Option<HeaderValue>,
 }
@@ -47,38 +42,24 @@ pub(super) struct Http {
 impl Http {
     /// `proxy` is a URL with any login, which takes precedence over the environment.
     pub(super) fn new(environment: &ConfigMap, proxy: Option<&Secret>) -> Result<Self> {
-        let roots = match environment.get("AWS_CA_BUNDLE") {
-            Some(path) => read_roots(path)
-                .map_err(|error| Error::failed(format!("read AWS_CA_BUNDLE {path}: {error}")))?,
-            None => machine_roots(),
+        let bundle = environment.get("AWS_CA_BUNDLE");
+        let tls = tls_connector(bundle).map_err(|error| {
+            Error::failed(format!("read AWS_CA_BUNDLE {}: {error}", bundle.unwrap_or_default()))
+        })?;
+        let transport: Arc<dyn Transport> = Arc::new(TcpTransport::new(TcpOptions::default()));
+        let client = |proxy| {
+            let options = http::ClientOptions {
+                tls: Some(tls.clone()),
+                proxy,
+                connect_timeout: CONNECT_TIMEOUT,
+                idle_timeout: Some(IDLE_TIMEOUT),
+                body_bytes_max: RESPONSE_BYTES_MAX,
+            };
+            Client::new(Arc::clone(&transport), options)
         };
-        let provider = Arc::new(rustls::crypto::aws_lc_rs::default_provider());
-        let tls = ClientConfig::builder_with_provider(provider)
-            .with_safe_default_protocol_versions()
-            .expect("the default provider supports the default versions")
-            .with_root_certificates(roots)
-            .with_no_client_auth();
-        let mut tcp = connect::HttpConnector::new();
-        tcp.enforce_http(false);
-        tcp.set_nodelay(true);
-        tcp.set_connect_timeout(Some(CONNECT_TIMEOUT));
-        let https = || {
-            HttpsConnectorBuilder::new().with_tls_config(tls.clone()).https_or_http().enable_http1()
-        };
-        let mut builder = Client::builder(TokioExecutor::new());
-        builder.pool_timer(TokioTimer::new()).pool_idle_timeout(IDLE_TIMEOUT);
-        let proxied = find_proxy(environment, proxy).map(|(matcher, proxy)| {
-            let mut tunnel = Tunnel::new(proxy.uri().clone(), tcp.clone());
-            if let Some(login) = proxy.basic_auth() {
-                tunnel = tunnel.with_auth(login.clone());
-            }
-            (Arc::new(matcher), builder.build(https().wrap_connector(tunnel)))
-        });
-        Ok(Self {
-            direct: builder.build(https().wrap_connector(tcp)),
-            proxied,
-            authorization: None,
-        })
+        let proxied = find_proxy(environment, proxy);
+        let proxied = proxied.map(|(urls, proxy)| (Arc::new(urls), client(Some(proxy))));
+        Ok(Self { direct: client(None), proxied, authorization: None })
     }
 
     /// A client for the credentials of this container or instance, which no proxy may see.
@@ -86,18 +67,6 @@ impl Http {
         let mut authorization = token.map(HeaderValue::from_str).transpose()?;
         authorization.iter_mut().for_each(|header| header.set_sensitive(true));
         Ok(Self { direct: self.direct.clone(), proxied: None, authorization })
-    }
-
-    async fn exchange(&self, request: HttpRequest) -> Result<HttpResponse, BoxError> {
-        let response = match &self.proxied {
-            Some((urls, proxied)) if urls.intercept(request.uri()).is_some() => {
-                proxied.request(request)
-            }
-            _ => self.direct.request(request),
-        };
-        let (head, body) = response.await?.into_parts();
-        let body = Limited::new(body, RESPONSE_BYTES_MAX).collect().await?.to_bytes();
-        Ok(HttpResponse::from_parts(head, body.into()))
     }
 }
 
@@ -118,13 +87,15 @@ impl HttpService for Http {
             request.headers_mut().insert(AUTHORIZATION, token.clone());
         }
         let timeout = REQUEST_TIMEOUT + Duration::from_secs(size / BYTES_PER_SECOND_MIN);
-        let outcome = tokio::time::timeout(timeout, self.exchange(request)).await;
-        outcome.map_err(|error| HttpError::new(HttpErrorKind::Timeout, error))?.map_err(|error| {
-            // Only the innermost error names the cause, such as a refused connection.
-            let cause = std::iter::successors(error.source(), |&it| it.source()).last();
-            let message = cause.map_or_else(|| error.to_string(), ToString::to_string);
-            HttpError::new_boxed(HttpErrorKind::Request, message.into())
-        })
+        let client = match &self.proxied {
+            Some((urls, proxied)) if urls.intercept(request.uri()).is_some() => proxied,
+            _ => &self.direct,
+        };
+        match tokio::time::timeout(timeout, client.send(request.map(http::boxed))).await {
+            Ok(Ok(response)) => Ok(response.map(Into::into)),
+            Ok(Err(error)) => Err(HttpError::new(HttpErrorKind::Request, error)),
+            Err(error) => Err(HttpError::new(HttpErrorKind::Timeout, error)),
+        }
     }
 }
 
@@ -153,10 +124,7 @@ pub(super) fn element<'a>(xml: &'a str, name: &str) -> Option<&'a str> {
 }
 
 /// The URLs that need a proxy, and its address.
-fn find_proxy(
-    environment: &ConfigMap,
-    configured: Option<&Secret>,
-) -> Option<(Matcher, Intercept)> {
+fn find_proxy(environment: &ConfigMap, configured: Option<&Secret>) -> Option<(Matcher, Proxy)> {
     let variable = |name: &str| environment.get(name).or(environment.get(&name.to_lowercase()));
     let (url, urls) = match (configured, variable("HTTPS_PROXY")) {
         (Some(url), _) => (url.reveal().as_str(), Matcher::builder().all(url.reveal().as_str())),
@@ -170,21 +138,17 @@ fn find_proxy(
     if proxy.is_none() {
         tracing::warn!("ignoring HTTPS_PROXY: expected http://[USER:PASSWORD@]HOST:PORT");
     }
-    Some((urls.build(), proxy?))
+    let (proxy, urls) = (proxy?, urls.build());
+    let host = proxy.uri().host()?.trim_matches(['[', ']']);
+    let address = Address::new(host, proxy.uri().port_u16().unwrap_or(80));
+    let authorization = proxy.basic_auth().cloned();
+    Some((urls, Proxy { address, authorization, forwards_http: false }))
 }
 
-fn machine_roots() -> RootCertStore {
-    let mut roots = RootCertStore::empty();
-    roots.add_parsable_certificates(net::tls::machine_roots().iter().map(|it| it.der.clone()));
-    roots
-}
-
-fn read_roots(path: &str) -> Result<RootCertStore, BoxError> {
-    let mut roots = RootCertStore::empty();
-    for certificate in CertificateDer::pem_file_iter(path)? {
-        roots.add(certificate?)?;
-    }
-    if roots.is_empty() { Err("it contains no certificate".into()) } else { Ok(roots) }
+/// Trusts the certificates in `bundle`, or else those that the machine trusts.
+fn tls_connector(bundle: Option<&str>) -> Result<TlsConnector, BoxError> {
+    let config = TlsConfig::read(move |key| bundle.filter(|_| key == "ssl.truststore.location"))?;
+    Ok(TlsConnector::reloading(&config, |path| fs::read(path))?)
 }
 
 #[cfg(test)]
@@ -195,7 +159,7 @@ mod tests {
     fn the_variables_select_the_urls_that_need_a_proxy() {
         let variables = [("https_proxy", "http://proxy.test:3128"), ("NO_PROXY", ".own.test")];
         let (urls, proxy) = find_proxy(&variables.into_iter().collect(), None).unwrap();
-        assert_eq!(proxy.uri().port_u16(), Some(3128));
+        assert_eq!(proxy.address, Address::new("proxy.test", 3128));
         let is_proxied = |url| urls.intercept(&Uri::from_static(url)).is_some();
         let urls = ["https://s3.test", "https://s3.own.test", "http://s3.test"];
         assert_eq!(urls.map(is_proxied), [true, false, false]);

@@ -1,16 +1,21 @@
 //! Requests the metrics of a node over HTTP.
 
-use std::io::{Read, Write};
-use std::net::TcpStream;
+use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result, bail};
+use net::http::{self, Client, ClientOptions, Request};
+use net::transport::tcp::{TcpOptions, TcpTransport};
+use tokio::time::timeout;
+
+use crate::cluster;
 
 /// The longest wait for a connection.
 const CONNECT_TIME: Duration = Duration::from_secs(10);
 const PAUSE: Duration = Duration::from_millis(100);
 /// The longest wait for the response.
 const ANSWER_TIME: Duration = Duration::from_secs(30);
+const RESPONSE_BYTES_MAX: usize = 1 << 30;
 
 /// The address of a metrics listener: `HOST:PORT`.
 #[derive(Debug, PartialEq, Eq)]
@@ -47,20 +52,20 @@ impl Endpoint {
     /// # Errors
     /// When the node does not answer, or with something else.
     pub(super) fn ask(&self) -> Result<String> {
-        let asking = || format!("read metrics of {}", self.0);
-        let mut connection = TcpStream::connect(&self.0).with_context(asking)?;
-        connection.set_read_timeout(Some(ANSWER_TIME))?;
+        cluster::run(self.get()).with_context(|| format!("read metrics of {}", self.0))
+    }
+
+    async fn get(&self) -> Result<String> {
+        let options = ClientOptions::new(CONNECT_TIME, RESPONSE_BYTES_MAX);
+        let client = Client::new(Arc::new(TcpTransport::new(TcpOptions::default())), options);
         // The default names map to Kafka's objects, whatever `klamm.metrics.names` is.
-        let request = format!("GET /metrics?names=default HTTP/1.0\r\nHost: {}\r\n\r\n", self.0);
-        connection.write_all(request.as_bytes()).with_context(asking)?;
-        let mut answer = String::new();
-        connection.read_to_string(&mut answer).with_context(asking)?;
-        let (head, body) = answer.split_once("\r\n\r\n").unwrap_or_default();
-        let status = head.lines().next().unwrap_or_default();
-        if status.split(' ').nth(1) != Some("200") {
-            bail!("{}: it returned `{status}`", asking());
+        let request = Request::get(format!("http://{}/metrics?names=default", self.0));
+        let response = timeout(ANSWER_TIME, client.send(http::with_body(request, "")?)).await;
+        let response = response.ok().context("timed out")??;
+        if response.status().as_u16() != 200 {
+            bail!("it returned `{:?} {}`", response.version(), response.status());
         }
-        Ok(body.to_owned())
+        Ok(String::from_utf8(response.into_body().into())?)
     }
 }
 

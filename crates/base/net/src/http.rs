@@ -1,0 +1,390 @@
+//! The HTTP/1.1 client: `hyper` over a [`Transport`], with the TLS of this crate.
+//!
+//! Not the job of this module: the timeout of a whole request, retries, and the choice of a proxy.
+//!
+//! Invariants:
+//! - A request reaches only its own URL: redirects are not followed.
+//! - A response has a bounded size. Memory grows with the bytes received, never by a length field.
+//! - An error contains no text of the response, which may have a token or repeat a secret.
+//! - The caller's future drives the connection, so a cancelled request closes it.
+
+use crate::address_attempts::{AttemptError, first_success, resolve};
+use crate::timers::Timers;
+use crate::tls::{TlsConnector, TlsError};
+use crate::transport::{Address, Connection, Transport, WriteHalf};
+use http_body_util::combinators::UnsyncBoxBody;
+use http_body_util::{BodyExt, Full};
+use hyper::body::Bytes;
+use hyper::client::conn::http1::{self, SendRequest};
+use hyper::header::{HOST, HeaderValue, PROXY_AUTHORIZATION, USER_AGENT};
+use hyper::http::request::Builder;
+use hyper::{Response, Uri};
+use hyper_util::rt::TokioIo;
+use std::error::Error;
+use std::io::{self, ErrorKind};
+use std::pin::Pin;
+use std::sync::{Arc, Mutex, MutexGuard};
+use std::task::{Context, Waker};
+use std::time::Duration;
+use std::{fmt, iter};
+use tokio::io::{AsyncRead, Join};
+use tokio::time::{Instant, sleep_until, timeout};
+
+pub use hyper::Request;
+
+const HEAD_BYTES_MAX: usize = 1 << 20;
+
+/// The body of a request that is sent, or of a response that is served.
+pub type Body = UnsyncBoxBody<Bytes, io::Error>;
+
+type Stream = TokioIo<Join<Box<dyn AsyncRead + Send + Unpin>, Box<dyn WriteHalf>>>;
+type Driver = http1::Connection<Stream, Body>;
+
+/// Sends requests. Clones share the idle connections.
+#[derive(Debug, Clone)]
+pub struct Client {
+    transport: Arc<dyn Transport>,
+    options: ClientOptions,
+    idle: Arc<Mutex<Vec<Idle>>>,
+}
+
+#[derive(Debug, Clone)]
+pub struct ClientOptions {
+    /// Without it, an `https` URL is an error.
+    pub tls: Option<TlsConnector>,
+    pub proxy: Option<Proxy>,
+    /// For each address of a host, without the DNS lookup and handshakes.
+    pub connect_timeout: Duration,
+    /// How long a connection is kept for another request. Without it, none is reused.
+    pub idle_timeout: Option<Duration>,
+    pub body_bytes_max: usize,
+}
+
+/// An HTTP proxy.
+#[derive(Debug, Clone)]
+pub struct Proxy {
+    pub address: Address,
+    /// The login for tunnels.
+    pub authorization: Option<HeaderValue>,
+    /// Whether it forwards `http` requests. All other requests use a tunnel (`CONNECT`).
+    pub forwards_http: bool,
+}
+
+/// A connection to the server of one URL.
+pub struct Session {
+    sender: SendRequest<Body>,
+    /// None when the connection has ended.
+    driver: Option<Driver>,
+    /// Whether the peer is a proxy that needs whole URLs.
+    is_forwarded: bool,
+    body_bytes_max: usize,
+}
+
+#[derive(Debug, thiserror::Error)]
+pub enum HttpError {
+    #[error("the URL must be http://HOST[:PORT] or https://HOST[:PORT]")]
+    InvalidUrl,
+    #[error("connect to {address}: {cause}")]
+    Connect { address: Address, cause: io::Error },
+    #[error("the proxy has responded with HTTP status {0}")]
+    Proxy(u16),
+    #[error("{0}")]
+    Tls(TlsError),
+    #[error("{0}")]
+    Network(String),
+    #[error("the connection was closed before the end of the response")]
+    Closed,
+    #[error("the response is not valid HTTP")]
+    Malformed,
+    #[error("the response is too large")]
+    TooLarge,
+}
+
+#[derive(Debug, PartialEq, Eq)]
+struct Origin {
+    address: Address,
+    uses_tls: bool,
+}
+
+#[derive(Debug)]
+struct Idle {
+    origin: Origin,
+    session: Session,
+    expires_at: Instant,
+}
+
+/// Converts the body of a library.
+pub fn boxed<B>(body: B) -> Body
+where
+    B: hyper::body::Body<Data = Bytes> + Send + 'static,
+    B::Error: Error + Send + Sync + 'static,
+{
+    body.map_err(io::Error::other).boxed_unsync()
+}
+
+/// Completes a request whose method and headers are valid.
+///
+/// # Errors
+/// When its URL is malformed.
+pub fn with_body(request: Builder, body: impl Into<Bytes>) -> Result<Request<Body>, HttpError> {
+    request.body(boxed(Full::new(body.into()))).or(Err(HttpError::InvalidUrl))
+}
+
+impl ClientOptions {
+    /// Options without TLS, a proxy or the reuse of connections.
+    pub const fn new(connect_timeout: Duration, body_bytes_max: usize) -> Self {
+        Self { tls: None, proxy: None, connect_timeout, idle_timeout: None, body_bytes_max }
+    }
+}
+
+impl Client {
+    pub fn new(transport: Arc<dyn Transport>, options: ClientOptions) -> Self {
+        Self { transport, options, idle: Arc::default() }
+    }
+
+    /// Sends a request to its URL, and returns a response of any status.
+    ///
+    /// # Errors
+    /// As [`Self::connect`] and [`Session::send`].
+    pub async fn send(&self, request: Request<Body>) -> Result<Response<Bytes>, HttpError> {
+        let url = request.uri().clone();
+        let origin = Origin::of(&url).ok_or(HttpError::InvalidUrl)?;
+        let mut session = match self.take_idle(&origin) {
+            Some(session) => session,
+            None => self.connect(&url).await?,
+        };
+        let response = session.send(request).await?;
+        self.keep_idle(origin, session);
+        Ok(response)
+    }
+
+    /// Opens a new connection, for a caller that limits connecting and sending separately.
+    ///
+    /// # Errors
+    /// When the server cannot be reached, or is not trusted.
+    pub async fn connect(&self, url: &Uri) -> Result<Session, HttpError> {
+        let Origin { address, uses_tls } = Origin::of(url).ok_or(HttpError::InvalidUrl)?;
+        let proxy = self.options.proxy.as_ref();
+        let is_forwarded = proxy.is_some_and(|proxy| proxy.forwards_http && !uses_tls);
+        let peer = proxy.map_or(&address, |proxy| &proxy.address);
+        let opened = self.open(peer).await;
+        let mut connection =
+            opened.map_err(|cause| HttpError::Connect { address: peer.clone(), cause })?;
+        if let Some(proxy) = proxy.filter(|_| !is_forwarded) {
+            connection = tunnel(connection, &address, proxy).await?;
+        }
+        if uses_tls {
+            let tls = self.options.tls.as_ref().ok_or(HttpError::InvalidUrl)?;
+            connection = tls.connect(connection, &address.host).await.map_err(HttpError::Tls)?;
+        }
+        let (sender, driver) = handshake(connection).await?;
+        let body_bytes_max = self.options.body_bytes_max;
+        Ok(Session { sender, driver: Some(driver), is_forwarded, body_bytes_max })
+    }
+
+    async fn open(&self, address: &Address) -> io::Result<Connection> {
+        let candidates = resolve(&*self.transport, address).await?;
+        let attempt = |resolved: Address| async move {
+            let connecting = self.transport.connect(&resolved);
+            let connected = timeout(self.options.connect_timeout, connecting).await;
+            connected.unwrap_or_else(|elapsed| Err(elapsed.into()))
+        };
+        // Timers belong to a runtime, and a client does not.
+        first_success(candidates, &Timers::start(), attempt).await
+    }
+
+    fn take_idle(&self, origin: &Origin) -> Option<Session> {
+        let mut idle = lock(&self.idle);
+        loop {
+            let index = idle.iter().rposition(|it| it.origin == *origin)?;
+            let mut session = idle.remove(index).session;
+            if session.is_open() {
+                return Some(session);
+            }
+        }
+    }
+
+    fn keep_idle(&self, origin: Origin, mut session: Session) {
+        let Some(idle_timeout) = self.options.idle_timeout.filter(|_| session.is_open()) else {
+            return;
+        };
+        let (expires_at, idle) = (Instant::now() + idle_timeout, Arc::downgrade(&self.idle));
+        lock(&self.idle).push(Idle { origin, session, expires_at });
+        tokio::spawn(async move {
+            sleep_until(expires_at).await;
+            if let Some(idle) = idle.upgrade() {
+                lock(&idle).retain(|it| it.expires_at > expires_at);
+            }
+        });
+    }
+}
+
+impl Session {
+    /// Sends a request, whose URL is that of this connection's server.
+    ///
+    /// # Errors
+    /// When the connection fails, or the response is malformed or too large.
+    pub async fn send(&mut self, request: Request<Body>) -> Result<Response<Bytes>, HttpError> {
+        let responding = self.sender.send_request(addressed(request, self.is_forwarded)?);
+        let bytes_max = self.body_bytes_max;
+        let reading = async move {
+            let (head, mut body) = responding.await?.into_parts();
+            let mut bytes = Vec::new();
+            while let Some(frame) = body.frame().await {
+                let data = frame?.into_data().unwrap_or_default();
+                if bytes.len() + data.len() > bytes_max {
+                    return Err(HttpError::TooLarge);
+                }
+                bytes.extend_from_slice(&data);
+            }
+            Ok(Response::from_parts(head, Bytes::from(bytes)))
+        };
+        let driving = async {
+            if let Some(driver) = &mut self.driver {
+                let _ = driver.await;
+            }
+            // Dropping the driver passes its failure to the response.
+            self.driver = None;
+            std::future::pending().await
+        };
+        tokio::select! {
+            biased;
+            response = reading => response,
+            never = driving => never,
+        }
+    }
+
+    /// Whether it can take a request. Notices that the server has closed an idle connection.
+    fn is_open(&mut self) -> bool {
+        let context = &mut Context::from_waker(Waker::noop());
+        self.driver.as_mut().is_some_and(|driver| Pin::new(driver).poll(context).is_pending())
+            && self.sender.is_ready()
+    }
+}
+
+impl Origin {
+    fn of(url: &Uri) -> Option<Self> {
+        let (uses_tls, default_port) = match url.scheme_str()? {
+            "http" => (false, 80),
+            "https" => (true, 443),
+            _ => return None,
+        };
+        let host = url.host()?;
+        let port = if url.authority()?.as_str() == host { default_port } else { url.port_u16()? };
+        Some(Self { address: Address::new(host.trim_matches(['[', ']']), port), uses_tls })
+    }
+}
+
+/// Adds the default headers, and leaves only the path and the query of the URL for a server.
+fn addressed(request: Request<Body>, is_forwarded: bool) -> Result<Request<Body>, HttpError> {
+    let (head, body) = request.into_parts();
+    let target = match (is_forwarded, head.uri.path_and_query()) {
+        (false, Some(path)) => path.to_string(),
+        _ => head.uri.to_string(),
+    };
+    let host = head.uri.authority().map_or("", |authority| authority.as_str());
+    let request = Request::builder().method(head.method).uri(target).header(HOST, host);
+    let request = request.header(USER_AGENT, "klamm").body(body);
+    let mut request = request.or(Err(HttpError::InvalidUrl))?;
+    request.headers_mut().extend(head.headers);
+    Ok(request)
+}
+
+async fn handshake(connection: Connection) -> hyper::Result<(SendRequest<Body>, Driver)> {
+    let stream = TokioIo::new(tokio::io::join(connection.reader, connection.writer));
+    let mut builder = http1::Builder::new();
+    builder.title_case_headers(true).max_buf_size(HEAD_BYTES_MAX);
+    builder.handshake(stream).await
+}
+
+/// Turns a connection to the proxy into one to `target`.
+async fn tunnel(
+    connection: Connection,
+    target: &Address,
+    proxy: &Proxy,
+) -> Result<Connection, HttpError> {
+    let (peer, local, target) = (connection.peer, connection.local, target.to_string());
+    let (mut sender, driver) = handshake(connection).await?;
+    let mut request = with_body(Request::connect(&target).header(HOST, &target), "")?;
+    request.headers_mut().extend(proxy.authorization.clone().map(|it| (PROXY_AUTHORIZATION, it)));
+    let responding = sender.send_request(request);
+    let accepting = async move {
+        let status = responding.await?.status();
+        status.is_success().then_some(()).ok_or(HttpError::Proxy(status.as_u16()))
+    };
+    let driving = async move { driver.without_shutdown().await.map_err(HttpError::from) };
+    let ((), parts) = tokio::try_join!(accepting, driving)?;
+    // The client sends first in HTTP and in TLS, so the buffer holds nothing of the tunnel.
+    let (reader, writer) = parts.io.into_inner().into_inner();
+    Ok(Connection { peer, local, reader, writer })
+}
+
+fn lock(idle: &Mutex<Vec<Idle>>) -> MutexGuard<'_, Vec<Idle>> {
+    idle.lock().expect("no code panics under this lock")
+}
+
+impl From<hyper::Error> for HttpError {
+    fn from(error: hyper::Error) -> Self {
+        // The messages of hyper's errors omit their causes.
+        let mut causes = iter::successors(error.source(), |&cause| cause.source());
+        match causes.find_map(|cause| cause.downcast_ref::<io::Error>()) {
+            Some(cause) if cause.kind() == ErrorKind::UnexpectedEof => Self::Closed,
+            // An invalid chunk.
+            Some(cause) if cause.kind() == ErrorKind::InvalidInput => Self::Malformed,
+            Some(cause) => Self::Network(cause.to_string()),
+            None if error.is_parse_too_large() => Self::TooLarge,
+            None if error.is_parse() => Self::Malformed,
+            None if error.is_incomplete_message() || error.is_canceled() => Self::Closed,
+            None => Self::Network(error.to_string()),
+        }
+    }
+}
+
+impl AttemptError for io::Error {
+    fn connect_error(&self) -> Option<&io::Error> {
+        Some(self)
+    }
+}
+
+impl fmt::Debug for Session {
+    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
+        formatter.write_str("Session")
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::transport::memory::{MemoryFaults, MemoryNetwork};
+    use tokio::io::{AsyncReadExt, AsyncWriteExt};
+
+    async fn respond(mut connection: Connection) -> Connection {
+        let mut request = Vec::new();
+        while !request.ends_with(b"\r\n\r\n") {
+            request.push(connection.reader.read_u8().await.unwrap());
+        }
+        let response = b"HTTP/1.1 200 OK\r\nContent-Length: 2\r\n\r\nok";
+        connection.writer.write_all(response).await.unwrap();
+        connection
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn a_connection_is_reused_until_the_server_closes_it_or_it_expires() {
+        let node = MemoryNetwork::new(1, MemoryFaults::default()).node("a", [10, 0, 0, 1].into());
+        let acceptor = node.listen(&Address::new("a", 80)).await.unwrap();
+        let time = Duration::from_secs(5);
+        let options = ClientOptions { idle_timeout: Some(time), ..ClientOptions::new(time, 2) };
+        let client = Client::new(Arc::new(node), options);
+        let get = async || {
+            let request = with_body(Request::get("http://a/"), "").unwrap();
+            let response = timeout(time, client.send(request)).await.unwrap();
+            assert_eq!(response.unwrap().into_body(), "ok");
+        };
+        let accept = async || respond(acceptor.accept().await.unwrap()).await;
+        let (first, ()) = tokio::join!(accept(), get());
+        let (first, ()) = tokio::join!(respond(first), get());
+        drop(first);
+        let (mut second, ()) = tokio::join!(accept(), get());
+        assert!(timeout(2 * time, second.reader.read_u8()).await.unwrap().is_err());
+    }
+}
