@@ -206,7 +206,7 @@ fn connect_cluster(url: String, values: &Values) -> Result<ConnectCluster> {
     ensure!(!url.contains('@'), "--connect takes no credentials; set KLAMM_CONNECT_USER instead");
     let tls = file(values, CONNECT_CONFIG.long)?.unwrap_or_default();
     let (url, client) = endpoint::resolve(url, tls, None);
-    Ok(ConnectCluster { url, client })
+    Ok(ConnectCluster { url, client: client.into() })
 }
 
 fn file(values: &Values, option: &str) -> Result<Option<ConfigMap>> {

@@ -15,13 +15,11 @@ mod worker;
 pub use connect_api as api;
 pub use connect_hosts::run_if_child;
 pub use connect_tasks::WorkerMode;
-#[doc(hidden)]
-pub use exposition::{Activity, Busy};
 pub use properties_file::{read_properties, read_worker_properties};
+#[doc(hidden)]
+pub use rest::{Activity, Busy, OwnHosts, accept_connections, https_acceptor, new_connections};
 pub use rest::{
     ConnectorDefinition, LogFilter, Method, RestClient, RestRequest, RestResponse, StatusCode,
     path_segment,
 };
-#[doc(hidden)]
-pub use rest::{OwnHosts, accept_connections, https_acceptor, new_connections};
 pub use worker::{DEFAULT_URL, Worker, WorkerSetup, plugins_with, run_with};

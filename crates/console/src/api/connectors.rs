@@ -3,7 +3,7 @@
 use axum::Json;
 use axum::extract::Query;
 use client::admin::AclOperation;
-use connect::Method;
+use rest::Method;
 use serde::Deserialize;
 use serde_json::{Value, json};
 use tools::shell::words::quote;

@@ -7,7 +7,7 @@
 use std::collections::BTreeMap;
 
 use client::admin::AclOperation;
-use connect::Method;
+use rest::Method;
 use security::Secret;
 use serde::Deserialize;
 use serde_json::json;

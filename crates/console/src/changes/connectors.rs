@@ -1,7 +1,7 @@
 //! Pausing, resuming and restarting connectors.
 
 use client::admin::AclOperation;
-use connect::{Method, path_segment};
+use rest::{Method, path_segment};
 use serde::Deserialize;
 use tools::shell::words::quote;
 

@@ -6,7 +6,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use connect::{Method, path_segment};
+use rest::{Method, path_segment};
 use security::Secret;
 use serde::Deserialize;
 use serde_json::Value;

@@ -9,7 +9,7 @@ use std::cmp::Reverse;
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use connect::{Method, RestClient, RestRequest};
+use rest::{Method, RestClient, RestRequest};
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 use tokio::time::timeout;

@@ -4,7 +4,7 @@
 use axum::http::header::ORIGIN;
 use axum::http::{HeaderMap, Method};
 use client::Address;
-use connect::OwnHosts;
+use rest::OwnHosts;
 
 use super::proxy::{PublicUrl, is_loopback};
 use crate::error::{ApiError, Result, StartError};

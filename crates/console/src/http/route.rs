@@ -12,8 +12,8 @@ use axum::middleware::{Next, from_fn, from_fn_with_state, map_request_with_state
 use axum::response::{IntoResponse, Response};
 use axum::routing::{self, MethodRouter};
 use axum::{Extension, Router};
-use connect::{Activity, Busy};
 use futures_util::{StreamExt, stream};
+use rest::{Activity, Busy};
 use serde::Serialize;
 use tokio::time::timeout;
 use tokio_util::sync::CancellationToken;

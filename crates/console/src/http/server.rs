@@ -8,34 +8,41 @@
 
 use std::convert::Infallible;
 use std::io;
+use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::Duration;
 
 use axum::Router;
-use connect::{Activity, accept_connections, new_connections};
 use hyper::body::Incoming;
-use hyper::server::conn::http1;
-use hyper::service::{Service, service_fn};
-use hyper_util::rt::{TokioIo, TokioTimer};
+use hyper::service::Service as _;
+use hyper::{Request, Response};
 use hyper_util::service::TowerToHyperService;
-use net::timers::Timers;
-use net::tls::TlsAcceptor;
+use net::BoxFuture;
+use net::http::{Body, boxed};
 use net::transport::tcp::{TcpOptions, TcpTransport};
-use net::transport::{Acceptor, Address, Connection, Transport};
+use net::transport::{Acceptor, Address, Transport};
+use rest::{Activity, ServerOptions, new_connections};
 use security::Secret;
 use tokio::task::JoinSet;
-use tokio::time::timeout;
-use tracing::debug;
+use tokio_util::sync::CancellationToken;
 
 use super::origin::Origins;
 use super::sessions::Sessions;
-use super::stall::StallTimeout;
 use super::{App, Route, route};
 use crate::error::StartError;
 use crate::settings::Settings;
 
-const BUFFER_BYTES_MAX: usize = 256 << 10;
-const HEAD_TIMEOUT: Duration = Duration::from_secs(30);
+const OPTIONS: ServerOptions = ServerOptions {
+    buffer_bytes_max: 256 << 10,
+    head_timeout: Some(Duration::from_secs(30)),
+    idle_timeout: None,
+    // A tab that has stopped reading releases its response.
+    stall_timeout: Some(Duration::from_secs(60)),
+    linger_timeout: None,
+    single_response_timeout: None,
+    allows_half_close: false,
+    capitalizes_headers: false,
+};
 
 /// A console whose port is open.
 pub struct Server {
@@ -43,6 +50,8 @@ pub struct Server {
     app: Arc<App>,
     router: Router,
 }
+
+struct Routes(TowerToHyperService<Router>);
 
 impl Server {
     pub(crate) async fn bind(settings: Settings, routes: Vec<Route>) -> Result<Self, StartError> {
@@ -79,48 +88,38 @@ impl Server {
 
     /// Serves until the future is dropped.
     pub async fn run(self) -> Infallible {
-        let tls = self.app.settings.tls.clone().map(|tls| (tls, Timers::start()));
         // A task of its own, so that logins do not delay new connections.
         let (mut checks, app) = (JoinSet::new(), Arc::clone(&self.app));
         checks.spawn(async move { app.sessions.check_periodically().await });
-        let mut connections = new_connections();
-        let start =
-            |connection, activity| serve(connection, activity, tls.clone(), self.router.clone());
+        let server = rest::Server {
+            service: Box::new(Routes(TowerToHyperService::new(self.router))),
+            options: OPTIONS,
+            tls: self.app.settings.tls.clone(),
+            stopping: CancellationToken::new(),
+        };
         tokio::select! {
-            never = accept_connections(&*self.acceptor, &mut connections, start) => never,
+            () = server.run(self.acceptor, new_connections()) => unreachable!("nothing stops it"),
             _ = checks.join_all() => unreachable!("the checks end only by a panic"),
         }
     }
 }
 
-async fn serve(
-    mut connection: Connection,
-    activity: Activity,
-    tls: Option<(TlsAcceptor, Timers)>,
-    router: Router,
-) {
-    let peer = connection.peer;
-    if let Some((tls, timers)) = &tls {
-        match timeout(HEAD_TIMEOUT, tls.accept(connection, None, timers)).await {
-            Ok(Ok((secured, _))) => connection = secured,
-            Ok(Err(error)) => return debug!("TLS handshake with {peer}: {error}"),
-            Err(_) => return debug!("TLS handshake with {peer}: timed out"),
-        }
-    }
-    let router = TowerToHyperService::new(router);
-    let service = service_fn(move |mut request: hyper::Request<Incoming>| {
+impl rest::Service for Routes {
+    fn respond<'a>(
+        &'a self,
+        mut request: Request<Incoming>,
+        peer: SocketAddr,
+        activity: &'a Activity,
+    ) -> BoxFuture<'a, Response<Body>> {
         request.extensions_mut().insert(peer);
         request.extensions_mut().insert(activity.clone());
-        activity.touch();
-        router.call(request)
-    });
-    let stream = tokio::io::join(connection.reader, StallTimeout::new(connection.writer));
-    let serving = http1::Builder::new()
-        .timer(TokioTimer::new())
-        .header_read_timeout(HEAD_TIMEOUT)
-        .max_buf_size(BUFFER_BYTES_MAX)
-        .serve_connection(TokioIo::new(stream), service);
-    if let Err(error) = serving.await {
-        debug!("serve connection of {peer}: {error}");
+        Box::pin(async move {
+            let Ok(response) = self.0.call(request).await;
+            response.map(boxed)
+        })
+    }
+
+    fn log_failure(&self, message: &str) {
+        tracing::debug!("{message}");
     }
 }

@@ -12,10 +12,10 @@ use std::net::SocketAddr;
 use std::pin::pin;
 use std::sync::Arc;
 
-use exposition::MetricsEndpoint;
 use net::timers::Timers;
 use protocol::ids::Offset;
 use quorum::{Quorum, QuorumError, QuorumTask};
+use rest::MetricsEndpoint;
 use tokio::select;
 use tokio::sync::{oneshot, watch};
 use tokio::task::JoinSet;

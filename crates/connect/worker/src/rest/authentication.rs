@@ -1,19 +1,14 @@
-//! HTTP basic authentication against properties files of users and passwords.
+//! The users of basic authentication, from a properties file of users and passwords.
 //!
 //! Invariants:
 //! - An extension or login module that is not implemented prevents the start.
 //! - Unlike in Kafka, an empty password file prevents the start instead of admitting everyone.
-//! - The time of a check does not depend on how much of a user name or password is correct.
 
 use std::path::Path;
 
-use aws_lc_rs::constant_time::verify_slices_are_equal;
-use aws_lc_rs::digest::{Digest, SHA256, digest};
-use base64::prelude::{BASE64_STANDARD, Engine};
 use connect_api::{Error, Result};
 use connect_tasks::WorkerConfig;
-use hyper::HeaderMap;
-use hyper::header::AUTHORIZATION;
+use rest::Users;
 use security::jaas::JaasFile;
 use security::java_options::{JAAS_FILE, JavaOptions};
 
@@ -24,46 +19,24 @@ const PACKAGE: &str = "org.apache.kafka.connect.rest.basic.auth.extension.";
 const EXTENSION: &str = "BasicAuthSecurityRestExtension";
 const LOGIN_MODULE: &str = "PropertyFileLoginModule";
 
-/// The digests of all `USER:PASSWORD` pairs.
-pub(super) struct Users(Vec<Digest>);
-
-impl Users {
-    /// The configured users, or `None` if authentication is off.
-    pub(super) fn load(config: &WorkerConfig, options: &JavaOptions) -> Result<Option<Self>> {
-        let extensions = config.list("rest.extension.classes");
-        let is_unknown = |class: &&String| class.trim_start_matches(PACKAGE) != EXTENSION;
-        if let Some(class) = extensions.iter().find(is_unknown) {
-            return Err(Error::config(format!(
-                "rest.extension.classes: the Java class {class} is not supported; only \
-                 {PACKAGE}{EXTENSION} is built in. Remove the class, and protect the API with \
-                 {PASSWORD_FILE} or a proxy"
-            )));
-        }
-        let file = match config.optional_string(PASSWORD_FILE) {
-            Some(file) => file.to_owned(),
-            None if extensions.is_empty() => return Ok(None),
-            None => jaas_password_file(options)?,
-        };
-        let passwords = read_properties(Path::new(&file))?;
-        if passwords.is_empty() || passwords.values().any(String::is_empty) {
-            return Err(Error::config(format!("read {file}: expected lines of USER=PASSWORD")));
-        }
-        let pairs = passwords.iter().map(|(user, password)| format!("{user}:{password}"));
-        Ok(Some(Self(pairs.map(|pair| digest(&SHA256, pair.as_bytes())).collect())))
+/// The configured users, or `None` if authentication is off.
+pub(super) fn load_users(config: &WorkerConfig, options: &JavaOptions) -> Result<Option<Users>> {
+    let extensions = config.list("rest.extension.classes");
+    let is_unknown = |class: &&String| class.trim_start_matches(PACKAGE) != EXTENSION;
+    if let Some(class) = extensions.iter().find(is_unknown) {
+        return Err(Error::config(format!(
+            "rest.extension.classes: the Java class {class} is not supported; only \
+             {PACKAGE}{EXTENSION} is built in. Remove the class, and protect the API with \
+             {PASSWORD_FILE} or a proxy"
+        )));
     }
-
-    pub(super) fn admits(&self, headers: &HeaderMap) -> bool {
-        let Some(credentials) = credentials(headers) else { return false };
-        let offered = digest(&SHA256, &credentials);
-        self.0.iter().fold(false, |is_found, user| {
-            is_found | verify_slices_are_equal(user.as_ref(), offered.as_ref()).is_ok()
-        })
-    }
-}
-
-fn credentials(headers: &HeaderMap) -> Option<Vec<u8>> {
-    let (scheme, encoded) = headers.get(AUTHORIZATION)?.to_str().ok()?.split_once(' ')?;
-    BASE64_STANDARD.decode(encoded.trim()).ok().filter(|_| scheme.eq_ignore_ascii_case("basic"))
+    let file = match config.optional_string(PASSWORD_FILE) {
+        Some(file) => file.to_owned(),
+        None if extensions.is_empty() => return Ok(None),
+        None => jaas_password_file(options)?,
+    };
+    let users = Users::new(&read_properties(Path::new(&file))?).map(Some);
+    users.ok_or_else(|| Error::config(format!("read {file}: expected lines of USER=PASSWORD")))
 }
 
 fn jaas_password_file(options: &JavaOptions) -> Result<String> {

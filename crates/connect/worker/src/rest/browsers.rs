@@ -4,10 +4,10 @@
 use connect_tasks::WorkerConfig;
 use hyper::header::{HOST, ORIGIN};
 use hyper::{HeaderMap, StatusCode};
+use rest::OwnHosts;
 
 use super::headers::ResponseHeaders;
 use super::listeners::Listener;
-use super::own_hosts::OwnHosts;
 use super::response::{RestError, RestResult};
 
 const ALLOWED_HOSTS: &str = "klamm.rest.allowed.hosts";

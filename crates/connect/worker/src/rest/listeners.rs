@@ -9,8 +9,8 @@ use net::tls::TlsAcceptor;
 use net::transport::{Acceptor, Address, Transport};
 use security::tls::ClientAuth;
 
+use super::adapters::https_acceptor;
 use super::authentication::PASSWORD_FILE;
-use super::tls;
 
 pub(super) struct Listener {
     pub acceptor: Box<dyn Acceptor>,
@@ -35,7 +35,7 @@ pub(super) async fn listen(
         let (tls, client_auth) = match scheme.to_ascii_lowercase().as_str() {
             "http" => None,
             "https" => {
-                Some(tls::acceptor(&connect_tasks::listener_settings(config.originals(), key))?)
+                Some(https_acceptor(&connect_tasks::listener_settings(config.originals(), key))?)
             }
             _ => return Err(invalid().into()),
         }

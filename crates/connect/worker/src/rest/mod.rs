@@ -4,16 +4,14 @@
 //!
 //! Invariant: bodies and credentials are never logged.
 
-mod accept;
+mod adapters;
 mod api;
 mod authentication;
 mod browsers;
-mod client;
 mod definition;
 mod headers;
 mod listeners;
 mod loggers;
-mod own_hosts;
 mod peers;
 mod request;
 mod response;
@@ -22,16 +20,15 @@ mod server;
 mod service;
 #[cfg(test)]
 mod tests;
-mod tls;
 
-pub use accept::{accept_connections, new_connections};
+pub use adapters::{RestClient, https_acceptor};
 pub(crate) use api::{Api, Services, Startup};
-pub use client::{RestClient, RestRequest, RestResponse, path_segment};
 pub use definition::ConnectorDefinition;
-pub use hyper::{Method, StatusCode};
 pub(crate) use listeners::parse_address;
 pub use loggers::LogFilter;
 pub(crate) use loggers::Loggers;
-pub use own_hosts::OwnHosts;
+pub use rest::{
+    Activity, Busy, Method, OwnHosts, RestRequest, RestResponse, StatusCode, accept_connections,
+    new_connections, path_segment,
+};
 pub(crate) use server::RestServer;
-pub use tls::acceptor as https_acceptor;

@@ -11,8 +11,9 @@ use connect_tasks::WorkerConfig;
 use connect_tasks::host::PluginInfo;
 use hyper::header::{AUTHORIZATION, CONTENT_TYPE, HeaderName, HeaderValue, LOCATION};
 use hyper::{HeaderMap, Method, StatusCode, Uri};
+use rest::{RestRequest, path_segment};
 
-use super::client::{RestClient, RestRequest, path_segment};
+use super::adapters::RestClient;
 use super::definition::parse_json;
 use super::request::Parameters;
 use super::response::{RestError, RestResult};

@@ -8,7 +8,7 @@ use serde_json::json;
 
 use crate::herder::HerderError;
 
-pub(super) const JSON_TYPE: HeaderValue = HeaderValue::from_static("application/json");
+const JSON_TYPE: HeaderValue = HeaderValue::from_static("application/json");
 
 pub(super) type RestResult<T = Response> = Result<T, RestError>;
 

@@ -3,6 +3,7 @@
 //!
 //! Invariant: the memory of request bodies is bounded, and grows only with the bytes received.
 
+use std::env;
 use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::Duration;
@@ -13,24 +14,26 @@ use axum::http::request::Parts;
 use axum::response::{IntoResponse, Response};
 use connect_api::{Bytes, Result};
 use connect_tasks::{WorkerConfig, WorkerMode};
-use exposition::Activity;
 use http_body_util::BodyExt;
 use hyper::body::{Body as _, Incoming};
 use hyper::header::{HOST, HeaderValue, LOCATION, WWW_AUTHENTICATE};
 use hyper::service::Service as _;
 use hyper::{Method, Request, StatusCode, Uri};
 use hyper_util::service::TowerToHyperService;
+use net::{BoxFuture, http};
+use rest::{Activity, Users};
+use security::java_options::JavaOptions;
 use tokio::sync::{Semaphore, SemaphorePermit};
 use tokio::time::timeout;
 use tracing::{debug, info};
 
+use super::adapters::RestClient;
 use super::api::Api;
-use super::authentication::Users;
+use super::authentication::load_users;
 use super::browsers::BrowserCheck;
-use super::client::RestClient;
 use super::headers::{ResponseHeaders, is_preflight};
+use super::peers;
 use super::response::{Owner, RestError, RestResult};
-use super::{peers, tls};
 
 const BODY_BYTES_MAX: u32 = 16 << 20;
 const ALL_BODIES_BYTES_MAX: usize = 128 << 20;
@@ -55,6 +58,21 @@ pub(super) struct Policy {
     api: Api,
 }
 
+impl rest::Service for Service {
+    fn respond<'a>(
+        &'a self,
+        request: Request<Incoming>,
+        peer: SocketAddr,
+        activity: &'a Activity,
+    ) -> BoxFuture<'a, Response<http::Body>> {
+        Box::pin(async move { self.handle(request, peer, activity).await.map(http::boxed) })
+    }
+
+    fn log_failure(&self, message: &str) {
+        debug!("{message}");
+    }
+}
+
 impl Service {
     pub(super) fn new(
         router: Router,
@@ -65,13 +83,12 @@ impl Service {
         Self { router: TowerToHyperService::new(router), scheme, browsers, policy }
     }
 
-    pub(super) async fn respond(
+    async fn handle(
         &self,
         request: Request<Incoming>,
         peer: SocketAddr,
         activity: &Activity,
     ) -> Response {
-        activity.touch();
         let (mut head, body) = request.into_parts();
         head.uri = without_outer_slashes(&head.uri).unwrap_or(head.uri);
         let checked =
@@ -130,7 +147,7 @@ impl Service {
 impl Policy {
     pub(super) fn new(config: &WorkerConfig, client: RestClient, api: Api) -> Result<Self> {
         Ok(Self {
-            users: Users::load(config, &tls::java_options())?,
+            users: load_users(config, &JavaOptions::of_environment(|name| env::var(name).ok()))?,
             has_peers: config.mode() == WorkerMode::Distributed,
             headers: ResponseHeaders::new(config)?,
             body_bytes: Semaphore::new(ALL_BODIES_BYTES_MAX),

@@ -18,7 +18,7 @@ use tokio::time::timeout;
 use tracing_subscriber::filter::Targets;
 use tracing_subscriber::{Registry, reload};
 
-use super::authentication::{PASSWORD_FILE, Users};
+use super::authentication::{PASSWORD_FILE, load_users};
 use super::{Api, Loggers, RestClient, RestServer, Startup};
 
 struct Fixture {
@@ -240,7 +240,7 @@ async fn settings_that_cannot_be_applied_prevent_the_start() {
     let jaas = file("KafkaConnect { com.example.Ldap required file=users; };");
     let option = format!("-Djava.security.auth.login.config={}", jaas.path().display());
     for (options, cause) in [("", "KAFKA_OPTS"), (&option, "exactly one login module")] {
-        let message = Users::load(&config, &JavaOptions::parse(options)).err().unwrap().message;
+        let message = load_users(&config, &JavaOptions::parse(options)).err().unwrap().message;
         assert!(message.contains(cause), "{message}");
     }
 }

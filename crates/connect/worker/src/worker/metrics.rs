@@ -10,10 +10,10 @@ use connect_api::{Error, Result};
 use connect_core::Job;
 use connect_tasks::WorkerConfig;
 use connect_tasks::host::{Metric, MetricValue};
-use exposition::{Exposition, Family, Kind, MetricsEndpoint, Monitored};
+use exposition::{Exposition, Family, Kind};
 use net::BoxFuture;
-use net::timers::Timers;
 use net::transport::Transport;
+use rest::{MetricsEndpoint, Monitored};
 use tokio::sync::watch;
 
 use super::descriptors;
@@ -50,7 +50,7 @@ pub(super) async fn serve(
     let invalid = |reason: &str| Error::from(KeyError::invalid(LISTENER, text, reason));
     let address = parse_address(text).ok_or_else(|| invalid("Expected HOST:PORT"))?;
     let metrics = Arc::new(WorkerMetrics(startup));
-    let endpoint = MetricsEndpoint::start(transport, &address, metrics, Timers::start()).await;
+    let endpoint = MetricsEndpoint::start(transport, &address, metrics).await;
     endpoint.map(Some).map_err(|error| invalid(&error.to_string()))
 }
 

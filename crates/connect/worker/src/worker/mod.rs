@@ -18,8 +18,8 @@ use connect_api::drops::Drops;
 use connect_api::{ConfigMap, Error, Plugin, Plugins, Result};
 use connect_hosts::{HostSetup, RoutingHost};
 use connect_tasks::{WorkerConfig, WorkerMode, open_offset_store};
-use exposition::MetricsEndpoint;
 use net::transport::tcp::{TcpOptions, TcpTransport};
+use rest::MetricsEndpoint;
 use tokio::sync::watch;
 use tracing::{info, warn};
 

@@ -31,7 +31,6 @@ use crate::telemetry::gauges::{
 };
 use crate::telemetry::{BrokerState, CatchUp, Telemetry};
 use config::{AdvertisedListener, BrokerConfig};
-use exposition::MetricsEndpoint;
 use metadata::image::{ConfigResource, MetadataImage};
 use net::connector::Connector;
 use net::server::{Server, Service};
@@ -39,6 +38,7 @@ use net::transport::Address;
 use protocol::Uuid;
 use protocol::ids::{BrokerEpoch, BrokerId};
 use quorum::{Quorum, QuorumLeader, QuorumOptions, is_metadata_log_lost};
+use rest::MetricsEndpoint;
 use std::future::pending;
 use std::sync::atomic::{AtomicI64, Ordering};
 use std::sync::{Arc, Weak};
@@ -598,7 +598,6 @@ impl Starting {
             self.environment.transport.as_ref(),
             &address,
             telemetry.clone(),
-            self.environment.timers.clone(),
         );
         let endpoint = endpoint.await.map_err(|source| StartError::Listen {
             name: "klamm.metrics.listener".to_owned(),

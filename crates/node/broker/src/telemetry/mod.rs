@@ -36,7 +36,6 @@ mod verification;
 
 use broker_state::BrokerStateCell;
 use config::MetricNames;
-use exposition::{Response, Status};
 use flushes::FlushMetrics;
 use listeners::ListenerMetrics;
 use naming::{ExporterNaming, Windows};
@@ -44,6 +43,7 @@ use net::request_context::ListenerName;
 use net::server::Observer;
 use observer::ListenerObserver;
 use requests::RequestMetrics;
+use rest::{Response, StatusCode};
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, OnceLock, PoisonError};
 use storage::directories::LogDirectories;
@@ -193,7 +193,7 @@ impl Telemetry {
     }
 }
 
-impl exposition::Monitored for Telemetry {
+impl rest::Monitored for Telemetry {
     fn metrics(&self) -> net::BoxFuture<'_, String> {
         Box::pin(self.exposition())
     }
@@ -212,10 +212,10 @@ impl exposition::Monitored for Telemetry {
     fn respond<'a>(&'a self, path: &'a str, _query: &'a str) -> net::BoxFuture<'a, Response> {
         Box::pin(async move {
             if path != "/caught-up" {
-                return Response::plain(Status::NotFound);
+                return Response::plain(StatusCode::NOT_FOUND);
             }
             match self.lag_reason() {
-                None => Response::plain(Status::Ok),
+                None => Response::plain(StatusCode::OK),
                 Some(reason) => Response::unavailable(&reason),
             }
         })

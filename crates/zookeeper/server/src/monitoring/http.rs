@@ -5,10 +5,9 @@
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
-use exposition::{MetricsEndpoint, Monitored, Response, Status};
 use net::BoxFuture;
-use net::timers::Timers;
 use net::transport::Address;
+use rest::{MetricsEndpoint, Monitored, Response, StatusCode};
 use tracing::{info, warn};
 
 use super::commands::{COMMANDS, Command};
@@ -49,7 +48,7 @@ async fn open(
     let path = command_path.clone().unwrap_or_else(|| "metrics".to_owned());
     let endpoint = Arc::new(Endpoint { node: Arc::clone(node), command_path });
     let transport = node.environment.transport.as_ref();
-    let opened = MetricsEndpoint::start(transport, address, endpoint, Timers::start()).await;
+    let opened = MetricsEndpoint::start(transport, address, endpoint).await;
     let opened = opened.map_err(|source| Error::Listen { address: address.clone(), source })?;
     info!("serving http://{}/{path}", opened.local_address());
     Ok(opened)
@@ -69,12 +68,12 @@ impl Monitored for Endpoint {
             let path = path.trim_end_matches('/');
             let is_base = |path: &str| Some(path.trim_matches('/')) == self.command_path.as_deref();
             match path.rsplit_once('/') {
-                _ if is_base(path) => Response::new(Status::Ok, "text/html", index(path)),
+                _ if is_base(path) => Response::new(StatusCode::OK, "text/html", index(path)),
                 Some((base, name)) if is_base(base) => {
                     let body = run_command(&self.node, name, query).await;
-                    Response::new(Status::Ok, "application/json", body)
+                    Response::new(StatusCode::OK, "application/json", body)
                 }
-                _ => Response::plain(Status::NotFound),
+                _ => Response::plain(StatusCode::NOT_FOUND),
             }
         })
     }

@@ -10,8 +10,8 @@ use crate::herder::{
     ConnectorInfo, ConnectorStateInfo, ConnectorTaskId, ConnectorType, Herder, HerderError,
     HerderResult,
 };
-use crate::rest::client::path_segment;
 use crate::rest::definition::{ConnectorDefinition, CreateRequest, Entries};
+use crate::rest::path_segment;
 use crate::rest::peers::signature;
 use crate::rest::request::{Json, Parameters, Segments};
 use crate::rest::response::{Fields, RestError, RestResult, json_response};

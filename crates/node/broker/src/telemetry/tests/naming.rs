@@ -4,7 +4,8 @@
 use crate::telemetry::naming::ExporterNaming;
 use crate::telemetry::{Exposition, Telemetry, families};
 use config::MetricNames;
-use exposition::{Histogram, Monitored, Naming, Unit};
+use exposition::{Histogram, Naming, Unit};
+use rest::Monitored;
 use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;

@@ -1,8 +1,11 @@
 //! The endpoint with correct, wrong, slow and too many clients.
 
 use super::*;
+use net::timers::Timers;
+use net::transport::Connection;
 use net::transport::memory::{MemoryFaults, MemoryNetwork, MemoryTransport};
 use std::sync::atomic::{AtomicBool, Ordering};
+use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::time::Instant;
 
 const SECOND: Duration = Duration::from_secs(1);
@@ -24,11 +27,11 @@ impl Monitored for Server {
     fn respond<'a>(&'a self, path: &'a str, _: &'a str) -> BoxFuture<'a, Response> {
         Box::pin(async move {
             if path != "/slow" {
-                return Response::plain(Status::NotFound);
+                return Response::plain(StatusCode::NOT_FOUND);
             }
             // The clock is paused, so this takes no real time.
             _ = tokio::time::timeout(5 * SECOND, std::future::pending::<()>()).await;
-            Response::plain(Status::Ok)
+            Response::plain(StatusCode::OK)
         })
     }
 }
@@ -49,7 +52,7 @@ async fn start_with(faults: MemoryFaults) -> Node {
     let server = Arc::new(Server::default());
     let address = Address::new("node", 9404);
     let (shared, timers) = (Arc::clone(&server), Timers::start());
-    let endpoint = MetricsEndpoint::start(&transport, &address, shared, timers.clone());
+    let endpoint = MetricsEndpoint::start(&transport, &address, shared);
     Node { endpoint: endpoint.await.unwrap(), transport, server, timers }
 }
 
@@ -104,6 +107,7 @@ async fn a_server_is_healthy_at_once_and_ready_while_it_says_so() {
     node.check_status(ready, "503 Service Unavailable").await;
     node.server.is_ready.store(true, Ordering::Relaxed);
     node.check_status(ready, "200 OK").await;
+    node.check_status(b"GET /ready?a=b?c HTTP/1.1\n\nmore", "200 OK").await;
     node.server.is_ready.store(false, Ordering::Relaxed);
     node.check_status(ready, "503 Service Unavailable").await;
 }
@@ -113,8 +117,16 @@ async fn whoever_asks_otherwise_is_told_what_is_wrong() {
     let node = start().await;
     node.check_status(b"GET / HTTP/1.1\r\n\r\n", "404 Not Found").await;
     node.check_status(b"GET /metrics/ HTTP/1.1\r\n\r\n", "404 Not Found").await;
-    node.check_status(b"\x16\x03\x01\x02", "400 Bad Request").await;
-    node.check_status(b"GET /metrics\r\n\r\n", "400 Bad Request").await;
+    for malformed in [
+        &b"\x16\x03\x01\x02"[..],
+        b"GET /metrics\r\n\r\n",
+        b"GET  / HTTP/1.1\r\n\r\n",
+        b"GET / HTTP/2.0\r\n\r\n",
+        b"GET http://a/ HTTP/1.1\r\n\r\n",
+        b"GET /\xff HTTP/1.1\r\n\r\n",
+    ] {
+        node.check_status(malformed, "400 Bad Request").await;
+    }
     let answer = node.ask(b"DELETE /metrics HTTP/1.1\r\n\r\n").await;
     assert!(answer.starts_with("HTTP/1.1 405 "), "{answer}");
     assert!(answer.contains("\r\nAllow: GET, HEAD\r\n"), "{answer}");
@@ -123,6 +135,17 @@ async fn whoever_asks_otherwise_is_told_what_is_wrong() {
     node.check_status(&endless, too_large).await;
     // It works on.
     node.check_status(b"GET /health HTTP/1.1\r\n\r\n", "200 OK").await;
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_client_that_stops_sending_gets_a_response_only_to_a_complete_request() {
+    let node = start().await;
+    for (request, status) in [("GET /slow HTTP/1.0\n\n", Some("200")), ("GET / HTTP/1.1\n", None)] {
+        let mut connection = node.connect().await;
+        connection.writer.write_all(request.as_bytes()).await.unwrap();
+        connection.writer.shutdown().await.unwrap();
+        assert_eq!(answer(&mut connection).await.split(' ').nth(1), status);
+    }
 }
 
 #[tokio::test(start_paused = true)]

@@ -1,4 +1,4 @@
-//! A timeout for writes, so that a tab that has stopped reading releases its response.
+//! A timeout for writes, so that a client that has stopped reading releases its response.
 
 use std::io;
 use std::pin::Pin;
@@ -8,18 +8,17 @@ use std::time::Duration;
 use tokio::io::AsyncWrite;
 use tokio::time::{Sleep, sleep};
 
-const STALL_TIMEOUT: Duration = Duration::from_secs(60);
-
-/// A writer that fails when it has made no progress for a minute.
-pub(super) struct StallTimeout<W> {
+/// A writer that fails when it has made no progress for its timeout.
+pub(crate) struct StallTimeout<W> {
     writer: W,
+    timeout: Option<Duration>,
     /// Runs while the writer is blocked.
     timer: Option<Pin<Box<Sleep>>>,
 }
 
 impl<W: Unpin> StallTimeout<W> {
-    pub(super) const fn new(writer: W) -> Self {
-        Self { writer, timer: None }
+    pub(crate) const fn new(writer: W, timeout: Option<Duration>) -> Self {
+        Self { writer, timeout, timer: None }
     }
 
     fn poll<T>(
@@ -31,7 +30,8 @@ impl<W: Unpin> StallTimeout<W> {
             self.timer = None;
             return Poll::Ready(result);
         }
-        let timer = self.timer.get_or_insert_with(|| Box::pin(sleep(STALL_TIMEOUT)));
+        let Some(timeout) = self.timeout else { return Poll::Pending };
+        let timer = self.timer.get_or_insert_with(|| Box::pin(sleep(timeout)));
         ready!(timer.as_mut().poll(context));
         Poll::Ready(Err(io::ErrorKind::TimedOut.into()))
     }
@@ -64,7 +64,8 @@ mod tests {
     #[tokio::test(start_paused = true)]
     async fn a_write_fails_if_the_peer_never_reads() {
         let (writer, _reader) = duplex(8);
-        let error = StallTimeout::new(writer).write_all(&[0; 9]).await.unwrap_err();
+        let mut writer = StallTimeout::new(writer, Some(Duration::from_secs(60)));
+        let error = writer.write_all(&[0; 9]).await.unwrap_err();
         assert_eq!(error.kind(), io::ErrorKind::TimedOut);
     }
 }

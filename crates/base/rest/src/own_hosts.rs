@@ -3,9 +3,9 @@
 
 use std::net::IpAddr;
 
-use axum::http::uri::Authority;
 use hyper::HeaderMap;
 use hyper::header::{HOST, HeaderValue};
+use hyper::http::uri::Authority;
 
 /// The names by which clients reach a listener.
 #[derive(Debug)]

@@ -1,26 +1,26 @@
-//! The accept loop of an HTTP listener, for the REST API and the web console.
+//! The accept loop of an HTTP listener.
 //!
-//! Invariant: a listener has at most 1,024 connections. At that limit, and when the process has no
-//! file descriptor left, a new connection replaces an idle one.
+//! Invariant: when the process has no file descriptor left, a new connection replaces an idle one.
 
 use std::convert::Infallible;
 use std::fs::File;
 use std::iter;
 use std::time::Duration;
 
-use exposition::{Activity, Connections};
 use futures_util::FutureExt;
 use net::transport::{Acceptor, Connection};
 use tokio::time::{Instant, sleep};
+
+use crate::connections::{Activity, Connections};
 
 const CONNECTION_COUNT_MAX: usize = 1024;
 const DESCRIPTOR_COUNT: usize = 8;
 const ACCEPT_BACKOFF: Duration = Duration::from_millis(100);
 const WARNING_INTERVAL: Duration = Duration::from_secs(60);
 
-/// The connections of one listener.
+/// The connections of a listener for a REST API or web pages.
 pub fn new_connections() -> Connections {
-    Connections::new(CONNECTION_COUNT_MAX)
+    Connections::new(CONNECTION_COUNT_MAX, DESCRIPTOR_COUNT)
 }
 
 /// Serves each connection in a task of `connections`, until the future is dropped.
@@ -29,9 +29,10 @@ pub async fn accept_connections<F: Future<Output = ()> + Send + 'static>(
     connections: &mut Connections,
     serve: impl Fn(Connection, Activity) -> F,
 ) -> Infallible {
-    let mut reserve = Reserve::default();
+    let mut reserve = Reserve { count: connections.reserve_count, ..Reserve::default() };
     loop {
         let accepted = tokio::select! {
+            biased;
             () = connections.closed() => continue,
             accepted = reserve.accept(acceptor) => accepted,
         };
@@ -45,6 +46,7 @@ pub async fn accept_connections<F: Future<Output = ()> + Send + 'static>(
 /// File descriptors that a listener holds back, so that it responds when all others are in use.
 #[derive(Default)]
 struct Reserve {
+    count: usize,
     descriptors: Vec<File>,
     warned_at: Option<Instant>,
 }
@@ -77,7 +79,7 @@ impl Reserve {
     }
 
     fn refill(&mut self) {
-        let missing_count = DESCRIPTOR_COUNT - self.descriptors.len();
+        let missing_count = self.count - self.descriptors.len();
         self.descriptors.extend(iter::from_fn(|| File::open("/dev/null").ok()).take(missing_count));
     }
 }

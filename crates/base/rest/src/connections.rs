@@ -23,6 +23,8 @@ const GRACE_PERIOD: Duration = Duration::from_millis(50);
 #[derive(Debug)]
 pub struct Connections {
     count_max: usize,
+    /// The number of file descriptors that the listener holds back.
+    pub(crate) reserve_count: usize,
     tasks: JoinSet<()>,
     open: Vec<Open>,
 }
@@ -51,12 +53,12 @@ struct Usage {
 }
 
 impl Connections {
-    pub fn new(count_max: usize) -> Self {
-        Self { count_max, tasks: JoinSet::new(), open: Vec::new() }
+    pub(crate) fn new(count_max: usize, reserve_count: usize) -> Self {
+        Self { count_max, reserve_count, tasks: JoinSet::new(), open: Vec::new() }
     }
 
     /// Waits for room, and serves the connection in a task.
-    pub async fn add<F: Future<Output = ()> + Send + 'static>(
+    pub(crate) async fn add<F: Future<Output = ()> + Send + 'static>(
         &mut self,
         connection: Connection,
         serve: impl FnOnce(Connection, Activity) -> F,
@@ -76,7 +78,7 @@ impl Connections {
     }
 
     /// Closes an idle connection. Returns whether there was one.
-    pub fn close_idle(&mut self) -> bool {
+    pub(crate) fn close_idle(&mut self) -> bool {
         self.open.retain(|it| !it.task.is_finished());
         let states =
             Vec::from_iter(self.open.iter().map(|it| (it.address, it.activity.idle_since())));
@@ -85,7 +87,7 @@ impl Connections {
     }
 
     /// Completes when a connection has closed. Cancel safe.
-    pub async fn closed(&mut self) {
+    pub(crate) async fn closed(&mut self) {
         if self.tasks.join_next().await.is_none() {
             std::future::pending::<()>().await;
         }

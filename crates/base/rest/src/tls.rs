@@ -3,13 +3,15 @@
 use std::fmt::Display;
 use std::{env, fs};
 
-use connect_api::{ConfigMap, Error, Result};
 use net::tls::{TlsAcceptor, TlsConnector};
+use security::ConfigMap;
 use security::java_options::JavaOptions;
 use security::tls::{ClientAuth, TlsConfig};
 
+use crate::error::Error;
+
 /// Returns an acceptor that follows the files of its stores, and its `ssl.client.auth`.
-pub fn acceptor(settings: &ConfigMap) -> Result<(TlsAcceptor, ClientAuth)> {
+pub fn https_acceptor(settings: &ConfigMap) -> Result<(TlsAcceptor, ClientAuth), Error> {
     let client_auth = settings.get("ssl.client.auth").unwrap_or("none");
     let client_auth = match client_auth.trim().to_ascii_lowercase().as_str() {
         "none" => ClientAuth::None,
@@ -30,19 +32,16 @@ pub fn acceptor(settings: &ConfigMap) -> Result<(TlsAcceptor, ClientAuth)> {
 }
 
 /// Returns a connector that follows the files of its stores.
-pub(super) fn connector(settings: &ConfigMap) -> Result<TlsConnector> {
+pub(crate) fn connector(settings: &ConfigMap) -> Result<TlsConnector, Error> {
     TlsConnector::reloading(&config(settings)?, |path| fs::read(path)).map_err(invalid)
 }
 
-pub(super) fn java_options() -> JavaOptions {
-    JavaOptions::of_environment(|name| env::var(name).ok())
-}
-
-fn config(settings: &ConfigMap) -> Result<TlsConfig> {
+fn config(settings: &ConfigMap) -> Result<TlsConfig, Error> {
     let config = TlsConfig::read(|key| settings.get(key)).map_err(invalid)?;
-    config.with_java_options(&java_options()).map_err(invalid)
+    let options = JavaOptions::of_environment(|name| env::var(name).ok());
+    config.with_java_options(&options).map_err(invalid)
 }
 
 fn invalid(cause: impl Display) -> Error {
-    Error::config(format!("configure HTTPS: {cause}"))
+    Error::Config(format!("configure HTTPS: {cause}"))
 }
