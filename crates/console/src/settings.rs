@@ -3,7 +3,7 @@
 use client::{Address, Properties};
 use net::tls::TlsAcceptor;
 use security::Secret;
-use tools::shell::words::quote;
+use terminal::words::quote;
 
 use crate::connectors::ConnectCluster;
 

@@ -24,10 +24,10 @@ use client::exception::Exception;
 use client::properties::librdkafka_hint;
 use client::{Admin, Cluster, ErrorKind, Properties, PropertyError};
 use config::{parse_properties, resolve};
+use terminal::Style;
+use terminal::output::Output;
 use tokio::time::Instant;
 
-use crate::shell::output::Output;
-use crate::shell::terminal::{self, Style};
 use crate::{json_file, system};
 
 use absent::AbsentNode;

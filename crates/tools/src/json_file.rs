@@ -10,9 +10,9 @@ use std::fmt;
 
 use anyhow::{Result, anyhow};
 use serde_json::Value;
+use terminal::{Style, complain};
 
 use crate::listed_offsets::Partition;
-use crate::shell::terminal::{Style, complain};
 use crate::text_file::{self, TextError};
 
 use place::{Step, field_name, line_of};

@@ -1,4 +1,4 @@
-//! Kafka's command-line tools, and the arguments and output that all commands of `klamm` share.
+//! Kafka's command-line tools.
 //!
 //! Not the job of this crate: running a node, and the table of commands. It does not depend on
 //! `broker`, so the two are compiled in parallel. The tools that need a node's code are in `cli`.
@@ -6,22 +6,19 @@
 #![forbid(unsafe_code)]
 
 pub mod administration;
-pub mod call;
 pub mod cluster;
 pub mod commands;
 pub mod coordinator_log;
 pub mod feature_levels;
 pub mod inspection;
 pub mod java_text;
+mod json_fields;
 mod json_file;
-pub mod json_line;
 pub mod listed_offsets;
-pub mod measures;
+mod metrics_table;
 pub mod node_files;
-mod platform;
 mod producing;
-pub mod shell;
-pub mod signals;
+mod single_value;
 pub mod system;
 pub mod text_file;
 mod throttle;

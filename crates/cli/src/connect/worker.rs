@@ -8,11 +8,11 @@ use std::process::ExitCode;
 use anyhow::{Context, Result};
 use connect::api::ConfigMap;
 use connect::{ConnectorDefinition, Worker, WorkerMode, WorkerSetup, read_worker_properties};
-use tools::call::Call;
+use terminal::arguments::{OptionSpec, Values};
+use terminal::call::Call;
+use terminal::output::Output;
+use terminal::signals::StopSignal;
 use tools::cluster::local;
-use tools::shell::arguments::{OptionSpec, Values};
-use tools::shell::output::Output;
-use tools::signals::StopSignal;
 use tools::system;
 
 use crate::server::{self, Control, Launch, Presence, Starter, WORKER_PROCESS_NAME};

@@ -7,9 +7,9 @@ use std::os::unix::fs::OpenOptionsExt;
 use std::process::ExitCode;
 
 use anyhow::{Context, Result};
-use tools::call::Call;
-use tools::shell::arguments::OptionSpec;
-use tools::shell::output::Output;
+use terminal::arguments::OptionSpec;
+use terminal::call::Call;
+use terminal::output::Output;
 use tools::system;
 
 use super::machine::RealMachine;

@@ -8,9 +8,9 @@ use std::process::ExitCode;
 
 use anyhow::{Result, ensure};
 use rustix::process::Pid;
-use tools::call::Call;
-use tools::shell::arguments::OptionSpec;
-use tools::shell::output::Output;
+use terminal::arguments::OptionSpec;
+use terminal::call::Call;
+use terminal::output::Output;
 use tools::system;
 
 use super::console;

@@ -10,8 +10,8 @@ use std::process::{Command, ExitCode};
 
 use anyhow::{Context, Result};
 use rustix::process::{Pid, Signal, WaitOptions, kill_process, wait};
+use terminal::signals::{OnHangup, Signals, StopSignal};
 use tokio::signal::unix::{SignalKind, signal};
-use tools::signals::{OnHangup, Signals, StopSignal};
 
 /// Runs the same command line as a child, and returns its exit code.
 pub(super) async fn supervise() -> Result<ExitCode> {

@@ -3,8 +3,8 @@
 
 use std::path::{Path, PathBuf};
 
-use tools::shell::arguments::{Grammar, OptionSpec, UsageError, Values, help_of_options, jopt};
-use tools::shell::output::Format;
+use terminal::arguments::{Grammar, OptionSpec, UsageError, Values, help_of_options, jopt};
+use terminal::output::Format;
 
 use super::START;
 use super::consoles::{self, CONSOLE, CONSOLE_PORT};

@@ -21,9 +21,9 @@ use std::process::{Child, Command, ExitCode, ExitStatus, Stdio};
 use anyhow::{Context, Result};
 use rustix::event::{PollFd, PollFlags, Timespec, poll};
 use rustix::process::{Pid, getppid, setsid};
-use tools::call::Call;
-use tools::shell::output::Output;
-use tools::signals::{OnHangup, Signals};
+use terminal::call::Call;
+use terminal::output::Output;
+use terminal::signals::{OnHangup, Signals};
 
 use super::START;
 use super::arguments::StartArguments;

@@ -16,10 +16,10 @@ use net::transport::Address;
 use protocol::generated::{MetadataRequest, MetadataResponse};
 use protocol::wire::Message;
 use rustix::process::Pid;
+use terminal::measures::duration;
+use terminal::{Style, complain};
 use tokio::time::{Instant, sleep};
 use tools::cluster;
-use tools::measures::duration;
-use tools::shell::terminal::{Style, complain};
 
 use super::own_access::OwnAccess;
 use super::running::RunningNode;

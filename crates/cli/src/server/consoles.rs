@@ -16,9 +16,9 @@ use anyhow::{Context, Result, anyhow};
 use broker::node::Node;
 use config::BrokerConfig;
 use security::SecurityProtocol;
-use tools::json_line::Object;
-use tools::shell::arguments::{OptionSpec, Values};
-use tools::shell::output::Output;
+use terminal::arguments::{OptionSpec, Values};
+use terminal::json_line::Object;
+use terminal::output::Output;
 use tools::system;
 
 use super::background::{Launch, STARTER, Started};

@@ -6,9 +6,9 @@ use std::io::Write;
 use std::ops::RangeInclusive;
 
 use anyhow::{Context, Result};
-use tools::call::Call;
-use tools::shell::arguments::jopt::{self, Parsed};
-use tools::shell::arguments::{Grammar, OptionSpec, UsageError, Values, help_of_options};
+use terminal::arguments::jopt::{self, Parsed};
+use terminal::arguments::{Grammar, OptionSpec, UsageError, Values, help_of_options};
+use terminal::call::Call;
 
 pub(super) const PROCESS_ROLE: OptionSpec = OptionSpec::optional(
     "process-role",

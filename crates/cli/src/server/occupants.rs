@@ -8,7 +8,7 @@ use anyhow::{Error, anyhow};
 use broker::node::StartError;
 use rustix::process::Pid;
 use storage::disk::{DiskError, DiskErrorKind};
-use tools::shell::words;
+use terminal::words;
 use tools::system;
 
 use super::presence;

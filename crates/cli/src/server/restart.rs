@@ -12,10 +12,10 @@ use std::time::Instant;
 
 use anyhow::{Context, Result, bail};
 use rustix::process::Pid;
-use tools::call::Call;
-use tools::shell::arguments::OptionSpec;
-use tools::shell::output::Output;
-use tools::shell::terminal::{YES, confirm};
+use terminal::arguments::OptionSpec;
+use terminal::call::Call;
+use terminal::output::Output;
+use terminal::{YES, confirm};
 
 use super::background::{LOG_DIRECTORY, Launch, log_file};
 use super::control::{CONFIG, Control, DATA, NODE_ID, PROCESS_ROLE, TIMEOUT_SECONDS};

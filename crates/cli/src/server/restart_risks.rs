@@ -12,12 +12,12 @@ use anyhow::Result;
 use client::probe::Probe;
 use client::{Cluster, Purpose};
 use net::transport::Address;
+use terminal::measures::{count_of, id_list};
 use tokio::time::timeout;
 use tools::cluster::quorum::{Quorum, QuorumState};
 use tools::cluster::{self, SILENCE};
 use tools::inspection::Topology;
 use tools::listed_offsets::some_names;
-use tools::measures::{count_of, id_list};
 
 use super::own_access::OwnAccess;
 use super::statement::{Phase, Statement};

@@ -14,10 +14,10 @@ use broker::node::Node;
 use config::BrokerConfig;
 use rustix::process::getpid;
 use sd_notify::NotifyState;
-use tools::call::Call;
-use tools::shell::arguments::KAFKA_VERSION;
-use tools::shell::output::Output;
-use tools::signals::{Signals, StopSignal};
+use terminal::arguments::KAFKA_VERSION;
+use terminal::call::Call;
+use terminal::output::Output;
+use terminal::signals::{Signals, StopSignal};
 use tools::system;
 
 use super::arguments::{self, Parsed, StartArguments};

@@ -4,7 +4,7 @@ use std::fs;
 use std::path::{Path, PathBuf};
 
 use anyhow::{Context, Result, bail};
-use tools::shell::arguments::Values;
+use terminal::arguments::Values;
 use tools::system;
 
 use super::control::{CONFIG, DATA, NODE_ID, PROCESS_ROLE};
@@ -92,11 +92,12 @@ pub(super) fn real(path: &Path) -> PathBuf {
 
 #[cfg(test)]
 mod tests {
+    use terminal::arguments::jopt;
+
     use super::*;
     use crate::server::statement::Phase;
-    use tools::shell::arguments::jopt;
 
-    const OPTIONS: &[tools::shell::arguments::OptionSpec] = &[PROCESS_ROLE, NODE_ID, CONFIG, DATA];
+    const OPTIONS: &[terminal::arguments::OptionSpec] = &[PROCESS_ROLE, NODE_ID, CONFIG, DATA];
 
     fn selection(line: &str) -> Result<Selection> {
         let arguments: Vec<String> = line.split_whitespace().map(str::to_owned).collect();

@@ -22,7 +22,7 @@ use quorum::METADATA_DIRECTORY;
 use storage::checkpoint::MetaProperties;
 use storage::directories::ClaimError;
 use storage::disk::{Disk, RealDisk};
-use tools::shell::words::quote;
+use terminal::words::quote;
 
 use super::arguments::StartArguments;
 use super::bootstrap_servers::has_other_controllers;

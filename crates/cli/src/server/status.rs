@@ -11,11 +11,11 @@ use anyhow::Result;
 use broker::node::Condition;
 use rustix::process::Pid;
 use serde_json::{Value, json};
-use tools::call::Call;
+use terminal::arguments::OptionSpec;
+use terminal::call::Call;
+use terminal::measures::duration;
+use terminal::output::Output;
 use tools::java_text::calendar::Moment;
-use tools::measures::duration;
-use tools::shell::arguments::OptionSpec;
-use tools::shell::output::Output;
 use tools::system;
 
 use super::control::{CONFIG, Control, DATA, NODE_ID, PROCESS_ROLE};

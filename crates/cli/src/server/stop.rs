@@ -8,10 +8,10 @@ use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result, bail};
 use rustix::process::Signal;
-use tools::call::Call;
-use tools::json_line::Object;
-use tools::shell::arguments::{OptionSpec, Values};
-use tools::shell::output::Output;
+use terminal::arguments::{OptionSpec, Values};
+use terminal::call::Call;
+use terminal::json_line::Object;
+use terminal::output::Output;
 use tools::system;
 
 use super::control::{CONFIG, Control, DATA, NODE_ID, PROCESS_ROLE, TIMEOUT_SECONDS};

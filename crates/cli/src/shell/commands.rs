@@ -6,7 +6,9 @@
 use std::process::ExitCode;
 
 use anyhow::Result;
-use tools::call::Call;
+use terminal::arguments::Grammar;
+use terminal::call::Call;
+use terminal::output::Output;
 use tools::commands::{
     acls, broker_api_versions, client_metrics, cluster, configs, console_consumer,
     console_producer, consumer_groups, consumer_perf_test, delegation_tokens, delete_records,
@@ -14,8 +16,6 @@ use tools::commands::{
     log_verify, metadata_quorum, metrics, producer_perf_test, reassign_partitions,
     streams_application_reset, topics, transactions, verifiable_consumer, verifiable_producer,
 };
-use tools::shell::arguments::Grammar;
-use tools::shell::output::Output;
 
 use super::{completions, links, manual};
 use crate::connect::{connectors, health, worker};

@@ -8,11 +8,11 @@ use std::process::ExitCode;
 
 use anyhow::{Context, Result, bail};
 use config::nearest;
-use tools::call::Call;
-use tools::shell::arguments::UsageError;
-use tools::shell::output::{Format, Output};
-use tools::shell::terminal::{self, Screen, Style};
-use tools::shell::words::wrap;
+use terminal::arguments::UsageError;
+use terminal::call::Call;
+use terminal::output::{Format, Output};
+use terminal::words::wrap;
+use terminal::{Screen, Style};
 
 use crate::failure::message;
 use crate::shell::commands::{COMMANDS, Command, PROGRAM, file_name, find, find_linked};

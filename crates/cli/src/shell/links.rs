@@ -8,10 +8,10 @@ use std::process::ExitCode;
 use std::{env, fs};
 
 use anyhow::{Context, Result, bail, ensure};
-use tools::call::Call;
-use tools::json_line::Object;
-use tools::shell::arguments::OptionSpec;
-use tools::shell::output::Output;
+use terminal::arguments::OptionSpec;
+use terminal::call::Call;
+use terminal::json_line::Object;
+use terminal::output::Output;
 
 use super::commands::COMMANDS;
 use super::other_tools::ZOOKEEPER_TOOLS;

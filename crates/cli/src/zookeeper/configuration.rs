@@ -4,7 +4,7 @@ use std::path::{Path, PathBuf};
 use std::{env, fs};
 
 use anyhow::{Context, Result};
-use tools::shell::arguments::{OptionSpec, Values};
+use terminal::arguments::{OptionSpec, Values};
 use tools::system;
 use zookeeper::{Config, Sources};
 

@@ -6,11 +6,11 @@ use std::process::ExitCode;
 
 use anyhow::{Context, Result};
 use storage::disk::RealDisk;
+use terminal::arguments::OptionSpec;
+use terminal::call::Call;
+use terminal::json_line::Object;
+use terminal::output::Output;
 use tokio::runtime::Builder;
-use tools::call::Call;
-use tools::json_line::Object;
-use tools::shell::arguments::OptionSpec;
-use tools::shell::output::Output;
 use zookeeper::Exported;
 
 use super::configuration::{Configuration, OVERRIDE};

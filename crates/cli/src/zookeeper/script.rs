@@ -12,10 +12,10 @@ use anyhow::{Context, Result, bail};
 use net::transport::Transport;
 use net::transport::tcp::{TcpOptions, TcpTransport};
 use rustix::process::Pid;
-use tools::call::Call;
-use tools::shell::arguments::OptionSpec;
-use tools::shell::output::Output;
-use tools::shell::words::quote;
+use terminal::arguments::OptionSpec;
+use terminal::call::Call;
+use terminal::output::Output;
+use terminal::words::quote;
 
 use super::configuration::Configuration;
 use super::status::ClientPort;

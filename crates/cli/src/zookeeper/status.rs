@@ -9,13 +9,13 @@ use anyhow::{Context, Result, ensure};
 use net::transport::tcp::{TcpOptions, TcpTransport};
 use net::transport::{Address, Transport};
 use security::java_options::JavaOptions;
+use terminal::arguments::OptionSpec;
+use terminal::call::Call;
+use terminal::json_line::Object;
+use terminal::output::Output;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::runtime::Builder;
 use tokio::time::timeout;
-use tools::call::Call;
-use tools::json_line::Object;
-use tools::shell::arguments::OptionSpec;
-use tools::shell::output::Output;
 use zookeeper::Config;
 
 use super::configuration::Configuration;

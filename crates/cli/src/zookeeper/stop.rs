@@ -3,10 +3,10 @@
 use std::process::ExitCode;
 
 use anyhow::{Result, ensure};
-use tools::call::Call;
-use tools::json_line::Object;
-use tools::shell::arguments::OptionSpec;
-use tools::shell::output::Output;
+use terminal::arguments::OptionSpec;
+use terminal::call::Call;
+use terminal::json_line::Object;
+use terminal::output::Output;
 
 use crate::server::{Control, RunningZooKeeper};
 

@@ -4,7 +4,7 @@ use axum::Json;
 use axum::extract::{DefaultBodyLimit, Query};
 use bytes::Bytes;
 use serde::Deserialize;
-use tools::measures::count_of;
+use terminal::measures::count_of;
 
 use super::records::RecordQuery;
 use crate::audit;

@@ -8,8 +8,8 @@ use client::admin::Outcomes;
 use client::{Error, ErrorCode, Response, Topic};
 use protocol::api_key::Request;
 use serde_json::Value;
+use terminal::words::quote;
 use tokio::time::timeout;
-use tools::shell::words::quote;
 
 use crate::cluster::CALL_TIMEOUT;
 use crate::error::{ApiError, Result};

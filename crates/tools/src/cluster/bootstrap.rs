@@ -1,6 +1,6 @@
 //! The first addresses of an admin tool: those of brokers, or those of controllers.
 
-use crate::shell::arguments::Values;
+use terminal::arguments::Values;
 
 /// A comma-separated list of addresses.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

@@ -2,11 +2,11 @@
 //! for it. Both are null on success, and the class where Kafka has none.
 
 use client::exception::Exception;
-use serde_json::Value;
+use terminal::json_line::Object;
+use terminal::output::{Cell, Column};
 
 use super::find_exception;
-use crate::json_line::Object;
-use crate::shell::output::{Cell, Column};
+use crate::json_fields::JsonFields;
 
 /// The failure of a command.
 pub fn failure(error: &anyhow::Error) -> Object {
@@ -26,19 +26,6 @@ pub(crate) fn outcome_cells(exception: Option<&Exception>) -> [Cell; 2] {
         Cell::of(exception.map(|it| it.message.as_str())),
         Cell::of(exception.map(Exception::qualified_class)),
     ]
-}
-
-impl Object {
-    /// Adds the result of an operation: an exception, or none for success.
-    pub(crate) fn with_outcome(self, exception: Option<&Exception>) -> Self {
-        let object = self.with("error", exception.map(|it| it.message.as_str()));
-        object.with("exception", exception.map(Exception::qualified_class))
-    }
-
-    /// Adds a message without an exception.
-    pub(crate) fn with_error(self, message: &str) -> Self {
-        self.with("error", message).with("exception", Value::Null)
-    }
 }
 
 #[cfg(test)]

@@ -10,10 +10,10 @@ use metadata::features::{
     ELIGIBLE_LEADER_REPLICAS_VERSION, Feature, GROUP_VERSION, KRAFT_VERSION, METADATA_VERSION,
     MetadataVersion, SHARE_VERSION, STREAMS_VERSION, TRANSACTION_VERSION,
 };
+use terminal::json_line::{Object, array};
+use terminal::output::Output;
 
 use super::initial;
-use crate::json_line::{Object, array};
-use crate::shell::output::Output;
 
 /// The features in the order in which Kafka's tool prints them.
 const IN_ORDER: &[&str] = &[
@@ -141,8 +141,9 @@ impl<'a> Dependencies<'a> {
 
 #[cfg(test)]
 mod tests {
+    use terminal::output::json_of;
+
     use super::*;
-    use crate::shell::output::json_of;
 
     fn printed(print: impl FnOnce(&mut dyn Output) -> Result<()>) -> String {
         let mut out = Vec::new();

@@ -10,6 +10,7 @@ use zookeeper::ClientLogin;
 
 use crate::client::Login;
 use crate::options::{APACHE_TOOL, KAFKA_TOOL, Options};
+use crate::properties::parse_properties;
 
 pub(crate) fn load(
     program: &str,
@@ -45,7 +46,7 @@ pub(crate) fn load(
 fn read(path: Option<&str>) -> Result<ConfigMap> {
     let Some(path) = path else { return Ok(ConfigMap::default()) };
     let context = || format!("read {path}");
-    let properties = config::parse_properties(&std::fs::read(path).with_context(context)?);
+    let properties = parse_properties(&std::fs::read(path).with_context(context)?);
     Ok(ConfigMap::from_iter(properties.with_context(context)?).with_prefix("zookeeper."))
 }
 

@@ -7,9 +7,9 @@ use std::io;
 use std::sync::mpsc::{Receiver, Sender, channel};
 use std::time::Duration;
 
-use tools::json_line::Object;
-use tools::shell::output::{Output, with_buffer};
-use tools::shell::terminal::{Style, complain};
+use terminal::json_line::Object;
+use terminal::output::{Output, with_buffer};
+use terminal::{Style, complain};
 
 use crate::client::{Event, Notice};
 

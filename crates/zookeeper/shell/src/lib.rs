@@ -18,6 +18,7 @@ mod commands;
 mod console;
 mod input;
 mod options;
+mod properties;
 mod registry;
 mod shell;
 
@@ -26,8 +27,8 @@ use std::sync::Arc;
 
 use anyhow::Result;
 use net::transport::tcp::{TcpOptions, TcpTransport};
-use tools::call::Call;
-use tools::shell::output::Output;
+use terminal::call::Call;
+use terminal::output::Output;
 
 use crate::console::Console;
 use crate::options::Options;

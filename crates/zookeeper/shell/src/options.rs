@@ -6,9 +6,9 @@
 use std::time::Duration;
 
 use anyhow::{Context, Result, bail};
-use tools::call::Call;
-use tools::shell::arguments::{Grammar, OptionSpec, help_of_options};
-use tools::shell::words::wrap;
+use terminal::arguments::{Grammar, OptionSpec, help_of_options};
+use terminal::call::Call;
+use terminal::words::wrap;
 
 use crate::commands;
 use crate::console::Dialect;

@@ -3,7 +3,7 @@
 //! Not the job of this module: what they do.
 
 use anyhow::Result;
-use tools::shell::output::Output;
+use terminal::output::Output;
 
 use super::shell::Shell;
 

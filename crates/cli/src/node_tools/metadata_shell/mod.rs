@@ -19,10 +19,10 @@ use std::process::ExitCode;
 
 use anyhow::{Context, Result};
 use shell::Shell;
-use tools::call::Call;
-use tools::shell::arguments::OptionSpec;
-use tools::shell::arguments::argparse::{Parsed, Subcommand};
-use tools::shell::output::{Output, with_buffer};
+use terminal::arguments::OptionSpec;
+use terminal::arguments::argparse::{Parsed, Subcommand};
+use terminal::call::Call;
+use terminal::output::{Output, with_buffer};
 
 pub(crate) static TOOL: Subcommand = Subcommand {
     name: "",

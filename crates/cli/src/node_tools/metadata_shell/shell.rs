@@ -4,10 +4,10 @@
 
 use anyhow::Result;
 use metadata::image::MetadataReader;
-use tools::json_line::Object;
-use tools::shell::arguments::conversion_refusal;
-use tools::shell::output::{Objects, Output};
-use tools::shell::words;
+use terminal::arguments::conversion_refusal;
+use terminal::json_line::Object;
+use terminal::output::{Objects, Output};
+use terminal::words;
 
 use super::command::Command;
 use super::glob::{self, Found};

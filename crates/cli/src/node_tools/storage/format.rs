@@ -14,12 +14,12 @@ use config::BrokerConfig;
 use quorum::{FormatError, Formatted, InitialVoters, Restored};
 use security::Secret;
 use security::sasl::Mechanism;
+use terminal::arguments::Values;
+use terminal::json_line::Object;
+use terminal::output::Output;
 use tools::cluster::warn;
 use tools::feature_levels::{self, InitialLevels};
-use tools::json_line::Object;
 use tools::node_files::configuration;
-use tools::shell::arguments::Values;
-use tools::shell::output::Output;
 use tools::system;
 
 use super::plan::FormatPlan;

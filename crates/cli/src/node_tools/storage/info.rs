@@ -10,9 +10,9 @@ use broker::node::NodeDirectories;
 use storage::checkpoint::{MetaProperties, MetaPropertiesVersion};
 use storage::directories::read_meta_properties;
 use storage::disk::Disk;
-use tools::json_line::Object;
+use terminal::json_line::Object;
+use terminal::output::Output;
 use tools::node_files;
-use tools::shell::output::Output;
 use tools::system;
 
 /// The result of reading the directories.

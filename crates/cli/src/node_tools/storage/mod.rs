@@ -12,12 +12,12 @@ use std::process::ExitCode;
 
 use anyhow::{Result, bail};
 use broker::random::Random;
-use tools::call::Call;
+use terminal::arguments::OptionSpec;
+use terminal::arguments::argparse::{Parsed, Subcommand, Tool};
+use terminal::call::Call;
+use terminal::json_line::Object;
+use terminal::output::Output;
 use tools::feature_levels::{print_defaults, print_dependencies};
-use tools::json_line::Object;
-use tools::shell::arguments::OptionSpec;
-use tools::shell::arguments::argparse::{Parsed, Subcommand, Tool};
-use tools::shell::output::Output;
 
 pub(crate) use plan::{FormatPlan, check_directory_names, listed_voters, standalone};
 

@@ -5,9 +5,9 @@ use std::path::Path;
 
 use anyhow::{Context, Result};
 use broker::node::{MetadataRestore, restore_metadata};
-use tools::json_line::Object;
+use terminal::json_line::Object;
+use terminal::output::Output;
 use tools::node_files::configuration;
-use tools::shell::output::Output;
 use tools::system;
 
 /// Restores the metadata of the node with this configuration, and prints the next steps.

@@ -5,9 +5,9 @@ use std::process::ExitCode;
 use anyhow::{Context, Result, ensure};
 use client::admin::AclBinding;
 use client::{Admin, Cluster};
-use tools::call::Call;
-use tools::shell::arguments::OptionSpec;
-use tools::shell::output::Output;
+use terminal::arguments::OptionSpec;
+use terminal::call::Call;
+use terminal::output::Output;
 
 use super::create::create_nodes;
 use super::directory::{ClusterDirectory, lock};

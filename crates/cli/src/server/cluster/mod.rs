@@ -30,8 +30,8 @@ mod stop;
 use std::path::{Path, PathBuf};
 
 use anyhow::{Context, Result};
+use terminal::arguments::{OptionSpec, Values};
 use tools::cluster::LOCAL_CLUSTER;
-use tools::shell::arguments::{OptionSpec, Values};
 
 use directory::ClusterDirectory;
 

@@ -5,7 +5,7 @@ use std::path::Path;
 
 use anyhow::{Context, Result, anyhow, bail};
 use broker::random::Random;
-use tools::shell::arguments::{OptionSpec, Values};
+use terminal::arguments::{OptionSpec, Values};
 
 use super::create::create_nodes;
 use super::directory::{ClusterDirectory, lock};
@@ -158,8 +158,9 @@ pub(crate) const fn controller_count(broker_count: u16) -> u16 {
 
 #[cfg(test)]
 mod tests {
+    use terminal::arguments::jopt;
+
     use super::*;
-    use tools::shell::arguments::jopt;
 
     fn plan(line: &str) -> Result<Plan> {
         let arguments: Vec<String> = line.split_whitespace().map(str::to_owned).collect();

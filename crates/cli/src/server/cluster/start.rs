@@ -6,10 +6,10 @@ use std::io::{self, Write};
 use std::process::ExitCode;
 
 use anyhow::{Context, Result, anyhow, bail, ensure};
-use tools::call::Call;
-use tools::shell::arguments::{OptionSpec, Values};
-use tools::shell::output::Output;
-use tools::shell::words::quote;
+use terminal::arguments::{OptionSpec, Values};
+use terminal::call::Call;
+use terminal::output::Output;
+use terminal::words::quote;
 
 use super::create::EXAMPLE_USER;
 use super::directory::{ClusterDirectory, ClusterNode, Running, lock};

@@ -3,10 +3,10 @@
 use std::process::ExitCode;
 
 use anyhow::Result;
-use tools::call::Call;
-use tools::shell::arguments::OptionSpec;
-use tools::shell::output::{Cell, Column, Layout, Output, Table, Width};
-use tools::shell::terminal::Style;
+use terminal::Style;
+use terminal::arguments::OptionSpec;
+use terminal::call::Call;
+use terminal::output::{Cell, Column, Layout, Output, Table, Width};
 
 use super::directory::{ClusterDirectory, Running};
 use super::{DATA, directory_of};

@@ -6,7 +6,7 @@ use anyhow::{Result, ensure};
 use broker::random::Random;
 use security::Secret;
 use security::sasl::scram::ScramMechanism;
-use tools::shell::words::quote;
+use terminal::words::quote;
 
 use super::private_files;
 use crate::node_tools::storage::scram;

@@ -17,8 +17,8 @@ use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 
 use anyhow::{Context, Result, ensure};
-use tools::call::Call;
-use tools::shell::output::Output;
+use terminal::call::Call;
+use terminal::output::Output;
 
 use super::credentials::{Authority, KEY_STORE, TRUST_STORE, User, private_files};
 use super::{cluster, draft};

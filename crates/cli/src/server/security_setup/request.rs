@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use anyhow::{Result, ensure};
 use broker::random::Random;
-use tools::shell::arguments::{OptionSpec, Values};
+use terminal::arguments::{OptionSpec, Values};
 
 use super::layout::{Layout, directory};
 use super::machine::{Machine, PORTS};

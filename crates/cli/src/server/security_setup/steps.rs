@@ -3,8 +3,8 @@
 use std::path::Path;
 
 use security::tls::Timestamp;
-use tools::json_line::Object;
-use tools::shell::words::{quote, wrap};
+use terminal::json_line::Object;
+use terminal::words::{quote, wrap};
 
 use super::layout::Layout;
 use super::machine::Machine;

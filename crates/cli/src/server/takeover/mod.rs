@@ -18,9 +18,9 @@ use std::process::ExitCode;
 
 use anyhow::{Context, Result};
 use config::{Base, BrokerConfig, Sources};
-use tools::call::Call;
-use tools::shell::arguments::OptionSpec;
-use tools::shell::output::Output;
+use terminal::arguments::OptionSpec;
+use terminal::call::Call;
+use terminal::output::Output;
 use tools::system;
 
 use super::control::Control;

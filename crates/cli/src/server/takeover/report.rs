@@ -2,7 +2,7 @@
 
 use std::fmt::Display;
 
-use tools::json_line::Object;
+use terminal::json_line::Object;
 
 /// The worst first.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]

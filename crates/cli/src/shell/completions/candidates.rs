@@ -1,7 +1,7 @@
 //! Candidates for the word at the cursor.
 
 use config::{ConfigKey, client_metrics_keys, group_keys, topic_keys};
-use tools::shell::arguments::Grammar;
+use terminal::arguments::Grammar;
 
 use super::cluster_names::{self, Noun};
 use super::position::Position;
@@ -204,8 +204,9 @@ fn sentence(text: &str) -> String {
 
 #[cfg(test)]
 mod tests {
+    use terminal::words;
+
     use super::*;
-    use tools::shell::words;
 
     fn at(line: &str) -> Candidates {
         let (words, typed) = words::split(line);

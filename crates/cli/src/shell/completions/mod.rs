@@ -14,10 +14,10 @@ use std::process::ExitCode;
 
 use anyhow::{Context, Result, bail};
 use candidates::Candidates;
-use tools::call::Call;
-use tools::shell::arguments::argparse::{Parsed, Subcommand, Tool};
-use tools::shell::output::Output;
-use tools::shell::words;
+use terminal::arguments::argparse::{Parsed, Subcommand, Tool};
+use terminal::call::Call;
+use terminal::output::Output;
+use terminal::words;
 
 use crate::shell::commands::{COMMANDS, PROGRAM};
 

@@ -1,8 +1,8 @@
 //! The position of the cursor among the arguments of a tool: what was given before it, and what may
 //! come next.
 
-use tools::shell::arguments::argparse::Subcommand;
-use tools::shell::arguments::{Grammar, OptionSpec, with_common};
+use terminal::arguments::argparse::Subcommand;
+use terminal::arguments::{Grammar, OptionSpec, with_common};
 
 /// The position behind complete arguments.
 #[derive(Debug)]

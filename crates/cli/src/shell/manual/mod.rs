@@ -8,10 +8,10 @@ use std::path::Path;
 use std::process::ExitCode;
 
 use anyhow::{Context, Result, anyhow};
-use tools::call::Call;
-use tools::shell::arguments::OptionSpec;
-use tools::shell::arguments::argparse::{Parsed, Subcommand};
-use tools::shell::output::Output;
+use terminal::arguments::OptionSpec;
+use terminal::arguments::argparse::{Parsed, Subcommand};
+use terminal::call::Call;
+use terminal::output::Output;
 
 use crate::shell::commands::{self, COMMANDS};
 

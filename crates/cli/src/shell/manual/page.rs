@@ -1,6 +1,6 @@
 //! The content of the pages: the program with its commands, and each command with its options.
 
-use tools::shell::arguments::{OptionSpec, with_common};
+use terminal::arguments::{OptionSpec, with_common};
 
 use super::roff::Page;
 use crate::shell::commands::{COMMANDS, Command, PROGRAM};

@@ -14,14 +14,15 @@ use security::acl::{
     AclBinding, AclFilter, AclSet, Action, Decision, Operation, PatternFilter, Permission, Policy,
     Resource, ResourceType, WILDCARD, WILDCARD_PRINCIPAL, host_text,
 };
+use terminal::json_line::Object;
+use terminal::output::Output;
+use terminal::words::quote;
 
 use super::listing;
 use super::selection::{
     Entry, LITERAL, Pattern, Selection, constant, entry_options, resource_option, split,
 };
-use crate::json_line::Object;
-use crate::shell::output::Output;
-use crate::shell::words::quote;
+use crate::single_value::SingleValue;
 
 const SUPER_USERS: &str = "super.users";
 const ALLOW_EVERYONE: &str = "allow.everyone.if.no.acl.found";

@@ -4,10 +4,10 @@ use std::fmt;
 use std::io;
 
 use security::acl::AclBinding;
+use terminal::json_line::Object;
+use terminal::output::Output;
 
 use super::selection::{EntriesByPattern, Entry, Pattern, constant, split};
-use crate::json_line::Object;
-use crate::shell::output::Output;
 
 impl fmt::Display for Pattern {
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {

@@ -18,11 +18,12 @@ use std::process::ExitCode;
 use anyhow::{Context, Result, ensure};
 use client::Admin;
 use security::acl::AclFilter;
+use terminal::arguments::{KAFKA_VERSION, UsageError};
+use terminal::call::Call;
+use terminal::output::Output;
 
-use crate::call::Call;
 use crate::cluster::{self, Bootstrap, FirstCall};
-use crate::shell::arguments::{KAFKA_VERSION, UsageError};
-use crate::shell::output::Output;
+use crate::single_value::SingleValue;
 
 pub use options::TOOL;
 use selection::{Pattern, Selection};

@@ -1,7 +1,7 @@
 //! The options of the tool, and the combinations that it rejects.
 
-use crate::shell::arguments::jopt::{Parsed, Tool};
-use crate::shell::arguments::{OptionSpec, UsageError, Values};
+use terminal::arguments::jopt::{Parsed, Tool};
+use terminal::arguments::{OptionSpec, UsageError, Values};
 
 pub const TOOL: Tool = Tool {
     about: "Adds, removes and lists ACLs, and explains what they allow. Options that name \

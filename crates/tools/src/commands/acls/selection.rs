@@ -11,10 +11,11 @@ use security::acl::{
     AclBinding, AclFilter, CLUSTER_NAME, Operation, PatternFilter, PatternType, Permission,
     ResourceType, WILDCARD,
 };
+use terminal::arguments::Values;
+use terminal::arguments::jopt::Parsed;
 
 use super::options::TOOL;
-use crate::shell::arguments::Values;
-use crate::shell::arguments::jopt::Parsed;
+use crate::single_value::SingleValue;
 
 pub(super) const LITERAL: PatternFilter = PatternFilter::Exact(PatternType::Literal);
 const PATTERN_FILTERS: [PatternFilter; 4] = [

@@ -4,10 +4,10 @@ use std::collections::BTreeSet;
 
 use client::admin::{ConfigEntry, ConfigSource};
 use security::acl::AclBinding;
+use terminal::words::split;
 
 use super::explain::{Explanation, Questions, Settings};
 use super::*;
-use crate::shell::words::split;
 
 /// Reads a command line. The error is the first line of the message.
 fn select<T>(line: &str, read: impl FnOnce(&Selection<'_>) -> Result<T>) -> Result<T, String> {

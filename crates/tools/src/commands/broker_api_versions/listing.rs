@@ -5,7 +5,7 @@ use std::ops::RangeInclusive;
 
 use protocol::ApiKey;
 
-use crate::json_line::{Object, array};
+use terminal::json_line::{Object, array};
 
 /// An API that the broker serves, or one that brokers have and this one does not.
 #[derive(Debug)]

@@ -10,13 +10,15 @@ use client::admin::NodeDescription;
 use client::{Admin, Cluster, Purpose};
 use net::transport::Address;
 use serde_json::Value;
+use terminal::arguments::jopt::Tool;
+use terminal::arguments::{KAFKA_VERSION, OptionSpec};
+use terminal::call::Call;
+use terminal::json_line::Object;
+use terminal::output::Output;
 
-use crate::call::Call;
 use crate::cluster;
-use crate::json_line::Object;
-use crate::shell::arguments::jopt::Tool;
-use crate::shell::arguments::{KAFKA_VERSION, OptionSpec};
-use crate::shell::output::Output;
+use crate::json_fields::JsonFields;
+use crate::single_value::SingleValue;
 
 use listing::Api;
 

@@ -11,13 +11,14 @@ use std::process::ExitCode;
 
 use anyhow::Result;
 use client::admin::{ConfigOp, ConfigResource, ConfigResourceType};
+use terminal::arguments::KAFKA_VERSION;
+use terminal::arguments::jopt::Parsed;
+use terminal::call::Call;
+use terminal::output::Output;
 
 use crate::administration::Administration;
-use crate::call::Call;
 use crate::cluster::{self, Bootstrap, FirstCall, TOOL_TIMEOUT};
-use crate::shell::arguments::KAFKA_VERSION;
-use crate::shell::arguments::jopt::Parsed;
-use crate::shell::output::Output;
+use crate::single_value::SingleValue;
 use crate::system::Random;
 
 use options::Action;

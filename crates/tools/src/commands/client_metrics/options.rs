@@ -3,9 +3,10 @@
 use anyhow::Result;
 use client::admin::ConfigOp;
 use client::exception::Exception;
+use terminal::arguments::jopt::{Parsed, Tool};
+use terminal::arguments::{OptionSpec, UsageError, Values};
 
-use crate::shell::arguments::jopt::{Parsed, Tool};
-use crate::shell::arguments::{OptionSpec, UsageError, Values};
+use crate::single_value::SingleValue;
 
 pub const TOOL: Tool = Tool {
     about: "Manages the subscriptions that select which metrics clients push to the brokers.",

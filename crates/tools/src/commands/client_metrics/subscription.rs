@@ -1,6 +1,6 @@
 //! A subscription to metrics, as text and as JSON.
 
-use crate::json_line::Object;
+use terminal::json_line::Object;
 
 /// A subscription: its name, metrics, interval and matching clients.
 #[derive(Debug, PartialEq, Eq)]

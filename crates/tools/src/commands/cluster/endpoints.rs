@@ -2,8 +2,8 @@
 
 use client::admin::NodeDescription;
 
-use crate::shell::output::{Cell, Column, Layout, Table, Width};
-use crate::shell::terminal::Style;
+use terminal::Style;
+use terminal::output::{Cell, Column, Layout, Table, Width};
 
 const fn endpoint_type(is_controller: bool) -> &'static str {
     if is_controller { "controller" } else { "broker" }
@@ -52,8 +52,9 @@ pub(super) fn table(endpoints: &[NodeDescription], is_controllers: bool) -> Tabl
 
 #[cfg(test)]
 mod tests {
+    use terminal::json_line::Object;
+
     use super::*;
-    use crate::json_line::Object;
 
     fn endpoint(id: i32, host: &str, rack: Option<&str>) -> NodeDescription {
         NodeDescription {

@@ -12,14 +12,14 @@ use anyhow::Result;
 use client::ErrorKind;
 use client::Properties;
 use client::exception::Exception;
+use terminal::arguments::argparse::{Parsed, Subcommand, Tool};
+use terminal::arguments::{OptionSpec, UsageError, Values};
+use terminal::call::Call;
+use terminal::json_line::Object;
+use terminal::output::Output;
+use terminal::{YES, confirm};
 
-use crate::call::Call;
 use crate::cluster::{self, Bootstrap, FirstCall};
-use crate::json_line::Object;
-use crate::shell::arguments::argparse::{Parsed, Subcommand, Tool};
-use crate::shell::arguments::{OptionSpec, UsageError, Values};
-use crate::shell::output::Output;
-use crate::shell::terminal::{YES, confirm};
 
 use super::broker_api_versions::print_apis;
 

@@ -3,11 +3,11 @@
 use anyhow::{Context, Result};
 use client::Cluster;
 use client::probe::Probe;
+use terminal::measures::count_of;
 
 use crate::cluster::SILENCE;
 use crate::inspection::Topology;
 use crate::listed_offsets::some_names;
-use crate::measures::count_of;
 
 /// The risk of unregistering a broker; none if there is none, or if it cannot be determined.
 pub(super) async fn risk(cluster: &Cluster, servers: &str, id: i32) -> Option<String> {

@@ -5,12 +5,12 @@ mod tests;
 
 use anyhow::Result;
 use client::exception::Exception;
+use terminal::arguments::UsageError;
+use terminal::arguments::jopt::Parsed;
 
 use super::changes::Changes;
 use super::entities::{Entities, EntityType};
 use super::options::TOOL;
-use crate::shell::arguments::UsageError;
-use crate::shell::arguments::jopt::Parsed;
 
 /// An action and the entities that it is for.
 #[derive(Debug)]

@@ -4,9 +4,10 @@ use std::collections::BTreeMap;
 
 use anyhow::Result;
 use client::exception::Exception;
+use terminal::arguments::jopt::Parsed;
 
 use crate::cluster;
-use crate::shell::arguments::jopt::Parsed;
+use crate::single_value::SingleValue;
 
 /// Changes of a configuration.
 #[derive(Debug, Default, PartialEq, Eq)]

@@ -5,13 +5,14 @@ use std::num::NonZeroU32;
 use anyhow::Result;
 use client::admin::{ScramCredentialChange, ScramMechanism};
 use client::exception::Exception;
+use terminal::json_line::Object;
+use terminal::output::Output;
 
 use super::changes::Changes;
 use super::entities::EntityType;
 use crate::administration::Administration;
 use crate::cluster::first_failure;
-use crate::json_line::Object;
-use crate::shell::output::Output;
+use crate::json_fields::JsonFields;
 
 const ITERATION_COUNT_MIN: u32 = 4096;
 

@@ -7,9 +7,10 @@ use std::fmt;
 
 use client::exception::Exception;
 use serde_json::Value;
+use terminal::arguments::jopt::Parsed;
+use terminal::json_line::Object;
 
-use crate::json_line::Object;
-use crate::shell::arguments::jopt::Parsed;
+use crate::single_value::SingleValue;
 
 /// A type of entities.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

@@ -2,7 +2,7 @@
 
 use client::admin::{ConfigEntry, ConfigSynonym};
 
-use crate::json_line::{Object, array};
+use terminal::json_line::{Object, array};
 
 /// The value as an object; `entity` is its entity as JSON.
 pub(super) fn object(entity: &str, setting: &ConfigEntry) -> Object {

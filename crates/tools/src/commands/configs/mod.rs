@@ -18,14 +18,15 @@ use std::process::ExitCode;
 
 use anyhow::Result;
 use client::exception::Exception;
+use terminal::Style;
+use terminal::arguments::KAFKA_VERSION;
+use terminal::arguments::jopt::Parsed;
+use terminal::call::Call;
+use terminal::output::Output;
 
 use crate::administration::Administration;
-use crate::call::Call;
 use crate::cluster::{self, ADMIN_CLIENT_ID, Bootstrap, FirstCall};
-use crate::shell::arguments::KAFKA_VERSION;
-use crate::shell::arguments::jopt::Parsed;
-use crate::shell::output::Output;
-use crate::shell::terminal::{self, Style};
+use crate::single_value::SingleValue;
 
 use arguments::{Action, Arguments};
 use changes::Changes;

@@ -1,7 +1,7 @@
 //! The options of `klamm configs`.
 
-use crate::shell::arguments::OptionSpec;
-use crate::shell::arguments::jopt::Tool;
+use terminal::arguments::OptionSpec;
+use terminal::arguments::jopt::Tool;
 
 pub const TOOL: Tool = Tool {
     about: "Describes and alters the configurations of topics, brokers, groups and client metrics, \

@@ -8,6 +8,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use anyhow::Result;
 use client::admin::{ClientQuotaEntity, QuotaMatch, QuotaOp};
 use client::exception::Exception;
+use terminal::json_line::Object;
+use terminal::output::Output;
 
 use super::changes::Changes;
 use super::credentials::is_mechanism;
@@ -15,8 +17,6 @@ use super::entities::{Entities, EntityType};
 use crate::administration::Administration;
 use crate::cluster::first_failure;
 use crate::java_text::numbers;
-use crate::json_line::Object;
-use crate::shell::output::Output;
 
 /// The quotas of users and clients.
 const OF_CLIENTS: [&str; 4] =

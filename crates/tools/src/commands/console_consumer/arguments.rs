@@ -5,11 +5,11 @@
 
 use anyhow::{Result, bail};
 use client::Properties;
+use terminal::arguments::Values;
 
 use super::formatter::Formatter;
 use super::options::TOOL;
 use crate::cluster;
-use crate::shell::arguments::Values;
 
 /// The result of reading the arguments.
 #[derive(Debug)]

@@ -9,11 +9,11 @@ use std::io::{self, Write};
 
 use anyhow::{Error, Result, bail};
 use client::{ConsumerRecord, Header, Properties, TimestampType};
+use terminal::Style;
 
 use super::coordinated::Coordinated;
 use super::deserializer::Deserializer;
 use super::json;
-use crate::shell::terminal::{self, Style};
 
 /// A formatter with its properties.
 #[derive(Debug)]

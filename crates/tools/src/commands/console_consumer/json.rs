@@ -3,10 +3,10 @@
 //! Not the job of this module: the records of coordinators, whose keys and values are JSON already.
 
 use client::{ConsumerRecord, Header};
+use terminal::json_line::{Object, array};
 
 use super::deserializer::Deserializer;
 use super::formatter::type_of;
-use crate::json_line::{Object, array};
 
 /// The record with all fields. The deserializers are those of headers, key and value; without one,
 /// bytes are text.

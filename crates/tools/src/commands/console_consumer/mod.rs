@@ -24,16 +24,16 @@ use std::time::Duration;
 
 use anyhow::{Context, Error, Result};
 use client::ConsumerRecord;
+use terminal::arguments::KAFKA_VERSION;
+use terminal::call::Call;
+use terminal::output::Output;
+use terminal::signals::{OnHangup, Signals, StopSignal};
 use tokio::time::Instant;
 
 use self::arguments::{Arguments, Request};
 use self::formatter::Formatter;
 use self::source::Records;
-use crate::call::Call;
 use crate::cluster;
-use crate::shell::arguments::KAFKA_VERSION;
-use crate::shell::output::Output;
-use crate::signals::{OnHangup, Signals, StopSignal};
 
 pub use options::TOOL;
 

@@ -2,8 +2,8 @@
 //!
 //! Not the job of this module: what follows from them.
 
-use crate::shell::arguments::OptionSpec;
-use crate::shell::arguments::jopt::Tool;
+use terminal::arguments::OptionSpec;
+use terminal::arguments::jopt::Tool;
 
 pub const TOOL: Tool = Tool {
     about: "Reads records from topics and prints them to standard output.",

@@ -8,11 +8,11 @@
 
 use anyhow::Result;
 use client::Properties;
+use terminal::arguments::Values;
 
 use super::line_reader::LineFormat;
 use super::options::TOOL;
 use crate::cluster;
-use crate::shell::arguments::Values;
 
 /// The result of reading the arguments.
 #[derive(Debug)]

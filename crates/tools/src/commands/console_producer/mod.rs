@@ -19,17 +19,17 @@ use std::process::ExitCode;
 use std::time::Duration;
 
 use anyhow::{Context, Result};
+use terminal::arguments::KAFKA_VERSION;
+use terminal::call::Call;
+use terminal::output::Output;
+use terminal::signals::{OnHangup, Signals};
 use tokio::time::timeout;
 
 use self::arguments::{Arguments, Request};
 use self::input::{Lines, Next};
 use self::line_reader::LineFormat;
 use self::sending::{OnArrival, Sending};
-use crate::call::Call;
 use crate::cluster;
-use crate::shell::arguments::KAFKA_VERSION;
-use crate::shell::output::Output;
-use crate::signals::{OnHangup, Signals};
 
 pub use options::TOOL;
 

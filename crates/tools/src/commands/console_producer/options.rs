@@ -2,8 +2,8 @@
 //!
 //! Not the job of this module: what follows from them.
 
-use crate::shell::arguments::OptionSpec;
-use crate::shell::arguments::jopt::Tool;
+use terminal::arguments::OptionSpec;
+use terminal::arguments::jopt::Tool;
 
 pub const TOOL: Tool = Tool {
     about: "Reads lines from standard input and writes each to a topic as a record.",

@@ -10,9 +10,9 @@ use anyhow::{Error, Result, anyhow};
 use client::exception::Exception;
 use client::producer::{self, Producer, RecordMetadata};
 use client::{Cluster, ErrorKind, Properties, Record};
+use terminal::json_line::Object;
 use tokio::time::timeout;
 
-use crate::json_line::Object;
 use crate::{cluster, producing};
 
 /// A producer for one topic.

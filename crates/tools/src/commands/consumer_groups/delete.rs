@@ -6,12 +6,13 @@ use anyhow::Result;
 use client::Error;
 use client::exception::Exception;
 use protocol::ErrorCode;
+use terminal::Style;
+use terminal::arguments::Values;
+use terminal::json_line::Object;
+use terminal::output::{Cell, Column, Layout, Output, Table, Width};
 
 use crate::cluster;
-use crate::json_line::Object;
-use crate::shell::arguments::Values;
-use crate::shell::output::{Cell, Column, Layout, Output, Table, Width};
-use crate::shell::terminal::Style;
+use crate::json_fields::JsonFields;
 
 use super::cluster_groups::{ClusterGroups, Partition};
 use super::scope::Scope;

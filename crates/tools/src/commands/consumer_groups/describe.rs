@@ -5,8 +5,8 @@ use std::collections::BTreeMap;
 use anyhow::{Result, anyhow};
 use client::admin::{ConsumerGroupDescription, GroupType};
 
-use crate::shell::arguments::Values;
-use crate::shell::output::Output;
+use terminal::arguments::Values;
+use terminal::output::Output;
 
 use super::cluster_groups::ClusterGroups;
 use super::members::Member;

@@ -5,10 +5,11 @@ use std::{fmt, io};
 
 use client::Error;
 use client::exception::Exception;
+use terminal::json_line::Object;
+use terminal::output::Output;
 
 use crate::cluster;
-use crate::json_line::Object;
-use crate::shell::output::Output;
+use crate::json_fields::JsonFields;
 
 /// An exception, and how much of it is printed.
 #[derive(Debug)]
@@ -67,9 +68,9 @@ pub(super) fn tell_of_group(group: &str, error: &str, out: &mut dyn Output) -> i
 #[cfg(test)]
 mod tests {
     use protocol::ErrorCode;
+    use terminal::output::JsonLines;
 
     use super::*;
-    use crate::shell::output::JsonLines;
 
     #[test]
     fn a_failure_is_told_with_its_wrapping_and_is_without_it_in_json() {

@@ -5,10 +5,10 @@
 use anyhow::{Result, bail};
 use client::admin::Rebalance;
 use java::DateFormat;
+use terminal::arguments::Values;
+use terminal::output::{Cell, Column, Layout, Output, Table, Width};
 
 use super::cluster_groups::ClusterGroups;
-use crate::shell::arguments::Values;
-use crate::shell::output::{Cell, Column, Layout, Output, Table, Width};
 
 pub(super) async fn run(
     groups: &ClusterGroups,

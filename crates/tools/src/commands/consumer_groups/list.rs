@@ -4,8 +4,8 @@ use anyhow::Result;
 use client::admin::{GroupListing, GroupType};
 use client::exception::Exception;
 
-use crate::shell::arguments::Values;
-use crate::shell::output::{Cell, Column, Layout, Output, Table, Width};
+use terminal::arguments::Values;
+use terminal::output::{Cell, Column, Layout, Output, Table, Width};
 
 use super::cluster_groups::ClusterGroups;
 use super::states::{State, state_cell};

@@ -4,11 +4,11 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use client::admin::{ConsumerGroupDescription, MemberDescription};
 use serde_json::Value;
+use terminal::json_line::{Object, array};
+use terminal::output::{Cell, Column, Layout, MISSING, Table, Width};
 
 use super::cluster_groups::Partition;
 use super::offsets::partitions;
-use crate::json_line::{Object, array};
-use crate::shell::output::{Cell, Column, Layout, MISSING, Table, Width};
 
 /// A member of a group.
 #[derive(Debug)]

@@ -28,12 +28,13 @@ use std::process::ExitCode;
 
 use anyhow::{Result, anyhow};
 use client::exception::Exception;
+use terminal::arguments::jopt::Parsed;
+use terminal::arguments::{KAFKA_VERSION, Values};
+use terminal::call::Call;
+use terminal::output::Output;
 
-use crate::call::Call;
 use crate::cluster::{self, ADMIN_CLIENT_ID, Bootstrap, FirstCall};
-use crate::shell::arguments::jopt::Parsed;
-use crate::shell::arguments::{KAFKA_VERSION, Values};
-use crate::shell::output::Output;
+use crate::single_value::SingleValue;
 
 pub(crate) use cluster_groups::ClusterGroups;
 pub(crate) use csv::read as read_plan;

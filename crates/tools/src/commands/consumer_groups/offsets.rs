@@ -6,11 +6,11 @@ use std::collections::{BTreeMap, BTreeSet};
 use anyhow::Result;
 use client::TopicPartition;
 use client::admin::{ConsumerGroupDescription, MemberDescription, OffsetSpec};
+use terminal::Style;
+use terminal::output::{Cell, Column, Layout, Table, Width};
 
 use super::cluster_groups::{ClusterGroups, Partition};
 use super::failure::execution_failure;
-use crate::shell::output::{Cell, Column, Layout, Table, Width};
-use crate::shell::terminal::Style;
 
 /// A partition of a group.
 #[derive(Debug)]
@@ -128,8 +128,9 @@ async fn end_offsets(
 
 #[cfg(test)]
 mod tests {
+    use terminal::json_line::Object;
+
     use super::*;
-    use crate::json_line::Object;
 
     fn row(id: i32, offset: Option<i64>, end_offset: i64, reader: Option<&str>) -> Row {
         Row {

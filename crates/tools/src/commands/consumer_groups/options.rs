@@ -4,10 +4,11 @@ use std::time::Duration;
 
 use anyhow::Result;
 use client::exception::Exception;
+use terminal::Style;
+use terminal::arguments::jopt::{Parsed, Tool};
+use terminal::arguments::{OptionSpec, Values, missing_option};
 
-use crate::shell::arguments::jopt::{Parsed, Tool};
-use crate::shell::arguments::{OptionSpec, Values, missing_option};
-use crate::shell::terminal::{self, Style};
+use crate::single_value::SingleValue;
 
 pub const TOOL: Tool = Tool {
     about: "Lists, describes and deletes consumer groups, and resets or deletes their offsets.",
@@ -224,8 +225,9 @@ fn check_scope(values: &Values, action: &str) -> Result<(), String> {
 
 #[cfg(test)]
 mod tests {
+    use terminal::arguments::jopt::parse;
+
     use super::*;
-    use crate::shell::arguments::jopt::parse;
 
     fn checked(line: &str) -> Result<(), String> {
         let line = format!("--bootstrap-server x:1 {line}");

@@ -2,8 +2,9 @@
 
 use std::collections::BTreeMap;
 
+use terminal::output::{Cell, Column, Layout, Table, Width};
+
 use super::cluster_groups::Partition;
-use crate::shell::output::{Cell, Column, Layout, Table, Width};
 
 /// Offsets of partitions, by group.
 pub(super) type Plan = BTreeMap<String, BTreeMap<Partition, i64>>;
@@ -30,8 +31,9 @@ pub(super) fn table(plan: &Plan) -> Table {
 
 #[cfg(test)]
 mod tests {
+    use terminal::json_line::Object;
+
     use super::*;
-    use crate::json_line::Object;
 
     #[test]
     fn the_new_offsets_are_a_table() {

@@ -7,12 +7,12 @@ use anyhow::{Context, Result, anyhow, bail};
 use client::exception::Exception;
 use protocol::ErrorCode;
 use protocol::time::parse_duration;
+use terminal::arguments::Values;
+use terminal::output::Output;
 
 use crate::cluster;
 use crate::java_text::calendar;
 use crate::listed_offsets::name;
-use crate::shell::arguments::Values;
-use crate::shell::output::Output;
 use crate::system;
 use crate::text_file;
 

@@ -6,10 +6,10 @@ use std::io::{self, Write};
 use anyhow::{Result, bail};
 use client::admin::ConsumerGroupDescription;
 use serde_json::Value;
+use terminal::Style;
+use terminal::output::{Cell, Output};
 
 use super::failure;
-use crate::shell::output::{Cell, Output};
-use crate::shell::terminal::{self, Style};
 
 /// A state that a consumer group can be in.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

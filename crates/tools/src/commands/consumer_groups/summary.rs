@@ -1,10 +1,10 @@
 //! `--describe --state`: a group in one row.
 
 use client::admin::ConsumerGroupDescription;
+use terminal::json_line::Object;
+use terminal::output::{Cell, Column, Layout, Table, Width};
 
 use super::states::state_cell;
-use crate::json_line::Object;
-use crate::shell::output::{Cell, Column, Layout, Table, Width};
 
 /// The state of a group.
 #[derive(Debug)]

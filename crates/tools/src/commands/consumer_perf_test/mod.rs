@@ -16,14 +16,14 @@ use std::time::Duration;
 use anyhow::Result;
 use client::exception::Exception;
 use client::{Cluster, Consumer, ConsumerRecord, Properties};
+use terminal::Unit;
+use terminal::arguments::KAFKA_VERSION;
+use terminal::call::Call;
+use terminal::output::Output;
 use tokio::time::Instant;
 
-use crate::call::Call;
 use crate::cluster;
-use crate::measures;
-use crate::shell::arguments::KAFKA_VERSION;
-use crate::shell::output::Output;
-use crate::shell::terminal::{self, Unit};
+use crate::metrics_table;
 use crate::system;
 
 pub use options::TOOL;
@@ -81,7 +81,7 @@ async fn consume(plan: &Plan, properties: &Properties, out: &mut dyn Output) -> 
     conclude(plan, &progress, (start_ms, rebalances.total_ms()), out)?;
     if plan.with_metrics {
         let client_id = properties.get("client.id").unwrap_or_default();
-        measures::print(&consumer.metrics().list(), client_id, out)?;
+        metrics_table::print(&consumer.metrics().list(), client_id, out)?;
     }
     if let Err(error) = consumer.close().await {
         // The results are valid all the same.

@@ -6,10 +6,11 @@ use anyhow::Result;
 use client::Properties;
 use java::DateFormat;
 use regex::Regex;
+use terminal::arguments::jopt::{Parsed, Tool};
+use terminal::arguments::{OptionSpec, Values};
 
 use crate::cluster;
-use crate::shell::arguments::jopt::{Parsed, Tool};
-use crate::shell::arguments::{OptionSpec, Values};
+use crate::single_value::SingleValue;
 use crate::system;
 
 use super::illegal;
@@ -182,8 +183,9 @@ fn number(values: &Values, option: &str) -> Result<Option<i64>> {
 
 #[cfg(test)]
 mod tests {
+    use terminal::arguments::jopt::parse;
+
     use super::*;
-    use crate::shell::arguments::jopt::parse;
 
     fn parsed(line: &str) -> Parsed {
         let line = format!("--bootstrap-server x:1 {line}");

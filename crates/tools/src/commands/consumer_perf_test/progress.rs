@@ -2,7 +2,7 @@
 //!
 //! Not the job of this module: how that is printed (`report`).
 
-use crate::measures::mebibytes;
+use terminal::measures::mebibytes;
 
 use super::report::{Rates, Report, Time};
 

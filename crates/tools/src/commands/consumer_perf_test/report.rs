@@ -4,9 +4,9 @@ use std::io;
 
 use java::DateFormat;
 
-use crate::json_line::Object;
-use crate::measures::decimal;
-use crate::shell::output::Output;
+use terminal::json_line::Object;
+use terminal::measures::decimal;
+use terminal::output::Output;
 
 /// The amount of records and the rates.
 #[derive(Debug, PartialEq)]

@@ -13,13 +13,14 @@ use anyhow::Result;
 use client::Admin;
 use client::admin::{DelegationToken, NewDelegationToken, Principal};
 use java::DateFormat;
+use terminal::arguments::KAFKA_VERSION;
+use terminal::arguments::jopt::Parsed;
+use terminal::call::Call;
+use terminal::json_line::Object;
+use terminal::output::Output;
 
-use crate::call::Call;
 use crate::cluster::{self, Bootstrap, FirstCall};
-use crate::json_line::Object;
-use crate::shell::arguments::KAFKA_VERSION;
-use crate::shell::arguments::jopt::Parsed;
-use crate::shell::output::Output;
+use crate::single_value::SingleValue;
 
 use options::Action;
 pub use options::TOOL;

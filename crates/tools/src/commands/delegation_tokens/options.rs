@@ -3,9 +3,10 @@
 use anyhow::Result;
 use client::admin::{Principal, TokenHmac};
 use client::exception::Exception;
+use terminal::arguments::jopt::{Parsed, Tool};
+use terminal::arguments::{OptionSpec, UsageError, Values, missing_option};
 
-use crate::shell::arguments::jopt::{Parsed, Tool};
-use crate::shell::arguments::{OptionSpec, UsageError, Values, missing_option};
+use crate::single_value::SingleValue;
 
 pub const TOOL: Tool = Tool {
     about: "Creates, renews, expires and describes delegation tokens.",

@@ -9,15 +9,16 @@ use std::process::ExitCode;
 use anyhow::Result;
 use client::exception::Exception;
 use serde_json::Value;
+use terminal::Style;
+use terminal::arguments::jopt::{Parsed, Tool};
+use terminal::arguments::{KAFKA_VERSION, OptionSpec};
+use terminal::call::Call;
+use terminal::output::{Cell, Column, Layout, Output, Table, Width};
 
-use crate::call::Call;
 use crate::cluster::{self, Bootstrap, FirstCall};
 use crate::json_file;
 use crate::listed_offsets::{Partition, from_client, name, to_client};
-use crate::shell::arguments::jopt::{Parsed, Tool};
-use crate::shell::arguments::{KAFKA_VERSION, OptionSpec};
-use crate::shell::output::{Cell, Column, Layout, Output, Table, Width};
-use crate::shell::terminal::Style;
+use crate::single_value::SingleValue;
 
 pub const TOOL: Tool = Tool {
     about: "Deletes the records of partitions below given offsets.",
@@ -111,8 +112,9 @@ fn table(outcomes: &BTreeMap<Partition, Outcome>) -> Table {
 
 #[cfg(test)]
 mod tests {
+    use terminal::json_line::Object;
+
     use super::*;
-    use crate::json_line::Object;
 
     #[test]
     fn each_partition_has_a_line_with_its_first_offset_or_what_went_wrong() {

@@ -1,8 +1,8 @@
 //! The arguments of `klamm dump-log`, which are those of Kafka's `kafka-dump-log`.
 
-use crate::shell::arguments::{
-    Grammar, OptionSpec, UsageError, help_of_options, jopt, missing_option,
-};
+use terminal::arguments::{Grammar, OptionSpec, UsageError, help_of_options, jopt, missing_option};
+
+use crate::single_value::SingleValue;
 
 use super::decoder::{Class, Decoder};
 

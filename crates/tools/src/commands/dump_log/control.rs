@@ -11,7 +11,7 @@ use protocol::records::{
 };
 use protocol::wire::{Message, Reader};
 
-use crate::json_line::Object;
+use terminal::json_line::Object;
 
 /// Content of a control record.
 #[derive(Debug)]

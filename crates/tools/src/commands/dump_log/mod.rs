@@ -35,10 +35,10 @@ use std::process::ExitCode;
 
 use anyhow::Result;
 
-use crate::call::Call;
-use crate::shell::arguments::{KAFKA_VERSION, UsageError};
-use crate::shell::output::{Output, with_buffer};
-use crate::shell::terminal::{Progress, Unit};
+use terminal::arguments::{KAFKA_VERSION, UsageError};
+use terminal::call::Call;
+use terminal::output::{Output, with_buffer};
+use terminal::{Progress, Unit};
 
 pub use arguments::GRAMMAR;
 use arguments::{DumpArguments, Parsed};

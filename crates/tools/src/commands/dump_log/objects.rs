@@ -4,6 +4,8 @@ use anyhow::Result;
 use protocol::records::legacy::{LegacyMessage, LegacyRecord};
 use protocol::records::{BatchHeader, RecordView};
 use serde_json::Value;
+use terminal::json_line::{Object, array};
+use terminal::output::Objects;
 
 use super::arguments::ShownRecords;
 use super::control::Control;
@@ -11,8 +13,6 @@ use super::decoder::RecordBytes;
 use super::records::sequence;
 use super::segment::{FoundBatch, LoadedBatch, timestamp_type_name};
 use super::text;
-use crate::json_line::{Object, array};
-use crate::shell::output::Objects;
 
 /// A batch without its records. Messages from before there were batches have fewer fields.
 pub(super) fn batch(file: &str, batch: &LoadedBatch<'_>, found: &FoundBatch) -> Result<Object> {

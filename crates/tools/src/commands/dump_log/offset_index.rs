@@ -4,14 +4,14 @@
 //! preallocated: the zeros behind the last entry are none.
 
 use anyhow::{Context, Result, ensure};
+use terminal::json_line::Object;
+use terminal::output::Output;
 
 use super::arguments::{DumpArguments, IndexWork};
 use super::file::{DumpedFile, OpenFile};
 use super::findings::Findings;
 use super::segment::BatchScan;
 use super::slots::Slots;
-use crate::json_line::Object;
-use crate::shell::output::Output;
 
 const ENTRY_SIZE: usize = 8;
 

@@ -6,11 +6,11 @@ use anyhow::Result;
 use protocol::generated::producer_snapshot::ProducerSnapshot;
 use protocol::generated::producer_snapshot::producer_snapshot::ProducerEntry;
 use protocol::wire::{Message, Reader};
+use terminal::json_line::Object;
+use terminal::output::Output;
 
 use super::file::DumpedFile;
 use super::segment::optional;
-use crate::json_line::Object;
-use crate::shell::output::Output;
 
 /// Version and checksum; the checksum is that of what follows.
 const CHECKSUM_END: usize = 6;

@@ -4,6 +4,7 @@ use anyhow::{Result, bail};
 use protocol::compression::{Codec, Decompressor};
 use protocol::records::legacy::{LegacyMessage, LegacyRecord};
 use protocol::records::{BatchHeader, INFLATED_BYTES_MAX, RecordView, RecordWalk};
+use terminal::output::Output;
 
 use super::arguments::ShownRecords;
 use super::control::Control;
@@ -12,7 +13,6 @@ use super::findings::Findings;
 use super::objects::RecordObjects;
 use super::segment::{CurrentBatch, LoadedBatch, timestamp_type_name};
 use super::text;
-use crate::shell::output::Output;
 
 /// Prints the records of a log.
 #[derive(Debug)]

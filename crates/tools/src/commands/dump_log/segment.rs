@@ -7,14 +7,14 @@ use protocol::compression::Decompressor;
 use protocol::records::legacy::LegacyMessage;
 use protocol::records::{BatchHeader, TimestampType};
 
-use crate::shell::terminal::Progress;
+use terminal::Progress;
+use terminal::output::Output;
 
 use super::arguments::DumpArguments;
 use super::file::{DumpedFile, OpenFile};
 use super::findings::Findings;
 use super::objects;
 use super::records::RecordPrinter;
-use crate::shell::output::Output;
 
 /// Bytes up to the magic, which tells how to go on.
 const START_SIZE_BYTES: u64 = 17;

@@ -6,6 +6,8 @@
 
 use anyhow::{Context, Result, ensure};
 use protocol::compression::Decompressor;
+use terminal::json_line::Object;
+use terminal::output::Output;
 
 use super::arguments::{DumpArguments, IndexWork};
 use super::file::{DumpedFile, OpenFile};
@@ -14,8 +16,6 @@ use super::offset_index::OffsetIndex;
 use super::records;
 use super::segment::{BatchScan, FoundBatch};
 use super::slots::Slots;
-use crate::json_line::Object;
-use crate::shell::output::Output;
 
 const ENTRY_SIZE: usize = 12;
 

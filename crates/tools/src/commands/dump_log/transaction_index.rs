@@ -7,11 +7,11 @@ use std::io::ErrorKind;
 
 use anyhow::{Result, ensure};
 use protocol::wire::Reader;
+use terminal::json_line::Object;
+use terminal::output::Output;
 
 use super::file::DumpedFile;
 use super::slots::Slots;
-use crate::json_line::Object;
-use crate::shell::output::Output;
 
 const ENTRY_SIZE: usize = 34;
 

@@ -12,13 +12,13 @@ use anyhow::{Result, anyhow, bail};
 use client::admin::NewTopic;
 use client::consumer::SeekTo;
 use client::{Admin, Cluster, Consumer, ConsumerRecord, Properties, Record, TopicPartition};
+use terminal::arguments::KAFKA_VERSION;
+use terminal::call::Call;
+use terminal::json_line::Object;
+use terminal::output::Output;
 
-use crate::call::Call;
 use crate::cluster;
-use crate::json_line::Object;
 use crate::producing;
-use crate::shell::arguments::KAFKA_VERSION;
-use crate::shell::output::Output;
 
 pub use options::TOOL;
 use options::{Asked, Plan};

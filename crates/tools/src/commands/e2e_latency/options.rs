@@ -5,10 +5,11 @@ use std::io::Write;
 use anyhow::{Result, bail};
 use client::exception::Exception;
 use client::{Header, Record};
+use terminal::arguments::OptionSpec;
+use terminal::arguments::jopt::Tool;
+use terminal::call::Call;
 
-use crate::call::Call;
-use crate::shell::arguments::OptionSpec;
-use crate::shell::arguments::jopt::Tool;
+use crate::single_value::SingleValue;
 
 pub const TOOL: Tool = Tool {
     about: "Measures the end-to-end latency from a producer to a consumer.",

@@ -5,9 +5,9 @@ use anyhow::{Result, bail};
 use client::Properties;
 use client::admin::FeatureMetadata;
 use metadata::features::{METADATA_VERSION, MetadataVersion};
+use terminal::output::{Cell, Column, Layout, Output, Table, Width};
 
 use crate::cluster::{self, Bootstrap, FirstCall};
-use crate::shell::output::{Cell, Column, Layout, Output, Table, Width};
 
 /// Describes the features of any node, or of the one with this id.
 pub(super) fn run(
@@ -67,8 +67,9 @@ fn level_name(feature: &str, level: i16) -> String {
 mod tests {
     use std::collections::BTreeMap;
 
+    use terminal::json_line::Object;
+
     use super::*;
-    use crate::json_line::Object;
 
     #[test]
     fn each_feature_has_a_line_with_the_levels_of_the_node_and_of_the_cluster() {

@@ -1,10 +1,10 @@
 //! The dependencies of feature levels, which no cluster is asked for.
 
 use anyhow::{Result, anyhow};
+use terminal::output::Output;
 
 use super::update::name_and_level;
 use crate::feature_levels::{Dependencies, Unknown};
-use crate::shell::output::Output;
 
 /// Prints the dependencies of levels, given as `feature=level`.
 pub(super) fn print_dependencies<'a>(

@@ -10,14 +10,14 @@ use std::process::ExitCode;
 
 use anyhow::{Result, anyhow, bail};
 use client::Properties;
+use terminal::arguments::argparse::Parsed;
+use terminal::arguments::{UsageError, Values};
+use terminal::call::Call;
+use terminal::output::Output;
 
-use crate::call::Call;
 use crate::cluster;
 use crate::cluster::Bootstrap;
 use crate::feature_levels::print_defaults;
-use crate::shell::arguments::argparse::Parsed;
-use crate::shell::arguments::{UsageError, Values};
-use crate::shell::output::Output;
 
 pub use options::TOOL;
 use update::Update;

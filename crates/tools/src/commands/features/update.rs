@@ -8,11 +8,12 @@ use client::Properties;
 use client::admin::UpgradeType;
 use client::exception::Exception;
 use metadata::features::{FEATURES, METADATA_VERSION};
+use terminal::arguments::Values;
+use terminal::json_line::Object;
 
 use crate::cluster::{self, Bootstrap, FirstCall};
 use crate::feature_levels::release;
-use crate::json_line::Object;
-use crate::shell::arguments::Values;
+use crate::json_fields::JsonFields;
 
 /// New levels of features.
 #[derive(Debug, PartialEq, Eq)]
@@ -182,9 +183,10 @@ pub(super) fn name_and_level(given: &str) -> Result<(&str, i16)> {
 
 #[cfg(test)]
 mod tests {
+    use terminal::arguments::argparse::Parsed;
+
     use super::*;
     use crate::commands::features::options::TOOL;
-    use crate::shell::arguments::argparse::Parsed;
 
     fn parse(line: &str) -> Result<Update, String> {
         let arguments: Vec<String> = line.split_whitespace().map(str::to_owned).collect();

@@ -11,14 +11,15 @@ use anyhow::{Result, anyhow};
 use client::admin::OffsetSpec;
 use client::exception::Exception;
 use client::{Admin, Topic};
+use terminal::arguments::jopt::{Parsed, Tool, parse};
+use terminal::arguments::{KAFKA_VERSION, OptionSpec};
+use terminal::call::Call;
+use terminal::json_line::Object;
+use terminal::output::Output;
 
-use crate::call::Call;
 use crate::cluster::{self, Bootstrap, FirstCall};
-use crate::json_line::Object;
 use crate::listed_offsets::{self, Partition, name};
-use crate::shell::arguments::jopt::{Parsed, Tool, parse};
-use crate::shell::arguments::{KAFKA_VERSION, OptionSpec};
-use crate::shell::output::Output;
+use crate::single_value::SingleValue;
 
 use filter::Filter;
 

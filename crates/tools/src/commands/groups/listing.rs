@@ -2,7 +2,7 @@
 
 use client::admin::{GroupListing, GroupType};
 
-use crate::shell::output::{Cell, Column, Layout, Table, Width};
+use terminal::output::{Cell, Column, Layout, Table, Width};
 
 /// A group in the list.
 #[derive(Debug, Clone, PartialEq, Eq)]

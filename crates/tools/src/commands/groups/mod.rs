@@ -10,12 +10,13 @@ use std::process::ExitCode;
 use anyhow::Result;
 use client::admin::GroupType;
 use client::exception::Exception;
+use terminal::arguments::jopt::{Parsed, Tool};
+use terminal::arguments::{KAFKA_VERSION, OptionSpec, UsageError, Values};
+use terminal::call::Call;
+use terminal::output::Output;
 
-use crate::call::Call;
 use crate::cluster::{self, Bootstrap, FirstCall, TOOL_TIMEOUT};
-use crate::shell::arguments::jopt::{Parsed, Tool};
-use crate::shell::arguments::{KAFKA_VERSION, OptionSpec, UsageError, Values};
-use crate::shell::output::Output;
+use crate::single_value::SingleValue;
 
 use listing::{Filter, Group};
 

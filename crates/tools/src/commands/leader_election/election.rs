@@ -4,8 +4,9 @@ use std::collections::BTreeMap;
 use std::fmt;
 
 use client::exception::Exception;
+use terminal::json_line::Object;
 
-use crate::json_line::Object;
+use crate::json_fields::JsonFields;
 use crate::listed_offsets::{Partition, name};
 
 /// The kind of election.

@@ -13,14 +13,15 @@ use anyhow::{Error, Result, anyhow, bail};
 use client::Admin;
 use client::admin::ElectionType;
 use client::exception::Exception;
+use terminal::arguments::KAFKA_VERSION;
+use terminal::arguments::jopt::Parsed;
+use terminal::call::Call;
+use terminal::output::Output;
 
-use crate::call::Call;
 use crate::cluster::{self, Bootstrap, FirstCall, TOOL_TIMEOUT};
 use crate::json_file;
 use crate::listed_offsets::{Partition, from_client, name, to_client};
-use crate::shell::arguments::KAFKA_VERSION;
-use crate::shell::arguments::jopt::Parsed;
-use crate::shell::output::Output;
+use crate::single_value::SingleValue;
 
 use election::{Kind, Outcome};
 pub use options::TOOL;

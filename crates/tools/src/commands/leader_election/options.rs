@@ -2,10 +2,11 @@
 
 use anyhow::{Result, bail};
 use client::exception::Exception;
+use terminal::arguments::jopt::{Parsed, Tool};
+use terminal::arguments::{OptionSpec, Values};
 
 use super::election::Kind;
-use crate::shell::arguments::jopt::{Parsed, Tool};
-use crate::shell::arguments::{OptionSpec, Values};
+use crate::single_value::SingleValue;
 
 pub const TOOL: Tool = Tool {
     about: "Starts a preferred or an unclean leader election.",
@@ -77,8 +78,9 @@ pub(super) fn check(parsed: &Parsed) -> Result<Kind> {
 
 #[cfg(test)]
 mod tests {
+    use terminal::arguments::jopt::parse;
+
     use super::*;
-    use crate::shell::arguments::jopt::parse;
 
     fn checked(line: &str) -> Result<Kind, String> {
         let arguments: Vec<String> = line.split_whitespace().map(str::to_owned).collect();

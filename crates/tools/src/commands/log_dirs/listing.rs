@@ -4,8 +4,9 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use client::exception::Exception;
+use terminal::json_line::{Object, array};
 
-use crate::json_line::{Object, array};
+use crate::json_fields::JsonFields;
 use crate::listed_offsets::{Partition, name};
 
 /// The directories of each broker, by path.

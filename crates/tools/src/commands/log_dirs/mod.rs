@@ -10,13 +10,14 @@ use std::process::ExitCode;
 use anyhow::{Result, anyhow, bail};
 use client::Admin;
 use client::exception::Exception;
+use terminal::arguments::jopt::{Parsed, Tool};
+use terminal::arguments::{KAFKA_VERSION, OptionSpec};
+use terminal::call::Call;
+use terminal::output::Output;
 
 use crate::administration::Administration;
-use crate::call::Call;
 use crate::cluster::{self, Bootstrap, FirstCall};
-use crate::shell::arguments::jopt::{Parsed, Tool};
-use crate::shell::arguments::{KAFKA_VERSION, OptionSpec};
-use crate::shell::output::Output;
+use crate::single_value::SingleValue;
 
 use listing::{Brokers, Directory, Replica};
 

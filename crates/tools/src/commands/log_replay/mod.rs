@@ -16,12 +16,13 @@ use anyhow::{Context, Result, bail};
 use client::{Header, Properties, Record};
 use protocol::records::RecordView;
 use storage::names::PartitionDirectoryName;
+use terminal::arguments::OptionSpec;
+use terminal::arguments::jopt::{Parsed, Tool};
+use terminal::call::Call;
+use terminal::json_line::Object;
+use terminal::output::Output;
 
-use crate::call::Call;
-use crate::json_line::Object;
-use crate::shell::arguments::OptionSpec;
-use crate::shell::arguments::jopt::{Parsed, Tool};
-use crate::shell::output::Output;
+use crate::single_value::SingleValue;
 use crate::{cluster, producing};
 
 use saved::{Counts, SavedSegments};

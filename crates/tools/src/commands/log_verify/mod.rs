@@ -21,14 +21,14 @@ use storage::checkpoint::MetaProperties;
 use storage::directories::verification;
 use storage::disk::Disk;
 use storage::names::TopicPartition;
+use terminal::arguments::OptionSpec;
+use terminal::arguments::argparse::{Parsed, Subcommand};
+use terminal::call::Call;
+use terminal::output::Output;
+use terminal::{Progress, Unit};
 use tokio::runtime;
 
-use crate::call::Call;
 use crate::node_files::{configuration, directories};
-use crate::shell::arguments::OptionSpec;
-use crate::shell::arguments::argparse::{Parsed, Subcommand};
-use crate::shell::output::Output;
-use crate::shell::terminal::{Progress, Unit};
 use crate::system;
 use crate::topic_pattern::TopicPattern;
 

@@ -5,7 +5,7 @@ use std::path::Path;
 use storage::disk::DiskError;
 use storage::log::verification::Verified;
 
-use crate::json_line::Object;
+use terminal::json_line::Object;
 
 /// Findings in all log directories.
 #[derive(Debug, Default)]

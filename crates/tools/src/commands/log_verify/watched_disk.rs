@@ -8,7 +8,7 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use storage::disk::{DirectoryEntry, Disk, DiskFile, DiskFuture, DiskLock, DiskSpace, OpenMode};
 use storage::names::{PartitionDirectoryName, TopicPartition};
 
-use crate::shell::terminal::Progress;
+use terminal::Progress;
 
 /// Ends the names of files with records.
 const LOG: &str = ".log";

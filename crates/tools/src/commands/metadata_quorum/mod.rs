@@ -11,12 +11,12 @@ use std::process::ExitCode;
 
 use anyhow::{Result, anyhow, bail};
 use client::{Admin, Properties};
+use terminal::arguments::argparse::{Parsed, Subcommand, Tool};
+use terminal::arguments::{OptionSpec, Values};
+use terminal::call::Call;
+use terminal::output::Output;
 
-use crate::call::Call;
 use crate::cluster::{self, Bootstrap, FirstCall};
-use crate::shell::arguments::argparse::{Parsed, Subcommand, Tool};
-use crate::shell::arguments::{OptionSpec, Values};
-use crate::shell::output::Output;
 use crate::system;
 
 use controller::Controller;

@@ -98,9 +98,9 @@ impl Quorum {
 #[cfg(test)]
 mod tests {
     use protocol::Uuid;
+    use terminal::json_line::Object;
 
     use super::*;
-    use crate::json_line::Object;
 
     fn replica(id: i32, log_end_offset: i64, last_fetch_ms: Option<i64>) -> Replica {
         Replica {

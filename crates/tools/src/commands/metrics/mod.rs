@@ -17,12 +17,13 @@ use std::time::{Duration, Instant};
 
 use anyhow::{Result, bail};
 use java::DateFormat;
+use terminal::arguments::jopt::{Parsed, Tool};
+use terminal::arguments::{KAFKA_VERSION, OptionSpec};
+use terminal::call::Call;
+use terminal::output::Output;
 
-use crate::call::Call;
 use crate::cluster;
-use crate::shell::arguments::jopt::{Parsed, Tool};
-use crate::shell::arguments::{KAFKA_VERSION, OptionSpec};
-use crate::shell::output::Output;
+use crate::single_value::SingleValue;
 use crate::system;
 
 use endpoint::Endpoint;

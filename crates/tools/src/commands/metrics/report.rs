@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use serde_json::{Number, Value};
 
-use crate::json_line::Object;
+use terminal::json_line::Object;
 
 /// The format of values.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

@@ -19,13 +19,13 @@ use anyhow::{Result, anyhow};
 use client::exception::Exception;
 use client::producer::{Producer, RecordMetadata};
 use client::{Cluster, Properties, Record};
+use terminal::call::Call;
+use terminal::output::Output;
+use terminal::{Progress, Style, Unit};
 
-use crate::call::Call;
 use crate::cluster;
-use crate::measures;
+use crate::metrics_table;
 use crate::producing;
-use crate::shell::output::Output;
-use crate::shell::terminal::{self, Progress, Style, Unit};
 use crate::system;
 use crate::throttle::Throttle;
 
@@ -170,7 +170,7 @@ async fn produce(
     print_totals(&totals, out)?;
     if plan.with_metrics {
         let client_id = properties.get("client.id").unwrap_or(CLIENT_ID);
-        measures::print(&sender.producer.metrics().list(), client_id, out)?;
+        metrics_table::print(&sender.producer.metrics().list(), client_id, out)?;
     }
     sender.producer.close().await;
     Ok(())

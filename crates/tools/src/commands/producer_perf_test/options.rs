@@ -5,10 +5,10 @@ use std::path::Path;
 
 use anyhow::{Result, anyhow, bail};
 use client::Properties;
+use terminal::arguments::argparse::Subcommand;
+use terminal::arguments::{OptionSpec, Values};
 
 use crate::cluster;
-use crate::shell::arguments::argparse::Subcommand;
-use crate::shell::arguments::{OptionSpec, Values};
 use crate::system;
 
 use super::CLIENT_ID;
@@ -288,8 +288,9 @@ fn long(values: &Values, option: &str) -> Result<Option<i64>, String> {
 
 #[cfg(test)]
 mod tests {
+    use terminal::arguments::argparse::Parsed;
+
     use super::*;
-    use crate::shell::arguments::argparse::Parsed;
 
     fn plan(line: &str) -> Result<Plan, String> {
         let arguments: Vec<String> = line.split_whitespace().map(str::to_owned).collect();

@@ -2,9 +2,9 @@
 
 use std::io;
 
-use crate::json_line::Object;
-use crate::measures::decimal;
-use crate::shell::output::Output;
+use terminal::json_line::Object;
+use terminal::measures::decimal;
+use terminal::output::Output;
 
 /// Statistics of some records.
 #[derive(Debug, PartialEq)]

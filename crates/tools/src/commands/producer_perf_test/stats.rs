@@ -1,7 +1,8 @@
 //! Statistics of acknowledged records, from which reports are made.
 
+use terminal::measures::mebibytes;
+
 use super::report::Report;
-use crate::measures::mebibytes;
 
 /// The number of latencies that are kept for the percentiles.
 const SAMPLE_COUNT_MAX: u64 = 500_000;

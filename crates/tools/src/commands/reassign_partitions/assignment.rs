@@ -4,9 +4,9 @@ use std::collections::BTreeMap;
 
 use client::admin::Reassignment;
 use serde_json::json;
+use terminal::json_line::{Object, array};
 
 use super::plan::{ANY, Replica};
-use crate::json_line::{Object, array};
 use crate::listed_offsets::{Partition, name};
 
 /// The replicas of partitions as JSON in one line, with the log directories that are known.

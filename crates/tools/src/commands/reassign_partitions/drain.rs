@@ -9,15 +9,15 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use anyhow::{Context, Result, bail, ensure};
 use client::admin::Reassignment;
+use terminal::arguments::jopt::Parsed;
+use terminal::measures::id_list;
+use terminal::output::Output;
 
 use super::execute::Execution;
 use super::replicas;
 use super::spread::Spread;
 use crate::administration::Administration;
 use crate::listed_offsets::{Partition, some_names};
-use crate::measures::id_list;
-use crate::shell::arguments::jopt::Parsed;
-use crate::shell::output::Output;
 
 /// The brokers to empty.
 #[derive(Debug)]

@@ -5,16 +5,16 @@ use std::time::Duration;
 
 use anyhow::{Result, anyhow, bail, ensure};
 use client::exception::Exception;
+use terminal::arguments::jopt::Parsed;
+use terminal::json_line::Object;
+use terminal::measures::count_of;
+use terminal::output::Output;
 
 use super::directories::begin_moves;
 use super::plan::{Plan, Replica};
 use super::{Terse, assignment, options, replicas, throttles, timeout, wait};
 use crate::administration::Administration;
-use crate::json_line::Object;
 use crate::listed_offsets::{Partition, name, some_names};
-use crate::measures::count_of;
-use crate::shell::arguments::jopt::Parsed;
-use crate::shell::output::Output;
 
 /// The moves to start, and their limits.
 #[derive(Debug)]

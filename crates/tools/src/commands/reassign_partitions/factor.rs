@@ -11,14 +11,14 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::io::Write;
 
 use anyhow::{Result, bail};
+use terminal::arguments::jopt::Parsed;
+use terminal::output::Output;
 
 use super::execute::Execution;
 use super::spread::Spread;
 use super::{options, replicas};
 use crate::administration::Administration;
 use crate::listed_offsets::{Partition, name};
-use crate::shell::arguments::jopt::Parsed;
-use crate::shell::output::Output;
 
 /// The target replication factor.
 #[derive(Debug)]

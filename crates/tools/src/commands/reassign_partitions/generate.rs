@@ -5,15 +5,16 @@ use std::collections::{BTreeMap, BTreeSet};
 use anyhow::{Context, Result, anyhow, bail};
 use client::admin::NodeDescription;
 use metadata::controller::{UsableBroker, place};
+use terminal::arguments::jopt::Parsed;
+use terminal::json_line;
+use terminal::output::Output;
 
 use super::plan::duplicates;
 use super::{assignment, replicas};
 use crate::administration::Administration;
 use crate::json_file;
-use crate::json_line;
 use crate::listed_offsets::Partition;
-use crate::shell::arguments::jopt::Parsed;
-use crate::shell::output::Output;
+use crate::single_value::SingleValue;
 use crate::system::Random;
 
 /// The topics and brokers of a proposal.
@@ -112,9 +113,10 @@ fn topics(text: &str) -> Result<Vec<String>> {
 
 #[cfg(test)]
 mod tests {
+    use terminal::arguments::jopt::parse;
+
     use super::*;
     use crate::commands::reassign_partitions::options::TOOL;
-    use crate::shell::arguments::jopt::parse;
 
     fn wanted(brokers: &str, topics: &str) -> Result<Wanted> {
         let arguments = ["--broker-list", brokers].map(str::to_owned);

@@ -31,15 +31,16 @@ use std::process::ExitCode;
 use std::time::Duration;
 
 use anyhow::{Result, ensure};
+use terminal::arguments::KAFKA_VERSION;
+use terminal::arguments::jopt::Parsed;
+use terminal::call::Call;
+use terminal::output::Output;
 
 use crate::administration::Administration;
-use crate::call::Call;
 use crate::cluster::{self, Bootstrap, FirstCall};
 use crate::inspection::{Destination, Transfer};
 use crate::json_file;
-use crate::shell::arguments::KAFKA_VERSION;
-use crate::shell::arguments::jopt::Parsed;
-use crate::shell::output::Output;
+use crate::single_value::SingleValue;
 
 use drain::Drain;
 use execute::Execution;

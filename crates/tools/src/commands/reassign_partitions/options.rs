@@ -2,9 +2,10 @@
 
 use anyhow::Result;
 use client::exception::Exception;
+use terminal::arguments::jopt::{Parsed, Tool};
+use terminal::arguments::{OptionSpec, UsageError, missing_option};
 
-use crate::shell::arguments::jopt::{Parsed, Tool};
-use crate::shell::arguments::{OptionSpec, UsageError, missing_option};
+use crate::single_value::SingleValue;
 
 pub const TOOL: Tool = Tool {
     about: "Moves partitions between brokers and log directories, drains brokers, and changes \
@@ -235,8 +236,9 @@ fn action(parsed: &Parsed) -> Result<Action, String> {
 
 #[cfg(test)]
 mod tests {
+    use terminal::arguments::jopt::parse;
+
     use super::*;
-    use crate::shell::arguments::jopt::parse;
 
     fn checked(line: &str) -> Result<Action, String> {
         let arguments: Vec<String> = line.split_whitespace().map(str::to_owned).collect();

@@ -4,13 +4,13 @@ use std::collections::{BTreeMap, VecDeque};
 use std::time::Duration;
 
 use anyhow::Result;
+use terminal::measures::{bytes, duration};
+use terminal::output::{Cell, Column, Layout, MISSING, Output, Table};
 use tokio::time::{Instant, sleep};
 
 use crate::administration::Administration;
 use crate::inspection::{Destination, Topology, Transfer, measure_transfers};
 use crate::listed_offsets::name;
-use crate::measures::{bytes, duration};
-use crate::shell::output::{Cell, Column, Layout, MISSING, Output, Table};
 
 /// The time between the two samples of a table. Throttled replicas fetch in bursts.
 const SAMPLE_INTERVAL: Duration = Duration::from_millis(1500);

@@ -1,7 +1,8 @@
 //! The log directory of a replica, and the progress of its move to another one.
 
+use terminal::json_line::Object;
+
 use super::plan::Replica;
-use crate::json_line::Object;
 use crate::listed_offsets::name;
 
 /// The states of moves in JSON.

@@ -5,6 +5,8 @@ use std::collections::BTreeMap;
 use anyhow::Result;
 use client::admin::Reassignment;
 use serde_json::json;
+use terminal::json_line::Object;
+use terminal::output::Output;
 
 use super::assignment::join;
 use super::directories::directories_of;
@@ -13,9 +15,7 @@ use super::replica_directories::{COMPLETED, IN_PROGRESS, INACTIVE};
 use super::wait::Remaining;
 use super::{progress, replicas, throttles};
 use crate::administration::Administration;
-use crate::json_line::Object;
 use crate::listed_offsets::{Partition, name};
-use crate::shell::output::Output;
 
 /// Prints the progress of each partition, and removes the limits when no partition is being moved.
 ///

@@ -8,6 +8,10 @@ use std::time::Duration;
 
 use anyhow::Result;
 use client::admin::Reassignment;
+use terminal::json_line::Object;
+use terminal::measures::count_of;
+use terminal::output::Output;
+use terminal::words::WIDTH;
 use tokio::time::{Instant, sleep};
 
 use super::directories::directories_of;
@@ -16,11 +20,7 @@ use super::progress::{Estimate, Meter, sample};
 use super::replicas;
 use crate::administration::Administration;
 use crate::inspection::Destination;
-use crate::json_line::Object;
 use crate::listed_offsets::Partition;
-use crate::measures::count_of;
-use crate::shell::output::Output;
-use crate::shell::words::WIDTH;
 
 /// The backoff between polls doubles from the first value to the second.
 const BACKOFF_MIN: Duration = Duration::from_millis(100);

@@ -8,11 +8,11 @@ use std::collections::BTreeSet;
 use anyhow::Result;
 use client::Admin;
 use client::exception::Exception;
+use terminal::json_line::Object;
+use terminal::output::Output;
 
 use super::options::Options;
 use crate::cluster;
-use crate::json_line::Object;
-use crate::shell::output::Output;
 
 const SUFFIXES: [&str; 4] = [
     "-changelog",

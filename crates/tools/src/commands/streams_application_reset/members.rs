@@ -5,9 +5,9 @@ use client::Admin;
 use client::admin::MemberDescription;
 use client::exception::Exception;
 use protocol::ErrorCode;
+use terminal::output::Output;
 
 use super::options::Options;
-use crate::shell::output::Output;
 
 /// The retries of a removal that names a member that has left in the meantime.
 const RETRY_COUNT_MAX: usize = 3;

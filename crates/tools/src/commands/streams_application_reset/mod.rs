@@ -14,11 +14,11 @@ use std::collections::BTreeSet;
 use std::process::ExitCode;
 
 use anyhow::Result;
+use terminal::arguments::KAFKA_VERSION;
+use terminal::call::Call;
+use terminal::output::Output;
 
-use crate::call::Call;
 use crate::cluster::{self, ADMIN_CLIENT_ID, Bootstrap, FirstCall};
-use crate::shell::arguments::KAFKA_VERSION;
-use crate::shell::output::Output;
 
 use options::Options;
 pub use options::TOOL;

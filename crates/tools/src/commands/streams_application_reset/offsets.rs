@@ -6,12 +6,13 @@ use std::collections::{BTreeMap, BTreeSet};
 use anyhow::{Context, Result, bail};
 use client::Admin;
 use client::admin::OffsetSpec;
+use terminal::json_line::Object;
+use terminal::output::Output;
 
 use super::options::{Options, Scenario};
 use crate::commands::consumer_groups::{ClusterGroups, ago_ms, all_offsets, read_plan};
-use crate::json_line::Object;
+use crate::json_fields::JsonFields;
 use crate::listed_offsets::{Partition, name};
-use crate::shell::output::Output;
 use crate::text_file;
 
 type Offsets = BTreeMap<Partition, i64>;

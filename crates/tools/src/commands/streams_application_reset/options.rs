@@ -1,8 +1,10 @@
 //! The options of the tool, checked before any request is sent.
 
+use terminal::arguments::OptionSpec;
+use terminal::arguments::jopt::{Parsed, Tool};
+
 use crate::commands::consumer_groups::{ago_ms, moment_ms};
-use crate::shell::arguments::OptionSpec;
-use crate::shell::arguments::jopt::{Parsed, Tool};
+use crate::single_value::SingleValue;
 
 pub const TOOL: Tool = Tool {
     about: "Resets a Kafka Streams application so that it reprocesses its input: resets the \

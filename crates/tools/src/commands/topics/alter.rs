@@ -4,10 +4,11 @@ use anyhow::Result;
 use client::Admin;
 use client::admin::NewPartitions;
 use client::exception::Exception;
+use terminal::arguments::jopt::Parsed;
 
 use super::assignment;
 use crate::cluster::first_failure;
-use crate::shell::arguments::jopt::Parsed;
+use crate::single_value::SingleValue;
 
 /// The new number of partitions of topics.
 #[derive(Debug)]

@@ -9,9 +9,10 @@ use client::exception::Exception;
 use client::{Admin, Error};
 use config::{Value, topic_keys, unknown_topic_key_message};
 use protocol::ErrorCode;
+use terminal::arguments::jopt::Parsed;
 
 use super::assignment;
-use crate::shell::arguments::jopt::Parsed;
+use crate::single_value::SingleValue;
 
 const COLLISION_WARNING: &str = "WARNING: Due to limitations in metric names, topics with a \
                                  period ('.') or underscore ('_') could collide. To avoid issues \

@@ -12,12 +12,13 @@ use client::exception::Exception;
 use client::{Admin, TopicPartition};
 use protocol::Uuid;
 use protocol::uuid::UuidError;
+use terminal::arguments::jopt::Parsed;
+use terminal::output::Output;
 
 use super::Selection;
 use super::described_topic::{Config, Filter, Partition, Reassignment, Topic};
 use crate::cluster::is_quorum_missing;
-use crate::shell::arguments::jopt::Parsed;
-use crate::shell::output::Output;
+use crate::single_value::SingleValue;
 
 /// Without an active controller, Klamm's brokers list reassignments from their own metadata after
 /// 3 s, and Kafka's never respond.

@@ -19,13 +19,14 @@ use client::Properties;
 use client::Topic;
 use client::exception::Exception;
 use protocol::Uuid;
+use terminal::arguments::KAFKA_VERSION;
+use terminal::arguments::jopt::Parsed;
+use terminal::call::Call;
+use terminal::json_line::Object;
+use terminal::output::Output;
 
-use crate::call::Call;
 use crate::cluster::{self, ADMIN_CLIENT_ID, Bootstrap, FirstCall};
-use crate::json_line::Object;
-use crate::shell::arguments::KAFKA_VERSION;
-use crate::shell::arguments::jopt::Parsed;
-use crate::shell::output::Output;
+use crate::single_value::SingleValue;
 use crate::topic_pattern::TopicPattern;
 
 use alter::Alteration;

@@ -1,8 +1,8 @@
 //! The options of `klamm topics`, and the checks which of them exclude each other.
 
-use crate::shell::arguments::jopt::{Parsed, Tool};
-use crate::shell::arguments::{OptionSpec, UsageError, clash, missing_option};
-use crate::shell::words::quote;
+use terminal::arguments::jopt::{Parsed, Tool};
+use terminal::arguments::{OptionSpec, UsageError, clash, missing_option};
+use terminal::words::quote;
 
 /// The options for actions, of which exactly one is given.
 const ACTIONS: [&str; 5] = ["create", "list", "alter", "describe", "delete"];

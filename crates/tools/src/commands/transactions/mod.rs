@@ -16,12 +16,12 @@ use anyhow::{Result, anyhow};
 use client::admin::{ActiveProducer, DescribedTransaction, TransactionFilter};
 use client::{Admin, ErrorKind, Properties, TopicPartition};
 use protocol::ErrorCode;
+use terminal::arguments::argparse::Parsed;
+use terminal::arguments::{UsageError, Values};
+use terminal::call::Call;
+use terminal::output::Output;
 
-use crate::call::Call;
 use crate::cluster::{self, Bootstrap, FirstCall};
-use crate::shell::arguments::argparse::Parsed;
-use crate::shell::arguments::{UsageError, Values};
-use crate::shell::output::Output;
 use crate::system;
 
 use abort::Abort;

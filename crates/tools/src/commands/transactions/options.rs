@@ -1,7 +1,7 @@
 //! The options of the tool.
 
-use crate::shell::arguments::OptionSpec;
-use crate::shell::arguments::argparse::{Subcommand, Tool};
+use terminal::arguments::OptionSpec;
+use terminal::arguments::argparse::{Subcommand, Tool};
 
 pub static TOOL: Tool = Tool {
     about: "Lists and describes transactions, and finds and aborts hanging ones.",

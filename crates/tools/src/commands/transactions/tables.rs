@@ -3,9 +3,9 @@
 use client::TopicPartition;
 use client::admin::{ActiveProducer, DescribedTransaction, ListedTransaction};
 use serde_json::{Value, json};
+use terminal::output::{Cell, Column, Layout, Table};
 
 use super::hanging::Candidate;
-use crate::shell::output::{Cell, Column, Layout, Table};
 
 const MINUTE_MS: i64 = 60_000;
 
@@ -146,8 +146,9 @@ fn table(
 
 #[cfg(test)]
 mod tests {
+    use terminal::json_line::Object;
+
     use super::*;
-    use crate::json_line::Object;
 
     fn check(table: &Table, text: &str, object: Value) {
         assert_eq!(table.text(), text);

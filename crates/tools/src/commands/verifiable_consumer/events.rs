@@ -4,8 +4,9 @@ use std::collections::BTreeMap;
 
 use client::group::Partitions;
 use client::{ConsumerRecord, TopicPartition};
+use terminal::json_line::{Object, array};
 
-use crate::json_line::{Object, array};
+use crate::json_fields::JsonFields;
 
 /// The records of one partition that were fetched together: their number and offsets.
 #[derive(Debug, PartialEq, Eq)]

@@ -19,12 +19,12 @@ use anyhow::{Result, anyhow};
 use client::consumer::{Rebalance, RebalanceListener};
 use client::exception::Exception;
 use client::{Cluster, Consumer, ConsumerRecord, ErrorCode, ErrorKind, Properties, TopicPartition};
+use terminal::call::Call;
+use terminal::output::Output;
 use tokio::task::yield_now;
 use tokio::time::sleep;
 
-use crate::call::Call;
 use crate::cluster;
-use crate::shell::output::Output;
 
 use options::Plan;
 pub use options::TOOL;

@@ -4,10 +4,10 @@ use std::time::Duration;
 
 use anyhow::Result;
 use client::Properties;
+use terminal::arguments::argparse::Subcommand;
+use terminal::arguments::{OptionSpec, Values};
 
 use crate::cluster;
-use crate::shell::arguments::argparse::Subcommand;
-use crate::shell::arguments::{OptionSpec, Values};
 
 pub static TOOL: Subcommand = Subcommand {
     name: "",
@@ -142,8 +142,9 @@ pub(super) fn properties(values: &Values, plan: &Plan) -> Result<Properties> {
 
 #[cfg(test)]
 mod tests {
+    use terminal::arguments::argparse::Parsed;
+
     use super::*;
-    use crate::shell::arguments::argparse::Parsed;
 
     fn prepared(line: &str) -> (Plan, Properties) {
         let line = format!("--topic t --group-id g --bootstrap-server x:1 {line}");

@@ -8,10 +8,10 @@ use std::io;
 use std::pin::pin;
 use std::time::Duration;
 
+use terminal::signals::{OnHangup, Signals, StopSignal};
 use tokio::time::{Instant, timeout_at};
 
 use super::{events, print};
-use crate::signals::{OnHangup, Signals, StopSignal};
 
 /// The signals, and the time that is left after the first.
 pub(super) struct Shutdown {

@@ -2,9 +2,10 @@
 
 use client::exception::Exception;
 use client::producer::RecordMetadata;
+use terminal::json_line::Object;
 
 use crate::java_text::numbers;
-use crate::json_line::Object;
+use crate::json_fields::JsonFields;
 
 /// A record that was sent.
 #[derive(Debug, Clone, PartialEq, Eq)]

@@ -13,10 +13,10 @@ use anyhow::{Result, anyhow};
 use client::exception::Exception;
 use client::producer::{Producer, RecordMetadata};
 use client::{Cluster, Properties, Record};
+use terminal::call::Call;
+use terminal::output::Output;
+use terminal::signals::{OnHangup, Signals};
 
-use crate::call::Call;
-use crate::shell::output::Output;
-use crate::signals::{OnHangup, Signals};
 use crate::system;
 use crate::throttle::Throttle;
 use crate::{cluster, producing};

@@ -2,10 +2,10 @@
 
 use anyhow::Result;
 use client::Properties;
+use terminal::arguments::argparse::Subcommand;
+use terminal::arguments::{OptionSpec, Values};
 
 use crate::cluster;
-use crate::shell::arguments::argparse::Subcommand;
-use crate::shell::arguments::{OptionSpec, Values};
 
 use super::events::Sent;
 
@@ -120,8 +120,9 @@ pub(super) fn properties(values: &Values) -> Result<Properties> {
 
 #[cfg(test)]
 mod tests {
+    use terminal::arguments::argparse::Parsed;
+
     use super::*;
-    use crate::shell::arguments::argparse::Parsed;
 
     fn plan(line: &str) -> Result<Plan, String> {
         let line = format!("--topic t --bootstrap-server x:1 {line}");

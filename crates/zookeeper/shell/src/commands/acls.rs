@@ -3,7 +3,7 @@
 use std::io;
 
 use anyhow::{Result, ensure};
-use tools::json_line::Object;
+use terminal::json_line::Object;
 use znode::acl::{ADMIN, CREATE, DELETE, READ, WRITE};
 use znode::wire::{Acl, Id, Request, SetAcl, Stat};
 

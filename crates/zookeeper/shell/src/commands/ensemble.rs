@@ -1,7 +1,6 @@
 //! `config`, `reconfig` and `version`. The chroot does not apply to them.
 
 use anyhow::{Context, Result, anyhow, ensure};
-use config::parse_properties;
 use znode::path::CONFIG;
 use znode::wire::{ReadRequest, ReconfigRequest, Request};
 
@@ -9,6 +8,7 @@ use super::arguments::Arguments;
 use super::formats::print_requested_stat;
 use crate::client::{ANY_VERSION, Client, WithStat};
 use crate::console::Console;
+use crate::properties::parse_properties;
 
 pub(super) fn config(
     arguments: &Arguments<'_>,

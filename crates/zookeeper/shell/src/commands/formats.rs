@@ -2,7 +2,7 @@
 
 use jiff::Timestamp;
 use jiff::tz::TimeZone;
-use tools::json_line::Object;
+use terminal::json_line::Object;
 use znode::wire::Stat;
 
 use super::arguments::Arguments;

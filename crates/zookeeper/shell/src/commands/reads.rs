@@ -2,7 +2,7 @@
 
 use anyhow::Result;
 use base64::prelude::{BASE64_STANDARD, Engine};
-use tools::json_line::Object;
+use terminal::json_line::Object;
 use znode::wire::{ReadRequest, Request};
 
 use super::arguments::Arguments;

@@ -2,7 +2,7 @@
 
 use anyhow::{Result, bail, ensure};
 use security::Secret;
-use tools::json_line::Object;
+use terminal::json_line::Object;
 use znode::wire::{AuthPacket, Id, Request, WatchRequest};
 
 use super::arguments::Arguments;

@@ -1,7 +1,7 @@
 //! The output of lines.
 
 use protocol::generated::metadata::{ConfigRecord, MetadataRecord};
-use tools::shell::output::json_of;
+use terminal::output::json_of;
 
 use super::*;
 

@@ -12,18 +12,18 @@ use std::time::Duration;
 use anyhow::{Context, Result};
 use client::probe::Probe;
 use client::{Cluster, ErrorKind, Properties};
+use terminal::arguments::argparse::{Parsed, Subcommand};
+use terminal::arguments::{OptionSpec, Values};
+use terminal::call::Call;
+use terminal::json_line::Object;
+use terminal::output::Output;
+use terminal::words::quote;
 use tokio::time::{sleep, timeout};
 
-use crate::call::Call;
 use crate::cluster::{self, ADMIN_CLIENT_ID, SILENCE, local};
 use crate::inspection::Snapshot;
 use crate::inspection::findings::{Severity, findings};
 use crate::java_text::calendar::Moment;
-use crate::json_line::Object;
-use crate::shell::arguments::argparse::{Parsed, Subcommand};
-use crate::shell::arguments::{OptionSpec, Values};
-use crate::shell::output::Output;
-use crate::shell::words::quote;
 use crate::system;
 
 pub use worker::Worker;

@@ -4,16 +4,16 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::io;
 
 use serde_json::{Value, json};
+use terminal::Style;
+use terminal::json_line::{Object, array};
+use terminal::measures::{bytes, count_of};
+use terminal::output::{Cell, Column, Layout, MISSING, Output, Table, Width};
+use terminal::words::wrap;
 
 use super::Worker;
 use crate::cluster::quorum::{Quorum, QuorumState};
 use crate::inspection::findings::{Condition, Finding, Severity, cause_of, condition, out_of_sync};
 use crate::inspection::{LogDir, Snapshot};
-use crate::json_line::{Object, array};
-use crate::measures::{bytes, count_of};
-use crate::shell::output::{Cell, Column, Layout, MISSING, Output, Table, Width};
-use crate::shell::terminal::{self, Style};
-use crate::shell::words::wrap;
 
 /// The width of the severity before a finding.
 const INDENT: usize = 10;

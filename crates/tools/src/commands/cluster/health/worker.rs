@@ -4,9 +4,9 @@
 //! broker may restart.
 
 use serde_json::{Value, json};
+use terminal::words::quote;
 
 use crate::inspection::Collected;
-use crate::shell::words::quote;
 
 /// A worker that uses the checked cluster.
 #[derive(Debug)]

@@ -2,9 +2,9 @@
 
 use anyhow::Result;
 use serde_json::json;
+use terminal::json_line::{Object, array};
 
 use super::{Quorum, Replica};
-use crate::json_line::{Object, array};
 
 impl Quorum {
     /// The state of the quorum.

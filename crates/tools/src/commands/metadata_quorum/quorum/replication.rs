@@ -2,10 +2,10 @@
 
 use anyhow::{Result, bail};
 use serde_json::Value;
+use terminal::Style;
+use terminal::output::{Cell, Column, Layout, Table};
 
 use super::{Quorum, Replica};
-use crate::shell::output::{Cell, Column, Layout, Table};
-use crate::shell::terminal::Style;
 
 impl Quorum {
     /// A row for each replica. With the time it is now, the text says how long ago they fetched.

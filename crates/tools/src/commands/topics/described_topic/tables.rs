@@ -4,12 +4,12 @@
 use std::io;
 
 use serde_json::{Value, json};
+use terminal::Style;
+use terminal::json_line::{Object, array};
+use terminal::output::{Cell, Column, Layout, Output, Table, Width};
 
 use super::{Excerpt, Partition};
 use crate::commands::topics::id_text;
-use crate::json_line::{Object, array};
-use crate::shell::output::{Cell, Column, Layout, Output, Table, Width};
-use crate::shell::terminal::Style;
 
 const PLAIN: Width = Width::Fixed(0);
 

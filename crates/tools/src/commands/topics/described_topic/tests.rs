@@ -1,7 +1,8 @@
 //! Descriptions of topics through each of the filters.
 
+use terminal::output::json_of;
+
 use super::*;
-use crate::shell::output::json_of;
 
 const ALL_LIVE: [i32; 3] = [1, 2, 3];
 

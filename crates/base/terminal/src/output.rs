@@ -11,17 +11,8 @@ use std::io::{self, BufWriter, Write};
 use anyhow::{Result, bail};
 
 use crate::json_line::Object;
-use crate::shell::arguments::OptionSpec;
 
-pub(crate) use table::MISSING;
-pub use table::{Cell, Column, Layout, Table, Width};
-
-/// The option of all commands that selects the format.
-pub const OPTION: OptionSpec = OptionSpec::optional(
-    "output",
-    "text|json",
-    "The output format: text, or one JSON object per line. Default: text.",
-);
+pub use table::{Cell, Column, Layout, MISSING, Table, Width};
 
 /// The output of a command; text is written to it.
 pub trait Output: Write {
@@ -190,14 +181,14 @@ impl<W: Write> Output for Text<W> {}
 /// Prints an object a line. Text becomes one when its line ends, or when it is flushed. Lines are
 /// written together, at the latest when they are flushed.
 #[derive(Debug)]
-pub(crate) struct JsonLines<W: Write> {
+pub struct JsonLines<W: Write> {
     out: BufWriter<W>,
     /// The beginning of a line of text.
     line: Vec<u8>,
 }
 
 impl<W: Write> JsonLines<W> {
-    pub(crate) fn new(out: W) -> Self {
+    pub fn new(out: W) -> Self {
         Self { out: BufWriter::new(out), line: Vec::new() }
     }
 

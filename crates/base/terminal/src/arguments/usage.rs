@@ -2,7 +2,7 @@
 
 use super::OptionSpec;
 use super::argparse::{Subcommand, Tool};
-use crate::shell::words::{WIDTH, fill, wrap};
+use crate::words::{WIDTH, fill, wrap};
 
 /// The column of explanations.
 const INDENT: usize = 24;

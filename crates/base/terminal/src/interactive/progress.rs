@@ -13,7 +13,7 @@ use crate::measures::{bytes, duration};
 
 /// The progress of some work. Dropping it removes the line.
 #[derive(Debug)]
-pub(crate) struct Progress {
+pub struct Progress {
     done: Arc<AtomicU64>,
     /// None if standard error is not a terminal.
     drawing: Option<Drawing>,
@@ -21,7 +21,7 @@ pub(crate) struct Progress {
 
 /// The unit of progress.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Unit {
+pub enum Unit {
     Bytes,
     Records,
 }
@@ -54,7 +54,7 @@ pub fn aside() -> MutexGuard<'static, bool> {
 
 impl Progress {
     /// Begins work of `total` units.
-    pub(crate) fn start(unit: Unit, total: u64) -> Self {
+    pub fn start(unit: Unit, total: u64) -> Self {
         let done = Arc::new(AtomicU64::new(0));
         let drawing = (total > 0 && is_capable(&io::stderr())).then(|| {
             let (end, ended) = mpsc::channel();
@@ -74,7 +74,7 @@ impl Progress {
     }
 
     /// Adds finished units.
-    pub(crate) fn advance(&self, amount: u64) {
+    pub fn advance(&self, amount: u64) {
         self.done.fetch_add(amount, Ordering::Relaxed);
     }
 }

@@ -1,8 +1,7 @@
 //! Arguments as Kafka's tools that are written with jopt-simple take them: options by their full
 //! names, behind two dashes or one, anywhere among the other arguments.
 
-use client::exception::Exception;
-use config::nearest;
+use protocol::nearest::nearest;
 
 use super::{Grammar, OptionSpec, UsageError, Values, advice, help_of_options, missing_option};
 
@@ -63,41 +62,6 @@ impl Tool {
                 nearest(typed, names)
             }),
         }
-    }
-}
-
-impl Parsed {
-    /// The value of an option that may be given once.
-    ///
-    /// # Errors
-    /// When it was given several times.
-    pub fn single(&self, long: &str) -> Result<Option<&str>, Exception> {
-        let mut values = self.values.all(long);
-        let value = values.next();
-        match values.next() {
-            None => Ok(value),
-            Some(_) => Err(Exception {
-                class: "joptsimple.MultipleArgumentsForOptionException",
-                message: format!(
-                    "Found multiple arguments for option {long}, but you asked for only one"
-                ),
-            }),
-        }
-    }
-
-    /// The number that an option was given, which may be given once.
-    ///
-    /// # Errors
-    /// When it was given several times, or is no number of 32 bits.
-    pub(crate) fn integer(&self, long: &str) -> Result<Option<i32>, Exception> {
-        let Some(text) = self.single(long)? else {
-            return Ok(None);
-        };
-        let number = text.parse().map(Some);
-        number.map_err(|_| Exception {
-            class: "joptsimple.OptionArgumentConversionException",
-            message: format!("Cannot parse argument '{text}' of option {long}"),
-        })
     }
 }
 
@@ -193,18 +157,6 @@ mod tests {
     fn behind_two_dashes_and_for_a_single_one_there_is_no_option() {
         let parsed = parse_line("- -- --version").unwrap();
         assert_eq!(parsed.others, ["-", "--version"]);
-    }
-
-    #[test]
-    fn a_value_that_is_one_or_a_number_is_checked_when_it_is_asked_for() {
-        let parsed = parse_line("--override 7").unwrap();
-        assert_eq!(parsed.integer("override"), Ok(Some(7)));
-        assert_eq!(parsed.single("version"), Ok(None));
-        let of = |line| parse_line(line).unwrap().integer("override").unwrap_err();
-        let twice = "Found multiple arguments for option override, but you asked for only one";
-        assert_eq!(of("--override 1 --override 1").message, twice);
-        let no_number = "Cannot parse argument 'x' of option override";
-        assert_eq!(of("--override x").message, no_number);
     }
 
     #[test]

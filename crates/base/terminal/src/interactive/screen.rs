@@ -5,7 +5,7 @@ use std::io::{self, Write};
 
 use super::columns::render;
 use super::{Style, shows_colours, width};
-use crate::shell::output::{Output, Table};
+use crate::output::{Output, Table};
 
 /// Standard output that is a terminal.
 #[derive(Debug)]

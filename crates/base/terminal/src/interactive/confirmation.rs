@@ -8,7 +8,7 @@ use std::io::{self, IsTerminal, Write};
 use anyhow::{Context, Result, ensure};
 
 use super::{Style, complain};
-use crate::shell::arguments::{OptionSpec, Values};
+use crate::arguments::{OptionSpec, Values};
 
 /// The option that skips the question.
 pub const YES: OptionSpec =

@@ -5,7 +5,6 @@
 
 use super::OptionSpec;
 use super::argparse::Subcommand;
-use crate::shell::output;
 
 /// The arguments that a tool takes.
 #[derive(Debug, Clone, Copy)]
@@ -19,8 +18,15 @@ pub struct Grammar {
     pub operands: &'static str,
 }
 
+/// The option of all commands that selects the format.
+const OUTPUT: OptionSpec = OptionSpec::optional(
+    "output",
+    "text|json",
+    "The output format: text, or one JSON object per line. Default: text.",
+);
+
 /// Options of every tool, which no table has to repeat.
-static COMMON: [OptionSpec; 2] = [output::OPTION, OptionSpec::HELP];
+static COMMON: [OptionSpec; 2] = [OUTPUT, OptionSpec::HELP];
 
 impl Grammar {
     pub const fn of_options(about: &'static str, options: &'static [OptionSpec]) -> Self {

@@ -107,7 +107,7 @@ impl Tool {
     ///
     /// # Errors
     /// When it is none.
-    pub(crate) fn integer(
+    pub fn integer(
         &'static self,
         program: &str,
         given: (&str, &Values),
@@ -367,7 +367,7 @@ impl Subcommand {
     ///
     /// # Errors
     /// When they are not arguments of this tool, or help cannot be printed.
-    pub(crate) fn read_or_help(
+    pub fn read_or_help(
         &'static self,
         program: &str,
         arguments: &[String],

@@ -13,31 +13,11 @@ use std::os::fd::AsFd;
 
 use rustix::termios::tcgetwinsize;
 
+use crate::style::Style;
+
 pub use confirmation::{YES, confirm};
-pub use progress::aside;
-pub(crate) use progress::{Progress, Unit};
+pub use progress::{Progress, Unit, aside};
 pub use screen::Screen;
-
-/// The style of a piece of text.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Style {
-    Heading,
-    /// Something needs attention.
-    Warning,
-    Failure,
-}
-
-impl Style {
-    /// The text between the escape codes of its style.
-    pub fn paint(self, text: &str) -> String {
-        let code = match self {
-            Self::Heading => "1",
-            Self::Warning => "33",
-            Self::Failure => "31",
-        };
-        format!("\x1b[{code}m{text}\x1b[0m")
-    }
-}
 
 /// Writes a line to standard error; a terminal shows `part` of it in this style. A failure to do so
 /// cannot be reported anywhere.

@@ -6,10 +6,10 @@
 use serde_json::Value;
 
 use crate::json_line::Object;
-use crate::shell::terminal::Style;
+use crate::style::Style;
 
 /// Stands for a value that is not known.
-pub(crate) const MISSING: &str = "-";
+pub const MISSING: &str = "-";
 
 /// Rows with the same columns.
 #[derive(Debug, Clone)]
@@ -48,9 +48,9 @@ pub struct Column {
     pub heading: &'static str,
     pub width: Width,
     /// Values are ids: unique, long, and rarely read to their ends.
-    pub(crate) has_ids: bool,
+    pub has_ids: bool,
     /// Values answer the question that the table is for, so a narrow terminal keeps them.
-    pub(crate) is_essential: bool,
+    pub is_essential: bool,
 }
 
 /// The least number of characters in a column.
@@ -74,7 +74,7 @@ pub struct Cell {
 
 impl Layout {
     /// Headings behind an empty line, as `kafka-consumer-groups` prints most tables.
-    pub(crate) const HEADED: Self =
+    pub const HEADED: Self =
         Self::Headed { before: "\n", separator: " ", behind_headings: "", behind_row: "" };
 
     /// The same without the empty line.
@@ -89,7 +89,7 @@ impl Column {
     }
 
     /// A column that is as wide as its heading or its longest value.
-    pub(crate) const fn fitted(json: &'static str, heading: &'static str) -> Self {
+    pub const fn fitted(json: &'static str, heading: &'static str) -> Self {
         Self::new(json, heading, Width::AtLeast(heading.len()))
     }
 
@@ -99,12 +99,12 @@ impl Column {
     }
 
     /// A column of ids.
-    pub(crate) const fn of_ids(json: &'static str, heading: &'static str, width: Width) -> Self {
+    pub const fn of_ids(json: &'static str, heading: &'static str, width: Width) -> Self {
         Self { has_ids: true, ..Self::new(json, heading, width) }
     }
 
     /// Keeps the column in the text only if this holds.
-    pub(crate) const fn in_text_if(self, is_shown: bool) -> Self {
+    pub const fn in_text_if(self, is_shown: bool) -> Self {
         match is_shown {
             true => self,
             false => Self { heading: "", ..self },
@@ -112,12 +112,12 @@ impl Column {
     }
 
     /// A column that only the text has.
-    pub(crate) const fn text_only(heading: &'static str, width: Width) -> Self {
+    pub const fn text_only(heading: &'static str, width: Width) -> Self {
         Self::new("", heading, width)
     }
 
     /// A column that only JSON has.
-    pub(crate) const fn json_only(json: &'static str) -> Self {
+    pub const fn json_only(json: &'static str) -> Self {
         Self::new(json, "", Width::Fixed(0))
     }
 }
@@ -140,12 +140,12 @@ impl Cell {
     }
 
     /// A value that is JSON already.
-    pub(crate) fn of_json(json: String, text: impl Into<String>) -> Self {
+    pub fn of_json(json: String, text: impl Into<String>) -> Self {
         Self { json, text: Some(text.into()), style: None }
     }
 
     /// A value that the text of this row leaves out.
-    pub(crate) fn without_text(value: impl Into<Value>) -> Self {
+    pub fn without_text(value: impl Into<Value>) -> Self {
         Self { json: value.into().to_string(), text: None, style: None }
     }
 

@@ -64,7 +64,7 @@ impl Values {
     }
 
     /// The options with their values, in the order in which they were given.
-    pub(crate) fn in_order(&self) -> impl Iterator<Item = (&'static str, &str)> {
+    pub fn in_order(&self) -> impl Iterator<Item = (&'static str, &str)> {
         let given = self.given.iter();
         given.map(|(long, value)| (*long, value.as_str()))
     }
@@ -103,11 +103,7 @@ impl Values {
     ///
     /// # Errors
     /// When it is no number of that kind.
-    pub(crate) fn convert<T: FromStr>(
-        &self,
-        long: &str,
-        java_type: &str,
-    ) -> Result<Option<T>, String> {
+    pub fn convert<T: FromStr>(&self, long: &str, java_type: &str) -> Result<Option<T>, String> {
         self.number(long).map_err(|_| {
             let text = self.last(long).unwrap_or_default();
             conversion_refusal(&format!("--{long}"), text, java_type)
@@ -122,7 +118,7 @@ impl Values {
 }
 
 /// The message of Kafka's tools for two options that exclude each other.
-pub(crate) fn clash(option: &str, other: &str) -> String {
+pub fn clash(option: &str, other: &str) -> String {
     format!("Option \"[{option}]\" can't be used with option \"[{other}]\"")
 }
 
@@ -150,7 +146,7 @@ fn advice(typed: &str, options: &[OptionSpec]) -> &'static str {
 }
 
 /// The message of Kafka's tools for an option that is missing.
-pub(crate) fn missing_option(option: &str) -> String {
+pub fn missing_option(option: &str) -> String {
     format!("Missing required argument \"[{option}]\"")
 }
 
@@ -160,17 +156,17 @@ impl OptionSpec {
     pub const VERSION: Self =
         Self::flag("version", "Print the compatible version of Apache Kafka.");
 
-    pub(crate) const BOOTSTRAP_SERVER: Self =
+    pub const BOOTSTRAP_SERVER: Self =
         Self::required("bootstrap-server", "HOST:PORT,...", "The brokers to connect to.");
 
     pub const COMMAND_CONFIG: Self =
         Self::optional("command-config", "FILE", "A properties file for the admin client.");
 
     /// The brokers, where [`Self::BOOTSTRAP_CONTROLLER`] may be given instead.
-    pub(crate) const BOOTSTRAP_SERVER_OR: Self =
+    pub const BOOTSTRAP_SERVER_OR: Self =
         Self { value: Some("BOOTSTRAP_SERVER"), ..Self::BOOTSTRAP_SERVER };
 
-    pub(crate) const BOOTSTRAP_CONTROLLER: Self = Self::required(
+    pub const BOOTSTRAP_CONTROLLER: Self = Self::required(
         "bootstrap-controller",
         "BOOTSTRAP_CONTROLLER",
         "The controllers to connect to, instead of brokers.",
@@ -192,7 +188,7 @@ impl OptionSpec {
     }
 
     /// The same option where the tool itself checks that it is there, with a message of its own.
-    pub(crate) const fn not_required(self) -> Self {
+    pub const fn not_required(self) -> Self {
         Self { is_required: false, ..self }
     }
 
@@ -217,7 +213,7 @@ impl OptionSpec {
 
 impl UsageError {
     /// Help that was asked for. Kafka's tool ends with 1 then, as for an error.
-    pub(crate) const fn of_help(text: String) -> Self {
+    pub const fn of_help(text: String) -> Self {
         Self { usage: String::new(), message: text, guess: None }
     }
 
@@ -261,7 +257,7 @@ impl fmt::Display for UsageError {
         if !self.usage.is_empty() {
             // Above help that was asked for stands the purpose of the tool, which may be long.
             match self.help() {
-                Some(_) => writeln!(formatter, "{}", crate::shell::words::wrap(&self.usage, 0))?,
+                Some(_) => writeln!(formatter, "{}", crate::words::wrap(&self.usage, 0))?,
                 None => writeln!(formatter, "{}", self.usage)?,
             }
         }

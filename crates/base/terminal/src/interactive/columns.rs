@@ -5,7 +5,7 @@
 //! not enough, columns are left out from the end and named below; essential ones go last.
 
 use super::Style;
-use crate::shell::output::{Layout, Table};
+use crate::output::{Layout, Table};
 
 /// Between two columns.
 const GAP: usize = 2;
@@ -250,7 +250,7 @@ fn shorten(text: &str, width: usize) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::shell::output::{Cell, Column, Width};
+    use crate::output::{Cell, Column, Width};
 
     /// The table of a group with one member.
     fn offsets(topic: &str) -> Table {

@@ -4,8 +4,6 @@
 use protocol::json::Json;
 use serde_json::Value;
 
-use crate::system;
-
 /// An object being built.
 #[derive(Debug)]
 pub struct Object(String);
@@ -21,12 +19,6 @@ impl Object {
         Self("{".to_owned())
     }
 
-    /// Begins an event with the present time, as Kafka's verifiable clients print them.
-    pub fn event(name: &str) -> Self {
-        let event = Self::new().with("timestamp", system::wall_ms());
-        event.with("name", name)
-    }
-
     /// Adds a text, a number, a bool or null.
     pub fn with(self, name: &str, value: impl Into<Value>) -> Self {
         let value = value.into().to_string();
@@ -35,7 +27,7 @@ impl Object {
 
     /// Adds bytes as text. Bytes that are not UTF-8 are added in base64, under the name with
     /// `Base64` appended.
-    pub(crate) fn with_bytes(self, name: &str, bytes: Option<&[u8]>) -> Self {
+    pub fn with_bytes(self, name: &str, bytes: Option<&[u8]>) -> Self {
         let Some(bytes) = bytes else {
             return self.with(name, Value::Null);
         };
@@ -49,7 +41,7 @@ impl Object {
     }
 
     /// Adds a value that is JSON already.
-    pub(crate) fn with_json(mut self, name: &str, json: &str) -> Self {
+    pub fn with_json(mut self, name: &str, json: &str) -> Self {
         if self.0.len() > 1 {
             self.0.push(',');
         }
@@ -64,7 +56,7 @@ impl Object {
 }
 
 /// An array of elements that are JSON already.
-pub(crate) fn array(elements: impl Iterator<Item = String>) -> String {
+pub fn array(elements: impl Iterator<Item = String>) -> String {
     format!("[{}]", elements.collect::<Vec<_>>().join(","))
 }
 

@@ -1,0 +1,21 @@
+//! The command line of all programs: arguments, output as text or JSON, and signals.
+//!
+//! Not the job of this crate: connections to a cluster, and the table of commands.
+
+#![forbid(unsafe_code)]
+
+pub mod arguments;
+pub mod call;
+mod interactive;
+pub mod json_line;
+pub mod measures;
+pub mod output;
+mod platform;
+pub mod signals;
+mod style;
+pub mod words;
+
+pub use interactive::{
+    Progress, Screen, Unit, YES, aside, complain, confirm, shows_colours, width,
+};
+pub use style::Style;

@@ -1,0 +1,34 @@
+//! The fields that the JSON output of several tools has in common.
+
+use client::exception::Exception;
+use serde_json::Value;
+use terminal::json_line::Object;
+
+use crate::system;
+
+/// Adds these fields to an object.
+pub(crate) trait JsonFields {
+    /// Begins an event with the present time, as Kafka's verifiable clients print them.
+    fn event(name: &str) -> Self;
+
+    /// Adds the result of an operation: an exception, or none for success.
+    fn with_outcome(self, exception: Option<&Exception>) -> Self;
+
+    /// Adds a message without an exception.
+    fn with_error(self, message: &str) -> Self;
+}
+
+impl JsonFields for Object {
+    fn event(name: &str) -> Self {
+        Self::new().with("timestamp", system::wall_ms()).with("name", name)
+    }
+
+    fn with_outcome(self, exception: Option<&Exception>) -> Self {
+        let object = self.with("error", exception.map(|it| it.message.as_str()));
+        object.with("exception", exception.map(Exception::qualified_class))
+    }
+
+    fn with_error(self, message: &str) -> Self {
+        self.with("error", message).with("exception", Value::Null)
+    }
+}
