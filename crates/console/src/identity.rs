@@ -10,13 +10,13 @@ use std::sync::{Arc, Mutex};
 
 use axum::http::StatusCode;
 use client::{Address, Cluster, ClusterBuilder, ErrorKind, SaslMechanism};
+use inspection::SILENCE;
 use security::sasl::Mechanism;
 use security::sasl::oauth::TOKEN_URL;
 use security::{Secret, SecurityProtocol};
 use serde::{Deserialize, Deserializer};
 use tokio::task::JoinSet;
 use tokio::time::timeout;
-use tools::cluster::SILENCE;
 
 use crate::cluster::{CALL_TIMEOUT, Clients, Monitor};
 use crate::error::{ApiError, Result, StartError};

@@ -3,9 +3,9 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use client::admin::Reassignment;
+use inspection::listed_offsets::Partition;
+use inspection::{PartitionState, Topology};
 use serde::Serialize;
-use tools::inspection::{PartitionState, Topology};
-use tools::listed_offsets::Partition;
 
 use crate::cluster::Details;
 use crate::cluster::topics::Health;

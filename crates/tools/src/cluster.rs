@@ -8,7 +8,6 @@ mod bootstrap;
 mod failure;
 pub mod local;
 mod new_topic;
-pub mod quorum;
 mod quorum_warning;
 
 use std::collections::BTreeMap;
@@ -19,11 +18,11 @@ use std::process::ExitCode;
 use std::time::Duration;
 
 use anyhow::{Context, Result, bail};
-use client::admin::{Outcomes, api_timeout};
-use client::exception::Exception;
+use client::admin::api_timeout;
 use client::properties::librdkafka_hint;
-use client::{Admin, Cluster, ErrorKind, Properties, PropertyError};
+use client::{Admin, Cluster, ErrorKind, Properties};
 use config::{parse_properties, resolve};
+use inspection::administration::Administration;
 use terminal::Style;
 use terminal::output::Output;
 use tokio::time::Instant;
@@ -31,17 +30,17 @@ use tokio::time::Instant;
 use crate::{json_file, system};
 
 use absent::AbsentNode;
-pub use absent::{LOCAL_CLUSTER, SILENCE};
+pub use absent::LOCAL_CLUSTER;
 pub use bootstrap::Bootstrap;
 pub use failure::failure;
 pub(crate) use failure::{OUTCOME_COLUMNS, outcome_cells};
+pub(crate) use inspection::failure::{find_exception, first_failure, words_of};
+pub(crate) use inspection::{SILENCE, TOOL_TIMEOUT};
 pub(crate) use new_topic::warn_if_topic_is_missing;
 pub(crate) use quorum_warning::is_quorum_missing;
 
 /// The client id of tools for which Kafka's admin client makes one up.
 pub(crate) const ADMIN_CLIENT_ID: &str = "adminclient-1";
-/// The timeout of a call in those of Kafka's tools that have one of their own.
-pub(crate) const TOOL_TIMEOUT: Duration = Duration::from_secs(30);
 
 /// Runs the work of a tool, network included, to its end on this thread.
 pub fn run<T>(work: impl Future<Output = Result<T>>) -> Result<T> {
@@ -189,12 +188,13 @@ pub(crate) async fn admin_with_controller(
     Ok(admin)
 }
 
-/// Returns the first error of a call, in the order of its items.
-///
-/// # Errors
-/// When an item has failed.
-pub(crate) fn first_failure<K>(outcomes: Outcomes<K>) -> Result<()> {
-    Ok(outcomes.into_values().collect::<client::Result<()>>()?)
+/// Like [`admin_with_controller`], for tools that change many resources or query every broker.
+pub(crate) async fn administration(
+    bootstrap: Bootstrap<'_>,
+    properties: &Properties,
+    first: FirstCall,
+) -> Result<Administration> {
+    Ok(Administration::new(admin_with_controller(bootstrap, properties, first).await?, warn))
 }
 
 async fn retry_until<T, F: Future<Output = Result<T>>>(
@@ -312,14 +312,6 @@ pub(crate) fn warn_of_unknown(properties: &Properties) {
     }
 }
 
-/// The message of a failure: the broker's, if it has refused, else that of the error.
-pub fn words_of(error: &anyhow::Error) -> String {
-    match find_exception(error) {
-        Some(exception) => exception.message,
-        None => format!("{error:#}"),
-    }
-}
-
 /// The exception as Kafka's tools log it: `class: message`.
 pub(crate) fn exception_of(error: &anyhow::Error) -> String {
     match find_exception(error) {
@@ -333,23 +325,5 @@ pub(crate) fn message_of(error: &anyhow::Error) -> String {
     match find_exception(error) {
         Some(exception) if exception.class.contains('.') => exception.message,
         _ => exception_of(error),
-    }
-}
-
-/// The exception of a failure that Kafka's tools know.
-pub(crate) fn find_exception(error: &anyhow::Error) -> Option<Exception> {
-    let of_client = error.downcast_ref::<client::Error>();
-    let property = error.downcast_ref().or_else(|| of_client?.property_error());
-    match property {
-        Some(invalid @ (PropertyError::Invalid { .. } | PropertyError::Unresolvable)) => {
-            let class = "org.apache.kafka.common.config.ConfigException";
-            Some(Exception { class, message: invalid.to_string() })
-        }
-        // Kafka's clients have no exception for what only Klamm rejects.
-        Some(_) => None,
-        None => {
-            let exception = error.downcast_ref::<Exception>().cloned();
-            exception.or_else(|| of_client.map(Exception::from))
-        }
     }
 }

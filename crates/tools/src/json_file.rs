@@ -9,10 +9,10 @@ mod place;
 use std::fmt;
 
 use anyhow::{Result, anyhow};
+use inspection::listed_offsets::Partition;
 use serde_json::Value;
 use terminal::{Style, complain};
 
-use crate::listed_offsets::Partition;
 use crate::text_file::{self, TextError};
 
 use place::{Step, field_name, line_of};

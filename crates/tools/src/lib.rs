@@ -5,16 +5,12 @@
 
 #![forbid(unsafe_code)]
 
-pub mod administration;
 pub mod cluster;
 pub mod commands;
-pub mod coordinator_log;
 pub mod feature_levels;
-pub mod inspection;
 pub mod java_text;
 mod json_fields;
 mod json_file;
-pub mod listed_offsets;
 mod metrics_table;
 pub mod node_files;
 mod producing;

@@ -24,15 +24,26 @@ pub fn bytes(byte_count: u64) -> String {
     if unit == "B" { format!("{byte_count} B") } else { format!("{amount:.1} {unit}") }
 }
 
+/// Joins items with commas.
+pub fn join<'a, T: ToString + 'a>(items: impl IntoIterator<Item = &'a T>) -> String {
+    let items: Vec<String> = items.into_iter().map(ToString::to_string).collect();
+    items.join(",")
+}
+
+/// The ending of a noun for this number.
+pub const fn plural(count: usize) -> &'static str {
+    if count == 1 { "" } else { "s" }
+}
+
 /// A count with its noun, such as `3 partitions`.
 pub fn count_of(count: usize, noun: &str) -> String {
-    format!("{count} {noun}{}", if count == 1 { "" } else { "s" })
+    format!("{count} {noun}{}", plural(count))
 }
 
 /// Ids after their noun, such as `brokers 1, 3`.
 pub fn id_list(noun: &str, ids: &[i32]) -> String {
     let texts: Vec<_> = ids.iter().map(ToString::to_string).collect();
-    format!("{noun}{} {}", if ids.len() == 1 { "" } else { "s" }, texts.join(", "))
+    format!("{noun}{} {}", plural(ids.len()), texts.join(", "))
 }
 
 /// A duration in its two largest units.

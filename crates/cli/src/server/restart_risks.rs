@@ -11,13 +11,14 @@ use std::collections::BTreeMap;
 use anyhow::Result;
 use client::probe::Probe;
 use client::{Cluster, Purpose};
+use inspection::SILENCE;
+use inspection::Topology;
+use inspection::listed_offsets::some_names;
+use inspection::quorum::{Quorum, QuorumState};
 use net::transport::Address;
 use terminal::measures::{count_of, id_list};
 use tokio::time::timeout;
-use tools::cluster::quorum::{Quorum, QuorumState};
-use tools::cluster::{self, SILENCE};
-use tools::inspection::Topology;
-use tools::listed_offsets::some_names;
+use tools::cluster;
 
 use super::own_access::OwnAccess;
 use super::statement::{Phase, Statement};
@@ -115,11 +116,11 @@ fn partition_risks(topology: &Topology, min_isr: &BTreeMap<String, usize>, id: i
 
 #[cfg(test)]
 mod tests {
+    use inspection::PartitionState;
+    use inspection::quorum::QuorumReplica;
     use protocol::Uuid;
 
     use super::*;
-    use tools::cluster::quorum::QuorumReplica;
-    use tools::inspection::PartitionState;
 
     #[test]
     fn the_majority_is_at_risk_only_if_other_voters_are_down() {

@@ -4,9 +4,9 @@ use std::time::Duration;
 
 use axum::Json;
 use axum::response::Response;
+use inspection::findings::{Severity, cause_of, findings};
 use serde_json::{Value, json};
 use tokio::time::timeout;
-use tools::inspection::findings::{Severity, cause_of, findings};
 
 use crate::cluster::nodes::{QuorumSummary, brokers};
 use crate::cluster::{ClusterView, topics};

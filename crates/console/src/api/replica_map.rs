@@ -8,9 +8,9 @@ use std::collections::BTreeMap;
 
 use axum::Json;
 use axum::extract::Query;
+use inspection::quorum::QuorumState;
 use serde::Deserialize;
 use serde_json::{Value, json};
-use tools::cluster::quorum::QuorumState;
 
 use crate::cluster::nodes::{BrokerState, brokers};
 use crate::cluster::topics::is_internal;

@@ -7,11 +7,12 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use client::admin::OffsetSpec;
 use client::{ErrorCode, OffsetAndMetadata, TopicPartition};
+use inspection::failure::words_of;
+use inspection::groups::ClusterGroups;
+use inspection::listed_offsets::{self, Partition, some_names};
+use inspection::offset_reset::{Adjustment, ResetTarget};
 use serde::{Deserialize, Serialize};
 use serde_json::json;
-use tools::cluster::words_of;
-use tools::commands::consumer_groups::{Adjustment, ResetTarget};
-use tools::listed_offsets::{self, Partition, some_names};
 
 use super::plan::{Difference, Plan, Preview};
 use super::requests::{self, all};
@@ -58,7 +59,8 @@ pub(super) async fn reset(caller: &Caller, reset: Reset) -> Result<Plan> {
     let committed = admin.list_consumer_group_offsets(&group).await?;
     let partitions = reset.scope(caller, &committed).await?;
     let command = reset.command(caller);
-    let resolved = ResetTarget::from(reset.target).resolve(&admin, &group, &partitions).await;
+    let groups = ClusterGroups::new(admin.clone(), requests::warn);
+    let resolved = ResetTarget::from(reset.target).resolve(&groups, &group, &partitions).await;
     let (offsets, adjustments) = resolved.map_err(|error| ApiError::conflict(words_of(&error)))?;
 
     let starts = listed_offsets::list(&admin, &partitions, OffsetSpec::Earliest).await;

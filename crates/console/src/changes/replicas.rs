@@ -4,12 +4,12 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::io::sink;
 use std::num::{NonZeroU32, NonZeroUsize};
 
+use inspection::administration::Administration;
+use inspection::failure::words_of;
+use inspection::listed_offsets::{Partition, name, some_names};
+use inspection::reassignment::{drain, factor, replicas, throttles};
 use serde::Deserialize;
 use serde_json::json;
-use tools::administration::Administration;
-use tools::cluster::words_of;
-use tools::commands::reassign_partitions::{drain, factor, replicas, throttles};
-use tools::listed_offsets::{Partition, name, some_names};
 
 use super::plan::{Difference, Plan, Preview};
 use super::requests::{self, none_failed, with_file};
@@ -45,8 +45,8 @@ enum Placement {
     Drain(i32),
 }
 
-/// Converts the error of a tool's function.
-macro_rules! of_tool {
+/// Converts the error of a function of `inspection`.
+macro_rules! converted {
     ($call:expr) => {
         $call.await.map_err(|error| match error.downcast_ref::<client::Error>() {
             Some(error) => ApiError::from(error.clone()),
@@ -56,11 +56,11 @@ macro_rules! of_tool {
 }
 
 pub(super) async fn start(caller: &Caller, Move { placement, throttle }: Move) -> Result<Plan> {
-    let cluster = Administration::new(caller.clients.admin.clone());
+    let cluster = Administration::new(caller.clients.admin.clone(), requests::warn);
     let (mut targets, mut preview) = placement.propose(caller, &cluster).await?;
     let topics = targets.keys().map(|(topic, _)| topic).collect();
-    let current = of_tool!(replicas::current(&cluster, &topics))?;
-    let running = of_tool!(cluster.reassignments())?;
+    let current = converted!(replicas::current(&cluster, &topics))?;
+    let running = converted!(cluster.reassignments())?;
     targets.retain(|partition, target| current.get(partition) != Some(target));
     if targets.is_empty() {
         return match preview.warnings.pop() {
@@ -99,7 +99,7 @@ pub(super) async fn start(caller: &Caller, Move { placement, throttle }: Move) -
     Ok(preview.executed_by(async move {
         if let Some(rate) = throttle {
             let (now, rate) = ((&running, &current), rate.get().into());
-            of_tool!(throttles::limit_brokers(&cluster, now, &targets, rate, &mut sink()))?;
+            converted!(throttles::limit_brokers(&cluster, now, &targets, rate, &mut sink()))?;
         }
         let targets = targets.iter().map(|(key, target)| (key, Some(target.clone()))).collect();
         reassign(&cluster, targets).await
@@ -107,8 +107,8 @@ pub(super) async fn start(caller: &Caller, Move { placement, throttle }: Move) -
 }
 
 pub(super) async fn cancel(caller: &Caller, topic: Option<String>) -> Result<Plan> {
-    let cluster = Administration::new(caller.clients.admin.clone());
-    let running = of_tool!(cluster.reassignments())?;
+    let cluster = Administration::new(caller.clients.admin.clone(), requests::warn);
+    let running = converted!(cluster.reassignments())?;
     caller.monitor.refresh().await;
     let topology = caller.monitor.topology().await?;
     let (mut rows, mut targets, mut unclean) = (Vec::new(), Assignment::new(), Vec::new());
@@ -147,11 +147,11 @@ pub(super) async fn cancel(caller: &Caller, topic: Option<String>) -> Result<Pla
 }
 
 pub(super) async fn clear_throttles(caller: &Caller) -> Result<Plan> {
-    let cluster = Administration::new(caller.clients.admin.clone());
-    if !of_tool!(cluster.reassignments())?.is_empty() {
+    let cluster = Administration::new(caller.clients.admin.clone(), requests::warn);
+    if !converted!(cluster.reassignments())?.is_empty() {
         return Err(ApiError::conflict("replicas are still moving; wait, or cancel the moves"));
     }
-    let topics = of_tool!(throttles::topics(&cluster))?;
+    let topics = converted!(throttles::topics(&cluster))?;
     if topics.is_empty() {
         return Ok(Plan::unneeded("no topic has throttled replicas"));
     }
@@ -159,7 +159,7 @@ pub(super) async fn clear_throttles(caller: &Caller) -> Result<Plan> {
     let command = caller.settings.command(TOOL, &["--clear-throttles"]);
     let mut preview = Preview::new("Remove replication throttles", rows.collect(), command);
     preview.warn("The replication rate limits of all brokers are removed too.");
-    Ok(preview.executed_by(async move { of_tool!(throttles::clear_all(&cluster, &mut sink())) }))
+    Ok(preview.executed_by(async move { converted!(throttles::clear_all(&cluster, &mut sink())) }))
 }
 
 impl Placement {
@@ -184,7 +184,7 @@ impl Placement {
                 preview.command = caller.settings.command(TOOL, &arguments);
                 let (topics, mut notes) = ([topic], Vec::new());
                 let targets =
-                    of_tool!(factor::proposal(cluster, &topics, count.get(), &mut notes))?;
+                    converted!(factor::proposal(cluster, &topics, count.get(), &mut notes))?;
                 String::from_utf8_lossy(&notes).lines().for_each(|note| preview.warn(note));
                 targets
             }
@@ -192,7 +192,7 @@ impl Placement {
                 preview.title = format!("Move all replicas off broker {id}");
                 preview.command =
                     caller.settings.command(TOOL, &["--drain-broker", &id.to_string()]);
-                let proposal = of_tool!(drain::proposal(cluster, &[id]))?;
+                let proposal = converted!(drain::proposal(cluster, &[id]))?;
                 if !proposal.sourceless.is_empty() {
                     let names = some_names(&proposal.sourceless);
                     preview.warn(format!("No running broker has a replica of {names} to copy."));

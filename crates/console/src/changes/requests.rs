@@ -1,7 +1,7 @@
 //! Requests that plans share, and their outcomes.
 
 use std::collections::BTreeMap;
-use std::fmt::Display;
+use std::fmt::{self, Display};
 use std::sync::Arc;
 
 use client::admin::Outcomes;
@@ -74,6 +74,11 @@ pub(super) fn none_failed<K: Display>(failed: BTreeMap<K, ApiError>, total: usiz
             format!("the change failed for {count} of {total} partitions; {key}: {error}");
         Err(ApiError::new(error.status, message))
     })
+}
+
+/// Logs a warning of `inspection`.
+pub(super) fn warn(message: fmt::Arguments<'_>) {
+    tracing::warn!("{message}");
 }
 
 /// Completes a command whose last option takes a file.

@@ -4,15 +4,13 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use client::probe::{Probe, join_all};
 use client::{Address, Error, ErrorCode};
+use inspection::SILENCE;
+use inspection::listed_offsets::Partition;
+use inspection::quorum::QuorumState;
+use inspection::{Collected, LogDir, Snapshot, Topology, by_topic, collected, describe_log_dirs};
 use protocol::generated::ListOffsetsRequest;
 use protocol::generated::list_offsets_request::{ListOffsetsPartition, ListOffsetsTopic};
 use tokio::time::{Instant, timeout};
-use tools::cluster::SILENCE;
-use tools::cluster::quorum::QuorumState;
-use tools::inspection::{
-    Collected, LogDir, Snapshot, Topology, by_topic, collected, describe_log_dirs,
-};
-use tools::listed_offsets::Partition;
 
 use super::rates::{Growth, Rates};
 use super::{CALL_TIMEOUT, Clients, Gap};

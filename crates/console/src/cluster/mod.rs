@@ -20,10 +20,10 @@ use std::time::Duration;
 use client::admin::AclOperation;
 use client::probe::Probe;
 use client::{Address, Admin, Cluster};
+use inspection::SILENCE;
 use protocol::generated::{DescribeClusterRequest, MetadataRequest};
 use serde::Serialize;
 use tokio::time::sleep;
-use tools::cluster::SILENCE;
 
 use crate::error::{ApiError, Result};
 

@@ -12,10 +12,10 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use client::Address;
+use inspection::SILENCE;
+use inspection::{Collected, Topology, collected};
 use tokio::sync::{Notify, watch};
 use tokio::time::{Instant, sleep, timeout};
-use tools::cluster::SILENCE;
-use tools::inspection::{Collected, Topology, collected};
 
 use super::{Clients, Details, FIRST_POLL_TIMEOUT, Interest};
 use crate::error::{ApiError, Result};
@@ -244,8 +244,8 @@ mod tests {
     use std::net::TcpListener;
 
     use client::Cluster;
-    use tools::cluster::quorum::QuorumState;
-    use tools::inspection::{Snapshot, Transactions, Transfer};
+    use inspection::quorum::QuorumState;
+    use inspection::{Snapshot, Transactions, Transfer};
 
     use super::*;
 

@@ -2,10 +2,10 @@
 
 use std::collections::BTreeMap;
 
+use inspection::findings::out_of_sync;
+use inspection::quorum::{QuorumReplica, QuorumState};
+use inspection::{LogDir, Topology};
 use serde::Serialize;
-use tools::cluster::quorum::{QuorumReplica, QuorumState};
-use tools::inspection::findings::out_of_sync;
-use tools::inspection::{LogDir, Topology};
 
 use super::Details;
 use crate::json::Long;

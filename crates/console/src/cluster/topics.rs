@@ -2,10 +2,10 @@
 //!
 //! Invariant: a total is absent unless all its partitions were measured.
 
+use inspection::findings::{Condition, condition};
+use inspection::listed_offsets::Partition;
+use inspection::{PartitionState, Topology};
 use serde::Serialize;
-use tools::inspection::findings::{Condition, condition};
-use tools::inspection::{PartitionState, Topology};
-use tools::listed_offsets::Partition;
 
 use super::Details;
 use crate::json::Long;

@@ -6,11 +6,9 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use client::probe::{Probe, join_all};
+use inspection::findings::hanging_transactions;
+use inspection::{CoordinatedTransaction, OpenTransaction, collected, coordinated_at, idle_at};
 use serde::Serialize;
-use tools::inspection::findings::hanging_transactions;
-use tools::inspection::{
-    CoordinatedTransaction, OpenTransaction, collected, coordinated_at, idle_at,
-};
 
 use super::{Details, Gap};
 use crate::json::Long;

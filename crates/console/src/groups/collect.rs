@@ -7,8 +7,8 @@ use client::admin::{ConsumerGroupDescription, GroupListing, GroupType};
 use client::probe::join_all;
 use client::{Admin, OffsetAndMetadata, TopicPartition};
 use futures_util::{StreamExt, TryStreamExt, stream};
-use tools::inspection::{Topology, by_topic};
-use tools::listed_offsets::Partition;
+use inspection::listed_offsets::Partition;
+use inspection::{Topology, by_topic};
 
 use super::descriptions::describe_groups;
 use super::positions::Positions;

@@ -5,9 +5,9 @@ use std::time::Duration;
 
 use client::ErrorCode;
 use client::admin::{ConsumerGroupDescription, Rebalance};
+use inspection::SILENCE;
+use inspection::listed_offsets::Partition;
 use serde::Serialize;
-use tools::cluster::SILENCE;
-use tools::listed_offsets::Partition;
 
 use super::descriptions::describe_groups;
 use super::{Groups, collect, partitions_of};

@@ -15,9 +15,9 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
+use inspection::listed_offsets::Partition;
 use tokio::sync::{Notify, watch};
 use tokio::time::{Instant, sleep, timeout};
-use tools::listed_offsets::Partition;
 
 use crate::cluster::{Clients, FIRST_POLL_TIMEOUT, Gap, Interest, Monitor, Offsets};
 use crate::error::{ApiError, Result};

@@ -5,8 +5,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use client::TopicPartition;
-use tools::inspection::Topology;
-use tools::listed_offsets::Partition;
+use inspection::Topology;
+use inspection::listed_offsets::Partition;
 
 use crate::lag::{NO_COMMIT, Position};
 
@@ -50,7 +50,7 @@ impl Positions {
 
 #[cfg(test)]
 mod tests {
-    use tools::inspection::PartitionState;
+    use inspection::PartitionState;
 
     use super::*;
 

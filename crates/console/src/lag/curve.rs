@@ -2,8 +2,8 @@
 //!
 //! Invariant: samples are in order of time and bounded in number; older ones are thinned first.
 
+use inspection::listed_offsets::Partition;
 use serde::Serialize;
-use tools::listed_offsets::Partition;
 
 use super::progress::Progress;
 use super::{Forecast, Lag, Reading, WINDOW_MS, WINDOW_MS_MIN, offset_sum};

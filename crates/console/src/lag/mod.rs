@@ -17,8 +17,8 @@ mod scanner;
 
 use std::sync::Arc;
 
+use inspection::listed_offsets::Partition;
 use serde::Serialize;
-use tools::listed_offsets::Partition;
 
 use crate::json::Long;
 

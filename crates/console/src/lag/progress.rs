@@ -8,7 +8,7 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use tools::listed_offsets::Partition;
+use inspection::listed_offsets::Partition;
 
 use super::{Forecast, NO_COMMIT, Reading, WINDOW_MS, WINDOW_MS_MIN};
 

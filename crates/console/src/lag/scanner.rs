@@ -13,12 +13,12 @@ use std::time::Duration;
 
 use client::probe::join_all;
 use client::{Address, Cluster, ErrorCode, Purpose};
+use inspection::SILENCE;
+use inspection::Topology;
+use inspection::listed_offsets::Partition;
 use protocol::generated::FetchRequest;
 use protocol::generated::fetch_request::{FetchPartition, FetchTopic};
 use tokio::time::{Instant, timeout};
-use tools::cluster::SILENCE;
-use tools::inspection::Topology;
-use tools::listed_offsets::Partition;
 
 use super::scan::Scan;
 use super::{Lag, NO_COMMIT, Position};

@@ -5,10 +5,10 @@
 //! - A decoder accounts for every byte or reports a mismatch, and it rounds no number.
 //! - Every result has a label, which ends in a question mark if the format was guessed.
 
+use inspection::coordinator_log::{CoordinatorLog, CoordinatorRecord, unpack_members};
 use protocol::java_number::{double, float};
 use protocol::records::RecordView;
 use serde::Deserialize;
-use tools::coordinator_log::{CoordinatorLog, CoordinatorRecord, unpack_members};
 
 use super::json_text::split_prefix;
 

@@ -13,10 +13,10 @@ use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::sync::{Arc, Mutex};
 
 use client::Cluster;
+use inspection::listed_offsets::Partition;
+use inspection::quorum::QuorumState;
+use inspection::{PartitionState, Topology};
 use serde::Serialize;
-use tools::cluster::quorum::QuorumState;
-use tools::inspection::{PartitionState, Topology};
-use tools::listed_offsets::Partition;
 
 use crate::cluster::nodes::{BrokerState, brokers};
 use crate::cluster::{ClusterView, Monitor, topics};

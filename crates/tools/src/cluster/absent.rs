@@ -9,10 +9,7 @@ use std::time::Duration;
 
 use tokio::time::{Instant, sleep};
 
-use super::{local, warn};
-
-/// The time after which a node counts as not answering.
-pub const SILENCE: Duration = Duration::from_secs(3);
+use super::{SILENCE, local, warn};
 
 /// The default directory of `klamm cluster start`.
 pub const LOCAL_CLUSTER: &str = "klamm-cluster";

@@ -11,9 +11,9 @@ use std::time::Duration;
 
 use client::probe::Probe;
 use client::{Cluster, Properties};
+use inspection::quorum::QuorumState;
 use tokio::time::sleep;
 
-use super::quorum::QuorumState;
 use super::{SILENCE, warn};
 
 /// The time between two checks in the background.

@@ -11,12 +11,12 @@ use std::process::ExitCode;
 
 use anyhow::Result;
 use client::admin::{ConfigOp, ConfigResource, ConfigResourceType};
+use inspection::administration::Administration;
 use terminal::arguments::KAFKA_VERSION;
 use terminal::arguments::jopt::Parsed;
 use terminal::call::Call;
 use terminal::output::Output;
 
-use crate::administration::Administration;
 use crate::cluster::{self, Bootstrap, FirstCall, TOOL_TIMEOUT};
 use crate::single_value::SingleValue;
 use crate::system::Random;
@@ -46,7 +46,7 @@ fn act(parsed: &Parsed, action: Action, out: &mut dyn Output) -> Result<()> {
     cluster::run(async {
         let first = FirstCall { name: action.first_call(), timeout: Some(TOOL_TIMEOUT) };
         let bootstrap = Bootstrap::Brokers(servers);
-        let cluster = Administration::connect(bootstrap, &properties, first).await?;
+        let cluster = cluster::administration(bootstrap, &properties, first).await?;
         match action {
             Action::List => {
                 let names = cluster.configured_names(ConfigResourceType::ClientMetrics).await?;

@@ -3,11 +3,11 @@
 use anyhow::{Context, Result};
 use client::Cluster;
 use client::probe::Probe;
+use inspection::Topology;
+use inspection::listed_offsets::some_names;
 use terminal::measures::count_of;
 
 use crate::cluster::SILENCE;
-use crate::inspection::Topology;
-use crate::listed_offsets::some_names;
 
 /// The risk of unregistering a broker; none if there is none, or if it cannot be determined.
 pub(super) async fn risk(cluster: &Cluster, servers: &str, id: i32) -> Option<String> {
@@ -41,8 +41,9 @@ fn risk_in(topology: &Topology, id: i32) -> Option<String> {
 
 #[cfg(test)]
 mod tests {
+    use inspection::PartitionState;
+
     use super::*;
-    use crate::inspection::PartitionState;
 
     #[test]
     fn a_broker_is_needed_where_no_other_replica_is_in_sync() {

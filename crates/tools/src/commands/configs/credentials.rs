@@ -5,12 +5,12 @@ use std::num::NonZeroU32;
 use anyhow::Result;
 use client::admin::{ScramCredentialChange, ScramMechanism};
 use client::exception::Exception;
+use inspection::administration::Administration;
 use terminal::json_line::Object;
 use terminal::output::Output;
 
 use super::changes::Changes;
 use super::entities::EntityType;
-use crate::administration::Administration;
 use crate::cluster::first_failure;
 use crate::json_fields::JsonFields;
 

@@ -18,13 +18,13 @@ use std::process::ExitCode;
 
 use anyhow::Result;
 use client::exception::Exception;
+use inspection::administration::Administration;
 use terminal::Style;
 use terminal::arguments::KAFKA_VERSION;
 use terminal::arguments::jopt::Parsed;
 use terminal::call::Call;
 use terminal::output::Output;
 
-use crate::administration::Administration;
 use crate::cluster::{self, ADMIN_CLIENT_ID, Bootstrap, FirstCall};
 use crate::single_value::SingleValue;
 
@@ -76,7 +76,7 @@ fn execute(parsed: &Parsed, out: &mut dyn Output) -> Result<()> {
     properties.set_default("client.id", ADMIN_CLIENT_ID);
     cluster::run(async {
         let first = FirstCall::new(arguments.first_call());
-        let cluster = Administration::connect(bootstrap, &properties, first).await?;
+        let cluster = cluster::administration(bootstrap, &properties, first).await?;
         let entities = &arguments.entities;
         match arguments.action {
             Action::Describe { all } => describe(&cluster, entities, all, out).await,

@@ -8,13 +8,13 @@ use std::collections::{BTreeMap, BTreeSet};
 use anyhow::Result;
 use client::admin::{ClientQuotaEntity, QuotaMatch, QuotaOp};
 use client::exception::Exception;
+use inspection::administration::Administration;
 use terminal::json_line::Object;
 use terminal::output::Output;
 
 use super::changes::Changes;
 use super::credentials::is_mechanism;
 use super::entities::{Entities, EntityType};
-use crate::administration::Administration;
 use crate::cluster::first_failure;
 use crate::java_text::numbers;
 

@@ -6,13 +6,13 @@ use std::collections::BTreeSet;
 use anyhow::{Context, Result, bail};
 use client::admin::{ConfigOp, ConfigResource, ConfigResourceType, ConfigSource};
 use client::exception::Exception;
+use inspection::administration::Administration;
 use metadata::controller::check_topic_name;
 use terminal::output::Output;
 
 use super::changes::Changes;
 use super::entities::EntityType;
 use super::entry;
-use crate::administration::Administration;
 use crate::cluster;
 
 /// Describes one entity or all of its type: the values that are set for them, or all values.

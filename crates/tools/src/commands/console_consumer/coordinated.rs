@@ -6,7 +6,7 @@ use anyhow::{Result, anyhow};
 use client::ConsumerRecord;
 use protocol::json::Json;
 
-use crate::coordinator_log::{CoordinatorLog, CoordinatorRecord};
+use inspection::coordinator_log::{CoordinatorLog, CoordinatorRecord};
 
 /// A formatter for the records of a coordinator, or for some types of them.
 #[derive(Debug, Clone, Copy)]

@@ -5,6 +5,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use anyhow::Result;
 use client::Error;
 use client::exception::Exception;
+use inspection::groups::ClusterGroups;
+use inspection::listed_offsets::Partition;
 use protocol::ErrorCode;
 use terminal::Style;
 use terminal::arguments::Values;
@@ -14,7 +16,6 @@ use terminal::output::{Cell, Column, Layout, Output, Table, Width};
 use crate::cluster;
 use crate::json_fields::JsonFields;
 
-use super::cluster_groups::{ClusterGroups, Partition};
 use super::scope::Scope;
 
 /// Deletes groups.

@@ -5,10 +5,10 @@ use std::collections::BTreeMap;
 use anyhow::{Result, anyhow};
 use client::admin::{ConsumerGroupDescription, GroupType};
 
+use inspection::groups::ClusterGroups;
 use terminal::arguments::Values;
 use terminal::output::Output;
 
-use super::cluster_groups::ClusterGroups;
 use super::members::Member;
 use super::summary::Summary;
 use super::{members, offsets, states};

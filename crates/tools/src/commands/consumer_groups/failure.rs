@@ -1,45 +1,14 @@
 //! Errors as Kafka's tool prints them: more or less of the causes, depending on where in the tool
 //! they come up.
 
-use std::{fmt, io};
+use std::io;
 
-use client::Error;
-use client::exception::Exception;
+use inspection::failure::Failure;
 use terminal::json_line::Object;
 use terminal::output::Output;
 
 use crate::cluster;
 use crate::json_fields::JsonFields;
-
-/// An exception, and how much of it is printed.
-#[derive(Debug)]
-pub(super) struct Failure {
-    exception: Exception,
-    text: String,
-}
-
-impl fmt::Display for Failure {
-    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
-        formatter.write_str(&self.text)
-    }
-}
-
-impl std::error::Error for Failure {}
-
-/// A failure that is printed with the exceptions around it.
-pub(super) fn execution_failure(error: Error) -> Failure {
-    let exception = Exception::from(&error);
-    let text = exception.with_class();
-    let text = format!("java.util.concurrent.ExecutionException: {text}");
-    Failure { exception, text }
-}
-
-/// A failure of which only the message is printed.
-pub(super) fn plain_failure(error: Error) -> Failure {
-    let exception = Exception::from(&error);
-    let text = exception.message.clone();
-    Failure { exception, text }
-}
 
 /// Prints the failure of the whole command.
 ///
@@ -67,6 +36,8 @@ pub(super) fn tell_of_group(group: &str, error: &str, out: &mut dyn Output) -> i
 
 #[cfg(test)]
 mod tests {
+    use client::Error;
+    use inspection::failure::{execution_failure, plain_failure};
     use protocol::ErrorCode;
     use terminal::output::JsonLines;
 

@@ -8,7 +8,7 @@ use java::DateFormat;
 use terminal::arguments::Values;
 use terminal::output::{Cell, Column, Layout, Output, Table, Width};
 
-use super::cluster_groups::ClusterGroups;
+use inspection::groups::ClusterGroups;
 
 pub(super) async fn run(
     groups: &ClusterGroups,

@@ -4,10 +4,10 @@ use anyhow::Result;
 use client::admin::{GroupListing, GroupType};
 use client::exception::Exception;
 
+use inspection::groups::ClusterGroups;
 use terminal::arguments::Values;
 use terminal::output::{Cell, Column, Layout, Output, Table, Width};
 
-use super::cluster_groups::ClusterGroups;
 use super::states::{State, state_cell};
 
 pub(super) async fn run(

@@ -3,11 +3,11 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use client::admin::{ConsumerGroupDescription, MemberDescription};
+use inspection::listed_offsets::Partition;
 use serde_json::Value;
 use terminal::json_line::{Object, array};
 use terminal::output::{Cell, Column, Layout, MISSING, Table, Width};
 
-use super::cluster_groups::Partition;
 use super::offsets::partitions;
 
 /// A member of a group.

@@ -6,7 +6,6 @@
 //! Kafka's tool has no fixed order in part; regular expressions are checked by Rust's rules, which
 //! are RE2's but for details.
 
-mod cluster_groups;
 mod csv;
 mod delete;
 mod describe;
@@ -18,7 +17,6 @@ mod offsets;
 mod options;
 mod plan;
 mod reset;
-mod reset_target;
 mod scope;
 mod states;
 mod summary;
@@ -28,6 +26,7 @@ use std::process::ExitCode;
 
 use anyhow::{Result, anyhow};
 use client::exception::Exception;
+use inspection::groups::ClusterGroups;
 use terminal::arguments::jopt::Parsed;
 use terminal::arguments::{KAFKA_VERSION, Values};
 use terminal::call::Call;
@@ -36,12 +35,9 @@ use terminal::output::Output;
 use crate::cluster::{self, ADMIN_CLIENT_ID, Bootstrap, FirstCall};
 use crate::single_value::SingleValue;
 
-pub(crate) use cluster_groups::ClusterGroups;
 pub(crate) use csv::read as read_plan;
 pub use options::TOOL;
 pub(crate) use reset::{ago_ms, moment_ms};
-pub(crate) use reset_target::all as all_offsets;
-pub use reset_target::{Adjustment, ResetTarget};
 
 /// Runs the tool.
 ///
@@ -96,7 +92,7 @@ fn act(parsed: &Parsed, out: &mut dyn Output) -> Result<()> {
         let timeout = options::timeout(parsed)?;
         let first = FirstCall { name: first_call(values), timeout: Some(timeout) };
         let admin = cluster::admin(Bootstrap::Brokers(servers), &properties, first).await?;
-        let groups = ClusterGroups::new(admin.with_timeout(timeout));
+        let groups = ClusterGroups::new(admin.with_timeout(timeout), cluster::warn);
         if values.has("list") {
             list::run(&groups, values, out).await
         } else if values.has("history") {

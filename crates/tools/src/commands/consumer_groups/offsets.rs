@@ -9,8 +9,9 @@ use client::admin::{ConsumerGroupDescription, MemberDescription, OffsetSpec};
 use terminal::Style;
 use terminal::output::{Cell, Column, Layout, Table, Width};
 
-use super::cluster_groups::{ClusterGroups, Partition};
-use super::failure::execution_failure;
+use inspection::failure::execution_failure;
+use inspection::groups::ClusterGroups;
+use inspection::listed_offsets::Partition;
 
 /// A partition of a group.
 #[derive(Debug)]

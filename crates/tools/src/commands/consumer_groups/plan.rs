@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use terminal::output::{Cell, Column, Layout, Table, Width};
 
-use super::cluster_groups::Partition;
+use inspection::listed_offsets::Partition;
 
 /// Offsets of partitions, by group.
 pub(super) type Plan = BTreeMap<String, BTreeMap<Partition, i64>>;

@@ -5,6 +5,11 @@ use std::time::Duration;
 
 use anyhow::{Context, Result, anyhow, bail};
 use client::exception::Exception;
+use inspection::failure::{execution_failure, plain_failure};
+use inspection::groups::ClusterGroups;
+use inspection::listed_offsets::Partition;
+use inspection::listed_offsets::name;
+use inspection::offset_reset::{Adjustment, ResetTarget, check_partitions};
 use protocol::ErrorCode;
 use protocol::time::parse_duration;
 use terminal::arguments::Values;
@@ -12,16 +17,13 @@ use terminal::output::Output;
 
 use crate::cluster;
 use crate::java_text::calendar;
-use crate::listed_offsets::name;
 use crate::system;
 use crate::text_file;
 
-use super::cluster_groups::{ClusterGroups, Partition};
 use super::csv;
-use super::failure::{execution_failure, plain_failure, tell_of_group};
+use super::failure::tell_of_group;
 use super::options::SCENARIOS;
 use super::plan::{self, Plan};
-use super::reset_target::{Adjustment, ResetTarget, check_partitions};
 use super::scope::Scope;
 
 pub(super) async fn run(

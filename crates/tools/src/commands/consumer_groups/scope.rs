@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use client::exception::Exception;
 
-use super::cluster_groups::Partition;
+use inspection::listed_offsets::Partition;
 
 /// The selected topics and partitions.
 #[derive(Debug, Default, PartialEq, Eq)]

@@ -8,6 +8,7 @@ use std::process::ExitCode;
 
 use anyhow::Result;
 use client::exception::Exception;
+use inspection::listed_offsets::{Partition, from_client, name, to_client};
 use serde_json::Value;
 use terminal::Style;
 use terminal::arguments::jopt::{Parsed, Tool};
@@ -17,7 +18,6 @@ use terminal::output::{Cell, Column, Layout, Output, Table, Width};
 
 use crate::cluster::{self, Bootstrap, FirstCall};
 use crate::json_file;
-use crate::listed_offsets::{Partition, from_client, name, to_client};
 use crate::single_value::SingleValue;
 
 pub const TOOL: Tool = Tool {

@@ -6,9 +6,9 @@ use std::collections::BTreeMap;
 use std::collections::btree_map::Entry;
 
 use anyhow::{Result, bail};
+use inspection::listed_offsets::{Partition, name};
 
 use crate::json_file;
-use crate::listed_offsets::{Partition, name};
 
 /// The offset for each partition.
 ///

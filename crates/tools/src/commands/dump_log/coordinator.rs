@@ -1,10 +1,10 @@
 //! Records of coordinators, with what members of groups say to each other.
 
 use anyhow::Result;
+use inspection::coordinator_log::{CoordinatorLog, CoordinatorRecord, unpack_members};
 use protocol::json::Json;
 
 use super::decoder::{Content, Decoded, RecordBytes, key_of};
-use crate::coordinator_log::{CoordinatorLog, CoordinatorRecord, unpack_members};
 
 /// The text of a record.
 ///

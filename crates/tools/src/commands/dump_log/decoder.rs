@@ -1,12 +1,12 @@
 //! Kinds of keys and values of records, and their form in print.
 
 use anyhow::{Context, Result, bail};
+use inspection::coordinator_log::CoordinatorLog;
 use terminal::json_line::Object;
 
 use super::coordinator;
 use super::remote_log;
 use super::text;
-use crate::coordinator_log::CoordinatorLog;
 use protocol::generated::metadata::MetadataRecord;
 use protocol::json::{Json, ToJson};
 use protocol::wire::DecodeError;

@@ -11,6 +11,7 @@ use anyhow::{Result, anyhow};
 use client::admin::OffsetSpec;
 use client::exception::Exception;
 use client::{Admin, Topic};
+use inspection::listed_offsets::{self, Partition, name};
 use terminal::arguments::jopt::{Parsed, Tool, parse};
 use terminal::arguments::{KAFKA_VERSION, OptionSpec};
 use terminal::call::Call;
@@ -18,7 +19,6 @@ use terminal::json_line::Object;
 use terminal::output::Output;
 
 use crate::cluster::{self, Bootstrap, FirstCall};
-use crate::listed_offsets::{self, Partition, name};
 use crate::single_value::SingleValue;
 
 use filter::Filter;

@@ -4,10 +4,10 @@ use std::collections::BTreeMap;
 use std::fmt;
 
 use client::exception::Exception;
+use inspection::listed_offsets::{Partition, name};
 use terminal::json_line::Object;
 
 use crate::json_fields::JsonFields;
-use crate::listed_offsets::{Partition, name};
 
 /// The kind of election.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

@@ -13,6 +13,7 @@ use anyhow::{Error, Result, anyhow, bail};
 use client::Admin;
 use client::admin::ElectionType;
 use client::exception::Exception;
+use inspection::listed_offsets::{Partition, from_client, name, to_client};
 use terminal::arguments::KAFKA_VERSION;
 use terminal::arguments::jopt::Parsed;
 use terminal::call::Call;
@@ -20,7 +21,6 @@ use terminal::output::Output;
 
 use crate::cluster::{self, Bootstrap, FirstCall, TOOL_TIMEOUT};
 use crate::json_file;
-use crate::listed_offsets::{Partition, from_client, name, to_client};
 use crate::single_value::SingleValue;
 
 use election::{Kind, Outcome};

@@ -4,10 +4,10 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use client::exception::Exception;
+use inspection::listed_offsets::{Partition, name};
 use terminal::json_line::{Object, array};
 
 use crate::json_fields::JsonFields;
-use crate::listed_offsets::{Partition, name};
 
 /// The directories of each broker, by path.
 pub(super) type Brokers = BTreeMap<i32, BTreeMap<String, Directory>>;

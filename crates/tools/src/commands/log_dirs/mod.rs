@@ -15,7 +15,6 @@ use terminal::arguments::{KAFKA_VERSION, OptionSpec};
 use terminal::call::Call;
 use terminal::output::Output;
 
-use crate::administration::Administration;
 use crate::cluster::{self, Bootstrap, FirstCall};
 use crate::single_value::SingleValue;
 
@@ -67,7 +66,7 @@ fn print(parsed: &Parsed, out: &mut dyn Output) -> Result<()> {
     let asked = broker_ids(parsed.single("broker-list")?)?;
     cluster::run(async {
         let (servers, first) = (Bootstrap::Brokers(servers), FirstCall::new("listNodes"));
-        let cluster = Administration::connect(servers, &properties, first).await?;
+        let cluster = cluster::administration(servers, &properties, first).await?;
         let is_named = !asked.is_empty();
         let mut ids = choose_brokers(asked, cluster.node_ids().await?)?;
         if !out.is_terminal() {

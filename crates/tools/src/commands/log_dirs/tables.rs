@@ -3,12 +3,12 @@
 
 use std::collections::BTreeSet;
 
+use inspection::listed_offsets::name;
 use terminal::Style;
 use terminal::measures::bytes;
 use terminal::output::{Cell, Column, Layout, Table};
 
 use super::listing::Brokers;
-use crate::listed_offsets::name;
 
 /// The tables for these topics, or for all if there are none.
 pub(super) fn of(brokers: &Brokers, topics: &BTreeSet<String>) -> Vec<Table> {

@@ -3,11 +3,12 @@
 use std::collections::BTreeMap;
 
 use client::admin::Reassignment;
+use inspection::listed_offsets::{Partition, name};
 use serde_json::json;
 use terminal::json_line::{Object, array};
+use terminal::measures::join;
 
 use super::plan::{ANY, Replica};
-use crate::listed_offsets::{Partition, name};
 
 /// The replicas of partitions as JSON in one line, with the log directories that are known.
 pub(super) fn json(
@@ -64,17 +65,6 @@ pub(super) fn reassignments(reassignments: &BTreeMap<Partition, Reassignment>) -
         }
     }
     text
-}
-
-/// Joins items with commas.
-pub(super) fn join<'a, T: ToString + 'a>(items: impl IntoIterator<Item = &'a T>) -> String {
-    let items: Vec<String> = items.into_iter().map(ToString::to_string).collect();
-    items.join(",")
-}
-
-/// The ending of a noun for this number.
-pub(super) const fn plural(count: usize) -> &'static str {
-    if count == 1 { "" } else { "s" }
 }
 
 #[cfg(test)]

@@ -5,14 +5,14 @@ use std::io::Write;
 use std::time::Duration;
 
 use anyhow::{Result, anyhow};
+use inspection::administration::Administration;
+use inspection::listed_offsets::{Partition, name};
+use terminal::measures::plural;
 
-use super::assignment::plural;
+use super::Terse;
 use super::directories::{begin_moves, directories_of};
 use super::execute::refusals;
 use super::plan::{Plan, Replica};
-use super::{Terse, throttles};
-use crate::administration::Administration;
-use crate::listed_offsets::{Partition, name};
 
 /// Cancels those moves of a plan that are under way.
 ///
@@ -49,7 +49,7 @@ pub(super) async fn run(
     if keeps_throttles {
         return Ok(());
     }
-    throttles::clear(cluster, plan, out).await
+    plan.clear_throttles(cluster, out).await
 }
 
 /// Cancels the copies of replicas to other log directories.

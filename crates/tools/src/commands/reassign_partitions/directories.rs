@@ -7,17 +7,36 @@ use std::time::Duration;
 use anyhow::{Result, anyhow, bail};
 use client::Admin;
 use client::exception::Exception;
+use inspection::administration::Administration;
+use inspection::listed_offsets::{Partition, name, to_client};
+use terminal::measures::{join, plural};
 use tokio::time::Instant;
 
 use super::Terse;
-use super::assignment::{join, plural};
 use super::plan::Replica;
 use super::replica_directories::ReplicaDirectories;
-use crate::administration::Administration;
-use crate::listed_offsets::{name, to_client};
 
 /// The pause before another attempt to start a move.
 const PAUSE: Duration = Duration::from_millis(100);
+
+/// The log directories of the replicas of these partitions, as far as their brokers answer.
+///
+/// # Errors
+/// When a broker refuses.
+pub(super) async fn current(
+    cluster: &Administration,
+    partitions: &BTreeMap<Partition, Vec<i32>>,
+) -> Result<BTreeMap<Replica, String>> {
+    let at_work = cluster.node_ids().await?;
+    let replicas = partitions.iter().flat_map(|(partition, brokers)| {
+        // Brokers that are down cannot be asked.
+        let brokers = brokers.iter().filter(|broker| at_work.contains(broker));
+        brokers.map(|broker| Replica { broker: *broker, partition: partition.clone() })
+    });
+    let by_replica = directories_of(cluster, &replicas.collect()).await?.into_iter();
+    let current = by_replica.filter_map(|(replica, found)| Some((replica, found.current?)));
+    Ok(current.collect())
+}
 
 /// Asks the brokers of these replicas. Replicas of those that do not answer are in no directory.
 ///

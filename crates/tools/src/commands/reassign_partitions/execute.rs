@@ -5,16 +5,17 @@ use std::time::Duration;
 
 use anyhow::{Result, anyhow, bail, ensure};
 use client::exception::Exception;
+use inspection::administration::Administration;
+use inspection::listed_offsets::{Partition, name, some_names};
+use inspection::reassignment::{replicas, throttles};
 use terminal::arguments::jopt::Parsed;
 use terminal::json_line::Object;
-use terminal::measures::count_of;
+use terminal::measures::{count_of, plural};
 use terminal::output::Output;
 
 use super::directories::begin_moves;
 use super::plan::{Plan, Replica};
-use super::{Terse, assignment, options, replicas, throttles, timeout, wait};
-use crate::administration::Administration;
-use crate::listed_offsets::{Partition, name, some_names};
+use super::{Terse, assignment, directories, options, timeout, wait};
 
 /// The moves to start, and their limits.
 #[derive(Debug)]
@@ -83,7 +84,7 @@ impl Execution {
             bail!("Unknown broker id {unknown}");
         }
         let current = replicas::of_partitions(cluster, self.targets.keys()).await?;
-        let directories = replicas::directories(cluster, &current).await?;
+        let directories = directories::current(cluster, &current).await?;
         let json = assignment::json(&current, &directories);
         out.rows([Object::new().with_json("current", &json)], || {
             format!(
@@ -122,7 +123,7 @@ impl Execution {
         let off_target = wait::off_target(cluster, &plan).await?;
         if is_throttled && cluster.reassignments().await?.is_empty() {
             match self.is_from_file {
-                true => throttles::clear(cluster, &plan, out).await?,
+                true => plan.clear_throttles(cluster, out).await?,
                 // A repeated command proposes only the partitions that have not moved yet.
                 false => throttles::clear_all(cluster, out).await?,
             }
@@ -143,7 +144,7 @@ impl Execution {
     }
 
     async fn begin(&self, cluster: &Administration, out: &mut dyn Output) -> Result<()> {
-        let s = assignment::plural(self.targets.len());
+        let s = plural(self.targets.len());
         let names: Vec<String> = self.targets.keys().map(name).collect();
         let targets = self.targets.iter().map(|(partition, to)| (partition, Some(to.clone())));
         let refused = cluster.reassign(targets, self.allow_replication_factor_change).await;

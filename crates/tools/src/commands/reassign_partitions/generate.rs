@@ -4,16 +4,17 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use anyhow::{Context, Result, anyhow, bail};
 use client::admin::NodeDescription;
+use inspection::administration::Administration;
+use inspection::listed_offsets::Partition;
+use inspection::reassignment::replicas;
 use metadata::controller::{UsableBroker, place};
 use terminal::arguments::jopt::Parsed;
 use terminal::json_line;
 use terminal::output::Output;
 
 use super::plan::duplicates;
-use super::{assignment, replicas};
-use crate::administration::Administration;
+use super::{assignment, directories};
 use crate::json_file;
-use crate::listed_offsets::Partition;
 use crate::single_value::SingleValue;
 use crate::system::Random;
 
@@ -55,7 +56,7 @@ impl Wanted {
     /// When a topic does not exist, or there are too few brokers for its replicas.
     pub(super) async fn run(&self, cluster: &Administration, out: &mut dyn Output) -> Result<()> {
         let current = replicas::of_topics(cluster, &self.topics.iter().collect()).await?;
-        let directories = replicas::directories(cluster, &current).await?;
+        let directories = directories::current(cluster, &current).await?;
         let proposed = self.propose(&current, &cluster.admin.describe_cluster().await?.nodes)?;
         let current = assignment::json(&current, &directories);
         let proposed = assignment::json(&proposed, &BTreeMap::new());

@@ -10,17 +10,14 @@
 mod assignment;
 mod cancel;
 mod directories;
-pub mod drain;
+mod drain;
 mod execute;
-pub mod factor;
+mod factor;
 mod generate;
 mod options;
 mod plan;
 mod progress;
 mod replica_directories;
-pub mod replicas;
-mod spread;
-pub mod throttles;
 mod verify;
 mod wait;
 
@@ -31,14 +28,15 @@ use std::process::ExitCode;
 use std::time::Duration;
 
 use anyhow::{Result, ensure};
+use inspection::administration::Administration;
+use inspection::reassignment::throttles;
+use inspection::{Destination, Transfer};
 use terminal::arguments::KAFKA_VERSION;
 use terminal::arguments::jopt::Parsed;
 use terminal::call::Call;
 use terminal::output::Output;
 
-use crate::administration::Administration;
 use crate::cluster::{self, Bootstrap, FirstCall};
-use crate::inspection::{Destination, Transfer};
 use crate::json_file;
 use crate::single_value::SingleValue;
 
@@ -101,7 +99,7 @@ fn act(parsed: &Parsed, action: Action, out: &mut dyn Output) -> Result<()> {
             Task::Generate(_) => "describeTopics",
             _ => "listPartitionReassignments",
         });
-        let cluster = Administration::connect(bootstrap, &properties, first).await?;
+        let cluster = cluster::administration(bootstrap, &properties, first).await?;
         match task {
             Task::Generate(wanted) => wanted.run(&cluster, out).await,
             Task::Execute(execution) => execution.run(&cluster, out).await,

@@ -2,11 +2,14 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
+use std::io::Write;
 
 use anyhow::Result;
+use inspection::administration::Administration;
+use inspection::listed_offsets::{Partition, name};
+use inspection::reassignment::throttles;
 
 use crate::json_file::{self, Field};
-use crate::listed_offsets::{Partition, name};
 
 /// The name for any log directory.
 pub(super) const ANY: &str = "any";
@@ -36,6 +39,18 @@ impl fmt::Display for Replica {
 }
 
 impl Plan {
+    /// Removes the throttles of all brokers, and of the topics of the plan.
+    pub(super) async fn clear_throttles(
+        &self,
+        cluster: &Administration,
+        out: &mut dyn Write,
+    ) -> Result<()> {
+        let mut brokers = cluster.node_ids().await?;
+        brokers.extend(self.partitions.iter().flat_map(|(_, replicas)| replicas));
+        let topics = self.partitions.iter().map(|((topic, _), _)| topic);
+        throttles::clear(cluster, brokers, topics.collect(), out).await
+    }
+
     /// # Errors
     /// When the text is no such file.
     pub(super) fn parse(text: &str) -> Result<Self> {

@@ -8,9 +8,9 @@ use terminal::measures::{bytes, duration};
 use terminal::output::{Cell, Column, Layout, MISSING, Output, Table};
 use tokio::time::{Instant, sleep};
 
-use crate::administration::Administration;
-use crate::inspection::{Destination, Topology, Transfer, measure_transfers};
-use crate::listed_offsets::name;
+use inspection::administration::Administration;
+use inspection::listed_offsets::name;
+use inspection::{Destination, Topology, Transfer, measure_transfers};
 
 /// The time between the two samples of a table. Throttled replicas fetch in bursts.
 const SAMPLE_INTERVAL: Duration = Duration::from_millis(1500);

@@ -1,9 +1,9 @@
 //! The log directory of a replica, and the progress of its move to another one.
 
+use inspection::listed_offsets::name;
 use terminal::json_line::Object;
 
 use super::plan::Replica;
-use crate::listed_offsets::name;
 
 /// The states of moves in JSON.
 pub(super) const COMPLETED: &str = "COMPLETED";

@@ -4,18 +4,19 @@ use std::collections::BTreeMap;
 
 use anyhow::Result;
 use client::admin::Reassignment;
+use inspection::administration::Administration;
+use inspection::listed_offsets::{Partition, name};
+use inspection::reassignment::replicas;
 use serde_json::json;
 use terminal::json_line::Object;
+use terminal::measures::join;
 use terminal::output::Output;
 
-use super::assignment::join;
 use super::directories::directories_of;
 use super::plan::Plan;
+use super::progress;
 use super::replica_directories::{COMPLETED, IN_PROGRESS, INACTIVE};
 use super::wait::Remaining;
-use super::{progress, replicas, throttles};
-use crate::administration::Administration;
-use crate::listed_offsets::{Partition, name};
 
 /// Prints the progress of each partition, and removes the limits when no partition is being moved.
 ///
@@ -52,7 +53,7 @@ pub(super) async fn run(
     if is_moving || keeps_throttles {
         return Ok(());
     }
-    throttles::clear(cluster, plan, out).await
+    plan.clear_throttles(cluster, out).await
 }
 
 /// The progress of a partition.

@@ -8,6 +8,10 @@ use std::time::Duration;
 
 use anyhow::Result;
 use client::admin::Reassignment;
+use inspection::Destination;
+use inspection::administration::Administration;
+use inspection::listed_offsets::Partition;
+use inspection::reassignment::replicas;
 use terminal::json_line::Object;
 use terminal::measures::count_of;
 use terminal::output::Output;
@@ -17,10 +21,6 @@ use tokio::time::{Instant, sleep};
 use super::directories::directories_of;
 use super::plan::Plan;
 use super::progress::{Estimate, Meter, sample};
-use super::replicas;
-use crate::administration::Administration;
-use crate::inspection::Destination;
-use crate::listed_offsets::Partition;
 
 /// The backoff between polls doubles from the first value to the second.
 const BACKOFF_MIN: Duration = Duration::from_millis(100);

@@ -6,13 +6,16 @@ use std::collections::{BTreeMap, BTreeSet};
 use anyhow::{Context, Result, bail};
 use client::Admin;
 use client::admin::OffsetSpec;
+use inspection::groups::ClusterGroups;
+use inspection::listed_offsets::{Partition, name};
+use inspection::offset_reset::all as all_offsets;
 use terminal::json_line::Object;
 use terminal::output::Output;
 
 use super::options::{Options, Scenario};
-use crate::commands::consumer_groups::{ClusterGroups, ago_ms, all_offsets, read_plan};
+use crate::cluster;
+use crate::commands::consumer_groups::{ago_ms, read_plan};
 use crate::json_fields::JsonFields;
-use crate::listed_offsets::{Partition, name};
 use crate::text_file;
 
 type Offsets = BTreeMap<Partition, i64>;
@@ -31,7 +34,7 @@ pub(super) async fn reset(
     if existing.is_empty() {
         return Ok(());
     }
-    let groups = ClusterGroups::new(admin.clone());
+    let groups = ClusterGroups::new(admin.clone(), cluster::warn);
     let (mut inputs, mut intermediates) = (BTreeSet::new(), BTreeSet::new());
     for (topic, description) in groups.topics(&existing).await? {
         let is_input = options.input_topics.contains(&topic.as_str());

@@ -10,10 +10,10 @@ use anyhow::{Context, Result, bail};
 use client::admin::{ActiveProducer, DescribedTransaction, TopicDescription, TransactionFilter};
 use client::probe::Probe;
 use client::{Admin, Properties, TopicPartition};
+use inspection::{collected, require_all_ids};
 use protocol::ErrorCode;
 
 use crate::cluster::{self, SILENCE};
-use crate::inspection::{collected, require_all_ids};
 
 use super::{connect, failed};
 

@@ -12,6 +12,8 @@ use std::time::Duration;
 use anyhow::{Context, Result};
 use client::probe::Probe;
 use client::{Cluster, ErrorKind, Properties};
+use inspection::Snapshot;
+use inspection::findings::{Severity, findings};
 use terminal::arguments::argparse::{Parsed, Subcommand};
 use terminal::arguments::{OptionSpec, Values};
 use terminal::call::Call;
@@ -21,8 +23,6 @@ use terminal::words::quote;
 use tokio::time::{sleep, timeout};
 
 use crate::cluster::{self, ADMIN_CLIENT_ID, SILENCE, local};
-use crate::inspection::Snapshot;
-use crate::inspection::findings::{Severity, findings};
 use crate::java_text::calendar::Moment;
 use crate::system;
 

@@ -3,6 +3,9 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::io;
 
+use inspection::findings::{Condition, Finding, Severity, cause_of, condition, out_of_sync};
+use inspection::quorum::{Quorum, QuorumState};
+use inspection::{LogDir, Snapshot};
 use serde_json::{Value, json};
 use terminal::Style;
 use terminal::json_line::{Object, array};
@@ -11,9 +14,6 @@ use terminal::output::{Cell, Column, Layout, MISSING, Output, Table, Width};
 use terminal::words::wrap;
 
 use super::Worker;
-use crate::cluster::quorum::{Quorum, QuorumState};
-use crate::inspection::findings::{Condition, Finding, Severity, cause_of, condition, out_of_sync};
-use crate::inspection::{LogDir, Snapshot};
 
 /// The width of the severity before a finding.
 const INDENT: usize = 10;

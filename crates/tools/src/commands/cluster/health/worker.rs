@@ -6,7 +6,7 @@
 use serde_json::{Value, json};
 use terminal::words::quote;
 
-use crate::inspection::Collected;
+use inspection::Collected;
 
 /// A worker that uses the checked cluster.
 #[derive(Debug)]

@@ -10,7 +10,7 @@ use protocol::generated::{
     DescribeClusterRequest, DescribeConfigsRequest, MetadataRequest, MetadataResponse,
 };
 
-use crate::cluster::TOOL_TIMEOUT;
+use crate::TOOL_TIMEOUT;
 use crate::listed_offsets::Partition;
 
 /// The resource type of topics in DescribeConfigs.

@@ -1,6 +1,4 @@
 //! The admin client of the tools that change many resources at once, or that query every broker.
-//!
-//! Not the job of this module: what is printed.
 
 mod answering;
 mod configurations;
@@ -10,10 +8,10 @@ use std::collections::BTreeSet;
 use std::sync::Mutex;
 
 use anyhow::Result;
+use client::Admin;
 use client::probe::Probe;
-use client::{Admin, Properties};
 
-use crate::cluster::{self, Bootstrap, FirstCall, SILENCE};
+use crate::{SILENCE, Warn};
 
 /// A controller rejects a request that needs more than 10,000 metadata records, and one change can
 /// need several.
@@ -21,31 +19,20 @@ const CHANGES_PER_REQUEST: usize = 2000;
 
 /// The connection of a tool to brokers or to controllers.
 pub struct Administration {
-    pub(crate) admin: Admin,
+    pub admin: Admin,
     /// Brokers that did not respond, and are not queried again.
     silent: Mutex<BTreeSet<i32>>,
+    warn: Warn,
 }
 
 impl Administration {
     /// Uses a client that is connected already.
-    pub fn new(admin: Admin) -> Self {
-        Self { admin, silent: Mutex::default() }
-    }
-
-    /// Connects.
-    ///
-    /// # Errors
-    /// As [`cluster::admin_with_controller`].
-    pub(crate) async fn connect(
-        bootstrap: Bootstrap<'_>,
-        properties: &Properties,
-        first: FirstCall,
-    ) -> Result<Self> {
-        Ok(Self::new(cluster::admin_with_controller(bootstrap, properties, first).await?))
+    pub fn new(admin: Admin, warn: Warn) -> Self {
+        Self { admin, silent: Mutex::default(), warn }
     }
 
     /// Sends requests that must not wait for a broker that is down; none for controllers.
-    pub(crate) fn probe(&self) -> Option<Probe> {
+    pub fn probe(&self) -> Option<Probe> {
         let cluster = self.admin.cluster();
         (!cluster.is_controllers()).then(|| Probe::new(cluster, SILENCE))
     }
@@ -54,7 +41,7 @@ impl Administration {
     ///
     /// # Errors
     /// When the cluster rejects the request.
-    pub(crate) async fn node_ids(&self) -> Result<BTreeSet<i32>> {
+    pub async fn node_ids(&self) -> Result<BTreeSet<i32>> {
         Ok(self.admin.describe_cluster().await?.nodes.iter().map(|node| node.id).collect())
     }
 }

@@ -1,7 +1,5 @@
 //! The state of a cluster as plain data, collected with standard Kafka requests.
 //!
-//! Not the job of this module: printing. The tools and the web console both show it.
-//!
 //! Invariants:
 //! - Brokers are queried concurrently, so any number of silent brokers costs one timeout per step.
 //! - The number of requests grows with the brokers, not with the topics or partitions.
@@ -20,9 +18,8 @@ use client::probe::join_all;
 pub use log_dirs::{LogDir, describe as describe_log_dirs};
 pub use snapshot::{BrokerReport, Snapshot};
 pub use topology::{Broker, PartitionState, Topology};
-pub(crate) use transactions::require_all_ids;
 pub use transactions::{
-    CoordinatedTransaction, OpenTransaction, Transactions, coordinated_at, idle_at,
+    CoordinatedTransaction, OpenTransaction, Transactions, coordinated_at, idle_at, require_all_ids,
 };
 pub use transfers::{Destination, Transfer, measure_transfers};
 
@@ -30,7 +27,7 @@ pub use transfers::{Destination, Transfer, measure_transfers};
 pub type Collected<T> = Result<T, String>;
 
 pub fn collected<T>(result: Result<T>) -> Collected<T> {
-    result.map_err(|error| crate::cluster::words_of(&error))
+    result.map_err(|error| crate::failure::words_of(&error))
 }
 
 /// The indexes of sorted partitions, grouped by topic as requests list them.

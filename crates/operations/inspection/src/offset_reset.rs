@@ -5,13 +5,12 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use anyhow::{Result, bail};
-use client::Admin;
 use client::admin::OffsetSpec;
 use client::exception::Exception;
 
-use super::cluster_groups::{ClusterGroups, Partition};
-use super::failure::execution_failure;
-use crate::listed_offsets::name;
+use crate::failure::execution_failure;
+use crate::groups::ClusterGroups;
+use crate::listed_offsets::{Partition, name};
 
 /// The place to which offsets are reset.
 #[derive(Debug)]
@@ -47,16 +46,16 @@ impl ResetTarget {
     /// When a partition does not exist or has no leader, or the cluster rejects a request.
     pub async fn resolve(
         self,
-        admin: &Admin,
+        groups: &ClusterGroups,
         group: &str,
         partitions: &BTreeSet<Partition>,
     ) -> Result<(BTreeMap<Partition, i64>, Vec<Adjustment>)> {
-        let (groups, mut adjustments) = (ClusterGroups::new(admin.clone()), Vec::new());
-        check_partitions(&groups, partitions).await?;
-        Ok((self.offsets(&groups, group, partitions, &mut adjustments).await?, adjustments))
+        let mut adjustments = Vec::new();
+        check_partitions(groups, partitions).await?;
+        Ok((self.offsets(groups, group, partitions, &mut adjustments).await?, adjustments))
     }
 
-    pub(super) async fn offsets(
+    pub async fn offsets(
         self,
         groups: &ClusterGroups,
         group: &str,
@@ -84,7 +83,7 @@ impl ResetTarget {
 }
 
 /// Checks that each partition exists and has a leader.
-pub(super) async fn check_partitions(
+pub async fn check_partitions(
     groups: &ClusterGroups,
     partitions: &BTreeSet<Partition>,
 ) -> Result<()> {
@@ -111,7 +110,7 @@ pub(super) async fn check_partitions(
 }
 
 /// An offset for each partition; `what` names it in the error.
-pub(crate) async fn all(
+pub async fn all(
     groups: &ClusterGroups,
     partitions: &BTreeSet<Partition>,
     spec: OffsetSpec,

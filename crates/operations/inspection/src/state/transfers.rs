@@ -103,7 +103,7 @@ impl Transfer {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::inspection::PartitionState;
+    use crate::state::PartitionState;
 
     #[test]
     fn a_new_replica_is_compared_with_its_source() {

@@ -5,14 +5,15 @@ use client::admin::{ConfigEntry, ConfigOp, ConfigResource, ConfigResourceType};
 use protocol::ErrorCode;
 
 use super::{Administration, batches};
-use crate::cluster::{TOOL_TIMEOUT, first_failure};
+use crate::TOOL_TIMEOUT;
+use crate::failure::first_failure;
 
 impl Administration {
     /// The configuration of a resource, ordered by name.
     ///
     /// # Errors
     /// When the cluster rejects the request.
-    pub(crate) async fn settings(
+    pub async fn settings(
         &self,
         of: ConfigResource,
         with_synonyms: bool,
@@ -50,7 +51,7 @@ impl Administration {
     ///
     /// # Errors
     /// When the cluster rejects the request.
-    pub(crate) async fn configured_names(&self, of: ConfigResourceType) -> Result<Vec<String>> {
+    pub async fn configured_names(&self, of: ConfigResourceType) -> Result<Vec<String>> {
         Ok(self.admin.with_timeout(TOOL_TIMEOUT).list_config_resources(of).await?)
     }
 
@@ -58,7 +59,7 @@ impl Administration {
     ///
     /// # Errors
     /// When the cluster rejects one.
-    pub(crate) async fn configure(
+    pub async fn configure(
         &self,
         changes: impl IntoIterator<Item = (ConfigResource, Vec<ConfigOp>)>,
     ) -> Result<()> {

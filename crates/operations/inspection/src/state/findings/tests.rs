@@ -7,8 +7,8 @@ use client::admin::Reassignment;
 use protocol::Uuid;
 
 use super::*;
-use crate::cluster::quorum::QuorumReplica;
-use crate::inspection::{Broker, Topology, Transactions, Transfer};
+use crate::quorum::QuorumReplica;
+use crate::state::{Broker, Topology, Transactions, Transfer};
 
 const GIB: u64 = 1 << 30;
 

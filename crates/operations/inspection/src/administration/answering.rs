@@ -8,13 +8,13 @@ use client::{Error, ErrorKind};
 use protocol::ErrorCode;
 
 use super::Administration;
-use crate::cluster::{SILENCE, warn};
+use crate::SILENCE;
 
 impl Administration {
     /// Those of these brokers that answer. A warning names the others, once. Controllers answer for
     /// all brokers.
-    pub(crate) async fn answering(&self, brokers: BTreeSet<i32>) -> BTreeSet<i32> {
-        let Self { admin, silent } = self;
+    pub async fn answering(&self, brokers: BTreeSet<i32>) -> BTreeSet<i32> {
+        let Self { admin, silent, warn } = self;
         if admin.cluster().is_controllers() {
             return brokers;
         }

@@ -10,12 +10,12 @@ mod tests;
 
 use std::collections::BTreeSet;
 
-use metadata::topic_names;
+use protocol::topic_names;
 use terminal::measures::{bytes, count_of, duration, id_list};
 
-use crate::cluster::quorum::{Quorum, QuorumState};
-use crate::inspection::{BrokerReport, LogDir, OpenTransaction, PartitionState, Snapshot};
 use crate::listed_offsets::{Partition, name, some_names};
+use crate::quorum::{Quorum, QuorumState};
+use crate::state::{BrokerReport, LogDir, OpenTransaction, PartitionState, Snapshot};
 
 /// A directory is full with less than this and less than 1 % free: less than a few segments take.
 const FULL_BYTES: u64 = 256 << 20;

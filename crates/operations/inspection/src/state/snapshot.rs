@@ -15,8 +15,8 @@ use super::{
     Collected, Destination, LogDir, OpenTransaction, Topology, Transactions, Transfer,
     broker_findings, collected, join_all, log_dirs, measure_transfers, transactions,
 };
-use crate::cluster::quorum::QuorumState;
 use crate::listed_offsets::{Partition, from_client};
+use crate::quorum::QuorumState;
 
 /// The state of a cluster at about one moment.
 #[derive(Debug, Clone, PartialEq, Eq)]

@@ -8,9 +8,8 @@ use std::io::Write;
 
 use anyhow::Result;
 use client::admin::{ConfigEntry, ConfigOp, ConfigResource, Reassignment};
+use terminal::measures::{join, plural};
 
-use super::assignment::{join, plural};
-use super::plan::Plan;
 use crate::administration::Administration;
 use crate::listed_offsets::Partition;
 
@@ -57,7 +56,7 @@ pub async fn limit_brokers(
 ///
 /// # Errors
 /// When the cluster refuses.
-pub(super) async fn limit_directories(
+pub async fn limit_directories(
     cluster: &Administration,
     brokers: BTreeSet<i32>,
     bytes_per_second: i64,
@@ -74,30 +73,14 @@ pub(super) async fn limit_directories(
     Ok(())
 }
 
-/// Removes the limits of all brokers that answer, and of the topics of a plan. Limits that others
-/// have set cannot be told apart. Those of a broker are without effect when no topic has any.
-///
-/// # Errors
-/// When the cluster refuses.
-pub(super) async fn clear(
-    cluster: &Administration,
-    plan: &Plan,
-    out: &mut dyn Write,
-) -> Result<()> {
-    let mut brokers = cluster.node_ids().await?;
-    brokers.extend(plan.partitions.iter().flat_map(|(_, replicas)| replicas));
-    let topics = plan.partitions.iter().map(|((topic, _), _)| topic);
-    clear_for(cluster, brokers, topics.collect(), out).await
-}
-
-/// The same without a plan, for every topic that lists throttled replicas. A topic that throttles
-/// all its replicas (`*`) was not configured by a reassignment, and keeps that setting.
+/// Like [`clear`], for all brokers and every topic that lists throttled replicas. A topic that
+/// throttles all its replicas (`*`) was not configured by a reassignment, and keeps that setting.
 ///
 /// # Errors
 /// When the cluster refuses.
 pub async fn clear_all(cluster: &Administration, out: &mut (impl Write + ?Sized)) -> Result<()> {
     let throttled = topics(cluster).await?;
-    clear_for(cluster, cluster.node_ids().await?, throttled.iter().collect(), out).await
+    clear(cluster, cluster.node_ids().await?, throttled.iter().collect(), out).await
 }
 
 /// The topics that list throttled replicas.
@@ -112,7 +95,12 @@ pub async fn topics(cluster: &Administration) -> Result<Vec<String>> {
     cluster.topics_configured(|entries| entries.iter().any(lists_replicas)).await
 }
 
-async fn clear_for(
+/// Removes the limits of those brokers that respond, and of the topics. Limits that others have set
+/// cannot be told apart. Those of a broker are without effect when no topic has any.
+///
+/// # Errors
+/// When the cluster refuses.
+pub async fn clear(
     cluster: &Administration,
     brokers: BTreeSet<i32>,
     topics: BTreeSet<&String>,

@@ -149,7 +149,7 @@ async fn coordinated(
 ///
 /// # Errors
 /// When the ACLs may hide an id from the client.
-pub(crate) async fn require_all_ids(probe: &Probe, address: &Address) -> Result<()> {
+pub async fn require_all_ids(probe: &Probe, address: &Address) -> Result<()> {
     require_ids(probe, address, vec![ANY_ID.into()]).await?;
     // An ACL for one id or prefix can override the permission for all ids.
     let request = DescribeAclsRequest {

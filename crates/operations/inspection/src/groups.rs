@@ -10,23 +10,23 @@ use client::admin::{
 use client::{Admin, OffsetAndMetadata};
 use protocol::ErrorCode;
 
-use super::failure::{execution_failure, plain_failure};
-use crate::cluster;
-pub(super) use crate::listed_offsets::Partition;
-use crate::listed_offsets::{self, from_client, to_client};
+use crate::Warn;
+use crate::failure::{execution_failure, plain_failure};
+use crate::listed_offsets::{self, Partition, from_client, to_client};
 
 /// A client for the groups of a cluster.
-pub(crate) struct ClusterGroups {
+pub struct ClusterGroups {
     admin: Admin,
+    warn: Warn,
 }
 
 impl ClusterGroups {
-    pub(crate) const fn new(admin: Admin) -> Self {
-        Self { admin }
+    pub const fn new(admin: Admin, warn: Warn) -> Self {
+        Self { admin, warn }
     }
 
     /// The consumer groups of these types and states, ordered by id; all if none are named.
-    pub(super) async fn list(
+    pub async fn list(
         &self,
         types: &[GroupType],
         states: &[&str],
@@ -40,7 +40,7 @@ impl ClusterGroups {
     }
 
     /// The ids of the named groups, or of all.
-    pub(super) async fn ids<'a>(
+    pub async fn ids<'a>(
         &self,
         named: Option<impl Iterator<Item = &'a str>>,
     ) -> Result<Vec<String>> {
@@ -54,29 +54,23 @@ impl ClusterGroups {
     }
 
     /// All groups with consumers, ordered by id.
-    pub(super) async fn all(&self) -> Result<Vec<GroupListing>> {
+    pub async fn all(&self) -> Result<Vec<GroupListing>> {
         let types = [GroupType::Classic, GroupType::Consumer];
         Ok(self.list(&types, &[]).await.map_err(execution_failure)?)
     }
 
     /// The description of each group, or the error.
-    pub(super) async fn describe(
-        &self,
-        ids: &[String],
-    ) -> Outcomes<String, ConsumerGroupDescription> {
+    pub async fn describe(&self, ids: &[String]) -> Outcomes<String, ConsumerGroupDescription> {
         self.admin.describe_consumer_groups(ids).await
     }
 
     /// The rebalance history of each group; none if its coordinator keeps no history.
-    pub(super) async fn rebalances(
-        &self,
-        ids: &[String],
-    ) -> Outcomes<String, Option<Vec<Rebalance>>> {
+    pub async fn rebalances(&self, ids: &[String]) -> Outcomes<String, Option<Vec<Rebalance>>> {
         self.admin.describe_rebalances(ids).await
     }
 
     /// The committed offsets of a group.
-    pub(crate) async fn committed_offsets(
+    pub async fn committed_offsets(
         &self,
         group: &str,
     ) -> Result<BTreeMap<Partition, OffsetAndMetadata>> {
@@ -85,7 +79,7 @@ impl ClusterGroups {
     }
 
     /// Descriptions of topics. If one of several does not exist, a warning names it.
-    pub(crate) async fn topics(
+    pub async fn topics(
         &self,
         names: &BTreeSet<String>,
     ) -> client::Result<BTreeMap<String, TopicDescription>> {
@@ -94,7 +88,7 @@ impl ClusterGroups {
             // The message of Kafka's clients names no topic.
             let code = topic.as_ref().err().and_then(client::Error::code);
             if code == Some(ErrorCode::UNKNOWN_TOPIC_OR_PARTITION) && names.len() > 1 {
-                cluster::warn(format_args!("topic {name} does not exist"));
+                (self.warn)(format_args!("topic {name} does not exist"));
             }
             Ok((name, topic?))
         });
@@ -102,7 +96,7 @@ impl ClusterGroups {
     }
 
     /// Offsets of partitions; none where there is no such offset.
-    pub(crate) async fn offsets(
+    pub async fn offsets(
         &self,
         partitions: impl IntoIterator<Item = &Partition>,
         spec: OffsetSpec,
@@ -114,23 +108,19 @@ impl ClusterGroups {
     }
 
     /// Commits offsets for a group without members.
-    pub(crate) async fn commit(
-        &self,
-        group: &str,
-        offsets: &BTreeMap<Partition, i64>,
-    ) -> Result<()> {
+    pub async fn commit(&self, group: &str, offsets: &BTreeMap<Partition, i64>) -> Result<()> {
         let offsets = offsets.iter().map(|(it, offset)| (to_client(it), (*offset).into()));
         let outcomes = self.admin.alter_consumer_group_offsets(group, &offsets.collect()).await;
         outcomes.into_values().try_for_each(|outcome| Ok(outcome.map_err(plain_failure)?))
     }
 
     /// Deletes groups.
-    pub(super) async fn delete(&self, ids: &[String]) -> Outcomes<String> {
+    pub async fn delete(&self, ids: &[String]) -> Outcomes<String> {
         self.admin.delete_consumer_groups(ids).await
     }
 
     /// Deletes the committed offsets of these partitions.
-    pub(super) async fn delete_offsets(
+    pub async fn delete_offsets(
         &self,
         group: &str,
         partitions: &BTreeSet<Partition>,

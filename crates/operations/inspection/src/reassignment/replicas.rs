@@ -5,8 +5,6 @@ use std::collections::{BTreeMap, BTreeSet};
 use anyhow::Result;
 use client::exception::Exception;
 
-use super::directories::directories_of;
-use super::plan::Replica;
 use crate::administration::Administration;
 use crate::listed_offsets::{Partition, name};
 
@@ -51,7 +49,7 @@ pub(super) async fn of_all_topics(
 ///
 /// # Errors
 /// When one does not.
-pub(super) async fn of_topics(
+pub async fn of_topics(
     cluster: &Administration,
     topics: &BTreeSet<&String>,
 ) -> Result<BTreeMap<Partition, Vec<i32>>> {
@@ -68,7 +66,7 @@ pub(super) async fn of_topics(
 ///
 /// # Errors
 /// When one does not.
-pub(super) async fn of_partitions<'a>(
+pub async fn of_partitions<'a>(
     cluster: &Administration,
     partitions: impl Iterator<Item = &'a Partition> + Clone,
 ) -> Result<BTreeMap<Partition, Vec<i32>>> {
@@ -88,23 +86,4 @@ pub(super) async fn of_partitions<'a>(
 fn unknown(message: String) -> anyhow::Error {
     let class = UNKNOWN;
     Exception { class, message }.into()
-}
-
-/// The log directories of the replicas of these partitions, as far as their brokers answer.
-///
-/// # Errors
-/// When a broker refuses.
-pub(super) async fn directories(
-    cluster: &Administration,
-    partitions: &BTreeMap<Partition, Vec<i32>>,
-) -> Result<BTreeMap<Replica, String>> {
-    let at_work = cluster.node_ids().await?;
-    let replicas = partitions.iter().flat_map(|(partition, brokers)| {
-        // Brokers that are down cannot be asked.
-        let brokers = brokers.iter().filter(|broker| at_work.contains(broker));
-        brokers.map(|broker| Replica { broker: *broker, partition: partition.clone() })
-    });
-    let by_replica = directories_of(cluster, &replicas.collect()).await?.into_iter();
-    let current = by_replica.filter_map(|(replica, found)| Some((replica, found.current?)));
-    Ok(current.collect())
 }
