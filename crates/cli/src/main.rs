@@ -11,6 +11,7 @@ mod container;
 mod failure;
 mod node_tools;
 mod platform;
+mod process;
 mod server;
 mod shell;
 mod zookeeper;
@@ -18,7 +19,7 @@ mod zookeeper;
 use std::process::ExitCode;
 
 fn main() -> ExitCode {
-    server::apply_krb5_property(&tools::system::variables());
+    process::apply_krb5_property(&tools::system::variables());
     ::connect::run_if_child(connect::plugins);
     tools::cluster::local::find_with(server::local_brokers);
     shell::invocation::run(std::env::args_os().collect())

@@ -15,7 +15,7 @@ use terminal::signals::StopSignal;
 use tools::cluster::local;
 use tools::system;
 
-use crate::server::{self, Control, Launch, Presence, Starter, WORKER_PROCESS_NAME};
+use crate::process::{self, Control, Launch, Presence, Starter, WORKER_PROCESS_NAME};
 
 const OVERRIDE: OptionSpec = OptionSpec::optional(
     "override",
@@ -103,7 +103,7 @@ fn run(command: Command, call: &Call, out: &mut dyn Output) -> Result<ExitCode> 
         uses_local_defaults: command == Command::Start,
         plugins: super::plugins(),
         connectors: connectors.collect::<Result<_, _>>()?,
-        log_filter: server::install_log(&variables, out.objects().is_some())?,
+        log_filter: process::install_log(&variables, out.objects().is_some())?,
     };
     run_until_stopped(setup, starter, &variables)
 }
@@ -120,7 +120,7 @@ pub(crate) fn run_with_properties(
         uses_local_defaults: true,
         plugins: super::plugins(),
         connectors: Vec::new(),
-        log_filter: server::install_log(variables, out.objects().is_some())?,
+        log_filter: process::install_log(variables, out.objects().is_some())?,
     };
     run_until_stopped(setup, None, variables)
 }
@@ -158,7 +158,7 @@ async fn serve(
     starter: Option<Starter>,
     presence: &mut Presence,
 ) -> Result<StopSignal> {
-    let mut signals = server::catch_signals(starter.as_ref())?;
+    let mut signals = process::catch_signals(starter.as_ref())?;
     let servers = setup.properties.get("bootstrap.servers");
     let servers = servers.unwrap_or(local::DEFAULT_SERVERS).to_owned();
     let mut worker = Worker::bind(setup).await.context("start worker")?;

@@ -14,7 +14,7 @@ use tools::system;
 
 use super::machine::RealMachine;
 use super::plan::{COPY_SUFFIX, Plan, Server};
-use crate::server::Control;
+use crate::process::Control;
 
 pub(crate) const CONTROL: Control = Control {
     about: "Writes the properties with which `klamm container run` would start a node, including \

@@ -14,7 +14,8 @@ use terminal::output::Output;
 use tools::system;
 
 use super::console;
-use crate::server::{self, Control, RunningZooKeeper};
+use crate::process::{Control, RunningZooKeeper};
+use crate::server;
 use crate::{platform, zookeeper};
 
 pub(crate) const CONTROL: Control = Control {

@@ -14,7 +14,8 @@ use super::machine::RealMachine;
 use super::plan::{NodePlan, Plan, Server};
 use super::{console, init, topics};
 use crate::connect::worker;
-use crate::server::{self, Control, StartArguments};
+use crate::process::Control;
+use crate::server::{self, StartArguments};
 use crate::zookeeper;
 
 pub(crate) const CONTROL: Control = Control {

@@ -1,12 +1,9 @@
-//! The addresses of the nodes and Connect workers of this machine and user.
+//! The addresses of the nodes of this machine and user.
 
-use tools::cluster::local::{self, LocalBroker};
-use tools::system;
+use tools::cluster::local::LocalBroker;
 
-use super::presence::{self, WORKER_PROCESS_NAME};
-use super::running;
 use super::selection::Selection;
-use super::statement::Statement;
+use crate::process::statement::Statement;
 
 /// Each address with whose it is, such as `127.0.0.1:9092` and `PLAINTEXT of node 1`: those where
 /// controllers are reached, or else those where brokers are. None if it cannot be seen what runs.
@@ -29,16 +26,6 @@ pub(crate) fn local_brokers() -> Vec<LocalBroker> {
         })
     });
     brokers.filter(|broker| !broker.addresses.is_empty()).collect()
-}
-
-/// The URL of a worker of this machine and user that uses the same local cluster as `servers`.
-pub(crate) fn local_worker(servers: &str) -> Option<String> {
-    let cluster_id = local::cluster_id(servers)?;
-    let scope = presence::scope(&system::variables());
-    let workers = running::find_named(WORKER_PROCESS_NAME, &scope).ok()?;
-    let mut serving = workers.iter().filter_map(|worker| worker.statement.serving.as_ref());
-    let listener = serving.find(|it| it.cluster_id == cluster_id)?.listeners.first()?;
-    Some(format!("{}://{}", listener.name, listener.address))
 }
 
 fn of_node(statement: &Statement, are_for_controllers: bool) -> Vec<(String, String)> {

@@ -22,7 +22,7 @@ use tokio::time::{Instant, sleep};
 use tools::cluster;
 
 use super::own_access::OwnAccess;
-use super::running::RunningNode;
+use crate::process::running::RunningNode;
 
 /// The time without another partition in sync after which it is given up. A large one may take so
 /// long by itself.

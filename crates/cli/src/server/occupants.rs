@@ -11,11 +11,11 @@ use storage::disk::{DiskError, DiskErrorKind};
 use terminal::words;
 use tools::system;
 
-use super::presence;
-use super::running::RunningNode;
-use super::statement::Statement;
 use crate::failure::message;
 use crate::platform;
+use crate::process::presence;
+use crate::process::running::RunningNode;
+use crate::process::statement::Statement;
 
 /// A process that has what another one wants.
 #[derive(Debug, PartialEq, Eq)]

@@ -11,8 +11,8 @@ use net::transport::tcp::{TcpOptions, TcpTransport};
 use security::tls::Timestamp;
 use tools::system;
 
-use super::running::RunningNode;
-use super::statement::{ListenerStatement, ServingStatement};
+use crate::process::running::RunningNode;
+use crate::process::statement::{ListenerStatement, ServingStatement};
 
 pub(super) struct OwnAccess {
     config: SecurityConfig,

@@ -3,9 +3,9 @@
 use anyhow::{Result, ensure};
 use tools::system;
 
-use super::presence::{self, PROCESS_NAME, WORKER_PROCESS_NAME};
-use super::running;
-use super::statement::Phase;
+use crate::process::presence::{self, PROCESS_NAME, WORKER_PROCESS_NAME};
+use crate::process::running;
+use crate::process::statement::Phase;
 
 /// Returns the number of nodes and workers.
 ///

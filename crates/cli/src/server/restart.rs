@@ -17,12 +17,12 @@ use terminal::call::Call;
 use terminal::output::Output;
 use terminal::{YES, confirm};
 
-use super::background::{LOG_DIRECTORY, Launch, log_file};
-use super::control::{CONFIG, Control, DATA, NODE_ID, PROCESS_ROLE, TIMEOUT_SECONDS};
-use super::running::{Invocation, RunningNode};
 use super::selection::Selection;
 use super::{catching_up, restart_checks, restart_risks, stop};
 use crate::failure::message;
+use crate::process::background::{LOG_DIRECTORY, Launch, log_file};
+use crate::process::control::{CONFIG, Control, DATA, NODE_ID, PROCESS_ROLE, TIMEOUT_SECONDS};
+use crate::process::running::{Invocation, RunningNode};
 
 pub(crate) const CONTROL: Control = Control {
     about: "Restarts the nodes that this user runs on this machine, one at a time. Each is stopped \

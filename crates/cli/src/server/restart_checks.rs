@@ -15,9 +15,9 @@ use tools::system;
 
 use super::arguments::{self, Parsed};
 use super::own_access::OwnAccess;
-use super::running::{Invocation, RunningNode};
 use super::{occupants, ports, start, takeover};
 use crate::platform;
+use crate::process::running::{Invocation, RunningNode};
 
 /// A node that stops and starts writes less than this to the directory of its metadata log.
 const ROOM_BYTES: usize = 1 << 20;

@@ -21,7 +21,7 @@ use tokio::time::timeout;
 use tools::cluster;
 
 use super::own_access::OwnAccess;
-use super::statement::{Phase, Statement};
+use crate::process::statement::{Phase, Statement};
 
 /// The risks of restarting this node now, as its own listeners report the cluster.
 pub(super) fn find(statement: &Statement, access: &OwnAccess) -> Vec<String> {

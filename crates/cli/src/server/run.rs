@@ -2,6 +2,7 @@
 //!
 //! Not the job of this module: what comes before (`start`), and what the node does.
 
+use std::ffi::OsString;
 use std::io::{self, Write};
 use std::path::absolute;
 use std::pin::pin;
@@ -20,13 +21,14 @@ use terminal::output::Output;
 use terminal::signals::{Signals, StopSignal};
 use tools::system;
 
+use super::START;
 use super::arguments::{self, Parsed, StartArguments};
-use super::background::{self, Launch, Starter};
-use super::consoles::{self, NodeConsole};
+use super::consoles::NodeConsole;
 use super::occupants::name_occupant;
-use super::presence::{PROCESS_NAME, Presence};
 use super::start::{Prepared, Process};
-use super::status;
+use crate::process::background::{self, Launch, Starter};
+use crate::process::presence::{PROCESS_NAME, Presence};
+use crate::process::{console_url, running};
 
 /// A node without a vote is ready after this time, and its log has the reason.
 const VOTE_TIMEOUT: Duration = Duration::from_secs(30);
@@ -41,7 +43,7 @@ pub(crate) fn run(call: &Call, out: &mut dyn Output) -> Result<ExitCode> {
         Parsed::Start(arguments) => arguments,
         Parsed::Launch(arguments) => {
             let is_json = out.objects().is_some();
-            return Launch::of(call, &arguments, is_json)?.run(out);
+            return launch(call, &arguments, is_json)?.run(out);
         }
         Parsed::Help(text) => {
             write!(out, "{text}")?;
@@ -53,6 +55,32 @@ pub(crate) fn run(call: &Call, out: &mut dyn Output) -> Result<ExitCode> {
         }
     };
     run_node(&arguments, &system::variables(), &|_| {}, out)
+}
+
+/// The start that these arguments ask for, of this program; its log may be JSON.
+fn launch(call: &Call, arguments: &StartArguments, is_json: bool) -> Result<Launch> {
+    let mut words: Vec<OsString> = match call.program == START {
+        true => vec![START.into()],
+        false => ["klamm", "server", "start"].map(Into::into).into(),
+    };
+    if is_json {
+        words.push("--output=json".into());
+    }
+    words.extend(arguments.console_port.map(|port| format!("--console-port={port}").into()));
+    if let Some(marker) = &arguments.format_marker {
+        words.extend(["--format-once".into(), marker.into()]);
+    }
+    for text in &arguments.overrides {
+        words.push("--override".into());
+        words.push(text.into());
+    }
+    if let Some(file) = &arguments.file {
+        if file.as_os_str().as_encoded_bytes().starts_with(b"-") {
+            words.push("--".into());
+        }
+        words.push(file.into());
+    }
+    Launch::of_arguments("node", words, background::LOG_FILE)
 }
 
 /// Runs a node in this process until a signal stops it. `on_ready` must not block.
@@ -110,7 +138,7 @@ impl Running<'_> {
         (self.on_ready)(&config);
         let line = ready_line(&node, &config, is_new);
         // The output may be closed or full; the node runs without it, as it does without its log.
-        let _ = status::print_ready(getpid(), &format!("{line}\n"), out);
+        let _ = running::print_ready(getpid(), &format!("{line}\n"), out);
         notify_systemd(&[NotifyState::Ready, NotifyState::Status(&line)]);
         let console =
             arguments.console_port.and_then(|port| self.start_console(&node, &config, port, out));
@@ -120,7 +148,7 @@ impl Running<'_> {
                 let _ = writeln!(io::stderr(), "warning: node {}: {warning}", config.node.id);
             }
             let address =
-                console.as_ref().map(|it| format!("\n{}", consoles::announcement(&it.url)));
+                console.as_ref().map(|it| format!("\n{}", console_url::announcement(&it.url)));
             starter.release(&(line + &address.unwrap_or_default()))?;
         }
         let caught = {
@@ -196,7 +224,7 @@ impl Running<'_> {
         let _ = match &started {
             // In the background, the output is a log file, which must not get the token.
             Ok(_) if self.starter.is_some() => Ok(()),
-            Ok(console) => consoles::log_url(&console.url, out),
+            Ok(console) => console_url::log_url(&console.url, out),
             Err(error) => writeln!(io::stderr(), "warning: {error:#}"),
         };
         started.ok()

@@ -7,10 +7,10 @@ use anyhow::{Context, Result, bail};
 use terminal::arguments::Values;
 use tools::system;
 
-use super::control::{CONFIG, DATA, NODE_ID, PROCESS_ROLE};
-use super::presence;
-use super::running::{self, RunningNode};
-use super::statement::{NodeStatement, Statement};
+use crate::process::control::{CONFIG, DATA, NODE_ID, PROCESS_ROLE};
+use crate::process::presence;
+use crate::process::running::{self, RunningNode};
+use crate::process::statement::{NodeStatement, Statement};
 
 /// Conditions on a node.
 #[derive(Debug, Default, PartialEq, Eq)]
@@ -95,7 +95,7 @@ mod tests {
     use terminal::arguments::jopt;
 
     use super::*;
-    use crate::server::statement::Phase;
+    use crate::process::statement::Phase;
 
     const OPTIONS: &[terminal::arguments::OptionSpec] = &[PROCESS_ROLE, NODE_ID, CONFIG, DATA];
 

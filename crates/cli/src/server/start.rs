@@ -26,14 +26,12 @@ use terminal::words::quote;
 
 use super::arguments::StartArguments;
 use super::bootstrap_servers::has_other_controllers;
-use super::log_levels::LogLevels;
 use super::runtimes::{Handles, Runtimes};
-use super::{
-    c_library, container, descriptors, first_start, host_name, logging, panics, request_memory,
-    standalone,
-};
+use super::{container, first_start, host_name, request_memory, standalone};
 use crate::node_tools::storage::check_directory_names;
 use crate::platform;
+use crate::process::log_levels::LogLevels;
+use crate::process::{c_library, descriptors, logging, panics};
 
 /// A process that is fit for a node.
 #[derive(Debug)]

@@ -3,14 +3,12 @@
 //! The exit code is as the Linux Standard Base has it for services: 0 if at least one runs and all
 //! are ready, 3 if none runs; 4 if one is not ready, for then one cannot say yet.
 
-use std::io;
-use std::path::{Path, PathBuf};
+use std::path::Path;
 use std::process::ExitCode;
 
 use anyhow::Result;
 use broker::node::Condition;
-use rustix::process::Pid;
-use serde_json::{Value, json};
+use serde_json::json;
 use terminal::arguments::OptionSpec;
 use terminal::call::Call;
 use terminal::measures::duration;
@@ -18,10 +16,10 @@ use terminal::output::Output;
 use tools::java_text::calendar::Moment;
 use tools::system;
 
-use super::control::{CONFIG, Control, DATA, NODE_ID, PROCESS_ROLE};
-use super::running::RunningNode;
 use super::selection::Selection;
-use super::statement::Phase;
+use crate::process::control::{CONFIG, Control, DATA, NODE_ID, PROCESS_ROLE};
+use crate::process::running::{RunningNode, json_line, json_object};
+use crate::process::statement::Phase;
 
 const JSON: OptionSpec = OptionSpec::flag("json", "Print one JSON document.");
 
@@ -50,7 +48,7 @@ pub(crate) fn run(call: &Call, out: &mut dyn Output) -> Result<ExitCode> {
     let nodes = Selection::of(&values)?.find()?;
     match out.objects() {
         Some(objects) => {
-            nodes.iter().try_for_each(|node| objects.print_lines(line(node).as_bytes()))?
+            nodes.iter().try_for_each(|node| objects.print_lines(json_line(node).as_bytes()))?
         }
         None => write!(out, "{}", text(&nodes, values.has(JSON.long)))?,
     }
@@ -62,30 +60,10 @@ pub(crate) fn run(call: &Call, out: &mut dyn Output) -> Result<ExitCode> {
     })
 }
 
-/// Prints a node that is ready now: as an object like the status, or this text.
-///
-/// # Errors
-/// When it cannot be written.
-pub(super) fn print_ready(pid: Pid, text: &str, out: &mut dyn Output) -> io::Result<()> {
-    let node = match out.objects().is_some() {
-        true => RunningNode::at(pid),
-        false => None,
-    };
-    match (&node, out.objects()) {
-        (Some(node), Some(objects)) => objects.print_lines(line(node).as_bytes())?,
-        _ => out.write_all(text.as_bytes())?,
-    }
-    out.flush()
-}
-
-fn line(node: &RunningNode) -> String {
-    format!("{}\n", object(node))
-}
-
 /// For people, or one document for programs.
 fn text(nodes: &[RunningNode], is_document: bool) -> String {
     if is_document {
-        let nodes: Vec<_> = nodes.iter().map(object).collect();
+        let nodes: Vec<_> = nodes.iter().map(json_object).collect();
         let document = json!({"version": DOCUMENT_VERSION, "nodes": nodes});
         return format!("{document:#}\n");
     }
@@ -95,19 +73,6 @@ fn text(nodes: &[RunningNode], is_document: bool) -> String {
     let now_ms = system::wall_ms().try_into().unwrap_or_default();
     let nodes: Vec<_> = nodes.iter().map(|node| paragraph(node, now_ms)).collect();
     nodes.join("\n")
-}
-
-fn object(node: &RunningNode) -> Value {
-    let mut object = node.statement.to_public();
-    let shown = |path: PathBuf| path.display().to_string();
-    let pairs = [
-        ("pid", json!(node.pid.as_raw_pid())),
-        ("memoryAnonymousBytes", json!(node.anonymous_bytes())),
-        ("workingDirectory", json!(node.working_directory().ok().map(shown))),
-        ("logFile", json!(node.log_file().map(shown))),
-    ];
-    object.extend(pairs.map(|(key, value)| (key.to_owned(), value)));
-    Value::Object(object)
 }
 
 fn paragraph(node: &RunningNode, now_ms: u64) -> String {

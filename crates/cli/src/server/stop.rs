@@ -14,10 +14,10 @@ use terminal::json_line::Object;
 use terminal::output::Output;
 use tools::system;
 
-use super::control::{CONFIG, Control, DATA, NODE_ID, PROCESS_ROLE, TIMEOUT_SECONDS};
-use super::presence;
-use super::running::{self, RunningNode};
 use super::selection::Selection;
+use crate::process::control::{CONFIG, Control, DATA, NODE_ID, PROCESS_ROLE, TIMEOUT_SECONDS};
+use crate::process::presence;
+use crate::process::running::{self, RunningNode};
 
 pub(crate) const CONTROL: Control = Control {
     about: "Shuts down the nodes that this user runs on this machine, controllers last, and waits \

@@ -9,9 +9,9 @@ use terminal::json_line::Object;
 use terminal::output::Output;
 use tools::system;
 
-use super::control::Control;
-use super::presence::{self, WORKER_PROCESS_NAME};
-use super::running::{self, RunningNode};
+use crate::process::Control;
+use crate::process::presence::{self, WORKER_PROCESS_NAME};
+use crate::process::running::{self, RunningNode};
 
 pub(crate) const CONTROL: Control = Control {
     about: "Shuts down the Connect workers that this user runs on this machine, or only those with \

@@ -16,7 +16,7 @@ use terminal::output::Output;
 use super::commands::COMMANDS;
 use super::other_tools::ZOOKEEPER_TOOLS;
 use super::run_class;
-use crate::server::Control;
+use crate::process::Control;
 
 const TARGET: OptionSpec = OptionSpec::optional(
     "target",

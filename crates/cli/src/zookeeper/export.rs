@@ -14,7 +14,7 @@ use tokio::runtime::Builder;
 use zookeeper::Exported;
 
 use super::configuration::{Configuration, OVERRIDE};
-use crate::server::Control;
+use crate::process::Control;
 
 pub(crate) const CONTROL: Control = Control {
     about: "Writes this server's znodes and sessions to DIR/version-2, on which Apache ZooKeeper \

@@ -21,7 +21,7 @@ use super::configuration::Configuration;
 use super::status::ClientPort;
 use super::{installation, start};
 use crate::platform;
-use crate::server::{Control, Launch, RunningZooKeeper, Starter, ZOOKEEPER_PROCESS_NAME};
+use crate::process::{Control, Launch, RunningZooKeeper, Starter, ZOOKEEPER_PROCESS_NAME};
 
 const CONFIG: OptionSpec = OptionSpec::optional(
     "config",
@@ -60,7 +60,7 @@ pub(crate) fn run(call: &Call, out: &mut dyn Output) -> Result<ExitCode> {
         "start" => return script.start(out),
         "start-foreground" => {
             // Again, with the variables of `zookeeper-env.sh` and `java.env`.
-            crate::server::apply_krb5_property(&script.configuration.variables);
+            crate::process::apply_krb5_property(&script.configuration.variables);
             return start::run_server(&script.configuration, starter, out);
         }
         "restart" => return script.stop(out).and_then(|()| script.start(out)),

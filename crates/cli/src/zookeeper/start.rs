@@ -27,7 +27,7 @@ use tracing::{info, warn};
 use zookeeper::{Config, Environment, ZooKeeper};
 
 use super::configuration::{Configuration, ENVIRONMENT_SCRIPTS, OVERRIDE, default_file};
-use crate::server::{self, Control, Launch, Presence, Starter, ZOOKEEPER_PROCESS_NAME};
+use crate::process::{self, Control, Launch, Presence, Starter, ZOOKEEPER_PROCESS_NAME};
 
 const DAEMON: OptionSpec =
     OptionSpec::flag("daemon", "Run in the background. The log is in $LOG_DIR, or else in ./logs.");
@@ -80,8 +80,8 @@ pub(super) fn run_server(
     starter: Option<Starter>,
     out: &mut dyn Output,
 ) -> Result<ExitCode> {
-    server::abort_at_panics();
-    server::install_log(&configuration.variables, out.objects().is_some())?;
+    process::abort_at_panics();
+    process::install_log(&configuration.variables, out.objects().is_some())?;
     let (mut config, warnings) = configuration.load()?;
     for warning in warnings {
         match starter {
@@ -90,7 +90,7 @@ pub(super) fn run_server(
             None => warn!("{warning}"),
         }
     }
-    let limit = server::raise_descriptor_limit() as usize;
+    let limit = process::raise_descriptor_limit() as usize;
     let reserved = RESERVED_DESCRIPTORS.min(limit / 2);
     config.connections_max = config.connections_max.min(limit - reserved);
     let mut presence = Presence::begin(
@@ -128,7 +128,7 @@ async fn serve(
     starter: Option<Starter>,
     presence: &mut Presence,
 ) -> Result<StopSignal> {
-    let mut signals = server::catch_signals(starter.as_ref())?;
+    let mut signals = process::catch_signals(starter.as_ref())?;
     let (data_dir, has_peers) = (absolute(&config.data_dir)?, config.members.len() > 1);
     let server = match signals.unless_caught(ZooKeeper::bind(config, environment)).await {
         Ok(bound) => bound?,

@@ -19,7 +19,7 @@ use tokio::time::timeout;
 use zookeeper::Config;
 
 use super::configuration::Configuration;
-use crate::server::{Control, RunningZooKeeper};
+use crate::process::{Control, RunningZooKeeper};
 
 pub(crate) const CONTROL: Control = Control {
     about: "Shows the ZooKeeper server that FILE describes, or else those that this user runs on \

@@ -8,7 +8,7 @@ use terminal::call::Call;
 use terminal::json_line::Object;
 use terminal::output::Output;
 
-use crate::server::{Control, RunningZooKeeper};
+use crate::process::{Control, RunningZooKeeper};
 
 pub(crate) const CONTROL: Control = Control {
     about: "Shuts down the ZooKeeper servers that this user runs on this machine, or only the one \

@@ -15,11 +15,11 @@ use super::plan::BROKERS_MAX;
 use super::properties::{HOST, Properties};
 use super::start::{check_quorum, start_nodes};
 use super::{DATA, directory_of, status};
-use crate::server::control::Control;
+use crate::process::Control;
+use crate::process::statement::ServingStatement;
 use crate::server::credentials::{INTERNAL_LISTENER, KEY_STORE, NodeNames, TRUST_STORE};
 use crate::server::ports;
 use crate::server::replicas::Replicas;
-use crate::server::statement::ServingStatement;
 
 pub(crate) const CONTROL: Control = Control {
     about: "Adds a broker to a cluster on this machine, with the next id and the next free port, \

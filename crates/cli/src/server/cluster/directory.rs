@@ -9,9 +9,9 @@ use std::path::{Path, PathBuf};
 use anyhow::{Context, Result, bail};
 use config::BrokerConfig;
 
+use crate::process::running::RunningNode;
 use crate::server::credentials::KEY_STORE;
 use crate::server::draft;
-use crate::server::running::RunningNode;
 use crate::server::selection::{Selection, real};
 use tools::node_files;
 

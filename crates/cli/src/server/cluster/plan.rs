@@ -11,8 +11,9 @@ use super::create::create_nodes;
 use super::directory::{ClusterDirectory, lock};
 use super::properties::{HOST, Properties};
 use crate::failure::message;
-use crate::server::control::number;
-use crate::server::credentials::{NodeNames, private_files};
+use crate::process::control::number;
+use crate::process::private_files;
+use crate::server::credentials::NodeNames;
 use crate::server::replicas::Replicas;
 use crate::server::{draft, ports};
 

@@ -16,12 +16,13 @@ use super::directory::{ClusterDirectory, ClusterNode, Running, lock};
 use super::plan::{NODES, PORT, Plan, SECURE};
 use super::{DATA, directory_of, node_id, status};
 use crate::failure::message;
-use crate::server::background::{Launch, Started, Starting, log_file};
+use crate::process::Control;
+use crate::process::background::{Launch, Started, Starting, log_file};
+use crate::process::console_url;
+use crate::process::statement::Phase;
 use crate::server::consoles::{self, CONSOLE, CONSOLE_PORT};
-use crate::server::control::Control;
 use crate::server::credentials::User;
 use crate::server::ports;
-use crate::server::statement::Phase;
 
 pub(crate) const CONTROL: Control = Control {
     about: "Starts a test cluster on this machine, and creates it first if necessary. Each broker \
@@ -82,7 +83,7 @@ fn start_console(
     let servers = bootstrap_servers(cluster, running);
     let url = consoles::start_for_cluster(&cluster.path, &servers, file.as_deref(), port)?;
     out.heading("")?;
-    consoles::print_url(&url, out)?;
+    console_url::print_url(&url, out)?;
     if let Some(file) = file {
         out.heading(&format!("sign in with the user name and password in {}", file.display()))?;
     }

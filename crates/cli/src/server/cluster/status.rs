@@ -10,9 +10,9 @@ use terminal::output::{Cell, Column, Layout, Output, Table, Width};
 
 use super::directory::{ClusterDirectory, Running};
 use super::{DATA, directory_of};
-use crate::server::control::Control;
-use crate::server::running::RunningNode;
-use crate::server::statement::Phase;
+use crate::process::Control;
+use crate::process::running::RunningNode;
+use crate::process::statement::Phase;
 use crate::server::status::{NONE_RUNS, NOT_READY};
 
 pub(crate) const CONTROL: Control = Control {

@@ -10,8 +10,8 @@ use terminal::output::Output;
 
 use super::directory::ClusterDirectory;
 use super::{DATA, directory_of, node_id};
+use crate::process::control::{Control, TIMEOUT_SECONDS};
 use crate::server::consoles;
-use crate::server::control::{Control, TIMEOUT_SECONDS};
 use crate::server::stop::{deadline, stop_nodes, wait};
 
 pub(crate) const STOP: Control = Control {

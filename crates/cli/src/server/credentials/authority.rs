@@ -17,7 +17,7 @@ use security::tls::{Certificate, StoreFiles, Stores, Timestamp, TlsConfig};
 use tools::system;
 
 use super::host::Host;
-use super::private_files;
+use crate::process::private_files;
 use crate::server::draft;
 
 /// A node's key with its certificate, in one file as Kafka needs them.

@@ -18,7 +18,6 @@
 mod authority;
 mod host;
 mod node_names;
-pub(super) mod private_files;
 mod settings;
 mod users;
 

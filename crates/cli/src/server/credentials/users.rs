@@ -8,8 +8,8 @@ use security::Secret;
 use security::sasl::scram::ScramMechanism;
 use terminal::words::quote;
 
-use super::private_files;
 use crate::node_tools::storage::scram;
+use crate::process::private_files;
 
 /// The super user.
 pub(super) const ADMIN: &str = "admin";

@@ -20,8 +20,9 @@ use anyhow::{Context, Result, ensure};
 use terminal::call::Call;
 use terminal::output::Output;
 
-use super::credentials::{Authority, KEY_STORE, TRUST_STORE, User, private_files};
+use super::credentials::{Authority, KEY_STORE, TRUST_STORE, User};
 use super::{cluster, draft};
+use crate::process::private_files;
 use layout::{LAYOUT_FILE, Layout};
 use machine::Machine;
 use request::Request;

@@ -8,8 +8,8 @@ use terminal::arguments::{OptionSpec, Values};
 
 use super::layout::{Layout, directory};
 use super::machine::{Machine, PORTS};
+use crate::process::control::{Control, number};
 use crate::server::cluster::controller_count;
-use crate::server::control::{Control, number};
 use crate::server::credentials::{Authority, User};
 
 pub(crate) const CONTROL: Control = Control {

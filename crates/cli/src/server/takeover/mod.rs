@@ -23,7 +23,7 @@ use terminal::call::Call;
 use terminal::output::Output;
 use tools::system;
 
-use super::control::Control;
+use crate::process::Control;
 use report::Report;
 
 pub(crate) const CONTROL: Control = Control {

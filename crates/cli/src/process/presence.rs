@@ -22,13 +22,16 @@ use tools::system;
 use super::statement::{ListenerStatement, NodeStatement, Phase, ServingStatement, Statement};
 use crate::platform;
 
+/// The released name of this logger.
+const LOG_TARGET: &str = "klamm::server::presence";
+
 /// The environment variable that keeps the nodes of one purpose apart from those of another: a
 /// command sees the nodes that have the same value, or like itself none.
-pub(super) const SCOPE: &str = "KLAMM_SCOPE";
+pub(crate) const SCOPE: &str = "KLAMM_SCOPE";
 
 /// The name of the process in `ps`, at most 15 bytes. Looking for it first saves looking into
 /// everything else that the user runs.
-pub(super) const PROCESS_NAME: &str = "klamm-server";
+pub(crate) const PROCESS_NAME: &str = "klamm-server";
 
 /// The name of a Connect worker, which the commands on nodes therefore do not find.
 pub(crate) const WORKER_PROCESS_NAME: &str = "klamm-connect";
@@ -38,7 +41,7 @@ pub(crate) const CONSOLE_PROCESS_NAME: &str = "klamm-console";
 
 /// The name of a ZooKeeper server.
 pub(crate) const ZOOKEEPER_PROCESS_NAME: &str = "klamm-zookeeper";
-pub(super) const ZOOKEEPER_TLS_LISTENER: &str = "SSL";
+pub(crate) const ZOOKEEPER_TLS_LISTENER: &str = "SSL";
 
 /// The statement of this process. A node runs all the same where it cannot be made, and says so in
 /// its log.
@@ -59,18 +62,21 @@ impl Presence {
         variables: &[(String, String)],
     ) -> Self {
         let published = Published::begin(name, config_file, variables).inspect_err(|error| {
-            tracing::warn!("`status` and `stop` will not find this process: {error:#}");
+            tracing::warn!(
+                target: LOG_TARGET,
+                "`status` and `stop` will not find this process: {error:#}"
+            );
         });
         Self(published.ok())
     }
 
     /// The configuration was read.
-    pub(super) fn publish_configuration(&mut self, config: &BrokerConfig) {
+    pub(crate) fn publish_configuration(&mut self, config: &BrokerConfig) {
         self.change(|statement| statement.node = Some(node_statement(config)));
     }
 
     /// The node serves.
-    pub(super) fn publish_ready(&mut self, node: &Node, config: &BrokerConfig) {
+    pub(crate) fn publish_ready(&mut self, node: &Node, config: &BrokerConfig) {
         self.change(|statement| {
             statement.phase = Phase::Ready;
             statement.serving = Some(ServingStatement {
@@ -104,14 +110,14 @@ impl Presence {
     }
 
     /// The condition of the node has changed.
-    pub(super) fn publish_condition(&mut self, condition: Condition) {
+    pub(crate) fn publish_condition(&mut self, condition: Condition) {
         let offline_log_dirs = condition.offline_log_dirs.iter().map(|path| whole(path)).collect();
         let condition = Condition { offline_log_dirs, ..condition };
         self.change(|statement| statement.condition = Some(condition));
     }
 
     /// The cluster has removed the node's broker.
-    pub(super) fn publish_unregistered(&mut self) {
+    pub(crate) fn publish_unregistered(&mut self) {
         self.change(|statement| statement.phase = Phase::Unregistered);
     }
 
@@ -126,7 +132,10 @@ impl Presence {
         };
         change(&mut published.statement);
         if let Err(error) = published.publish() {
-            tracing::warn!("`klamm server status` cannot show the state of this node: {error:#}");
+            tracing::warn!(
+                target: LOG_TARGET,
+                "`klamm server status` cannot show the state of this node: {error:#}"
+            );
         }
     }
 }
@@ -159,7 +168,7 @@ impl Published {
 }
 
 /// The scope that these environment variables say.
-pub(super) fn scope(variables: &[(String, String)]) -> String {
+pub(crate) fn scope(variables: &[(String, String)]) -> String {
     let given = variables.iter().find(|(name, _)| name == SCOPE);
     given.map_or_else(String::new, |(_, scope)| scope.clone())
 }
@@ -181,7 +190,7 @@ fn whole(path: &Path) -> PathBuf {
     absolute(path).unwrap_or_else(|_| path.to_owned())
 }
 
-pub(super) fn advertised_listeners(node: &Node, config: &BrokerConfig) -> Vec<ListenerStatement> {
+pub(crate) fn advertised_listeners(node: &Node, config: &BrokerConfig) -> Vec<ListenerStatement> {
     let listeners = &config.listeners;
     let listeners = listeners.advertised.iter().chain(&listeners.controller_advertised);
     let statements = listeners.map(|listener| {

@@ -21,23 +21,20 @@ use std::process::{Child, Command, ExitCode, ExitStatus, Stdio};
 use anyhow::{Context, Result};
 use rustix::event::{PollFd, PollFlags, Timespec, poll};
 use rustix::process::{Pid, getppid, setsid};
-use terminal::call::Call;
 use terminal::output::Output;
 use terminal::signals::{OnHangup, Signals};
 
-use super::START;
-use super::arguments::StartArguments;
-use super::{consoles, status};
+use super::{console_url, running};
 
 /// The environment variable that tells a process that it is started in the background, and by
 /// which process: inherited by anybody else, it says nothing.
-pub(super) const STARTER: &str = "KLAMM_STARTER";
+pub(crate) const STARTER: &str = "KLAMM_STARTER";
 
 /// The environment variable for the directory of the log file, as in Kafka's scripts.
-pub(super) const LOG_DIRECTORY: &str = "LOG_DIR";
+pub(crate) const LOG_DIRECTORY: &str = "LOG_DIR";
 
 /// The log file, as in Kafka's scripts.
-const LOG_FILE: &str = "kafkaServer.out";
+pub(crate) const LOG_FILE: &str = "kafkaServer.out";
 
 /// The time after which the wait for a node is explained. Most are ready in milliseconds.
 const SOON: Timespec = Timespec { tv_sec: 2, tv_nsec: 0 };
@@ -49,31 +46,31 @@ const LINE_BYTES_MAX: u64 = 4096;
 #[derive(Debug)]
 pub(crate) struct Launch {
     /// `node` or `worker`, for messages.
-    pub(super) kind: &'static str,
-    pub(super) program: PathBuf,
+    pub(crate) kind: &'static str,
+    pub(crate) program: PathBuf,
     /// The name that the program is called by first.
-    pub(super) arguments: Vec<OsString>,
+    pub(crate) arguments: Vec<OsString>,
     /// All of them; without it, those of this process.
-    pub(super) variables: Option<Vec<(OsString, OsString)>>,
-    pub(super) directory: PathBuf,
+    pub(crate) variables: Option<Vec<(OsString, OsString)>>,
+    pub(crate) directory: PathBuf,
     pub(crate) log_file: PathBuf,
 }
 
 /// A node that is starting in the background.
 #[derive(Debug)]
-pub(super) struct Starting {
+pub(crate) struct Starting {
     child: Child,
     log: File,
 }
 
 /// A node that is ready, or has failed.
 #[derive(Debug)]
-pub(super) struct Started {
-    pub(super) pid: Pid,
+pub(crate) struct Started {
+    pub(crate) pid: Pid,
     /// Everything that it complained of until then.
-    pub(super) complaint: Vec<u8>,
+    pub(crate) complaint: Vec<u8>,
     /// The line that says that it is ready, or else how the process has ended.
-    pub(super) outcome: Result<String, ExitStatus>,
+    pub(crate) outcome: Result<String, ExitStatus>,
 }
 
 /// Whoever has started this process and waits until it is ready.
@@ -81,39 +78,13 @@ pub(super) struct Started {
 pub(crate) struct Starter(());
 
 /// Where the output goes of a node that works in `directory`, with this value of `LOG_DIR`.
-pub(super) fn log_file(directory: &Path, log_directory: Option<&OsStr>) -> PathBuf {
+pub(crate) fn log_file(directory: &Path, log_directory: Option<&OsStr>) -> PathBuf {
     let log_directory = log_directory.filter(|text| !text.is_empty());
     let log_directory = log_directory.unwrap_or(OsStr::new("logs"));
     directory.join(log_directory).join(LOG_FILE)
 }
 
 impl Launch {
-    /// The start that these arguments ask for, of this program; its log may be JSON.
-    pub(super) fn of(call: &Call, arguments: &StartArguments, is_json: bool) -> Result<Self> {
-        let mut words: Vec<OsString> = match call.program == START {
-            true => vec![START.into()],
-            false => ["klamm", "server", "start"].map(Into::into).into(),
-        };
-        if is_json {
-            words.push("--output=json".into());
-        }
-        words.extend(arguments.console_port.map(|port| format!("--console-port={port}").into()));
-        if let Some(marker) = &arguments.format_marker {
-            words.extend(["--format-once".into(), marker.into()]);
-        }
-        for text in &arguments.overrides {
-            words.push("--override".into());
-            words.push(text.into());
-        }
-        if let Some(file) = &arguments.file {
-            if file.as_os_str().as_encoded_bytes().starts_with(b"-") {
-                words.push("--".into());
-            }
-            words.push(file.into());
-        }
-        Self::of_arguments("node", words, LOG_FILE)
-    }
-
     /// A start of this program, which logs to the file `log_name`.
     pub(crate) fn of_arguments(
         kind: &'static str,
@@ -157,13 +128,13 @@ impl Launch {
         match started.outcome {
             Ok(ready) => {
                 let (pid, shown) = (started.pid.as_raw_pid(), self.log_file.display());
-                let (ready, url) = consoles::split_announcement(&ready);
+                let (ready, url) = console_url::split_announcement(&ready);
                 let text = format!(
                     "{ready}it runs in the background as process {pid} and logs to {shown}\n"
                 );
-                status::print_ready(started.pid, &text, out)?;
+                running::print_ready(started.pid, &text, out)?;
                 if let Some(url) = url {
-                    consoles::print_url(url, out)?;
+                    console_url::print_url(url, out)?;
                 }
                 Ok(Ok(started.pid))
             }
@@ -183,7 +154,7 @@ impl Launch {
     ///
     /// # Errors
     /// When it cannot be started at all.
-    pub(super) fn begin(&self) -> Result<Starting> {
+    pub(crate) fn begin(&self) -> Result<Starting> {
         let shown = self.log_file.display();
         let log = self.open_log().with_context(|| format!("open log file {shown}"))?;
         Ok(Starting { child: self.spawn(&log)?, log })
@@ -230,7 +201,7 @@ impl Starting {
     ///
     /// # Errors
     /// When that cannot be seen.
-    pub(super) fn finish(mut self) -> Result<Started> {
+    pub(crate) fn finish(mut self) -> Result<Started> {
         let mut complaint = Vec::new();
         let errors = self.child.stderr.take();
         let mut errors = errors.context("read the node's output: no pipe")?;
@@ -285,7 +256,7 @@ pub(crate) fn catch_signals(starter: Option<&Starter>) -> Result<Signals> {
 
 /// Has errors go where output goes if nobody reads them any more. Whoever has started this process
 /// may have been interrupted, and the reason of a failure belongs into the log then.
-pub(super) fn keep_errors() {
+pub(crate) fn keep_errors() {
     let errors = io::stderr();
     let mut watched = [PollFd::new(&errors, PollFlags::OUT)];
     let at_once = Timespec { tv_sec: 0, tv_nsec: 0 };

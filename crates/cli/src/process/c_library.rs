@@ -50,7 +50,10 @@ pub(crate) fn conserve_memory() {
 fn set_malloc_option(option: i32, value: i32) {
     // SAFETY: `mallopt` takes two numbers and touches nothing of ours; there is no other thread.
     if unsafe { libc::mallopt(option, value) } == 0 {
-        tracing::warn!("set malloc option {option}: the C library refuses");
+        tracing::warn!(
+            target: "klamm::server::c_library",
+            "set malloc option {option}: the C library refuses"
+        );
     }
 }
 
@@ -63,7 +66,7 @@ pub(crate) fn conserve_memory() {}
 
 /// The canonical name of a host, as `hostname --fqdn` prints it. Blocks during the lookup.
 #[expect(unsafe_code, reason = "the standard library does not return canonical names")]
-pub(super) fn canonical_name(host: &str) -> Option<String> {
+pub(crate) fn canonical_name(host: &str) -> Option<String> {
     let host = CString::new(host).ok()?;
     // SAFETY: `addrinfo` consists of integers and pointers, for which zero is valid.
     let mut hints: libc::addrinfo = unsafe { mem::zeroed() };

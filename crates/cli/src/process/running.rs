@@ -15,41 +15,45 @@ use std::time::Instant;
 
 use anyhow::Result;
 use rustix::process::{Pid, Signal};
+use serde_json::{Value, json};
+use terminal::output::Output;
+use tools::cluster::local;
+use tools::system;
 
-use super::presence::PROCESS_NAME;
+use super::presence::{self, PROCESS_NAME, WORKER_PROCESS_NAME};
 use super::statement::{Phase, Statement};
 use crate::platform::{self, Process};
 
 /// A node that runs, or has until just now.
 #[derive(Debug)]
-pub(super) struct RunningNode {
-    pub(super) pid: Pid,
-    pub(super) statement: Statement,
+pub(crate) struct RunningNode {
+    pub(crate) pid: Pid,
+    pub(crate) statement: Statement,
     process: Process,
 }
 
 /// Arguments and environment that a node was started with.
 #[derive(Debug, PartialEq, Eq)]
-pub(super) struct Invocation {
-    pub(super) program: PathBuf,
+pub(crate) struct Invocation {
+    pub(crate) program: PathBuf,
     /// The name that the program was called by first.
-    pub(super) arguments: Vec<OsString>,
-    pub(super) variables: Vec<(OsString, OsString)>,
-    pub(super) directory: PathBuf,
+    pub(crate) arguments: Vec<OsString>,
+    pub(crate) variables: Vec<(OsString, OsString)>,
+    pub(crate) directory: PathBuf,
     /// Where its output goes if that is a file, or `/dev/null`.
-    pub(super) log_file: Option<PathBuf>,
+    pub(crate) log_file: Option<PathBuf>,
 }
 
 /// All nodes of this scope, by node id.
 ///
 /// # Errors
 /// When the processes cannot be listed.
-pub(super) fn find(scope: &str) -> Result<Vec<RunningNode>> {
+pub(crate) fn find(scope: &str) -> Result<Vec<RunningNode>> {
     find_named(PROCESS_NAME, scope)
 }
 
 /// Like [`find`], for the processes with this name.
-pub(super) fn find_named(process_name: &str, scope: &str) -> Result<Vec<RunningNode>> {
+pub(crate) fn find_named(process_name: &str, scope: &str) -> Result<Vec<RunningNode>> {
     let mut found = Vec::new();
     for pid in platform::candidates()? {
         let node = RunningNode::named(process_name, pid);
@@ -60,9 +64,53 @@ pub(super) fn find_named(process_name: &str, scope: &str) -> Result<Vec<RunningN
     Ok(found)
 }
 
+/// The URL of a worker of this machine and user that uses the same local cluster as `servers`.
+pub(crate) fn local_worker(servers: &str) -> Option<String> {
+    let cluster_id = local::cluster_id(servers)?;
+    let scope = presence::scope(&system::variables());
+    let workers = find_named(WORKER_PROCESS_NAME, &scope).ok()?;
+    let mut serving = workers.iter().filter_map(|worker| worker.statement.serving.as_ref());
+    let listener = serving.find(|it| it.cluster_id == cluster_id)?.listeners.first()?;
+    Some(format!("{}://{}", listener.name, listener.address))
+}
+
+/// Prints a node that is ready now: as an object like the status, or this text.
+///
+/// # Errors
+/// When it cannot be written.
+pub(crate) fn print_ready(pid: Pid, text: &str, out: &mut dyn Output) -> io::Result<()> {
+    let node = match out.objects().is_some() {
+        true => RunningNode::at(pid),
+        false => None,
+    };
+    match (&node, out.objects()) {
+        (Some(node), Some(objects)) => objects.print_lines(json_line(node).as_bytes())?,
+        _ => out.write_all(text.as_bytes())?,
+    }
+    out.flush()
+}
+
+/// The status of a process as a line of JSON.
+pub(crate) fn json_line(node: &RunningNode) -> String {
+    format!("{}\n", json_object(node))
+}
+
+pub(crate) fn json_object(node: &RunningNode) -> Value {
+    let mut object = node.statement.to_public();
+    let shown = |path: PathBuf| path.display().to_string();
+    let pairs = [
+        ("pid", json!(node.pid.as_raw_pid())),
+        ("memoryAnonymousBytes", json!(node.anonymous_bytes())),
+        ("workingDirectory", json!(node.working_directory().ok().map(shown))),
+        ("logFile", json!(node.log_file().map(shown))),
+    ];
+    object.extend(pairs.map(|(key, value)| (key.to_owned(), value)));
+    Value::Object(object)
+}
+
 impl RunningNode {
     /// The node that this process is; none if it is not, is another user's, or has ended.
-    pub(super) fn at(pid: Pid) -> Option<Self> {
+    pub(crate) fn at(pid: Pid) -> Option<Self> {
         Self::named(PROCESS_NAME, pid)
     }
 
@@ -85,7 +133,7 @@ impl RunningNode {
     ///
     /// # Errors
     /// When it may not be sent.
-    pub(super) fn signal(&self, signal: Signal) -> io::Result<()> {
+    pub(crate) fn signal(&self, signal: Signal) -> io::Result<()> {
         self.process.signal(signal)
     }
 
@@ -94,7 +142,7 @@ impl RunningNode {
     ///
     /// # Errors
     /// When it may not be asked.
-    pub(super) fn ask_to_stop(&self) -> io::Result<()> {
+    pub(crate) fn ask_to_stop(&self) -> io::Result<()> {
         // It may have begun since it was found.
         let phase = statement(&self.process).map(|statement| statement.phase);
         match phase.unwrap_or(self.statement.phase) {
@@ -110,7 +158,7 @@ impl RunningNode {
     ///
     /// # Errors
     /// When the operating system does not say.
-    pub(super) fn wait(&self, deadline: Option<Instant>) -> io::Result<bool> {
+    pub(crate) fn wait(&self, deadline: Option<Instant>) -> io::Result<bool> {
         self.process.wait(deadline)
     }
 
@@ -118,7 +166,7 @@ impl RunningNode {
     ///
     /// # Errors
     /// When that cannot be read.
-    pub(super) fn invocation(&self) -> io::Result<Invocation> {
+    pub(crate) fn invocation(&self) -> io::Result<Invocation> {
         let variables = self.process.environment()?.into_iter().filter_map(|text| {
             let text = text.into_vec();
             let mid = text.iter().position(|byte| *byte == b'=')?;
@@ -138,12 +186,12 @@ impl RunningNode {
     ///
     /// # Errors
     /// When that cannot be read.
-    pub(super) fn working_directory(&self) -> io::Result<PathBuf> {
+    pub(crate) fn working_directory(&self) -> io::Result<PathBuf> {
         self.process.working_directory()
     }
 
     /// Where its output goes if that is a file, or `/dev/null`.
-    pub(super) fn log_file(&self) -> Option<PathBuf> {
+    pub(crate) fn log_file(&self) -> Option<PathBuf> {
         let path = self.process.output()?;
         let kind = fs::metadata(&path).ok()?.file_type();
         let is_null = kind.is_char_device() && path == Path::new("/dev/null");
@@ -151,7 +199,7 @@ impl RunningNode {
     }
 
     /// Memory that no file stands behind, in bytes.
-    pub(super) fn anonymous_bytes(&self) -> Option<u64> {
+    pub(crate) fn anonymous_bytes(&self) -> Option<u64> {
         self.process.anonymous_bytes()
     }
 }

@@ -10,7 +10,7 @@ use std::{env, process};
 use crate::platform;
 
 /// Whether systemd, launchd, supervisord or a container runtime collects the output.
-pub(super) fn is_service() -> bool {
+pub(crate) fn is_service() -> bool {
     let is_set_to = |name: &str, value: &str| env::var(name).is_ok_and(|it| it == value);
     // Other programs inherit systemd's variables, so their values must fit this process.
     let stream = metadata().map(|it| format!("{}:{}", it.dev(), it.ino()));
@@ -22,7 +22,7 @@ pub(super) fn is_service() -> bool {
     is_managed && !io::stdout().is_terminal()
 }
 
-pub(super) fn prints_to_file() -> bool {
+pub(crate) fn prints_to_file() -> bool {
     metadata().is_ok_and(|it| it.is_file())
 }
 

@@ -11,28 +11,28 @@ use serde_json::{Map, Value, json};
 
 /// Everything that a node says of itself.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(super) struct Statement {
-    pub(super) phase: Phase,
+pub(crate) struct Statement {
+    pub(crate) phase: Phase,
     /// Which commands it is for, see [`super::presence::SCOPE`].
-    pub(super) scope: String,
+    pub(crate) scope: String,
     /// When the process began, in a unit that depends on the operating system: together with the
     /// pid, nothing else has that.
-    pub(super) begin_ticks: u64,
+    pub(crate) begin_ticks: u64,
     /// When the process began, in milliseconds since 1970.
-    pub(super) started_ms: u64,
+    pub(crate) started_ms: u64,
     /// The `server.properties`, if there is one; absolute.
-    pub(super) config_file: Option<PathBuf>,
+    pub(crate) config_file: Option<PathBuf>,
     /// Known once the configuration was read.
-    pub(super) node: Option<NodeStatement>,
+    pub(crate) node: Option<NodeStatement>,
     /// Known once the node is ready.
-    pub(super) serving: Option<ServingStatement>,
+    pub(crate) serving: Option<ServingStatement>,
     /// Known once the node is ready, with absolute paths. Earlier versions do not publish it.
-    pub(super) condition: Option<Condition>,
+    pub(crate) condition: Option<Condition>,
 }
 
 /// Phases in the life of a node.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum Phase {
+pub(crate) enum Phase {
     Starting,
     Ready,
     /// It runs, and the cluster has removed its broker. Earlier versions of the commands do not
@@ -45,30 +45,30 @@ pub(super) enum Phase {
 
 /// Facts from the configuration of a node.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(super) struct NodeStatement {
-    pub(super) node_id: i32,
+pub(crate) struct NodeStatement {
+    pub(crate) node_id: i32,
     /// `broker`, `controller` or both, in this order.
-    pub(super) roles: Vec<String>,
+    pub(crate) roles: Vec<String>,
     /// Absolute.
-    pub(super) log_dirs: Vec<PathBuf>,
+    pub(crate) log_dirs: Vec<PathBuf>,
     /// Absolute; often one of those.
-    pub(super) metadata_log_dir: PathBuf,
+    pub(crate) metadata_log_dir: PathBuf,
 }
 
 /// Facts about a node that serves.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(super) struct ServingStatement {
-    pub(super) cluster_id: String,
+pub(crate) struct ServingStatement {
+    pub(crate) cluster_id: String,
     /// As others are told to reach it.
-    pub(super) listeners: Vec<ListenerStatement>,
+    pub(crate) listeners: Vec<ListenerStatement>,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(super) struct ListenerStatement {
-    pub(super) name: String,
-    pub(super) address: Address,
+pub(crate) struct ListenerStatement {
+    pub(crate) name: String,
+    pub(crate) address: Address,
     /// Whether controllers are reached there, and no brokers.
-    pub(super) is_for_controllers: bool,
+    pub(crate) is_for_controllers: bool,
 }
 
 /// Keys that are only for the commands; the others are shown by `klamm server status --json`.
@@ -80,7 +80,7 @@ const IS_FOR_CONTROLLERS: &str = "isForControllers";
 
 impl Statement {
     /// The statement of a line; none if it is no line of a node.
-    pub(super) fn of_line(line: &str) -> Option<Self> {
+    pub(crate) fn of_line(line: &str) -> Option<Self> {
         let value: Value = serde_json::from_str(line).ok()?;
         let text = |key: &str| Some(value.get(key)?.as_str()?.to_owned());
         let number = |key: &str| value.get(key)?.as_u64();
@@ -124,7 +124,7 @@ impl Statement {
     }
 
     /// As one line, with its end.
-    pub(super) fn to_line(&self) -> String {
+    pub(crate) fn to_line(&self) -> String {
         let mut object = self.to_public();
         object.insert(SCOPE.to_owned(), json!(self.scope));
         object.insert(BEGIN_TICKS.to_owned(), json!(self.begin_ticks));
@@ -136,7 +136,7 @@ impl Statement {
     }
 
     /// The keys for users. All of them are there; those that are not known yet are null.
-    pub(super) fn to_public(&self) -> Map<String, Value> {
+    pub(crate) fn to_public(&self) -> Map<String, Value> {
         let node = self.node.as_ref();
         let serving = self.serving.as_ref();
         let condition = self.condition.as_ref();
@@ -165,7 +165,7 @@ impl Statement {
     }
 
     /// The name of the node in messages.
-    pub(super) fn name(&self) -> String {
+    pub(crate) fn name(&self) -> String {
         match &self.node {
             Some(node) => format!("node {}", node.node_id),
             None => "a node".to_owned(),

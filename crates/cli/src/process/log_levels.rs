@@ -36,11 +36,11 @@ struct State {
 
 /// Lets through what the levels say.
 #[derive(Debug, Clone)]
-pub(super) struct ByLevel(pub(super) Arc<LogLevels>);
+pub(crate) struct ByLevel(pub(crate) Arc<LogLevels>);
 
 impl LogLevels {
     /// The levels that a node begins with.
-    pub(super) fn new(targets: &Targets) -> Self {
+    pub(crate) fn new(targets: &Targets) -> Self {
         let own = targets.iter();
         let own = own.map(|(name, level)| (name.to_owned(), level_of(level)));
         Self {

@@ -10,21 +10,21 @@ use terminal::arguments::jopt::{self, Parsed};
 use terminal::arguments::{Grammar, OptionSpec, UsageError, Values, help_of_options};
 use terminal::call::Call;
 
-pub(super) const PROCESS_ROLE: OptionSpec = OptionSpec::optional(
+pub(crate) const PROCESS_ROLE: OptionSpec = OptionSpec::optional(
     "process-role",
     "ROLES",
     "Only nodes with exactly these process.roles: broker, controller, or broker,controller.",
 );
-pub(super) const NODE_ID: OptionSpec =
+pub(crate) const NODE_ID: OptionSpec =
     OptionSpec::optional("node-id", "ID", "Only the node with this node.id.");
-pub(super) const CONFIG: OptionSpec = OptionSpec::optional(
+pub(crate) const CONFIG: OptionSpec = OptionSpec::optional(
     "config",
     "FILE",
     "Only nodes that were started with this configuration file.",
 );
-pub(super) const DATA: OptionSpec =
+pub(crate) const DATA: OptionSpec =
     OptionSpec::optional("data", "DIRECTORY", "Only the node that has this log directory.");
-pub(super) const TIMEOUT_SECONDS: OptionSpec = OptionSpec::optional(
+pub(crate) const TIMEOUT_SECONDS: OptionSpec = OptionSpec::optional(
     "timeout-seconds",
     "SECONDS",
     "Maximum time to wait for a node to stop. Default: no limit.",
@@ -34,7 +34,7 @@ pub(super) const TIMEOUT_SECONDS: OptionSpec = OptionSpec::optional(
 ///
 /// # Errors
 /// When it is no such number.
-pub(super) fn number(
+pub(crate) fn number(
     values: &Values,
     long: &str,
     default: u16,
@@ -66,7 +66,7 @@ impl Control {
     ///
     /// # Errors
     /// When they are not arguments of the command.
-    pub(super) fn read(&self, call: &Call, out: &mut dyn Write) -> Result<Option<Values>> {
+    pub(crate) fn read(&self, call: &Call, out: &mut dyn Write) -> Result<Option<Values>> {
         let given = self.read_with_operand(call, out)?;
         Ok(given.map(|(values, _)| values))
     }
@@ -75,7 +75,7 @@ impl Control {
     ///
     /// # Errors
     /// As [`Self::read`].
-    pub(super) fn read_with_operand(
+    pub(crate) fn read_with_operand(
         &self,
         call: &Call,
         out: &mut dyn Write,
