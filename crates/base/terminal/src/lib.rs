@@ -1,4 +1,4 @@
-//! The command line of all programs: arguments, output as text or JSON, and signals.
+//! The command line of all programs: arguments, output as text or JSON, the log, and signals.
 //!
 //! Not the job of this crate: connections to a cluster, and the table of commands.
 
@@ -8,6 +8,7 @@ pub mod arguments;
 pub mod call;
 mod interactive;
 pub mod json_line;
+pub mod logging;
 pub mod measures;
 pub mod output;
 mod platform;

@@ -9,7 +9,9 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, PoisonError, RwLock, RwLockReadGuard};
 
-use broker::loggers::{LogLevel, Loggers, ROOT_LOGGER};
+use anyhow::Result;
+use broker::loggers::{AUDIT_LOGGER, LogLevel, Loggers, ROOT_LOGGER};
+use terminal::logging;
 use tracing::level_filters::LevelFilter;
 use tracing::subscriber::Interest;
 use tracing::{Metadata, callsite};
@@ -36,11 +38,23 @@ struct State {
 
 /// Lets through what the levels say.
 #[derive(Debug, Clone)]
-pub(crate) struct ByLevel(pub(crate) Arc<LogLevels>);
+struct ByLevel(Arc<LogLevels>);
+
+/// Starts the log of the process, and returns its levels.
+///
+/// # Errors
+/// When `KLAMM_LOG` is not a list of levels, or there is a log already.
+pub(crate) fn install(variables: &[(String, String)], is_json: bool) -> Result<Arc<LogLevels>> {
+    let given = variables.iter().find(|(name, _)| name == logging::VARIABLE);
+    let targets = logging::targets(given.map(|(_, value)| value.as_str()))?;
+    let levels = Arc::new(LogLevels::new(&targets));
+    logging::install(ByLevel(Arc::clone(&levels)), is_json, Some(AUDIT_LOGGER))?;
+    Ok(levels)
+}
 
 impl LogLevels {
     /// The levels that a node begins with.
-    pub(crate) fn new(targets: &Targets) -> Self {
+    fn new(targets: &Targets) -> Self {
         let own = targets.iter();
         let own = own.map(|(name, level)| (name.to_owned(), level_of(level)));
         Self {
@@ -161,7 +175,21 @@ fn filter_of(level: LogLevel) -> LevelFilter {
 
 #[cfg(test)]
 mod tests {
+    use std::sync::atomic::{AtomicUsize, Ordering};
+
+    use tracing::{Event, Subscriber};
+    use tracing_subscriber::layer::{Layer, SubscriberExt};
+
     use super::*;
+
+    /// Counts the events that pass the filter.
+    struct Counter(Arc<AtomicUsize>);
+
+    impl<S: Subscriber> Layer<S> for Counter {
+        fn on_event(&self, _: &Event<'_>, _: Context<'_, S>) {
+            self.0.fetch_add(1, Ordering::Relaxed);
+        }
+    }
 
     fn levels(text: &str) -> LogLevels {
         LogLevels::new(&text.parse().unwrap())
@@ -174,6 +202,25 @@ mod tests {
         assert_eq!(of("broker::node::start"), LogLevel::Debug);
         assert_eq!(of("broker::nodes"), LogLevel::Info);
         assert_eq!(of("brokers"), LogLevel::Warn);
+    }
+
+    #[test]
+    fn a_changed_level_applies_to_later_events() {
+        let event_count = |initial: &str, name: &str, level: LogLevel| {
+            let (levels, count) = (Arc::new(levels(initial)), Arc::new(AtomicUsize::new(0)));
+            let layer = Counter(Arc::clone(&count)).with_filter(ByLevel(Arc::clone(&levels)));
+            tracing::subscriber::with_default(tracing_subscriber::registry().with(layer), || {
+                tracing::warn!(target: "broker::part", "always passes");
+                assert!(levels.levels().contains_key("broker::part"));
+                levels.set_level(name, Some(level));
+                tracing::debug!(target: "broker::part", "follows the change");
+            });
+            count.load(Ordering::Relaxed)
+        };
+        for name in ["broker", "broker::part", ROOT_LOGGER] {
+            assert_eq!(event_count("info", name, LogLevel::Debug), 2);
+        }
+        assert_eq!(event_count("debug", "broker", LogLevel::Warn), 1);
     }
 
     #[test]

@@ -9,7 +9,6 @@ pub(crate) mod console_url;
 pub(crate) mod control;
 pub(crate) mod descriptors;
 pub(crate) mod log_levels;
-pub(crate) mod logging;
 pub(crate) mod panics;
 pub(crate) mod presence;
 pub(crate) mod private_files;
@@ -22,7 +21,7 @@ pub(crate) use background::{Launch, Starter, catch_signals};
 pub(crate) use c_library::apply_krb5_property;
 pub(crate) use control::Control;
 pub(crate) use descriptors::raise_limit as raise_descriptor_limit;
-pub(crate) use logging::install as install_log;
+pub(crate) use log_levels::install as install_log;
 pub(crate) use panics::abort_at_panics;
 pub(crate) use presence::{
     CONSOLE_PROCESS_NAME, Presence, WORKER_PROCESS_NAME, ZOOKEEPER_PROCESS_NAME,

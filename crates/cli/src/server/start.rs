@@ -30,8 +30,8 @@ use super::runtimes::{Handles, Runtimes};
 use super::{container, first_start, host_name, request_memory, standalone};
 use crate::node_tools::storage::check_directory_names;
 use crate::platform;
-use crate::process::log_levels::LogLevels;
-use crate::process::{c_library, descriptors, logging, panics};
+use crate::process::log_levels::{self, LogLevels};
+use crate::process::{c_library, descriptors, panics};
 
 /// A process that is fit for a node.
 #[derive(Debug)]
@@ -61,7 +61,7 @@ impl Process {
     /// When `KLAMM_LOG` is not as it should be, or the operating system refuses threads.
     pub(crate) fn begin(variables: &[(String, String)], is_log_json: bool) -> Result<Self> {
         panics::abort_at_panics();
-        let log_levels = logging::install(variables, is_log_json)?;
+        let log_levels = log_levels::install(variables, is_log_json)?;
         c_library::share_heaps();
         Ok(Self {
             log_levels,

@@ -10,20 +10,18 @@ use std::sync::Arc;
 
 use connect_api::{Plugin, Plugins};
 use connect_tasks::WorkerMode;
-use security::log_line::OneLine;
+use terminal::logging;
+use terminal::signals::{OnHangup, Signals, StopSignal};
 use tokio::runtime::Runtime;
-use tokio::signal::unix::{SignalKind, signal};
 use tracing::level_filters::LevelFilter;
 use tracing_subscriber::filter::Targets;
-use tracing_subscriber::layer::SubscriberExt;
-use tracing_subscriber::util::SubscriberInitExt;
 use tracing_subscriber::{Registry, reload};
 
 use super::{Worker, WorkerSetup, plugins_with};
 use crate::properties_file::read_worker_properties;
 use crate::rest::{ConnectorDefinition, LogFilter};
 
-/// Runs this program as a worker with additional plugins, until SIGTERM or SIGINT.
+/// Runs this program as a worker with additional plugins, until SIGTERM, SIGINT or SIGHUP.
 ///
 /// The program's arguments are `[WORKER.properties [CONNECTOR]...]`. With connector files or
 /// `offset.storage.file.filename` it is a standalone worker. Otherwise it is a distributed worker
@@ -40,12 +38,17 @@ use crate::rest::{ConnectorDefinition, LogFilter};
 pub fn run_with(additional: impl IntoIterator<Item = Plugin>) -> ExitCode {
     let plugins = plugins_with(additional);
     connect_hosts::run_if_child(|| plugins.clone());
-    let Err(error) = run(plugins) else { return ExitCode::SUCCESS };
-    let _ = writeln!(io::stderr(), "{error}");
-    ExitCode::FAILURE
+    match run(plugins) {
+        Ok(signal @ StopSignal::Hangup) => ExitCode::from(signal.exit_code()),
+        Ok(StopSignal::Interrupt | StopSignal::Terminate) => ExitCode::SUCCESS,
+        Err(error) => {
+            let _ = writeln!(io::stderr(), "{error}");
+            ExitCode::FAILURE
+        }
+    }
 }
 
-fn run(plugins: Plugins) -> Result<(), Box<dyn Error>> {
+fn run(plugins: Plugins) -> Result<StopSignal, Box<dyn Error>> {
     if env::args_os().skip(1).any(|argument| argument.as_encoded_bytes().starts_with(b"-")) {
         return Err("arguments: [WORKER.properties [CONNECTOR.properties|.json]...]".into());
     }
@@ -71,28 +74,21 @@ fn run(plugins: Plugins) -> Result<(), Box<dyn Error>> {
     result
 }
 
-async fn serve(setup: WorkerSetup) -> Result<(), Box<dyn Error>> {
-    let mut terminate = signal(SignalKind::terminate())?;
-    let mut interrupt = signal(SignalKind::interrupt())?;
+async fn serve(setup: WorkerSetup) -> Result<StopSignal, Box<dyn Error>> {
+    let mut signals = Signals::catch(OnHangup::Stop)?;
     let mut worker = Worker::bind(setup).await?;
-    let result = tokio::select! {
-        Err(error) = worker.run() => Err(error.into()),
-        _ = terminate.recv() => Ok(()),
-        _ = interrupt.recv() => Ok(()),
+    let result = match signals.unless_caught(worker.run()).await {
+        Ok(Err(error)) => Err(error.into()),
+        Err(signal) => Ok(signal),
     };
     worker.stop().await;
     result
 }
 
 fn install_log() -> Result<Arc<dyn LogFilter>, Box<dyn Error>> {
-    let targets = env::var("KLAMM_LOG").as_deref().unwrap_or("info").parse::<Targets>();
-    let targets = targets.map_err(|error| format!("read KLAMM_LOG: {error}"))?;
-    let (filter, handle) = reload::Layer::new(targets);
-    let lines = tracing_subscriber::fmt::layer().with_ansi(false);
-    tracing_subscriber::registry()
-        .with(filter)
-        .with(lines.with_writer(|| OneLine(io::stdout())))
-        .try_init()?;
+    let targets = logging::targets(env::var(logging::VARIABLE).ok().as_deref())?;
+    let (filter, handle) = reload::Layer::<Targets, Registry>::new(targets);
+    logging::install(filter, false, None)?;
     Ok(Arc::new(handle))
 }
 

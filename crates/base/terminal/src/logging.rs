@@ -1,4 +1,4 @@
-//! The log of a node: lines on standard output as Kafka's server writes them,
+//! The log of a server: lines on standard output as Kafka's server writes them,
 //! `[2026-11-20 16:53:04,211Z] INFO message (where)`, or as JSON. Times are UTC, which the `Z`
 //! says; Kafka writes local time without its zone.
 //!
@@ -8,33 +8,31 @@
 
 use std::fmt;
 use std::io;
-use std::sync::Arc;
 use std::time::{SystemTime, UNIX_EPOCH};
 
-use anyhow::{Context as _, Result, anyhow};
-use broker::loggers::AUDIT_LOGGER;
+use anyhow::{Result, anyhow};
+use java::calendar::Moment;
 use security::log_line::escape;
-use terminal::Style;
-use terminal::json_line::Object;
-use tools::java_text::calendar::Moment;
 use tracing::field::{Field, Visit};
 use tracing::{Event, Level, Subscriber};
-use tracing_subscriber::Layer;
 use tracing_subscriber::filter::Targets;
 use tracing_subscriber::fmt::format::{FormatEvent, FormatFields, Writer};
 use tracing_subscriber::fmt::{FmtContext, MakeWriter};
-use tracing_subscriber::layer::SubscriberExt;
+use tracing_subscriber::layer::{Filter, SubscriberExt};
 use tracing_subscriber::registry::LookupSpan;
 use tracing_subscriber::util::SubscriberInitExt;
+use tracing_subscriber::{Layer, Registry};
 
-use super::log_levels::{ByLevel, LogLevels};
+use crate::json_line::Object;
+use crate::{Style, shows_colours};
 
-/// The environment variable that says how much is written.
-const VARIABLE: &str = "KLAMM_LOG";
+/// The environment variable with the initial levels.
+pub const VARIABLE: &str = "KLAMM_LOG";
 
 /// Lines as Kafka's server writes them, or objects.
 struct Lines {
     is_json: bool,
+    audit_logger: Option<&'static str>,
     /// Whether levels that need attention stand out.
     shows_colours: bool,
 }
@@ -50,36 +48,37 @@ impl Visit for Members<'_> {
     fn record_debug(&mut self, _: &Field, _: &dyn fmt::Debug) {}
 }
 
-/// Makes this the log of the process, and gives the levels that it goes by.
+/// Makes this the log of the process. In JSON, the text fields of the events of `audit_logger` are
+/// also members of their objects.
 ///
 /// # Errors
-/// When the variable does not say levels, or there is a log already.
-pub(crate) fn install(variables: &[(String, String)], is_json: bool) -> Result<Arc<LogLevels>> {
-    let levels = Arc::new(LogLevels::new(&targets(variables)?));
-    let lines = Lines { is_json, shows_colours: terminal::shows_colours(&io::stdout()) };
-    let subscriber = subscriber(Arc::clone(&levels), lines, io::stdout);
-    subscriber.try_init().context("begin log")?;
-    Ok(levels)
+/// When there is a log already.
+pub fn install(
+    filter: impl Filter<Registry> + Send + Sync + 'static,
+    is_json: bool,
+    audit_logger: Option<&'static str>,
+) -> Result<()> {
+    let lines = Lines { is_json, audit_logger, shows_colours: shows_colours(&io::stdout()) };
+    subscriber(filter, lines, io::stdout).try_init().map_err(|error| anyhow!("begin log: {error}"))
 }
 
-fn targets(variables: &[(String, String)]) -> Result<Targets> {
-    let given = variables.iter().find(|(name, _)| name == VARIABLE);
-    match given {
-        None => Ok(Targets::new().with_default(Level::INFO)),
-        Some((_, text)) => {
-            text.parse().map_err(|error| anyhow!("read {VARIABLE} `{text}`: {error}"))
-        }
-    }
+/// The levels for this value of [`VARIABLE`].
+///
+/// # Errors
+/// When it is not a list of levels.
+pub fn targets(value: Option<&str>) -> Result<Targets> {
+    let text = value.unwrap_or("info");
+    text.parse().map_err(|error| anyhow!("read {VARIABLE} `{text}`: {error}"))
 }
 
 fn subscriber(
-    levels: Arc<LogLevels>,
+    filter: impl Filter<Registry> + Send + Sync + 'static,
     lines: Lines,
     writer: impl for<'w> MakeWriter<'w> + Send + Sync + 'static,
 ) -> impl Subscriber + Send + Sync {
     let layer =
         tracing_subscriber::fmt::layer().with_ansi(false).with_writer(writer).event_format(lines);
-    tracing_subscriber::registry().with(layer.with_filter(ByLevel(levels)))
+    tracing_subscriber::registry().with(layer.with_filter(filter))
 }
 
 impl<S, N> FormatEvent<S, N> for Lines
@@ -104,7 +103,7 @@ where
                 .with("level", metadata.level().as_str())
                 .with("message", message)
                 .with("logger", metadata.target());
-            if metadata.target() == AUDIT_LOGGER {
+            if Some(metadata.target()) == self.audit_logger {
                 event.record(&mut Members(&mut object));
             }
             return writeln!(writer, "{}", escape(&object.finish()));
@@ -135,11 +134,11 @@ fn write_time(writer: &mut impl fmt::Write, wall_ms: u64) -> fmt::Result {
 
 #[cfg(test)]
 mod tests {
-    use std::sync::Mutex;
-
-    use broker::loggers::{LogLevel, Loggers};
+    use std::sync::{Arc, Mutex};
 
     use super::*;
+
+    const AUDIT_LOGGER: &str = "kafka.authorizer.logger";
 
     #[test]
     fn times_are_written_as_kafka_writes_them() {
@@ -170,27 +169,15 @@ mod tests {
     }
 
     /// The lines of a log in this form, without the times.
-    fn log_text_as(
-        is_json: bool,
-        variable: Option<&str>,
-        change: Option<(&str, LogLevel)>,
-    ) -> String {
-        let variable = variable.map(|text| (VARIABLE.to_owned(), text.to_owned()));
-        let targets = targets(variable.as_slice()).unwrap();
+    fn log_text_as(is_json: bool, variable: Option<&str>) -> String {
         let memory = Memory::default();
         let writer = memory.clone();
-        let levels = Arc::new(LogLevels::new(&targets));
-        let lines = Lines { is_json, shows_colours: false };
-        let subscriber = subscriber(Arc::clone(&levels), lines, move || writer.clone());
+        let lines = Lines { is_json, audit_logger: None, shows_colours: false };
+        let subscriber = subscriber(targets(variable).unwrap(), lines, move || writer.clone());
         tracing::subscriber::with_default(subscriber, || {
             tracing::warn!(target: "broker::part", port = 9092, "has begun");
             tracing::debug!(target: "broker::part", "is detailed");
             tracing::info!(target: "net", "is usual");
-            assert!(levels.levels().contains_key("broker::part"));
-            if let Some((name, level)) = change {
-                levels.set_level(name, Some(level));
-                tracing::debug!(target: "broker::part", "comes after");
-            }
         });
         let bytes = memory.0.lock().unwrap().clone();
         let text = String::from_utf8(bytes).unwrap();
@@ -200,14 +187,14 @@ mod tests {
         lines.collect::<Vec<_>>().join("\n")
     }
 
-    fn log_text(variable: Option<&str>, change: Option<(&str, LogLevel)>) -> String {
-        log_text_as(false, variable, change)
+    fn log_text(variable: Option<&str>) -> String {
+        log_text_as(false, variable)
     }
 
     #[test]
     fn a_line_has_level_message_fields_and_origin() {
         let expected = "WARN has begun port=9092 (broker::part)\nINFO is usual (net)";
-        assert_eq!(log_text(None, None), expected);
+        assert_eq!(log_text(None), expected);
     }
 
     #[test]
@@ -215,7 +202,7 @@ mod tests {
         let expected = "\"level\":\"WARN\",\"message\":\"has begun port=9092\",\
                         \"logger\":\"broker::part\"}\n\
                         \"level\":\"INFO\",\"message\":\"is usual\",\"logger\":\"net\"}";
-        assert_eq!(log_text_as(true, None, None), expected);
+        assert_eq!(log_text_as(true, None), expected);
     }
 
     /// The text and the JSON of the events that `log` writes.
@@ -223,9 +210,8 @@ mod tests {
         [false, true].map(|is_json| {
             let memory = Memory::default();
             let writer = memory.clone();
-            let levels = Arc::new(LogLevels::new(&targets(&[]).unwrap()));
-            let lines = Lines { is_json, shows_colours: false };
-            let subscriber = subscriber(levels, lines, move || writer.clone());
+            let lines = Lines { is_json, audit_logger: Some(AUDIT_LOGGER), shows_colours: false };
+            let subscriber = subscriber(targets(None).unwrap(), lines, move || writer.clone());
             tracing::subscriber::with_default(subscriber, &log);
             String::from_utf8(memory.0.lock().unwrap().clone()).unwrap()
         })
@@ -249,22 +235,11 @@ mod tests {
 
     #[test]
     fn levels_are_for_all_or_for_parts() {
-        assert_eq!(log_text(Some("debug"), None).lines().count(), 3);
-        let of_parts = log_text(Some("error,broker=debug"), None);
+        assert_eq!(log_text(Some("debug")).lines().count(), 3);
+        let of_parts = log_text(Some("error,broker=debug"));
         assert!(of_parts.ends_with("\nDEBUG is detailed (broker::part)"), "{of_parts}");
-        assert_eq!(log_text(Some("off"), None), "");
-        let wrong = [(VARIABLE.to_owned(), "broker=loud".to_owned())];
-        let error = targets(&wrong).unwrap_err().to_string();
+        assert_eq!(log_text(Some("off")), "");
+        let error = targets(Some("broker=loud")).unwrap_err().to_string();
         assert!(error.starts_with("read KLAMM_LOG `broker=loud`: "), "{error}");
-    }
-
-    #[test]
-    fn a_level_that_is_set_later_holds_from_then_on() {
-        for name in ["broker", "broker::part", "root"] {
-            let lines = log_text(None, Some((name, LogLevel::Debug)));
-            assert!(lines.ends_with("\nDEBUG comes after (broker::part)"), "{lines}");
-        }
-        let silent = log_text(Some("debug"), Some(("broker", LogLevel::Warn)));
-        assert_eq!(silent.lines().count(), 3);
     }
 }
