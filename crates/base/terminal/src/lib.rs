@@ -16,7 +16,5 @@ pub mod signals;
 mod style;
 pub mod words;
 
-pub use interactive::{
-    Progress, Screen, Unit, YES, aside, complain, confirm, shows_colours, width,
-};
+pub use interactive::{Progress, Screen, Unit, YES, aside, complain, confirm, shows_colours};
 pub use style::Style;

@@ -3,8 +3,8 @@
 use std::collections::BTreeMap;
 
 use anyhow::{Result, anyhow};
-use protocol::properties::parse_config;
-use security::text_file::to_utf8;
+use java::properties::parse_config;
+use java::text_file::to_utf8;
 
 /// The last value of each key.
 pub(crate) fn parse_properties(bytes: &[u8]) -> Result<BTreeMap<String, String>> {

@@ -35,7 +35,7 @@ pub fn complain(text: &str, part: &str, style: Style) {
 }
 
 /// The number of characters in a line of a terminal; the largest number if it is not known.
-pub fn width(stream: &impl AsFd) -> usize {
+fn width(stream: &impl AsFd) -> usize {
     let size = tcgetwinsize(stream);
     let width = size.map_or(0, |size| usize::from(size.ws_col));
     if width == 0 { usize::MAX } else { width }
