@@ -7,7 +7,7 @@ use protocol::ErrorCode;
 use protocol::topic::TopicName;
 use tokio::time::{sleep, timeout};
 
-use crate::backoff::Backoff;
+use crate::backoff::RetryBackoff;
 use crate::cluster::{Cluster, Topic};
 use crate::error::{Error, ErrorKind, Result};
 
@@ -50,8 +50,8 @@ pub async fn wait_for(cluster: &Cluster, name: &str, wait: Duration) -> Result<A
 }
 
 async fn request_until_found(cluster: &Cluster, name: &str) -> Result<Arc<Topic>> {
-    let backoff = Backoff::read(cluster.properties())?;
-    let mut failure_count = 0;
+    let backoff = RetryBackoff::read(cluster.properties(), cluster)?;
+    let mut failure_count = 0_u32;
     loop {
         let found = cluster.refresh_creating(&[name]).await.and_then(|metadata| {
             let code = metadata.topic_error(name).unwrap_or(ErrorCode::UNKNOWN_TOPIC_OR_PARTITION);
@@ -60,7 +60,7 @@ async fn request_until_found(cluster: &Cluster, name: &str) -> Result<Arc<Topic>
         if !found.as_ref().is_err_and(Error::is_retriable) {
             return found;
         }
-        sleep(backoff.pause(failure_count)).await;
         failure_count = failure_count.saturating_add(1);
+        sleep(backoff.delay(failure_count)).await;
     }
 }

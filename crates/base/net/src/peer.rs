@@ -11,8 +11,8 @@ use crate::address_attempts;
 use crate::connector::Connector;
 use crate::request_connection::{RequestConnection, RequestConnectionOptions, ResponseBytes};
 use crate::transport::Address;
-use protocol::ApiKey;
 use protocol::api_key::Request;
+use protocol::{ApiKey, Backoff};
 use std::sync::{Arc, PoisonError};
 use std::time::Duration;
 use tokio::sync::Mutex;
@@ -28,9 +28,8 @@ const DEMOTED_COUNT_MAX: usize = 64;
 #[derive(Debug, Clone)]
 pub struct PeerOptions {
     pub connection: RequestConnectionOptions,
-    /// The pause after a failed attempt to connect; each further one in a row doubles it.
-    pub pause_min: Duration,
-    pub pause_max: Duration,
+    /// The backoff after a failed attempt to connect.
+    pub backoff: Backoff,
 }
 
 /// Another node.
@@ -151,10 +150,10 @@ impl Peer {
                 {
                     observer.authentication_failed(&self.address, &error);
                 }
-                let pause = self.options.pause_min.saturating_mul(1 << failure_count.min(16));
+                let failure_count = failure_count.saturating_add(1);
                 *state = State::Paused {
-                    until: Instant::now() + pause.min(self.options.pause_max),
-                    failure_count: failure_count.saturating_add(1),
+                    until: Instant::now() + self.options.backoff.delay(failure_count),
+                    failure_count,
                     error: error.clone(),
                 };
                 Err(error)

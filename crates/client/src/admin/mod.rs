@@ -35,7 +35,7 @@ use std::collections::BTreeMap;
 use std::fmt;
 use std::time::Duration;
 
-use crate::backoff::Backoff;
+use crate::backoff::RetryBackoff;
 use crate::properties::invalid;
 use crate::{Cluster, Properties, PropertyError, Purpose, Result};
 
@@ -98,7 +98,7 @@ pub struct Admin {
     /// The connections for requests that may wait for the controller.
     slow_connections: Purpose,
     timeout: Duration,
-    backoff: Backoff,
+    backoff: RetryBackoff,
     /// `retries`.
     retry_count_max: u32,
 }
@@ -116,7 +116,7 @@ impl Admin {
             cluster: cluster.clone(),
             slow_connections: cluster.dedicated(),
             timeout: api_timeout(properties)?,
-            backoff: Backoff::read(properties)?,
+            backoff: RetryBackoff::read(properties, cluster)?,
             retry_count_max: properties.number("retries")?.unwrap_or(u32::MAX),
         })
     }

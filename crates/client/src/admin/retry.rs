@@ -166,12 +166,12 @@ impl Run<'_> {
             }
             if !pending.is_empty() {
                 pending.sort_unstable();
-                let backoff = self.admin.backoff.pause(retry_count);
+                retry_count = retry_count.saturating_add(1);
+                let backoff = self.admin.backoff.delay(retry_count);
                 sleep_until(self.deadline.min(Instant::now() + backoff)).await;
                 if Instant::now() >= self.deadline {
                     break;
                 }
-                retry_count = retry_count.saturating_add(1);
             }
         }
         results

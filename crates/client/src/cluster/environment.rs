@@ -19,7 +19,7 @@ pub(super) struct Environment {
     pub(super) transport: Arc<dyn Transport>,
     pub(super) wall_clock: WallClock,
     pub(super) java_options: JavaOptions,
-    pub(super) random: Random,
+    pub(super) random: Arc<Random>,
 }
 
 impl Environment {
@@ -28,7 +28,7 @@ impl Environment {
             transport,
             wall_clock,
             java_options: JavaOptions::default(),
-            random: Random::new(seed),
+            random: Arc::new(Random::new(seed)),
         }
     }
 

@@ -28,6 +28,7 @@ use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use net::connector::ClientSecurity;
+use net::random::Random;
 use net::transport::Address;
 use protocol::Uuid;
 
@@ -194,6 +195,11 @@ impl Cluster {
     /// A random number, for jitter and the choice of partitions. Not for secrets.
     pub fn random(&self) -> u64 {
         self.0.environment.random.number()
+    }
+
+    /// The generator behind [`Self::random`], for a core that must not hold the cluster.
+    pub(crate) fn generator(&self) -> Arc<Random> {
+        Arc::clone(&self.0.environment.random)
     }
 
     /// A random id, such as a member id. Not for secrets.

@@ -14,6 +14,7 @@ use net::peer::{Peer, PeerOptions};
 use net::request_connection::RequestConnectionOptions;
 use net::timers::Timers;
 use net::transport::Address;
+use protocol::Backoff;
 use tokio::sync::{SetOnce, watch};
 use tokio::task::AbortHandle;
 use tokio::time::Instant;
@@ -152,17 +153,17 @@ impl Dialer {
             in_flight_count_max: IN_FLIGHT_COUNT_MAX,
             connect_timeout: settings.connect_timeout,
         };
-        let backoff = settings.reconnect_backoff;
+        // The jitter comes from the callers' retries. A peer refuses attempts only for the shortest
+        // delay, or a retry that is early by its jitter would fail and wait a second time.
+        let Backoff { initial, max, .. } = settings.reconnect_backoff;
+        let shortest = |count| Backoff::new(initial, max.max(initial)).jittered_delay(count, 0);
+        let backoff = Backoff::new(shortest(1), shortest(u32::MAX));
         Self {
             uses_sasl: security.credentials.is_some(),
             connector: Connector::new(Arc::clone(&environment.transport), &Timers::start())
                 .with_security(watch::channel(security).1)
                 .with_software_name(SOFTWARE_NAME),
-            options: PeerOptions {
-                connection,
-                pause_min: backoff.first,
-                pause_max: backoff.longest.max(backoff.first),
-            },
+            options: PeerOptions { connection, backoff },
             request_timeout: settings.request_timeout,
             idle_timeout: settings.idle_timeout,
             state: Mutex::default(),

@@ -4,8 +4,8 @@ use std::time::Duration;
 
 use net::transport::Address;
 use net::transport::tcp::TcpOptions;
+use protocol::Backoff;
 
-use crate::backoff::Backoff;
 use crate::properties::{Properties, PropertyError, invalid};
 
 pub(super) const SERVERS: &str = "bootstrap.servers";
@@ -80,10 +80,10 @@ impl Settings {
             client_id: properties.get("client.id").unwrap_or(super::SOFTWARE_NAME).to_owned(),
             request_timeout,
             connect_timeout: connect_timeout.min(request_timeout),
-            reconnect_backoff: Backoff {
-                first: timeout("reconnect.backoff.ms", 50)?,
-                longest: timeout("reconnect.backoff.max.ms", 1_000)?,
-            },
+            reconnect_backoff: Backoff::new(
+                timeout("reconnect.backoff.ms", 50)?,
+                timeout("reconnect.backoff.max.ms", 1_000)?,
+            ),
             idle_timeout: idle_timeout.filter(|timeout| *timeout <= TIMEOUT_MAX),
             metadata_max_age: timeout("metadata.max.age.ms", 300_000)?,
             rebootstraps: rebootstraps(properties)?,

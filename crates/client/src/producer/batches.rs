@@ -25,7 +25,7 @@ use tokio::time::Instant;
 use super::content::Content;
 use super::delivery::{Acknowledgement, Completion, Slot};
 use super::failure;
-use crate::backoff::Backoff;
+use crate::backoff::RetryBackoff;
 use crate::{Error, Result, TopicPartition};
 use queue::{Batch, Queue};
 
@@ -38,7 +38,7 @@ pub(super) struct Rules {
     pub(super) linger: Duration,
     pub(super) delivery_timeout: Duration,
     pub(super) retry_count: u32,
-    pub(super) backoff: Backoff,
+    pub(super) backoff: RetryBackoff,
     /// Requests that may be in flight to one node.
     pub(super) in_flight_max: usize,
     pub(super) mode: Mode,
@@ -246,7 +246,7 @@ impl Batches {
         match response {
             Ok(producer) => self.identity = Identity::Known(producer),
             Err(error) => {
-                self.identity = Identity::Due(now + self.rules.backoff.first);
+                self.identity = Identity::Due(now + self.rules.backoff.range.initial);
                 if !error.is_retriable() {
                     return self.fail_waiting(&failure::of_idempotence(error), |_| true, now);
                 }

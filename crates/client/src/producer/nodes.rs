@@ -14,16 +14,15 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::task::{Context, Poll};
 use std::time::Duration;
 
+use protocol::Backoff;
 use tokio::time::{sleep, timeout};
 
 use super::batches::{Request, Response};
-use crate::backoff::Backoff;
 use crate::cluster::{Connection, Purpose};
 use crate::{Cluster, Result};
 
 /// The backoff between attempts to connect.
-const RECONNECT: Backoff =
-    Backoff { first: Duration::from_millis(50), longest: Duration::from_secs(1) };
+const RECONNECT: Backoff = Backoff::from_millis(50, 1_000);
 
 /// The time after which metadata is refreshed while an attempt to connect continues.
 const SLOW_CONNECT: Duration = Duration::from_secs(1);
@@ -65,14 +64,13 @@ impl Nodes {
         is_connected && !node.is_writing.load(Ordering::Relaxed)
     }
 
-    /// The nodes to [`connect`] to, each with its backoff.
-    pub(super) fn take_wanted(&mut self) -> Vec<(i32, Duration)> {
+    /// The nodes to [`connect`] to, each with its number of consecutive failures.
+    pub(super) fn take_wanted(&mut self) -> Vec<(i32, u32)> {
         let nodes = self.0.iter_mut();
         let wanted = nodes.filter(|(_, node)| node.is_wanted && !node.is_connecting);
         let wanted = wanted.map(|(id, node)| {
             (node.is_wanted, node.is_connecting) = (false, true);
-            let backoff = node.failure_count.checked_sub(1).map(|count| RECONNECT.pause(count));
-            (*id, backoff.unwrap_or_default())
+            (*id, node.failure_count)
         });
         wanted.collect()
     }
@@ -139,10 +137,10 @@ pub(super) async fn connect(
     cluster: &Cluster,
     purpose: Purpose,
     id: i32,
-    backoff: Duration,
+    failure_count: u32,
 ) -> Connected {
-    if !backoff.is_zero() {
-        sleep(backoff).await;
+    if failure_count > 0 {
+        sleep(RECONNECT.jittered_delay(failure_count, cluster.random())).await;
     }
     timeout(SLOW_CONNECT, cluster.connection(id, purpose)).await.ok().transpose()
 }

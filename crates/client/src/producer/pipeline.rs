@@ -39,7 +39,7 @@ impl Pipeline {
     pub(super) fn new(rules: Rules, now: Instant) -> Self {
         let is_transactional = rules.mode == Mode::Transactional;
         Self {
-            transaction: is_transactional.then(|| Transaction::new(rules.backoff)),
+            transaction: is_transactional.then(|| Transaction::new(rules.backoff.clone())),
             batches: Batches::new(rules, now),
             is_closed: false,
         }

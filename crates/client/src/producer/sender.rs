@@ -151,10 +151,10 @@ impl Sender {
             self.tasks
                 .spawn(async move { Done::ProducerId(idempotent_producer_id(&cluster).await) });
         }
-        for (node, backoff) in self.nodes.take_wanted() {
+        for (node, failure_count) in self.nodes.take_wanted() {
             let (cluster, purpose) = (shared.cluster.clone(), self.purpose.clone());
             self.tasks.spawn(async move {
-                Done::Connection(node, connect(&cluster, purpose, node, backoff).await)
+                Done::Connection(node, connect(&cluster, purpose, node, failure_count).await)
             });
         }
         self.stale_topics.extend(due.leaderless);

@@ -12,7 +12,7 @@ use tokio::sync::Semaphore;
 
 use super::batches::{Mode, Rules};
 use super::partitioner::{KeyHash, Strategy};
-use crate::backoff::Backoff;
+use crate::backoff::RetryBackoff;
 use crate::properties::{Properties, PropertyError, invalid};
 use crate::{Cluster, Error, Record};
 
@@ -79,7 +79,7 @@ impl Settings {
                 linger,
                 delivery_timeout: delivery_timeout(properties, linger + request_timeout)?,
                 retry_count,
-                backoff: Backoff::read(properties)?,
+                backoff: RetryBackoff::read(properties, cluster)?,
                 in_flight_max,
                 mode: mode(transactional_id, is_idempotent)?,
             },

@@ -160,7 +160,7 @@ impl Shared {
     async fn refresh_idle(&self, topic: &str) {
         let refresh = async {
             while self.cluster.refresh(&[topic]).await.is_err_and(|error| error.is_retriable()) {
-                sleep(self.settings.rules.backoff.first).await;
+                sleep(self.settings.rules.backoff.range.initial).await;
             }
         };
         let _ = timeout_at(self.block_deadline(), refresh).await;
@@ -306,7 +306,7 @@ impl Shared {
                 );
                 return Err(Error::new(ErrorKind::Timeout, message));
             }
-            backoff = self.settings.rules.backoff.first;
+            backoff = self.settings.rules.backoff.range.initial;
         }
     }
 

@@ -21,11 +21,11 @@ use std::sync::Arc;
 use std::task::Poll;
 use std::time::Duration;
 
-use protocol::ErrorCode;
+use protocol::{Backoff, ErrorCode};
 use tokio::time::Instant;
 
 use super::batches::ProducerEpoch;
-use crate::backoff::Backoff;
+use crate::backoff::RetryBackoff;
 use crate::{Error, ErrorKind, GroupMetadata, OffsetAndMetadata, Result, Severity, TopicPartition};
 
 /// The first backoff while the markers of the previous transaction are being written.
@@ -76,7 +76,7 @@ pub(super) struct Response {
 /// The state of a transactional producer.
 #[derive(Debug)]
 pub(super) struct Transaction {
-    backoff: Backoff,
+    backoff: RetryBackoff,
     state: State,
     version: Version,
     producer: Option<ProducerEpoch>,
@@ -127,7 +127,7 @@ struct Current {
 }
 
 impl Transaction {
-    pub(super) fn new(backoff: Backoff) -> Self {
+    pub(super) fn new(backoff: RetryBackoff) -> Self {
         Self {
             backoff,
             state: State::Uninitialized,
@@ -384,14 +384,12 @@ impl Transaction {
         {
             self.current.unconfirmed = Some(step);
         }
-        let backoff = match code {
-            Some(ErrorCode::CONCURRENT_TRANSACTIONS) => {
-                Backoff { first: CONCURRENT_BACKOFF, longest: self.backoff.first }
-            }
-            _ => self.backoff,
-        };
-        self.retry_at = Some(now + backoff.pause(self.failure_count));
+        let mut backoff = self.backoff.clone();
+        if code == Some(ErrorCode::CONCURRENT_TRANSACTIONS) {
+            backoff.range = Backoff::new(CONCURRENT_BACKOFF, backoff.range.initial);
+        }
         self.failure_count = self.failure_count.saturating_add(1);
+        self.retry_at = Some(now + backoff.delay(self.failure_count));
     }
 
     fn handle_error(&mut self, step: &Step, error: Error) {

@@ -17,7 +17,7 @@ use tracing::{info, warn};
 
 use super::fetched::Fetched;
 use super::messages::{FetchedPart, Kind, Leader, Lookup, Position, RequestPart, Start};
-use crate::backoff::Backoff;
+use crate::backoff::RetryBackoff;
 use crate::error::{Error, ErrorKind, Result};
 use crate::record::{ConsumerRecord, TopicPartition};
 
@@ -33,7 +33,7 @@ pub(crate) struct Rules {
     /// `auto.offset.reset`; none makes a missing position an error.
     pub(crate) reset: Option<Lookup>,
     pub(crate) metadata_age_max: Duration,
-    pub(crate) backoff: Backoff,
+    pub(crate) backoff: RetryBackoff,
 }
 
 /// The state of an assigned partition.
@@ -172,8 +172,8 @@ impl PartitionState {
 
     /// Starts the retry backoff.
     pub(super) fn back_off(&mut self, rules: &Rules, now: Instant) {
-        self.due = now + rules.backoff.pause(self.failure_count);
         self.failure_count = self.failure_count.saturating_add(1);
+        self.due = now + rules.backoff.delay(self.failure_count);
     }
 
     /// Postpones the handling of a failed fetch until the buffer is empty and the fetch is

@@ -235,7 +235,7 @@ impl Positions {
             let topic = self.topics.get(&partition.topic);
             topic.is_some_and(|topic| topic.leaders.contains_key(&partition.partition))
         });
-        let age_max = self.rules.metadata_age_max.max(self.rules.backoff.first);
+        let age_max = self.rules.metadata_age_max.max(self.rules.backoff.range.initial);
         let is_old = metadata.received_at.is_some_and(|at| now.duration_since(at) >= age_max);
         if self.partitions.is_empty() || is_complete && !is_old && !metadata.is_stale {
             return None;
@@ -281,8 +281,8 @@ impl Positions {
         if is_complete {
             metadata.failure_count = 0;
         } else {
-            metadata.due = Some(now + self.rules.backoff.pause(metadata.failure_count));
             metadata.failure_count = metadata.failure_count.saturating_add(1);
+            metadata.due = Some(now + self.rules.backoff.delay(metadata.failure_count));
         }
         self.has_changed = true;
     }

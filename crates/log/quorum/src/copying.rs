@@ -27,7 +27,7 @@ use protocol::generated::fetch_request::{FetchPartition, FetchTopic, ReplicaStat
 use protocol::generated::fetch_response::PartitionData;
 use protocol::ids::{LeaderEpoch, Offset};
 use protocol::wire::Records;
-use protocol::{ErrorCode, Uuid};
+use protocol::{Backoff, ErrorCode, Uuid};
 use raft::{
     FetchAnswer, FetchContent, LeaderAndEpoch, NextFetch, OffsetAndEpoch, Role, SnapshotFileKind,
     SnapshotFileName, Voter,
@@ -185,13 +185,12 @@ impl ObserverOptions {
         self.fixed_addresses.get(&voter.key.id).cloned().or_else(listed)
     }
 
-    /// The pause after so many failures in a row: at most `longest`, unless the configuration asks
-    /// for more.
-    pub(crate) fn pause(&self, failure_count: u32, longest: Duration) -> Duration {
-        let doublings = failure_count.saturating_sub(1).min(16);
+    /// The backoff after a number of consecutive failures: at most `max`, unless the configured
+    /// initial backoff is longer.
+    pub(crate) fn pause(&self, failure_count: u32, max: Duration) -> Duration {
         match failure_count {
             0 => Duration::ZERO,
-            _ => self.retry_pause.saturating_mul(1 << doublings).min(longest.max(self.retry_pause)),
+            _ => Backoff::new(self.retry_pause, max.max(self.retry_pause)).delay(failure_count),
         }
     }
 
@@ -211,8 +210,7 @@ impl ObserverOptions {
             in_flight_count_max,
             connect_timeout: self.request_timeout,
         };
-        let pause = Duration::ZERO;
-        let peer_options = PeerOptions { connection, pause_min: pause, pause_max: pause };
+        let peer_options = PeerOptions { connection, backoff: Backoff::NONE };
         CurrentPeer::new(self.connector.clone(), peer_options)
     }
 }

@@ -1,5 +1,7 @@
 //! The times after which a replica acts by itself.
 
+use protocol::Backoff;
+
 /// The time-outs of a quorum, in milliseconds.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Timeouts {
@@ -37,11 +39,10 @@ impl Timeouts {
         self.fetch_ms / 2
     }
 
-    /// The longest wait of a candidate that has lost so many elections in a row. Two that have
-    /// taken each other's votes must not meet again.
+    /// The longest backoff of a candidate after a number of consecutive lost elections. It grows so
+    /// that two candidates do not split the vote again.
     pub(crate) fn back_off_ms(&self, loss_count: u32) -> u64 {
-        let doublings = loss_count.saturating_sub(1).min(10);
-        (BACK_OFF_MS << doublings).min(self.election_backoff_max_ms)
+        Backoff::from_millis(BACK_OFF_MS, self.election_backoff_max_ms).delay_ms(loss_count)
     }
 
     /// The wait of a successor at this position among `count`: the first stands for election at

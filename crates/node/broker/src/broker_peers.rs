@@ -10,6 +10,7 @@ use crate::metadata_cache::MetadataCache;
 use net::connector::Connector;
 use net::peer::{CurrentPeer, Peer, PeerError, PeerOptions};
 use net::request_connection::{RequestConnectionOptions, ResponseBytes};
+use protocol::Backoff;
 use protocol::api_key::Request;
 use protocol::generated::FetchRequest;
 use protocol::generated::fetch_request::{FetchTopic, ReplicaState};
@@ -23,9 +24,8 @@ use thiserror::Error;
 pub(crate) const DEBUGGING_REPLICA_ID: i32 = -2;
 const FIRST_WITH_REPLICA_STATE: i16 = 15;
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(2);
-/// The pauses after attempts to connect that have failed.
-const PAUSE_MIN: Duration = Duration::from_millis(20);
-const PAUSE_MAX: Duration = Duration::from_millis(500);
+/// The backoff after a failed attempt to connect.
+const BACKOFF: Backoff = Backoff::from_millis(20, 500);
 const RESPONSE_BYTES_MAX: usize = 100 << 20;
 const IN_FLIGHT_COUNT_MAX: usize = 64;
 
@@ -68,7 +68,7 @@ impl BrokerPeers {
             connector: connector.clone(),
             metadata: Arc::clone(metadata),
             listener: listener.to_owned(),
-            options: PeerOptions { connection, pause_min: PAUSE_MIN, pause_max: PAUSE_MAX },
+            options: PeerOptions { connection, backoff: BACKOFF },
             peers: Mutex::default(),
         }
     }

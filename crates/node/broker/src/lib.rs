@@ -9,7 +9,6 @@ mod altered_configs;
 mod api;
 mod authorisation;
 mod auto_topic_creation;
-mod backoff;
 mod broker;
 mod broker_peers;
 mod client_telemetry;

@@ -4,11 +4,11 @@
 //! Invariant: every request is sent after the call began, so no result comes from a cache.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::time::Duration;
 
 use client::admin::{ListedOffset, OffsetSpec, Outcomes, api_timeout};
 use client::topics::topic_error;
 use client::{Admin, Cluster, ErrorCode, Properties, TopicPartition};
+use protocol::Backoff;
 use tokio::time::sleep;
 
 use super::rules::Bounds;
@@ -16,9 +16,7 @@ use crate::error::{Error, ErrorKind, Result};
 use crate::state::Position;
 use crate::task::stamped_topic_id;
 
-/// The first retry backoff, which doubles with each failure.
-pub(super) const BACKOFF: Duration = Duration::from_millis(100);
-const BACKOFF_MAX: Duration = Duration::from_secs(5);
+pub(super) const BACKOFF: Backoff = Backoff::from_millis(100, 5_000);
 
 #[derive(Clone)]
 pub(super) struct Lister(Admin);
@@ -51,7 +49,7 @@ impl Lister {
         positions: &[(TopicPartition, Position)],
         sources: &SourceTopics,
     ) -> Result<Vec<Bounds>> {
-        let mut backoff = BACKOFF;
+        let mut failure_count = 0;
         loop {
             let error = match self.attempt(positions, sources).await {
                 Ok(bounds) => return Ok(bounds),
@@ -63,12 +61,13 @@ impl Lister {
                 let kind = error.code().map_or(ErrorKind::Client, |_| ErrorKind::Topic);
                 return Err(Error::new(kind, format!("list the offsets of {names}: {error}")));
             }
+            failure_count += 1;
+            let backoff = BACKOFF.delay(failure_count);
             // A new topic is unknown for a moment, which is not worth a warning.
-            if backoff == BACKOFF_MAX || error.kind() == client::ErrorKind::Timeout {
+            if backoff == BACKOFF.max || error.kind() == client::ErrorKind::Timeout {
                 tracing::warn!("Cannot list the offsets of {names}, retrying: {error}");
             }
             sleep(backoff).await;
-            backoff = (backoff * 2).min(BACKOFF_MAX);
         }
     }
 

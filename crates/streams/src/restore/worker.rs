@@ -148,7 +148,8 @@ impl Worker {
                     job.finish(Err(error));
                     continue;
                 }
-                job.stage = list(&mut self.listings, &self.lister, (id, &job), Some(BACKOFF));
+                job.stage =
+                    list(&mut self.listings, &self.lister, (id, &job), Some(BACKOFF.initial));
             }
             self.jobs.insert(id, job);
         }

@@ -8,6 +8,7 @@ use tokio::sync::mpsc;
 use tokio::time::timeout;
 
 use super::{SECOND, nodes, servers};
+use crate::backoff::RetryBackoff;
 use crate::mock_node::{CLIENT, MockCluster, Reaction, address, ip, pass};
 use crate::{ErrorKind, Purpose};
 
@@ -66,6 +67,22 @@ async fn an_unreachable_node_is_reported_once_and_retried_after_the_backoff() {
     pass(2 * SECOND).await;
     assert!(cluster.connection(2, Purpose::CONTROL).await.is_ok());
     assert_eq!(*reported.lock().unwrap(), [address(2)]);
+}
+
+#[tokio::test(start_paused = true)]
+async fn retries_have_jitter_and_the_earliest_one_may_reconnect() {
+    let mock = nodes(&[1, 2]).await;
+    let cluster = mock.connect().await;
+    let backoff = RetryBackoff::read(cluster.properties(), &cluster).unwrap();
+    let delays = [1; 20].map(|count| backoff.delay(count).as_millis());
+    assert!(delays.iter().all(|delay| (80..=120).contains(delay)), "{delays:?}");
+    assert!(delays.iter().any(|delay| *delay != delays[0]), "{delays:?}");
+    mock.network.crash(ip(2));
+    assert!(cluster.connection(2, Purpose::CONTROL).await.is_err());
+    mock.add_node(2, |_| Reaction::Ignore).await;
+    // 80 % of `reconnect.backoff.ms`.
+    tokio::time::sleep(SECOND / 25).await;
+    assert!(cluster.connection(2, Purpose::CONTROL).await.is_ok());
 }
 
 #[tokio::test(start_paused = true)]

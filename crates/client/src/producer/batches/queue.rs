@@ -197,8 +197,8 @@ impl Queue {
 
     /// Backs off after a failure, longer each time.
     pub(super) fn back_off(&mut self, node: Option<i32>, rules: &Rules, now: Instant) {
-        self.backoff = QueueBackoff { node, until: now + rules.backoff.pause(self.failure_count) };
         self.failure_count = self.failure_count.saturating_add(1);
+        self.backoff = QueueBackoff { node, until: now + rules.backoff.delay(self.failure_count) };
     }
 
     pub(super) fn note_success(&mut self, producer: Option<ProducerFields>) {

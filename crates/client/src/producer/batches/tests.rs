@@ -17,7 +17,7 @@ pub(in crate::producer) fn rules(retry_count: u32, mode: Mode) -> Rules {
         linger: Duration::from_millis(5),
         delivery_timeout: Duration::from_secs(2),
         retry_count,
-        backoff: Backoff { first: Duration::from_millis(100), longest: Duration::from_secs(1) },
+        backoff: RetryBackoff::EXACT,
         in_flight_max: 5,
         mode,
     }

@@ -3,9 +3,6 @@
 use super::*;
 use crate::producer::simulation::group;
 
-const BACKOFF: Backoff =
-    Backoff { first: Duration::from_millis(100), longest: Duration::from_secs(1) };
-
 /// A producer in its first transaction, and a coordinator.
 struct Scene {
     core: Transaction,
@@ -16,8 +13,12 @@ struct Scene {
 
 impl Scene {
     fn new(version: Version) -> Self {
-        let mut scene =
-            Self { core: Transaction::new(BACKOFF), now: Instant::now(), version, epoch: -1 };
+        let mut scene = Self {
+            core: Transaction::new(RetryBackoff::EXACT),
+            now: Instant::now(),
+            version,
+            epoch: -1,
+        };
         assert!(scene.core.init().is_pending());
         assert_eq!(scene.succeed(), ["init"]);
         assert_eq!(scene.core.init(), Poll::Ready(Ok(())));
@@ -277,7 +278,7 @@ fn a_failed_abort_is_fatal_and_an_old_epoch_means_fencing() {
 
 #[test]
 fn nothing_works_before_initialization() {
-    let mut core = Transaction::new(BACKOFF);
+    let mut core = Transaction::new(RetryBackoff::EXACT);
     let expected = "Cannot begin a transaction: init_transactions has not completed.";
     assert_eq!(core.begin().unwrap_err().message(), expected);
     assert!(core.check_send().is_err());

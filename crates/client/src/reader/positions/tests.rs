@@ -6,7 +6,7 @@ use protocol::compression::Compressor;
 use protocol::records::{BatchBuilder, BatchTemplate, NewRecord};
 
 use super::*;
-use crate::backoff::Backoff;
+use crate::backoff::RetryBackoff;
 use crate::exception::Exception;
 use crate::reader::messages::{FetchedPart, Leader, Lookup};
 
@@ -69,10 +69,7 @@ impl Scene {
             positions: Positions::new(Rules {
                 reset,
                 metadata_age_max: Duration::from_secs(300),
-                backoff: Backoff {
-                    first: Duration::from_millis(100),
-                    longest: Duration::from_secs(1),
-                },
+                backoff: RetryBackoff::EXACT,
             }),
             decompressor: Decompressor::new(),
             now: Instant::now(),

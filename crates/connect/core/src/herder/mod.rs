@@ -5,7 +5,6 @@
 //! - The worker rejoins only after every revoked, deleted or reconfigured job has stopped.
 //! - A job that runs without events costs nothing between rebalances.
 
-mod backoff;
 mod counters;
 mod messages;
 mod queries;
@@ -19,13 +18,13 @@ mod tests;
 use std::collections::{BTreeMap, BTreeSet};
 use std::mem;
 
+use protocol::Backoff;
 use protocol::time::Now;
 
 use crate::config_log::{ConfigChange, ConfigLog};
 use crate::job::Job;
 use crate::membership::{Generation, GroupEvent};
 use crate::status::StatusTable;
-pub use backoff::Backoff;
 pub use counters::{Counters, Startups};
 pub use messages::{Effect, Failure, Input, Report, RunId};
 pub use queries::Route;

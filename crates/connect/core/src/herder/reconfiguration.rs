@@ -4,15 +4,15 @@
 
 use std::mem;
 
+use protocol::Backoff;
 use security::ConfigMap;
 
 use super::HerderCore;
-use super::backoff::Backoff;
 use super::messages::{Effect, RunId};
 use super::slot::{Phase, Reconfiguration};
 use crate::job::{Job, TargetState};
 
-const RETRY_BACKOFF: Backoff = Backoff { initial_ms: 250, max_ms: 60_000 };
+const RETRY_BACKOFF: Backoff = Backoff::from_millis(250, 60_000);
 
 /// A request to stop a connector commits no tasks just before it writes the target state.
 const CORRECTION_DELAY_MS: u64 = 1000;

@@ -9,7 +9,7 @@ use crate::membership::Leadership;
 use crate::protocol::ConnectProtocol;
 use crate::status::{Status, StatusRecord};
 
-const BACKOFF: Option<Backoff> = Some(Backoff { initial_ms: 1000, max_ms: 300_000 });
+const BACKOFF: Option<Backoff> = Some(Backoff::from_millis(1000, 300_000));
 
 /// A worker whose status writes are read back at once. Methods return the effects as text.
 struct Worker {

@@ -3,9 +3,10 @@
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
 use connect_core::TargetState;
-use connect_core::herder::{Backoff, HerderCore, HerderSettings, RunId, SessionKeySettings};
+use connect_core::herder::{HerderCore, HerderSettings, RunId, SessionKeySettings};
 use connect_core::membership::{GroupEvent, Membership, MembershipSettings};
 use connect_core::status::StatusRecord;
+use protocol::Backoff;
 use protocol::time::Now;
 use security::ConfigMap;
 
@@ -84,7 +85,7 @@ impl Worker {
         let algorithm = KEY_ALGORITHM.into();
         let settings = HerderSettings {
             worker_id: id.clone(),
-            restart_backoff: Some(Backoff { initial_ms: 1000, max_ms: 16_000 }),
+            restart_backoff: Some(Backoff::from_millis(1000, 16_000)),
             is_topic_tracking_enabled: true,
             session_keys: SessionKeySettings { algorithm, size_bytes: KEY_BYTES, ttl_ms: 0 },
         };

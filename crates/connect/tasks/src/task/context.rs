@@ -21,6 +21,8 @@ const TOPIC_REPORT_INTERVAL: Duration = Duration::from_secs(2);
 /// Keeps an idle task from spinning with `offset.flush.interval.ms=0`.
 const COMMIT_INTERVAL_MIN: Duration = Duration::from_millis(10);
 
+const CALL_BACKOFF: protocol::Backoff = protocol::Backoff::from_millis(100, 10_000);
+
 pub(crate) struct TaskContext {
     pub(crate) id: TaskId,
     pub(crate) connector: ConfiguredConnector,
@@ -36,9 +38,11 @@ pub(crate) struct Progress {
     topics: Option<HashMap<Arc<str>, Instant>>,
 }
 
-/// The delays between the attempts of a call to a connector, from 100 ms to 10 s.
+/// The delays between the attempts of a call to a connector.
 #[derive(Default)]
-pub(crate) struct Backoff(Duration);
+pub(crate) struct Backoff {
+    failure_count: u32,
+}
 
 impl TaskContext {
     pub(crate) fn worker_config(&self) -> &WorkerConfig {
@@ -96,8 +100,9 @@ impl Progress {
 impl Backoff {
     /// Logs a retriable error of `call`, and returns the delay before the next attempt.
     pub(crate) fn after(&mut self, context: &TaskContext, call: &str, error: &Error) -> Duration {
-        self.0 = (2 * self.0).clamp(Duration::from_millis(100), Duration::from_secs(10));
-        context.warn(&format!("retrying {call} in {} ms", self.0.as_millis()), error);
-        self.0
+        self.failure_count = self.failure_count.saturating_add(1);
+        let delay = CALL_BACKOFF.delay(self.failure_count);
+        context.warn(&format!("retrying {call} in {} ms", delay.as_millis()), error);
+        delay
     }
 }

@@ -4,6 +4,7 @@ use std::sync::{Arc, Once};
 use std::time::{Duration, UNIX_EPOCH};
 
 use connect_api::{Error, ErrorKind, Record, Result};
+use protocol::Backoff;
 use tokio::time::{Instant, sleep_until};
 
 use super::context::TaskContext;
@@ -36,9 +37,9 @@ pub(crate) struct ErrorHandler {
     first_skip: Once,
 }
 
-/// The deadline and the next delay of one record, from its first failure on.
+/// The deadline and the number of retries of one record, from its first failure on.
 #[derive(Default)]
-pub(crate) struct Retries(Option<(Instant, Duration)>);
+pub(crate) struct Retries(Option<(Instant, u32)>);
 
 impl Stage {
     pub(crate) const PUT: Self =
@@ -75,15 +76,14 @@ impl ErrorHandler {
     /// Waits for the next attempt, or returns false if there is none.
     pub(crate) async fn wait_for_retry(&self, failure: &Failure, retries: &mut Retries) -> bool {
         let now = Instant::now();
-        let (deadline, delay) =
-            retries.0.get_or_insert((now + self.retry_timeout, RETRY_DELAY_MIN));
+        let (deadline, count) = retries.0.get_or_insert((now + self.retry_timeout, 0));
         if failure.error.kind != ErrorKind::Retriable || now >= *deadline {
             return false;
         }
         self.context.metrics().count(Measure::Failure, 1);
-        *delay = self.retry_delay_max.min(*delay);
-        sleep_until((now + *delay).min(*deadline)).await;
-        *delay *= 2;
+        *count = count.saturating_add(1);
+        let delay = Backoff::new(RETRY_DELAY_MIN, self.retry_delay_max).delay(*count);
+        sleep_until((now + delay).min(*deadline)).await;
         self.context.metrics().count(Measure::Retry, 1);
         true
     }

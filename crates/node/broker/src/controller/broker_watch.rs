@@ -19,6 +19,7 @@ use net::peer::{ExpectedNode, Peer, PeerError, PeerOptions};
 use net::request_connection::{RequestConnectionOptions, RequestError};
 use net::server::HANDSHAKE_TIMEOUT;
 use net::transport::{Address, Transport};
+use protocol::Backoff;
 use protocol::generated::metadata::register_broker_record::BrokerEndpoint;
 use security::SecurityProtocol;
 use std::collections::BTreeMap;
@@ -32,11 +33,9 @@ use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep, timeout};
 
 const TIMEOUT: Duration = Duration::from_secs(2);
-/// The longest pause after a connection that could not be opened, or was closed soon.
-const PAUSE_MAX: Duration = Duration::from_secs(1);
-/// The first one after a connection that has lasted; each further one doubles it. A process that
-/// ends closes its connections before its listeners, so that one more may seem to open.
-const PAUSE_MIN: Duration = Duration::from_millis(5);
+/// The backoff after a connection that could not be opened, or was closed soon. It starts short: a
+/// process that ends closes its connections before its listeners, so one more may seem to open.
+const BACKOFF: Backoff = Backoff::from_millis(5, 1_000);
 const RESPONSE_BYTES_MAX: usize = 1 << 20;
 
 /// Dead brokers: the epoch of the incarnation that has died, by broker id.
@@ -157,7 +156,7 @@ async fn watch(probe: Probe, session: BrokerSession, dead: watch::Sender<DeadBro
     let BrokerSession { broker_id, broker_epoch } = session;
     let mut was_reached = false;
     // A broker starts to listen just after it is unfenced.
-    let mut pause = PAUSE_MIN;
+    let mut failure_count = 0;
     loop {
         match probe.connect().await {
             Ok(closed) => {
@@ -165,8 +164,8 @@ async fn watch(probe: Probe, session: BrokerSession, dead: watch::Sender<DeadBro
                 let (opened, is_first) = (Instant::now(), !replace(&mut was_reached, true));
                 closed.await;
                 // The next connection shows whether the broker is dead.
-                if is_first || opened.elapsed() >= PAUSE_MAX {
-                    pause = PAUSE_MIN;
+                if is_first || opened.elapsed() >= BACKOFF.max {
+                    failure_count = 0;
                     continue;
                 }
             }
@@ -177,8 +176,8 @@ async fn watch(probe: Probe, session: BrokerSession, dead: watch::Sender<DeadBro
             }
             Err(_) => {}
         }
-        sleep(pause).await;
-        pause = PAUSE_MAX.min(pause * 2);
+        failure_count += 1;
+        sleep(BACKOFF.delay(failure_count)).await;
     }
 }
 
@@ -190,7 +189,7 @@ fn peer(environment: &Environment, address: Address) -> Peer {
         in_flight_count_max: 1,
         connect_timeout: TIMEOUT,
     };
-    let options = PeerOptions { connection, pause_min: Duration::ZERO, pause_max: Duration::ZERO };
+    let options = PeerOptions { connection, backoff: Backoff::NONE };
     Peer::new(environment.plaintext_connector(), address, options)
 }
 
@@ -230,14 +229,14 @@ mod tests {
         let (dead, mut told) = watch::channel(DeadBrokers::new());
         tokio::spawn(watch(plaintext(&environment, address), SESSION, dead));
         let lasting = accept(acceptor.as_ref()).await;
-        sleep(2 * PAUSE_MAX).await;
+        sleep(2 * BACKOFF.max).await;
         let died = Instant::now();
         drop(lasting);
         drop(acceptor.accept().await.unwrap());
         drop(acceptor);
         told.changed().await.unwrap();
         assert_eq!(*told.borrow(), BTreeMap::from([(SESSION.broker_id, SESSION.broker_epoch)]));
-        assert!(died.elapsed() < PAUSE_MAX / 10, "{:?}", died.elapsed());
+        assert!(died.elapsed() < BACKOFF.max / 10, "{:?}", died.elapsed());
     }
 
     #[tokio::test(start_paused = true)]
@@ -246,10 +245,10 @@ mod tests {
         let binding = environment.transport.bind(&Address::new("127.0.0.1", 0)).await.unwrap();
         let (dead, told) = watch::channel(DeadBrokers::new());
         tokio::spawn(watch(plaintext(&environment, binding.local_address().into()), SESSION, dead));
-        sleep(4 * PAUSE_MIN).await;
+        sleep(4 * BACKOFF.initial).await;
         assert!(told.borrow().is_empty());
         let acceptor = binding.listen().unwrap();
-        timeout(PAUSE_MAX / 10, accept(acceptor.as_ref())).await.expect("it is tried again");
+        timeout(BACKOFF.max / 10, accept(acceptor.as_ref())).await.expect("it is tried again");
     }
 
     #[tokio::test(start_paused = true)]
@@ -280,7 +279,7 @@ mod tests {
         drop(acceptor);
         told.wait_for(|dead| !dead.is_empty()).await.unwrap();
         let acceptor = transport.listen(&address).await.unwrap();
-        let reached = timeout(2 * PAUSE_MAX, accept(acceptor.as_ref()));
+        let reached = timeout(2 * BACKOFF.max, accept(acceptor.as_ref()));
         let _lasting = reached.await.expect("it is tried again");
         told.wait_for(DeadBrokers::is_empty).await.unwrap();
     }

@@ -20,7 +20,7 @@ use protocol::generated::principal::DefaultPrincipalData;
 use protocol::generated::{EnvelopeRequest, EnvelopeResponse, RequestHeader, ResponseHeader};
 use protocol::ids::Offset;
 use protocol::wire::{EncodeError, Message, Reader, Writer};
-use protocol::{ApiKey, ErrorCode, mutant};
+use protocol::{ApiKey, Backoff, ErrorCode, mutant};
 use std::net::{IpAddr, Ipv4Addr};
 use std::sync::Arc;
 use std::time::Duration;
@@ -29,10 +29,8 @@ use tokio::time::{sleep, timeout};
 
 /// The longest wait for an answer over all tries of a call, as in Kafka.
 const TIMEOUT: Duration = Duration::from_secs(60);
-/// The first pause before a call is tried again; each failure doubles it.
-const PAUSE_MIN: Duration = Duration::from_millis(5);
-/// And at most, as in Kafka.
-const PAUSE_MAX: Duration = Duration::from_millis(100);
+/// The backoff before a call is retried. The maximum is Kafka's.
+const BACKOFF: Backoff = Backoff::from_millis(5, 100);
 /// The version in front of a serialized principal.
 const PRINCIPAL_VERSION: i16 = 0;
 
@@ -271,15 +269,15 @@ impl ControllerChannel {
     ) -> Result<Answered, ErrorCode> {
         let sent_ms = self.clock.now().monotonic_ms;
         let answered = timeout(TIMEOUT, async {
-            let mut pause = PAUSE_MIN;
+            let mut failure_count = 0;
             loop {
                 let answered = self.try_once(&envelope, origin, sent_ms).await;
                 let is_vacant = answered.envelope.error_code == ErrorCode::NOT_CONTROLLER;
                 if !is_vacant || origin != Origin::Client || self.has_ended() {
                     return answered;
                 }
-                sleep(pause).await;
-                pause = PAUSE_MAX.min(pause * 2);
+                failure_count += 1;
+                sleep(BACKOFF.delay(failure_count)).await;
             }
         });
         answered.await.map_err(|_| ErrorCode::REQUEST_TIMED_OUT)

@@ -21,7 +21,7 @@ use protocol::generated::describe_quorum_request::{PartitionData, TopicData};
 use protocol::generated::{DescribeQuorumRequest, EnvelopeRequest, EnvelopeResponse};
 use protocol::ids::Offset;
 use protocol::topic::METADATA_TOPIC;
-use protocol::{ApiKey, ErrorCode};
+use protocol::{ApiKey, Backoff, ErrorCode};
 use quorum::{Quorum, QuorumStatus};
 use std::borrow::Cow;
 use std::future::pending;
@@ -35,9 +35,8 @@ const TIMEOUT: Duration = Duration::from_secs(30);
 /// The same once another node leads the quorum. One that lives answers at once then.
 const TIMEOUT_ONCE_REPLACED: Duration = Duration::from_secs(1);
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(2);
-/// The pauses after attempts to connect that have failed.
-const PAUSE_MIN: Duration = Duration::from_millis(20);
-const PAUSE_MAX: Duration = Duration::from_millis(500);
+/// The backoff after a failed attempt to connect.
+const BACKOFF: Backoff = Backoff::from_millis(20, 500);
 /// Answers are small but for the lists of assignments and quotas.
 const RESPONSE_BYTES_MAX: usize = 100 << 20;
 const IN_FLIGHT_COUNT_MAX: usize = 5;
@@ -94,7 +93,7 @@ impl RemoteController {
             in_flight_count_max: IN_FLIGHT_COUNT_MAX,
             connect_timeout: CONNECT_TIMEOUT,
         };
-        let options = PeerOptions { connection, pause_min: PAUSE_MIN, pause_max: PAUSE_MAX };
+        let options = PeerOptions { connection, backoff: BACKOFF };
         let peer = |_| CurrentPeer::new(connector.clone(), options.clone());
         Self { quorum, cluster_id, peers: std::array::from_fn(peer) }
     }

@@ -17,7 +17,6 @@
 mod heartbeats;
 mod registration;
 
-use crate::backoff::exponential_backoff;
 use crate::controller::ControllerChannel;
 use crate::environment::Environment;
 use crate::fatal::Fatal;
@@ -25,7 +24,7 @@ use crate::metadata_cache::MetadataCache;
 use crate::metadata_log::CommittedMetadata;
 use config::AdvertisedListener;
 use heartbeats::Heartbeats;
-use protocol::{ErrorCode, Uuid};
+use protocol::{Backoff, ErrorCode, Uuid};
 use quorum::FetchFailure;
 use registration::Registration;
 use std::collections::BTreeSet;
@@ -38,7 +37,7 @@ use tokio::select;
 use tokio::sync::watch;
 use tokio::time::{Instant, sleep, sleep_until};
 
-/// The pause after a failed request; each failure in a row doubles it.
+/// The initial backoff after a failed request.
 const BACKOFF_MIN: Duration = Duration::from_millis(50);
 
 /// The keys of `server.properties` that a broker's lifecycle uses, and the data that it registers.
@@ -364,9 +363,9 @@ async fn live(
     heartbeats.run().await;
 }
 
-/// The pause after a number of failures in a row.
-fn backoff(failure_count: u32, longest: Duration) -> Duration {
-    exponential_backoff(failure_count, BACKOFF_MIN, longest)
+/// The backoff after a number of consecutive failures.
+fn backoff(failure_count: u32, max: Duration) -> Duration {
+    Backoff::new(BACKOFF_MIN, max).delay(failure_count)
 }
 
 fn milliseconds_since(start: Instant) -> u64 {

@@ -14,11 +14,11 @@
 
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError, Weak};
-use std::time::Duration;
 use std::{fmt, fs, io};
 
 use net::BoxFuture;
 use net::file_slice::{FileSlice, FileSource};
+use protocol::Backoff;
 use protocol::ids::Offset;
 use quorum::slice_of;
 use storage::directories::PartitionLog;
@@ -29,14 +29,12 @@ use tokio::time::sleep;
 use tracing::{error, info, warn};
 
 use super::shared::PartitionsShared;
-use crate::backoff::exponential_backoff;
 use crate::findings::{Finding, RaisedFinding};
 
 /// Further failed lookups are not remembered; they fail again by themselves.
 const LOOKUP_COUNT_MAX: usize = 16;
 /// A read of a bad sector can occupy the disk for seconds.
-const BACKOFF_MIN: Duration = Duration::from_secs(1);
-const BACKOFF_MAX: Duration = Duration::from_secs(60);
+const BACKOFF: Backoff = Backoff::from_millis(1_000, 60_000);
 
 /// The unreadable places of one partition.
 pub(super) struct ReadErrors {
@@ -142,7 +140,7 @@ impl ReadErrors {
             errors.probe_directory().await;
         }
         for failure_count in 1.. {
-            sleep(exponential_backoff(failure_count, BACKOFF_MIN, BACKOFF_MAX)).await;
+            sleep(BACKOFF.delay(failure_count)).await;
             let Some(errors) = errors.upgrade() else {
                 return;
             };

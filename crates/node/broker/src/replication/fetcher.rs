@@ -33,9 +33,9 @@ use log_writes::{Response, WaitingWrites, Written};
 use net::connector::Connector;
 use net::peer::{CurrentPeer, Peer, PeerError, PeerOptions};
 use net::request_connection::{RequestConnectionOptions, RequestError};
-use protocol::ErrorCode;
 use protocol::ids::{BrokerEpoch, BrokerId, LeaderEpoch};
 use protocol::time::Now;
+use protocol::{Backoff, ErrorCode};
 use std::collections::{BTreeMap, BTreeSet};
 use std::future::pending;
 use std::sync::atomic::{AtomicI64, AtomicUsize, Ordering};
@@ -48,10 +48,9 @@ use tokio::sync::watch;
 use tokio::time::Instant;
 use tracing::{info, warn};
 
-/// The first pause after a failure; each further one in a row doubles it, up to
-/// `replica.fetch.backoff.ms`. Most failures are those of a leader that has not heard of its office
-/// yet, or has just gone.
-const PAUSE_MIN: Duration = Duration::from_millis(10);
+/// The initial backoff, which grows to `replica.fetch.backoff.ms`. Most failures come from a leader
+/// that has not learned of its leadership yet, or has just stopped.
+const BACKOFF_MS_MIN: u64 = 10;
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(2);
 /// The longest wait for the address of a broker.
 const KNOWN_WITHIN: Duration = Duration::from_secs(10);
@@ -162,14 +161,12 @@ impl FetcherParts {
             in_flight_count_max: 1,
             connect_timeout: CONNECT_TIMEOUT,
         };
-        let pause = Duration::ZERO;
-        let options = PeerOptions { connection, pause_min: pause, pause_max: pause };
+        let options = PeerOptions { connection, backoff: Backoff::NONE };
         CurrentPeer::new(self.connector.clone(), options)
     }
 
     fn pause(&self, failure_count: u32) -> Duration {
-        let doubled = PAUSE_MIN.saturating_mul(1 << failure_count.saturating_sub(1).min(16));
-        doubled.min(Duration::from_millis(self.settings.backoff_ms))
+        Backoff::from_millis(BACKOFF_MS_MIN, self.settings.backoff_ms).delay(failure_count)
     }
 }
 

@@ -5,20 +5,17 @@
 
 use std::error::Error as StdError;
 use std::sync::Arc;
-use std::time::Duration;
 
-use protocol::ErrorCode;
 use protocol::ids::{LeaderEpoch, Offset};
+use protocol::{Backoff, ErrorCode};
 use replica::Isolation;
 use storage::log::{Log, LogError, LogPlace, ReadOutcome, ReadRequest};
 use tokio::time::sleep;
 use tracing::{error, warn};
 
-use crate::backoff::exponential_backoff;
 use crate::partitions::{LocalPartition, RecordsListener};
 
-const BACKOFF_MIN: Duration = Duration::from_millis(100);
-const BACKOFF_MAX: Duration = Duration::from_secs(30);
+const BACKOFF: Backoff = Backoff::from_millis(100, 30_000);
 /// The retries at one offset before a load skips corrupt records; their backoffs add up to 25 s.
 const RETRY_COUNT_MAX: u32 = 8;
 
@@ -117,7 +114,7 @@ pub(crate) async fn on_damage(
     protocol::mutant!(coordinators_skip_repairable_records: awaits_repair = false);
     if awaits_repair || is_unreadable {
         warn!(partition = name, %failure, "{coordinator} waits for the repair of its records");
-        sleep(exponential_backoff(failure_count, BACKOFF_MIN, BACKOFF_MAX)).await;
+        sleep(BACKOFF.delay(failure_count)).await;
         return Some(from);
     }
     match partition.log().next_sound_offset(from).await {

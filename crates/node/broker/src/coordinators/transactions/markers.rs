@@ -22,10 +22,10 @@ use coordinator::TransactionResult;
 use coordinator::transactions::{TransactionMarkers, TransactionPartition};
 use metadata::image::NO_LEADER;
 use net::connector::Connector;
-use protocol::ErrorCode;
 use protocol::generated::write_txn_markers_request::{WritableTxnMarker, WritableTxnMarkerTopic};
 use protocol::generated::{WriteTxnMarkersRequest, WriteTxnMarkersResponse};
 use protocol::ids::{BrokerId, Offset};
+use protocol::{Backoff, ErrorCode};
 use tokio::runtime::Handle;
 use tokio::sync::mpsc::{self, UnboundedReceiver, UnboundedSender, WeakUnboundedSender};
 use tracing::warn;
@@ -38,10 +38,8 @@ use crate::metadata_cache::{MetadataCache, Published};
 
 /// The longest wait for an answer.
 const TIMEOUT: Duration = Duration::from_secs(30);
-/// The first pause before a marker is asked for again that could not be written. Each further one
-/// doubles it.
-const PAUSE_MIN: Duration = Duration::from_millis(20);
-const PAUSE_MAX: Duration = Duration::from_millis(200);
+/// The backoff before a marker that could not be written is retried.
+const BACKOFF: Backoff = Backoff::from_millis(20, 200);
 
 /// Writes the markers of all coordinators of a node.
 #[derive(Debug)]
@@ -196,14 +194,14 @@ impl MarkerWriter {
         }
     }
 
-    /// Writes markers after a pause. `is_leaderless` says whether their partitions have no leader.
+    /// Writes markers after a backoff. `is_leaderless` says whether their partitions lack a leader.
     fn write_later(self: &Arc<Self>, unmarked: Unmarked, is_leaderless: bool) {
         let writer = Arc::clone(self);
         let counted = u64::from(is_leaderless);
         self.runtime.spawn(async move {
             writer.leaderless_count.fetch_add(counted, Ordering::Relaxed);
-            let pause = PAUSE_MIN.saturating_mul(1 << unmarked.failure_count.min(16));
-            writer.environment.timers.sleep(pause.min(PAUSE_MAX)).await;
+            let backoff = BACKOFF.delay(unmarked.failure_count.saturating_add(1));
+            writer.environment.timers.sleep(backoff).await;
             writer.leaderless_count.fetch_sub(counted, Ordering::Relaxed);
             writer.write_again(unmarked);
         });

@@ -9,6 +9,7 @@ use net::peer::{Peer, PeerOptions};
 use net::timers::Timers;
 use net::tls::TlsConnector;
 use net::transport::memory::MemoryFaults;
+use protocol::Backoff;
 use protocol::generated::alter_user_scram_credentials_request::ScramCredentialUpsertion;
 use protocol::generated::create_topics_request::{CreatableReplicaAssignment, CreatableTopic};
 use protocol::generated::describe_configs_request::DescribeConfigsResource;
@@ -151,7 +152,7 @@ pub(super) fn peer(connector: Connector, id: i32) -> Peer {
         in_flight_count_max: 1,
         connect_timeout: SECOND,
     };
-    let options = PeerOptions { connection, pause_min: SECOND, pause_max: SECOND };
+    let options = PeerOptions { connection, backoff: Backoff::new(SECOND, SECOND) };
     Peer::new(connector, Address::new(address(id).to_string(), 1), options)
 }
 

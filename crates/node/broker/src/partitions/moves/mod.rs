@@ -24,14 +24,13 @@ use std::time::Duration;
 use metadata::image::ConfigResource;
 use protocol::generated::AssignReplicasToDirsResponse;
 use protocol::topic::TopicPartition;
-use protocol::{ApiKey, ErrorCode, Uuid};
+use protocol::{ApiKey, Backoff, ErrorCode, Uuid};
 use storage::directories::{MoveError, PartitionLog, TopicIdPartition};
 use tokio::sync::{Notify, watch};
 use tokio::task::JoinSet;
 use tracing::warn;
 
 use super::{LocalPartition, Partitions};
-use crate::backoff::exponential_backoff;
 use crate::controller::ControllerChannel;
 pub(super) use assignments::Assignment;
 use assignments::Assignments;
@@ -40,9 +39,8 @@ use plan::{AfterTurn, MovePlan, Next, Ticket};
 const RATE: &str = "replica.alter.log.dirs.io.max.bytes.per.second";
 /// The bytes that are copied in a turn.
 const TURN_BYTES: usize = 1 << 20;
-/// The pause after a failed request to the controller; each failure in a row doubles it.
-const BACKOFF_MIN: Duration = Duration::from_millis(50);
-const BACKOFF_MAX: Duration = Duration::from_secs(10);
+/// The backoff after a failed request to the controller.
+const BACKOFF: Backoff = Backoff::from_millis(50, 10_000);
 /// The pause before a move is tried again that a full disk has stopped.
 const SPACE_RETRY_MS: u64 = 5_000;
 
@@ -261,7 +259,7 @@ impl Worker {
                     let moves = &partitions.shared.moves;
                     assignments.put_back(told, |ticket| moves.plan().is_assigning(ticket));
                     failure_count += 1;
-                    let backoff = exponential_backoff(failure_count, BACKOFF_MIN, BACKOFF_MAX);
+                    let backoff = BACKOFF.delay(failure_count);
                     if !self.wait(&Notify::new(), Some(backoff)).await {
                         return;
                     }

@@ -7,6 +7,7 @@ use std::collections::BTreeMap;
 use std::future::pending;
 use std::time::Duration;
 
+use protocol::Backoff;
 use storage::checkpoint::ScrubPosition;
 use storage::cleaner::Pace;
 use storage::log::{DamagedSegment, LogPlace, ReadFrom, ScrubError};
@@ -15,7 +16,6 @@ use tracing::{error, info, warn};
 use super::repair::{Outcome, Repair};
 use super::suspects::Queue;
 use super::{LocalPartition, Scrubber, position_of};
-use crate::backoff::exponential_backoff;
 use crate::findings::{Finding, RaisedFinding};
 
 /// Limits the checks that readers can cause to ten per second.
@@ -198,9 +198,8 @@ impl Pending {
             Err(ScrubError::Log(error)) => error.to_string(),
         };
         self.failure_count += 1;
-        let [min, max] = [BACKOFF_MS_MIN, BACKOFF_MS_MAX].map(Duration::from_millis);
-        let backoff = exponential_backoff(self.failure_count, min, max);
-        self.due_ms = scrubber.monotonic_ms() + backoff.as_millis() as u64;
+        let backoff = Backoff::from_millis(BACKOFF_MS_MIN, BACKOFF_MS_MAX);
+        self.due_ms = scrubber.monotonic_ms() + backoff.delay_ms(self.failure_count);
         if let Some(checked) = self.checked.as_ref().filter(|_| !*scrubber.end.borrow()) {
             let finding = finding(&partition, checked, &obstacle);
             if self.finding.as_ref().is_none_or(|(raised, _)| *raised != finding) {
