@@ -35,7 +35,6 @@ mod partitions;
 mod producers;
 mod quotas;
 pub mod random;
-mod repeated_events;
 pub mod replica_metadata;
 mod replication;
 mod telemetry;

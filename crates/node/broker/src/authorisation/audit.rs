@@ -6,7 +6,7 @@
 //!   denials, that applies to all further denials of a principal together.
 
 use super::{Operation, Resource, Sender};
-use crate::repeated_events::RepeatedEvents;
+use net::repeated_events::RepeatedEvents;
 use net::request_context::Principal;
 use security::acl::{AclBinding, Decision, Policy, host_text};
 use std::net::IpAddr;

@@ -1,8 +1,8 @@
 //! Warns of outgoing connections whose TLS handshake or SASL login has failed. Most parts of a node
 //! retry in silence, because they expect their peers to be down at times.
 
-use crate::repeated_events::RepeatedEvents;
 use net::connector::ConnectObserver;
+use net::repeated_events::RepeatedEvents;
 use net::transport::Address;
 use std::error::Error;
 use tracing::warn;

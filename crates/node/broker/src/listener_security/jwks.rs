@@ -8,9 +8,9 @@
 use super::files::DiskFiles;
 use crate::clock::Clock;
 use crate::environment::Environment;
-use crate::repeated_events::RepeatedEvents;
 use config::OAuthConfig;
 use net::oauth::{FetchError, Fetcher};
+use net::repeated_events::RepeatedEvents;
 use security::sasl::oauth::{KeySet, Location, TokenError, TokenValidator, ValidToken};
 use std::sync::Arc;
 use std::time::Duration;

@@ -6,7 +6,7 @@
 
 use super::listeners::{CloseKind, ListenerMetrics};
 use super::requests::RequestMetrics;
-use crate::repeated_events::RepeatedEvents;
+use net::repeated_events::RepeatedEvents;
 use net::request_context::{ConnectionContext, ListenerName, RequestContext};
 use net::server::{CloseReason, Observer, Refusal, ReplySummary, RequestSizes, RequestTimes};
 use protocol::ApiKey;

@@ -77,7 +77,7 @@ impl Exchanges {
         }));
     }
 
-    fn log(&mut self, peer: SocketAddr, error: &io::Error) {
+    fn log(&self, peer: SocketAddr, error: &io::Error) {
         let message = format!("rejected a server at {}: {error}", peer.ip().to_canonical());
         if error.kind() == ErrorKind::InvalidData {
             self.warnings.log(message);

@@ -128,7 +128,7 @@ async fn append(
     epoch: LeaderEpoch,
     records: &[Vec<u8>],
 ) -> Result<Offset, QuorumError> {
-    let mut warnings = Warnings::default();
+    let warnings = Warnings::default();
     loop {
         match quorum.append(epoch, quorum.log_end_offset(), records, node.now()).await {
             // Only by the quorum's own records, which change no state.

@@ -10,10 +10,10 @@ use std::time::Duration;
 use tokio::time::Instant;
 
 const INTERVAL: Duration = Duration::from_secs(60);
-const EVENT_COUNT_MAX: usize = 1024;
 
+/// Remembers up to `COUNT_MAX` different events.
 #[derive(Debug)]
-pub(crate) struct RepeatedEvents<K>(Mutex<Table<K>>);
+pub struct RepeatedEvents<K, const COUNT_MAX: usize = 1024>(Mutex<Table<K>>);
 
 #[derive(Debug)]
 struct Table<K> {
@@ -25,16 +25,16 @@ struct Table<K> {
 
 /// The number of events that were not logged; it is displayed as the end of a log line.
 #[derive(Debug, PartialEq, Eq)]
-pub(crate) struct Repeats(u64);
+pub struct Repeats(u64);
 
-impl<K: Ord> RepeatedEvents<K> {
+impl<K: Ord, const COUNT_MAX: usize> RepeatedEvents<K, COUNT_MAX> {
     /// Counts the event, and returns its repeats if it is to be logged now.
-    pub(crate) fn note(&self, event: K) -> Option<Repeats> {
+    pub fn note(&self, event: K) -> Option<Repeats> {
         self.note_or_else(event, || Some(Repeats(0)))
     }
 
     /// As [`Self::note`], but `overflow` decides on an event for which there is no room.
-    pub(crate) fn note_or_else(
+    pub fn note_or_else(
         &self,
         event: K,
         overflow: impl FnOnce() -> Option<Repeats>,
@@ -50,11 +50,11 @@ impl<K: Ord> RepeatedEvents<K> {
             *logged_at = now;
             return Some(Repeats(std::mem::take(count)));
         }
-        if events.len() == EVENT_COUNT_MAX && full_until.is_none_or(|until| until <= now) {
+        if events.len() == COUNT_MAX && full_until.is_none_or(|until| until <= now) {
             events.retain(|_, (logged_at, _)| now < *logged_at + INTERVAL);
             *full_until = events.values().map(|(logged_at, _)| *logged_at + INTERVAL).min();
         }
-        if events.len() == EVENT_COUNT_MAX {
+        if events.len() == COUNT_MAX {
             return overflow();
         }
         events.insert(event, (now, 0));
@@ -62,7 +62,7 @@ impl<K: Ord> RepeatedEvents<K> {
     }
 }
 
-impl<K> Default for RepeatedEvents<K> {
+impl<K, const COUNT_MAX: usize> Default for RepeatedEvents<K, COUNT_MAX> {
     fn default() -> Self {
         Self(Mutex::new(Table { events: BTreeMap::new(), full_until: None }))
     }
@@ -82,9 +82,11 @@ mod tests {
     use super::*;
     use tokio::time::advance;
 
+    const COUNT_MAX: usize = 100;
+
     #[tokio::test(start_paused = true)]
     async fn an_event_is_logged_once_a_minute_with_its_count() {
-        let events = RepeatedEvents::default();
+        let events = RepeatedEvents::<usize, COUNT_MAX>::default();
         assert_eq!(
             [1, 1, 1, 2].map(|event| events.note(event).is_some()),
             [true, false, false, true]
@@ -95,10 +97,11 @@ mod tests {
 
     #[tokio::test(start_paused = true)]
     async fn old_events_make_room_for_new_ones() {
-        let events = RepeatedEvents::default();
-        assert!((0..=EVENT_COUNT_MAX).all(|event| events.note(event).is_some()));
-        assert!(events.note(EVENT_COUNT_MAX).is_some());
+        let events = RepeatedEvents::<usize, COUNT_MAX>::default();
+        assert!((0..=COUNT_MAX).all(|event| events.note(event).is_some()));
+        assert!(events.note(COUNT_MAX).is_some());
+        assert_eq!(events.note_or_else(COUNT_MAX, || None), None);
         advance(INTERVAL).await;
-        assert!(events.note(EVENT_COUNT_MAX).is_some() && events.note(EVENT_COUNT_MAX).is_none());
+        assert!(events.note(COUNT_MAX).is_some() && events.note(COUNT_MAX).is_none());
     }
 }
