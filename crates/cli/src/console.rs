@@ -13,14 +13,14 @@ use connect::{https_acceptor, read_properties};
 use console::{ConnectCluster, Settings};
 use security::text_file::to_utf8;
 use security::{ConfigMap, Secret};
-use tools::call::Call;
+use terminal::arguments::{OptionSpec, Values};
+use terminal::call::Call;
+use terminal::output::Output;
 use tools::cluster::local;
-use tools::shell::arguments::{OptionSpec, Values};
-use tools::shell::output::Output;
 use tools::system;
 
 use crate::connect::endpoint;
-use crate::server::{self, CONSOLE_PROCESS_NAME, Control, Presence, Starter, consoles};
+use crate::process::{self, CONSOLE_PROCESS_NAME, Control, Presence, Starter, console_url};
 
 pub(crate) const CONTROL: Control = Control {
     about: "Serves a web console for a Klamm or Apache Kafka cluster, and prints its address. The \
@@ -106,11 +106,11 @@ pub(crate) fn run(call: &Call, out: &mut dyn Output) -> Result<ExitCode> {
     let Some((values, _)) = CONTROL.read_with_operands(call, out)? else {
         return Ok(ExitCode::SUCCESS);
     };
-    server::c_library::conserve_memory();
+    process::c_library::conserve_memory();
     let variables = system::variables();
     let starter = Starter::recognise(&variables)?;
-    server::install_log(&variables, out.objects().is_some())?;
-    server::raise_descriptor_limit();
+    process::install_log(&variables, out.objects().is_some())?;
+    process::raise_descriptor_limit();
     // `klamm cluster stop` must not find a console that somebody started separately.
     let _presence =
         starter.is_some().then(|| Presence::begin(CONSOLE_PROCESS_NAME, None, &variables));
@@ -129,7 +129,7 @@ async fn serve(
     starter: Option<Starter>,
     out: &mut dyn Output,
 ) -> Result<ExitCode> {
-    let mut signals = server::catch_signals(starter.as_ref())?;
+    let mut signals = process::catch_signals(starter.as_ref())?;
     let server = console::bind(settings(values)?).await.context("start console")?;
     let url = match values.has(TOKEN_FILE.long) {
         true => server.url(),
@@ -137,7 +137,7 @@ async fn serve(
     };
     match starter {
         Some(starter) => starter.release(&url)?,
-        None => consoles::log_url(&url, out)?,
+        None => console_url::log_url(&url, out)?,
     }
     let end_of_input =
         async { tokio::task::spawn_blocking(|| io::copy(&mut io::stdin(), &mut io::sink())).await };
@@ -163,14 +163,14 @@ fn settings(values: &Values) -> Result<Settings> {
     // A console that other people use shows only the worker that it is given.
     let is_shared = values.has(HOST.long) || values.has(PUBLIC_URL.long);
     let worker = match text(CONNECT) {
-        None if !is_shared => server::local_worker(&bootstrap_servers)
+        None if !is_shared => process::local_worker(&bootstrap_servers)
             .inspect(|url| tracing::info!("using the Connect worker at {url}")),
         given => given,
     };
     let host = values.last(HOST.long).unwrap_or("127.0.0.1").trim_matches(['[', ']']);
     let tls = file(values, TLS_CONFIG.long)?.as_ref().map(https_acceptor).transpose()?;
     Ok(Settings {
-        listen: Address::new(host, consoles::port(values, PORT.long)?),
+        listen: Address::new(host, console_url::port(values, PORT.long)?),
         tls: tls.map(|(acceptor, _)| acceptor),
         public_url: text(PUBLIC_URL),
         token: token(values.last(TOKEN_FILE.long))?,

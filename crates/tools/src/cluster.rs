@@ -23,6 +23,7 @@ use client::properties::librdkafka_hint;
 use client::{Admin, Cluster, ErrorKind, Properties};
 use config::{parse_properties, resolve};
 use inspection::administration::Administration;
+use protocol::Backoff;
 use terminal::Style;
 use terminal::output::Output;
 use tokio::time::Instant;
@@ -204,14 +205,14 @@ async fn retry_until<T, F: Future<Output = Result<T>>>(
 ) -> Result<T> {
     let absent = AbsentNode::new(servers, deadline);
     let retrying = async {
-        let mut backoff = RECONNECT_BACKOFF;
+        let mut failure_count = 0;
         loop {
             match absent.wait_for(connect()).await {
                 Err(error) if is_retriable(&error) => absent.report(error.downcast_ref()),
                 result => return result.map_err(with_tls_advice),
             }
-            tokio::time::sleep(backoff).await;
-            backoff = (backoff * 2).min(RECONNECT_BACKOFF_MAX);
+            failure_count += 1;
+            tokio::time::sleep(RECONNECT_BACKOFF.delay(failure_count)).await;
         }
     };
     let Some(deadline) = deadline else {
@@ -235,8 +236,7 @@ fn with_tls_advice(error: anyhow::Error) -> anyhow::Error {
 }
 
 /// The backoff of Kafka's clients between attempts to connect.
-const RECONNECT_BACKOFF: Duration = Duration::from_millis(50);
-const RECONNECT_BACKOFF_MAX: Duration = Duration::from_secs(1);
+const RECONNECT_BACKOFF: Backoff = Backoff::from_millis(50, 1_000);
 
 /// Whether a failure may be temporary: no node answers, or not yet.
 pub(crate) fn is_retriable(error: &anyhow::Error) -> bool {

@@ -1,17 +1,16 @@
 //! Patterns for names of topics: a regular expression for the whole name, or several, separated by
 //! commas.
-//!
-//! Kafka's are Java's regular expressions. What those have and the crate regex has not (looking
-//! around and back references) is refused.
 
 use client::exception::Exception;
+use java::LenientPattern;
 use metadata::topic_names;
-use regex::Regex;
+
+use crate::cluster;
 
 /// A pattern for names of topics.
 #[derive(Debug)]
 pub(crate) struct TopicPattern {
-    whole_name: Regex,
+    whole_name: LenientPattern,
 }
 
 impl TopicPattern {
@@ -22,8 +21,7 @@ impl TopicPattern {
     pub(crate) fn parse(text: &str) -> Result<Self, Exception> {
         let text = text.trim().replace(',', "|").replace(' ', "");
         let text = text.trim_matches(['"', '\'']);
-        let whole_name = Regex::new(&format!(r"\A(?:{text})\z"));
-        let whole_name = whole_name.map_err(|_| Exception {
+        let whole_name = LenientPattern::new(text).map_err(|_| Exception {
             class: "java.lang.RuntimeException",
             message: format!("{text} is an invalid regex."),
         })?;
@@ -32,8 +30,16 @@ impl TopicPattern {
 
     /// Whether the pattern matches a topic; internal topics can be excluded.
     pub(crate) fn allows(&self, topic: &str, exclude_internal: bool) -> bool {
-        self.whole_name.is_match(topic) && !(exclude_internal && topic_names::is_internal(topic))
+        matches(&self.whole_name, topic) && !(exclude_internal && topic_names::is_internal(topic))
     }
+}
+
+/// Whether a pattern matches the whole name. Warns of a topic for which that cannot be decided.
+pub(crate) fn matches(pattern: &LenientPattern, topic: &str) -> bool {
+    pattern.try_matches(topic).unwrap_or_else(|error| {
+        cluster::warn(format_args!("skipping topic {topic}: {error}"));
+        false
+    })
 }
 
 #[cfg(test)]
@@ -61,6 +67,15 @@ mod tests {
     fn what_is_no_regular_expression_is_refused() {
         let refusal = TopicPattern::parse("a[").unwrap_err();
         assert_eq!(refusal.message, "a[ is an invalid regex.");
-        assert!(TopicPattern::parse("(?=a)a").is_err());
+    }
+
+    #[test]
+    fn the_syntax_of_java_is_accepted() {
+        let topics = ["shop.orders", "shop.orders-dlq"];
+        for pattern in
+            [r"shop\.(?!.*-dlq).*", r"\Qshop.orders\E", r"shop[\w-.]+s", r"\p{Lower}+\.\p{Alnum}+"]
+        {
+            assert_eq!(allowed(pattern, &topics), ["shop.orders"], "{pattern}");
+        }
     }
 }

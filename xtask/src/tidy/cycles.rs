@@ -21,8 +21,6 @@ const EXCEPTIONS: &[(&str, &str, &str)] = &[
     ("coordinator", "record", "replicated"),
     // The shell has the table of commands, and calls, completes and explains them.
     ("klamm", "shell", "server"),
-    // Progress shows rates.
-    ("tools", "shell", "measures"),
     // Both roles read the state that a partition keeps in either.
     ("replica", "follower", "partition"),
     ("replica", "leader", "partition"),

@@ -36,24 +36,27 @@ pub(super) enum UnsafeCode {
 }
 
 const LAYERS: &[Layer] = &[
-    pure("protocol", &[]),
     pure("java", &[]),
+    pure("protocol", &["java"]),
     pure("raft", &["protocol"]),
     pure("security", &["protocol", "java"]),
     pure("metadata", &["protocol", "security"]),
     pure("replica", &["protocol"]),
-    pure("coordinator", &["protocol", "metadata"]),
+    pure("coordinator", &["protocol", "java", "metadata"]),
     shell("storage", &["protocol"]),
     shell("gssapi", &["security"]).with_one_unsafe_module(),
     shell("net", &["protocol", "security", "gssapi"]),
-    shell("exposition", &["net"]),
-    shell("providers", &["protocol", "security"]),
-    shell("config", &["protocol", "metadata", "providers", "security", "storage"]),
+    shell("exposition", &[]),
+    shell("rest", &["security", "net", "exposition"]),
+    shell("terminal", &["protocol", "java", "security"]),
+    shell("providers", &["java", "security"]),
+    shell("config", &["protocol", "java", "metadata", "providers", "security", "storage"]),
     shell("quorum", &["protocol", "raft", "storage", "net"]),
     shell(
         "broker",
         &[
             "protocol",
+            "java",
             "raft",
             "metadata",
             "replica",
@@ -64,17 +67,19 @@ const LAYERS: &[Layer] = &[
             "quorum",
             "config",
             "exposition",
+            "rest",
         ],
     ),
-    shell("klamm-client", &["protocol", "security", "net"]),
+    shell("klamm-client", &["protocol", "java", "security", "net"]),
     shell("klamm-streams", &["protocol", "java", "security", "net", "klamm-client"]),
+    shell("inspection", &["protocol", "security", "net", "terminal", "klamm-client"]),
     pure("connect-core", &["protocol", "java", "security"]),
     shell("klamm-connect-api", &["protocol", "java", "security", "klamm-client"]),
     shell("connect-plugins", &["protocol", "java", "klamm-connect-api"]),
     shell("connect-postgres", &["security", "net", "klamm-connect-api"]),
     shell("connect-postgres-sink", BELOW_CONNECTORS),
     shell("connect-postgres-source", BELOW_CONNECTORS),
-    // `net` has the machine's trust store.
+    // `net` has the HTTP client.
     shell(
         "connect-s3",
         &["protocol", "java", "security", "net", "klamm-connect-api", "connect-plugins"],
@@ -112,6 +117,8 @@ const LAYERS: &[Layer] = &[
             "connect-plugins",
             "connect-tasks",
             "connect-hosts",
+            "rest",
+            "terminal",
         ],
     ),
     shell(
@@ -128,11 +135,13 @@ const LAYERS: &[Layer] = &[
             "security",
             "klamm-client",
             "exposition",
+            "terminal",
+            "inspection",
         ],
     ),
     shell(
         "console",
-        &["protocol", "java", "security", "net", "klamm-client", "tools", "klamm-connect"],
+        &["protocol", "java", "security", "net", "klamm-client", "rest", "terminal", "inspection"],
     ),
     pure("znode", &["protocol", "security"]),
     shell(
@@ -147,9 +156,10 @@ const LAYERS: &[Layer] = &[
             "exposition",
             "quorum",
             "znode",
+            "rest",
         ],
     ),
-    shell("zookeeper-shell", &["java", "security", "net", "config", "tools", "znode", "zookeeper"]),
+    shell("zookeeper-shell", &["java", "security", "net", "znode", "zookeeper", "terminal"]),
     shell(
         "klamm",
         &[
@@ -175,6 +185,8 @@ const LAYERS: &[Layer] = &[
             "console",
             "zookeeper",
             "zookeeper-shell",
+            "terminal",
+            "inspection",
         ],
     )
     .with_one_unsafe_module(),
@@ -231,11 +243,13 @@ const BANNED_IN_PURE: &[(&str, &str)] = &[
 const ANYHOW_ALLOWED: &[&str] = &[
     "compat-quorum",
     "compat-storage",
+    "inspection",
     "klamm",
     "load-klamm",
     "load-streams",
     "load-zookeeper",
     "null-server",
+    "terminal",
     "tools",
     "xtask",
     "zookeeper-shell",

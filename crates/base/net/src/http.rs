@@ -113,6 +113,11 @@ struct Idle {
     expires_at: Instant,
 }
 
+/// Whether a URL has the scheme `http` or `https`, a host, and no invalid port.
+pub fn is_valid(url: &Uri) -> bool {
+    Origin::of(url).is_some()
+}
+
 /// Converts the body of a library.
 pub fn boxed<B>(body: B) -> Body
 where

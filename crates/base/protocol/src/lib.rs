@@ -15,6 +15,7 @@
 #![warn(missing_docs)]
 
 pub mod api_key;
+mod backoff;
 pub mod compression;
 pub mod error_code;
 mod error_message;
@@ -27,10 +28,12 @@ pub mod record_frame;
 pub mod records;
 pub mod time;
 pub mod topic;
+pub mod topic_names;
 pub mod uuid;
 pub mod wire;
 
 pub use api_key::ApiKey;
+pub use backoff::Backoff;
 pub use error_code::ErrorCode;
 pub use java::{number as java_number, properties};
 pub use uuid::Uuid;

@@ -8,15 +8,15 @@ use std::iter;
 use std::time::Duration;
 
 use futures_util::FutureExt;
+use net::repeated_events::RepeatedEvents;
 use net::transport::{Acceptor, Connection};
-use tokio::time::{Instant, sleep};
+use tokio::time::sleep;
 
 use crate::connections::{Activity, Connections};
 
 const CONNECTION_COUNT_MAX: usize = 1024;
 const DESCRIPTOR_COUNT: usize = 8;
 const ACCEPT_BACKOFF: Duration = Duration::from_millis(100);
-const WARNING_INTERVAL: Duration = Duration::from_secs(60);
 
 /// The connections of a listener for a REST API or web pages.
 pub fn new_connections() -> Connections {
@@ -48,7 +48,7 @@ pub async fn accept_connections<F: Future<Output = ()> + Send + 'static>(
 struct Reserve {
     count: usize,
     descriptors: Vec<File>,
-    warned_at: Option<Instant>,
+    failures: RepeatedEvents<()>,
 }
 
 impl Reserve {
@@ -61,9 +61,8 @@ impl Reserve {
                 Ok(connection) => return Some(connection),
                 Err(error) => error,
             };
-            if self.warned_at.is_none_or(|at| at.elapsed() >= WARNING_INTERVAL) {
-                self.warned_at = Some(Instant::now());
-                tracing::warn!("accept HTTP connection: {error}");
+            if let Some(repeats) = self.failures.note(()) {
+                tracing::warn!("accept HTTP connection: {error}{repeats}");
             }
             // No wait here: a task would take the free descriptor.
             let is_exhausted = self.descriptors.pop().is_none();

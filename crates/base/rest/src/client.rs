@@ -17,7 +17,6 @@ use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
 use security::{ConfigMap, Secret};
 use tokio::sync::OnceCell;
 use tokio::time::timeout;
-use url::{Position, Url};
 
 use crate::error::Error;
 use crate::tls;
@@ -140,9 +139,9 @@ impl RestResponse {
 /// Rejects credentials in the URL, because errors show the URL. The path is appended as it is,
 /// because normalizing it would resolve a connector that is named `..`.
 fn join(url: &str, path: &str) -> Option<Uri> {
-    let base = Url::parse(url).ok().filter(|_| !url.contains('@'))?;
-    let base = matches!(base.scheme(), "http" | "https").then(|| &base[..Position::AfterPath])?;
-    format!("{}{path}", base.trim_end_matches('/')).parse().ok()
+    let base: Uri = url.parse().ok().filter(|base| http::is_valid(base) && !url.contains('@'))?;
+    let (scheme, authority) = (base.scheme()?, base.authority()?);
+    format!("{scheme}://{authority}{}{path}", base.path().trim_end_matches('/')).parse().ok()
 }
 
 async fn within<T>(
@@ -177,6 +176,7 @@ mod tests {
         let joined = |url| join(url, "/..").map(|uri| uri.to_string());
         assert_eq!(joined("https://worker/connect/").unwrap(), "https://worker/connect/..");
         assert_eq!(joined("http://[::1]:8083").unwrap(), "http://[::1]:8083/..");
+        assert_eq!(joined("http://worker.1:8083").unwrap(), "http://worker.1:8083/..");
         for url in ["worker:8083", "ftp://worker", "http://a:b@worker", "http://worker:80830", ""] {
             assert_eq!(joined(url), None, "{url}");
         }

@@ -135,13 +135,14 @@ impl Server {
         let mut serving = options.builder().serve_connection(stream, service);
         let outcome = tokio::select! {
             biased;
-            outcome = &mut serving => outcome,
-            () = self.stopping.cancelled() => {
-                Pin::new(&mut serving).graceful_shutdown();
-                let _ = serving.await;
-                return;
-            }
+            outcome = &mut serving => Some(outcome),
+            () = self.stopping.cancelled() => None,
             () = unread, if is_single => return failed("the response was not read in time"),
+        };
+        let Some(outcome) = outcome else {
+            Pin::new(&mut serving).graceful_shutdown();
+            let _ = serving.await;
+            return;
         };
         if let Err(error) = &outcome {
             failed(&error.to_string());

@@ -158,9 +158,7 @@ impl Format {
 }
 
 fn is_option(argument: &str) -> bool {
-    let name = argument.strip_prefix("--");
-    let rest = name.and_then(|name| name.strip_prefix(OPTION.long));
-    rest.is_some_and(|rest| rest.is_empty() || rest.starts_with('='))
+    argument == "--output" || argument.starts_with("--output=")
 }
 
 /// Prints text as it is.

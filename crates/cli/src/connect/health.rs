@@ -5,22 +5,22 @@ use std::time::Duration;
 
 use anyhow::{Context, Result, anyhow, ensure};
 use connect::{Method, RestClient, RestRequest};
+use inspection::collected;
 use security::ConfigMap;
 use serde_json::Value;
-use tools::call::Call;
+use terminal::call::Call;
+use terminal::output::Output;
 use tools::commands::cluster::health::{self, Worker};
-use tools::inspection::collected;
-use tools::shell::output::Output;
 
 use super::endpoint;
-use crate::server;
+use crate::process;
 
 pub(crate) fn run(call: &Call, out: &mut dyn Output) -> Result<ExitCode> {
     health::run(call, out, local_worker)
 }
 
 async fn local_worker(servers: &str, timeout: Duration) -> Option<Worker> {
-    let url = server::local_worker(servers)?;
+    let url = process::local_worker(servers)?;
     let (url, client) = endpoint::resolve(url, ConfigMap::default(), None);
     let connectors = collected(statuses(&client, &url, timeout).await);
     Some(Worker { url, connectors })

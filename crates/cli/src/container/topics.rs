@@ -1,27 +1,25 @@
 //! Creates the topics of `KAFKA_CREATE_TOPICS` in the background. Existing topics are not changed.
 
 use std::thread;
-use std::time::Duration;
 
 use anyhow::Result;
 use client::Admin;
 use client::admin::NewTopic;
 use config::BrokerConfig;
-use protocol::ErrorCode;
+use protocol::{Backoff, ErrorCode};
 use tracing::{error, info, warn};
 
 use crate::server;
 
-const BACKOFF_MIN: Duration = Duration::from_millis(250);
-const BACKOFF_MAX: Duration = Duration::from_secs(60);
+const BACKOFF: Backoff = Backoff::from_millis(250, 60_000);
 
 pub(super) fn start_creation(mut topics: Vec<NewTopic>, config: BrokerConfig) {
     thread::spawn(move || {
-        let mut backoff = BACKOFF_MIN;
+        let mut failure_count = 0;
         while let Err(error) = create(&mut topics, &config) {
             warn!("create the topics of KAFKA_CREATE_TOPICS: {error:#}; retrying");
-            thread::sleep(backoff);
-            backoff = BACKOFF_MAX.min(backoff * 2);
+            failure_count += 1;
+            thread::sleep(BACKOFF.delay(failure_count));
         }
     });
 }

@@ -13,6 +13,7 @@ use std::time::Duration;
 use anyhow::{Context, Result, bail};
 use client::{ClusterBuilder, Purpose};
 use net::transport::Address;
+use protocol::Backoff;
 use protocol::generated::{MetadataRequest, MetadataResponse};
 use protocol::wire::Message;
 use rustix::process::Pid;
@@ -29,9 +30,8 @@ use crate::process::running::RunningNode;
 const TIMEOUT: Duration = Duration::from_secs(600);
 /// The time for a broker that has just said that it is ready to answer.
 const ANSWERS_WITHIN: Duration = Duration::from_secs(30);
-/// The pauses between questions; each is twice as long as the last.
-const PAUSE_MIN: Duration = Duration::from_millis(50);
-const PAUSE_MAX: Duration = Duration::from_secs(1);
+/// The backoff between polls.
+const BACKOFF: Backoff = Backoff::from_millis(50, 1_000);
 /// The time between two lines that say how far it is.
 const REPORT_INTERVAL: Duration = Duration::from_secs(10);
 /// More partitions than this are not named.
@@ -56,7 +56,7 @@ pub(super) fn wait(pid: Pid, access: &OwnAccess) -> Result<()> {
     let name = node.statement.name();
     cluster::run(async {
         let mut lacking = Lacking { least: usize::MAX, since: Instant::now(), reported: None };
-        let mut pause = PAUSE_MIN;
+        let mut poll_count = 0;
         loop {
             let partitions = ask(&node, access).await?;
             if let Some(line) = lacking.report(&name, partitions.len(), Instant::now()) {
@@ -68,8 +68,8 @@ pub(super) fn wait(pid: Pid, access: &OwnAccess) -> Result<()> {
             if lacking.is_stuck(partitions.len(), Instant::now()) {
                 bail!("{}", stuck(&name, &partitions));
             }
-            sleep(pause).await;
-            pause = (2 * pause).min(PAUSE_MAX);
+            poll_count += 1;
+            sleep(BACKOFF.delay(poll_count)).await;
         }
     })
 }
@@ -140,7 +140,7 @@ async fn ask(node: &RunningNode, access: &OwnAccess) -> Result<BTreeSet<String>>
             let name = node.statement.name();
             return Err(error.context(format!("check whether {name} is in the ISR")));
         }
-        sleep(PAUSE_MAX).await;
+        sleep(BACKOFF.max).await;
     }
 }
 

@@ -189,7 +189,8 @@ impl Consumer {
     /// that are created later.
     ///
     /// With `group.protocol=consumer` the coordinator evaluates the expression, in RE2 syntax, and
-    /// a poll reports an invalid one. Otherwise this is [`Self::subscribe_matching`].
+    /// a poll reports an invalid one. Otherwise this is [`Self::subscribe_matching`], and the
+    /// syntax is Java's, without look-around and back references.
     ///
     /// # Errors
     /// If there is no `group.id`, the expression is invalid, or partitions are assigned manually.

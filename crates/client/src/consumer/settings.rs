@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use protocol::time::parse_duration;
 
-use crate::backoff::Backoff;
+use crate::backoff::RetryBackoff;
 use crate::cluster::Cluster;
 use crate::group::{Assignor, MemberSettings, RebalanceProtocol};
 use crate::properties::{Properties, PropertyError, invalid};
@@ -78,7 +78,7 @@ fn reader(properties: &Properties, cluster: &Cluster) -> Result<ReaderSettings, 
         rules: Rules {
             reset: offset_reset(properties)?,
             metadata_age_max: metadata_age_max.unwrap_or_else(|| cluster.metadata_max_age()),
-            backoff: Backoff::read(properties)?,
+            backoff: RetryBackoff::read(properties, cluster)?,
         },
         is_read_committed: is_read_committed(properties)?,
         rack_id: properties.get("client.rack").map(str::to_owned),

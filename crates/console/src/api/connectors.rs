@@ -6,7 +6,7 @@ use client::admin::AclOperation;
 use rest::Method;
 use serde::Deserialize;
 use serde_json::{Value, json};
-use tools::shell::words::quote;
+use terminal::words::quote;
 
 use crate::connectors::{Config, Connector};
 use crate::error::{ApiError, Result};

@@ -11,7 +11,7 @@ use rest::Method;
 use security::Secret;
 use serde::Deserialize;
 use serde_json::json;
-use tools::shell::words::quote;
+use terminal::words::quote;
 
 use super::configs::NewValue;
 use super::plan::{Difference, Plan, Preview};

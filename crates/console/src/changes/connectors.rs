@@ -3,7 +3,7 @@
 use client::admin::AclOperation;
 use rest::{Method, path_segment};
 use serde::Deserialize;
-use tools::shell::words::quote;
+use terminal::words::quote;
 
 use super::plan::{Difference, Plan, Preview};
 use crate::error::{ApiError, Result};

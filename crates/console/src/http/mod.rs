@@ -14,7 +14,6 @@ mod proxy;
 mod route;
 mod server;
 mod sessions;
-mod stall;
 #[cfg(test)]
 pub(crate) mod tests;
 

@@ -19,6 +19,6 @@ pub mod features;
 pub mod image;
 mod record;
 pub mod restore;
-pub mod topic_names;
 
+pub use protocol::topic_names;
 pub use record::VersionedRecord;

@@ -17,7 +17,8 @@ use crate::state::StoreSpec;
 pub enum Topics {
     /// The topics with these names, which must exist.
     Names(Vec<String>),
-    /// All topics whose whole name matches a regular expression, also those created later.
+    /// All topics whose whole name matches a regular expression, also those created later. The
+    /// syntax is Java's, without look-around and back references.
     Pattern(String),
 }
 

@@ -35,11 +35,11 @@ impl LenientPattern {
         }
     }
 
-    /// As [`Pattern::matches`].
-    pub fn matches(&self, text: &str) -> bool {
+    /// As [`Pattern::try_matches`].
+    pub fn try_matches(&self, text: &str) -> Result<bool, PatternError> {
         match &self.0 {
-            Engine::Linear { whole, .. } => whole.is_match(text),
-            Engine::Backtracking(pattern) => pattern.matches(text),
+            Engine::Linear { whole, .. } => Ok(whole.is_match(text)),
+            Engine::Backtracking(pattern) => pattern.try_matches(text),
         }
     }
 
@@ -83,7 +83,8 @@ mod tests {
 
     #[test]
     fn both_syntaxes_are_accepted_and_that_of_java_decides() {
-        let matches = |source, text| LenientPattern::new(source).unwrap().matches(text);
+        let matches =
+            |source, text| LenientPattern::new(source).unwrap().try_matches(text).unwrap();
         assert!(matches("(?P<name>a)+", "aa") && !matches("(?P<name>a)+", "ab"));
         assert!(matches(r"(.)\1", "aa") && !matches("a*+a", "aa"));
         assert!(LenientPattern::new("a)(b").is_err());

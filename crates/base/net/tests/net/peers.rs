@@ -20,7 +20,7 @@ use protocol::generated::{
     ApiVersionsRequest, ApiVersionsResponse, DescribeQuorumRequest, VoteRequest, VoteResponse,
 };
 use protocol::wire::{Message, Reader};
-use protocol::{ApiKey, ErrorCode};
+use protocol::{ApiKey, Backoff, ErrorCode};
 use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicU64, AtomicUsize, Ordering};
 use std::sync::{Arc, Mutex};
@@ -122,7 +122,7 @@ fn options() -> PeerOptions {
         in_flight_count_max: 10,
         connect_timeout: SECOND,
     };
-    PeerOptions { connection, pause_min: PAUSE, pause_max: 4 * PAUSE }
+    PeerOptions { connection, backoff: Backoff::new(PAUSE, 4 * PAUSE) }
 }
 
 fn peer(transport: &Arc<MemoryTransport>, timers: &Timers) -> Peer {

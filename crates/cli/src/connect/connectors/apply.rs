@@ -11,13 +11,13 @@ use anyhow::{Context, Result, ensure};
 use connect::{ConnectorDefinition, Method, path_segment};
 use protocol::nearest::nearest;
 use serde_json::{Value, json};
-use tools::call::Call;
-use tools::shell::arguments::OptionSpec;
-use tools::shell::output::Output;
+use terminal::arguments::OptionSpec;
+use terminal::call::Call;
+use terminal::output::Output;
 
 use super::session::{self, Session, connector_path, optional, options, report};
 use super::snapshot::SIGNALS;
-use crate::server::Control;
+use crate::process::Control;
 
 const DRY_RUN: OptionSpec =
     OptionSpec::flag("dry-run", "Validate the files and show the changes without making them.");

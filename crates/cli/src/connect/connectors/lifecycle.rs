@@ -4,12 +4,12 @@ use std::process::ExitCode;
 
 use anyhow::{Error, Result};
 use connect::Method;
-use tools::call::Call;
-use tools::shell::arguments::OptionSpec;
-use tools::shell::output::Output;
+use terminal::arguments::OptionSpec;
+use terminal::call::Call;
+use terminal::output::Output;
 
 use super::session::{self, Session, connector_path, options, report};
-use crate::server::Control;
+use crate::process::Control;
 
 const ONLY_FAILED: OptionSpec =
     OptionSpec::flag("only-failed", "Restart only the connectors and tasks that have failed.");

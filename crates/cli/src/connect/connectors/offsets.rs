@@ -9,14 +9,14 @@ use anyhow::{Context, Error, Result, ensure};
 use connect::Method;
 use serde_json::Value;
 use serde_json::value::RawValue;
-use tools::call::Call;
-use tools::shell::arguments::OptionSpec;
-use tools::shell::output::{Cell, Output};
+use terminal::arguments::OptionSpec;
+use terminal::call::Call;
+use terminal::output::{Cell, Output};
 use tools::text_file;
 
 use super::session::{self, connector_path, options, report};
 use super::status::table;
-use crate::server::Control;
+use crate::process::Control;
 
 /// A longer value in an offset is abbreviated in the table.
 const VALUE_BYTES_MAX: usize = 256;

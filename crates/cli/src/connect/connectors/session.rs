@@ -7,14 +7,14 @@ use std::{env, io, thread};
 use anyhow::{Context, Result, bail};
 use connect::{DEFAULT_URL, Method, RestClient, RestRequest, StatusCode, path_segment};
 use serde_json::Value;
-use tools::call::Call;
-use tools::json_line::Object;
-use tools::shell::arguments::{OptionSpec, Values};
-use tools::shell::output::{Format, Output};
-use tools::shell::terminal::{self, Style};
+use terminal::Style;
+use terminal::arguments::{OptionSpec, Values};
+use terminal::call::Call;
+use terminal::json_line::Object;
+use terminal::output::{Format, Output};
 
 use crate::connect::endpoint;
-use crate::server::Control;
+use crate::process::Control;
 
 pub(super) const URL: OptionSpec = OptionSpec::optional(
     "url",

@@ -9,12 +9,12 @@ use std::time::UNIX_EPOCH;
 use anyhow::{Result, bail, ensure};
 use connect::{Method, path_segment};
 use serde_json::{Value, json};
-use tools::call::Call;
-use tools::shell::arguments::OptionSpec;
-use tools::shell::output::Output;
+use terminal::arguments::OptionSpec;
+use terminal::call::Call;
+use terminal::output::Output;
 
 use super::session::{self, Session, connector_path, options, report};
-use crate::server::Control;
+use crate::process::Control;
 
 pub(super) const SIGNALS: &str = "klamm.signals";
 

@@ -7,13 +7,13 @@ use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result};
 use serde_json::Value;
-use tools::call::Call;
-use tools::shell::arguments::OptionSpec;
-use tools::shell::output::{Cell, Column, Layout, Output, Table, Width};
-use tools::shell::terminal::Style;
+use terminal::Style;
+use terminal::arguments::OptionSpec;
+use terminal::call::Call;
+use terminal::output::{Cell, Column, Layout, Output, Table, Width};
 
 use super::session::{self, RETRY_BACKOFF, Session, connector_path, optional, options};
-use crate::server::Control;
+use crate::process::Control;
 
 const UNHEALTHY: u8 = 4;
 const WAIT: OptionSpec = OptionSpec::optional(

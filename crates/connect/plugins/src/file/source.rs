@@ -13,6 +13,7 @@ use connect_api::data::{Schema, SchemaAndValue, Type, Value};
 use connect_api::drops;
 use connect_api::source::{OffsetMap, SourceConnector, SourceContext, SourceRecord, SourceTask};
 use connect_api::{ConfigMap, Connector, Error, FileAccess, Record, Result, async_trait};
+use protocol::Backoff;
 use tokio::time::{sleep, timeout};
 
 use super::followed::FollowedFile;
@@ -27,9 +28,8 @@ const LINE_BYTES_MAX: usize = 128 << 20;
 /// Bounds the memory for a batch of long lines.
 const CHUNKS_MAX: usize = 64;
 
-/// The range of the backoff at the end of the file.
-const BACKOFF_MIN: Duration = Duration::from_millis(10);
-const BACKOFF_MAX: Duration = Duration::from_millis(500);
+/// The backoff at the end of the file.
+const BACKOFF: Backoff = Backoff::from_millis(10, 500);
 
 pub(super) struct FileSource;
 
@@ -49,7 +49,8 @@ struct FileSourceTask {
     topic: Arc<str>,
     schema: Schema,
     batch_size: usize,
-    backoff: Duration,
+    /// Consecutive reads at the end of the file.
+    empty_read_count: u32,
 }
 
 pub(super) fn config_def() -> ConfigDef {
@@ -114,7 +115,7 @@ impl SourceConnector for FileSource {
             topic: parsed.string("topic").into(),
             schema: Schema::required(Type::String),
             batch_size: parsed.integer("batch.size").max(1) as usize,
-            backoff: BACKOFF_MIN,
+            empty_read_count: 0,
         }))
     }
 
@@ -156,12 +157,12 @@ impl SourceTask for FileSourceTask {
         let mut records = Vec::new();
         for _ in 0..CHUNKS_MAX {
             if !self.lines.has_line() {
-                let wait = if records.is_empty() { BACKOFF_MAX } else { Duration::ZERO };
+                let wait = if records.is_empty() { BACKOFF.max } else { Duration::ZERO };
                 match timeout(wait, self.read()).await {
-                    Ok(Ok(true)) => self.backoff = BACKOFF_MIN,
+                    Ok(Ok(true)) => self.empty_read_count = 0,
                     Ok(Ok(false)) if records.is_empty() => {
-                        sleep(self.backoff).await;
-                        self.backoff = BACKOFF_MAX.min(2 * self.backoff);
+                        self.empty_read_count = self.empty_read_count.saturating_add(1);
+                        sleep(BACKOFF.delay(self.empty_read_count)).await;
                         break;
                     }
                     Ok(Ok(false)) | Err(_) => break,
@@ -191,7 +192,7 @@ impl FileSourceTask {
             Some(input) => input,
             None => match Input::open(&self.access, &self.path, position, self.checksum) {
                 Err(error) if error.kind() == ErrorKind::NotFound => {
-                    if self.backoff == BACKOFF_MIN {
+                    if self.empty_read_count == 0 {
                         // Without the path, which a config provider may have supplied.
                         tracing::warn!("{}: waiting for its file to be created", self.connector);
                     }

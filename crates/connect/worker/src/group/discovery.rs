@@ -8,6 +8,7 @@ use std::time::Duration;
 
 use connect_api::async_trait;
 use connect_core::protocol::Subscription;
+use protocol::Backoff;
 use tokio::time::{sleep, timeout};
 use tokio_util::sync::{CancellationToken, DropGuard};
 
@@ -16,8 +17,7 @@ use super::shared::Shared;
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(30);
 
 /// A Java worker joins before its REST API is ready, so the first requests usually fail.
-const BACKOFF_MIN: Duration = Duration::from_millis(250);
-const BACKOFF_MAX: Duration = Duration::from_secs(60);
+const BACKOFF: Backoff = Backoff::from_millis(250, 60_000);
 
 /// Lists the plugins of other workers.
 #[async_trait]
@@ -60,17 +60,18 @@ impl Discovery {
 }
 
 async fn request_plugins(directory: Arc<dyn PluginDirectory>, url: String) -> BTreeSet<String> {
-    let mut backoff = BACKOFF_MIN;
+    let mut failure_count = 0;
     loop {
         let error = match timeout(REQUEST_TIMEOUT, directory.plugin_classes(&url)).await {
             Ok(Ok(plugins)) => return plugins,
             Ok(Err(error)) => error.to_string(),
             Err(elapsed) => elapsed.to_string(),
         };
-        if backoff < BACKOFF_MAX && backoff * 2 >= BACKOFF_MAX {
+        failure_count += 1;
+        let backoff = BACKOFF.delay(failure_count);
+        if backoff < BACKOFF.max && BACKOFF.delay(failure_count + 1) == BACKOFF.max {
             tracing::warn!("list the plugins of the worker {url}: {error}; assuming it has all");
         }
         sleep(backoff).await;
-        backoff = BACKOFF_MAX.min(backoff * 2);
     }
 }

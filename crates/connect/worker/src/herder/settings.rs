@@ -4,8 +4,9 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 
 use connect_api::{Error, Result};
-use connect_core::herder::{Backoff, HerderSettings, SessionKeySettings};
+use connect_core::herder::{HerderSettings, SessionKeySettings};
 use connect_tasks::WorkerConfig;
+use protocol::Backoff;
 
 use crate::group::GroupSettings;
 
@@ -17,10 +18,10 @@ pub(super) fn herder_settings(
     worker_id: String,
     session_keys: SessionKeySettings,
 ) -> HerderSettings {
-    let backoff = Backoff {
-        initial_ms: config.integer("klamm.auto.restart.backoff.ms").unsigned_abs(),
-        max_ms: config.integer("klamm.auto.restart.backoff.max.ms").unsigned_abs(),
-    };
+    let backoff = Backoff::from_millis(
+        config.integer("klamm.auto.restart.backoff.ms").unsigned_abs(),
+        config.integer("klamm.auto.restart.backoff.max.ms").unsigned_abs(),
+    );
     HerderSettings {
         worker_id,
         restart_backoff: config.boolean("klamm.auto.restart.enable").then_some(backoff),

@@ -13,12 +13,12 @@ use std::time::Duration;
 use anyhow::{Context, Result};
 use client::consumer::SeekTo;
 use client::{Cluster, Consumer, ConsumerRecord, Properties, TopicPartition};
-use regex::Regex;
+use java::LenientPattern;
 use tokio::task::yield_now;
 use tokio::time::{Instant, sleep};
 
 use super::arguments::{Source, Start};
-use crate::cluster;
+use crate::{cluster, topic_pattern};
 
 /// The backoff after a retriable failure.
 const RETRY_BACKOFF: Duration = Duration::from_millis(100);
@@ -62,8 +62,8 @@ impl Records {
             }
             // As in Kafka's tool, the client matches whole names in both group protocols.
             Source::Included(pattern) => {
-                let names = Regex::new(&format!("^(?:{pattern})$")).context("read --include")?;
-                consumer.subscribe_matching(move |topic| names.is_match(topic))
+                let names = LenientPattern::new(&pattern).context("read --include")?;
+                consumer.subscribe_matching(move |topic| topic_pattern::matches(&names, topic))
             }
         };
         cluster::warn_of_unknown(properties);

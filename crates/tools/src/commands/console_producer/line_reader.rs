@@ -8,7 +8,7 @@
 
 use anyhow::{Context, Result, bail};
 use client::{Header, Properties, Record};
-use regex::bytes::Regex;
+use java::LenientPattern;
 
 /// The fields of a line and their separators.
 #[derive(Debug)]
@@ -28,7 +28,7 @@ struct HeadersFormat {
     /// The delimiter behind the headers.
     delimiter: Vec<u8>,
     /// The separator between two headers; a regular expression, as in Kafka.
-    separator: Regex,
+    separator: LenientPattern,
     key_separator: Vec<u8>,
 }
 
@@ -62,7 +62,7 @@ impl LineFormat {
         let [(_, delimiter), (_, separator), (_, key_separator)] = separators;
         let headers = HeadersFormat {
             delimiter: delimiter.into(),
-            separator: Regex::new(separator).context("read headers.separator")?,
+            separator: LenientPattern::new(separator).context("read headers.separator")?,
             key_separator: key_separator.into(),
         };
         Ok(Self {
@@ -133,7 +133,7 @@ impl LineFormat {
         headers: &[u8],
         number: u64,
     ) -> Result<Record> {
-        let mut pairs: Vec<&[u8]> = format.separator.split(headers).collect();
+        let mut pairs = format.separator.split(headers).context("split the headers")?;
         // As Java's split, it drops empty pieces at the end, but not the only one.
         while pairs.len() > 1 && pairs.last().is_some_and(|last| last.is_empty()) {
             pairs.pop();

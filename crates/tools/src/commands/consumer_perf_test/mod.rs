@@ -25,6 +25,7 @@ use tokio::time::Instant;
 use crate::cluster;
 use crate::metrics_table;
 use crate::system;
+use crate::topic_pattern;
 
 pub use options::TOOL;
 use options::{Plan, Topics};
@@ -121,7 +122,10 @@ async fn topics(cluster: &Cluster, topics: &Topics) -> Result<BTreeSet<String>> 
         Topics::Matching(pattern) => {
             let metadata = cluster.refresh_all().await?;
             let names = metadata.topics().filter(|it| !it.is_internal).map(|it| &*it.name);
-            Ok(names.filter(|name| pattern.is_match(name)).map(str::to_owned).collect())
+            Ok(names
+                .filter(|name| topic_pattern::matches(pattern, name))
+                .map(str::to_owned)
+                .collect())
         }
     }
 }

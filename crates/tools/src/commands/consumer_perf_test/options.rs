@@ -4,8 +4,7 @@ use std::io::Write;
 
 use anyhow::Result;
 use client::Properties;
-use java::DateFormat;
-use regex::Regex;
+use java::{DateFormat, LenientPattern};
 use terminal::arguments::jopt::{Parsed, Tool};
 use terminal::arguments::{OptionSpec, Values};
 
@@ -84,7 +83,7 @@ pub(super) struct Plan {
 pub(super) enum Topics {
     Named(String),
     /// The whole name.
-    Matching(Regex),
+    Matching(LenientPattern),
 }
 
 /// Checks the combination of options.
@@ -114,7 +113,7 @@ impl Plan {
         let values = &parsed.values;
         let topics = match parsed.single("include")? {
             Some(pattern) => {
-                let whole = Regex::new(&format!(r"\A(?:{pattern})\z"));
+                let whole = LenientPattern::new(pattern);
                 Topics::Matching(whole.map_err(|error| illegal(error.to_string()))?)
             }
             None => Topics::Named(parsed.single("topic")?.unwrap_or_default().to_owned()),

@@ -33,15 +33,15 @@ impl Payloads {
             bail!("File does not exist or empty file provided.");
         }
         let text = text_file::read(path)?;
-        let delimiter = regex::Regex::new(delimiter).context("read --payload-delimiter")?;
-        let mut lines: Vec<&str> = delimiter.split(&text).collect();
-        while lines.last() == Some(&"") {
+        let delimiter = java::LenientPattern::new(delimiter).context("read --payload-delimiter")?;
+        let mut lines = delimiter.split(text.as_bytes()).context("split the payloads")?;
+        while lines.last().is_some_and(|last| last.is_empty()) {
             lines.pop();
         }
         if lines.is_empty() {
             bail!("there is no payload in {}", path.display());
         }
-        let lines: Vec<Arc<[u8]>> = lines.into_iter().map(|it| it.as_bytes().into()).collect();
+        let lines: Vec<Arc<[u8]>> = lines.into_iter().map(Arc::from).collect();
         let count = lines.len();
         let random = Random::of_seed(seed);
         Ok((Self::Lines { lines, random }, count))

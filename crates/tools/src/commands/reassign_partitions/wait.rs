@@ -12,6 +12,7 @@ use inspection::Destination;
 use inspection::administration::Administration;
 use inspection::listed_offsets::Partition;
 use inspection::reassignment::replicas;
+use protocol::Backoff;
 use terminal::json_line::Object;
 use terminal::measures::count_of;
 use terminal::output::Output;
@@ -22,9 +23,8 @@ use super::directories::directories_of;
 use super::plan::Plan;
 use super::progress::{Estimate, Meter, sample};
 
-/// The backoff between polls doubles from the first value to the second.
-const BACKOFF_MIN: Duration = Duration::from_millis(100);
-const BACKOFF_MAX: Duration = Duration::from_secs(2);
+/// The backoff between polls.
+const BACKOFF: Backoff = Backoff::from_millis(100, 2_000);
 /// The time between two lines of progress; a terminal redraws one line after each poll.
 const REPORT_INTERVAL: Duration = Duration::from_secs(10);
 /// The time that brokers may take to apply what the controller has completed.
@@ -46,7 +46,7 @@ pub(super) async fn until_over(
     out: &mut dyn Output,
 ) -> Result<()> {
     let mut meter = Meter::default();
-    let mut backoff = BACKOFF_MIN;
+    let mut poll_count = 0;
     let mut reported: Option<Instant> = None;
     loop {
         let remaining = Remaining::of(cluster, cluster.reassignments().await?, plan).await?;
@@ -59,8 +59,8 @@ pub(super) async fn until_over(
             reported = Some(Instant::now());
             report(remaining.partition_count, &estimate, out)?;
         }
-        sleep(backoff).await;
-        backoff = (2 * backoff).min(BACKOFF_MAX);
+        poll_count += 1;
+        sleep(BACKOFF.delay(poll_count)).await;
     }
     if out.is_terminal() && reported.is_some() {
         write!(out, "\r{:1$}\r", "", WIDTH - 1)?;
@@ -85,7 +85,7 @@ pub(super) async fn off_target(cluster: &Administration, plan: &Plan) -> Result<
         if differing.is_empty() || Instant::now() >= deadline {
             return Ok(differing);
         }
-        sleep(BACKOFF_MIN).await;
+        sleep(BACKOFF.initial).await;
     }
 }
 

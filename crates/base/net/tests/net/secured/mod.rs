@@ -17,11 +17,11 @@ use net::server::{
 use net::timers::Timers;
 use net::transport::memory::{MemoryFaults, MemoryNetwork, MemoryTransport};
 use net::transport::{Address, Transport};
-use protocol::ApiKey;
 use protocol::generated::api_versions_response::ApiVersion;
 use protocol::generated::fetch_response::{FetchableTopicResponse, PartitionData};
 use protocol::generated::{ApiVersionsResponse, FetchResponse, MetadataRequest, MetadataResponse};
 use protocol::wire::Records;
+use protocol::{ApiKey, Backoff};
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex};
 use tokio::runtime::Handle;
@@ -120,7 +120,7 @@ impl Listener {
             in_flight_count_max: 5,
             connect_timeout: SECOND,
         };
-        let options = PeerOptions { connection, pause_min: SECOND, pause_max: SECOND };
+        let options = PeerOptions { connection, backoff: Backoff::new(SECOND, SECOND) };
         Peer::new(connector.with_security(watch::channel(security).1), address, options)
     }
 

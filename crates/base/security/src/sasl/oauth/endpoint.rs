@@ -8,6 +8,8 @@ use std::net::Ipv6Addr;
 use std::path::PathBuf;
 use std::time::Duration;
 
+use protocol::Backoff;
+
 use crate::SettingError;
 use crate::jaas::LoginContext;
 use crate::java_options::{ALLOWED_URLS, JavaOptions, VARIABLE};
@@ -85,10 +87,10 @@ impl Endpoint {
 }
 
 impl RetryBackoff {
-    /// The backoff after this many failures in a row, at least one.
+    /// The backoff after a number of consecutive failures; at least 1 ms, so that no retry spins.
     pub fn after(self, failure_count: u32) -> Duration {
-        let doubled_ms = self.initial_ms.saturating_mul(1 << failure_count.clamp(1, 32)) / 2;
-        Duration::from_millis(doubled_ms.min(self.max_ms).max(1))
+        let backoff = Backoff::from_millis(self.initial_ms, self.max_ms);
+        Duration::from_millis(backoff.delay_ms(failure_count).max(1))
     }
 }
 
