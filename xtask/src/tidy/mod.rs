@@ -1,16 +1,18 @@
-//! Rules that the compiler and Clippy do not check: layers and fences between crates, import cycles
-//! inside them, sizes, headers and names of files, pages, wording, blobs, and the list of
-//! dependencies.
+//! Rules that the compiler and Clippy do not check: groups, layers and fences between crates,
+//! import cycles inside them, second implementations, sizes, headers and names of files, pages,
+//! wording, blobs, and the list of dependencies.
 //!
 //! Each rule is one function from a file, a crate or the whole list to its [`Finding`]s. The whole
 //! check also runs as a test of this crate, so `cargo test --workspace` sees it.
 
 mod checkout;
+mod copies;
 mod crates;
 mod cycles;
 mod dependencies;
 mod fences;
 pub(crate) mod files;
+mod groups;
 mod layers;
 mod naming;
 mod pages;
@@ -37,6 +39,7 @@ struct Finding {
 type FileRule = fn(&TrackedFile) -> Vec<Finding>;
 
 const FILE_RULES: &[FileRule] = &[
+    copies::second_implementation,
     files::large_blob,
     files::path_of_one_machine,
     naming::banned_name,
@@ -73,6 +76,7 @@ fn findings(root: &Path) -> Result<Vec<Finding>> {
     let crates = crates::of_workspaces(root)?;
     let mut findings: Vec<Finding> =
         files.iter().flat_map(|file| FILE_RULES.iter().flat_map(|rule| rule(file))).collect();
+    findings.extend(crates.iter().flat_map(|each| groups::wrong_edges(each, &crates)));
     findings.extend(crates.iter().flat_map(layers::wrong_edges));
     findings.extend(crates.iter().flat_map(|each| fences::missing(each, &files)));
     findings.extend(crates.iter().flat_map(|each| cycles::import_cycles(each, &files)));
