@@ -2,7 +2,7 @@
 //!
 //! Invariant: docs/guides/streams-metrics.md lists exactly these metrics, which a test checks.
 
-use super::samples::Statistic::{
+use exposition::Statistic::{
     self, Average, AverageMs, CountRate, CountTotal, Current, Max, MaxMs, Min, Share, SumRate,
     SumTotal, TimeRatio,
 };

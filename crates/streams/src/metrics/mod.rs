@@ -4,8 +4,8 @@
 //! record -> task: plain sums -> (once per batch) -> sensor: samples -> registry -> snapshot
 //! ```
 //!
-//! `catalog` defines all metrics, `samples` is the pure arithmetic, and `task` and `store` have the
-//! sensors of one task and one store.
+//! `catalog` defines all metrics, and `task` and `store` have the sensors of one task and one
+//! store. The arithmetic and the text format are in the crate `exposition`.
 //!
 //! Invariants:
 //! - At the level INFO, a record causes no clock read, lock or allocation. It causes a map lookup
@@ -15,7 +15,6 @@
 
 pub(crate) mod catalog;
 mod registry;
-mod samples;
 mod snapshot;
 mod store;
 mod task;
@@ -26,6 +25,5 @@ pub use snapshot::{Metric, MetricValue, Metrics};
 
 pub(crate) use catalog::Level;
 pub(crate) use registry::{MetricsSettings, Scope, Sensor};
-pub(crate) use samples::Sampling;
 pub(crate) use store::{SelectSensor, StoreKind, StoreMeter, StoreSensors};
 pub(crate) use task::{TaskMeter, TaskParents};

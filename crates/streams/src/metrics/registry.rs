@@ -7,10 +7,10 @@
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, Weak};
 
+use exposition::{Samples, Sampling, Statistic, Summary};
 use tokio::time::Instant;
 
 use super::catalog::{Definition, Level};
-use super::samples::{Samples, Sampling, Statistic, Summary};
 use super::snapshot::{Metric, MetricValue, Metrics};
 use crate::sync::lock;
 

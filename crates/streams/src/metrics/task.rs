@@ -8,11 +8,11 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 use client::{ConsumerRecord, Header};
+use exposition::Summary;
 use tokio::time::Instant;
 
 use super::catalog::{self, Definition};
 use super::registry::{Scope, Sensor, elapsed_ns};
-use super::samples::Summary;
 
 /// Java counts the timestamp, offset and partition of a record towards its size.
 const RECORD_FIXED_BYTES: usize = 20;

@@ -3,11 +3,13 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
+use exposition::Sampling;
+
 use super::*;
 
 impl Scope {
     pub(crate) fn at_level(level: Level) -> Self {
-        let sampling = Sampling { window: Duration::from_secs(30), count: 2 };
+        let sampling = Sampling { window: Duration::from_secs(30), count: 2, is_aligned: true };
         Self::new(MetricsSettings { level, sampling })
     }
 

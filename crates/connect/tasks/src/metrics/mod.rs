@@ -1,7 +1,6 @@
 //! The metrics of one task. They are recorded once for each batch, and for each failed record.
 
 mod names;
-mod sensor;
 
 use std::collections::BTreeMap;
 use std::sync::Mutex;
@@ -9,17 +8,17 @@ use std::time::Duration;
 
 use connect_api::drops::Drops;
 use connect_core::TaskId;
+use exposition::{Samples, Sampling, Summary};
 use tokio::time::Instant;
 
 use crate::host::{Metric, MetricValue};
 use crate::sync::lock;
 use crate::worker_config::WorkerConfig;
-use sensor::{Sensor, Windows};
 
 pub(crate) use names::{Group, Measure};
 
 pub(crate) struct TaskMetrics {
-    windows: Windows,
+    sampling: Sampling,
     started_at: Instant,
     values: Mutex<Values>,
     pub(crate) drops: Drops,
@@ -27,7 +26,7 @@ pub(crate) struct TaskMetrics {
 
 struct Values {
     groups: Vec<Group>,
-    sensors: BTreeMap<Measure, Sensor>,
+    sensors: BTreeMap<Measure, Samples>,
     texts: Vec<(String, String)>,
     status: &'static str,
     status_since: Instant,
@@ -37,8 +36,9 @@ struct Values {
 
 impl TaskMetrics {
     pub(crate) fn new(config: &WorkerConfig) -> Self {
-        let length = config.duration("metrics.sample.window.ms");
-        let windows = Windows { length, count: config.integer("metrics.num.samples") as u32 };
+        let window = config.duration("metrics.sample.window.ms");
+        let count = config.integer("metrics.num.samples") as u32;
+        let sampling = Sampling { window, count, is_aligned: false };
         let started_at = Instant::now();
         let values = Values {
             groups: vec![Group::TASK, Group::ERRORS],
@@ -48,7 +48,7 @@ impl TaskMetrics {
             status_since: started_at,
             status_times: BTreeMap::new(),
         };
-        Self { windows, started_at, values: values.into(), drops: Drops::default() }
+        Self { sampling, started_at, values: values.into(), drops: Drops::default() }
     }
 
     /// Adds the metrics of a source or of a sink.
@@ -73,20 +73,18 @@ impl TaskMetrics {
         (values.status, values.status_since) = (status, now);
     }
 
-    pub(crate) fn record(&self, measure: Measure, value: f64) {
-        lock(&self.values).sensors.entry(measure).or_default().record(
-            value,
-            self.windows,
-            Instant::now(),
-        );
+    pub(crate) fn record(&self, measure: Measure, value: i64) {
+        let mut values = lock(&self.values);
+        let samples = values.sensors.entry(measure).or_default();
+        samples.add(Summary::spread(value, 1), self.sampling, self.started_at.elapsed());
     }
 
     pub(crate) fn count(&self, measure: Measure, count: usize) {
-        self.record(measure, count as f64);
+        self.record(measure, count as i64);
     }
 
     pub(crate) fn record_time(&self, measure: Measure, start: Instant) {
-        self.record(measure, start.elapsed().as_secs_f64() * 1000.0);
+        self.record(measure, start.elapsed().as_nanos() as i64);
     }
 
     pub(crate) fn record_commit(&self, start: Instant, is_success: bool) {
@@ -110,8 +108,14 @@ impl TaskMetrics {
         for group in &values.groups {
             for (name, measure, statistic) in group.metrics {
                 let sensor = values.sensors.get(measure);
-                let value = sensor.map_or(0.0, |it| it.read(*statistic, self.windows, now));
-                add(group, name, MetricValue::Number(value));
+                let value =
+                    sensor.map(|it| it.value(*statistic, self.sampling, now - self.started_at));
+                // Without recent values the result is 0, where Kafka reports NaN.
+                add(
+                    group,
+                    name,
+                    MetricValue::Number(value.filter(|it| !it.is_nan()).unwrap_or(0.0)),
+                );
             }
         }
         let lifetime = (now - self.started_at).max(Duration::from_nanos(1));

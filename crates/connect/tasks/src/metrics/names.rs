@@ -1,6 +1,8 @@
 //! Kafka's names for the metrics of a task, and the measurement behind each.
 
-use super::sensor::Statistic::{self, Average, Last, Maximum, Minimum, Rate, Total};
+use exposition::Statistic::{
+    self, Average, AverageMs, Current, Max, MaxMs, Min, SumRate, SumTotal,
+};
 
 /// A quantity that a task records.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -43,9 +45,9 @@ impl Group {
         name: "connector-task-metrics",
         metrics: &[
             ("batch-size-avg", Measure::Read, Average),
-            ("batch-size-max", Measure::Read, Maximum),
-            ("offset-commit-avg-time-ms", Measure::CommitTime, Average),
-            ("offset-commit-max-time-ms", Measure::CommitTime, Maximum),
+            ("batch-size-max", Measure::Read, Max),
+            ("offset-commit-avg-time-ms", Measure::CommitTime, AverageMs),
+            ("offset-commit-max-time-ms", Measure::CommitTime, MaxMs),
             ("offset-commit-success-percentage", Measure::CommitSuccess, Average),
             ("offset-commit-failure-percentage", Measure::CommitFailure, Average),
         ],
@@ -54,53 +56,53 @@ impl Group {
     pub(crate) const SOURCE: Self = Self {
         name: "source-task-metrics",
         metrics: &[
-            ("poll-batch-avg-time-ms", Measure::CallTime, Average),
-            ("poll-batch-max-time-ms", Measure::CallTime, Maximum),
-            ("source-record-active-count", Measure::Active, Last),
+            ("poll-batch-avg-time-ms", Measure::CallTime, AverageMs),
+            ("poll-batch-max-time-ms", Measure::CallTime, MaxMs),
+            ("source-record-active-count", Measure::Active, Current),
             ("source-record-active-count-avg", Measure::Active, Average),
-            ("source-record-active-count-max", Measure::Active, Maximum),
-            ("source-record-poll-rate", Measure::Read, Rate),
-            ("source-record-poll-total", Measure::Read, Total),
-            ("source-record-write-rate", Measure::Written, Rate),
-            ("source-record-write-total", Measure::Written, Total),
+            ("source-record-active-count-max", Measure::Active, Max),
+            ("source-record-poll-rate", Measure::Read, SumRate),
+            ("source-record-poll-total", Measure::Read, SumTotal),
+            ("source-record-write-rate", Measure::Written, SumRate),
+            ("source-record-write-total", Measure::Written, SumTotal),
             ("transaction-size-avg", Measure::TransactionSize, Average),
-            ("transaction-size-max", Measure::TransactionSize, Maximum),
-            ("transaction-size-min", Measure::TransactionSize, Minimum),
+            ("transaction-size-max", Measure::TransactionSize, Max),
+            ("transaction-size-min", Measure::TransactionSize, Min),
         ],
     };
 
     pub(crate) const SINK: Self = Self {
         name: "sink-task-metrics",
         metrics: &[
-            ("offset-commit-completion-rate", Measure::CommitSuccess, Rate),
-            ("offset-commit-completion-total", Measure::CommitSuccess, Total),
-            ("offset-commit-seq-no", Measure::Commit, Total),
-            ("offset-commit-skip-rate", Measure::CommitSkip, Rate),
-            ("offset-commit-skip-total", Measure::CommitSkip, Total),
-            ("partition-count", Measure::Partitions, Last),
-            ("put-batch-avg-time-ms", Measure::CallTime, Average),
-            ("put-batch-max-time-ms", Measure::CallTime, Maximum),
-            ("sink-record-active-count", Measure::Active, Last),
+            ("offset-commit-completion-rate", Measure::CommitSuccess, SumRate),
+            ("offset-commit-completion-total", Measure::CommitSuccess, SumTotal),
+            ("offset-commit-seq-no", Measure::Commit, SumTotal),
+            ("offset-commit-skip-rate", Measure::CommitSkip, SumRate),
+            ("offset-commit-skip-total", Measure::CommitSkip, SumTotal),
+            ("partition-count", Measure::Partitions, Current),
+            ("put-batch-avg-time-ms", Measure::CallTime, AverageMs),
+            ("put-batch-max-time-ms", Measure::CallTime, MaxMs),
+            ("sink-record-active-count", Measure::Active, Current),
             ("sink-record-active-count-avg", Measure::Active, Average),
-            ("sink-record-active-count-max", Measure::Active, Maximum),
-            ("sink-record-read-rate", Measure::Read, Rate),
-            ("sink-record-read-total", Measure::Read, Total),
-            ("sink-record-send-rate", Measure::Written, Rate),
-            ("sink-record-send-total", Measure::Written, Total),
+            ("sink-record-active-count-max", Measure::Active, Max),
+            ("sink-record-read-rate", Measure::Read, SumRate),
+            ("sink-record-read-total", Measure::Read, SumTotal),
+            ("sink-record-send-rate", Measure::Written, SumRate),
+            ("sink-record-send-total", Measure::Written, SumTotal),
         ],
     };
 
     pub(crate) const ERRORS: Self = Self {
         name: "task-error-metrics",
         metrics: &[
-            ("deadletterqueue-produce-failures", Measure::DeadLetterFailure, Total),
-            ("deadletterqueue-produce-requests", Measure::DeadLetter, Total),
-            ("last-error-timestamp", Measure::ErrorTimestamp, Last),
-            ("total-errors-logged", Measure::Logged, Total),
-            ("total-record-errors", Measure::Error, Total),
-            ("total-record-failures", Measure::Failure, Total),
-            ("total-records-skipped", Measure::Skipped, Total),
-            ("total-retries", Measure::Retry, Total),
+            ("deadletterqueue-produce-failures", Measure::DeadLetterFailure, SumTotal),
+            ("deadletterqueue-produce-requests", Measure::DeadLetter, SumTotal),
+            ("last-error-timestamp", Measure::ErrorTimestamp, Current),
+            ("total-errors-logged", Measure::Logged, SumTotal),
+            ("total-record-errors", Measure::Error, SumTotal),
+            ("total-record-failures", Measure::Failure, SumTotal),
+            ("total-records-skipped", Measure::Skipped, SumTotal),
+            ("total-retries", Measure::Retry, SumTotal),
         ],
     };
 }
