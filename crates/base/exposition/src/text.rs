@@ -19,7 +19,7 @@ pub struct Family {
     /// The name, in lower case.
     pub name: &'static str,
     pub kind: Kind,
-    /// The description, in one sentence.
+    /// The description, in one sentence. If it is empty, the family has no `HELP` line.
     pub help: &'static str,
 }
 
@@ -66,12 +66,12 @@ pub trait Naming: fmt::Debug + Send {
 /// Collects samples. Families without samples do not appear.
 #[derive(Debug, Default)]
 pub struct Exposition {
-    families: BTreeMap<Cow<'static, str>, Samples>,
+    families: BTreeMap<Cow<'static, str>, FamilyText>,
     naming: Option<Box<dyn Naming>>,
 }
 
 #[derive(Debug)]
-struct Samples {
+struct FamilyText {
     family: &'static Family,
     /// The name in the text.
     name: String,
@@ -94,17 +94,20 @@ impl Exposition {
     }
 
     /// Adds a sample whose name is the family's followed by `suffix`, for names that are known only
-    /// at run time. Each suffix is a family of its own.
-    pub fn suffixed_sample(
+    /// at run time. Each suffix is a family of its own. The suffix and the names of the labels are
+    /// written in lower case, with `_` for everything but ASCII letters and digits.
+    pub fn suffixed_sample<'a>(
         &mut self,
         family: &'static Family,
         suffix: &str,
-        labels: &[(&str, &str)],
+        labels: impl Iterator<Item = (&'a str, &'a str)>,
         value: f64,
     ) {
-        let name = format!("{}{suffix}", family.name);
-        let new = Samples { family, name: name.clone(), lines: String::new() };
-        self.families.entry(name.into()).or_insert(new).push("", labels, value.into(), None);
+        let name = format!("{}{}", family.name, identifier(suffix));
+        let labels: Vec<_> = labels.map(|(name, text)| (identifier(name), text)).collect();
+        let labels: Vec<_> = labels.iter().map(|(name, text)| (name.as_str(), *text)).collect();
+        let new = FamilyText { family, name: name.clone(), lines: String::new() };
+        self.families.entry(name.into()).or_insert(new).push("", &labels, value.into(), None);
     }
 
     pub fn histogram(
@@ -150,7 +153,7 @@ impl Exposition {
         let naming = self.naming.as_deref();
         let new = || {
             let name = naming.map_or_else(|| family.name.to_owned(), |it| it.family_name(family));
-            Samples { family, name, lines: String::new() }
+            FamilyText { family, name, lines: String::new() }
         };
         let samples = self.families.entry(family.name.into()).or_insert_with(new);
         samples.push(suffix, labels, value, naming);
@@ -159,21 +162,24 @@ impl Exposition {
     /// The text.
     pub fn finish(self) -> String {
         let mut text = String::new();
-        for Samples { family, name, lines } in self.families.into_values() {
-            write!(text, "# HELP {name} ").expect(WRITES_TO_MEMORY);
-            escape_help(&mut text, family.help);
+        for FamilyText { family, name, lines } in self.families.into_values() {
+            if !family.help.is_empty() {
+                write!(text, "# HELP {name} ").expect(WRITES_TO_MEMORY);
+                escape_help(&mut text, family.help);
+                text.push('\n');
+            }
             // An exporter's counters need not end in `_total`, and its histograms are no buckets.
             let is_untyped = self.naming.is_some()
                 && (family.kind == Kind::Histogram
                     || family.kind == Kind::Counter && !name.ends_with("_total"));
             let kind = if is_untyped { "untyped" } else { family.kind.name() };
-            write!(text, "\n# TYPE {name} {kind}\n{lines}").expect(WRITES_TO_MEMORY);
+            write!(text, "# TYPE {name} {kind}\n{lines}").expect(WRITES_TO_MEMORY);
         }
         text
     }
 }
 
-impl Samples {
+impl FamilyText {
     fn push(
         &mut self,
         suffix: &str,
@@ -236,6 +242,10 @@ impl From<f64> for Number {
     fn from(value: f64) -> Self {
         Self::Float(value)
     }
+}
+
+fn identifier(name: &str) -> String {
+    name.to_ascii_lowercase().replace(|character: char| !character.is_ascii_alphanumeric(), "_")
 }
 
 /// Help ends with its line, and a backslash begins an escape.

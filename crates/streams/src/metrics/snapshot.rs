@@ -3,6 +3,11 @@
 use std::collections::BTreeMap;
 use std::ops::Deref;
 
+use exposition::{Exposition, Family, Kind};
+
+const GAUGES: Family = Family { name: "kafka_streams_", kind: Kind::Gauge, help: "" };
+const COUNTERS: Family = Family { kind: Kind::Counter, ..GAUGES };
+
 /// The metrics of an instance: a slice of [`Metric`], ordered by group, name and tags.
 #[derive(Debug, Clone)]
 pub struct Metrics(Vec<Metric>);
@@ -45,22 +50,14 @@ impl Metrics {
     /// The numeric metrics in the text format of Prometheus, version 0.0.4. Each is named
     /// `kafka_streams_<group>_<name>` and has its tags as labels, with `_` for `-`.
     pub fn to_prometheus(&self) -> String {
-        let (mut text, mut family) = (String::new(), String::new());
-        for metric in &self.0 {
-            let Some(value) = metric.value.number() else { continue };
-            let name = format!("kafka_streams_{}_{}", metric.group, metric.name).replace('-', "_");
-            if name != family {
-                let kind = if metric.is_counter { "counter" } else { "gauge" };
-                text += &format!("# TYPE {name} {kind}\n");
-                family = name;
-            }
-            let labels = metric.tags.iter().map(|(name, value)| {
-                let value = value.replace('\\', r"\\").replace('"', "\\\"").replace('\n', r"\n");
-                format!("{}=\"{value}\"", name.replace('-', "_"))
-            });
-            text += &format!("{family}{{{}}} {value}\n", labels.collect::<Vec<_>>().join(","));
+        let mut exposition = Exposition::default();
+        for Metric { group, name, tags, value, is_counter } in &self.0 {
+            let Some(value) = value.number() else { continue };
+            let family = if *is_counter { &COUNTERS } else { &GAUGES };
+            let labels = tags.iter().map(|(tag, text)| (*tag, text.as_str()));
+            exposition.suffixed_sample(family, &format!("{group}-{name}"), labels, value);
         }
-        text
+        exposition.finish()
     }
 }
 

@@ -98,7 +98,7 @@ fn expose(metrics: impl IntoIterator<Item = Metric>) -> Exposition {
     for Metric { group, name, mut tags, value } in metrics {
         let is_counter = name.ends_with("-total") || name.starts_with("total-");
         let family = if is_counter { &COUNTERS } else { &GAUGES };
-        let suffix = identifier(&format!("{group}-{name}"));
+        let suffix = format!("{group}-{name}");
         let number = match value {
             MetricValue::Number(number) => number,
             MetricValue::Text(text) => {
@@ -106,15 +106,10 @@ fn expose(metrics: impl IntoIterator<Item = Metric>) -> Exposition {
                 1.0
             }
         };
-        tags.iter_mut().for_each(|(tag, _)| *tag = identifier(tag));
-        let labels: Vec<_> = tags.iter().map(|(tag, text)| (tag.as_str(), text.as_str())).collect();
-        exposition.suffixed_sample(family, &suffix, &labels, number);
+        let labels = tags.iter().map(|(tag, text)| (tag.as_str(), text.as_str()));
+        exposition.suffixed_sample(family, &suffix, labels, number);
     }
     exposition
-}
-
-fn identifier(name: &str) -> String {
-    name.to_ascii_lowercase().replace(|character: char| !character.is_ascii_alphanumeric(), "_")
 }
 
 #[cfg(test)]
