@@ -105,20 +105,16 @@ impl TaskMetrics {
             let (group, name) = (group.name.into(), name.into());
             samples.push(Metric { group, name, tags: tags.clone(), value });
         };
+        let age = now - self.started_at;
         for group in &values.groups {
             for (name, measure, statistic) in group.metrics {
                 let sensor = values.sensors.get(measure);
-                let value =
-                    sensor.map(|it| it.value(*statistic, self.sampling, now - self.started_at));
+                let value = sensor.map_or(0.0, |it| it.value(*statistic, self.sampling, age));
                 // Without recent values the result is 0, where Kafka reports NaN.
-                add(
-                    group,
-                    name,
-                    MetricValue::Number(value.filter(|it| !it.is_nan()).unwrap_or(0.0)),
-                );
+                add(group, name, MetricValue::Number(if value.is_nan() { 0.0 } else { value }));
             }
         }
-        let lifetime = (now - self.started_at).max(Duration::from_nanos(1));
+        let lifetime = age.max(Duration::from_nanos(1));
         for (name, status) in [("running-ratio", "running"), ("pause-ratio", "paused")] {
             let mut time = values.status_times.get(status).copied().unwrap_or_default();
             if status == values.status {
