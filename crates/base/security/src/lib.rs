@@ -26,6 +26,6 @@ pub mod tls;
 pub use config_map::ConfigMap;
 pub use java::text_file;
 pub use principal::Principal;
-pub use secret::Secret;
+pub use secret::{HIDDEN, Secret};
 pub use security_protocol::SecurityProtocol;
 pub use setting::SettingError;

@@ -2,6 +2,9 @@
 
 use std::fmt;
 
+/// The text that is shown in place of a secret.
+pub const HIDDEN: &str = "[hidden]";
+
 /// A password, a key or a token. It has no `Display`, and `Debug` hides it.
 #[derive(Clone, Default, PartialEq, Eq)]
 pub struct Secret<T = String>(T);
@@ -18,6 +21,6 @@ impl<T> Secret<T> {
 
 impl<T> fmt::Debug for Secret<T> {
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
-        formatter.write_str("[hidden]")
+        formatter.write_str(HIDDEN)
     }
 }

@@ -90,5 +90,5 @@ pub use served_versions::ServedVersions;
 pub use settings::{Base, Settings, Sources};
 pub use throttled_replicas::ThrottledReplicas;
 pub use topic::{TopicConfig, topic_warnings};
-pub use value::{Password, Value};
+pub use value::Value;
 pub use voters::Voter;

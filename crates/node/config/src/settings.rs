@@ -18,6 +18,7 @@ use std::path::Path;
 use std::sync::Arc;
 
 use providers::DynamicResolver;
+use security::HIDDEN;
 
 use crate::environment::{self, Variable};
 use crate::error::{ConfigError, ConfigWarning};
@@ -28,7 +29,7 @@ use crate::nearest;
 use crate::properties::parse_properties;
 use crate::security_files::SecurityFiles;
 use crate::standalone;
-use crate::value::{Password, Value, asks_for_something};
+use crate::value::{Value, asks_for_something};
 
 /// The sources of a node's configuration.
 #[derive(Debug, Clone, Copy)]
@@ -335,7 +336,7 @@ impl fmt::Debug for Settings {
         let shown = self.all().map(|(name, text)| {
             let is_open = known_key(name).is_some_and(|key| !key.is_sensitive())
                 && !self.variables.contains_key(name);
-            (name, if is_open { text } else { Password::HIDDEN })
+            (name, if is_open { text } else { HIDDEN })
         });
         formatter.debug_map().entries(shown).finish()
     }
@@ -428,7 +429,7 @@ fn add_environment<'a>(
 /// `name=value` for a message, with the value hidden if it may be a secret.
 fn assignment(name: &str, key: &str, value: &str) -> String {
     let is_open = known_key(key).is_some_and(|key| !key.is_sensitive());
-    let value = if is_open { value } else { Password::HIDDEN };
+    let value = if is_open { value } else { HIDDEN };
     format!("{name}={value}")
 }
 

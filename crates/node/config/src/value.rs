@@ -6,6 +6,7 @@ use std::fmt;
 
 use protocol::java_number;
 use protocol::time::parse_duration;
+use security::{HIDDEN, Secret};
 
 use crate::endpoint::HostPort;
 use crate::error::ConfigError;
@@ -26,33 +27,7 @@ pub enum Value {
     /// Of type list.
     List(Vec<String>),
     /// Of type password.
-    Password(Password),
-}
-
-/// A secret. Neither `{}` nor `{:?}` shows it.
-#[derive(Clone, PartialEq, Eq)]
-pub struct Password(String);
-
-impl Password {
-    /// Text that stands in for every password.
-    pub const HIDDEN: &str = "[hidden]";
-
-    /// The secret itself, to be checked.
-    pub fn reveal(&self) -> &str {
-        &self.0
-    }
-}
-
-impl fmt::Debug for Password {
-    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
-        formatter.write_str(Self::HIDDEN)
-    }
-}
-
-impl fmt::Display for Password {
-    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
-        formatter.write_str(Self::HIDDEN)
-    }
+    Password(Secret),
 }
 
 impl Value {
@@ -86,7 +61,7 @@ impl fmt::Display for Value {
             Self::Double(value) => formatter.write_str(&java_number::double(*value)),
             Self::Text(value) => formatter.write_str(value),
             Self::List(parts) => formatter.write_str(&parts.join(",")),
-            Self::Password(value) => value.fmt(formatter),
+            Self::Password(_) => formatter.write_str(HIDDEN),
         }
     }
 }
@@ -118,7 +93,7 @@ fn read(key: &ConfigKey, text: &str) -> Result<Value, ConfigError> {
             number.map(Value::Double).ok_or_else(not_a_number)
         }
         Kind::Text | Kind::Class => Ok(Value::Text(trimmed.to_owned())),
-        Kind::Password => Ok(Value::Password(Password(trimmed.to_owned()))),
+        Kind::Password => Ok(Value::Password(Secret::new(trimmed))),
         Kind::List => Ok(Value::List(parts(trimmed))),
     }
 }

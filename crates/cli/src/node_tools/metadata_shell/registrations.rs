@@ -4,11 +4,12 @@
 use std::fmt::Display;
 
 use metadata::image::{
-    BrokerRegistration, LeaderRecoveryState, PartitionRegistration, ScramCredential, Secret,
+    BrokerRegistration, LeaderRecoveryState, PartitionRegistration, ScramCredential,
 };
 use protocol::generated::metadata::{
     AccessControlEntryRecord, DelegationTokenRecord, RegisterControllerRecord,
 };
+use security::Secret;
 
 pub(super) fn broker(registration: &BrokerRegistration) -> String {
     let endpoints = registration.endpoints.iter();
@@ -92,8 +93,8 @@ pub(super) fn access_control_entry(entry: &AccessControlEntryRecord) -> String {
 
 /// Secrets are printed, as in Kafka's shell: the user can read the file anyway.
 pub(super) fn scram_credential(credential: &ScramCredential) -> String {
-    let hexadecimal = |secret: &Secret| {
-        let digits = secret.bytes().iter().map(|byte| format!("{byte:02x}"));
+    let hexadecimal = |secret: &Secret<Vec<u8>>| {
+        let digits = secret.reveal().iter().map(|byte| format!("{byte:02x}"));
         digits.collect::<String>()
     };
     format!(

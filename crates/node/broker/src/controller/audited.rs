@@ -7,11 +7,12 @@
 use super::active::{Decision, QuorumChange};
 use crate::authorisation::ChangeKind::{Added, Changed, Created, Deleted, Removed};
 use crate::authorisation::{Change, ChangeKind, Sender};
-use config::{ConfigKey, Password, broker_keys, client_metrics_keys, group_keys, topic_keys};
+use config::{ConfigKey, broker_keys, client_metrics_keys, group_keys, topic_keys};
 use metadata::image::{MetadataImage, ResourceKind};
 use protocol::generated::metadata::{ClientQuotaRecord, ConfigRecord, MetadataRecord};
 use protocol::{ApiKey, Uuid};
 use raft::VoterChange;
+use security::HIDDEN;
 use security::sasl::scram::ScramMechanism;
 use std::collections::BTreeMap;
 
@@ -124,7 +125,7 @@ impl Audit<'_> {
         };
         let (kind, details) = match &record.value {
             Some(value) if is_shown => (Changed, format!("{name}={value}")),
-            Some(_) => (Changed, format!("{name}={}", Password::HIDDEN)),
+            Some(_) => (Changed, format!("{name}={HIDDEN}")),
             None => (Deleted, name.to_owned()),
         };
         let resource = Some(record.resource_name.as_str()).filter(|it| !it.is_empty());
@@ -241,9 +242,9 @@ mod tests {
         for (kind, name, shown) in [
             (ResourceKind::TOPIC, "retention.ms", "5"),
             (ResourceKind::BROKER, "listener.name.a.ssl.keystore.location", "5"),
-            (ResourceKind::BROKER, "listener.name.a.ssl.keystore.password", Password::HIDDEN),
-            (ResourceKind::BROKER, "listener.name.a.plain.sasl.jaas.config", Password::HIDDEN),
-            (ResourceKind::BROKER, "of.a.plugin", Password::HIDDEN),
+            (ResourceKind::BROKER, "listener.name.a.ssl.keystore.password", HIDDEN),
+            (ResourceKind::BROKER, "listener.name.a.plain.sasl.jaas.config", HIDDEN),
+            (ResourceKind::BROKER, "of.a.plugin", HIDDEN),
         ] {
             let record = MetadataRecord::Config(ConfigRecord {
                 resource_type: kind.0,

@@ -38,9 +38,9 @@ impl ScramCredentials for MetadataCredentials {
         let stored =
             published.image.scram().credential(image::ScramMechanism(mechanism.id()), user)?;
         Some(ScramCredential {
-            salt: Secret::new(stored.salt.bytes()),
-            stored_key: Secret::new(stored.stored_key.bytes()),
-            server_key: Secret::new(stored.server_key.bytes()),
+            salt: stored.salt.clone(),
+            stored_key: stored.stored_key.clone(),
+            server_key: stored.server_key.clone(),
             iterations: stored.iterations,
         })
     }
@@ -81,7 +81,7 @@ fn build_decoys(cluster_id: &str, image: &MetadataImage) -> Decoys {
     let mut decoys = Decoys::new(Secret::new(key));
     for (mechanism, _, credential) in image.scram().iter() {
         if let Some(mechanism) = ScramMechanism::from_id(mechanism.0) {
-            decoys.imitate(mechanism, credential.salt.bytes(), credential.iterations);
+            decoys.imitate(mechanism, credential.salt.reveal(), credential.iterations);
         }
     }
     decoys

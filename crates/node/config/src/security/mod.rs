@@ -25,14 +25,13 @@ use security::sasl::kerberos::{Keytab, RULES_KEY, ShortNameRules};
 use security::sasl::oauth::Location;
 use security::sasl::{Credentials, EnabledMechanism, LoginConfig, Mechanism, SaslServerConfig};
 use security::tls::{ClientAuth, PrincipalMapping, StoreSource, TlsConfig};
-use security::{Secret, SecurityProtocol, SettingError};
+use security::{HIDDEN, Secret, SecurityProtocol, SettingError};
 
 use crate::error::ConfigError;
 use crate::listeners::ListenersConfig;
 use crate::node::NodeConfig;
 use crate::quorum::QuorumConfig;
 use crate::settings::Settings;
-use crate::value::Password;
 use scope::{Scope, mechanism_of};
 
 pub use oauth::OAuthConfig;
@@ -259,7 +258,7 @@ fn delegation_tokens(settings: &Settings) -> Result<Option<DelegationTokenConfig
         return Ok(None);
     };
     if settings.has_dangling_placeholder(secret_key) {
-        return Err(ConfigError::value(TOKEN_SECRET, Password::HIDDEN, DANGLING));
+        return Err(ConfigError::value(TOKEN_SECRET, HIDDEN, DANGLING));
     }
     Ok(Some(DelegationTokenConfig {
         secret_key: Secret::new(secret_key),

@@ -1,8 +1,9 @@
 //! A secured configuration is never served open.
 
+use ::security::HIDDEN;
+
 use super::loading::load_over;
 use super::*;
-use crate::Password;
 
 fn check_not_implemented(lines: &str, key: &str) {
     let error = load(lines).unwrap_err();
@@ -120,7 +121,7 @@ fn an_ignored_variable_that_asks_for_security_prevents_the_start() {
 fn no_secret_is_part_of_an_error_or_a_debug_text() {
     let config = config("my.plugin.password=hunter2\nssl.keystore.password=hunter2");
     let shown = format!("{config:?}");
-    assert!(!shown.contains("hunter2") && shown.contains(Password::HIDDEN), "{shown}");
+    assert!(!shown.contains("hunter2") && shown.contains(HIDDEN), "{shown}");
     let file = Base::File(b"ssl.key.password=hunter2");
     assert_eq!(format!("{file:?}"), "File(24 bytes)");
 }

@@ -3,7 +3,8 @@
 use proptest::prelude::*;
 
 use crate::key::{ConfigKey, DefaultValue, Kind, Support, UpdateMode, Valid};
-use crate::{Password, Value, broker_keys, group_keys, topic_keys};
+use crate::{Value, broker_keys, group_keys, topic_keys};
+use ::security::HIDDEN;
 
 fn key(kind: Kind, valid: Valid) -> ConfigKey {
     ConfigKey {
@@ -135,7 +136,7 @@ fn durations_are_those_of_iso_8601() {
 #[test]
 fn a_password_is_never_shown() {
     let value = Value::parse(&key(Kind::Password, Valid::Any), "hunter2").unwrap();
-    assert_eq!(value.to_string(), Password::HIDDEN);
+    assert_eq!(value.to_string(), HIDDEN);
     assert_eq!(format!("{value:?}"), "Password([hidden])");
     let Value::Password(password) = value else {
         panic!("a key of type password has another value");

@@ -116,10 +116,10 @@ impl Controller<'_> {
 mod tests {
     use super::super::tests::Node;
     use super::*;
-    use crate::image::Secret;
+    use security::Secret;
 
     fn set(user: &str, mechanism: ScramMechanism, iterations: i32) -> UserScramAlteration {
-        let secret = |text: &str| Secret::new(text.as_bytes().to_vec());
+        let secret = |text: &str| Secret::new(text);
         UserScramAlteration {
             user: user.to_owned(),
             mechanism,

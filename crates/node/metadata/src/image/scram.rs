@@ -2,15 +2,15 @@
 //!
 //! Not the job of this module: authentication.
 //!
-//! Invariant: [`fmt::Debug`] never prints the secrets of a credential.
+//! Invariant: `Debug` never prints the secrets of a credential.
 
-use std::fmt;
 use std::sync::Arc;
 
 use imbl::OrdMap;
 use protocol::generated::metadata::{
     MetadataRecord, RemoveUserScramCredentialRecord, UserScramCredentialRecord,
 };
+use security::Secret;
 
 use super::SnapshotWriter;
 
@@ -18,18 +18,14 @@ use super::SnapshotWriter;
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub struct ScramMechanism(pub i8);
 
-/// Bytes that are never printed.
-#[derive(Clone, PartialEq, Eq)]
-pub struct Secret(Vec<u8>);
-
 /// The server's data for checking a password.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct ScramCredential {
-    pub salt: Secret,
+    pub salt: Secret<Vec<u8>>,
     /// Verifies the proof of a client.
-    pub stored_key: Secret,
+    pub stored_key: Secret<Vec<u8>>,
     /// Signs the server's answer.
-    pub server_key: Secret,
+    pub server_key: Secret<Vec<u8>>,
     pub iterations: i32,
 }
 
@@ -46,25 +42,15 @@ impl ScramMechanism {
     pub const SHA_512: Self = Self(2);
 }
 
-impl Secret {
-    pub const fn new(bytes: Vec<u8>) -> Self {
-        Self(bytes)
-    }
-
-    pub fn bytes(&self) -> &[u8] {
-        &self.0
-    }
-}
-
 impl ScramCredential {
     /// The record that assigns it to a user.
     pub fn to_record(&self, mechanism: ScramMechanism, user: &str) -> MetadataRecord {
         MetadataRecord::UserScramCredential(UserScramCredentialRecord {
             name: user.to_owned(),
             mechanism: mechanism.0,
-            salt: self.salt.0.clone(),
-            stored_key: self.stored_key.0.clone(),
-            server_key: self.server_key.0.clone(),
+            salt: self.salt.reveal().clone(),
+            stored_key: self.stored_key.reveal().clone(),
+            server_key: self.server_key.reveal().clone(),
             iterations: self.iterations,
         })
     }
@@ -106,11 +92,5 @@ impl ScramImage {
     pub fn iter(&self) -> impl Iterator<Item = (ScramMechanism, &str, &ScramCredential)> {
         let credentials = self.credentials.iter();
         credentials.map(|((mechanism, user), credential)| (*mechanism, &**user, &**credential))
-    }
-}
-
-impl fmt::Debug for Secret {
-    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
-        formatter.write_str("[hidden]")
     }
 }

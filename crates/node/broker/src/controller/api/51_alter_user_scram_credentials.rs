@@ -11,11 +11,12 @@ use crate::controller::active::{Active, Decision};
 use crate::controller::request::ControllerRequest;
 use metadata::VersionedRecord;
 use metadata::controller::{ApiError, ScramAlteration, ScramResult, UserScramAlteration};
-use metadata::image::{ScramCredential, ScramMechanism, Secret};
+use metadata::image::{ScramCredential, ScramMechanism};
 use protocol::ErrorCode;
 use protocol::generated::alter_user_scram_credentials_request::ScramCredentialUpsertion;
 use protocol::generated::alter_user_scram_credentials_response::AlterUserScramCredentialsResult;
 use protocol::generated::{AlterUserScramCredentialsRequest, AlterUserScramCredentialsResponse};
+use security::Secret;
 use security::sasl::scram;
 use std::collections::BTreeSet;
 
@@ -78,8 +79,8 @@ fn credential(upsertion: &ScramCredentialUpsertion<'_>) -> ScramCredential {
         mechanism.credential(&upsertion.salted_password, &upsertion.salt, upsertion.iterations);
     ScramCredential {
         salt: Secret::new(upsertion.salt.to_vec()),
-        stored_key: Secret::new(keys.stored_key.reveal().clone()),
-        server_key: Secret::new(keys.server_key.reveal().clone()),
+        stored_key: keys.stored_key,
+        server_key: keys.server_key,
         iterations: upsertion.iterations,
     }
 }
@@ -88,8 +89,8 @@ fn credential(upsertion: &ScramCredentialUpsertion<'_>) -> ScramCredential {
 mod tests {
     use super::*;
 
-    fn hex(secret: &Secret) -> String {
-        let bytes = secret.bytes().iter();
+    fn hex(secret: &Secret<Vec<u8>>) -> String {
+        let bytes = secret.reveal().iter();
         bytes.map(|byte| format!("{byte:02x}")).collect()
     }
 
