@@ -2,6 +2,8 @@
 
 use std::time::Duration;
 
+use fastrand::Rng;
+
 /// A kind of fault.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub(super) enum Kind {
@@ -148,13 +150,13 @@ pub(super) fn plan(
 ) -> Vec<Fault> {
     let mut deck = DECK.to_vec();
     deck.retain(|kind| is_wanted(*kind) && (has_replicas || *kind != Kind::Empty));
-    deal(&mut Random(seed), &deck, count, |random, kind| Fault {
+    deal(&mut Rng::with_seed(seed), &deck, count, |random, kind| Fault {
         kind,
-        partition: random.below(partitions.into()) as u32,
-        is_beside: random.below(4) == 0,
-        is_brief: random.below(3) == 0 || !has_replicas,
+        partition: random.u32(..partitions),
+        is_beside: random.u64(..4) == 0,
+        is_brief: random.u64(..3) == 0 || !has_replicas,
         lasts: Duration::ZERO,
-        directory: random.below(2) as usize,
+        directory: random.usize(..2),
         second: None,
         seed: 0,
     })
@@ -169,14 +171,14 @@ pub(super) fn plan_for_machines(
 ) -> Vec<Fault> {
     let mut deck = DECK_OF_MACHINES.to_vec();
     deck.retain(|kind| is_wanted(*kind));
-    deal(&mut Random(seed), &deck, count, |random, kind| Fault {
+    deal(&mut Rng::with_seed(seed), &deck, count, |random, kind| Fault {
         kind,
-        partition: random.below(partitions.into()) as u32,
-        is_beside: random.below(4) == 0,
-        is_brief: random.below(4) == 0,
-        lasts: Duration::from_millis(random.below(LASTS_MS_MAX)),
+        partition: random.u32(..partitions),
+        is_beside: random.u64(..4) == 0,
+        is_brief: random.u64(..4) == 0,
+        lasts: Duration::from_millis(random.u64(..LASTS_MS_MAX)),
         directory: 0,
-        second: (random.below(4) == 0).then(|| MILD[random.below(MILD.len() as u64) as usize]),
+        second: (random.u64(..4) == 0).then(|| MILD[random.usize(..MILD.len())]),
         seed: 0,
     })
 }
@@ -190,59 +192,39 @@ pub(super) fn plan_for_disks(
 ) -> Vec<Fault> {
     let mut deck = DECK_OF_DISKS.map(Kind::Disk).to_vec();
     deck.retain(|kind| is_wanted(*kind));
-    deal(&mut Random(seed), &deck, count, |random, kind| Fault {
+    deal(&mut Rng::with_seed(seed), &deck, count, |random, kind| Fault {
         kind,
-        partition: random.below(partitions.into()) as u32,
-        is_beside: random.below(4) == 0,
+        partition: random.u32(..partitions),
+        is_beside: random.u64(..4) == 0,
         is_brief: match kind {
             // No node is left to acknowledge records.
             Kind::Disk(DiskFault::RollBackAfterOutage) => true,
-            Kind::Disk(DiskFault::Empty | DiskFault::RollBack) => random.below(3) == 0,
+            Kind::Disk(DiskFault::Empty | DiskFault::RollBack) => random.u64(..3) == 0,
             _ => false,
         },
         lasts: Duration::ZERO,
         directory: 0,
         second: None,
-        seed: random.below(u64::MAX),
+        seed: random.u64(..),
     })
 }
 
 fn deal(
-    random: &mut Random,
+    random: &mut Rng,
     kinds: &[Kind],
     count: usize,
-    mut fault: impl FnMut(&mut Random, Kind) -> Fault,
+    mut fault: impl FnMut(&mut Rng, Kind) -> Fault,
 ) -> Vec<Fault> {
     let mut faults = Vec::new();
     while faults.len() < count && !kinds.is_empty() {
         let mut deck = kinds.to_vec();
         while !deck.is_empty() {
-            let kind = deck.swap_remove(random.below(deck.len() as u64) as usize);
+            let kind = deck.swap_remove(random.usize(..deck.len()));
             faults.push(fault(random, kind));
         }
     }
     faults.truncate(count);
     faults
-}
-
-/// The generator SplitMix64.
-pub(super) struct Random(pub(super) u64);
-
-impl Random {
-    /// Returns none if there are no items.
-    pub(super) fn choose<T>(&mut self, items: impl IntoIterator<Item = T>) -> Option<T> {
-        let items: Vec<T> = items.into_iter().collect();
-        let index = self.below(items.len().max(1) as u64);
-        items.into_iter().nth(index as usize)
-    }
-
-    pub(super) fn below(&mut self, limit: u64) -> u64 {
-        self.0 = self.0.wrapping_add(0x9e37_79b9_7f4a_7c15);
-        let mut mixed = self.0;
-        mixed = (mixed ^ (mixed >> 30)).wrapping_mul(0xbf58_476d_1ce4_e5b9);
-        mixed = (mixed ^ (mixed >> 27)).wrapping_mul(0x94d0_49bb_1331_11eb);
-        (mixed ^ (mixed >> 31)) % limit
-    }
 }
 
 #[cfg(test)]

@@ -30,18 +30,6 @@ const STEPS: usize = 600;
 /// So many transactional and as many idempotent producers write.
 const PRODUCERS: u64 = 4;
 
-/// Numbers that look random, the same each time.
-struct Numbers(u64);
-
-impl Numbers {
-    const fn below(&mut self, bound: u64) -> u64 {
-        self.0 ^= self.0 << 13;
-        self.0 ^= self.0 >> 7;
-        self.0 ^= self.0 << 17;
-        self.0 % bound
-    }
-}
-
 /// Goes on without a rest.
 struct Unhurried;
 
@@ -104,19 +92,19 @@ async fn open(directory: &Path, now_ms: i64) -> Result<Log> {
 
 /// Plain, idempotent and transactional producers write, delete, commit and abort.
 async fn fill(log: &Log, seed: u64, written_ms: i64) -> Result<()> {
-    let mut numbers = Numbers(seed.wrapping_mul(0x9e37_79b9_7f4a_7c15));
+    let mut numbers = fastrand::Rng::with_seed(seed);
     let mut sequences = [0; 2 * PRODUCERS as usize];
     let mut codecs = Codecs::default();
     for step in 0..STEPS {
-        let who = numbers.below(3 * PRODUCERS);
+        let who = numbers.u64(..3 * PRODUCERS);
         let id = who.checked_sub(PRODUCERS).map(|id| id as usize);
         let is_transactional = who >= 2 * PRODUCERS;
         let timestamp_ms = written_ms + step as i64;
-        let ends = is_transactional && numbers.below(4) == 0;
+        let ends = is_transactional && numbers.u64(..4) == 0;
         let mut template = BatchTemplate::new(0);
         let (mut batch, origin) = if let Some(id) = id.filter(|_| ends) {
             let marker = EndTransactionMarker {
-                result: match numbers.below(2) {
+                result: match numbers.u64(..2) {
                     0 => TransactionResult::Abort,
                     _ => TransactionResult::Commit,
                 },
@@ -125,10 +113,10 @@ async fn fill(log: &Log, seed: u64, written_ms: i64) -> Result<()> {
             let origin = AppendOrigin::EndTransaction { transaction_version: 0 };
             (marker.batch(&template, id as i64, 0, timestamp_ms)?, origin)
         } else {
-            let count = 1 + numbers.below(6);
+            let count = numbers.u64(1..=6);
             // How well something is compressed is the codec's affair, and with it which segments
             // fit together: so only batches of which nothing can go are compressed.
-            let codec = match numbers.below(8) {
+            let codec = match numbers.u64(..8) {
                 0 => Codec::Lz4,
                 _ => Codec::None,
             };
@@ -142,13 +130,13 @@ async fn fill(log: &Log, seed: u64, written_ms: i64) -> Result<()> {
             let mut builder = BatchBuilder::new(template);
             for record in 0..count {
                 let key = match codec {
-                    Codec::None => format!("key-{}", numbers.below(60)),
+                    Codec::None => format!("key-{}", numbers.u64(..60)),
                     _ => format!("once-{step}-{record}"),
                 };
-                let value = vec![b'a' + record as u8; numbers.below(60) as usize];
-                let is_tombstone = codec == Codec::None && numbers.below(5) == 0;
+                let value = vec![b'a' + record as u8; numbers.usize(..60)];
+                let is_tombstone = codec == Codec::None && numbers.u64(..5) == 0;
                 builder.append(&NewRecord {
-                    timestamp_ms: timestamp_ms + numbers.below(20) as i64,
+                    timestamp_ms: timestamp_ms + numbers.i64(0..20),
                     key: Some(key.as_bytes()),
                     value: (!is_tombstone).then_some(&value),
                     headers: &[],

@@ -241,12 +241,8 @@ fn lz4_frames_that_kafka_refuses_are_refused() {
 
 #[test]
 fn what_does_not_shrink_is_stored_by_lz4_as_it_is() {
-    let mut state = 1_u64;
-    let noise = std::iter::repeat_with(|| {
-        state = state.wrapping_mul(6_364_136_223_846_793_005).wrapping_add(1);
-        (state >> 56) as u8
-    });
-    let noise: Vec<u8> = noise.take(100_000).collect();
+    let mut noise = vec![0; 100_000];
+    fastrand::Rng::with_seed(1).fill(&mut noise);
     let frame = compressed(Codec::Lz4, &noise);
     assert_eq!(frame.len(), noise.len() + 7 + 2 * 4 + 4);
     let mut decompressor = Decompressor::new();

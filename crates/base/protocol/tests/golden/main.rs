@@ -171,25 +171,15 @@ fn a_version_that_a_message_lacks_is_refused() {
 
 #[test]
 fn no_bytes_make_a_decoder_panic() {
-    let mut state = 0x2545_f491_4f6c_dd1d_u64;
-    let mut next = || {
-        // Xorshift: enough to reach every branch, and the same in every run.
-        state ^= state << 13;
-        state ^= state >> 7;
-        state ^= state << 17;
-        state
-    };
+    let mut random = fastrand::Rng::with_seed(1);
     let mut decoded = 0;
     for entry in ALL {
         for version in entry.versions.clone() {
             for _ in 0..64 {
-                let length = next() % 96;
+                let length = random.usize(..96);
                 // Small numbers make plausible lengths, so that decoding gets further.
-                let small = next() % 2 == 0;
-                let byte = |number: u64| {
-                    if small { number as u8 % 4 } else { number as u8 }
-                };
-                let bytes: Vec<u8> = (0..length).map(|_| byte(next() >> 32)).collect();
+                let largest = if random.bool() { 3 } else { u8::MAX };
+                let bytes: Vec<u8> = (0..length).map(|_| random.u8(..=largest)).collect();
                 decoded += usize::from((entry.decode_and_encode)(&bytes, version).is_ok());
             }
         }

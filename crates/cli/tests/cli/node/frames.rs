@@ -114,21 +114,20 @@ fn an_unknown_version_of_api_versions_is_told_the_known_ones() {
 #[test]
 fn random_bytes_do_no_harm() {
     let witness = Witness::start("frame-random");
-    let mut random = Random(1);
+    let mut random = fastrand::Rng::with_seed(1);
     for _ in 0..FRAME_COUNT {
-        let size = random.below(64);
-        let body: Vec<u8> = (0..size).map(|_| random.below(256) as u8).collect();
-        let bytes = match random.below(4) {
+        let size = random.usize(..64);
+        let body: Vec<u8> = (0..size).map(|_| random.u8(..)).collect();
+        let bytes = match random.usize(..4) {
             // Without a size that fits.
             0 => body,
             1 => sized(&body),
             // With a header that is read.
             _ => {
-                let key = random.below(95) as i16;
+                let key = random.i16(0..95);
                 let known = ApiKey::from_id(key).map(ApiKey::advertised_versions);
                 let (first, last) = known.map_or((0, 3), |known| known.into_inner());
-                let span = usize::try_from(last - first + 1).unwrap_or(1);
-                let version = first + random.below(span) as i16;
+                let version = random.i16(first..=last.max(first));
                 frame(key, version, &body)
             }
         };
@@ -156,19 +155,6 @@ pub(super) fn frame(key: i16, version: i16, body: &[u8]) -> Vec<u8> {
 fn sized(bytes: &[u8]) -> Vec<u8> {
     let size = i32::try_from(bytes.len()).unwrap();
     [&size.to_be_bytes()[..], bytes].concat()
-}
-
-/// A sequence that is the same in every run (splitmix64).
-pub(super) struct Random(pub(super) u64);
-
-impl Random {
-    pub(super) fn below(&mut self, bound: usize) -> usize {
-        self.0 = self.0.wrapping_add(0x9E37_79B9_7F4A_7C15);
-        let mut mixed = self.0;
-        mixed = (mixed ^ (mixed >> 30)).wrapping_mul(0xBF58_476D_1CE4_E5B9);
-        mixed = (mixed ^ (mixed >> 27)).wrapping_mul(0x94D0_49BB_1331_11EB);
-        ((mixed ^ (mixed >> 31)) % bound as u64) as usize
-    }
 }
 
 /// Sends what the other side takes; it may close at any byte.

@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use protocol::ApiKey;
 
-use super::frames::{Random, Witness, frame};
+use super::frames::{Witness, frame};
 
 /// Number of requests to each listener.
 const REQUEST_COUNT: usize = 2_000;
@@ -19,15 +19,15 @@ const TIMEOUT: Duration = Duration::from_millis(20);
 fn requests_with_changed_bytes_do_no_harm() {
     let witness = Witness::start("mutations");
     let requests = golden_requests();
-    let mut random = Random(2);
+    let mut random = fastrand::Rng::with_seed(2);
     for address in [witness.node.address, witness.node.controller_address] {
         for _ in 0..REQUEST_COUNT {
-            let (key, version, body) = &requests[random.below(requests.len())];
+            let (key, version, body) = &requests[random.usize(..requests.len())];
             let mut body = body.clone();
-            for _ in 0..random.below(4) {
+            for _ in 0..random.usize(..4) {
                 if !body.is_empty() {
-                    let position = random.below(body.len());
-                    body[position] = random.below(256) as u8;
+                    let position = random.usize(..body.len());
+                    body[position] = random.u8(..);
                 }
             }
             deliver(address, &frame(*key, *version, &body));

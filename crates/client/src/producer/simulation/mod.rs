@@ -52,7 +52,7 @@ struct Transaction {
 }
 
 struct World {
-    random: u64,
+    random: fastrand::Rng,
     now: Instant,
     version: Option<Version>,
     may_fail: bool,
@@ -120,7 +120,7 @@ impl World {
         let mut pipeline = Pipeline::new(rules(EVER, mode), now);
         pipeline.batches.set_producer(Some(PRODUCER).filter(|_| version.is_none()));
         let mut world = Self {
-            random: seed,
+            random: fastrand::Rng::with_seed(seed),
             now,
             version,
             may_fail: false,
@@ -143,17 +143,9 @@ impl World {
         Self { may_fail: true, ..world }
     }
 
-    /// A number below `end` (splitmix64).
-    fn draw(&mut self, end: u64) -> u64 {
-        self.random = self.random.wrapping_add(0x9e37_79b9_7f4a_7c15);
-        let mixed = (self.random ^ (self.random >> 30)).wrapping_mul(0xbf58_476d_1ce4_e5b9);
-        let mixed = (mixed ^ (mixed >> 27)).wrapping_mul(0x94d0_49bb_1331_11eb);
-        (mixed ^ (mixed >> 31)) % end
-    }
-
     fn step(&mut self) {
-        let node = 1 + self.draw(2) as i32;
-        match self.draw(52) {
+        let node = 1 + self.random.u64(..2) as i32;
+        match self.random.u64(..52) {
             0..10 => self.append(),
             10..20 => drop(self.poll()),
             20..28 => self.read(node),
@@ -161,15 +153,15 @@ impl World {
             36..42 => self.coordinate(),
             42..46 => self.drive_transaction(),
             46 => self.disconnect(node),
-            47 if self.draw(4) == 0 => self.leader = node,
-            48 if self.draw(60) == 0 && self.version.is_some() => {
+            47 if self.random.u64(..4) == 0 => self.leader = node,
+            48 if self.random.u64(..60) == 0 && self.version.is_some() => {
                 self.brokers.bump(None);
                 self.is_fenced = true;
             }
-            49 if self.draw(2) == 0 => self.execute_delayed(),
+            49 if self.random.u64(..2) == 0 => self.execute_delayed(),
             _ => {
                 // Now and then long enough for batches to expire, also in flight.
-                let ms = if self.draw(60) == 0 { 2_000 } else { self.draw(100) };
+                let ms = if self.random.u64(..60) == 0 { 2_000 } else { self.random.u64(..100) };
                 self.now += Duration::from_millis(ms);
             }
         }
@@ -203,7 +195,7 @@ impl World {
         if self.pipeline.check_send().is_err() {
             return;
         }
-        let (partition, bytes) = (self.draw(2) as i32, self.draw(60) as usize);
+        let (partition, bytes) = (self.random.u64(..2) as i32, self.random.u64(..60) as usize);
         let (number, results, now) = (self.next_number(), Arc::clone(&self.results), self.now);
         self.partitions.insert(number, partition);
         append_number(number, partition, bytes, |entry| {
@@ -226,7 +218,7 @@ impl World {
 
     /// The application makes or repeats its next transactional call.
     fn drive_transaction(&mut self) {
-        let choice = self.draw(8);
+        let choice = self.random.u64(..8);
         let Some(core) = &mut self.pipeline.transaction else {
             return;
         };
@@ -273,7 +265,7 @@ impl World {
         let Some(request) = self.coordinator_request.take() else {
             return;
         };
-        let fate = if self.may_fail { self.draw(24) } else { 24 };
+        let fate = if self.may_fail { self.random.u64(..24) } else { 24 };
         let lost = Error::new(ErrorKind::Network, "lost");
         let of_code = |code| Error::broker(code, None);
         let response = match fate {
@@ -312,7 +304,7 @@ impl World {
         if self.leader != node {
             return Err(ErrorCode::NOT_LEADER_OR_FOLLOWER);
         }
-        let fate = if self.may_fail { self.draw(20) } else { 20 };
+        let fate = if self.may_fail { self.random.u64(..20) } else { 20 };
         let (partition, content) = (part.partition.partition, &part.content);
         let is_new = self.brokers.known_offset(partition, content).is_none();
         match fate {
@@ -334,7 +326,7 @@ impl World {
 
     /// A connection is lost with all responses, after the broker has read some of the requests.
     fn disconnect(&mut self, node: i32) {
-        for _ in 0..self.draw(4) {
+        for _ in 0..self.random.u64(..4) {
             self.read(node);
         }
         let Connection { requests, responses } = std::mem::take(self.connection(node));

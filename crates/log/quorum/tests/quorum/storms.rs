@@ -12,18 +12,6 @@ use crate::run;
 const SEEDS: u64 = 12;
 const IDS: [i32; 3] = [1, 2, 3];
 
-struct Random(u64);
-
-impl Random {
-    /// A number below `end` (xorshift).
-    const fn below(&mut self, end: u64) -> u64 {
-        self.0 ^= self.0 << 13;
-        self.0 ^= self.0 >> 7;
-        self.0 ^= self.0 << 17;
-        (self.0 >> 11) % end
-    }
-}
-
 #[test]
 fn what_was_acknowledged_stays_through_storms() {
     let counts = (0..SEEDS).map(|seed| run(storm(seed)));
@@ -33,14 +21,14 @@ fn what_was_acknowledged_stays_through_storms() {
 
 /// Returns the number of records that were acknowledged.
 async fn storm(seed: u64) -> usize {
-    let mut random = Random(seed * 7919 + 1);
+    let mut random = fastrand::Rng::with_seed(seed);
     let mut controllers = Controllers::start(&IDS, 3).await;
     let mut acknowledged = Vec::new();
     let end = Instant::now() + Duration::from_secs(60);
     let mut number = 0;
     while Instant::now() < end {
-        let id = IDS[random.below(3) as usize];
-        match random.below(12) {
+        let id = IDS[random.usize(..IDS.len())];
+        match random.u64(..12) {
             0 if controllers.is_running(id) => controllers.crash(id),
             1 if controllers.is_running(id) => controllers.stop(id).await,
             0..3 if !controllers.is_running(id) => controllers.start_one(id).await,
@@ -49,14 +37,14 @@ async fn storm(seed: u64) -> usize {
             _ => {
                 number += 1;
                 let record = format!("{number}");
-                let wait = Duration::from_millis(random.below(800));
+                let wait = Duration::from_millis(random.u64(..800));
                 let appended = timeout(wait, append(&controllers, id, &record)).await;
                 if appended == Ok(true) {
                     acknowledged.push(record);
                 }
             }
         }
-        sleep(Duration::from_millis(random.below(300))).await;
+        sleep(Duration::from_millis(random.u64(..300))).await;
     }
     for id in IDS {
         controllers.cut_off(id, false);

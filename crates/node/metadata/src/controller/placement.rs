@@ -215,12 +215,9 @@ mod tests {
     use proptest::prelude::*;
     use std::collections::BTreeSet;
 
-    struct Numbers(u32);
-
-    impl Random for Numbers {
+    impl Random for fastrand::Rng {
         fn below(&mut self, bound: usize) -> usize {
-            self.0 = self.0.wrapping_mul(1_664_525).wrapping_add(1_013_904_223);
-            (self.0 >> 8) as usize % bound
+            self.usize(..bound)
         }
 
         fn topic_id(&mut self) -> Uuid {
@@ -235,7 +232,7 @@ mod tests {
         fn replicas_are_on_as_many_racks_as_there_are_and_leaders_are_alive(
             brokers in proptest::collection::vec((0..RACKS.len(), any::<bool>()), 1..9),
             factor in 1..9_usize,
-            seed in any::<u32>(),
+            seed in any::<u64>(),
         ) {
             let rack = |id: i32| RACKS[brokers[id as usize].0];
             let usable = (0..).zip(&brokers).map(|(id, (_, is_fenced))| UsableBroker {
@@ -243,7 +240,7 @@ mod tests {
                 rack: Some(rack(id)),
                 is_fenced: *is_fenced,
             });
-            let placed = place(usable, 20, factor as i16, &mut Numbers(seed));
+            let placed = place(usable, 20, factor as i16, &mut fastrand::Rng::with_seed(seed));
             let can_lead = brokers.iter().any(|(_, is_fenced)| !is_fenced);
             prop_assert_eq!(placed.is_ok(), can_lead && factor <= brokers.len());
             let racks: BTreeSet<usize> = brokers.iter().map(|(rack, _)| *rack).collect();

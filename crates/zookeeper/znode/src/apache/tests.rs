@@ -16,21 +16,17 @@ const SESSION: SessionId = SessionId(200 << 56 | 77 << 40);
 struct History {
     states: Vec<State>,
     records: Vec<Vec<u8>>,
-    random: u64,
+    random: fastrand::Rng,
 }
 
 impl History {
     fn new(seed: u64, count: usize) -> Self {
-        let mut history = Self { states: vec![State::default()], records: vec![], random: seed };
+        let random = fastrand::Rng::with_seed(seed);
+        let mut history = Self { states: vec![State::default()], records: vec![], random };
         while history.records.len() < count {
             history.random_txn().into_iter().for_each(|txn| history.push(&txn));
         }
         history
-    }
-
-    fn below(&mut self, bound: usize) -> usize {
-        self.random = self.random.wrapping_mul(0x5851_f42d_4c95_7f2d).wrapping_add(1);
-        (self.random >> 33) as usize % bound
     }
 
     fn random_txn(&mut self) -> Option<Txn> {
@@ -38,13 +34,16 @@ impl History {
         if state.sessions().is_empty() {
             return Some(Txn::CreateSession(4000));
         }
-        let path = String::from_iter((0..=self.below(3)).map(|_| ["/a", "/b"][self.below(2)]));
-        let (data, acl) = (Some(vec![b'B'; self.below(4)]), acl::world(self.below(32) as i32));
+        let path = String::from_iter(
+            (0..=self.random.usize(..3)).map(|_| ["/a", "/b"][self.random.usize(..2)]),
+        );
+        let (data, acl) =
+            (Some(vec![b'B'; self.random.usize(..4)]), acl::world(self.random.usize(..32) as i32));
         let parent = state.tree().get(path::parent(&path)?).ok();
         let parent = parent.filter(|it| it.lifetime() != Lifetime::Ephemeral(SESSION))?;
         let creation_count = parent.attributes().stat.creation_count + 1;
         let znode = NewZnode { path: path.clone(), data: data.clone(), acl: acl.clone() };
-        Some(match (state.tree().get(&path).map(|it| it.stat()), self.below(8)) {
+        Some(match (state.tree().get(&path).map(|it| it.stat()), self.random.usize(..8)) {
             (_, 0) => Txn::CloseSession(()),
             (Ok(it), 1) => Txn::SetData(SetData { path, data, version: it.version + 1 }),
             (Ok(it), 2) => Txn::SetAcl(SetAcl { path, acl, version: it.aversion + 1 }),
@@ -89,7 +88,7 @@ impl History {
         }
         let mut paths = vec!["/".to_owned()];
         while let Some(path) = paths.pop() {
-            now = (now + self.below(pace)).min(self.records.len());
+            now = (now + self.random.usize(..pace)).min(self.records.len());
             let Ok(znode) = self.states[now].tree().get(&path) else { continue };
             paths.extend(self.states[now].tree().children(&path).map(|it| it.path()));
             path.trim_end_matches('/').to_owned().encode(&mut out);

@@ -13,19 +13,19 @@ pub(super) struct Sample {
 #[derive(Debug)]
 pub(super) struct Samples {
     start_ms: i64,
-    state: u64,
+    random: fastrand::Rng,
 }
 
 impl Samples {
     /// Records with timestamps from `start_ms` on, in no order.
     pub(super) const fn new(start_ms: i64) -> Self {
-        Self { start_ms, state: 7 }
+        Self { start_ms, random: fastrand::Rng::with_seed(7) }
     }
 
     /// The next record: its key and value are absent, empty, short or of some KiB.
     pub(super) fn next(&mut self) -> Sample {
-        let shape = self.below(16);
-        let number = self.below(1000);
+        let shape = self.random.u8(..16);
+        let number = self.random.usize(..1000);
         let key = match shape {
             0 => None,
             1 => Some(String::new()),
@@ -35,7 +35,7 @@ impl Samples {
             2 => None,
             3 => Some(String::new()),
             4 => Some(self.noise(3000)),
-            _ => Some(format!("value {number}{}", " again".repeat(number as usize % 20))),
+            _ => Some(format!("value {number}{}", " again".repeat(number % 20))),
         };
         let headers = match shape {
             13.. => {
@@ -43,21 +43,13 @@ impl Samples {
             }
             _ => Vec::new(),
         };
-        let timestamp_ms = self.start_ms + self.below(3_600_000) as i64;
+        let timestamp_ms = self.start_ms + self.random.i64(0..3_600_000);
         Sample { timestamp_ms, key, value, headers }
     }
 
     /// Text that hardly compresses.
     fn noise(&mut self, size: usize) -> String {
-        let letters = (0..size).map(|_| (b'!' + self.below(90) as u8) as char);
+        let letters = (0..size).map(|_| self.random.char('!'..='z'));
         letters.collect()
-    }
-
-    /// A number below `bound`, by Knuth's linear congruential generator.
-    fn below(&mut self, bound: u64) -> u64 {
-        const FACTOR: u64 = 6_364_136_223_846_793_005;
-        const SUMMAND: u64 = 1_442_695_040_888_963_407;
-        self.state = self.state.wrapping_mul(FACTOR).wrapping_add(SUMMAND);
-        (self.state >> 33) % bound
     }
 }

@@ -10,10 +10,11 @@ use std::os::unix::fs::{FileExt as _, MetadataExt as _};
 use std::path::{Path, PathBuf};
 
 use anyhow::{Context, Result, bail, ensure};
+use fastrand::Rng;
 
 use super::bits::{self, Part};
 use super::file_system::{FileSystem, SECTOR_BYTES};
-use crate::chaos::faults::{DiskFault, Fault, Kind, NodeState, Random};
+use crate::chaos::faults::{DiskFault, Fault, Kind, NodeState};
 use crate::chaos::logs::{self, OFFSETS_TOPIC};
 use crate::chaos::network::machines::Machines;
 use crate::chaos::nodes::Nodes as _;
@@ -55,15 +56,15 @@ struct Replica {
 /// # Errors
 /// When no partition has one of the parts yet.
 pub(super) fn choose_bits(machines: &Machines, fault: &Fault, node: u16) -> Result<Vec<Damage>> {
-    let random = &mut Random(fault.seed);
+    let random = &mut Rng::with_seed(fault.seed);
     let mut unused = Vec::new();
     for topic in [TOPIC, COPIES, OFFSETS_TOPIC, TRANSACTIONS] {
         let mut replicas = Replica::all(machines, fault, node, topic)?;
-        replicas.sort_by_cached_key(|_| random.below(u64::MAX));
+        replicas.sort_by_cached_key(|_| random.u64(..));
         unused.extend(replicas.into_iter().enumerate());
     }
     // Two partitions of each topic come first, in random order.
-    unused.sort_by_cached_key(|(rank, _)| (rank / 2, random.below(u64::MAX)));
+    unused.sort_by_cached_key(|(rank, _)| (rank / 2, random.u64(..)));
     let mut choose = |part| {
         for index in 0..unused.len() {
             if let Some(damage) = unused[index].1.choose_bit(part, random)? {
@@ -83,14 +84,14 @@ pub(super) fn choose_bits(machines: &Machines, fault: &Fault, node: u16) -> Resu
 /// # Errors
 /// When a topic has no full sector yet.
 pub(super) fn choose_sectors(machines: &Machines, fault: &Fault, node: u16) -> Result<Vec<Damage>> {
-    let random = &mut Random(fault.seed);
+    let random = &mut Rng::with_seed(fault.seed);
     let choose = |topic| {
         let mut replicas = Replica::all(machines, fault, node, topic)?;
         replicas.retain(|it| topic != TOPIC || it.name == format!("{TOPIC}-{}", fault.partition));
         replicas.retain(|replica| replica.intact.len() > SECTOR_BYTES);
-        let replica = random.choose(replicas).with_context(|| format!("{topic} is too short"))?;
-        let position = random.below((replica.intact.len() - SECTOR_BYTES) as u64);
-        let (file, position) = replica.locate(position as usize)?;
+        let replica = random.choice(replicas).with_context(|| format!("{topic} is too short"))?;
+        let position = random.usize(..replica.intact.len() - SECTOR_BYTES);
+        let (file, position) = replica.locate(position)?;
         let defect = Defect::Sector { inode: fs::metadata(&file)?.ino() };
         Ok(Damage { replica, file, position, defect })
     };
@@ -173,26 +174,26 @@ impl Replica {
     }
 
     /// Returns none if the replica has no such part.
-    fn choose_bit(&self, part: Part, random: &mut Random) -> Result<Option<Damage>> {
-        let bit = random.below(8);
+    fn choose_bit(&self, part: Part, random: &mut Rng) -> Result<Option<Damage>> {
+        let bit = random.u64(..8);
         let damage = |file, position, defect| {
             Ok(Some(Damage { replica: self.clone(), file, position, defect }))
         };
         let Some((extension, entry_bytes)) = part.index() else {
             let mut batches = bits::batches(&self.intact);
             // The last batch is special: no successor contradicts its header.
-            let batch = if random.below(4) == 0 { batches.pop() } else { random.choose(batches) };
-            let position = batch.and_then(|batch| random.choose(part.positions(batch)));
+            let batch = if random.u64(..4) == 0 { batches.pop() } else { random.choice(batches) };
+            let position = batch.and_then(|batch| random.choice(part.positions(batch)));
             let Some(position) = position else { return Ok(None) };
             let (file, position) = self.locate(position)?;
             return damage(file, position, Defect::BatchBit { part, bit });
         };
         let mut files = logs::files(&self.directory, extension)?;
-        files.sort_by_cached_key(|_| random.below(u64::MAX));
+        files.sort_by_cached_key(|_| random.u64(..));
         for file in files {
             let mut corrupt = fs::read(&file)?;
-            if let Some(entry) = random.choose(bits::entries(&corrupt, entry_bytes))
-                && let Some(position) = random.choose(part.positions(entry.clone()))
+            if let Some(entry) = random.choice(bits::entries(&corrupt, entry_bytes))
+                && let Some(position) = random.choice(part.positions(entry.clone()))
             {
                 corrupt.truncate(entry.end);
                 corrupt[position] ^= 1 << bit;

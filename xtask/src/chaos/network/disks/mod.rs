@@ -19,6 +19,7 @@ use std::thread;
 use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result, ensure};
+use fastrand::Rng;
 
 use self::damage::Damage;
 use self::file_system::FileSystem;
@@ -28,7 +29,7 @@ use self::saturation::Saturation;
 use self::volume::Extent;
 use super::call;
 use super::machines::Machines;
-use crate::chaos::faults::{DiskFault, Fault, NodeState, Random};
+use crate::chaos::faults::{DiskFault, Fault, NodeState};
 use crate::chaos::metrics;
 use crate::chaos::nodes::Nodes as _;
 use crate::chaos::run::WITHIN;
@@ -205,8 +206,9 @@ impl Disks {
     }
 
     fn end_outage(&self, machines: &Machines, fault: &Fault, node: u16) -> Result<()> {
-        let last =
-            Random(fault.seed).choose([node, node, next(node), next(next(node))]).unwrap_or(node);
+        let last = Rng::with_seed(fault.seed)
+            .choice([node, node, next(node), next(next(node))])
+            .unwrap_or(node);
         // The manual requires that a controller whose log was rolled back starts last.
         let extent = if last == node { Extent::Whole } else { Extent::LogDirectory };
         println!("{:11}node {last} starts last", "");

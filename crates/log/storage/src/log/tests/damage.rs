@@ -3,6 +3,7 @@
 
 use super::*;
 use crate::disk::OpenMode;
+use fastrand::Rng;
 use protocol::ErrorCode;
 use protocol::records::BatchMut;
 
@@ -11,18 +12,6 @@ pub(super) fn write(fixture: &Fixture, name: &str, bytes: &[u8]) {
     let file = run(fixture.disk.open(&path, OpenMode::WriteOrCreate)).unwrap();
     run(file.set_size(0)).unwrap();
     run(file.write_at(&[bytes], 0)).unwrap();
-}
-
-/// A small generator of numbers (xorshift), so that a failure is told by its seed.
-pub(super) struct Numbers(pub(super) u64);
-
-impl Numbers {
-    pub(super) fn below(&mut self, limit: usize) -> usize {
-        self.0 ^= self.0 << 13;
-        self.0 ^= self.0 >> 7;
-        self.0 ^= self.0 << 17;
-        (self.0 % limit.max(1) as u64) as usize
-    }
 }
 
 /// Segments with everything in them: transactions, epochs, deleted records.
@@ -41,21 +30,21 @@ pub(super) fn filled(seed: u64) -> Fixture {
     fixture
 }
 
-pub(super) fn damage(fixture: &Fixture, numbers: &mut Numbers) -> String {
+pub(super) fn damage(fixture: &Fixture, numbers: &mut Rng) -> String {
     let names = fixture.names();
-    let name = &names[numbers.below(names.len())];
+    let name = &names[numbers.usize(..names.len())];
     let mut bytes = fixture.content(name);
-    let at = numbers.below(bytes.len());
-    let kind = numbers.below(5);
+    let at = numbers.usize(..bytes.len().max(1));
+    let kind = numbers.usize(..5);
     match kind {
-        0 if !bytes.is_empty() => bytes[at] ^= 1 << numbers.below(8),
+        0 if !bytes.is_empty() => bytes[at] ^= 1 << numbers.usize(..8),
         1 => bytes.truncate(at),
-        2 => bytes.extend((0..1 + numbers.below(60)).map(|_| numbers.below(256) as u8)),
-        3 => bytes[at..].fill(numbers.below(2) as u8 * 255),
+        2 => bytes.extend((0..numbers.usize(1..=60)).map(|_| numbers.u8(..))),
+        3 => bytes[at..].fill(numbers.u8(..2) * 255),
         _ => {
             let end = (at + 8).min(bytes.len());
             for byte in &mut bytes[at..end] {
-                *byte = numbers.below(256) as u8;
+                *byte = numbers.u8(..);
             }
         }
     }
@@ -115,7 +104,7 @@ fn batches(bytes: &[u8]) -> BTreeMap<i64, Vec<u8>> {
 #[test]
 fn damage_to_any_file_never_panics_and_never_makes_records_up() {
     for seed in 1..=300 {
-        let mut numbers = Numbers(seed * 0x9e37_79b9);
+        let mut numbers = Rng::with_seed(seed);
         let mut fixture = filled(1);
         let mut written = batches(&fixture.read_from(Offset(0), 1 << 20));
         run(fixture.log.advance_log_start(Offset(7))).unwrap();
@@ -125,7 +114,7 @@ fn damage_to_any_file_never_panics_and_never_makes_records_up() {
             run(fixture.log.close(NOW_MS)).unwrap();
         }
         let mut what = format!("seed {seed}, clean {is_clean}");
-        for _ in 0..1 + numbers.below(3) {
+        for _ in 0..numbers.usize(1..=3) {
             what = format!("{what}, {}", damage(&fixture, &mut numbers));
         }
         let reopened = fixture.reopen(is_clean, recovery_point);
@@ -177,11 +166,11 @@ fn a_damaged_byte_takes_no_sound_record_away_that_was_flushed() {
     let batches = batches_in_files(&fixture);
     let files: BTreeMap<_, _> =
         fixture.names().into_iter().map(|name| (name.clone(), fixture.content(&name))).collect();
-    let mut numbers = Numbers(7);
+    let mut numbers = Rng::with_seed(7);
     for (number, (name, start, damaged, bytes)) in batches.iter().enumerate() {
         for at in 0..bytes.len() {
-            let flipped = 1 + numbers.below(255) as u8;
-            let is_clean = numbers.below(2) == 0;
+            let flipped = numbers.u8(1..);
+            let is_clean = numbers.bool();
             let what = format!("{name}: {start} + {at} ^ {flipped:#x}, clean {is_clean}");
             let mut content = files[name].clone();
             content[start + at] ^= flipped;

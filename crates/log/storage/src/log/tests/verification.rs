@@ -1,7 +1,7 @@
 //! Files that are verified as they lie: sound ones, those under the hands of a writer, and damaged
 //! ones.
 
-use super::damage::{Numbers, damage, filled, write};
+use super::damage::{damage, filled, write};
 use super::*;
 use crate::log::verification::{Verified, VerifyOptions, verify};
 
@@ -167,7 +167,7 @@ fn no_damage_of_batches_goes_unseen() {
             names.map(|name| fixture.content(&name)).collect()
         };
         let before = logs();
-        let what = damage(&fixture, &mut Numbers(seed * 77));
+        let what = damage(&fixture, &mut fastrand::Rng::with_seed(seed));
         let found = findings(&fixture);
         assert!(logs() == before || !found.is_empty(), "seed {seed}: {what}");
     }

@@ -1,7 +1,7 @@
 //! Cleanings of logs with a segment that cannot be read as a whole.
 
 use super::*;
-use crate::log::tests::damage::Numbers;
+use fastrand::Rng;
 
 /// A delete horizon passes between two rounds.
 const ROUND_MS: i64 = 1_100;
@@ -76,7 +76,7 @@ impl CompactedLog {
 
     /// Damages the records of a batch in a segment that is not the last one; returns the name of
     /// its file.
-    fn damage_records(&self, numbers: &mut Numbers) -> String {
+    fn damage_records(&self, numbers: &mut Rng) -> String {
         let mut names = self.names();
         names.retain(|name| name.ends_with(".log"));
         names.pop();
@@ -92,23 +92,23 @@ impl CompactedLog {
                 position += size;
             }
         }
-        let (name, position) = found.swap_remove(numbers.below(found.len()));
+        let (name, position) = found.swap_remove(numbers.usize(..found.len()));
         self.disk.flip_bit(&Path::new(DIRECTORY).join(&name), position as u64, 3).unwrap();
         name
     }
 }
 
 /// A log of many segments: values, tombstones, and transactions that end in either way.
-fn filled(seed: u64, numbers: &mut Numbers) -> CompactedLog {
+fn filled(seed: u64, numbers: &mut Rng) -> CompactedLog {
     let mut log = CompactedLog::new(compacted(), seed);
     let mut open = [false; 3];
     let mut sequences = [0; 3];
     for _ in 0..60 {
-        let at = numbers.below(3);
+        let at = numbers.usize(..3);
         let fields = producer(at as i64, 0, sequences[at]);
-        let key = numbers.below(6) as u8;
-        let value = Some(numbers.below(250) as u8).filter(|value| value % 3 > 0);
-        match numbers.below(8) {
+        let key = numbers.u8(..6);
+        let value = Some(numbers.u8(..250)).filter(|value| value % 3 > 0);
+        match numbers.usize(..8) {
             0..=2 => {
                 log.append_records(&BatchTemplate::new(0), &[(key, value)]);
             }
@@ -119,7 +119,7 @@ fn filled(seed: u64, numbers: &mut Numbers) -> CompactedLog {
             }
             6 if open[at] => {
                 let results = [TransactionResult::Commit, TransactionResult::Abort];
-                log.append_marker(fields, results[numbers.below(2)]);
+                log.append_marker(fields, results[numbers.usize(..2)]);
                 open[at] = false;
             }
             _ => log.roll(),
@@ -135,9 +135,9 @@ fn filled(seed: u64, numbers: &mut Numbers) -> CompactedLog {
 #[test]
 fn nothing_is_lost_and_nothing_comes_back_around_a_damaged_segment() {
     for seed in 1..=150 {
-        let mut numbers = Numbers(seed * 0x9e37_79b9);
+        let mut numbers = Rng::with_seed(seed);
         let mut log = filled(seed, &mut numbers);
-        if numbers.below(2) == 0 {
+        if numbers.bool() {
             log.clean();
             log.now_ms += ROUND_MS;
         }
@@ -152,7 +152,7 @@ fn nothing_is_lost_and_nothing_comes_back_around_a_damaged_segment() {
             assert_eq!(log.content(&name), damaged, "{what}");
             assert_eq!(log.log.uncleanable_bytes(), damaged.len() as u64, "{what}");
             log.now_ms += ROUND_MS;
-            match numbers.below(3) {
+            match numbers.usize(..3) {
                 0 => log.crash(),
                 1 => log.restart(),
                 _ => {}
