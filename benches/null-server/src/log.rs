@@ -123,11 +123,8 @@ mod tests {
         builder.finish(&mut Compressor::default()).unwrap()
     }
 
-    fn log(test: &str) -> PartitionLog {
-        let path = std::env::temp_dir().join(format!("null-server-{}-{test}", std::process::id()));
-        let log = PartitionLog::create(&path).unwrap();
-        std::fs::remove_file(path).unwrap();
-        log
+    fn log() -> PartitionLog {
+        PartitionLog::create(tempfile::NamedTempFile::new().unwrap().path()).unwrap()
     }
 
     fn read(slice: &Slice) -> Vec<u8> {
@@ -138,7 +135,7 @@ mod tests {
 
     #[test]
     fn batches_are_found_again_under_the_offsets_they_were_given() {
-        let log = log("offsets");
+        let log = log();
         assert_eq!(log.append(&batch(3)).unwrap(), 0);
         assert_eq!(log.append(&batch(2)).unwrap(), 3);
         assert_eq!(log.end_offset(), 5);
@@ -154,7 +151,7 @@ mod tests {
 
     #[test]
     fn a_batch_larger_than_the_limit_still_comes_alone_and_whole() {
-        let log = log("limit");
+        let log = log();
         log.append(&batch(3)).unwrap();
         log.append(&batch(3)).unwrap();
         assert_eq!(log.slice(0, 1).unwrap().size, batch(3).len());
@@ -162,7 +159,7 @@ mod tests {
 
     #[test]
     fn a_batch_with_a_wrong_checksum_leaves_the_log_as_it_was() {
-        let log = log("checksum");
+        let log = log();
         let mut damaged = batch(3);
         *damaged.last_mut().unwrap() ^= 1;
         let both = [batch(1), damaged].concat();

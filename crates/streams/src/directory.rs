@@ -216,12 +216,13 @@ fn random_uuid() -> u128 {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::engine::{Entry, Scratch};
+    use crate::engine::Entry;
+    use tempfile::TempDir;
 
     const TASK: TaskId = TaskId::new(0, 3);
     const TABLE: &str = "stores/tables/1";
 
-    fn open(scratch: &Scratch) -> Result<StateDirectory> {
+    fn open(scratch: &TempDir) -> Result<StateDirectory> {
         StateDirectory::open(scratch.path(), "app", 1 << 20)
     }
 
@@ -236,7 +237,7 @@ mod tests {
 
     /// Damages a directory, and checks that each attempt to open it fails and deletes no table.
     fn check_refused(damage: impl FnOnce(&Path) -> io::Result<()>, expected: &str) {
-        let scratch = Scratch::new();
+        let scratch = TempDir::new().unwrap();
         commit(&open(&scratch).unwrap(), TASK, "counts");
         let path = scratch.path().join("app/klamm");
         damage(&path).unwrap();
@@ -251,7 +252,7 @@ mod tests {
 
     #[test]
     fn the_process_id_and_the_stores_survive_a_restart() {
-        let scratch = Scratch::new();
+        let scratch = TempDir::new().unwrap();
         let directory = open(&scratch).unwrap();
         let process_id = directory.process_id();
         for (task, store) in [(TASK, "b"), (TASK, "a"), (TaskId::new(1, 0), "a")] {
@@ -268,12 +269,12 @@ mod tests {
         assert_eq!(directory.process_id(), process_id);
         assert_eq!(directory.stored_tasks().unwrap(), expected);
         assert_eq!(directory.engine(TASK, "a").unwrap().get(b"key").unwrap(), entry());
-        assert_ne!(open(&Scratch::new()).unwrap().process_id(), process_id);
+        assert_ne!(open(&TempDir::new().unwrap()).unwrap().process_id(), process_id);
     }
 
     #[test]
     fn a_second_instance_is_refused_until_the_first_has_closed() {
-        let scratch = Scratch::new();
+        let scratch = TempDir::new().unwrap();
         let first = open(&scratch).unwrap();
         let error = open(&scratch).err().unwrap().to_string();
         assert!(error.ends_with("give each instance its own state.dir"), "{error}");
@@ -283,7 +284,7 @@ mod tests {
 
     #[test]
     fn the_files_of_a_java_instance_are_not_touched() {
-        let scratch = Scratch::new();
+        let scratch = TempDir::new().unwrap();
         let checkpoint = scratch.path().join("app/0_3/.checkpoint");
         fs::create_dir_all(checkpoint.parent().unwrap()).unwrap();
         fs::write(&checkpoint, "java").unwrap();
@@ -320,7 +321,7 @@ mod tests {
 
     #[test]
     fn an_interrupted_creation_is_repeated() {
-        let scratch = Scratch::new();
+        let scratch = TempDir::new().unwrap();
         let unfinished = scratch.path().join("app/klamm/stores.tmp");
         fs::create_dir_all(&unfinished).unwrap();
         fs::write(unfinished.join("current"), "").unwrap();
@@ -330,7 +331,7 @@ mod tests {
 
     #[test]
     fn an_application_id_must_be_a_folder_name() {
-        let scratch = Scratch::new();
+        let scratch = TempDir::new().unwrap();
         for id in ["", ".", "..", "a/b"] {
             let error = StateDirectory::open(scratch.path(), id, 0).err().unwrap();
             assert_eq!(error.kind(), ErrorKind::Config);

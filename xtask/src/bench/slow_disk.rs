@@ -131,12 +131,10 @@ mod tests {
 
     #[test]
     fn partitions_are_those_of_the_topic_whose_folders_are_there() {
-        let directory = std::env::temp_dir().join(format!("slow-disk-{}", std::process::id()));
+        let directory = tempfile::tempdir().unwrap();
         for name in ["busy-10", "busy-2", "busy-2.1-delete", "other-3", "busy-x-1"] {
-            fs::create_dir_all(directory.join(name)).unwrap();
+            fs::create_dir_all(directory.path().join(name)).unwrap();
         }
-        let found = partitions(&directory, "busy").unwrap();
-        fs::remove_dir_all(&directory).unwrap();
-        assert_eq!(found, [2, 10]);
+        assert_eq!(partitions(directory.path(), "busy").unwrap(), [2, 10]);
     }
 }

@@ -4,28 +4,14 @@ use super::*;
 
 const CLASSES: &str = "org.apache.kafka.common.config.provider.";
 
-/// A directory that goes with the test.
-struct Scratch(PathBuf);
-
-impl Scratch {
-    fn new(name: &str) -> Self {
-        let name = format!("klamm-providers-{name}-{}", std::process::id());
-        let path = std::env::temp_dir().join(name);
-        fs::create_dir_all(path.join("inner")).unwrap();
-        fs::write(path.join("secrets"), "password=hunter2\nuser = me\n").unwrap();
-        fs::write(path.join("inner/token"), "abc\n").unwrap();
-        Self(path)
-    }
-
-    fn path(&self) -> String {
-        self.0.display().to_string()
-    }
-}
-
-impl Drop for Scratch {
-    fn drop(&mut self) {
-        let _ = fs::remove_dir_all(&self.0);
-    }
+/// Returns a directory with secrets, and its path.
+fn scratch() -> (tempfile::TempDir, String) {
+    let directory = tempfile::tempdir().unwrap();
+    let path = directory.path().display().to_string();
+    fs::create_dir(format!("{path}/inner")).unwrap();
+    fs::write(format!("{path}/secrets"), "password=hunter2\nuser = me\n").unwrap();
+    fs::write(format!("{path}/inner/token"), "abc\n").unwrap();
+    (directory, path)
 }
 
 fn environment() -> Vec<(String, String)> {
@@ -65,8 +51,8 @@ fn variables_have_a_provider_perhaps_a_path_and_a_key() {
 
 #[test]
 fn the_value_of_a_properties_file_takes_the_place_of_its_variable() {
-    let scratch = Scratch::new("file");
-    let file = format!("{}/secrets", scratch.path());
+    let (_directory, path) = scratch();
+    let file = format!("{path}/secrets");
     let class = "FileConfigProvider";
     let both = format!("${{p:{file}:user}}/${{p:{file}:password}}!");
     check(class, &[], &both, "me/hunter2!");
@@ -87,8 +73,8 @@ fn the_value_of_a_properties_file_takes_the_place_of_its_variable() {
 
 #[test]
 fn files_beside_the_allowed_paths_are_not_read() {
-    let scratch = Scratch::new("allowed");
-    let (path, class) = (scratch.path(), "FileConfigProvider");
+    let (_directory, path) = scratch();
+    let class = "FileConfigProvider";
     let inner = format!("{path}/inner");
     let secret = format!("${{p:{path}/secrets:user}}");
     check(class, &[("allowed.paths", &path)], &secret, "me");
@@ -105,8 +91,8 @@ fn files_beside_the_allowed_paths_are_not_read() {
 
 #[test]
 fn a_directory_has_a_file_for_each_value() {
-    let scratch = Scratch::new("directory");
-    let (path, class) = (scratch.path(), "DirectoryConfigProvider");
+    let (_directory, path) = scratch();
+    let class = "DirectoryConfigProvider";
     check(class, &[], &format!("${{p:{path}/inner:token}}"), "abc\n");
     for kept in [
         format!("${{p:{path}:inner}}"),
@@ -172,8 +158,8 @@ fn definition(name: &str, class: &str, more: &[(&str, &str)]) -> BTreeMap<String
 
 #[test]
 fn a_client_reaches_only_the_files_that_the_static_configuration_allows() {
-    let scratch = Scratch::new("dynamic");
-    let (path, class) = (scratch.path(), "FileConfigProvider");
+    let (_directory, path) = scratch();
+    let class = "FileConfigProvider";
     let [user, password] = ["user", "password"].map(|key| format!("${{p:{path}/secrets:{key}}}"));
     let limit = "config.providers.p.param.allowed.paths";
     let (inner, other) = (format!("{path}/inner"), format!("${{p:{path}/inner/token:abc}}"));

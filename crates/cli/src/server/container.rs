@@ -29,19 +29,19 @@ pub(super) fn variable<'a>(variables: &'a [(String, String)], name: &str) -> Opt
 
 #[cfg(test)]
 mod tests {
-    use std::{env, fs, process};
+    use std::fs;
 
     use super::*;
 
     #[test]
     fn the_images_log_dir_is_used_unless_there_is_data_in_the_default_directory() {
-        let here = env::temp_dir().join(format!("klamm-container-{}", process::id()));
+        let scratch = tempfile::tempdir().unwrap();
+        let here = scratch.path();
         let variables = [("KAFKA_LOG_DIR", "/volume"), ("KAFKA_PROCESS_ROLES", "broker")];
         let variables = variables.map(|(name, value)| (name.to_owned(), value.to_owned()));
-        assert_eq!(data_directory(&variables, &here), Path::new("/volume"));
-        assert_eq!(data_directory(&variables[..1], &here), Path::new(DATA_DIRECTORY));
+        assert_eq!(data_directory(&variables, here), Path::new("/volume"));
+        assert_eq!(data_directory(&variables[..1], here), Path::new(DATA_DIRECTORY));
         fs::create_dir_all(here.join(DATA_DIRECTORY)).unwrap();
-        assert_eq!(data_directory(&variables, &here), Path::new(DATA_DIRECTORY));
-        fs::remove_dir_all(&here).unwrap();
+        assert_eq!(data_directory(&variables, here), Path::new(DATA_DIRECTORY));
     }
 }

@@ -117,9 +117,8 @@ mod tests {
 
     #[test]
     fn looking_for_room_leaves_nothing_behind() {
-        let directory = std::env::temp_dir().join(format!("klamm-room-{}", std::process::id()));
-        fs::create_dir(&directory).unwrap();
-        check_room(&directory).unwrap();
-        fs::remove_dir(&directory).unwrap();
+        let directory = tempfile::tempdir().unwrap();
+        check_room(directory.path()).unwrap();
+        assert_eq!(fs::read_dir(&directory).unwrap().count(), 0);
     }
 }

@@ -95,7 +95,8 @@ mod tests {
 
     #[test]
     fn linking_is_repeatable_and_replaces_nothing() {
-        let directory = env::temp_dir().join(format!("klamm-links-{}", std::process::id()));
+        let scratch = tempfile::tempdir().unwrap();
+        let directory = scratch.path().join("bin");
         let names = ["a", "b", "c"].map(str::to_owned);
         let link = |names| create(&directory, names, Path::new("klamm"));
         link(&names[..1]).unwrap();
@@ -103,6 +104,5 @@ mod tests {
         fs::write(directory.join("c"), "").unwrap();
         link(&names).unwrap_err();
         assert_eq!(fs::read_dir(&directory).unwrap().count(), 2);
-        fs::remove_dir_all(&directory).unwrap();
     }
 }

@@ -5,10 +5,11 @@ use std::path::{Path, PathBuf};
 use std::process::{Command, Output};
 
 use serde_json::Value;
+use tempfile::TempDir;
 
 /// A directory with a configuration, removed at the end.
 pub(crate) struct TestDirectory {
-    folder: PathBuf,
+    folder: TempDir,
 }
 
 /// Output and end of the program.
@@ -29,17 +30,16 @@ impl TestDirectory {
     /// An empty directory for the test of this name, with `server.properties` for these log
     /// directories.
     pub(crate) fn new(name: &str, log_dirs: &str) -> Self {
-        let folder = Path::new(env!("CARGO_TARGET_TMPDIR")).join(name);
-        // Left there by a run that was killed.
-        let _ = fs::remove_dir_all(&folder);
-        fs::create_dir_all(&folder).unwrap();
-        let directory = Self { folder };
+        let parent = env!("CARGO_TARGET_TMPDIR");
+        fs::create_dir_all(parent).unwrap();
+        let directory =
+            Self { folder: TempDir::with_prefix_in(format!("{name}-"), parent).unwrap() };
         directory.write("server.properties", &format!("{CONFIG}log.dirs={log_dirs}\n"));
         directory
     }
 
     pub(crate) fn path(&self, name: &str) -> PathBuf {
-        self.folder.join(name)
+        self.folder.path().join(name)
     }
 
     pub(crate) fn write(&self, name: &str, content: &str) {
@@ -78,12 +78,6 @@ pub(crate) fn remove_variables(command: &mut Command) {
     let variables = std::env::vars_os().map(|(name, _)| name);
     for name in variables.filter(|name| name.to_string_lossy().starts_with("KAFKA_")) {
         command.env_remove(name);
-    }
-}
-
-impl Drop for TestDirectory {
-    fn drop(&mut self) {
-        let _ = fs::remove_dir_all(&self.folder);
     }
 }
 

@@ -167,7 +167,7 @@ mod tests {
 
     #[test]
     fn the_jaas_file_is_used_unless_the_login_is_inline() {
-        let path = std::env::temp_dir().join(format!("klamm-client-{}.jaas", std::process::id()));
+        let path = tempfile::NamedTempFile::new().unwrap().into_temp_path();
         let login = |user| format!("{PLAIN_MODULE} required username={user} password=hush;");
         let options = format!("-D{JAAS_FILE}={}", path.display());
         let user = |pairs: &[_]| match security(pairs, &options)?.credentials {
@@ -184,7 +184,6 @@ mod tests {
         let of_file = user(&[SASL, PLAIN]);
         let bob = login("bob");
         let inline = user(&[SASL, PLAIN, (JAAS_CONFIG, &bob)]);
-        std::fs::remove_file(&path).unwrap();
 
         assert!(without_section.unwrap_err().message().ends_with("no section KafkaClient"));
         assert_eq!((of_file.unwrap().as_str(), inline.unwrap().as_str()), ("alice", "bob"));

@@ -9,8 +9,6 @@
 mod disk;
 mod key_map;
 mod memory;
-#[cfg(test)]
-mod scratch;
 mod small_bytes;
 #[cfg(test)]
 mod tests;
@@ -25,8 +23,6 @@ use small_bytes::SmallBytes;
 pub(crate) use disk::Database;
 pub(crate) use key_map::{HeapSize, KeyMap};
 pub(crate) use memory::MemoryEngine;
-#[cfg(test)]
-pub(crate) use scratch::Scratch;
 
 /// The sizes of these types are 48 and 24 bytes.
 pub(crate) type Key = SmallBytes<46>;

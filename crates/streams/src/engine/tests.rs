@@ -37,7 +37,7 @@ proptest! {
 
     #[test]
     fn the_disk_engine_behaves_as_an_ordered_map(steps in vec(step(), 80)) {
-        let scratch = Scratch::new();
+        let scratch = tempfile::tempdir().unwrap();
         let mut neighbor_count = 0;
         check(steps, |engine| {
             drop(engine);

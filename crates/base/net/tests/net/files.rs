@@ -5,14 +5,11 @@ use net::file_slice::{FileSlice, FileSource};
 use std::fs::File;
 use std::io;
 use std::os::unix::fs::FileExt;
-use std::path::PathBuf;
 use std::sync::Arc;
-use std::sync::atomic::{AtomicU32, Ordering};
 
 /// A file in the temporary directory, removed when dropped.
 #[derive(Debug)]
 pub(crate) struct SystemFile {
-    path: PathBuf,
     pub(crate) file: Arc<File>,
 }
 
@@ -21,26 +18,15 @@ pub(crate) struct MemoryFile(pub(crate) Vec<u8>);
 
 impl SystemFile {
     pub(crate) fn new(content: &[u8]) -> Self {
-        static COUNT: AtomicU32 = AtomicU32::new(0);
-        let count = COUNT.fetch_add(1, Ordering::Relaxed);
-        let name = format!("klamm-net-{}-{count}", std::process::id());
-        let path = std::env::temp_dir().join(name);
-        let file = File::options().read(true).write(true).create_new(true).open(&path).unwrap();
+        let file = tempfile::tempfile().unwrap();
         file.write_all_at(content, 0).unwrap();
-        let file = Arc::new(file);
-        Self { path, file }
+        Self { file: Arc::new(file) }
     }
 
     /// Drops the file from the page cache, where there is a disk to read it from again.
     pub(crate) fn make_cold(&self) {
         self.file.sync_all().unwrap();
         rustix::fs::fadvise(&*self.file, 0, None, rustix::fs::Advice::DontNeed).unwrap();
-    }
-}
-
-impl Drop for SystemFile {
-    fn drop(&mut self) {
-        std::fs::remove_file(&self.path).unwrap();
     }
 }
 

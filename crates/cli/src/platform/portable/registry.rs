@@ -141,13 +141,10 @@ mod tests {
 
     use super::*;
 
-    fn scratch(name: &str) -> PathBuf {
-        env::temp_dir().join(format!("klamm-registry-{name}-{}", std::process::id()))
-    }
-
     #[test]
     fn a_reused_pid_does_not_revive_an_entry() {
-        let directory = scratch("reuse");
+        let scratch = tempfile::tempdir().unwrap();
+        let directory = scratch.path().join("registry");
         let file = create(&directory, "server", "old").unwrap();
         let entry = Entry::open(&directory, getpid()).unwrap();
         assert!(!entry.has_exited().unwrap());
@@ -155,12 +152,12 @@ mod tests {
         let _successor = create(&directory, "server", "new").unwrap();
         assert!(entry.has_exited().unwrap());
         assert_eq!(entry.read().unwrap().text, "old");
-        fs::remove_dir_all(directory).unwrap();
     }
 
     #[test]
     fn a_start_removes_only_the_files_of_exited_processes() {
-        let directory = scratch("stale");
+        let scratch = tempfile::tempdir().unwrap();
+        let directory = scratch.path().join("registry");
         create(&directory, "server", "").unwrap();
         let paths = ["2147483647", "-1", "notes"].map(|name| directory.join(name));
         for path in &paths {
@@ -168,16 +165,15 @@ mod tests {
         }
         create(&directory, "server", "").unwrap();
         assert_eq!(paths.map(|path| path.exists()), [false, true, true]);
-        fs::remove_dir_all(directory).unwrap();
     }
 
     #[test]
     fn a_directory_that_others_can_write_is_refused() {
-        let directory = scratch("shared");
+        let scratch = tempfile::tempdir().unwrap();
+        let directory = scratch.path().join("registry");
         create(&directory, "server", "").unwrap();
         fs::set_permissions(&directory, fs::Permissions::from_mode(0o777)).unwrap();
         assert!(create(&directory, "server", "").is_err());
         assert!(Entry::open(&directory, getpid()).is_err());
-        fs::remove_dir_all(directory).unwrap();
     }
 }

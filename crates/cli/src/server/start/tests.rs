@@ -131,10 +131,9 @@ async fn a_node_that_is_no_controller_does_not_begin_a_cluster() {
 }
 
 /// Checks how a node with this file is told to format its directory, which is empty.
-async fn check_format_advice(name: &str, content: &str, expected: &str) {
-    let folder = env::temp_dir().join(format!("klamm-start-{name}-{}", std::process::id()));
-    fs::create_dir_all(&folder).unwrap();
-    let file = folder.join("server.properties");
+async fn check_format_advice(content: &str, expected: &str) {
+    let folder = tempfile::tempdir().unwrap();
+    let file = folder.path().join("server.properties");
     let common = "node.id=1\nlog.dirs=/data\ncontroller.listener.names=CONTROLLER\n\
                   controller.quorum.bootstrap.servers=127.0.0.1:9093";
     fs::write(&file, format!("{common}{content}")).unwrap();
@@ -149,7 +148,6 @@ async fn check_format_advice(name: &str, content: &str, expected: &str) {
     let disk = empty_disk();
     let prepared =
         prepare(&invocation, Arc::clone(&disk), SYSTEM, handles(), Arc::new(NoLoggers)).await;
-    fs::remove_dir_all(&folder).unwrap();
     let error = format!("{:#}", prepared.unwrap_err());
     let expected = expected.replace("FILE", &file.display().to_string());
     let refusal = "prepare log directories: claim log directory /data: it is not formatted";
@@ -160,7 +158,6 @@ async fn check_format_advice(name: &str, content: &str, expected: &str) {
 #[tokio::test]
 async fn with_a_file_the_directories_must_be_formatted() {
     check_format_advice(
-        "combined",
         "\nprocess.roles=broker,controller\n\
          listeners=PLAINTEXT://127.0.0.1:9092,CONTROLLER://127.0.0.1:9093\n",
         "`klamm storage format --standalone --config FILE --cluster-id ID`, where `klamm storage \
@@ -172,7 +169,6 @@ async fn with_a_file_the_directories_must_be_formatted() {
 #[tokio::test]
 async fn one_of_several_controllers_does_not_begin_a_cluster_of_its_own() {
     check_format_advice(
-        "several",
         ",127.0.0.2:9093\nprocess.roles=broker,controller\n\
          listeners=PLAINTEXT://127.0.0.1:9092,CONTROLLER://127.0.0.1:9093\n",
         "`klamm storage format --no-initial-controllers --config FILE --cluster-id ID`, where \
@@ -186,7 +182,6 @@ async fn one_of_several_controllers_does_not_begin_a_cluster_of_its_own() {
 #[tokio::test]
 async fn a_broker_is_formatted_for_the_cluster_that_there_is() {
     check_format_advice(
-        "broker",
         "\nprocess.roles=broker\nlisteners=PLAINTEXT://127.0.0.1:9092\n",
         "`klamm storage format --config FILE --cluster-id ID`, where `klamm cluster cluster-id \
          --bootstrap-server HOST:PORT` prints the id of the cluster that the broker is to join",
@@ -196,7 +191,8 @@ async fn a_broker_is_formatted_for_the_cluster_that_there_is() {
 
 #[test]
 fn a_mounted_file_is_read_if_no_file_is_named_and_hides_no_data() {
-    let file = env::temp_dir().join(format!("klamm-mounted-{}", std::process::id()));
+    let folder = tempfile::tempdir().unwrap();
+    let file = folder.path().join("mounted.properties");
     let content = "process.roles=broker\nnode.id=5\ncontroller.listener.names=CONTROLLER\n\
                    controller.quorum.voters=1@controller:9093\n";
     fs::write(&file, content).unwrap();
@@ -212,8 +208,6 @@ fn a_mounted_file_is_read_if_no_file_is_named_and_hides_no_data() {
     fs::create_dir(&earlier).unwrap();
     fs::write(earlier.join("meta.properties"), "").unwrap();
     let beside_data = Invocation { data_directory: &earlier, ..invocation }.load_config();
-    fs::remove_file(&file).unwrap();
-    fs::remove_dir_all(&earlier).unwrap();
     assert_eq!((node.id.0, node.roles.controller), (7, false));
     assert!(beside_data.unwrap_err().to_string().contains("has the data of a node"));
 }

@@ -1,8 +1,8 @@
 //! A node under a service manager: `--format-once`, and notifications for systemd.
 
+use std::fs;
 use std::os::unix::net::UnixDatagram;
 use std::process::Command;
-use std::{env, fs, process};
 
 use super::process::{Node, TIMEOUT, command};
 use crate::program::TestDirectory;
@@ -72,13 +72,13 @@ fn data_of_another_cluster_prevents_the_start() {
 fn systemd_is_notified_of_readiness_and_shutdown() {
     let directory = TestDirectory::new("notify", "data");
     // The path of a socket is limited to about 100 bytes.
-    let path = env::temp_dir().join(format!("klamm-notify-{}", process::id()));
+    let sockets = tempfile::tempdir().unwrap();
+    let path = sockets.path().join("notify");
     let socket = UnixDatagram::bind(&path).unwrap();
     socket.set_read_timeout(Some(TIMEOUT)).unwrap();
     let mut command = service(&directory, &[]);
     command.env("NOTIFY_SOCKET", &path).env("CLUSTER_ID", CLUSTER_ID);
     Node::start_as(command).stop();
-    fs::remove_file(path).unwrap();
 
     let ready = format!("READY=1\nSTATUS=node 1 of cluster {CLUSTER_ID} is ready");
     for expected in ["STATUS=waiting", &ready, "STOPPING=1"] {

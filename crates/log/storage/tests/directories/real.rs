@@ -2,34 +2,13 @@
 
 use std::fs;
 use std::num::NonZeroUsize;
-use std::path::{Path, PathBuf};
-use std::process;
 use std::sync::Arc;
 
 use protocol::Uuid;
 use storage::disk::{Disk, RealDisk};
+use tempfile::TempDir;
 
 use crate::node::{DELETE_DELAY_MS, NOW_MS, Node, append, claim, configured, values};
-
-/// A directory that is removed when the test is over.
-struct TestDirectory(PathBuf);
-
-impl TestDirectory {
-    /// `name` must be the test's own.
-    fn new(name: &str) -> Self {
-        let folder = Path::new(env!("CARGO_TARGET_TMPDIR"));
-        let path = folder.join(format!("directories-{}-{name}", process::id()));
-        fs::create_dir_all(&path).unwrap();
-        Self(path)
-    }
-}
-
-impl Drop for TestDirectory {
-    fn drop(&mut self) {
-        // What is left behind harms nobody; a panic here would hide the test's own.
-        let _ = fs::remove_dir_all(&self.0);
-    }
-}
 
 fn run<T>(future: impl Future<Output = T>) -> T {
     let runtime = tokio::runtime::Builder::new_current_thread().build();
@@ -40,14 +19,14 @@ fn disk() -> Arc<dyn Disk> {
     Arc::new(RealDisk::new(NonZeroUsize::new(8).unwrap()))
 }
 
-async fn start(disk: &Arc<dyn Disk>, directory: &TestDirectory) -> Node {
-    let configured = ["d1", "d2"].map(|name| configured(&directory.0.join(name)));
+async fn start(disk: &Arc<dyn Disk>, directory: &TempDir) -> Node {
+    let configured = ["d1", "d2"].map(|name| configured(&directory.path().join(name)));
     Node::load(claim(disk, &configured).await.unwrap()).await
 }
 
 #[test]
 fn two_directories_live_through_restarts_and_deletions() {
-    let directory = TestDirectory::new("restarts");
+    let directory = TempDir::new().unwrap();
     run(async {
         let node = start(&disk(), &directory).await;
         for (name, id) in [("a-0", 1001), ("b-0", 1002), ("c-0", 1003)] {
@@ -59,7 +38,7 @@ fn two_directories_live_through_restarts_and_deletions() {
         node.close().await;
         drop(node);
         for name in ["d1", "d2"] {
-            let mark = fs::read_to_string(directory.0.join(name).join(".kafka_cleanshutdown"));
+            let mark = fs::read_to_string(directory.path().join(name).join(".kafka_cleanshutdown"));
             assert_eq!(mark.unwrap(), "{\"version\":0,\"brokerEpoch\":17}");
         }
 
@@ -80,7 +59,7 @@ fn two_directories_live_through_restarts_and_deletions() {
         assert_eq!(values(&node.find("a-0").unwrap()).await, expected);
         let removed = node.logs.remove_due(NOW_MS + DELETE_DELAY_MS).await;
         assert_eq!(removed.directories, 1);
-        let names = fs::read_dir(directory.0.join("d1")).unwrap();
+        let names = fs::read_dir(directory.path().join("d1")).unwrap();
         let names: Vec<_> = names.map(|entry| entry.unwrap().file_name()).collect();
         assert!(!names.iter().any(|name| name.to_string_lossy().ends_with("-delete")));
         node.close().await;
@@ -89,10 +68,10 @@ fn two_directories_live_through_restarts_and_deletions() {
 
 #[test]
 fn two_nodes_do_not_share_a_directory() {
-    let directory = TestDirectory::new("locks");
+    let directory = TempDir::new().unwrap();
     run(async {
         let node = start(&disk(), &directory).await;
-        let path = directory.0.join("d2");
+        let path = directory.path().join("d2");
         let refused = claim(&disk(), &[configured(&path)]).await.unwrap_err();
         let message = format!("claim log directory {}: another process uses it", path.display());
         assert_eq!(refused.to_string(), message);

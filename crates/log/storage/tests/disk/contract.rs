@@ -10,7 +10,6 @@ use storage::disk::{
     with_suffix,
 };
 
-use crate::directory::TestDirectory;
 use crate::{block_on, read, write};
 
 macro_rules! contract {
@@ -35,7 +34,7 @@ macro_rules! contract {
                 fn $test() {
                     // So few that descriptors come and go in every test.
                     let disk = super::RealDisk::new(super::NonZeroUsize::new(2).unwrap());
-                    let directory = super::TestDirectory::new(stringify!($test));
+                    let directory = crate::test_directory();
                     let runtime = tokio::runtime::Builder::new_current_thread().build().unwrap();
                     runtime.block_on(super::$test(&disk, directory.path()));
                 }

@@ -3,7 +3,6 @@
 #![expect(clippy::unwrap_used, reason = "a test, and what it is made of, fails by panicking")]
 
 mod contract;
-mod directory;
 mod real;
 mod simulated;
 
@@ -11,6 +10,14 @@ use std::path::Path;
 
 use storage::disk::simulated::poll_once;
 use storage::disk::{Disk, OpenMode};
+use tempfile::TempDir;
+
+/// A directory on the disk of the build, since the system's temporary directory may be in memory.
+fn test_directory() -> TempDir {
+    let parent = env!("CARGO_TARGET_TMPDIR");
+    std::fs::create_dir_all(parent).unwrap();
+    TempDir::new_in(parent).unwrap()
+}
 
 /// Runs what never waits.
 fn block_on<T>(future: impl Future<Output = T>) -> T {

@@ -15,8 +15,7 @@ use rustix::fs::{Advice, FlockOperation};
 use rustix::io::Errno;
 use storage::disk::{Disk, DiskError, DiskErrorKind, DiskFile, OpenMode, RealDisk};
 
-use crate::directory::TestDirectory;
-use crate::{read, write};
+use crate::{read, test_directory, write};
 
 fn disk(descriptors_max: usize) -> RealDisk {
     RealDisk::new(NonZeroUsize::new(descriptors_max).unwrap())
@@ -47,7 +46,7 @@ async fn open_many(disk: &RealDisk, directory: &Path, count: usize) -> Vec<Arc<d
 
 #[test]
 fn many_files_need_few_descriptors() {
-    let directory = TestDirectory::new("many_files_need_few_descriptors");
+    let directory = test_directory();
     let disk = disk(4);
     run(async {
         let files = open_many(&disk, directory.path(), 64).await;
@@ -77,7 +76,7 @@ fn many_files_need_few_descriptors() {
 #[test]
 fn bytes_that_are_not_in_the_page_cache_are_read_as_others_are() {
     const PAGE_BYTES: usize = 4096;
-    let directory = TestDirectory::new("bytes_that_are_not_in_the_page_cache");
+    let directory = test_directory();
     let disk = disk(4);
     let path = directory.path().join("segment.log");
     let content: Vec<u8> = (0..300 * PAGE_BYTES + 17).map(|index| (index / 7) as u8).collect();
@@ -98,7 +97,7 @@ fn bytes_that_are_not_in_the_page_cache_are_read_as_others_are() {
 
 #[test]
 fn bytes_that_were_written_out_are_read_as_before() {
-    let directory = TestDirectory::new("bytes_that_were_written_out_are_read_as_before");
+    let directory = test_directory();
     let disk = disk(4);
     let path = directory.path().join("segment.log");
     let content: Vec<u8> = (0..3 * 4096 + 17).map(|index| (index / 7) as u8).collect();
@@ -117,7 +116,7 @@ fn bytes_that_were_written_out_are_read_as_before() {
 
 #[test]
 fn a_descriptor_in_use_outlives_eviction_and_removal() {
-    let directory = TestDirectory::new("a_descriptor_in_use_outlives_eviction_and_removal");
+    let directory = test_directory();
     let disk = disk(1);
     run(async {
         let path = directory.path().join("segment.log");
@@ -141,7 +140,7 @@ fn a_descriptor_in_use_outlives_eviction_and_removal() {
 
 #[test]
 fn files_are_used_while_their_directory_is_renamed() {
-    let directory = TestDirectory::new("files_are_used_while_their_directory_is_renamed");
+    let directory = test_directory();
     let disk = disk(2);
     let (one, other) = (directory.path().join("one"), directory.path().join("other"));
     let (renames, threads) = (200, 2);
@@ -180,7 +179,7 @@ fn files_are_used_while_their_directory_is_renamed() {
 
 #[test]
 fn a_file_put_in_place_by_others_is_not_taken_for_the_held_one() {
-    let directory = TestDirectory::new("a_file_put_in_place_by_others");
+    let directory = test_directory();
     let disk = disk(1);
     run(async {
         let path = directory.path().join("a");
@@ -250,7 +249,7 @@ fn both_kinds_of_lock_are_seen_by_another_process() {
         let (expected, path) = role.split_once(' ').unwrap();
         return assert_lock_from_outside(Path::new(path), expected == "held");
     }
-    let directory = TestDirectory::new("both_kinds_of_lock_are_seen_by_another_process");
+    let directory = test_directory();
     let path = directory.path().join(".lock");
     let disk = disk(1);
     let lock = run(disk.lock(&path)).unwrap();
@@ -291,7 +290,7 @@ fn kept_descriptors_are_given_up_when_the_process_has_none_left() {
     if env::var(ROLE).is_err() {
         return run_in_child(test, "child", "ulimit -n 40;");
     }
-    let directory = TestDirectory::new("kept_descriptors_are_given_up");
+    let directory = test_directory();
     let disk = disk(1000);
     run(async {
         let files = open_many(&disk, directory.path(), 100).await;
@@ -314,7 +313,7 @@ fn kept_descriptors_are_given_up_when_the_process_has_none_left() {
 
 #[test]
 fn a_private_directory_is_closed_to_other_users_and_stays_open_to_its_group() {
-    let directory = TestDirectory::new("a_private_directory");
+    let directory = test_directory();
     let (disk, path) = (disk(4), |name: &str| directory.path().join(name));
     let mode = |name: &str| path(name).metadata().unwrap().permissions().mode() & 0o7777;
     fs::create_dir(path("log")).unwrap();

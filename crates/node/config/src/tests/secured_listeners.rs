@@ -1,7 +1,7 @@
 //! TLS and SASL settings: which one a listener gets, and which ones prevent the start.
 
 use std::fs;
-use std::path::{Path, PathBuf};
+use std::path::Path;
 
 use ::security::Secret;
 use ::security::jaas::{KERBEROS_MODULE, OAUTH_MODULE, PLAIN_MODULE, SCRAM_MODULE};
@@ -9,6 +9,7 @@ use ::security::java_options::ALLOWED_URLS;
 use ::security::sasl::Mechanism;
 use ::security::sasl::oauth::VALIDATOR_HANDLERS;
 use ::security::tls::{ClientAuth, StoreSource};
+use tempfile::{NamedTempFile, TempPath};
 
 use super::loading::load_over;
 use super::*;
@@ -45,8 +46,8 @@ fn check_warned(lines: &str, expected: &str) {
 }
 
 /// Writes a file for one test, and returns its path.
-fn write_file(name: &str, content: &str) -> PathBuf {
-    let path = std::env::temp_dir().join(format!("klamm-{}-{name}", std::process::id()));
+fn write_file(content: &str) -> TempPath {
+    let path = NamedTempFile::new().unwrap().into_temp_path();
     fs::write(&path, content).unwrap();
     path
 }
@@ -189,9 +190,8 @@ fn the_jaas_file_is_read_by_listener_then_by_its_common_section() {
         load_over(Base::File(format!("{BASE}{lines}").as_bytes()), &[("KAFKA_OPTS", &options)], &[])
     };
     let user = |content: String| {
-        let path = write_file("jaas.conf", &content);
+        let path = write_file(&content);
         let loaded = load(&lines, &path);
-        fs::remove_file(path).unwrap();
         loaded.unwrap().0.security.listeners["CLIENT-1"]
             .login
             .as_ref()
@@ -210,7 +210,7 @@ fn the_jaas_file_is_read_by_listener_then_by_its_common_section() {
 
 #[test]
 fn the_variables_of_the_images_name_stores_and_password_files() {
-    let password = write_file("credentials", "hunter2\n");
+    let password = write_file("hunter2\n");
     let load = |credentials: &str| {
         let environment = [
             ("KAFKA_ADVERTISED_LISTENERS", "SSL://kafka:9093"),
@@ -221,7 +221,6 @@ fn the_variables_of_the_images_name_stores_and_password_files() {
         load_over(Base::Standalone(Path::new("/data")), &environment, &[])
     };
     let loaded = load(password.to_str().unwrap());
-    fs::remove_file(password).unwrap();
     let (config, warnings) = loaded.unwrap();
     assert!(warnings.iter().all(ConfigWarning::is_notice), "{warnings:?}");
     let (path, password) = ("/etc/kafka/secrets/kafka.jks".into(), Some(Secret::new("hunter2")));

@@ -3,12 +3,13 @@
 use std::fs;
 use std::ops::{Bound, Range};
 
+use tempfile::TempDir;
+
 use super::*;
-use crate::engine::Scratch;
 
 const TASK: TaskId = TaskId::new(1, 2);
 
-fn open(scratch: &Scratch) -> (Arc<Database>, Box<dyn Engine>) {
+fn open(scratch: &TempDir) -> (Arc<Database>, Box<dyn Engine>) {
     let database = Database::open(&scratch.path().join("stores"), 4 << 20).unwrap();
     let engine = database.engine(TASK, "counts").unwrap();
     (database, engine)
@@ -29,15 +30,29 @@ fn row_count(database: &Database) -> usize {
     database.stores.tree.range(rows::data_key(0, &[])..).map(Result::unwrap).count()
 }
 
+fn copy_folder(source: &Path, target: &Path) {
+    for entry in fs::read_dir(source).unwrap() {
+        let entry = entry.unwrap();
+        let target = target.join(entry.file_name());
+        if entry.file_type().unwrap().is_dir() {
+            fs::create_dir(&target).unwrap();
+            copy_folder(&entry.path(), &target);
+        } else {
+            fs::copy(entry.path(), target).unwrap();
+        }
+    }
+}
+
 /// The position and the timestamps that a store has after a kill.
-fn after_kill(scratch: &Scratch) -> (Option<Vec<u8>>, Vec<i64>) {
-    let copy = scratch.copy();
+fn after_kill(scratch: &TempDir) -> (Option<Vec<u8>>, Vec<i64>) {
+    let copy = TempDir::new().unwrap();
+    copy_folder(scratch.path(), copy.path());
     let (_database, engine) = open(&copy);
     (engine.position().unwrap(), timestamps(&*engine))
 }
 
 /// Without its threads, a database changes its files only when the test calls it.
-fn open_without_threads(scratch: &Scratch) -> (Arc<Database>, Box<dyn Engine>) {
+fn open_without_threads(scratch: &TempDir) -> (Arc<Database>, Box<dyn Engine>) {
     let stores = Arc::new(Stores::open(&scratch.path().join("stores"), 64 << 20).unwrap());
     let database = Arc::new(Database { stores, threads: Vec::new() });
     let engine = database.engine(TASK, "counts").unwrap();
@@ -46,7 +61,7 @@ fn open_without_threads(scratch: &Scratch) -> (Arc<Database>, Box<dyn Engine>) {
 
 #[test]
 fn a_kill_loses_the_commits_since_the_last_flush_but_never_a_clear() {
-    let scratch = Scratch::new();
+    let scratch = TempDir::new().unwrap();
     let (database, mut engine) = open_without_threads(&scratch);
     engine.commit(puts(0..4, 1), b"first").unwrap();
     database.sync().unwrap();
@@ -60,7 +75,7 @@ fn a_kill_loses_the_commits_since_the_last_flush_but_never_a_clear() {
 
 #[test]
 fn a_kill_during_a_flush_leaves_the_previous_flush() {
-    let scratch = Scratch::new();
+    let scratch = TempDir::new().unwrap();
     let (database, mut engine) = open_without_threads(&scratch);
     let current = scratch.path().join("stores/current");
     engine.commit(puts(0..4, 1), b"first").unwrap();
@@ -75,7 +90,7 @@ fn a_kill_during_a_flush_leaves_the_previous_flush() {
 
 #[test]
 fn after_a_failed_flush_commits_fail_and_no_later_position_is_stored() {
-    let scratch = Scratch::new();
+    let scratch = TempDir::new().unwrap();
     let (database, mut engine) = open_without_threads(&scratch);
     let [tables, moved] = ["stores/tables", "moved"].map(|name| scratch.path().join(name));
     engine.commit(puts(0..4, 1), b"first").unwrap();
@@ -90,7 +105,7 @@ fn after_a_failed_flush_commits_fail_and_no_later_position_is_stored() {
 
 #[test]
 fn expired_tables_are_deleted_and_a_compaction_drops_the_other_expired_rows() {
-    let scratch = Scratch::new();
+    let scratch = TempDir::new().unwrap();
     let (database, mut engine) = open_without_threads(&scratch);
     let tree = &database.stores.tree;
     let file_count = || fs::read_dir(scratch.path().join("stores/tables")).unwrap().count();
@@ -108,7 +123,7 @@ fn expired_tables_are_deleted_and_a_compaction_drops_the_other_expired_rows() {
 
 #[test]
 fn the_rows_of_a_removed_task_are_deleted_across_a_restart() {
-    let scratch = Scratch::new();
+    let scratch = TempDir::new().unwrap();
     let (database, mut engine) = open_without_threads(&scratch);
     engine.commit(puts(0..3000, 1), b"old").unwrap();
     database.sync().unwrap();
@@ -128,7 +143,7 @@ fn the_rows_of_a_removed_task_are_deleted_across_a_restart() {
 
 #[test]
 fn the_rows_of_prefixes_change_no_scan() {
-    let scratch = Scratch::new();
+    let scratch = TempDir::new().unwrap();
     let (database, mut engine) = open(&scratch);
     engine.index_prefixes(1);
     for keys in [0x1fe..0x202, 0x400..0x402, 0x202..0x203] {
@@ -147,7 +162,7 @@ fn the_rows_of_prefixes_change_no_scan() {
 
 #[test]
 fn the_estimated_length_ignores_updates_and_other_stores() {
-    let scratch = Scratch::new();
+    let scratch = TempDir::new().unwrap();
     let (database, mut engine) = open(&scratch);
     let mut small = database.engine(TASK, "small").unwrap();
     for timestamp in 0..3 {
@@ -160,7 +175,7 @@ fn the_estimated_length_ignores_updates_and_other_stores() {
 
 #[test]
 fn concurrent_commits_survive_flushes_compactions_and_a_restart() {
-    let scratch = Scratch::new();
+    let scratch = TempDir::new().unwrap();
     let (database, _) = open(&scratch);
     std::thread::scope(|scope| {
         for name in ["a", "b", "c"] {

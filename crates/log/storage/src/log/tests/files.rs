@@ -537,8 +537,8 @@ fn a_compacted_log_is_flushed_long_before_its_roll() {
 
 #[test]
 fn a_log_on_the_real_disk_is_written_closed_opened_and_read() {
-    let directory = std::env::temp_dir().join(format!("klamm-log-{}", std::process::id()));
-    let partition = directory.join("topic-0");
+    let directory = tempfile::tempdir().unwrap();
+    let partition = directory.path().join("topic-0");
     let runtime = tokio::runtime::Builder::new_current_thread().build().unwrap();
     runtime.block_on(async {
         let disk: Arc<dyn Disk> = Arc::new(RealDisk::new(NonZeroUsize::new(16).unwrap()));
@@ -577,5 +577,4 @@ fn a_log_on_the_real_disk_is_written_closed_opened_and_read() {
             log.close(NOW_MS).await.unwrap();
         }
     });
-    std::fs::remove_dir_all(&directory).unwrap();
 }
