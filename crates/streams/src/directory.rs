@@ -215,9 +215,10 @@ fn random_uuid() -> u128 {
 
 #[cfg(test)]
 mod tests {
+    use tempfile::TempDir;
+
     use super::*;
     use crate::engine::Entry;
-    use tempfile::TempDir;
 
     const TASK: TaskId = TaskId::new(0, 3);
     const TABLE: &str = "stores/tables/1";

@@ -1,10 +1,10 @@
 //! Values read, checked and written again.
 
+use ::security::HIDDEN;
 use proptest::prelude::*;
 
 use crate::key::{ConfigKey, DefaultValue, Kind, Support, UpdateMode, Valid};
 use crate::{Value, broker_keys, group_keys, topic_keys};
-use ::security::HIDDEN;
 
 fn key(kind: Kind, valid: Valid) -> ConfigKey {
     ConfigKey {
