@@ -14,6 +14,8 @@
 #![forbid(unsafe_code)]
 #![warn(missing_docs)]
 
+#[doc(hidden)]
+pub mod address;
 pub mod api_key;
 mod backoff;
 pub mod compression;

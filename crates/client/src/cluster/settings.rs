@@ -5,6 +5,7 @@ use std::time::Duration;
 use net::transport::Address;
 use net::transport::tcp::TcpOptions;
 use protocol::Backoff;
+use protocol::address::{Brackets, split_host_port};
 
 use crate::properties::{Properties, PropertyError, invalid};
 
@@ -116,13 +117,9 @@ fn parse(name: &'static str, list: &str) -> Result<Vec<Address>, PropertyError> 
 }
 
 fn parse_address(text: &str) -> Option<Address> {
-    let (host, port) = text.rsplit_once(':')?;
-    let host = match host.strip_prefix('[').and_then(|host| host.strip_suffix(']')) {
-        Some(bare) => bare,
-        None if host.contains(':') => return None,
-        None => host,
-    };
-    Some(Address::new(host, port.parse().ok()?)).filter(|_| !host.is_empty())
+    let (host, port, brackets) = split_host_port(text);
+    let is_valid = !host.is_empty() && (brackets == Brackets::Paired || !host.contains(':'));
+    is_valid.then_some(Address::new(host, port?.parse().ok()?))
 }
 
 fn rebootstraps(properties: &Properties) -> Result<bool, PropertyError> {

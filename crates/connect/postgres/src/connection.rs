@@ -7,6 +7,7 @@ use std::ops::{Deref, DerefMut};
 use std::time::Duration;
 
 use connect_api::Secret;
+use protocol::address::split_host_port;
 use tokio::task::AbortHandle;
 use tokio::time::timeout;
 use tokio_postgres::config::{ChannelBinding, TargetSessionAttrs};
@@ -146,11 +147,9 @@ impl ConnectionSettings {
 
 /// Parses `HOST`, `HOST:PORT` or `[ADDRESS]:PORT`.
 pub fn parse_server(server: &str, default_port: u16) -> Option<(String, u16)> {
-    let (host, port) = match server.rsplit_once(':').filter(|_| !server.ends_with(']')) {
-        Some((host, port)) => (host, port.parse().ok()?),
-        None => (server, default_port),
-    };
-    let host = if host.is_empty() { "localhost" } else { host.trim_matches(['[', ']']) };
+    let (host, port, _) = split_host_port(server);
+    let port = port.map_or(Ok(default_port), str::parse).ok()?;
+    let host = if host.is_empty() { "localhost" } else { host };
     (!host.contains('@')).then(|| (host.to_owned(), port))
 }
 

@@ -2,6 +2,7 @@
 
 use std::fmt;
 
+use protocol::address::{Brackets, split_host_port};
 use security::SecurityProtocol;
 
 /// A host and a port.
@@ -47,14 +48,9 @@ impl fmt::Display for HostPort {
 
 /// The host, which may be empty, and the port of `host:port` or `[host]:port`.
 pub(super) fn split_address(text: &str) -> Option<(&str, u16)> {
-    let (host, port) = text.rsplit_once(':')?;
-    let host = match host.strip_prefix('[') {
-        Some(rest) => rest.strip_suffix(']')?,
-        None => host,
-    };
-    let digits = !port.is_empty() && port.bytes().all(|byte| byte.is_ascii_digit());
-    let port = port.parse().ok().filter(|_| digits)?;
-    is_host(host).then_some((host, port))
+    let (host, port, brackets) = split_host_port(text);
+    let port = port.filter(|port| port.bytes().all(|byte| byte.is_ascii_digit()))?.parse().ok()?;
+    (brackets != Brackets::Unpaired && is_host(host)).then_some((host, port))
 }
 
 /// Whether the text has only what names and addresses of hosts are made of.

@@ -8,6 +8,7 @@
 
 use std::collections::BTreeMap;
 
+use protocol::address::split_host_port;
 use protocol::wire::{EncodeError, Reader, Writer};
 
 use super::wire::VERSION;
@@ -98,8 +99,10 @@ fn parse_endpoint(text: &str) -> Result<Option<(String, u16)>, BoxError> {
         return Ok(None);
     }
     let address = text.split_once("://").map_or(text, |(_, address)| address);
-    let parts = address.rsplit_once(':').filter(|(host, _)| i16::try_from(host.len()).is_ok());
-    let (host, port) = parts.ok_or("application.server is not host:port")?;
-    let port = port.parse().map_err(|_| "application.server has an invalid port")?;
-    Ok(Some((host.trim_matches(['[', ']']).to_owned(), port)))
+    let (host, port, _) = split_host_port(address);
+    if !address.contains(':') || i16::try_from(host.len()).is_err() {
+        return Err("application.server is not host:port".into());
+    }
+    let port = port.and_then(|port| port.parse().ok());
+    Ok(Some((host.to_owned(), port.ok_or("application.server has an invalid port")?)))
 }

@@ -6,6 +6,7 @@ use std::ops::RangeInclusive;
 use anyhow::{Context, Result};
 use net::transport::Address;
 use protocol::Uuid;
+use protocol::address::{Brackets, split_host_port};
 
 use crate::server::credentials::Host;
 
@@ -77,8 +78,9 @@ impl fmt::Display for Machine {
 
 /// An IPv6 address needs brackets to have a port.
 fn split_port(text: &str) -> (&str, Option<&str>) {
-    match text.rsplit_once(':') {
-        Some((host, port)) if host.ends_with(']') || !host.contains(':') => (host, Some(port)),
+    match split_host_port(text) {
+        (host, port, Brackets::Paired) => (host, port),
+        (host, port, Brackets::Absent) if !host.contains(':') => (host, port),
         _ => (text, None),
     }
 }

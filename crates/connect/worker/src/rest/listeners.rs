@@ -7,6 +7,7 @@ use connect_api::{Error, Result};
 use connect_tasks::WorkerConfig;
 use net::tls::TlsAcceptor;
 use net::transport::{Acceptor, Address, Transport};
+use protocol::address::split_host_port;
 use security::tls::ClientAuth;
 
 use super::adapters::https_acceptor;
@@ -52,8 +53,8 @@ pub(super) async fn listen(
 
 /// Parses `HOST:PORT`. An empty host means all interfaces.
 pub(crate) fn parse_address(text: &str) -> Option<Address> {
-    let (host, port) = text.rsplit_once(':')?;
-    Some(Address::new(host.trim_matches(['[', ']']), port.parse().ok()?))
+    let (host, port, _) = split_host_port(text);
+    Some(Address::new(host, port?.parse().ok()?))
 }
 
 /// The scheme and the address that the worker advertises to its group.

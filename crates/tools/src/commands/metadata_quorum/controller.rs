@@ -8,6 +8,7 @@ use anyhow::{Context, Result, bail};
 use client::admin::VoterEndpoint;
 use net::transport::Address;
 use protocol::Uuid;
+use protocol::address::split_host_port;
 use storage::checkpoint::{self, MetaProperties};
 
 use crate::system;
@@ -110,12 +111,11 @@ fn endpoints(settings: &BTreeMap<String, String>) -> Result<Vec<VoterEndpoint>> 
 
 fn endpoint(text: &str) -> Option<VoterEndpoint> {
     let (listener, address) = text.split_once("://")?;
-    let (host, port) = address.rsplit_once(':')?;
-    let host = host.trim_start_matches('[').trim_end_matches(']');
+    let (host, port, _) = split_host_port(address);
     let host = if host.is_empty() { "localhost" } else { host };
     Some(VoterEndpoint {
         listener: listener.to_uppercase(),
-        address: Address::new(host, port.parse().ok()?),
+        address: Address::new(host, port?.parse().ok()?),
     })
 }
 

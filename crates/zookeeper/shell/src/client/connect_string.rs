@@ -4,6 +4,7 @@ use std::str::FromStr;
 
 use anyhow::{Context, Result, ensure};
 use net::transport::Address;
+use protocol::address::{Brackets, split_host_port};
 
 use super::error::validate_path;
 
@@ -41,13 +42,10 @@ impl FromStr for ConnectString {
 }
 
 fn parse_address(text: &str) -> Option<Address> {
-    let (host, port) = text.rsplit_once(':').filter(|_| !text.ends_with(']')).unwrap_or((text, ""));
-    let host = match host.strip_prefix('[') {
-        Some(rest) => rest.strip_suffix(']')?,
-        None if host.is_empty() => "localhost",
-        None => host,
-    };
-    Some(Address::new(host, if port.is_empty() { DEFAULT_PORT } else { port.parse().ok()? }))
+    let (host, port, brackets) = split_host_port(text);
+    let port = port.filter(|port| !port.is_empty()).map_or(Ok(DEFAULT_PORT), str::parse).ok()?;
+    let host = if host.is_empty() { "localhost" } else { host };
+    (brackets != Brackets::Unpaired).then(|| Address::new(host, port))
 }
 
 #[cfg(test)]

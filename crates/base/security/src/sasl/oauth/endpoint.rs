@@ -9,6 +9,7 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use protocol::Backoff;
+use protocol::address::{Brackets, split_host_port};
 
 use crate::SettingError;
 use crate::jaas::LoginContext;
@@ -113,14 +114,13 @@ fn parse(url: &str) -> Option<(Location, bool)> {
     let rest = rest.strip_prefix("//").filter(|rest| rest.chars().all(|it| it.is_ascii_graphic()));
     let rest = rest?.split('#').next()?;
     let (authority, target) = rest.split_at(rest.find(['/', '?']).unwrap_or(rest.len()));
-    let (host, port) = match authority.rsplit_once(':') {
-        Some((host, port)) if !authority.ends_with(']') => (host, port.parse().ok()?),
-        _ => (authority, default_port),
-    };
-    let host = match host.strip_prefix('[') {
-        Some(host) => host.strip_suffix(']').filter(|host| host.parse::<Ipv6Addr>().is_ok())?,
-        None => Some(host).filter(|host| !host.is_empty() && !host.contains([':', '@']))?,
-    };
+    let (host, port, brackets) = split_host_port(authority);
+    let port = port.map_or(Ok(default_port), str::parse).ok()?;
+    let host = Some(host).filter(|host| match brackets {
+        Brackets::Absent => !host.is_empty() && !host.contains([':', '@']),
+        Brackets::Paired => host.parse::<Ipv6Addr>().is_ok(),
+        Brackets::Unpaired => false,
+    })?;
     let target = format!("/{}", target.strip_prefix('/').unwrap_or(target));
     let (host, authority) = (host.to_owned(), authority.to_owned());
     let http = HttpLocation { host, port, authority, target, tls: None, proxy: None };
