@@ -7,13 +7,12 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
-use std::sync::{Arc, Mutex, MutexGuard};
+use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
+use protocol::sync::lock;
 use security::SettingError;
 use thiserror::Error;
-
-use crate::sync::lock;
 
 /// Common properties of librdkafka, each with its counterpart in the Java clients.
 const LIBRDKAFKA_NAMES: [(&str, &str); 14] = [
@@ -100,13 +99,13 @@ impl Properties {
     /// The value; none if it was not given.
     pub fn get(&self, name: &str) -> Option<&str> {
         let value = self.values.get(name)?;
-        self.read_names().insert(name.to_owned());
+        lock(&self.read).insert(name.to_owned());
         Some(value)
     }
 
     /// The names that were given and that nothing has read so far.
     pub fn unread(&self) -> Vec<&str> {
-        let read = self.read_names();
+        let read = lock(&self.read);
         let names = self.values.keys().map(String::as_str);
         names.filter(|name| !read.contains(*name)).collect()
     }
@@ -137,10 +136,6 @@ impl Properties {
     pub(crate) fn adopt(&mut self, other: &Self) {
         self.values.extend(other.values.clone());
         self.read = Arc::clone(&other.read);
-    }
-
-    fn read_names(&self) -> MutexGuard<'_, BTreeSet<String>> {
-        lock(&self.read)
     }
 
     /// A number.
@@ -206,7 +201,7 @@ pub(crate) fn invalid(name: &'static str, value: &str, reason: impl Into<String>
 impl Clone for Properties {
     /// Later reads of the clone do not count for the original.
     fn clone(&self) -> Self {
-        Self { values: self.values.clone(), read: Arc::new(Mutex::new(self.read_names().clone())) }
+        Self { values: self.values.clone(), read: Arc::new(Mutex::new(lock(&self.read).clone())) }
     }
 }
 

@@ -50,7 +50,6 @@ mod routing;
 mod runtime;
 mod serdes;
 mod state;
-mod sync;
 mod task;
 pub mod testing;
 mod topology;

@@ -20,10 +20,11 @@ use hyper::header::{HOST, HeaderValue, PROXY_AUTHORIZATION, USER_AGENT};
 use hyper::http::request::Builder;
 use hyper::{Response, Uri};
 use hyper_util::rt::TokioIo;
+use protocol::sync::lock;
 use std::error::Error;
 use std::io::{self, ErrorKind};
 use std::pin::Pin;
-use std::sync::{Arc, Mutex, MutexGuard};
+use std::sync::{Arc, Mutex};
 use std::task::{Context, Waker};
 use std::time::Duration;
 use std::{fmt, iter};
@@ -322,10 +323,6 @@ async fn tunnel(
     // The client sends first in HTTP and in TLS, so the buffer holds nothing of the tunnel.
     let (reader, writer) = parts.io.into_inner().into_inner();
     Ok(Connection { peer, local, reader, writer })
-}
-
-fn lock(idle: &Mutex<Vec<Idle>>) -> MutexGuard<'_, Vec<Idle>> {
-    idle.lock().expect("no code panics under this lock")
 }
 
 impl From<hyper::Error> for HttpError {

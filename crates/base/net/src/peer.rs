@@ -12,8 +12,9 @@ use crate::connector::Connector;
 use crate::request_connection::{RequestConnection, RequestConnectionOptions, ResponseBytes};
 use crate::transport::Address;
 use protocol::api_key::Request;
+use protocol::sync::lock;
 use protocol::{ApiKey, Backoff};
-use std::sync::{Arc, PoisonError};
+use std::sync::Arc;
 use std::time::Duration;
 use tokio::sync::Mutex;
 use tokio::time::Instant;
@@ -200,7 +201,7 @@ impl CurrentPeer {
 
     /// The node at this address, which has to be the expected one if there is one.
     pub fn node_at(&self, address: &Address, expected: Option<ExpectedNode>) -> Arc<Peer> {
-        let mut current = self.current.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut current = lock(&self.current);
         match &current.peer {
             Some(peer) if peer.address == *address && peer.expected == expected => Arc::clone(peer),
             _ => {
@@ -214,7 +215,7 @@ impl CurrentPeer {
     /// Drops the connection to a node that could not serve a request. The next request resolves the
     /// name again and tries its other IP addresses first.
     pub fn disconnect(&self) {
-        let mut current = self.current.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut current = lock(&self.current);
         let Some(resolved) = current.peer.take().and_then(|peer| peer.resolved_address()) else {
             return;
         };

@@ -3,9 +3,10 @@
 //! Invariant: memory is bounded. Beyond the bound, other events are logged every time, unless the
 //! caller limits them.
 
+use protocol::sync::lock;
 use std::collections::BTreeMap;
 use std::fmt;
-use std::sync::{Mutex, PoisonError};
+use std::sync::Mutex;
 use std::time::Duration;
 use tokio::time::Instant;
 
@@ -39,8 +40,7 @@ impl<K: Ord, const COUNT_MAX: usize> RepeatedEvents<K, COUNT_MAX> {
         event: K,
         overflow: impl FnOnce() -> Option<Repeats>,
     ) -> Option<Repeats> {
-        let (mut table, now) =
-            (self.0.lock().unwrap_or_else(PoisonError::into_inner), Instant::now());
+        let (mut table, now) = (lock(&self.0), Instant::now());
         let Table { events, full_until } = &mut *table;
         if let Some((logged_at, count)) = events.get_mut(&event) {
             if now < *logged_at + INTERVAL {

@@ -15,12 +15,13 @@ use crate::transport::{Address, Connection, Transport, WriteHalf};
 use protocol::ApiKey;
 use protocol::api_key::Request;
 use protocol::generated::{RequestHeader, ResponseHeader};
+use protocol::sync::lock;
 use protocol::wire::{DecodeError, EncodeError, Message, Reader, Writer};
 use std::collections::VecDeque;
 use std::io;
 use std::marker::PhantomData;
 use std::sync::atomic::{AtomicI32, Ordering};
-use std::sync::{Arc, Mutex, OnceLock, PoisonError};
+use std::sync::{Arc, Mutex, OnceLock};
 use std::time::Duration;
 use thiserror::Error;
 use tokio::io::{AsyncRead, AsyncWriteExt};
@@ -415,7 +416,7 @@ async fn write(
     while let Some(outgoing) = queue.recv().await {
         let written = match outgoing.completion {
             Completion::Response(response) => {
-                expected.lock().unwrap_or_else(PoisonError::into_inner).push_back(response);
+                lock(expected).push_back(response);
                 None
             }
             Completion::Written(written) => Some(written),
@@ -452,7 +453,7 @@ async fn read(
         };
         arrived_bytes = 0;
         let correlation_id = frame.first_chunk().copied().map(i32::from_be_bytes);
-        let next = expected.lock().unwrap_or_else(PoisonError::into_inner).pop_front();
+        let next = lock(expected).pop_front();
         match next {
             Some(next) if Some(next.correlation_id) == correlation_id => {
                 // A receiver that is gone has timed out.

@@ -6,6 +6,7 @@
 //! Invariant: no wakeup while no entry is due or about to move down the wheel.
 
 use crate::timing_wheel::{TimerKey, TimingWheel};
+use protocol::sync::lock;
 use std::pin::Pin;
 use std::sync::{Arc, Mutex, MutexGuard};
 use std::task::{Context, Poll, Waker};
@@ -138,7 +139,7 @@ impl Drop for Sleep {
 
 impl SharedWheel {
     fn lock(&self) -> MutexGuard<'_, State> {
-        self.state.lock().expect("no code panics under this lock")
+        lock(&self.state)
     }
 
     fn ms_rounded_up(&self, moment: Instant) -> u64 {

@@ -28,6 +28,8 @@ pub mod mutants;
 pub mod nearest;
 pub mod record_frame;
 pub mod records;
+#[doc(hidden)]
+pub mod sync;
 pub mod time;
 pub mod topic;
 pub mod topic_names;

@@ -12,12 +12,12 @@ use std::time::Duration;
 
 use protocol::ErrorCode;
 use protocol::api_key::Request;
+use protocol::sync::lock;
 use tokio::time::{Instant, sleep_until, timeout_at};
 
 use super::call::{Call, Failure, Route};
 use super::{Admin, Outcomes};
 use crate::probe::join_all;
-use crate::sync::lock;
 use crate::{Connection, Error, ErrorKind, Node, Purpose, Response, Result};
 
 /// A longer timeout could overflow the clock.

@@ -16,13 +16,13 @@ use net::peer::{InFlight, PeerConnection};
 use net::transport::Address;
 use protocol::ApiKey;
 use protocol::api_key::Request;
+use protocol::sync::lock;
 use protocol::wire::{Message, Reader};
 use tokio::time::{Instant, sleep_until};
 
 use super::failure;
 use super::settings::TIMEOUT_MAX;
 use crate::error::{Error, ErrorKind, Result};
-use crate::sync::lock;
 
 /// An authenticated connection. Clones share it, and it closes when the last one is dropped.
 ///

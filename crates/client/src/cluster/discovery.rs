@@ -9,6 +9,7 @@ use std::time::Duration;
 
 use protocol::generated::metadata_request::MetadataRequestTopic;
 use protocol::generated::{DescribeClusterRequest, FindCoordinatorRequest, MetadataRequest};
+use protocol::sync::lock;
 use protocol::{ApiKey, ErrorCode};
 use tokio::sync::SetOnce;
 use tokio::time::{Instant, sleep};
@@ -18,7 +19,6 @@ use super::{Cluster, Connection, Metadata, Node};
 use crate::error::{Error, ErrorKind, Result, Severity};
 use crate::join::join_all;
 use crate::properties::PropertyError;
-use crate::sync::lock;
 
 const METADATA_VERSION: i16 = 13;
 const DESCRIBE_CLUSTER_VERSION: i16 = 2;

@@ -15,11 +15,11 @@ use std::time::Duration;
 
 use net::BoxFuture;
 use net::transport::Address;
+use protocol::sync::lock;
 use tokio::time::{Instant, sleep};
 
 use super::{Cluster, Connection, Purpose};
 use crate::error::{Error, ErrorKind, Result};
-use crate::sync::lock;
 
 /// The delay before connecting to another node (RFC 8305).
 const CONNECT_DELAY: Duration = Duration::from_millis(250);

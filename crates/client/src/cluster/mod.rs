@@ -31,11 +31,11 @@ use net::connector::ClientSecurity;
 use net::random::Random;
 use net::transport::Address;
 use protocol::Uuid;
+use protocol::sync::lock;
 
 use crate::error::{Error, ErrorKind, Result};
 use crate::metrics::ConnectionMetrics;
 use crate::properties::{Properties, invalid};
-use crate::sync::lock;
 use discovery::{RefreshQueue, Scope};
 use environment::Environment;
 use failover::Preferred;

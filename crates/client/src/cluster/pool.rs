@@ -15,6 +15,7 @@ use net::request_connection::RequestConnectionOptions;
 use net::timers::Timers;
 use net::transport::Address;
 use protocol::Backoff;
+use protocol::sync::lock;
 use tokio::sync::{SetOnce, watch};
 use tokio::task::AbortHandle;
 use tokio::time::Instant;
@@ -24,7 +25,6 @@ use super::settings::Settings;
 use super::{Connection, SOFTWARE_NAME, failure};
 use crate::error::{Error, Result};
 use crate::metrics::ConnectionMetrics;
-use crate::sync::lock;
 
 /// Well above the largest request that a broker accepts by default, and so above any batch.
 const RESPONSE_BYTES_MAX: usize = 256 << 20;

@@ -31,6 +31,7 @@ use std::fmt;
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
+use protocol::sync::lock;
 use tokio::task::JoinSet;
 use tokio::time::{Instant, Interval, MissedTickBehavior, interval};
 
@@ -41,7 +42,6 @@ use crate::metrics::Metric;
 use crate::properties::Properties;
 use crate::reader::Reader;
 use crate::record::{ConsumerRecord, TopicPartition};
-use crate::sync::lock;
 use crate::telemetry::Telemetry;
 use crate::topics::validate_name;
 use pattern::TopicPattern;

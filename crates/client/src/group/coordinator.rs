@@ -5,17 +5,17 @@
 //! Invariant: each [`Coordinator`] has a connection of its own. Responses arrive in order, so a
 //! request on a shared connection would wait behind a JoinGroup request.
 
-use std::sync::{Mutex, MutexGuard};
+use std::sync::Mutex;
 use std::time::Duration;
 
 use net::transport::Address;
 use protocol::ErrorCode;
 use protocol::api_key::Request;
+use protocol::sync::lock;
 use tokio::time::timeout;
 
 use crate::cluster::{Cluster, Connection, CoordinatorKind, Purpose, Response};
 use crate::error::{Error, ErrorKind, Result};
-use crate::sync::lock;
 
 /// The backoff after a retriable failure of a request to the coordinator.
 pub(crate) const RETRY_BACKOFF: Duration = Duration::from_millis(100);
@@ -47,14 +47,14 @@ impl Coordinator {
 
     /// Connects to the coordinator, which is looked up first if it is not known.
     pub(super) async fn connection(&self) -> Result<Connection> {
-        let known = self.address().clone();
+        let known = lock(&self.address).clone();
         let address = match known {
             Some(address) => address,
             None => {
                 let found = self.cluster.find_coordinator(CoordinatorKind::Group, &self.group_id);
                 let address = found.await.map_err(|error| self.name_denial(error))?.address;
                 tracing::info!("Discovered coordinator {address} of group {}", self.group_id);
-                *self.address() = Some(address.clone());
+                *lock(&self.address) = Some(address.clone());
                 address
             }
         };
@@ -110,13 +110,9 @@ impl Coordinator {
     }
 
     fn forget(&self, cause: &Error) {
-        if let Some(address) = self.address().take() {
+        if let Some(address) = lock(&self.address).take() {
             let group_id = &self.group_id;
             tracing::info!("Coordinator {address} of group {group_id} is unavailable: {cause}");
         }
-    }
-
-    fn address(&self) -> MutexGuard<'_, Option<Address>> {
-        lock(&self.address)
     }
 }

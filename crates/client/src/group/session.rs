@@ -13,6 +13,7 @@ use std::sync::{Arc, Mutex};
 use std::task::{Context, Poll, ready};
 use std::time::Duration;
 
+use protocol::sync::lock;
 use tokio::sync::{mpsc, oneshot, watch};
 use tokio::time::{Instant, timeout};
 use tracing::{info, warn};
@@ -23,7 +24,6 @@ use crate::cluster::Cluster;
 use crate::error::{Error, ErrorKind, Result};
 use crate::properties::{Properties, PropertyError};
 use crate::record::GroupMetadata;
-use crate::sync::lock;
 
 /// The time that a stopping member waits for a request in flight.
 const IN_FLIGHT_TIMEOUT: Duration = Duration::from_secs(1);

@@ -12,8 +12,9 @@ use std::pin::Pin;
 use std::sync::{Arc, Mutex, MutexGuard};
 use std::task::{Context, Poll, Waker};
 
+use protocol::sync::lock;
+
 use crate::Result;
-use crate::sync::lock;
 
 /// The position and timestamp of an acknowledged record.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

@@ -32,9 +32,9 @@ use std::fmt;
 use std::sync::{Arc, Mutex};
 use std::task::Poll;
 
+use protocol::sync::lock;
 use tokio::task::AbortHandle;
 
-use crate::sync::lock;
 use crate::telemetry::Telemetry;
 use crate::{Cluster, Properties, Record, Result};
 use sender::Sender;

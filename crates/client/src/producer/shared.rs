@@ -12,6 +12,7 @@ use std::task::Poll;
 use std::time::Duration;
 
 use protocol::records::{Header, NewRecord};
+use protocol::sync::lock;
 use tokio::sync::Notify;
 use tokio::task::coop::consume_budget;
 use tokio::time::{Instant, sleep, timeout_at};
@@ -25,7 +26,6 @@ use super::partitioner::Partitioner;
 use super::pipeline::Pipeline;
 use super::settings::{self, Settings};
 use crate::cluster::{Metadata, Topic};
-use crate::sync::lock;
 use crate::{Cluster, Error, ErrorKind, Record, Result, topics};
 
 pub(super) struct Shared {

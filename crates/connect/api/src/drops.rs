@@ -6,7 +6,9 @@
 
 use std::cell::RefCell;
 use std::collections::BTreeMap;
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::{Arc, Mutex};
+
+use protocol::sync::lock;
 
 thread_local!(static CURRENT: RefCell<Drops> = RefCell::default());
 
@@ -27,7 +29,7 @@ impl Drops {
 
     /// Like [`count`], from any thread.
     pub fn add(&self, reason: &'static str, count: u64) -> u64 {
-        let mut counts = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut counts = lock(&self.0);
         let total = counts.entry(reason).or_default();
         *total += count;
         *total
@@ -35,7 +37,7 @@ impl Drops {
 
     /// The counts of the reasons that have occurred.
     pub fn counts(&self) -> BTreeMap<&'static str, u64> {
-        let mut counts = self.0.lock().unwrap_or_else(PoisonError::into_inner).clone();
+        let mut counts = lock(&self.0).clone();
         counts.retain(|_, count| *count > 0);
         counts
     }

@@ -7,12 +7,12 @@ use std::time::Duration;
 
 use connect_api::{Error, Result};
 use connect_core::TargetState;
+use protocol::sync::lock;
 use tokio::sync::watch;
 use tokio::time::{Instant, timeout_at};
 
 use crate::host::{RunEvent, StopReason, Supervisor};
 use crate::metrics::TaskMetrics;
-use crate::sync::lock;
 
 /// The time after the graceful timeout in which a task leaves its group and stops its plugin.
 pub(crate) const CLEANUP_TIMEOUT: Duration = Duration::from_secs(1);

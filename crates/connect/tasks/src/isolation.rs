@@ -10,9 +10,8 @@ use std::task::Poll;
 use std::thread::JoinHandle;
 
 use connect_api::{Error, Result};
+use protocol::sync::lock;
 use tokio::sync::oneshot;
-
-use crate::sync::lock;
 
 /// That of a main thread, because nested values are converted recursively.
 const STACK_BYTES: usize = 8 << 20;

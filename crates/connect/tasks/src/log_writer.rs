@@ -7,10 +7,10 @@ use std::sync::{Arc, Mutex};
 
 use client::{Cluster, Producer, Properties, Record};
 use connect_api::{Bytes, Error, Result};
+use protocol::sync::lock;
 use tokio_util::sync::CancellationToken;
 
 use crate::kafka::{connect, kafka_error};
-use crate::sync::lock;
 
 pub(crate) struct LogWriter {
     topic: String,

@@ -8,11 +8,12 @@
 //! checkpoints, for which no reader waits. A reader whose file was removed meanwhile looks again.
 
 use std::path::PathBuf;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::{Arc, Mutex, MutexGuard};
 use std::time::Duration;
 
 use net::transport::Address;
 use protocol::ids::Offset;
+use protocol::sync::lock;
 use protocol::time::Now;
 use raft::{Context, OffsetAndEpoch, Raft, ReplicaKey, SnapshotSchedule};
 use storage::disk::{Disk, DiskError};
@@ -96,7 +97,7 @@ impl LocalReplica {
     }
 
     pub(crate) fn lock(&self) -> MutexGuard<'_, State> {
-        self.state.lock().unwrap_or_else(PoisonError::into_inner)
+        lock(&self.state)
     }
 
     /// Calls the state machine. Only the task of the quorum may make calls that have effects.

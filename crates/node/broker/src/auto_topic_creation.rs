@@ -15,7 +15,7 @@
 use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::{Arc, Mutex};
 
 use config::{BrokerConfig, InternalTopicConfig, InternalTopicsConfig};
 use metadata::controller::check_topic_name;
@@ -23,6 +23,7 @@ use net::request_context::RequestContext;
 use protocol::ErrorCode;
 use protocol::generated::create_topics_request::{CreatableTopic, CreatableTopicConfig};
 use protocol::generated::{CreateTopicsRequest, CreateTopicsResponse};
+use protocol::sync::lock;
 use tracing::{info, warn};
 
 use crate::controller::ControllerChannel;
@@ -277,7 +278,7 @@ impl Refusals {
     }
 
     fn is_news(&self, name: &str, refusal: Option<&Refusal>) -> bool {
-        let mut refusals = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut refusals = lock(&self.0);
         let Some(refusal) = refusal else {
             return refusals.remove(name).is_some();
         };
@@ -309,10 +310,6 @@ fn config(
     value: impl Into<Cow<'static, str>>,
 ) -> CreatableTopicConfig<'static> {
     CreatableTopicConfig { name: name.into(), value: Some(value.into()) }
-}
-
-fn lock(names: &Mutex<BTreeSet<String>>) -> MutexGuard<'_, BTreeSet<String>> {
-    names.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
 impl Drop for UnderWay {

@@ -16,10 +16,11 @@ use crate::producers::verification::TransactionMembership;
 use crate::quotas::ReplicationQuotas;
 use net::byte_budget::ByteBudget;
 use net::request_context::ConnectionContext;
+use protocol::sync::lock;
 use std::fmt;
 use std::ops::Deref;
 use std::sync::atomic::{AtomicBool, AtomicI64};
-use std::sync::{Arc, MutexGuard, PoisonError};
+use std::sync::{Arc, MutexGuard};
 use tokio::sync::Semaphore;
 use tokio::time::Instant;
 
@@ -90,7 +91,7 @@ impl Broker {
 }
 
 fn sent_away_at(connection: &ConnectionContext) -> MutexGuard<'_, Option<Instant>> {
-    connection.sent_away_at.lock().unwrap_or_else(PoisonError::into_inner)
+    lock(&connection.sent_away_at)
 }
 
 impl Deref for Broker {

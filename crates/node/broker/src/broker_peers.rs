@@ -15,8 +15,9 @@ use protocol::api_key::Request;
 use protocol::generated::FetchRequest;
 use protocol::generated::fetch_request::{FetchTopic, ReplicaState};
 use protocol::ids::BrokerId;
+use protocol::sync::lock;
 use std::collections::BTreeMap;
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::{Arc, Mutex};
 use std::time::Duration;
 use thiserror::Error;
 
@@ -90,7 +91,7 @@ impl BrokerPeers {
 
     fn peer(&self, broker: BrokerId) -> Option<Arc<Peer>> {
         let address = self.metadata.current().address_of(broker, &self.listener);
-        let mut peers = self.peers.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut peers = lock(&self.peers);
         let Some(address) = address else {
             peers.remove(&broker);
             return None;

@@ -3,8 +3,9 @@
 //! Invariant: as many are kept as were ever needed at a time, but no more than allowed, and without
 //! the memory of an unusually large batch.
 
+use protocol::sync::lock;
 use std::ops::{Deref, DerefMut};
-use std::sync::{Mutex, MutexGuard, PoisonError};
+use std::sync::{Mutex, MutexGuard};
 use storage::log::Codecs;
 
 /// Codecs that are not in use.
@@ -32,7 +33,7 @@ impl CodecPool {
     }
 
     fn lock(&self) -> MutexGuard<'_, Vec<Codecs>> {
-        self.idle.lock().unwrap_or_else(PoisonError::into_inner)
+        lock(&self.idle)
     }
 }
 

@@ -11,6 +11,7 @@ use config::{
     topic_warnings,
 };
 use metadata::image::{ConfigResource, MetadataDelta, MetadataImage, ResourceKind};
+use protocol::sync::lock;
 use protocol::topic::TopicName;
 use std::sync::{Arc, Mutex, PoisonError, RwLock};
 
@@ -83,7 +84,7 @@ impl EffectiveConfig {
         &self,
         change: impl FnOnce(&mut DynamicConfig) -> Vec<ConfigWarning>,
     ) -> Vec<ConfigWarning> {
-        let mut unapplied = self.unapplied.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut unapplied = lock(&self.unapplied);
         let mut next = DynamicConfig::clone(&self.current());
         let is_rejection = |it: &ConfigWarning| matches!(it, ConfigWarning::Ignored { .. });
         let (rejections, others): (Vec<_>, Vec<_>) =

@@ -7,8 +7,9 @@
 //! Invariant: a report is bounded, however many partitions are affected.
 
 use std::collections::BTreeMap;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::{Arc, Mutex, MutexGuard};
 
+use protocol::sync::lock;
 use serde_json::json;
 
 /// A request that names this key gets one entry per finding, with a JSON object as its value.
@@ -77,7 +78,7 @@ impl Findings {
     }
 
     fn lock(&self) -> MutexGuard<'_, BTreeMap<u64, Finding>> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+        lock(&self.0)
     }
 }
 

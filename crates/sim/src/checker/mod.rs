@@ -29,8 +29,9 @@ use crate::counters::Counters;
 use crate::history::History;
 use crate::value::Content;
 use protocol::Uuid;
+use protocol::sync::lock;
 use std::collections::BTreeMap;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::{Arc, Mutex, MutexGuard};
 
 pub(crate) use atomicity::Committed;
 pub(crate) use committed_offsets::{Commit, CommitKey};
@@ -104,7 +105,7 @@ pub(crate) struct SharedChecker {
 
 impl SharedChecker {
     pub(crate) fn lock(&self) -> MutexGuard<'_, Checker> {
-        self.checker.lock().unwrap_or_else(PoisonError::into_inner)
+        lock(&self.checker)
     }
 }
 

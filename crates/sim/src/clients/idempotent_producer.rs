@@ -14,8 +14,9 @@ use net::request_connection::RequestConnection;
 use protocol::ErrorCode;
 use protocol::generated::InitProducerIdRequest;
 use protocol::records::ProducerFields;
+use protocol::sync::lock;
 use std::collections::{BTreeMap, VecDeque};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::{Arc, Mutex};
 use tokio::task::JoinSet;
 
 /// As in Kafka's producer.
@@ -99,7 +100,7 @@ impl ProducerState {
 impl IdempotentProducer {
     pub(crate) fn new(parts: &ClientParts, state: &Arc<Mutex<ProducerState>>) -> Self {
         let state = Arc::clone(state);
-        let id = state.lock().unwrap_or_else(PoisonError::into_inner).id;
+        let id = lock(state).id;
         Self {
             parts: parts.clone(),
             random: parts.random(&format!("idempotent producer {id}")),
@@ -108,17 +109,17 @@ impl IdempotentProducer {
     }
 
     pub(crate) async fn run(self) {
-        let name = format!("producer-{}", self.state().id);
+        let name = format!("producer-{}", lock(&self.state).id);
         let mut connections = ClientConnections::new(&self.parts, &name);
         loop {
             self.parts.pause(&self.random, 20, 300).await;
-            let has_id = self.state().given.is_some();
+            let has_id = lock(&self.state).given.is_some();
             if !has_id && !self.init(&mut connections).await {
                 continue;
             }
             if let Some(target) = pick_target(&self.parts, &self.random, |_| true) {
                 let now_ms = self.parts.wall_ms();
-                self.state().add_batches(&target, now_ms, &self.random);
+                lock(&self.state).add_batches(&target, now_ms, &self.random);
             }
             if !self.send_all(&mut connections).await {
                 connections.close();
@@ -144,7 +145,7 @@ impl IdempotentProducer {
         if response.error_code != ErrorCode::NONE {
             return false;
         }
-        let mut state = self.state();
+        let mut state = lock(&self.state);
         state.given = Some((response.producer_id, response.producer_epoch));
         self.parts.checker.lock().session_begins(state.id, state.session);
         true
@@ -163,7 +164,7 @@ impl IdempotentProducer {
         }
         let mut sending = JoinSet::new();
         let mut resent = 0;
-        for (target, partition) in &mut self.state().partitions {
+        for (target, partition) in &mut lock(&self.state).partitions {
             let Some(connection) = leaders.get(target) else { continue };
             for batch in &mut partition.unacked {
                 resent += u64::from(batch.sent_count > 0);
@@ -196,7 +197,7 @@ impl IdempotentProducer {
 
     /// Handles the answer to the batch that begins with a record.
     fn hear(&self, target: &Target, first: Value, told: Told) {
-        let mut state = self.state();
+        let mut state = lock(&self.state);
         if state.session != first.session {
             return;
         }
@@ -242,13 +243,9 @@ impl IdempotentProducer {
     }
 
     fn unacked_targets(&self) -> Vec<Target> {
-        let state = self.state();
+        let state = lock(&self.state);
         let unacked = state.partitions.iter().filter(|(_, state)| !state.unacked.is_empty());
         unacked.map(|(target, _)| target.clone()).collect()
-    }
-
-    fn state(&self) -> MutexGuard<'_, ProducerState> {
-        self.state.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 

@@ -2,12 +2,13 @@
 
 use std::sync::{Arc, Mutex};
 
+use protocol::sync::lock;
+
 use super::graph::Cursor;
 use super::step::Role;
 use super::stream::Stream;
 use crate::processor::{Context, from_fn, node_factory};
 use crate::record::{Data, Record};
-use crate::sync::lock;
 
 /// A stream that is being split (Java's `BranchedKStream`).
 ///

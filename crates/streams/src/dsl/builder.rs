@@ -6,6 +6,7 @@ use std::any::TypeId;
 use std::sync::{Arc, Mutex};
 
 use client::consumer::OffsetReset;
+use protocol::sync::lock;
 
 use super::graph::{Cursor, Graph, SOURCE};
 use super::stream::Stream;
@@ -14,7 +15,6 @@ use crate::optimization::Optimization;
 use crate::processor::Consumed;
 use crate::serdes::Serde;
 use crate::state::{StoreBuilder, StoreView};
-use crate::sync::lock;
 use crate::topology::{Description, NodeKind, Topics, Topology};
 
 /// An application that is defined with the DSL (Java's `StreamsBuilder`).

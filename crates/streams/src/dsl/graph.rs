@@ -8,13 +8,13 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, Mutex, MutexGuard};
 
 use client::topics::validate_name;
+use protocol::sync::lock;
 
 use super::merge_repartitions::merge_repartitions;
 use super::step::{Role, Step};
 use crate::optimization::Optimization;
 use crate::processor::{NodeFactory, Processor, from_fn, node_factory};
 use crate::record::{Data, Record};
-use crate::sync::lock;
 use crate::topology::{NodeKind, Topology};
 
 pub(super) const SOURCE: &str = "KSTREAM-SOURCE-";

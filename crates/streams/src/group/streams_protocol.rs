@@ -10,6 +10,7 @@ use bytes::Bytes;
 use client::admin::api_timeout;
 use client::group::{ConsumerSubscription, GroupProtocol, MemberSubscription, ProtocolMetadata};
 use client::{Admin, Cluster, Properties, TopicPartition};
+use protocol::sync::lock;
 use tokio::time::{Instant, timeout};
 
 use super::leader::{Assignments, Group};
@@ -26,7 +27,6 @@ use crate::assignment::{
 use crate::error::{Error, Result};
 use crate::layout::Layout;
 use crate::record::TaskId;
-use crate::sync::lock;
 
 /// The longest wait for an admin call of the leader.
 const ADMIN_TIMEOUT: Duration = Duration::from_secs(10);

@@ -15,6 +15,7 @@ use std::time::Duration;
 use client::consumer::OffsetReset;
 use client::group::GroupOffsets;
 use client::{ErrorCode, TopicPartition};
+use protocol::sync::lock;
 use tokio::sync::{mpsc, oneshot};
 use tokio::time::{Instant, sleep};
 
@@ -39,7 +40,6 @@ use crate::processor::Schedule;
 use crate::record::TaskId;
 use crate::restore::Mode;
 use crate::state::BufferedBytes;
-use crate::sync::lock;
 use crate::task::{Horizons, Offsets, Progress, Task, TaskSettings, TaskStart, stamped_topic_id};
 use crate::topology::NodeKind;
 

@@ -15,6 +15,7 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard};
 use std::time::Duration;
 
+use protocol::sync::lock;
 use tokio::sync::OwnedMutexGuard;
 use tokio::time::Instant;
 
@@ -25,7 +26,6 @@ use crate::error::Result;
 use crate::group::OffsetSum;
 use crate::record::TaskId;
 use crate::state::{Changelog, Store, StoreSpec};
-use crate::sync::lock;
 use crate::topology::Plan;
 
 pub(super) struct LocalState {

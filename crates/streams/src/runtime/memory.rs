@@ -7,8 +7,9 @@
 
 use std::sync::{Arc, Mutex};
 
+use protocol::sync::lock;
+
 use crate::state::BufferedBytes;
-use crate::sync::lock;
 
 pub(super) struct MemoryPool(Arc<Mutex<Pool>>);
 

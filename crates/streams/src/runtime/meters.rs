@@ -5,6 +5,8 @@
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::{Arc, Mutex};
 
+use protocol::sync::lock;
+
 use super::local_state::LocalState;
 use super::status::{State, Status};
 use crate::config::Settings;
@@ -13,7 +15,6 @@ use crate::metrics::{Metrics, Scope, Sensor, StoreSensors, TaskParents};
 use crate::record::TaskId;
 use crate::restore::{Mode, Restorer};
 use crate::state::Store;
-use crate::sync::lock;
 use crate::topology::Topology;
 
 pub(super) struct ClientMeters {

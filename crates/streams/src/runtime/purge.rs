@@ -8,8 +8,8 @@ use std::mem;
 use std::sync::Mutex;
 
 use client::{Admin, TopicPartition, Uuid};
+use protocol::sync::lock;
 
-use crate::sync::lock;
 use crate::task::{Offsets, stamped_topic_id};
 use crate::topology::Plan;
 

@@ -5,11 +5,11 @@ use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use client::Cluster;
+use protocol::sync::lock;
 use tokio::time::timeout;
 
 use crate::group::MemberAssignment;
 use crate::routing::Routes;
-use crate::sync::lock;
 use crate::topology::Plan;
 
 /// The longest delay of a rebalance by the request for partition counts.

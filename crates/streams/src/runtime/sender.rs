@@ -11,6 +11,7 @@ use std::time::Duration;
 
 use client::producer::RecordMetadata;
 use client::{ErrorCode, Producer, TopicPartition};
+use protocol::sync::lock;
 use tokio::sync::mpsc;
 use tokio::time::{Instant, sleep};
 
@@ -22,7 +23,6 @@ use crate::handler::{ERROR_HEADER_PREFIX, Failure, Stage};
 use crate::limits::{Limits, Outline};
 use crate::processor::{Output, OutputKind};
 use crate::state::NextOffset;
-use crate::sync::lock;
 use crate::task::Offsets;
 
 /// The time within which a topic that a broker creates automatically appears in the metadata.

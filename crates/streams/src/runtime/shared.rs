@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, Mutex};
 
 use client::Cluster;
+use protocol::sync::lock;
 use tokio::time::Instant;
 
 use super::executor::Executor;
@@ -20,7 +21,6 @@ use crate::processor::Schedule;
 use crate::record::TaskId;
 use crate::restore::Restorer;
 use crate::state::BufferedBytes;
-use crate::sync::lock;
 use crate::topology::Plan;
 
 /// The part of `statestore.memory.max.bytes` for uncommitted writes is one in so many.

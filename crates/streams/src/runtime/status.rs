@@ -4,10 +4,10 @@ use std::collections::BTreeSet;
 use std::fmt;
 use std::sync::{Arc, Mutex};
 
+use protocol::sync::lock;
 use tokio::sync::watch;
 
 use crate::error::{Error, Result, catch_panic};
-use crate::sync::lock;
 
 /// The state of an [`Instance`](super::Instance).
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

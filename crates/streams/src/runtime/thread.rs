@@ -13,6 +13,7 @@ use std::time::Duration;
 
 use client::group::{GroupOffsets, Member, MemberEvent};
 use client::{Consumer, GroupMetadata, TopicPartition};
+use protocol::sync::lock;
 use tokio::sync::{OwnedMutexGuard, mpsc, oneshot};
 use tokio::task::{JoinHandle, JoinSet};
 use tokio::time::{Instant, sleep, sleep_until, timeout};
@@ -29,7 +30,6 @@ use crate::error::{Error, Result};
 use crate::group::{LeaderError, LocalTasks, MemberAssignment, StreamsProtocol};
 use crate::record::TaskId;
 use crate::restore::Mode;
-use crate::sync::lock;
 
 /// The longest wait for the last commits at a shutdown. Leaving the group takes up to 5 s more, and
 /// the stores must then be flushed within Kubernetes' default grace period of 30 s.

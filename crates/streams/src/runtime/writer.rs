@@ -19,6 +19,7 @@ use std::time::Duration;
 
 use client::group::GroupOffsets;
 use client::{ErrorCode, GroupMetadata, Producer, Uuid};
+use protocol::sync::lock;
 use tokio::sync::{mpsc, oneshot};
 use tokio::time::{Instant, sleep_until, timeout};
 
@@ -29,7 +30,6 @@ use super::sender::{ChangelogOffsets, Sender, is_unknown_topic, output_bytes};
 use super::shared::Shared;
 use super::transaction_size::Attempt;
 use crate::processor::{Output, OutputKind};
-use crate::sync::lock;
 use crate::task::{Offsets, stamped_topic_id};
 
 /// The limits of the changelog records that wait for earlier results.

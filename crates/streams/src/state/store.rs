@@ -16,9 +16,10 @@ use std::collections::{BTreeMap, VecDeque};
 use std::fmt;
 use std::mem;
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::{Arc, Mutex, MutexGuard};
+use std::sync::{Arc, Mutex};
 
 use client::{ConsumerRecord, Header};
+use protocol::sync::lock;
 
 use super::builder::{Changelog, StoreSpec};
 use super::format::ChangelogRecord;
@@ -30,7 +31,6 @@ use crate::error::{Error, ErrorKind, Result};
 use crate::limits::{BeyondHorizon, Limits, Outline, header_bytes};
 use crate::metrics::StoreMeter;
 use crate::record::{Origin, RecordMetadata};
-use crate::sync::lock;
 
 /// The bytes by which a changelog record can exceed the local key and value.
 const CHANGELOG_EXTRA_BYTES: usize = 32;
@@ -152,18 +152,18 @@ impl Store {
     }
 
     pub(crate) fn set_limits(&self, changelog_topic: &Arc<str>, limits: &Limits) {
-        self.lock().limits = Some((Arc::clone(changelog_topic), limits.clone()));
+        lock(&self.0.layers).limits = Some((Arc::clone(changelog_topic), limits.clone()));
     }
 
     pub(crate) fn set_horizon(&self, timestamp: i64) {
-        self.lock().horizon = timestamp;
+        lock(&self.0.layers).horizon = timestamp;
     }
 
     /// Fails if the changelog would not accept a write with a key and value of this size.
     pub(super) fn check(&self, bytes: usize, timestamp: i64, origin: &Origin) -> Result<()> {
         let headers = if self.spec().logs_headers { header_bytes(&origin.headers) } else { 0 };
         let record = Outline::new(bytes + headers + CHANGELOG_EXTRA_BYTES, timestamp);
-        let layers = self.lock();
+        let layers = lock(&self.0.layers);
         let Some((topic, limits)) = &layers.limits else { return Ok(()) };
         if let Some(reason) = limits.refusal(topic, record) {
             let message = format!("write a change of a store to topic {topic}: {reason}");
@@ -178,11 +178,11 @@ impl Store {
 
     /// Notes a write that no read will see.
     pub(super) fn note_expired(&self, origin: &Origin) {
-        self.lock().expired.push((origin.node, origin.record.clone()));
+        lock(&self.0.layers).expired.push((origin.node, origin.record.clone()));
     }
 
     pub(crate) fn take_expired(&self) -> Vec<(usize, Option<RecordMetadata>)> {
-        mem::take(&mut self.lock().expired)
+        mem::take(&mut lock(&self.0.layers).expired)
     }
 
     /// A flag for a store that has lost its data to a change of its name. That counts as one reset.
@@ -191,14 +191,14 @@ impl Store {
     }
 
     pub(crate) fn reset_count(&self) -> u64 {
-        self.lock().reset_count + u64::from(self.0.is_renamed.load(Ordering::Relaxed))
+        lock(&self.0.layers).reset_count + u64::from(self.0.is_renamed.load(Ordering::Relaxed))
     }
 
     /// The caller has [checked](Self::check) the write.
     pub(super) fn put(&self, key: Vec<u8>, entry: Option<Entry>, origin: &Origin) -> Result<()> {
         let _timer =
             self.meter().time(if entry.is_some() { |it| &it.put } else { |it| &it.delete });
-        let layers = &mut *self.lock();
+        let layers = &mut *lock(&self.0.layers);
         layers.observed_time = layers.observed_time.max(self.time(&key));
         // Scans would have to step over the tombstones, of which a session leaves one per record.
         let needs_no_tombstone =
@@ -213,39 +213,39 @@ impl Store {
 
     /// Logs a tombstone for a key that is not in the store, without advancing the observed time.
     pub(super) fn log_tombstone(&self, key: &[u8], origin: &Origin) {
-        self.lock().log(self.spec(), key, None, origin);
+        lock(&self.0.layers).log(self.spec(), key, None, origin);
     }
 
     /// Writes below the cache. The caller must `put` the key during the next flush.
     pub(super) fn put_deferred(&self, key: Vec<u8>, entry: Option<Entry>) {
-        let layers = &mut *self.lock();
+        let layers = &mut *lock(&self.0.layers);
         layers.open.insert(key, entry);
         layers.has_deferred_writes = true;
     }
 
     /// Writes a key below the cache that restoration derives from others.
     pub(super) fn put_unlogged(&self, key: Vec<u8>, entry: Option<Entry>) {
-        self.lock().open.insert(key, entry);
+        lock(&self.0.layers).open.insert(key, entry);
     }
 
     /// Adds a record to the changelog, for a format that does not log its rows.
     pub(super) fn log(&self, record: ChangelogRecord) {
         if matches!(self.spec().changelog, Changelog::Internal(_)) {
-            self.lock().log.push(record);
+            lock(&self.0.layers).log.push(record);
         }
     }
 
     /// Counts from 1 since the store was opened, and wraps to 0. Also returns whether an earlier
     /// owner of the data may have used the number for a key with this time.
     pub(super) fn next_sequence(&self, time: i64) -> (i32, bool) {
-        let layers = &mut *self.lock();
+        let layers = &mut *lock(&self.0.layers);
         layers.sequence = layers.sequence.checked_add(1).unwrap_or(0);
         (layers.sequence, time <= layers.inherited_time)
     }
 
     /// Logs the cached writes, and returns their net changes in the order of the last writes.
     pub(crate) fn flush_cache(&self, needs_old: bool) -> Result<Vec<Flushed>> {
-        let layers = &mut *self.lock();
+        let layers = &mut *lock(&self.0.layers);
         let Some(cache) = layers.cache.as_mut().map(mem::take) else {
             return Ok(Vec::new());
         };
@@ -265,19 +265,19 @@ impl Store {
     /// Lets the windows expire that cached writes have overtaken. Called after all caches of the
     /// task are flushed, because until then a join may look up a window of any of them.
     pub(crate) fn end_flush(&self) {
-        let layers = &mut *self.lock();
+        let layers = &mut *lock(&self.0.layers);
         layers.flushed_time = layers.observed_time;
         layers.has_deferred_writes = false;
     }
 
     /// Takes the records that have to be sent to the changelog.
     pub(crate) fn take_log(&self) -> Vec<ChangelogRecord> {
-        mem::take(&mut self.lock().log).records
+        mem::take(&mut lock(&self.0.layers).log).records
     }
 
     /// Assigns the writes so far to a checkpoint. The cache must have been flushed.
     pub(crate) fn seal(&self, checkpoint_id: u64) {
-        let layers = &mut *self.lock();
+        let layers = &mut *lock(&self.0.layers);
         layers.sealed.push_back((checkpoint_id, mem::take(&mut layers.open)));
     }
 
@@ -289,7 +289,7 @@ impl Store {
     ) -> Result<()> {
         let _timer = self.meter().time(|it| &it.commit);
         (self.0.await_space)();
-        let layers = &mut *self.lock();
+        let layers = &mut *lock(&self.0.layers);
         let mut next_layer = || Some(layers.sealed.pop_front_if(|(id, _)| *id <= checkpoint_id)?.1);
         let mut writes = next_layer().unwrap_or_default();
         writes.extend(std::iter::from_fn(next_layer).flat_map(Writes::into_entries));
@@ -306,7 +306,7 @@ impl Store {
     ) -> Result<()> {
         let _timer = self.meter().time_restore(records.len());
         (self.0.await_space)();
-        let layers = &mut *self.lock();
+        let layers = &mut *lock(&self.0.layers);
         let (format, mut time) = (&self.spec().format, layers.observed_time);
         let mut writes = Writes::new();
         writes.reserve(records.len());
@@ -330,7 +330,7 @@ impl Store {
 
     /// Drops all writes that are not committed, as a crash does.
     pub(crate) fn discard_uncommitted(&self) {
-        let layers = &mut *self.lock();
+        let layers = &mut *lock(&self.0.layers);
         layers.cache = layers.cache.take().map(|_| Cache::default());
         layers.open = Writes::new();
         layers.sealed.clear();
@@ -342,7 +342,7 @@ impl Store {
 
     /// Empties the store, so that it is restored from the start of the changelog.
     pub(crate) fn clear(&self) -> Result<()> {
-        let mut layers = self.lock();
+        let mut layers = lock(&self.0.layers);
         layers.engine.clear()?;
         layers.position = empty_position(self.spec());
         layers.reset_count += 1;
@@ -353,12 +353,12 @@ impl Store {
 
     /// Sets the id of the changelog topic, which is stored with the next commit.
     pub(crate) fn set_topic_id(&self, topic_id: u128) {
-        self.lock().position.topic_id = topic_id;
+        lock(&self.0.layers).position.topic_id = topic_id;
     }
 
     pub(crate) fn get(&self, key: &[u8]) -> Result<Option<Entry>> {
         let _timer = self.meter().time(|it| &it.get);
-        let layers = self.lock();
+        let layers = lock(&self.0.layers);
         let cached = layers.cache.as_ref().and_then(|cache| cache.writes.get(key));
         self.meter().record(|it| &it.cache_hit, cached.is_some().into());
         match cached {
@@ -374,7 +374,7 @@ impl Store {
         direction: Direction,
         limit: usize,
     ) -> Result<Vec<(Vec<u8>, Option<Entry>)>> {
-        let layers = &mut *self.lock();
+        let layers = &mut *lock(&self.0.layers);
         // The first keys of the union are among the first keys of each layer.
         let committed = layers.engine.scan(range, direction, limit)?;
         let mut merged: BTreeMap<_, _> =
@@ -403,34 +403,34 @@ impl Store {
 
     /// Whether a write reaches the changelog and downstream processors only with the next flush.
     pub(crate) fn is_cached(&self) -> bool {
-        self.lock().cache.is_some()
+        lock(&self.0.layers).cache.is_some()
     }
 
     /// Whether any write is logged only at the next flush.
     pub(crate) fn needs_flush(&self) -> bool {
-        let layers = self.lock();
+        let layers = lock(&self.0.layers);
         layers.has_deferred_writes
             || layers.cache.as_ref().is_some_and(|cache| !cache.writes.is_empty())
     }
 
     /// The position of the committed data.
     pub(crate) fn position(&self) -> Position {
-        self.lock().position.clone()
+        lock(&self.0.layers).position.clone()
     }
 
     /// The highest time of any key that was written or restored, or -1.
     pub(crate) fn observed_time(&self) -> i64 {
-        self.lock().observed_time
+        lock(&self.0.layers).observed_time
     }
 
     /// As [`Self::observed_time`], without the writes since the last flush if they are cached.
     pub(super) fn flushed_time(&self) -> i64 {
-        let layers = self.lock();
+        let layers = lock(&self.0.layers);
         if layers.cache.is_some() { layers.flushed_time } else { layers.observed_time }
     }
 
     pub(crate) fn buffered_bytes(&self) -> BufferedBytes {
-        let layers = self.lock();
+        let layers = lock(&self.0.layers);
         BufferedBytes {
             cached: layers.cache.as_ref().map_or(0, |cache| cache.writes.bytes())
                 + layers.log.bytes,
@@ -440,7 +440,7 @@ impl Store {
 
     /// An estimate of the number of entries. A key that several layers have counts for each.
     pub(crate) fn approximate_len(&self) -> u64 {
-        let layers = self.lock();
+        let layers = lock(&self.0.layers);
         let cached = layers.cache.as_ref().map_or(0, |cache| cache.writes.len());
         let uncommitted: usize = layers.uncommitted().map(Writes::len).sum();
         layers.engine.approximate_len() + (cached + uncommitted) as u64
@@ -478,10 +478,6 @@ impl Store {
 
     fn time(&self, key: &[u8]) -> i64 {
         self.spec().format.time(key).unwrap_or(-1)
-    }
-
-    fn lock(&self) -> MutexGuard<'_, Layers> {
-        lock(&self.0.layers)
     }
 }
 

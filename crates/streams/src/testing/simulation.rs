@@ -8,6 +8,7 @@ use std::sync::{Arc, Mutex, MutexGuard};
 use std::time::Duration;
 
 use client::{Cluster, Properties};
+use protocol::sync::lock;
 
 use crate::blocking::Blocking;
 use crate::config::Config;
@@ -16,7 +17,6 @@ use crate::engine::{Direction, Engine, Entry, KeyRange, MemoryEngine, Writes};
 use crate::error::Result;
 use crate::record::TaskId;
 use crate::runtime::Instance;
-use crate::sync::lock;
 use crate::topology::Topology;
 
 /// Like [`Topology::start`]. `job_delay` returns the virtual time that the next job takes.

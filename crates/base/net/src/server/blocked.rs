@@ -6,8 +6,9 @@
 
 use super::flow::Flow;
 use crate::request_context::ConnectionId;
+use protocol::sync::lock;
 use std::collections::BTreeMap;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::{Arc, Mutex};
 use std::time::Duration;
 use tokio::time::Instant;
 
@@ -17,22 +18,18 @@ pub(super) struct OpenConnections(Mutex<BTreeMap<ConnectionId, Arc<Flow>>>);
 
 impl OpenConnections {
     pub(super) fn insert(&self, id: ConnectionId, flow: &Arc<Flow>) {
-        self.lock().insert(id, Arc::clone(flow));
+        lock(&self.0).insert(id, Arc::clone(flow));
     }
 
     pub(super) fn remove(&self, id: ConnectionId) {
-        self.lock().remove(&id);
+        lock(&self.0).remove(&id);
     }
 
     /// Disconnects the clients that have been waiting for a response for at least `limit`.
     pub(super) fn disconnect_blocked(&self, limit: Duration) {
         let now = Instant::now();
-        for flow in self.lock().values().filter(|flow| flow.wait_time(now) >= Some(limit)) {
+        for flow in lock(&self.0).values().filter(|flow| flow.wait_time(now) >= Some(limit)) {
             flow.shut_down_output();
         }
-    }
-
-    fn lock(&self) -> MutexGuard<'_, BTreeMap<ConnectionId, Arc<Flow>>> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }

@@ -6,7 +6,8 @@
 //! Invariant: a connection that has to wait is counted when it comes, so that those behind it wait
 //! longer.
 
-use std::sync::{Mutex, MutexGuard, PoisonError};
+use protocol::sync::lock;
+use std::sync::Mutex;
 use std::time::Duration;
 use tokio::time::Instant;
 
@@ -36,20 +37,16 @@ impl CreationRate {
 
     /// Changes the limit; connections counted so far stay counted.
     pub(super) fn change(&self, per_second_max: u32) {
-        let mut pace = self.lock();
+        let mut pace = lock(&self.0);
         (pace.interval, pace.window) = interval_and_window(per_second_max);
     }
 
     /// Counts a connection, and returns how long it has to wait.
     pub(super) fn count(&self, now: Instant) -> Duration {
-        let mut pace = self.lock();
+        let mut pace = lock(&self.0);
         let next = pace.due.unwrap_or(now).max(now) + pace.interval;
         pace.due = Some(next);
         next.saturating_duration_since(now + pace.window).min(WAIT_MAX)
-    }
-
-    fn lock(&self) -> MutexGuard<'_, Pace> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 

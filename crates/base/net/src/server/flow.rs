@@ -2,9 +2,10 @@
 
 use super::output::SharedWriter;
 use super::pipeline_window::PipelineWindow;
+use protocol::sync::lock;
 use std::pin::Pin;
+use std::sync::Mutex;
 use std::sync::atomic::{AtomicU64, AtomicUsize, Ordering};
-use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::task::{Context, Waker};
 use std::time::Duration;
 use tokio::sync::{Notify, watch};
@@ -64,19 +65,19 @@ impl Flow {
 
     /// Counts a request whose response has to wait.
     pub(super) fn begin_wait(&self, request_bytes: usize, now: Instant) {
-        self.waiting().on_wait(request_bytes, self.age_ms(now));
+        lock(&self.waiting).on_wait(request_bytes, self.age_ms(now));
     }
 
     /// Counts a response that had to wait and is complete.
     pub(super) fn end_wait(&self, request_bytes: usize, since: Instant, now: Instant) {
-        self.waiting().on_complete(request_bytes, self.age_ms(since), self.age_ms(now));
+        lock(&self.waiting).on_complete(request_bytes, self.age_ms(since), self.age_ms(now));
         self.wait_ended.notify_one();
     }
 
     /// Whether the next request may start: a pipelined one if the window has room, any other when
     /// all earlier responses are complete.
     pub(super) fn may_start(&self, is_pipelined: bool) -> bool {
-        let waiting = self.waiting();
+        let waiting = lock(&self.waiting);
         if is_pipelined { waiting.has_room() } else { waiting.is_empty() }
     }
 
@@ -123,9 +124,5 @@ impl Flow {
 
     fn age_ms(&self, now: Instant) -> u64 {
         (now - self.begun_at).as_millis() as u64
-    }
-
-    fn waiting(&self) -> MutexGuard<'_, PipelineWindow> {
-        self.waiting.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }

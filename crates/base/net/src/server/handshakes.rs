@@ -10,9 +10,10 @@ use super::observer::CloseReason;
 use crate::frame_budget::FrameBudget;
 use crate::request_context::ConnectionId;
 use crate::timers::Timers;
+use protocol::sync::lock;
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::IpAddr;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::{Arc, Mutex, MutexGuard};
 use std::time::Duration;
 use tokio::sync::{Semaphore, oneshot};
 
@@ -83,7 +84,7 @@ impl Handshakes {
     }
 
     fn lock(&self) -> MutexGuard<'_, Table> {
-        self.table.lock().unwrap_or_else(PoisonError::into_inner)
+        lock(&self.table)
     }
 }
 

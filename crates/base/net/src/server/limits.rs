@@ -15,10 +15,11 @@
 
 use super::creation_rate::CreationRate;
 use super::handshakes::Handshakes;
+use protocol::sync::lock;
 use std::collections::BTreeMap;
 use std::fmt;
 use std::net::IpAddr;
-use std::sync::{Arc, Mutex, MutexGuard};
+use std::sync::{Arc, Mutex};
 use std::time::Duration;
 use thiserror::Error;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
@@ -307,10 +308,6 @@ impl Drop for ConnectionPermit {
             _ => drop(counts.remove(&self.address)),
         }
     }
-}
-
-fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
-    mutex.lock().expect("no code panics under this lock")
 }
 
 fn canonical(overrides: BTreeMap<IpAddr, usize>) -> BTreeMap<IpAddr, usize> {

@@ -4,9 +4,11 @@
 use std::io::{self, Write};
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::mpsc::{self, RecvTimeoutError, Sender};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::{Arc, Mutex, MutexGuard};
 use std::thread::{self, JoinHandle};
 use std::time::{Duration, Instant};
+
+use protocol::sync::lock;
 
 use super::is_capable;
 use crate::measures::{bytes, duration};
@@ -44,7 +46,7 @@ static IS_SHOWN: Mutex<bool> = Mutex::new(false);
 /// Removes the line of progress, and keeps it away while the returned guard is held, so that other
 /// text can be written to the terminal.
 pub fn aside() -> MutexGuard<'static, bool> {
-    let mut is_shown = IS_SHOWN.lock().unwrap_or_else(PoisonError::into_inner);
+    let mut is_shown = lock(&IS_SHOWN);
     if std::mem::take(&mut *is_shown) {
         // Without a terminal to write to there is nobody to report this to.
         let _ = write!(io::stderr(), "{CLEAR}");

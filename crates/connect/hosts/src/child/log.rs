@@ -3,7 +3,8 @@
 use std::sync::{Arc, Mutex};
 use std::{io, thread};
 
-use connect_tasks::{lock, variables};
+use connect_tasks::variables;
+use protocol::sync::lock;
 use tokio::runtime::Handle;
 use tracing::Metadata;
 use tracing_subscriber::filter::filter_fn;

@@ -11,8 +11,8 @@ use std::time::Duration;
 
 use connect_api::{ConfigMap, Error, Result};
 use connect_tasks::host::PluginInfo;
-use connect_tasks::lock;
 use futures_util::future::{BoxFuture, FutureExt, Shared};
+use protocol::sync::lock;
 use tokio::time::{Instant, timeout};
 
 use crate::parent::{ChildHost, Pool};

@@ -10,7 +10,7 @@ use std::sync::{Arc, Mutex};
 use connect_api::{Error, Result};
 use connect_core::Job;
 use connect_tasks::host::{OffsetStore, Run, RunEvent, Supervisor};
-use connect_tasks::lock;
+use protocol::sync::lock;
 use tokio::sync::SetOnce;
 
 use super::log::ChildLog;

@@ -3,8 +3,8 @@
 use std::collections::{BTreeMap, VecDeque};
 use std::sync::Mutex;
 
-use connect_tasks::lock;
 use connect_tasks::variables::Resolved;
+use protocol::sync::lock;
 use tokio::io::{AsyncBufReadExt, AsyncRead, AsyncReadExt, BufReader};
 use tracing::Level;
 use tracing::level_filters::LevelFilter;

@@ -13,8 +13,8 @@ use std::time::Duration;
 
 use connect_api::{Error, Result};
 use connect_tasks::host::OffsetStore;
-use connect_tasks::lock;
 use futures_util::future::join_all;
+use protocol::sync::lock;
 
 use super::host::ChildHost;
 use super::log::{self, WorkerLogLevels};

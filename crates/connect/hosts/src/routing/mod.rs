@@ -20,8 +20,8 @@ use connect_tasks::host::{
     ConfigInfos, ConfigKeyInfo, ConnectorOffset, Host, Metric, OffsetStore, PluginInfo, Run,
     RunEvent, StopReason, Supervisor,
 };
-use connect_tasks::lock;
 use futures_util::future::join_all;
+use protocol::sync::lock;
 use tokio::time::Instant;
 
 use crate::child;

@@ -14,7 +14,7 @@ use std::sync::{Mutex, mpsc};
 use std::thread;
 
 use connect_api::{Error, Result};
-use connect_tasks::lock;
+use protocol::sync::lock;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use serde_json::value::RawValue;

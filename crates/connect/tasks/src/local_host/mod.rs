@@ -12,6 +12,7 @@ use std::sync::{Arc, Mutex};
 
 use connect_api::{ConfigMap, Factory, Plugins, Result, async_trait};
 use connect_core::{Job, TargetState};
+use protocol::sync::lock;
 use tokio::time::sleep;
 use tokio_util::sync::CancellationToken;
 
@@ -24,7 +25,6 @@ use crate::host::{PluginInfo, Run, RunEvent, StopReason, Supervisor};
 use crate::isolation::isolate;
 use crate::kafka::kafka_error;
 use crate::metrics::TaskMetrics;
-use crate::sync::lock;
 use crate::variables::Resolved;
 use crate::worker_config::WorkerConfig;
 

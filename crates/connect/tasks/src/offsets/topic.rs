@@ -14,6 +14,7 @@ use client::ConsumerRecord;
 use connect_api::drops::Drops;
 use connect_api::{Bytes, Error, Result, async_trait};
 use futures_util::future::join_all;
+use protocol::sync::lock;
 use tokio::runtime::Handle;
 use tokio::task::{AbortHandle, JoinSet};
 use tokio::time::timeout;
@@ -22,7 +23,6 @@ use tokio_util::sync::CancellationToken;
 use super::INVALID_RECORD;
 use super::json::decode_key;
 use crate::host::{OffsetEntry, OffsetStore};
-use crate::sync::lock;
 use crate::topic_log::{TopicLog, TopicLogSettings};
 use crate::worker_config::WorkerConfig;
 

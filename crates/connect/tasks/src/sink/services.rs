@@ -10,9 +10,9 @@ use std::sync::{Arc, Mutex, OnceLock};
 use client::ConsumerRecord;
 use connect_api::sink::{Commits, LogIdentity, SinkContext, SinkRecord};
 use connect_api::{Error, FileAccess, Origin, Result, TopicPartition, async_trait};
+use protocol::sync::lock;
 use tokio::sync::{mpsc, oneshot};
 
-use crate::sync::lock;
 use crate::task::{ErrorHandler, Failure, Stage};
 
 /// A call of [`SinkContext`] that needs the consumer.

@@ -1,9 +1,10 @@
 //! The state machine and its clock, which the herder, the driver and the member's task share.
 
-use std::sync::{Mutex, PoisonError};
+use std::sync::Mutex;
 use std::time::Duration;
 
 use connect_core::membership::Membership;
+use protocol::sync::lock;
 use tokio::sync::watch;
 use tokio::time::Instant;
 
@@ -35,7 +36,7 @@ impl Shared {
 
     /// Calls a function with the state machine and the current time.
     pub(super) fn with<T>(&self, call: impl FnOnce(&mut Membership, u64) -> T) -> T {
-        let mut membership = self.membership.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut membership = lock(&self.membership);
         call(&mut membership, self.time_ms(Instant::now()))
     }
 

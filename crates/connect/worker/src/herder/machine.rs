@@ -2,7 +2,7 @@
 //!
 //! Invariants: the lock is never held across an await, and effects are dispatched in their order.
 
-use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
+use std::sync::{Arc, Mutex, OnceLock};
 use std::time::Duration;
 
 use connect_api::drops::Drops;
@@ -10,6 +10,7 @@ use connect_core::InvalidRecord;
 use connect_core::config_log::ConfigRecord;
 use connect_core::herder::{Effect, HerderCore, HerderSettings, Input, Report, RunId};
 use connect_core::status::StatusRecord;
+use protocol::sync::lock;
 use protocol::time::Now;
 use tokio::sync::{mpsc, watch};
 use tokio::time::Instant;
@@ -41,7 +42,7 @@ impl Machine {
     }
 
     pub(super) fn handle(&self, input: Input) {
-        let mut core = self.lock();
+        let mut core = lock(&self.core);
         for effect in core.handle(self.now(), input) {
             // These take effect under the lock, so that no join or flush overtakes them.
             match (effect, self.group.get()) {
@@ -61,7 +62,7 @@ impl Machine {
     }
 
     pub(super) fn read<T>(&self, query: impl FnOnce(&HerderCore) -> T) -> T {
-        query(&self.lock())
+        query(&lock(&self.core))
     }
 
     /// Repeats a query after each input until it has a result.
@@ -117,10 +118,6 @@ impl Machine {
 
     pub(super) fn deadline(&self) -> Option<Instant> {
         self.started_at.checked_add(Duration::from_millis(self.read(HerderCore::deadline_ms)?))
-    }
-
-    fn lock(&self) -> MutexGuard<'_, HerderCore> {
-        self.core.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 

@@ -4,8 +4,9 @@
 //! that existing runbooks work.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::{Arc, Mutex};
 
+use protocol::sync::lock;
 use serde::Serialize;
 use tracing::level_filters::LevelFilter;
 
@@ -59,7 +60,7 @@ impl Loggers {
     /// Sets the level of all loggers in a namespace and returns them. Ignores an invalid level.
     pub(crate) fn set_level(&self, namespace: &str, level: &str) -> BTreeSet<String> {
         let Some(level) = parse_level(level) else { return BTreeSet::new() };
-        let mut modified_ms = self.modified_ms.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut modified_ms = lock(&self.modified_ms);
         let known = self.filter.levels();
         let mut selected: BTreeSet<String> = known.keys().cloned().collect();
         if !namespace.eq_ignore_ascii_case("root") {
@@ -76,7 +77,7 @@ impl Loggers {
     }
 
     pub(super) fn levels(&self) -> BTreeMap<String, LoggerLevel> {
-        let modified_ms = self.modified_ms.lock().unwrap_or_else(PoisonError::into_inner);
+        let modified_ms = lock(&self.modified_ms);
         let describe = |(logger, level): (String, LevelFilter)| {
             let last_modified = modified_ms.get(&logger).copied();
             (logger, LoggerLevel { level: level.to_string().to_uppercase(), last_modified })

@@ -6,9 +6,10 @@
 
 use std::collections::BTreeSet;
 use std::path::Path;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::{Arc, Mutex, MutexGuard};
 
 use protocol::ids::Offset;
+use protocol::sync::lock;
 
 use super::range::{self, Candidate};
 use super::space::LackingSpace;
@@ -224,7 +225,7 @@ impl LogCleaner {
     }
 
     fn lock(&self) -> MutexGuard<'_, State> {
-        self.state.lock().unwrap_or_else(PoisonError::into_inner)
+        lock(&self.state)
     }
 }
 

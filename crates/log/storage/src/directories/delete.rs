@@ -9,9 +9,10 @@
 
 use std::path::{Path, PathBuf};
 use std::sync::atomic::Ordering;
-use std::sync::{Arc, MutexGuard, PoisonError};
+use std::sync::{Arc, MutexGuard};
 
 use protocol::Uuid;
+use protocol::sync::lock;
 
 use super::bounded::Work;
 use super::{DirectoryOffline, LogDirectories, LogDirectory, PartitionLog};
@@ -193,6 +194,6 @@ impl LogDirectories {
     }
 
     pub(super) fn deletions(&self) -> MutexGuard<'_, Vec<Deletion>> {
-        self.deletions.lock().unwrap_or_else(PoisonError::into_inner)
+        lock(&self.deletions)
     }
 }

@@ -4,8 +4,9 @@ use std::error::Error;
 use std::io;
 use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicBool, AtomicI64, AtomicUsize, Ordering};
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::{Arc, Mutex};
 
+use protocol::sync::lock;
 use protocol::{ErrorCode, Uuid};
 use tokio::sync::watch;
 
@@ -207,8 +208,7 @@ impl LogDirectory {
     }
 
     pub(super) fn release_lock(&self) {
-        let mut lock = self.lock.lock().unwrap_or_else(PoisonError::into_inner);
-        *lock = None;
+        *lock(&self.lock) = None;
     }
 }
 

@@ -7,7 +7,9 @@
 //! visited in proportion to the bytes appended, not to time.
 
 use std::sync::atomic::{AtomicU64, Ordering};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError, Weak};
+use std::sync::{Arc, Mutex, MutexGuard, Weak};
+
+use protocol::sync::lock;
 
 use super::bounded::Work;
 use super::upkeep::Done;
@@ -30,7 +32,7 @@ pub(super) struct FlushChecks {
 
 impl FlushChecks {
     fn scheduled(&self) -> MutexGuard<'_, Vec<Weak<PartitionLog>>> {
-        self.scheduled.lock().unwrap_or_else(PoisonError::into_inner)
+        lock(&self.scheduled)
     }
 
     /// Adds the change in a log's unflushed bytes since its last visit, and returns the total.

@@ -13,11 +13,12 @@
 //! - A lost log stays listed, also before it is created again.
 
 use std::collections::BTreeSet;
+use std::sync::Arc;
 use std::sync::atomic::Ordering;
-use std::sync::{Arc, PoisonError};
 
 use protocol::Uuid;
 use protocol::ids::Offset;
+use protocol::sync::lock;
 
 use super::bounded::{self, Work};
 use super::checkpoints::{Checkpoint, Checkpoints};
@@ -91,7 +92,7 @@ impl LogDirectories {
         lost: BTreeSet<TopicIdPartition>,
         registered_ids: &BTreeSet<Uuid>,
     ) {
-        *self.lost_logs.lock().unwrap_or_else(PoisonError::into_inner) = lost;
+        *lock(&self.lost_logs) = lost;
         let mut online = self.directories.clone();
         online.retain(|directory| directory.is_online());
         let write = |directory: Arc<LogDirectory>| -> Work<'_, ()> {
@@ -135,7 +136,7 @@ impl LogDirectories {
             let former_ids =
                 saved.iter().flat_map(|saved| saved.former_ids.iter().chain([&saved.directory_id]));
             let sibling_ids = self.directories.iter().filter_map(|sibling| sibling.id());
-            let lost = self.lost_logs.lock().unwrap_or_else(PoisonError::into_inner).clone();
+            let lost = lock(&self.lost_logs).clone();
             let logs = partitions.iter().filter_map(|partition| partition.topic_id_partition());
             let content = LogInventory {
                 directory_id,

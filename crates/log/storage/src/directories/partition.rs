@@ -5,10 +5,11 @@
 use std::collections::BTreeMap;
 use std::collections::btree_map::Entry;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
-use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
+use std::sync::{Arc, Mutex, MutexGuard, OnceLock};
 
 use protocol::Uuid;
 use protocol::ids::Offset;
+use protocol::sync::lock;
 
 use super::LogDirectory;
 use crate::log::Log;
@@ -82,7 +83,7 @@ impl PartitionLog {
     }
 
     pub(super) fn directory_mut(&self) -> MutexGuard<'_, Arc<LogDirectory>> {
-        self.directory.lock().unwrap_or_else(PoisonError::into_inner)
+        lock(&self.directory)
     }
 
     /// Its log.

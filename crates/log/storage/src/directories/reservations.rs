@@ -4,8 +4,9 @@
 //! Not the job of this module: what exists already; that is the table's.
 
 use std::collections::BTreeSet;
-use std::sync::{Mutex, MutexGuard, PoisonError};
+use std::sync::{Mutex, MutexGuard};
 
+use protocol::sync::lock;
 use tokio::sync::Notify;
 
 use super::TopicIdPartition;
@@ -63,7 +64,7 @@ impl Reservations {
     }
 
     fn lock(&self) -> MutexGuard<'_, Held> {
-        self.held.lock().unwrap_or_else(PoisonError::into_inner)
+        lock(&self.held)
     }
 }
 

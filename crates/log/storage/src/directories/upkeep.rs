@@ -7,6 +7,7 @@
 use std::sync::{Arc, Mutex, PoisonError};
 
 use protocol::ids::Offset;
+use protocol::sync::lock;
 
 use super::bounded::{self, Work};
 use super::{HighWatermarks, LogDirectories, PartitionLog};
@@ -82,7 +83,7 @@ impl LogDirectories {
                 // Retention rolls the active segment if it has expired.
                 self.schedule_flush_check(&partition);
                 let name = partition.topic_partition().clone();
-                let mut shortened = shortened.lock().unwrap_or_else(PoisonError::into_inner);
+                let mut shortened = lock(shortened);
                 shortened.push((name, log.log_start_offset()));
                 Ok((removed, Some(time.now_ms.saturating_add(delay_ms))))
             })

@@ -62,9 +62,10 @@ mod tests;
 use std::ops::Range;
 use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::{Arc, Mutex, MutexGuard};
 
 use protocol::ids::{LeaderEpoch, Offset, ProducerId};
+use protocol::sync::lock;
 
 use crate::checkpoint::CheckpointError;
 use crate::config::LogConfig;
@@ -270,11 +271,11 @@ impl Log {
 
     /// Not to be held for long, nor when the state is locked.
     fn health_mut(&self) -> MutexGuard<'_, Arc<DirectoryHealth>> {
-        self.health.lock().unwrap_or_else(PoisonError::into_inner)
+        lock(&self.health)
     }
 
     fn lock(&self) -> MutexGuard<'_, State> {
-        self.state.lock().unwrap_or_else(PoisonError::into_inner)
+        lock(&self.state)
     }
 
     /// Reports a failed disk operation to the log directory.

@@ -11,7 +11,9 @@
 //!   after a rewind, anything may lie behind the last entry.
 //! - One caller at a time changes an index; any number may search it meanwhile.
 
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::{Arc, Mutex};
+
+use protocol::sync::lock;
 
 use crate::disk::{DiskError, DiskFile};
 
@@ -88,7 +90,7 @@ impl<E: IndexEntry> IndexFile<E> {
 
     /// All entries in the file.
     pub(crate) async fn entries(&self) -> Result<Vec<E>, DiskError> {
-        let written = self.lock().written;
+        let written = lock(&self.entries).written;
         let mut bytes = vec![0; written as usize * E::SIZE];
         let read = self.file.read_at(&mut bytes, 0).await?;
         Ok(bytes[..read].chunks_exact(E::SIZE).map(E::decode).collect())
@@ -97,20 +99,20 @@ impl<E: IndexEntry> IndexFile<E> {
     /// Adds an entry, which must not be smaller than the last. It is in memory only until
     /// [`Self::write_tail`].
     pub(crate) fn push(&self, entry: E) {
-        let mut entries = self.lock();
+        let mut entries = lock(&self.entries);
         entries.tail.push(entry);
         entries.last = Some(entry);
     }
 
     /// Whether enough entries wait in memory for a write to be worth it.
     pub(crate) fn is_tail_full(&self) -> bool {
-        self.lock().tail.len() >= TAIL_ENTRIES_MAX
+        lock(&self.entries).tail.len() >= TAIL_ENTRIES_MAX
     }
 
     /// Writes the entries that are in memory only. When it fails they stay there.
     pub(crate) async fn write_tail(&self) -> Result<(), DiskError> {
         let (bytes, written, count) = {
-            let mut entries = self.lock();
+            let mut entries = lock(&self.entries);
             entries.has_written |= !entries.tail.is_empty();
             let mut bytes = Vec::with_capacity(entries.tail.len() * E::SIZE);
             for entry in &entries.tail {
@@ -122,7 +124,7 @@ impl<E: IndexEntry> IndexFile<E> {
             return Ok(());
         }
         self.file.write_at(&[&bytes], written * E::SIZE as u64).await?;
-        let mut entries = self.lock();
+        let mut entries = lock(&self.entries);
         assert!(entries.written == written && entries.tail.len() >= count);
         entries.written += count as u64;
         entries.tail.drain(..count);
@@ -137,7 +139,7 @@ impl<E: IndexEntry> IndexFile<E> {
     /// would have file systems allocate and write out blocks at once.
     pub(crate) async fn rewind(&self, count: u64) -> Result<(), DiskError> {
         let written = {
-            let mut entries = self.lock();
+            let mut entries = lock(&self.entries);
             if count < entries.written {
                 entries.written = count;
                 entries.tail.clear();
@@ -150,7 +152,7 @@ impl<E: IndexEntry> IndexFile<E> {
         };
         if let Some(index) = written.checked_sub(1) {
             let last = read_entry(self.file.as_ref(), index).await?;
-            let mut entries = self.lock();
+            let mut entries = lock(&self.entries);
             entries.last = entries.last.or(last);
         }
         Ok(())
@@ -171,7 +173,7 @@ impl<E: IndexEntry> IndexFile<E> {
     /// finds no space. Returns its size in bytes.
     pub(crate) async fn trim(&self) -> Result<u64, DiskError> {
         let written = self.write_tail().await;
-        let size = self.lock().written * E::SIZE as u64;
+        let size = lock(&self.entries).written * E::SIZE as u64;
         if self.file.size().await? != size {
             self.file.set_size(size).await?;
         }
@@ -183,7 +185,7 @@ impl<E: IndexEntry> IndexFile<E> {
     pub(crate) async fn was_found_trimmed(&self, closing: Option<E>) -> Result<bool, DiskError> {
         let mut expected = Vec::new();
         let position = {
-            let entries = self.lock();
+            let entries = lock(&self.entries);
             if entries.has_written {
                 return Ok(false);
             }
@@ -209,7 +211,7 @@ impl<E: IndexEntry> IndexFile<E> {
     ) -> Result<Option<(E, u64)>, DiskError> {
         let (mut low, mut found) = (0, None);
         let mut high = {
-            let entries = self.lock();
+            let entries = lock(&self.entries);
             let count = entries.tail.partition_point(&holds);
             if count > 0 {
                 return Ok(Some((entries.tail[count - 1], entries.written + count as u64)));
@@ -243,7 +245,7 @@ impl<E: IndexEntry> IndexFile<E> {
     /// The entry at a place, counted from 0.
     pub(crate) async fn entry(&self, place: u64) -> Result<Option<E>, DiskError> {
         {
-            let entries = self.lock();
+            let entries = lock(&self.entries);
             if let Some(in_tail) = place.checked_sub(entries.written) {
                 return Ok(entries.tail.get(in_tail as usize).copied());
             }
@@ -257,17 +259,13 @@ impl<E: IndexEntry> IndexFile<E> {
 
     /// The number of entries.
     pub(crate) fn count(&self) -> u64 {
-        let entries = self.lock();
+        let entries = lock(&self.entries);
         entries.written + entries.tail.len() as u64
     }
 
     /// The last entry.
     pub(crate) fn last(&self) -> Option<E> {
-        self.lock().last
-    }
-
-    fn lock(&self) -> MutexGuard<'_, Entries<E>> {
-        self.entries.lock().unwrap_or_else(PoisonError::into_inner)
+        lock(&self.entries).last
     }
 }
 

@@ -26,9 +26,10 @@ mod untouched;
 
 use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::{Arc, Mutex, MutexGuard};
 
 use protocol::ids::Offset;
+use protocol::sync::lock;
 
 use crate::disk::{Disk, DiskError, DiskErrorKind, DiskFile};
 use crate::names::{LogFileKind, LogFileName};
@@ -352,6 +353,6 @@ impl Segment {
     }
 
     fn lock(&self) -> MutexGuard<'_, Progress> {
-        self.progress.lock().unwrap_or_else(PoisonError::into_inner)
+        lock(&self.progress)
     }
 }

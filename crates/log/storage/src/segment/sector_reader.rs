@@ -8,7 +8,9 @@ use std::collections::BTreeSet;
 use std::fs;
 use std::ops::Range;
 use std::path::Path;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::{Arc, Mutex};
+
+use protocol::sync::lock;
 
 use crate::disk::{DiskError, DiskErrorKind, DiskFile, DiskFuture, SECTOR_BYTES, split_by_sector};
 
@@ -41,7 +43,7 @@ impl SectorReader {
     /// Whether zeros were returned instead of some of these bytes.
     pub(crate) fn has_failed_in(&self, bytes: Range<u64>) -> bool {
         let sectors = bytes.start / SECTOR..bytes.end.div_ceil(SECTOR);
-        !bytes.is_empty() && self.failed().range(sectors).next().is_some()
+        !bytes.is_empty() && lock(&self.failed).range(sectors).next().is_some()
     }
 
     async fn read_sectors(&self, buffer: &mut [u8], position: u64) -> Result<usize, DiskError> {
@@ -51,7 +53,7 @@ impl SectorReader {
             if self.has_failed_in(start..start + sector.len() as u64) {
                 sector.fill(0);
             } else if let Err(error) = self.read_once(sector, start).await {
-                let mut failed = self.failed();
+                let mut failed = lock(&self.failed);
                 if error.kind() != DiskErrorKind::Failed || failed.len() == FAILED_COUNT_MAX {
                     return Err(error);
                 }
@@ -67,10 +69,6 @@ impl SectorReader {
             ReadFrom::Device => self.file.read_direct_at(buffer, position),
             ReadFrom::PageCache => self.file.read_at(buffer, position),
         }
-    }
-
-    fn failed(&self) -> MutexGuard<'_, BTreeSet<u64>> {
-        self.failed.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 

@@ -8,9 +8,10 @@
 //!   short, or finds no space, leaves to the next one what shows that it is wrong.
 
 use std::path::Path;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::{Arc, Mutex, MutexGuard};
 
 use protocol::ids::Offset;
+use protocol::sync::lock;
 
 use super::{ReadFrom, SectorReader};
 use crate::checkpoint::IndexChecksum;
@@ -245,7 +246,7 @@ impl Transactions {
     }
 
     fn lock(&self) -> MutexGuard<'_, Content> {
-        self.content.lock().unwrap_or_else(PoisonError::into_inner)
+        lock(&self.content)
     }
 }
 

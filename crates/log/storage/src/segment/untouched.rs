@@ -6,7 +6,7 @@
 //!   them again would need a sync, because Apache Kafka trusts their sizes after a clean shutdown.
 //! - A segment stops being untouched before any of its files changes.
 
-use std::sync::{MutexGuard, PoisonError};
+use protocol::sync::lock;
 
 use super::{IndexSettings, Segment};
 use crate::disk::DiskError;
@@ -19,21 +19,17 @@ impl Segment {
         let is_sealed = self.log.size().await? == self.size()
             && self.offset_index.was_found_trimmed(None).await?
             && self.time_index.was_found_trimmed(closing).await?;
-        *self.lock_untouched() = is_sealed.then_some(settings);
+        *lock(&self.untouched) = is_sealed.then_some(settings);
         Ok(is_sealed)
     }
 
     /// Whether all files are sealed and durable, and nothing in memory is missing from them.
     pub(crate) fn is_untouched(&self) -> bool {
-        self.lock_untouched().is_some() && !self.transactions.is_unsynced()
+        lock(&self.untouched).is_some() && !self.transactions.is_unsynced()
     }
 
     /// Called before a change. Returns the settings of the deferred unsealing, if there is one.
     pub(super) fn touch(&self) -> Option<IndexSettings> {
-        self.lock_untouched().take()
-    }
-
-    fn lock_untouched(&self) -> MutexGuard<'_, Option<IndexSettings>> {
-        self.untouched.lock().unwrap_or_else(PoisonError::into_inner)
+        lock(&self.untouched).take()
     }
 }

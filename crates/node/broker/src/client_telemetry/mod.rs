@@ -28,6 +28,7 @@ use metadata::image::ConfigsImage;
 use net::request_context::RequestContext;
 use protocol::compression::{Codec, Decompressor};
 use protocol::generated::{GetTelemetrySubscriptionsResponse, PushTelemetryRequest};
+use protocol::sync::lock;
 use protocol::{ErrorCode, Uuid};
 use received::Received;
 use std::sync::{Arc, Mutex, PoisonError, RwLock};
@@ -80,7 +81,7 @@ impl ClientTelemetry {
     ) -> GetTelemetrySubscriptionsResponse<'static> {
         let id = if id.is_zero() { new_id } else { id };
         let now_ms = self.clock.now().monotonic_ms;
-        let mut instances = self.instances();
+        let mut instances = lock(&self.instances);
         let instance = self.find(&mut instances, context, id, now_ms);
         let error_code = instance.ask(now_ms);
         if error_code != ErrorCode::NONE {
@@ -113,14 +114,14 @@ impl ClientTelemetry {
             return ErrorCode::INVALID_REQUEST;
         }
         let now_ms = self.clock.now().monotonic_ms;
-        let mut instances = self.instances();
+        let mut instances = lock(&self.instances);
         let instance = self.find(&mut instances, context, id, now_ms);
         let idle_ms_max = instance.idle_ms_max();
         let mut error_code = instance.push(request, self.settings.bytes_max, now_ms);
         drop(instances);
         if error_code == ErrorCode::NONE && self.settings.is_received {
             error_code = self.receive(context, request, now_ms + idle_ms_max);
-            let mut instances = self.instances();
+            let mut instances = lock(&self.instances);
             let instance = self.find(&mut instances, context, id, now_ms);
             instance.last_error = error_code;
         }
@@ -146,7 +147,7 @@ impl ClientTelemetry {
             return ErrorCode::INVALID_RECORD;
         };
         let client_id = context.client_id.as_deref().unwrap_or_default();
-        let mut received = self.lock_received();
+        let mut received = lock(&self.received);
         received.forget_expired(self.clock.now().monotonic_ms);
         received.add(request.client_instance_id, client_id, points, expires_ms);
         ErrorCode::NONE
@@ -166,25 +167,17 @@ impl ClientTelemetry {
             subscriptions.metrics_of(&Client::of(context, id))
         })
     }
-
-    fn instances(&self) -> std::sync::MutexGuard<'_, Instances> {
-        self.instances.lock().unwrap_or_else(PoisonError::into_inner)
-    }
-
-    fn lock_received(&self) -> std::sync::MutexGuard<'_, Received> {
-        self.received.lock().unwrap_or_else(PoisonError::into_inner)
-    }
 }
 
 impl GaugeSource for ClientTelemetry {
     fn collect(&self, exposition: &mut Exposition) {
         let now_ms = self.clock.now().monotonic_ms;
-        let mut instances = self.instances();
+        let mut instances = lock(&self.instances);
         instances.forget_idle(now_ms);
         let count = instances.len() as u64;
         drop(instances);
         exposition.sample(&families::CLIENT_METRICS_INSTANCE_COUNT, &[], count);
-        let mut received = self.lock_received();
+        let mut received = lock(&self.received);
         received.forget_expired(now_ms);
         received.collect(exposition);
     }

@@ -35,8 +35,9 @@ use crate::random::Random;
 use cache::SessionCache;
 use protocol::ErrorCode;
 use protocol::ids::{BrokerEpoch, BrokerId, Offset};
+use protocol::sync::lock;
 use std::collections::BTreeMap;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::{Arc, Mutex, MutexGuard};
 
 pub(crate) use cache::SessionCounts;
 pub(crate) use context::{FetchContext, SessionAnswer};
@@ -186,7 +187,7 @@ impl FetchSessions {
     }
 
     fn lock(&self) -> MutexGuard<'_, SessionCache> {
-        self.cache.lock().unwrap_or_else(PoisonError::into_inner)
+        lock(&self.cache)
     }
 }
 

@@ -13,10 +13,11 @@ use super::partition::{AnsweredPartition, CachedPartition, PartitionKey, Request
 use super::{MayRead, Park, Replica};
 use crate::partitions::RecordsListener;
 use protocol::ids::Offset;
+use protocol::sync::lock;
 use protocol::{ErrorCode, mutant};
 use std::collections::{BTreeMap, BTreeSet};
 use std::mem;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::{Arc, Mutex, MutexGuard};
 
 /// A session. The fields outside of the lock never change.
 #[derive(Debug)]
@@ -57,7 +58,7 @@ impl Session {
     }
 
     pub(super) fn lock(&self) -> MutexGuard<'_, SessionState> {
-        self.state.lock().unwrap_or_else(PoisonError::into_inner)
+        lock(&self.state)
     }
 }
 

@@ -7,10 +7,11 @@ use config::NetworkConfig;
 use net::request_context::ListenerName;
 use net::server::{Allowance, ConnectionLimits, ConnectionRates, ListenerLimits};
 use net::transport::Transport;
+use protocol::sync::lock;
 use std::collections::BTreeMap;
 use std::io;
 use std::net::IpAddr;
-use std::sync::{Arc, Mutex, MutexGuard};
+use std::sync::{Arc, Mutex};
 use thiserror::Error;
 use tracing::warn;
 
@@ -75,7 +76,7 @@ impl NodeLimits {
 
     /// The limits of one listener more, which follow the configuration from now on.
     pub(super) fn listener(&self, name: &ListenerName, callers: Callers) -> ListenerLimits {
-        let mut state = self.lock();
+        let mut state = lock(&self.state);
         let allowance = of_listener(&state.network, name, callers);
         let limits = match callers {
             Callers::Clients => self.node.for_clients(allowance),
@@ -92,7 +93,7 @@ impl NodeLimits {
     /// Puts the numbers of another configuration into effect. Hosts without an address get a
     /// warning and no limit of their own.
     pub(super) async fn change(&self, network: &NetworkConfig) {
-        if self.lock().network == *network {
+        if lock(&self.state).network == *network {
             return;
         }
         let (overrides, unknown) = of_addresses(network, self.environment.transport.as_ref()).await;
@@ -101,17 +102,13 @@ impl NodeLimits {
         }
         let per_address = network.connections_per_ip_max as usize;
         let of_node = of_node(network, self.environment.connections_max);
-        let mut state = self.lock();
+        let mut state = lock(&self.state);
         self.node.change(of_node, per_address, overrides);
         for listener in &state.listeners {
             let allowance = of_listener(network, &listener.name, listener.callers);
             listener.limits.change(allowance);
         }
         state.network = network.clone();
-    }
-
-    fn lock(&self) -> MutexGuard<'_, State> {
-        self.state.lock().expect("no code panics under this lock")
     }
 }
 

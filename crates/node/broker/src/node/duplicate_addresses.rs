@@ -8,8 +8,9 @@ use crate::metadata_follower::MetadataPublisher;
 use metadata::image::{MetadataDelta, MetadataImage};
 use net::BoxFuture;
 use net::transport::Address;
+use protocol::sync::lock;
 use std::collections::{BTreeMap, BTreeSet};
-use std::sync::{Mutex, PoisonError};
+use std::sync::Mutex;
 use tracing::warn;
 
 /// Broker ids by the address that they advertise.
@@ -28,7 +29,7 @@ impl DuplicateAddresses {
             duplicates.entry(Address::new(host.to_ascii_lowercase(), port)).or_default().insert(id);
         }
         duplicates.retain(|_, ids| ids.len() > 1);
-        let mut reported = self.reported.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut reported = lock(&self.reported);
         let new = duplicates.iter().filter(|(address, ids)| reported.get(address) != Some(ids));
         let warnings = new.map(|(address, ids)| warning(address, ids)).collect();
         *reported = duplicates;

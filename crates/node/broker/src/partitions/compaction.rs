@@ -7,10 +7,11 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::pin::Pin;
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use config::CompactionSettings;
+use protocol::sync::lock;
 use storage::cleaner::{
     CleanerSettings, CleanerStatus, CleaningStatistics, LogCleaner, MapLimits, Pace,
     SEGMENT_BYTES_MAX, Uncleanable,
@@ -79,7 +80,7 @@ impl Compaction {
 
     /// The last cleanings of all workers.
     pub(crate) fn last_cleanings(&self) -> Vec<LastCleaning> {
-        let last = self.last.lock().unwrap_or_else(PoisonError::into_inner);
+        let last = lock(&self.last);
         last.values().copied().collect()
     }
 }
@@ -216,8 +217,7 @@ impl Worker {
             cleaned.dirty.end,
         );
         let last = LastCleaning { elapsed_ms, statistics };
-        let all = partitions.compaction.last.lock();
-        all.unwrap_or_else(PoisonError::into_inner).insert(self.number, last);
+        lock(&partitions.compaction.last).insert(self.number, last);
         partitions.shared.removal_wanted.notify_one();
         true
     }
@@ -243,8 +243,7 @@ impl Pace for Worker {
             let now_ms = environment.clock.now().monotonic_ms;
             let bytes_per_second_max = self.settings().bytes_per_second_max;
             let wait_ms = {
-                let throttle = self.partitions.compaction.throttle.lock();
-                let mut throttle = throttle.unwrap_or_else(PoisonError::into_inner);
+                let mut throttle = lock(&self.partitions.compaction.throttle);
                 throttle.note(bytes, bytes_per_second_max, now_ms)
             };
             if wait_ms == 0 {

@@ -4,8 +4,9 @@
 //! has come it is asked again, so that a deadline that has moved back costs nothing until then.
 
 use std::collections::BTreeSet;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError, Weak};
+use std::sync::{Arc, Mutex, Weak};
 
+use protocol::sync::lock;
 use storage::directories::TopicIdPartition;
 use tokio::sync::Notify;
 
@@ -24,7 +25,7 @@ pub(super) struct Deadlines {
 impl Deadlines {
     /// Schedules a partition at `deadline_ms` instead of at `before_ms`.
     pub(super) fn schedule(&self, id: TopicIdPartition, before_ms: Option<u64>, deadline_ms: u64) {
-        let mut scheduled = self.lock();
+        let mut scheduled = lock(&self.scheduled);
         if let Some(before_ms) = before_ms {
             scheduled.remove(&(before_ms, id));
         }
@@ -38,7 +39,7 @@ impl Deadlines {
 
     /// Takes out who is scheduled no later than `now_ms`, and says when the next one is.
     fn take_due(&self, now_ms: u64) -> (Vec<TopicIdPartition>, Option<u64>) {
-        let mut scheduled = self.lock();
+        let mut scheduled = lock(&self.scheduled);
         let mut due = Vec::new();
         while let Some(&(deadline_ms, id)) = scheduled.first() {
             if deadline_ms > now_ms {
@@ -48,10 +49,6 @@ impl Deadlines {
             due.push(id);
         }
         (due, None)
-    }
-
-    fn lock(&self) -> MutexGuard<'_, BTreeSet<(u64, TopicIdPartition)>> {
-        self.scheduled.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 

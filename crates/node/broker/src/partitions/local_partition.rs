@@ -18,11 +18,12 @@
 use std::collections::BTreeMap;
 use std::fmt;
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::{Arc, Mutex, MutexGuard};
 
 use metadata::image::MetadataImage;
 use protocol::ErrorCode;
 use protocol::ids::{LeaderEpoch, Offset};
+use protocol::sync::lock;
 use protocol::topic::TopicPartition;
 use replica::{
     AlterPartition, Candidacy, Context, Effect, LastCaughtUp, LogIntegrity, OfflineReason,
@@ -292,7 +293,7 @@ impl LocalPartition {
     }
 
     pub(super) fn lock(&self) -> MutexGuard<'_, State> {
-        self.state.lock().unwrap_or_else(PoisonError::into_inner)
+        lock(&self.state)
     }
 }
 

@@ -20,12 +20,13 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError, Weak};
+use std::sync::{Arc, Mutex, MutexGuard, Weak};
 use std::time::Duration;
 
 use metadata::image::{LocalReplica, MetadataImage, PartitionRegistration};
 use protocol::Uuid;
 use protocol::ids::BrokerId;
+use protocol::sync::lock;
 use storage::directories::{Apart, ExpectedPartition, LogDirectory, TopicIdPartition};
 use tokio::sync::{Notify, watch};
 use tokio::time::timeout;
@@ -116,7 +117,7 @@ impl LogChanges {
 
     /// The metadata that partitions are brought to; those in effect may be older.
     pub(super) fn image(&self) -> Arc<MetadataImage> {
-        Arc::clone(&self.image.lock().unwrap_or_else(PoisonError::into_inner))
+        Arc::clone(&lock(&self.image))
     }
 
     /// The registration of a replica of this node in them; none if it has none.
@@ -128,7 +129,7 @@ impl LogChanges {
 
     pub(super) fn set_image(&self, image: &MetadataImage) {
         let next = Arc::new(image.clone());
-        *self.image.lock().unwrap_or_else(PoisonError::into_inner) = next;
+        *lock(&self.image) = next;
     }
 
     /// The directory in whose queue there is a partition of this name.
@@ -284,7 +285,7 @@ impl Queue {
     }
 
     fn lock(&self) -> MutexGuard<'_, Queued> {
-        self.state.lock().unwrap_or_else(PoisonError::into_inner)
+        lock(&self.state)
     }
 }
 

@@ -1,7 +1,8 @@
 //! A queue whose reader takes everything that has gathered at once.
 
-use std::sync::{Mutex, MutexGuard, PoisonError};
+use std::sync::Mutex;
 
+use protocol::sync::lock;
 use tokio::sync::Notify;
 
 /// Items for one task.
@@ -13,17 +14,17 @@ pub(crate) struct Mailbox<T> {
 
 impl<T> Mailbox<T> {
     pub(crate) fn add(&self, item: T) {
-        self.lock().push(item);
+        lock(&self.items).push(item);
         self.arrived.notify_one();
     }
 
     /// Takes what is there.
     pub(crate) fn take(&self) -> Vec<T> {
-        std::mem::take(&mut *self.lock())
+        std::mem::take(&mut *lock(&self.items))
     }
 
     pub(crate) fn is_empty(&self) -> bool {
-        self.lock().is_empty()
+        lock(&self.items).is_empty()
     }
 
     /// Waits until there is something to take.
@@ -37,10 +38,6 @@ impl<T> Mailbox<T> {
     pub(crate) async fn next(&self) -> Vec<T> {
         self.filled().await;
         self.take()
-    }
-
-    fn lock(&self) -> MutexGuard<'_, Vec<T>> {
-        self.items.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 

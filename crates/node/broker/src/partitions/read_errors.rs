@@ -13,13 +13,14 @@
 //! offline. Here the directory goes offline only if its disk fails a write too.
 
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError, Weak};
+use std::sync::{Arc, Mutex, MutexGuard, Weak};
 use std::{fmt, fs, io};
 
 use net::BoxFuture;
 use net::file_slice::{FileSlice, FileSource};
 use protocol::Backoff;
 use protocol::ids::Offset;
+use protocol::sync::lock;
 use quorum::slice_of;
 use storage::directories::PartitionLog;
 use storage::directory_health;
@@ -228,7 +229,7 @@ impl ReadErrors {
     }
 
     fn lock(&self) -> MutexGuard<'_, State> {
-        self.state.lock().unwrap_or_else(PoisonError::into_inner)
+        lock(&self.state)
     }
 }
 

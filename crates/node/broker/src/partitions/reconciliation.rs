@@ -10,10 +10,11 @@
 //!   whether or not its new log exists yet.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::sync::{MutexGuard, PoisonError};
+use std::sync::MutexGuard;
 
 use metadata::image::{DIRECTORY_LOST, MetadataImage, TopicImage};
 use protocol::ids::Offset;
+use protocol::sync::lock;
 use protocol::topic::TopicPartition;
 use replica::{FoundLog, LogIntegrity, RegisteredDirectory};
 use storage::directories::{Inventory, TopicIdPartition};
@@ -61,7 +62,7 @@ impl Partitions {
 
     /// The replicas that were not intact at the start and are not in the table yet.
     pub(super) fn lost_logs(&self) -> MutexGuard<'_, BTreeMap<TopicIdPartition, LogIntegrity>> {
-        self.lost_logs.lock().unwrap_or_else(PoisonError::into_inner)
+        lock(&self.lost_logs)
     }
 
     async fn find_lost_logs(&self, image: &MetadataImage) {

@@ -7,10 +7,11 @@
 //! Invariant: only a partition with saved records has a task.
 
 use std::path::Path;
-use std::sync::{Arc, Mutex, OnceLock, PoisonError, Weak};
+use std::sync::{Arc, Mutex, OnceLock, Weak};
 use std::time::Duration;
 
 use protocol::ids::Offset;
+use protocol::sync::lock;
 use protocol::topic::TopicPartition;
 use replica::Saving;
 use storage::log::{LogError, SavedKind, SavedRecords, UNCONFIRMED_RETENTION_MS};
@@ -139,7 +140,7 @@ impl SavedRecordsWatch {
     fn restart(&self) {
         let mut task = JoinSet::new();
         task.spawn(watch(self.partition.get().cloned().unwrap_or_default()));
-        *self.task.lock().unwrap_or_else(PoisonError::into_inner) = task;
+        *lock(&self.task) = task;
     }
 }
 

@@ -10,9 +10,10 @@
 //! - A directory that responds is not probed, and an idle one is not checked.
 
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
-use std::sync::{Arc, Mutex, PoisonError, Weak};
+use std::sync::{Arc, Mutex, Weak};
 use std::time::Duration;
 
+use protocol::sync::lock;
 use replica::{DiskCheck, DiskStall, StallDetector};
 use storage::directories::{Apart, LogDirectory};
 use storage::directory_health;
@@ -126,11 +127,11 @@ impl DiskActivity {
     }
 
     pub(super) fn stall(&self) -> DiskStall {
-        *self.stall.lock().unwrap_or_else(PoisonError::into_inner)
+        *lock(&self.stall)
     }
 
     fn set_stall(&self, stall: DiskStall) {
-        *self.stall.lock().unwrap_or_else(PoisonError::into_inner) = stall;
+        *lock(&self.stall) = stall;
         self.is_stalled.store(stall != DiskStall::None, Ordering::Relaxed);
         self.directory.health().set_hung(stall == DiskStall::Long);
     }
@@ -187,7 +188,7 @@ impl Partitions {
     /// Whether the metadata in effect still show a leadership that this broker has resigned because
     /// of a hanging disk. The metadata log is probably on that disk.
     pub(crate) fn are_metadata_stalled(&self) -> bool {
-        let abdicated = *self.shared.abdicated.lock().unwrap_or_else(PoisonError::into_inner);
+        let abdicated = *lock(&self.shared.abdicated);
         abdicated.is_some_and(|(id, epoch)| {
             let published = self.shared.parts.metadata.current();
             let registered = published.image.topics().partition(id.topic_id, id.partition);
@@ -208,7 +209,7 @@ impl Partitions {
             }
         }
         if abdicated.is_some() {
-            *self.shared.abdicated.lock().unwrap_or_else(PoisonError::into_inner) = abdicated;
+            *lock(&self.shared.abdicated) = abdicated;
             self.shared.stalls.send_replace(BLOCKED_REQUEST_TIME);
         }
     }

@@ -9,10 +9,11 @@
 //! producers go on counting in a topic that was deleted and created again.
 
 use std::collections::BTreeMap;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::{Arc, Mutex};
 
 use coordinator::transactions::Producer;
 use protocol::Uuid;
+use protocol::sync::lock;
 
 /// Batches that were in flight behind the first one have come by then.
 const REMEMBERED_MS: u64 = 30_000;
@@ -40,7 +41,7 @@ pub(crate) struct RefusedFirstBatches(Mutex<BTreeMap<BatchSeries, (i32, u64)>>);
 
 impl RefusedFirstBatches {
     pub(crate) fn on_refused(&self, series: BatchSeries, sequence: i32, now_ms: u64) {
-        let mut refused = self.lock();
+        let mut refused = lock(&self.0);
         if refused.len() == COUNT_MAX {
             refused.clear();
         }
@@ -49,18 +50,14 @@ impl RefusedFirstBatches {
 
     /// The first batch was taken, or will not come again.
     pub(crate) fn forget(&self, series: &BatchSeries) {
-        self.lock().remove(series);
+        lock(&self.0).remove(series);
     }
 
     /// Whether a refused batch precedes this sequence number.
     pub(crate) fn precedes(&self, series: &BatchSeries, sequence: i32, now_ms: u64) -> bool {
-        self.lock().get(series).is_some_and(|&(refused, refused_ms)| {
+        lock(&self.0).get(series).is_some_and(|&(refused, refused_ms)| {
             refused < sequence && now_ms <= refused_ms + REMEMBERED_MS
         })
-    }
-
-    fn lock(&self) -> MutexGuard<'_, BTreeMap<BatchSeries, (i32, u64)>> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 

@@ -4,8 +4,9 @@ use super::accounts::Accounts;
 use super::rate::Rate;
 use super::token_bucket::TokenBucket;
 use config::Windows;
+use protocol::sync::lock;
 use std::sync::atomic::{AtomicU64, Ordering};
-use std::sync::{Mutex, MutexGuard, PoisonError};
+use std::sync::{Mutex, MutexGuard};
 use std::time::Duration;
 
 /// One kind of quota; `M` measures what one client uses.
@@ -83,7 +84,7 @@ impl<M> Account<M> {
     }
 
     pub(super) fn lock(&self) -> MutexGuard<'_, Accounts<Metered<M>>> {
-        self.accounts.lock().unwrap_or_else(PoisonError::into_inner)
+        lock(&self.accounts)
     }
 
     /// The number of times that clients were throttled, and the seconds in all.

@@ -14,6 +14,7 @@ use crate::telemetry::{Exposition, Family, GaugeSource, families};
 use config::{ThrottledReplicas, Windows};
 use metadata::image::{ConfigResource, MetadataDelta, MetadataImage, ResourceKind};
 use protocol::ids::BrokerId;
+use protocol::sync::lock;
 use protocol::topic::TopicPartition;
 use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
@@ -173,7 +174,7 @@ impl ReplicationQuota {
     }
 
     fn rate(&self) -> MutexGuard<'_, Rate> {
-        self.rate.lock().unwrap_or_else(PoisonError::into_inner)
+        lock(&self.rate)
     }
 
     fn now_ms(&self) -> u64 {

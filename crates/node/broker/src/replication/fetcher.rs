@@ -34,12 +34,13 @@ use net::connector::Connector;
 use net::peer::{CurrentPeer, Peer, PeerError, PeerOptions};
 use net::request_connection::{RequestConnectionOptions, RequestError};
 use protocol::ids::{BrokerEpoch, BrokerId, LeaderEpoch};
+use protocol::sync::lock;
 use protocol::time::Now;
 use protocol::{Backoff, ErrorCode};
 use std::collections::{BTreeMap, BTreeSet};
 use std::future::pending;
 use std::sync::atomic::{AtomicI64, AtomicUsize, Ordering};
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::{Arc, Mutex};
 use std::time::Duration;
 use storage::directories::TopicIdPartition;
 use thiserror::Error;
@@ -139,13 +140,13 @@ impl FetcherParts {
     }
 
     fn progress_of(&self, fetcher: FetcherId) -> Arc<FetcherProgress> {
-        let mut progress = self.progress.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut progress = lock(&self.progress);
         Arc::clone(progress.entry(fetcher).or_default())
     }
 
     /// The fetchers that there have been.
     pub(super) fn fetchers(&self) -> BTreeMap<FetcherId, Arc<FetcherProgress>> {
-        self.progress.lock().unwrap_or_else(PoisonError::into_inner).clone()
+        lock(&self.progress).clone()
     }
 
     fn follower(&self) -> Follower {

@@ -2,9 +2,10 @@
 
 use crate::partitions::LocalPartition;
 use protocol::ids::Offset;
+use protocol::sync::lock;
 use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicBool, AtomicI64, AtomicU32, AtomicU64, Ordering};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::{Arc, Mutex, MutexGuard};
 use storage::directories::{LogDirectory, TopicIdPartition};
 
 /// A partition that is copied from its leader.
@@ -96,23 +97,23 @@ impl FetcherProgress {
     /// session does not repeat it.
     pub(super) fn insert(&self, partition: Arc<LocalPartition>) {
         let followed = Arc::new(Followed::new(Arc::clone(&partition)));
-        let before = self.lock().insert(partition.id(), Arc::clone(&followed));
+        let before = lock(&self.partitions).insert(partition.id(), Arc::clone(&followed));
         if let Some(before) = before.filter(|before| Arc::ptr_eq(&before.partition, &partition)) {
             followed.note_success(Offset(before.high_watermark.load(Ordering::Relaxed)));
         }
     }
 
     pub(super) fn remove(&self, id: TopicIdPartition) {
-        self.lock().remove(&id);
+        lock(&self.partitions).remove(&id);
     }
 
     pub(super) fn find(&self, id: TopicIdPartition) -> Option<Arc<Followed>> {
-        self.lock().get(&id).cloned()
+        lock(&self.partitions).get(&id).cloned()
     }
 
     /// All partitions, in the order of their ids.
     pub(super) fn partitions(&self) -> Vec<Arc<Followed>> {
-        self.lock().values().cloned().collect()
+        lock(&self.partitions).values().cloned().collect()
     }
 
     pub(super) fn count_request(&self) {
@@ -144,10 +145,6 @@ impl FetcherProgress {
     }
 
     fn works(&self) -> MutexGuard<'_, Works> {
-        self.works.lock().unwrap_or_else(PoisonError::into_inner)
-    }
-
-    fn lock(&self) -> MutexGuard<'_, BTreeMap<TopicIdPartition, Arc<Followed>>> {
-        self.partitions.lock().unwrap_or_else(PoisonError::into_inner)
+        lock(&self.works)
     }
 }

@@ -7,7 +7,9 @@ use super::followed::FetcherProgress;
 use crate::telemetry::gauges::{Growth, ratio};
 use crate::telemetry::{Exposition, GaugeSource, families};
 use std::collections::BTreeMap;
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::{Arc, Mutex};
+
+use protocol::sync::lock;
 
 /// The label of all fetchers of replicas together.
 const MANAGER: [(&str, &str); 1] = [("clientId", "Replica")];
@@ -36,7 +38,7 @@ impl FetcherGauges {
     fn fetch_rate(&self, fetcher: FetcherId, request_count: u64) -> f64 {
         let now_ms = self.parts.environment.clock.now().monotonic_ms;
         let counters = [request_count as f64];
-        let mut requests = self.requests.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut requests = lock(&self.requests);
         let growth = requests.entry(fetcher).or_insert_with(|| Growth::new(now_ms, counters));
         let grown = growth.until(now_ms, counters);
         ratio(grown.by[0], grown.seconds)

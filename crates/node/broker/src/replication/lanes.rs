@@ -15,9 +15,10 @@
 
 use super::fetcher::{FetcherId, FetcherParts};
 use crate::partitions::{LocalPartition, Partitions};
+use protocol::sync::lock;
 use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::{Arc, Mutex};
 use std::time::Duration;
 use storage::directories::LogDirectory;
 use tokio::select;
@@ -66,7 +67,7 @@ impl Lanes {
             return 0;
         }
         let place = self.place(&partition.log_directory());
-        place.map_or(0, |place| self.numbers.lock().unwrap_or_else(PoisonError::into_inner)[place])
+        place.map_or(0, |place| lock(&self.numbers)[place])
     }
 
     /// Leaves a directory alone in its lane; returns whether others were in it.
@@ -74,7 +75,7 @@ impl Lanes {
         let Some(place) = self.place(slow) else {
             return false;
         };
-        let mut numbers = self.numbers.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut numbers = lock(&self.numbers);
         let (own, next) = (numbers[place], numbers.iter().max().map_or(0, |last| last + 1));
         let mut has_moved = false;
         for (index, number) in numbers.iter_mut().enumerate() {
@@ -88,7 +89,7 @@ impl Lanes {
     }
 
     fn unite(&self) {
-        self.numbers.lock().unwrap_or_else(PoisonError::into_inner).fill(0);
+        lock(&self.numbers).fill(0);
         self.are_several.store(false, Ordering::Relaxed);
     }
 

@@ -5,9 +5,10 @@
 use super::families;
 use exposition::Exposition;
 use net::request_context::{ClientSoftware, ConnectionContext, ConnectionId};
+use protocol::sync::lock;
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
-use std::sync::{Mutex, MutexGuard, PoisonError};
+use std::sync::Mutex;
 
 const LIBRARY_COUNT_MAX: usize = 100;
 const NAME_BYTES_MAX: usize = 255;
@@ -25,17 +26,17 @@ impl ClientLibraries {
                 && (it.name.as_str(), it.version.as_str()) != UNKNOWN
         };
         if let Some(software) = connection.software.get().filter(is_label) {
-            self.lock().insert(connection.id, software.clone());
+            lock(&self.0).insert(connection.id, software.clone());
         }
     }
 
     pub(super) fn forget(&self, connection: ConnectionId) {
-        self.lock().remove(&connection);
+        lock(&self.0).remove(&connection);
     }
 
     /// The connections that have no label of their own count as unknown.
     pub(super) fn collect(&self, listener: &str, open_count: u64, exposition: &mut Exposition) {
-        let (by_connection, mut counts) = (self.lock(), BTreeMap::<_, u64>::new());
+        let (by_connection, mut counts) = (lock(&self.0), BTreeMap::<_, u64>::new());
         for ClientSoftware { name, version } in by_connection.values() {
             *counts.entry((name.as_str(), version.as_str())).or_default() += 1;
         }
@@ -52,9 +53,5 @@ impl ClientLibraries {
             ];
             exposition.sample(&families::CONNECTIONS_BY_SOFTWARE, &labels, count);
         }
-    }
-
-    fn lock(&self) -> MutexGuard<'_, BTreeMap<ConnectionId, ClientSoftware>> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }

@@ -3,9 +3,10 @@
 use super::families;
 use exposition::{Exposition, Histogram, Unit};
 use metadata::image::{LeaderRecoveryState, MetadataDelta, PartitionRegistration};
+use protocol::sync::lock;
 use std::collections::BTreeMap;
+use std::sync::Mutex;
 use std::sync::atomic::{AtomicU64, Ordering};
-use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 /// Counters that the controller and the follower of its log add to.
@@ -49,17 +50,17 @@ impl ControllerMetrics {
     /// Begins to note heartbeats, because the controller is active.
     pub(crate) fn begin_heartbeats(&self, now_ms: u64) {
         let heartbeats = Heartbeats { active_since_ms: now_ms, heard_ms: BTreeMap::new() };
-        *self.heartbeats() = Some(heartbeats);
+        *lock(&self.heartbeats) = Some(heartbeats);
     }
 
     /// Ends that.
     pub(crate) fn end_heartbeats(&self) {
-        *self.heartbeats() = None;
+        *lock(&self.heartbeats) = None;
     }
 
     /// Notes a heartbeat of a broker.
     pub(crate) fn note_heartbeat(&self, broker_id: i32, now_ms: u64) {
-        if let Some(heartbeats) = self.heartbeats().as_mut() {
+        if let Some(heartbeats) = lock(&self.heartbeats).as_mut() {
             heartbeats.heard_ms.insert(broker_id, now_ms);
         }
     }
@@ -67,14 +68,10 @@ impl ControllerMetrics {
     /// The time since the last heartbeat of a broker, or since the controller became active; none
     /// while it is not.
     pub(super) fn ms_since_heartbeat(&self, broker_id: i32, now_ms: u64) -> Option<u64> {
-        let heartbeats = self.heartbeats();
+        let heartbeats = lock(&self.heartbeats);
         let heartbeats = heartbeats.as_ref()?;
         let heard_ms = heartbeats.heard_ms.get(&broker_id);
         Some(now_ms.saturating_sub(*heard_ms.unwrap_or(&heartbeats.active_since_ms)))
-    }
-
-    fn heartbeats(&self) -> MutexGuard<'_, Option<Heartbeats>> {
-        self.heartbeats.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     /// Adds a request that the controller has taken from its queue and handled.

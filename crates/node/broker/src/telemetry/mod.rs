@@ -42,10 +42,11 @@ use naming::{ExporterNaming, Windows};
 use net::request_context::ListenerName;
 use net::server::Observer;
 use observer::ListenerObserver;
+use protocol::sync::lock;
 use requests::RequestMetrics;
 use rest::{Response, StatusCode};
 use std::collections::BTreeMap;
-use std::sync::{Arc, Mutex, OnceLock, PoisonError};
+use std::sync::{Arc, Mutex, OnceLock};
 use storage::directories::LogDirectories;
 use tokio::task::yield_now;
 use tokio::time::Instant;
@@ -92,7 +93,7 @@ impl Telemetry {
     /// Observer of a listener. Listeners of one name share their metrics, so that one that is
     /// opened again continues to count.
     pub(crate) fn observer(&self, listener: &ListenerName) -> Arc<dyn Observer> {
-        let mut listeners = self.listeners.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut listeners = lock(&self.listeners);
         let metrics = listeners.entry(listener.clone()).or_default();
         Arc::new(ListenerObserver::new(Arc::clone(metrics), Arc::clone(&self.requests)))
     }
@@ -100,7 +101,7 @@ impl Telemetry {
     /// Collects from `source` until the telemetry is dropped; so it must not hold the telemetry. A
     /// family is written by one source only.
     pub(crate) fn add_source(&self, source: Arc<dyn GaugeSource>) {
-        let mut sources = self.sources.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut sources = lock(&self.sources);
         sources.push(source);
     }
 
@@ -181,12 +182,12 @@ impl Telemetry {
     }
 
     fn current_sources(&self) -> Vec<Arc<dyn GaugeSource>> {
-        let sources = self.sources.lock().unwrap_or_else(PoisonError::into_inner);
+        let sources = lock(&self.sources);
         sources.clone()
     }
 
     fn collect_listeners(&self, uptime_ms: u64, exposition: &mut Exposition) {
-        let listeners = self.listeners.lock().unwrap_or_else(PoisonError::into_inner);
+        let listeners = lock(&self.listeners);
         for (name, metrics) in &*listeners {
             metrics.collect(name, uptime_ms, exposition);
         }

@@ -8,10 +8,11 @@
 use super::gauges::Growth;
 use config::MetricNames;
 use exposition::{BUCKET_COUNT, Bucket, Family, Naming, quantile};
+use protocol::sync::lock;
 use std::array;
 use std::borrow::Cow;
 use std::collections::BTreeMap;
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::{Arc, Mutex};
 
 /// The percentiles of Kafka's histograms, as the exporter spells them.
 const QUANTILES: [(&str, f64); 6] = [
@@ -73,7 +74,7 @@ impl Naming for ExporterNaming {
     ) -> Vec<(&'static str, f64)> {
         let series = (family.name, labels.iter().map(|(_, value)| (*value).to_owned()).collect());
         let counts = array::from_fn(|index| buckets[index].count as f64);
-        let mut windows = self.windows.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut windows = lock(&self.windows);
         let grown = windows.entry(series).or_default().until(self.uptime_ms, counts);
         for (bucket, count) in buckets.iter_mut().zip(grown.by) {
             bucket.count = count as u64;

@@ -13,9 +13,10 @@ use exposition::{Exposition, Family};
 use exposition::{Histogram, HistogramSnapshot, Unit};
 use net::server::{Fetcher, ReplySummary, RequestSizes, RequestTimes};
 use protocol::ApiKey;
+use protocol::sync::lock;
 use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicU64, Ordering};
-use std::sync::{Mutex, OnceLock, PoisonError};
+use std::sync::{Mutex, OnceLock};
 
 /// Counts requests. An API has metrics from its first request on.
 pub(super) struct RequestMetrics {
@@ -93,7 +94,7 @@ impl RequestMetrics {
         metrics.request_bytes.observe_bytes(sizes.request_bytes);
         metrics.success_count.fetch_add(summary.error_counts.success_count, Ordering::Relaxed);
         for (code, count) in &summary.error_counts.failures {
-            let mut failures = self.failures.lock().unwrap_or_else(PoisonError::into_inner);
+            let mut failures = lock(&self.failures);
             *failures.entry((key.name(), code.name())).or_default() += count;
         }
     }
@@ -113,7 +114,7 @@ impl RequestMetrics {
         for (name, slot) in ["FetchConsumer", "FetchFollower"].into_iter().zip(fetches) {
             collect_api(ApiKey::Fetch, name, &shards([slot]), exposition);
         }
-        let failures = self.failures.lock().unwrap_or_else(PoisonError::into_inner).clone();
+        let failures = lock(&self.failures).clone();
         for ((request, error), count) in failures {
             exposition.sample(&families::ERRORS, &[("request", request), ("error", error)], count);
         }

@@ -6,10 +6,11 @@
 use super::families;
 use super::sharded::Sharded;
 use exposition::{Exposition, Family};
+use protocol::sync::lock;
 use std::collections::BTreeMap;
 use std::fmt;
 use std::sync::atomic::{AtomicU64, Ordering};
-use std::sync::{Arc, Mutex, PoisonError, Weak};
+use std::sync::{Arc, Mutex, Weak};
 
 /// Hands out the metrics of topics.
 #[derive(Default)]
@@ -161,7 +162,7 @@ impl Drop for TopicMetrics {
 
 impl Shared {
     fn lock(&self) -> std::sync::MutexGuard<'_, BTreeMap<Arc<str>, Weak<TopicMetrics>>> {
-        self.by_name.lock().unwrap_or_else(PoisonError::into_inner)
+        lock(&self.by_name)
     }
 }
 

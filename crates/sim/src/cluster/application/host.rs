@@ -8,9 +8,10 @@ use crate::cluster::machines::LiveTransport;
 use crate::random::{between, happens};
 use broker::random::Random;
 use client::Cluster;
+use protocol::sync::lock;
 use std::net::{IpAddr, Ipv4Addr};
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::{Arc, Mutex};
 use std::time::Duration;
 use streams::testing::simulation::{self, SimulatedDirectory};
 use streams::{BoxError, Config, Instance, State, Streams};
@@ -81,8 +82,7 @@ impl Host {
         };
         let (random, stalled_until) = (Random::from_seed(seed), Arc::clone(&self.stalled_until));
         let job_delay = Arc::new(move || {
-            let stall =
-                *stalled_until.lock().unwrap_or_else(PoisonError::into_inner) - Instant::now();
+            let stall = *lock(&stalled_until) - Instant::now();
             let longest_ms = if happens(&random, 2) { 150 } else { 2 };
             stall + Duration::from_millis(between(&random, 0, longest_ms))
         });
@@ -132,7 +132,7 @@ impl Host {
 
     /// Blocks the calls of processors and the writes to stores that start from now on.
     pub fn stall_until(&self, end: Instant) {
-        *self.stalled_until.lock().unwrap_or_else(PoisonError::into_inner) = end;
+        *lock(&self.stalled_until) = end;
     }
 
     /// The current instance.

@@ -17,11 +17,12 @@ mod table;
 mod unmatched;
 mod unmatched_store;
 
+use protocol::sync::lock;
+
 use super::graph::Cursor;
 use super::repartition::{Repartition, Repartitioned};
 use super::stream::Stream;
 use crate::serdes::Serde;
-use crate::sync::lock;
 
 pub use options::{JoinWindows, Joined, StreamJoined};
 

@@ -7,6 +7,8 @@
 use std::marker::PhantomData;
 use std::sync::{Arc, Mutex};
 
+use protocol::sync::lock;
+
 use super::options::JoinWindows;
 use super::unmatched::Unmatched;
 use super::unmatched_store::{Side, UnmatchedStore};
@@ -15,7 +17,6 @@ use crate::processor::{Context, DropReason, NodeFactory, Processor, node_factory
 use crate::record::{Data, Record};
 use crate::serdes::{Serde, decode};
 use crate::state::WindowStore;
-use crate::sync::lock;
 
 /// Computes a result from the values of this and the other side, if the kind of join has one.
 pub(super) type Joiner<K, V, W, R> =

@@ -25,13 +25,14 @@ use std::path::Path;
 use std::sync::{Arc, MutexGuard};
 use std::thread::{Builder, JoinHandle};
 
+use protocol::sync::lock;
+
 use self::catalog::Header;
 use self::store::StoreData;
 use self::stores::{SharedData, Stores};
 use super::{Backpressure, Direction, Engine, Entry, KeyRange, Writes};
 use crate::error::{Error, ErrorKind, Result};
 use crate::record::TaskId;
-use crate::sync::lock;
 
 /// The persistent stores of all tasks. Dropping it flushes them and stops its threads.
 pub(crate) struct Database {

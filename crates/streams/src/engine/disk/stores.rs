@@ -12,13 +12,14 @@ use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::{Arc, Condvar, Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
 
+use protocol::sync::lock;
+
 use super::catalog::{self, Catalog};
 use super::schedule::{BURST_PAUSE, FLUSH_INTERVAL, RUNS_MAX, should_compact};
 use super::store::{StoreData, write_rows};
 use super::tree::Tree;
 use crate::error::{Error, Result, catch_panic};
 use crate::record::TaskId;
-use crate::sync::lock;
 
 /// Smaller runs cost more fsyncs than they save memory, and larger runs take long to sort.
 const BUFFER_BYTES_MIN: usize = 256 << 10;

@@ -21,10 +21,10 @@ use lsm_tree::{
     AbstractTree, AnyIngestion, AnyTree, Cache, CompressionType, Config, DescriptorTable, Guard,
     KvPair, SeqNo, SequenceNumberCounter, Slice,
 };
+use protocol::sync::lock;
 
 use super::schedule::should_compact_all;
 use crate::error::{Error, ErrorKind, Result, catch_panic};
-use crate::sync::lock;
 
 /// Without this file, `lsm-tree` would create a tree over the existing files.
 const CURRENT_VERSION: &str = "current";

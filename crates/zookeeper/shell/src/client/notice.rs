@@ -2,8 +2,9 @@
 //!
 //! Invariant: each change of the state is reported once, and a final state never changes.
 
-use std::sync::{Mutex, MutexGuard, PoisonError};
+use std::sync::Mutex;
 
+use protocol::sync::lock;
 use znode::wire::Zxid;
 
 use super::connect_string::strip_chroot;
@@ -58,7 +59,7 @@ impl Notifier {
     }
 
     pub(super) fn set_state(&self, state: KeeperState) {
-        let mut current = self.lock();
+        let mut current = lock(&self.state);
         if *current != state && !current.is_final() {
             *current = state;
             let event = Event { state, kind: "None", path: None, zxid: Zxid::NONE };
@@ -80,10 +81,6 @@ impl Notifier {
     }
 
     pub(super) fn state(&self) -> KeeperState {
-        *self.lock()
-    }
-
-    fn lock(&self) -> MutexGuard<'_, KeeperState> {
-        self.state.lock().unwrap_or_else(PoisonError::into_inner)
+        *lock(&self.state)
     }
 }

@@ -11,6 +11,7 @@
 
 use crate::file_slice::FileSlice;
 use crate::platform::copy::send_copy;
+use protocol::sync::lock;
 use rustix::fs::{Advice, fadvise, fstatfs, sendfile};
 use rustix::io::{Errno, ReadWriteFlags, pread, preadv2};
 use std::collections::BTreeMap;
@@ -18,7 +19,7 @@ use std::fs;
 use std::io::{self, IoSliceMut};
 use std::num::NonZeroU64;
 use std::os::unix::fs::MetadataExt;
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::{Arc, Mutex};
 use tokio::io::Interest;
 use tokio::net::tcp::OwnedWriteHalf;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
@@ -101,7 +102,7 @@ async fn read_permit(file: &fs::File) -> io::Result<OwnedSemaphorePermit> {
     static TURNS: Mutex<BTreeMap<u64, Arc<Semaphore>>> = Mutex::new(BTreeMap::new());
     let device = file.metadata()?.dev();
     let turns = {
-        let mut all = TURNS.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut all = lock(&TURNS);
         let new = || Arc::new(Semaphore::new(READS_MAX));
         Arc::clone(all.entry(device).or_insert_with(new))
     };

@@ -6,10 +6,11 @@ use super::MemoryFaults;
 use super::pipe::{self, Pipe};
 use crate::random::Random;
 use crate::transport::{Address, Connection};
+use protocol::sync::lock;
 use std::collections::{BTreeMap, BTreeSet};
 use std::io;
 use std::net::{IpAddr, SocketAddr};
-use std::sync::{Arc, Mutex, MutexGuard, Weak};
+use std::sync::{Arc, Mutex, Weak};
 use std::time::Duration;
 use tokio::sync::{Notify, mpsc};
 
@@ -62,15 +63,15 @@ impl Shared {
     }
 
     pub(super) fn name(&self, name: &str, address: IpAddr) {
-        self.lock().names.insert(name.to_owned(), address);
+        lock(&self.state).names.insert(name.to_owned(), address);
     }
 
     pub(super) fn resolve(&self, host: &str) -> io::Result<IpAddr> {
-        self.lock().resolve(host)
+        lock(&self.state).resolve(host)
     }
 
     pub(super) fn set_faults(&self, faults: MemoryFaults) {
-        self.lock().faults = faults;
+        lock(&self.state).faults = faults;
     }
 
     pub(super) fn bind(
@@ -78,7 +79,7 @@ impl Shared {
         node: IpAddr,
         address: &Address,
     ) -> io::Result<(SocketAddr, u64, mpsc::Receiver<Connection>)> {
-        let mut state = self.lock();
+        let mut state = lock(&self.state);
         if !address.host.is_empty() && state.resolve(&address.host)? != node {
             return Err(io::ErrorKind::AddrNotAvailable.into());
         }
@@ -99,7 +100,7 @@ impl Shared {
     }
 
     pub(super) fn start_listening(&self, local: SocketAddr, id: u64) {
-        let mut state = self.lock();
+        let mut state = lock(&self.state);
         // A crash has removed the address, and the next life of the node may have bound it.
         if let Some(listener) = state.listeners.get_mut(&local).filter(|it| it.id == id) {
             listener.is_listening = true;
@@ -107,7 +108,7 @@ impl Shared {
     }
 
     pub(super) fn stop_listening(&self, local: SocketAddr, id: u64) {
-        let mut state = self.lock();
+        let mut state = lock(&self.state);
         if state.listeners.get(&local).is_some_and(|listener| listener.id == id) {
             state.listeners.remove(&local);
         }
@@ -118,7 +119,7 @@ impl Shared {
         loop {
             let changed = self.changed.notified();
             {
-                let state = self.lock();
+                let state = lock(&self.state);
                 let peer = state.resolve(&address.host)?;
                 if !state.held.contains(&(node, peer)) && !state.held.contains(&(peer, node)) {
                     return Ok(());
@@ -134,7 +135,7 @@ impl Shared {
         node: IpAddr,
         address: &Address,
     ) -> io::Result<(Connection, Connection, mpsc::Sender<Connection>)> {
-        let mut state = self.lock();
+        let mut state = lock(&self.state);
         let peer = SocketAddr::new(state.resolve(&address.host)?, address.port);
         let listener = state.listeners.get(&peer).filter(|listener| listener.is_listening);
         let listener = listener.ok_or_else(|| refused(address))?;
@@ -158,13 +159,13 @@ impl Shared {
     }
 
     pub(super) fn hold(&self, from: IpAddr, to: IpAddr) {
-        let mut state = self.lock();
+        let mut state = lock(&self.state);
         state.held.insert((from, to));
         state.set_held(from, to, true);
     }
 
     pub(super) fn release(&self, from: IpAddr, to: IpAddr) {
-        let mut state = self.lock();
+        let mut state = lock(&self.state);
         state.held.remove(&(from, to));
         state.set_held(from, to, false);
         drop(state);
@@ -172,14 +173,14 @@ impl Shared {
     }
 
     pub(super) fn crash(&self, node: IpAddr) {
-        self.lock().listeners.retain(|local, _| local.ip() != node);
+        lock(&self.state).listeners.retain(|local, _| local.ip() != node);
         self.reset(|from, to| from == node || to == node);
         self.changed.notify_waiters();
     }
 
     /// Resets the connections of which one direction is chosen.
     pub(super) fn reset(&self, is_chosen: impl Fn(IpAddr, IpAddr) -> bool) {
-        for pipe in self.lock().live_pipes() {
+        for pipe in lock(&self.state).live_pipes() {
             if is_chosen(pipe.from.ip(), pipe.to.ip()) {
                 pipe.reset();
             }
@@ -188,7 +189,7 @@ impl Shared {
 
     /// Draws the fault of one write: a delay, or none to reset its connection.
     pub(super) fn draw(&self) -> Option<Duration> {
-        let state = self.lock();
+        let state = lock(&self.state);
         let resets = u64::from(state.faults.resets_per_million_writes);
         if resets > 0 && state.random.below(1_000_000) < resets {
             return None;
@@ -201,17 +202,13 @@ impl Shared {
 
     /// Resets both directions of the connection of `pipe`.
     pub(super) fn reset_connection(&self, pipe: &Pipe) {
-        for other in self.lock().live_pipes() {
+        for other in lock(&self.state).live_pipes() {
             let is_same = other.from == pipe.from && other.to == pipe.to;
             let is_back = other.from == pipe.to && other.to == pipe.from;
             if is_same || is_back {
                 other.reset();
             }
         }
-    }
-
-    fn lock(&self) -> MutexGuard<'_, State> {
-        self.state.lock().expect("no code panics under this lock")
     }
 }
 

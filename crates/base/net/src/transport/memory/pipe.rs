@@ -8,6 +8,7 @@ use super::network::Shared;
 use crate::BoxFuture;
 use crate::file_slice::FileSlice;
 use crate::transport::WriteHalf;
+use protocol::sync::lock;
 use std::collections::VecDeque;
 use std::io;
 use std::net::SocketAddr;
@@ -101,7 +102,7 @@ impl Pipe {
     }
 
     fn lock(&self) -> MutexGuard<'_, State> {
-        self.state.lock().expect("no code panics under this lock")
+        lock(&self.state)
     }
 }
 

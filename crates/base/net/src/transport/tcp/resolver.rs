@@ -9,10 +9,11 @@
 //!   cached result is used only while that lookup is slow.
 
 use crate::BoxFuture;
+use protocol::sync::lock;
 use std::collections::BTreeMap;
 use std::io::{self, ErrorKind};
 use std::net::IpAddr;
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::{Arc, Mutex};
 use std::time::Duration;
 use tokio::net::lookup_host;
 use tokio::sync::watch;
@@ -88,7 +89,7 @@ impl Resolver {
         let is_in_progress = |updates: &watch::Receiver<Entry>| {
             updates.has_changed().is_ok() && updates.borrow().result.is_none()
         };
-        let mut names = self.names.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut names = lock(&self.names);
         let cached = match names.get(host) {
             Some(updates) if is_in_progress(updates) => return updates.clone(),
             Some(updates) => updates.borrow().cached.clone(),

@@ -15,8 +15,9 @@ use std::collections::BTreeMap;
 use std::ffi::OsString;
 use std::fs::{self, File, OpenOptions};
 use std::path::Path;
-use std::sync::{Mutex, MutexGuard, PoisonError};
+use std::sync::{Mutex, MutexGuard};
 
+use protocol::sync::lock;
 use rustix::io::Errno;
 
 use super::super::{DiskError, DiskErrorKind, DiskLock};
@@ -78,5 +79,5 @@ pub(super) fn is_locked(path: &Path) -> bool {
 }
 
 fn lock_registry() -> MutexGuard<'static, BTreeMap<FileIdentity, OsString>> {
-    LOCKED.lock().unwrap_or_else(PoisonError::into_inner)
+    lock(&LOCKED)
 }

@@ -4,10 +4,11 @@
 //! numbers are those of the previous collection, none at first. Kafka's are up to a minute old.
 
 use std::sync::atomic::{AtomicU64, Ordering};
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::{Arc, Mutex};
 
 use coordinator::{GroupCounts, GroupEvents};
 use protocol::ErrorCode;
+use protocol::sync::lock;
 
 use super::{Command, Groups};
 use crate::telemetry::Exposition;
@@ -27,11 +28,11 @@ impl Default for LastCounts {
 
 impl LastCounts {
     fn set(&self, counts: Result<GroupCounts, ErrorCode>) {
-        *self.0.lock().unwrap_or_else(PoisonError::into_inner) = counts;
+        *lock(&self.0) = counts;
     }
 
     fn get(&self) -> Result<GroupCounts, ErrorCode> {
-        *self.0.lock().unwrap_or_else(PoisonError::into_inner)
+        *lock(&self.0)
     }
 }
 

@@ -1,9 +1,10 @@
 //! Share groups and streams groups with members (KIP-932, KIP-1071), which are not served, as a log
 //! of Apache Kafka may have them. One warning names them when all partitions are loaded.
 
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::{Arc, Mutex};
 
 use coordinator::GroupId;
+use protocol::sync::lock;
 use tracing::warn;
 
 #[derive(Debug, Default)]
@@ -66,7 +67,7 @@ impl LiveGroups {
     }
 
     fn change<T>(&self, change: impl FnOnce(&mut Found) -> T) -> T {
-        change(&mut self.0.lock().unwrap_or_else(PoisonError::into_inner))
+        change(&mut lock(&self.0))
     }
 }
 

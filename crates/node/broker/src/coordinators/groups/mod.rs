@@ -20,12 +20,13 @@ mod shard;
 #[cfg(test)]
 mod tests;
 
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::{Arc, Mutex};
 
 use config::ConsumerGroupsConfig;
 use coordinator::{Coordinator, DeletedTopic, Effects, Response, WaiterId};
 use metadata::image::{MetadataDelta, MetadataImage};
 use protocol::ids::Offset;
+use protocol::sync::lock;
 use protocol::time::Now;
 use storage::producer_state::TransactionGuard;
 use tokio::sync::oneshot;
@@ -77,7 +78,7 @@ impl Groups {
 
     /// Takes over settings that were changed while the node runs.
     pub(crate) fn configure(&self, config: &ConsumerGroupsConfig) {
-        let mut followed = self.lock_followed();
+        let mut followed = lock(&self.followed);
         self.forward_change(followed.configure(config));
     }
 
@@ -91,7 +92,7 @@ impl Groups {
         partitions: &Partitions,
         version: Offset,
     ) {
-        let mut followed = self.lock_followed();
+        let mut followed = lock(&self.followed);
         self.forward_change(followed.apply(delta, image, version.0));
         // Keeps the first partition from being the last one that is loading.
         let _all = Loading::new(&self.live_groups);
@@ -188,9 +189,5 @@ impl Groups {
         if !gone.is_empty() {
             self.runtime.send_to_all(|_| Command::ForgetTopics(Arc::clone(&gone)));
         }
-    }
-
-    fn lock_followed(&self) -> MutexGuard<'_, FollowedMetadata> {
-        self.followed.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }

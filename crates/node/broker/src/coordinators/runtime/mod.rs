@@ -19,11 +19,12 @@ mod waiters;
 
 use std::collections::BTreeMap;
 use std::fmt;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::{Arc, Mutex};
 
 use metadata::image::{MetadataDelta, MetadataImage, PartitionRegistration};
 use protocol::compression::Compression;
 use protocol::ids::BrokerId;
+use protocol::sync::lock;
 use tokio::runtime::Handle;
 use tokio::sync::mpsc::{self, UnboundedSender};
 use tokio::task::JoinHandle;
@@ -99,7 +100,7 @@ impl<S: CoordinatorShard, G: Default> CoordinatorRuntime<S, G> {
         partitions: &Partitions,
         new_shard: impl Fn(&UnboundedSender<S::Command>) -> S,
     ) {
-        let mut table = self.lock();
+        let mut table = lock(&self.table);
         table.remove_lost(delta, self.settings.broker_id);
         let led = applied.led.iter();
         for elected in led.filter(|it| it.topic_partition.topic.as_str() == S::TOPIC) {
@@ -112,7 +113,7 @@ impl<S: CoordinatorShard, G: Default> CoordinatorRuntime<S, G> {
     /// Stops all shards and waits for their tasks to end.
     pub(super) async fn close(&self) {
         let tasks = {
-            let mut table = self.lock();
+            let mut table = lock(&self.table);
             table.led.clear();
             std::mem::take(&mut table.tasks)
         };
@@ -124,12 +125,12 @@ impl<S: CoordinatorShard, G: Default> CoordinatorRuntime<S, G> {
 
     /// The partition of the topic that holds a group id or a transactional id.
     pub(super) fn partition_for(&self, key: &str) -> i32 {
-        let count = self.lock().partition_count;
+        let count = lock(&self.table).partition_count;
         coordinator::partition_for(key, count.unwrap_or(self.settings.default_partition_count))
     }
 
     pub(super) fn led_partitions(&self) -> Vec<i32> {
-        self.lock().led.keys().copied().collect()
+        lock(&self.table).led.keys().copied().collect()
     }
 
     /// Sends a command to the shard of a partition.
@@ -138,7 +139,7 @@ impl<S: CoordinatorShard, G: Default> CoordinatorRuntime<S, G> {
     /// Returns the command if the partition has no shard here, or the shard may be blocked by a
     /// hanging disk while another broker takes over.
     pub(super) fn send(&self, partition: i32, command: S::Command) -> Result<(), S::Command> {
-        match self.lock().led.get(&partition).filter(|led| !led.partition.is_failing_over()) {
+        match lock(&self.table).led.get(&partition).filter(|led| !led.partition.is_failing_over()) {
             Some(led) => led.commands.send(command).map_err(|error| error.0),
             None => Err(command),
         }
@@ -146,7 +147,7 @@ impl<S: CoordinatorShard, G: Default> CoordinatorRuntime<S, G> {
 
     /// Sends a command to every shard; `command` gets the shard's gauges.
     pub(super) fn send_to_all(&self, mut command: impl FnMut(&G) -> S::Command) {
-        for led in self.lock().led.values() {
+        for led in lock(&self.table).led.values() {
             // A task that has ended needs no commands.
             let _ = led.commands.send(command(&led.gauges));
         }
@@ -183,10 +184,6 @@ impl<S: CoordinatorShard, G: Default> CoordinatorRuntime<S, G> {
         table.tasks.insert(id.partition, self.handle.spawn(task.run(previous)));
         let led = LedPartition { partition, commands, gauges: G::default() };
         table.led.insert(id.partition, led);
-    }
-
-    fn lock(&self) -> MutexGuard<'_, Table<S::Command, G>> {
-        self.table.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 

@@ -14,11 +14,12 @@
 //! moved to another broker and back, if it is the first of its sender there.
 
 use std::collections::BTreeMap;
-use std::sync::{Mutex, PoisonError};
+use std::sync::Mutex;
 
 use coordinator::TransactionalId;
 use coordinator::transactions::Producer;
 use net::request_context::ConnectionId;
+use protocol::sync::lock;
 
 /// Longer than a request can be on its way that its client has given up: systems do not try to send
 /// for so long.
@@ -53,7 +54,7 @@ impl ProducerConnections {
         connection: ConnectionId,
         now_ms: u64,
     ) -> bool {
-        let table = &mut *self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        let table = &mut *lock(&self.0);
         let latest = Latest { producer, connection, time_ms: now_ms };
         match table.latest.get_mut(id) {
             // The coordinator refuses it by its epoch.

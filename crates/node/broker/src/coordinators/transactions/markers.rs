@@ -15,7 +15,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::atomic::{AtomicU64, Ordering};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use coordinator::TransactionResult;
@@ -25,6 +25,7 @@ use net::connector::Connector;
 use protocol::generated::write_txn_markers_request::{WritableTxnMarker, WritableTxnMarkerTopic};
 use protocol::generated::{WriteTxnMarkersRequest, WriteTxnMarkersResponse};
 use protocol::ids::{BrokerId, Offset};
+use protocol::sync::lock;
 use protocol::{Backoff, ErrorCode};
 use tokio::runtime::Handle;
 use tokio::sync::mpsc::{self, UnboundedReceiver, UnboundedSender, WeakUnboundedSender};
@@ -216,7 +217,7 @@ impl MarkerWriter {
     }
 
     fn enqueue(self: &Arc<Self>, leader: BrokerId, pace: Pace, unmarked: Unmarked) {
-        let mut queues = self.lane(pace).queues.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut queues = lock(&self.lane(pace).queues);
         let queue = queues.entry(leader).or_insert_with(|| {
             let (queue, queued) = mpsc::unbounded_channel();
             let writer = Arc::downgrade(self);
@@ -277,7 +278,7 @@ impl MarkerWriter {
             self.forget_deleted();
         }
         for unmarked in asked.into_values() {
-            self.lock_late().extend(unmarked.partitions.iter().cloned());
+            lock(&self.late_partitions).extend(unmarked.partitions.iter().cloned());
             self.write_later(Unmarked { unanswered_in, ..unmarked }, false);
         }
     }
@@ -307,14 +308,14 @@ impl MarkerWriter {
     }
 
     fn pace_of(&self, partition: &TransactionPartition) -> Pace {
-        match self.lock_late().contains(partition) {
+        match lock(&self.late_partitions).contains(partition) {
             true => Pace::Late,
             false => Pace::Prompt,
         }
     }
 
     fn forget_late(&self, partitions: &BTreeSet<TransactionPartition>) {
-        let mut late = self.lock_late();
+        let mut late = lock(&self.late_partitions);
         for partition in partitions {
             late.remove(partition);
         }
@@ -324,7 +325,8 @@ impl MarkerWriter {
     fn forget_deleted(&self) {
         let published = self.metadata.current();
         let topics = published.image.topics();
-        self.lock_late().retain(|partition| topics.by_name(partition.topic.as_str()).is_some());
+        lock(&self.late_partitions)
+            .retain(|partition| topics.by_name(partition.topic.as_str()).is_some());
     }
 
     const fn lane(&self, pace: Pace) -> &Lane {
@@ -332,10 +334,6 @@ impl MarkerWriter {
             Pace::Prompt => &self.prompt,
             Pace::Late => &self.late,
         }
-    }
-
-    fn lock_late(&self) -> MutexGuard<'_, BTreeSet<TransactionPartition>> {
-        self.late_partitions.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 

@@ -5,13 +5,14 @@
 //! Invariant: of one replica only the last word is kept, unless a move waits for an earlier one.
 
 use std::collections::BTreeMap;
-use std::sync::{Mutex, MutexGuard, PoisonError};
+use std::sync::Mutex;
 
 use protocol::Uuid;
 use protocol::generated::AssignReplicasToDirsRequest;
 use protocol::generated::assign_replicas_to_dirs_request::{
     DirectoryData, PartitionData, TopicData,
 };
+use protocol::sync::lock;
 use storage::directories::TopicIdPartition;
 use tokio::sync::Notify;
 
@@ -43,7 +44,7 @@ impl Assignments {
         directory: Uuid,
         is_awaited: impl Fn(Ticket) -> bool,
     ) {
-        let mut wanted = self.lock();
+        let mut wanted = lock(&self.wanted);
         let ticket = wanted.get(&id).and_then(|present| present.ticket);
         if !ticket.is_some_and(is_awaited) {
             wanted.insert(id, Assignment { directory, ticket: None });
@@ -52,13 +53,13 @@ impl Assignments {
     }
 
     pub(super) fn add(&self, id: TopicIdPartition, assignment: Assignment) {
-        self.lock().insert(id, assignment);
+        lock(&self.wanted).insert(id, assignment);
         self.changed.notify_one();
     }
 
     /// Takes some out.
     pub(in crate::partitions) fn take(&self) -> BTreeMap<TopicIdPartition, Assignment> {
-        let mut wanted = self.lock();
+        let mut wanted = lock(&self.wanted);
         let rest = wanted.keys().nth(REPLICAS_MAX).copied();
         let rest = rest.map(|first| wanted.split_off(&first));
         std::mem::replace(&mut wanted, rest.unwrap_or_default())
@@ -70,7 +71,7 @@ impl Assignments {
         untold: BTreeMap<TopicIdPartition, Assignment>,
         is_awaited: impl Fn(Ticket) -> bool,
     ) {
-        let mut wanted = self.lock();
+        let mut wanted = lock(&self.wanted);
         for (id, assignment) in untold {
             if assignment.ticket.is_some_and(&is_awaited) {
                 wanted.insert(id, assignment);
@@ -79,10 +80,6 @@ impl Assignments {
             }
         }
         self.changed.notify_one();
-    }
-
-    fn lock(&self) -> MutexGuard<'_, BTreeMap<TopicIdPartition, Assignment>> {
-        self.wanted.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 

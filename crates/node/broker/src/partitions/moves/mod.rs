@@ -18,11 +18,12 @@ mod plan;
 use std::collections::BTreeMap;
 use std::fmt;
 use std::path::PathBuf;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::{Arc, Mutex, MutexGuard};
 use std::time::Duration;
 
 use metadata::image::ConfigResource;
 use protocol::generated::AssignReplicasToDirsResponse;
+use protocol::sync::lock;
 use protocol::topic::TopicPartition;
 use protocol::{ApiKey, Backoff, ErrorCode, Uuid};
 use storage::directories::{MoveError, PartitionLog, TopicIdPartition};
@@ -112,11 +113,11 @@ impl Moves {
     }
 
     fn plan(&self) -> MutexGuard<'_, MovePlan> {
-        self.plan.lock().unwrap_or_else(PoisonError::into_inner)
+        lock(&self.plan)
     }
 
     fn lock_preferred(&self) -> MutexGuard<'_, BTreeMap<TopicPartition, PathBuf>> {
-        self.preferred.lock().unwrap_or_else(PoisonError::into_inner)
+        lock(&self.preferred)
     }
 }
 

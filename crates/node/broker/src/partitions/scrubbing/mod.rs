@@ -16,11 +16,12 @@ mod suspects;
 
 use std::path::PathBuf;
 use std::pin::Pin;
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use config::ScrubSettings;
 use protocol::ids::Offset;
+use protocol::sync::lock;
 use storage::checkpoint::{self, ScrubCheckpoint, ScrubPosition};
 use storage::cleaner::Pace;
 use storage::directories::{LogDirectory, TopicIdPartition};
@@ -176,7 +177,7 @@ impl Scrubber {
 
 impl Pace for RateLimit<'_> {
     fn pass(&self, bytes: u64) -> Pin<Box<dyn Future<Output = bool> + Send + '_>> {
-        let mut throttle = self.throttle.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut throttle = lock(&self.throttle);
         let now_ms = self.scrubber.monotonic_ms();
         let wait_ms = throttle.note(bytes, self.bytes_per_second as f64, now_ms);
         Box::pin(async move {

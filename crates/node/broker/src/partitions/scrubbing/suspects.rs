@@ -6,9 +6,10 @@
 use std::collections::VecDeque;
 use std::ops::Range;
 use std::sync::atomic::Ordering;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::{Arc, Mutex, MutexGuard};
 
 use protocol::ids::Offset;
+use protocol::sync::lock;
 use protocol::time::Now;
 use replica::UnfinishedReads;
 use storage::checkpoint::ScrubPosition;
@@ -54,26 +55,22 @@ impl Suspects {
 
 impl Queue {
     pub(super) fn pop(&self, now_ms: u64) -> Option<(ScrubPosition, LogPlace)> {
-        self.lock().pop_front().or_else(|| {
+        lock(&self.suspects).pop_front().or_else(|| {
             let (position, Range { start, end }) = self.unfinished().pop(now_ms)?;
             Some((position, LogPlace::Bytes { segment: position.offset, start, end }))
         })
     }
 
     pub(super) fn unfinished(&self) -> MutexGuard<'_, UnfinishedReads<ScrubPosition>> {
-        self.unfinished.lock().unwrap_or_else(PoisonError::into_inner)
+        lock(&self.unfinished)
     }
 
     fn push(&self, suspect: (ScrubPosition, LogPlace)) {
-        let mut suspects = self.lock();
+        let mut suspects = lock(&self.suspects);
         if suspects.len() < QUEUED_COUNT_MAX && !suspects.contains(&suspect) {
             suspects.push_back(suspect);
             self.changed.notify_one();
         }
-    }
-
-    fn lock(&self) -> MutexGuard<'_, VecDeque<(ScrubPosition, LogPlace)>> {
-        self.suspects.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 

@@ -10,13 +10,14 @@
 //!   leader epoch and while the producer has an open transaction in the log.
 
 use std::collections::BTreeMap;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use coordinator::TransactionMarker;
 use net::timers::Timers;
 use protocol::ErrorCode;
 use protocol::ids::{LeaderEpoch, ProducerId};
+use protocol::sync::lock;
 use storage::directories::TopicIdPartition;
 use tokio::sync::watch;
 use tokio::task::unconstrained;
@@ -112,8 +113,4 @@ fn remove(table: &Mutex<Table>, key: Key, result: &watch::Receiver<Option<ErrorC
     if table.get(&key).is_some_and(|entry| entry.result.same_channel(result)) {
         table.remove(&key);
     }
-}
-
-fn lock(table: &Mutex<Table>) -> MutexGuard<'_, Table> {
-    table.lock().unwrap_or_else(PoisonError::into_inner)
 }

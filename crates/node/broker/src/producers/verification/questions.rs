@@ -5,7 +5,7 @@
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::mem;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use protocol::ErrorCode;
@@ -15,6 +15,7 @@ use protocol::generated::add_partitions_to_txn_request::{
 use protocol::generated::add_partitions_to_txn_response::AddPartitionsToTxnResult;
 use protocol::generated::{AddPartitionsToTxnRequest, AddPartitionsToTxnResponse};
 use protocol::ids::BrokerId;
+use protocol::sync::lock;
 use tokio::sync::oneshot;
 use tracing::debug;
 
@@ -43,7 +44,7 @@ impl Questions {
 
     /// Adds a question for a broker, which is asked as soon as it has answered the last request.
     pub(super) fn add(self: &Arc<Self>, broker: BrokerId, asked: Asked) {
-        let mut all = self.lock();
+        let mut all = lock(&self.waiting);
         if let Some(waiting) = all.get_mut(&broker) {
             waiting.push_back(asked);
             return;
@@ -68,7 +69,7 @@ impl Questions {
     /// Takes the questions that can be asked together: one for each transactional id. None, and the
     /// broker's queue is removed, if there are no questions.
     fn take(&self, broker: BrokerId) -> Option<Vec<Asked>> {
-        let mut all = self.lock();
+        let mut all = lock(&self.waiting);
         let waiting = all.get_mut(&broker)?;
         let (mut together, mut ids) = (Vec::new(), BTreeSet::new());
         for asked in mem::take(waiting) {
@@ -123,10 +124,6 @@ impl Questions {
             )
         });
         unconfirmed.collect()
-    }
-
-    fn lock(&self) -> MutexGuard<'_, BTreeMap<BrokerId, VecDeque<Asked>>> {
-        self.waiting.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 

@@ -3,7 +3,9 @@
 //! Nothing ticks: a collection compares with one that is at least half a minute old, or with the
 //! start. Several collectors at once therefore do not shorten each other's windows.
 
-use std::sync::{Mutex, PoisonError};
+use std::sync::Mutex;
+
+use protocol::sync::lock;
 
 const WINDOW_MS_MIN: u64 = 30_000;
 
@@ -51,7 +53,7 @@ impl<const N: usize> Growth<N> {
 
     /// Compares the values of now with those at the start of the window.
     pub(crate) fn until(&self, at_ms: u64, values: [f64; N]) -> Grown<N> {
-        let mut marks = self.marks.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut marks = lock(&self.marks);
         if at_ms.saturating_sub(marks.newer.at_ms) >= WINDOW_MS_MIN {
             marks.older = marks.newer;
             marks.newer = Mark { at_ms, values };
