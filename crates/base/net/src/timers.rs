@@ -8,7 +8,7 @@
 use crate::timing_wheel::{TimerKey, TimingWheel};
 use protocol::sync::lock;
 use std::pin::Pin;
-use std::sync::{Arc, Mutex, MutexGuard};
+use std::sync::{Arc, Mutex};
 use std::task::{Context, Poll, Waker};
 use std::time::Duration;
 use tokio::sync::Notify;
@@ -76,7 +76,7 @@ impl Timers {
 
     /// Number of armed sleeps.
     pub fn armed_count(&self) -> usize {
-        self.owner.wheel.lock().wheel.count()
+        lock(&self.owner.wheel.state).wheel.count()
     }
 }
 
@@ -99,7 +99,7 @@ impl Sleep {
 
     fn disarm(&mut self) {
         if let Some(key) = self.armed.take() {
-            self.timers.owner.wheel.lock().wheel.cancel(key);
+            lock(&self.timers.owner.wheel.state).wheel.cancel(key);
         }
     }
 }
@@ -114,7 +114,7 @@ impl Future for Sleep {
         }
         let sleep = &mut *self;
         let shared = &sleep.timers.owner.wheel;
-        let mut state = shared.lock();
+        let mut state = lock(&shared.state);
         let waiting = sleep.armed.and_then(|key| state.wheel.value_mut(key));
         if let Some(waker) = waiting {
             waker.clone_from(context.waker());
@@ -138,10 +138,6 @@ impl Drop for Sleep {
 }
 
 impl SharedWheel {
-    fn lock(&self) -> MutexGuard<'_, State> {
-        lock(&self.state)
-    }
-
     fn ms_rounded_up(&self, moment: Instant) -> u64 {
         let since = moment.saturating_duration_since(self.origin);
         u64::try_from(since.as_nanos().div_ceil(1_000_000)).unwrap_or(u64::MAX)
@@ -153,7 +149,7 @@ async fn drive(shared: Arc<SharedWheel>) {
     loop {
         let now_ms = Instant::now().duration_since(shared.origin).as_millis() as u64;
         let wake_ms = {
-            let mut state = shared.lock();
+            let mut state = lock(&shared.state);
             state.wheel.advance(now_ms, &mut due);
             let wake_ms = state.wheel.next_wake_ms();
             state.driver_wakes_ms = wake_ms.unwrap_or(u64::MAX);

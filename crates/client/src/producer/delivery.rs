@@ -9,7 +9,7 @@ use std::fmt;
 use std::ops::Range;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::pin::Pin;
-use std::sync::{Arc, Mutex, MutexGuard};
+use std::sync::{Arc, Mutex};
 use std::task::{Context, Poll, Waker};
 
 use protocol::sync::lock;
@@ -86,12 +86,12 @@ impl Acknowledgement {
 
 impl Completion {
     pub(super) fn add_callback(&self, slot: Slot, callback: Callback) {
-        self.lock().callbacks.push((slot, callback));
+        lock(&self.0).callbacks.push((slot, callback));
     }
 
     /// Reports the result of the records with these indexes.
     pub(super) fn complete(&self, records: Range<usize>, result: &Result<Acknowledgement>) {
-        let mut progress = self.lock();
+        let mut progress = lock(&self.0);
         progress.results.push((records.clone(), result.clone()));
         let wakers: Vec<_> = progress.wakers.iter_mut().filter_map(Option::take).collect();
         let position = |index| progress.callbacks.partition_point(|(slot, _)| slot.index < index);
@@ -104,10 +104,6 @@ impl Completion {
             let _ = catch_unwind(AssertUnwindSafe(|| callback(result)));
         }
         wakers.into_iter().for_each(Waker::wake);
-    }
-
-    fn lock(&self) -> MutexGuard<'_, Progress> {
-        lock(&self.0)
     }
 }
 
@@ -142,7 +138,7 @@ impl Future for Delivery {
 
     fn poll(self: Pin<&mut Self>, context: &mut Context<'_>) -> Poll<Self::Output> {
         let Self { completion, slot, waker_index } = self.get_mut();
-        let Progress { results, wakers, .. } = &mut *completion.lock();
+        let Progress { results, wakers, .. } = &mut *lock(&completion.0);
         if let Some((records, result)) = results.iter().find(|it| it.0.contains(&slot.index)) {
             return Poll::Ready(slot.result(records.start, result));
         }

@@ -5,7 +5,7 @@
 
 use protocol::sync::lock;
 use std::ops::{Deref, DerefMut};
-use std::sync::{Mutex, MutexGuard};
+use std::sync::Mutex;
 use storage::log::Codecs;
 
 /// Codecs that are not in use.
@@ -28,12 +28,8 @@ impl CodecPool {
 
     /// Lends codecs.
     pub(crate) fn lend(&self) -> LentCodecs<'_> {
-        let idle = self.lock().pop();
+        let idle = lock(&self.idle).pop();
         LentCodecs { pool: self, codecs: Some(idle.unwrap_or_default()) }
-    }
-
-    fn lock(&self) -> MutexGuard<'_, Vec<Codecs>> {
-        lock(&self.idle)
     }
 }
 
@@ -55,7 +51,7 @@ impl Drop for LentCodecs<'_> {
     fn drop(&mut self) {
         let mut codecs = self.codecs.take();
         codecs.iter_mut().for_each(Codecs::drop_large_buffers);
-        let mut idle = self.pool.lock();
+        let mut idle = lock(&self.pool.idle);
         if idle.len() < self.pool.idle_max {
             idle.extend(codecs);
         }
@@ -70,10 +66,10 @@ mod tests {
     fn codecs_come_back_and_no_more_are_kept_than_allowed() {
         let pool = CodecPool::new(2);
         let lent = [pool.lend(), pool.lend(), pool.lend()];
-        assert_eq!(pool.lock().len(), 0);
+        assert_eq!(lock(&pool.idle).len(), 0);
         drop(lent);
-        assert_eq!(pool.lock().len(), 2);
+        assert_eq!(lock(&pool.idle).len(), 2);
         let _again = pool.lend();
-        assert_eq!(pool.lock().len(), 1);
+        assert_eq!(lock(&pool.idle).len(), 1);
     }
 }

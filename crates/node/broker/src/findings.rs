@@ -7,7 +7,7 @@
 //! Invariant: a report is bounded, however many partitions are affected.
 
 use std::collections::BTreeMap;
-use std::sync::{Arc, Mutex, MutexGuard};
+use std::sync::{Arc, Mutex};
 
 use protocol::sync::lock;
 use serde_json::json;
@@ -48,19 +48,19 @@ pub(crate) struct RaisedFinding {
 
 impl Findings {
     pub(crate) fn raise(&self, finding: Finding) -> RaisedFinding {
-        let mut raised = self.lock();
+        let mut raised = lock(&self.0);
         let id = raised.last_key_value().map_or(0, |(id, _)| id + 1);
         raised.insert(id, finding);
         RaisedFinding { findings: self.clone(), id }
     }
 
     pub(crate) fn count(&self) -> usize {
-        self.lock().len()
+        lock(&self.0).len()
     }
 
     /// The findings, oldest first.
     pub(crate) fn current(&self) -> Vec<Finding> {
-        self.lock().values().cloned().collect()
+        lock(&self.0).values().cloned().collect()
     }
 
     /// The values of [`KEY`].
@@ -75,10 +75,6 @@ impl Findings {
             last.message = format!("{} The broker's log has {omitted} more.", last.message);
         }
         by_check.values().flatten().map(Finding::to_json).collect()
-    }
-
-    fn lock(&self) -> MutexGuard<'_, BTreeMap<u64, Finding>> {
-        lock(&self.0)
     }
 }
 
@@ -99,7 +95,7 @@ impl Finding {
 
 impl Drop for RaisedFinding {
     fn drop(&mut self) {
-        self.findings.lock().remove(&self.id);
+        lock(&self.findings.0).remove(&self.id);
     }
 }
 

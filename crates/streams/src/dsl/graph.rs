@@ -5,7 +5,7 @@
 //! - A step is written after its parents, and otherwise in the order in which steps were attached.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::sync::{Arc, Mutex, MutexGuard};
+use std::sync::{Arc, Mutex};
 
 use client::topics::validate_name;
 use protocol::sync::lock;
@@ -61,11 +61,11 @@ impl Graph {
     }
 
     pub(super) fn applies(&self, optimization: Optimization) -> bool {
-        self.lock().optimizations.contains(&optimization)
+        lock(&self.0).optimizations.contains(&optimization)
     }
 
     pub(super) fn generate_name(&self, prefix: &str) -> String {
-        let mut steps = self.lock();
+        let mut steps = lock(&self.0);
         steps.name_count += 1;
         format!("{prefix}{:010}", steps.name_count - 1)
     }
@@ -92,7 +92,7 @@ impl Graph {
     ) -> usize {
         let parents = parents.iter().filter(|parent| self.has(parent));
         let parents = parents.map(|parent| parent.step).collect();
-        let mut steps = self.lock();
+        let mut steps = lock(&self.0);
         let priority = steps.next_priority();
         steps.all.push(Step::new(parents, priority, Arc::new(write)));
         steps.all.len() - 1
@@ -103,14 +103,14 @@ impl Graph {
     pub(super) fn copartition(&self, left: &Cursor, right: &Cursor) -> BTreeSet<String> {
         let sources = &left.sources | &right.sources;
         if self.has(right) {
-            self.lock().copartitioned.push(sources.clone());
+            lock(&self.0).copartitioned.push(sources.clone());
         }
         sources
     }
 
     /// Makes the topology invalid. Only the first mistake is reported.
     pub(super) fn reject(&self, mistake: String) {
-        self.lock().mistake.get_or_insert(mistake);
+        lock(&self.0).mistake.get_or_insert(mistake);
     }
 
     /// Whether the cursor belongs to this graph. If not, the topology is invalid.
@@ -123,7 +123,7 @@ impl Graph {
     }
 
     pub(super) fn write(&self, topology: &mut Topology) {
-        let steps = self.lock();
+        let steps = lock(&self.0);
         if let Some(mistake) = &steps.mistake {
             topology.reject(mistake.clone());
         }
@@ -156,10 +156,6 @@ impl Graph {
             let merged = overlapping.flatten().chain(sources.iter().cloned()).collect();
             groups.push(merged);
         }
-    }
-
-    fn lock(&self) -> MutexGuard<'_, Steps> {
-        lock(&self.0)
     }
 }
 
@@ -264,19 +260,19 @@ impl Cursor {
     }
 
     pub(super) fn set_role(&self, role: Role) {
-        let step = &mut self.graph.lock().all[self.step];
+        let step = &mut lock(&self.graph.0).all[self.step];
         (step.role, step.name) = (role, self.name.clone());
     }
 
     /// Moves this step behind all others, as Java does when it attaches a node a second time.
     pub(super) fn attach_again(&self) {
-        let mut steps = self.graph.lock();
+        let mut steps = lock(&self.graph.0);
         steps.all[self.step].priority = steps.next_priority();
     }
 
     /// Lets records with a null key pass all repartition topics on their way to this step.
     pub(super) fn keep_null_keys(&self) {
-        let mut steps = self.graph.lock();
+        let mut steps = lock(&self.graph.0);
         let mut unvisited = vec![self.step];
         while let Some(index) = unvisited.pop() {
             let step = &mut steps.all[index];

@@ -12,7 +12,7 @@
 
 use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicUsize, Ordering};
-use std::sync::{Arc, Mutex, MutexGuard};
+use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use protocol::sync::lock;
@@ -127,7 +127,7 @@ impl LocalState {
 
     /// Deletes the stores of tasks that have not been assigned for `delay`.
     pub(super) fn remove_unused(&self, delay: Duration, now: Instant) -> Result<()> {
-        let mut tasks = self.lock();
+        let mut tasks = lock(&self.tasks);
         let is_obsolete = |_: &TaskId, local: &mut LocalTask| {
             // A further reference belongs to an owner that is about to get its lease.
             matches!(local.role, Role::Unused(since) if now - since >= delay)
@@ -147,7 +147,7 @@ impl LocalState {
 
     /// The progress of each task that has a changelog.
     pub(super) fn offset_sums(&self) -> BTreeMap<TaskId, OffsetSum> {
-        let tasks = self.lock();
+        let tasks = lock(&self.tasks);
         let sums = tasks.iter().filter_map(|(task, local)| {
             let logged =
                 local.stores.iter().filter(|it| it.spec().changelog != Changelog::Disabled);
@@ -168,7 +168,9 @@ impl LocalState {
         is_selected: impl Fn(TaskId, &StoreSpec) -> bool,
     ) -> Vec<(TaskId, Role, Store)> {
         let mut stores = Vec::new();
-        for (task, local) in self.lock().iter().filter(|it| !matches!(it.1.role, Role::Unused(_))) {
+        for (task, local) in
+            lock(&self.tasks).iter().filter(|it| !matches!(it.1.role, Role::Unused(_)))
+        {
             let selected = local.stores.iter().filter(|store| is_selected(*task, store.spec()));
             stores.extend(selected.map(|store| (*task, local.role, store.clone())));
         }
@@ -176,7 +178,7 @@ impl LocalState {
     }
 
     fn open_task(&self, task: TaskId) -> Result<(Vec<Store>, Arc<tokio::sync::Mutex<()>>)> {
-        let mut tasks = self.lock();
+        let mut tasks = lock(&self.tasks);
         if let Some(local) = tasks.get(&task) {
             return Ok((local.stores.clone(), Arc::clone(&local.owner)));
         }
@@ -207,15 +209,11 @@ impl LocalState {
         };
         Store::open(spec, engine, has_cache)
     }
-
-    fn lock(&self) -> MutexGuard<'_, BTreeMap<TaskId, LocalTask>> {
-        lock(&self.tasks)
-    }
 }
 
 impl Lease {
     pub(super) fn set_role(&self, role: Role) {
-        let mut tasks = self.state.lock();
+        let mut tasks = lock(&self.state.tasks);
         let local = tasks.get_mut(&self.task).expect("a task with a lease is not removed");
         local.role = role;
     }

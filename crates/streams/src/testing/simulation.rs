@@ -4,7 +4,7 @@
 //! and that prefix includes all changes before the last sync.
 
 use std::collections::BTreeMap;
-use std::sync::{Arc, Mutex, MutexGuard};
+use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use client::{Cluster, Properties};
@@ -67,16 +67,16 @@ impl SimulatedDirectory {
 
     /// An independent copy that lacks up to `lost_count` of the newest unsynced changes.
     pub fn after_crash(&self, lost_count: usize) -> Result<Self> {
-        let contents = self.lock();
+        let contents = lock(&self.0);
         let kept_len = contents.journal.len().saturating_sub(lost_count).max(contents.synced_len);
         let copy = Self::new(contents.process_id);
         contents.journal[..kept_len].iter().try_for_each(|change| copy.apply(change.clone()))?;
-        copy.lock().synced_len = contents.synced_len;
+        lock(&copy.0).synced_len = contents.synced_len;
         Ok(copy)
     }
 
     fn apply(&self, change: Change) -> Result<()> {
-        let Contents { stores, journal, .. } = &mut *self.lock();
+        let Contents { stores, journal, .. } = &mut *lock(&self.0);
         journal.push(change.clone());
         match change {
             Change::Commit(id, writes, position) => {
@@ -88,15 +88,11 @@ impl SimulatedDirectory {
         }
         Ok(())
     }
-
-    fn lock(&self) -> MutexGuard<'_, Contents> {
-        lock(&self.0)
-    }
 }
 
 impl Directory for SimulatedDirectory {
     fn process_id(&self) -> u128 {
-        self.lock().process_id
+        lock(&self.0).process_id
     }
 
     fn engine(&self, task: TaskId, store: &str) -> Result<Box<dyn Engine>> {
@@ -105,7 +101,7 @@ impl Directory for SimulatedDirectory {
 
     fn stored_tasks(&self) -> Result<BTreeMap<TaskId, Vec<String>>> {
         let mut tasks = BTreeMap::<TaskId, Vec<String>>::new();
-        for (task, store) in self.lock().stores.keys() {
+        for (task, store) in lock(&self.0).stores.keys() {
             tasks.entry(*task).or_default().push(store.clone());
         }
         Ok(tasks)
@@ -116,7 +112,7 @@ impl Directory for SimulatedDirectory {
     }
 
     fn sync(&self) -> Result<()> {
-        let mut contents = self.lock();
+        let mut contents = lock(&self.0);
         contents.synced_len = contents.journal.len();
         Ok(())
     }
@@ -124,7 +120,7 @@ impl Directory for SimulatedDirectory {
 
 impl SimulatedEngine {
     fn read<T>(&self, read: impl FnOnce(&MemoryEngine) -> T) -> T {
-        read(self.directory.lock().stores.get(&self.id).unwrap_or(&MemoryEngine::default()))
+        read(lock(&self.directory.0).stores.get(&self.id).unwrap_or(&MemoryEngine::default()))
     }
 }
 

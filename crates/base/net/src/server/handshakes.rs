@@ -13,7 +13,7 @@ use crate::timers::Timers;
 use protocol::sync::lock;
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::IpAddr;
-use std::sync::{Arc, Mutex, MutexGuard};
+use std::sync::{Arc, Mutex};
 use std::time::Duration;
 use tokio::sync::{Semaphore, oneshot};
 
@@ -64,7 +64,7 @@ impl Handshakes {
     ) -> (Handshake, impl Future<Output = CloseReason> + use<>) {
         let address = address.to_canonical();
         let (evict, evicted) = oneshot::channel();
-        let mut table = self.lock();
+        let mut table = lock(&self.table);
         if table.count >= COUNT_MAX {
             table.evict();
         }
@@ -81,10 +81,6 @@ impl Handshakes {
             std::future::pending().await
         };
         (Handshake { handshakes: Arc::clone(self), address, id }, aborted)
-    }
-
-    fn lock(&self) -> MutexGuard<'_, Table> {
-        lock(&self.table)
     }
 }
 
@@ -124,6 +120,6 @@ impl Table {
 
 impl Drop for Handshake {
     fn drop(&mut self) {
-        self.handshakes.lock().update(self.address, |handshakes| handshakes.remove(&self.id));
+        lock(&self.handshakes.table).update(self.address, |handshakes| handshakes.remove(&self.id));
     }
 }

@@ -6,7 +6,7 @@
 
 use std::collections::BTreeSet;
 use std::path::Path;
-use std::sync::{Arc, Mutex, MutexGuard};
+use std::sync::{Arc, Mutex};
 
 use protocol::ids::Offset;
 use protocol::sync::lock;
@@ -127,7 +127,7 @@ impl LogCleaner {
             Err(error) => {
                 if matches!(&error, CleaningError::Log(error) if error.is_disk_full()) {
                     let free_bytes = self.logs.free_bytes(&claim.partition).await;
-                    self.lock().lacking_space.note(&name, free_bytes, now_ms);
+                    lock(&self.state).lacking_space.note(&name, free_bytes, now_ms);
                 }
                 round.failures.push((name, error));
             }
@@ -137,7 +137,7 @@ impl LogCleaner {
 
     /// The status when a log to clean was last looked for.
     pub fn status(&self) -> CleanerStatus {
-        self.lock().status
+        lock(&self.state).status
     }
 
     /// The logs of a directory with segments that are left as they are.
@@ -198,12 +198,12 @@ impl LogCleaner {
             });
             found.push(partition);
         }
-        self.lock().status = status;
+        lock(&self.state).status = status;
         let index = range::dirtiest(&candidates)?;
         let partition = found.swap_remove(index);
         // Another worker may have been faster.
         let name = partition.topic_partition().clone();
-        self.lock().at_work.insert(name).then_some(())?;
+        lock(&self.state).at_work.insert(name).then_some(())?;
         let claim = Claim { cleaner: self, partition };
         Some((claim, candidates[index].range))
     }
@@ -211,28 +211,24 @@ impl LogCleaner {
     /// Whether the last cleaning of a log found no space, and there is hardly more by now.
     async fn lacks_space(&self, partition: &PartitionLog, now_ms: i64) -> bool {
         let name = partition.topic_partition();
-        if !self.lock().lacking_space.contains(name) {
+        if !lock(&self.state).lacking_space.contains(name) {
             return false;
         }
         let free_bytes = self.logs.free_bytes(partition).await;
-        let lacking_space = &mut self.lock().lacking_space;
+        let lacking_space = &mut lock(&self.state).lacking_space;
         lacking_space.look_again(name, free_bytes, now_ms);
         lacking_space.contains(name)
     }
 
     fn is_free(&self, partition: &Arc<PartitionLog>) -> bool {
-        !self.lock().at_work.contains(partition.topic_partition())
-    }
-
-    fn lock(&self) -> MutexGuard<'_, State> {
-        lock(&self.state)
+        !lock(&self.state).at_work.contains(partition.topic_partition())
     }
 }
 
 impl Drop for Claim<'_> {
     fn drop(&mut self) {
         let name = self.partition.topic_partition();
-        self.cleaner.lock().at_work.remove(name);
+        lock(&self.cleaner.state).at_work.remove(name);
     }
 }
 

@@ -7,7 +7,7 @@
 //! visited in proportion to the bytes appended, not to time.
 
 use std::sync::atomic::{AtomicU64, Ordering};
-use std::sync::{Arc, Mutex, MutexGuard, Weak};
+use std::sync::{Arc, Mutex, Weak};
 
 use protocol::sync::lock;
 
@@ -31,10 +31,6 @@ pub(super) struct FlushChecks {
 }
 
 impl FlushChecks {
-    fn scheduled(&self) -> MutexGuard<'_, Vec<Weak<PartitionLog>>> {
-        lock(&self.scheduled)
-    }
-
     /// Adds the change in a log's unflushed bytes since its last visit, and returns the total.
     fn count(&self, partition: &PartitionLog) -> u64 {
         let bytes = partition.log().unflushed_bytes();
@@ -49,7 +45,7 @@ impl LogDirectories {
     /// Has [`Self::flush_scheduled`] visit a log whose records or configuration have changed.
     pub fn schedule_flush_check(&self, partition: &Arc<PartitionLog>) {
         if !partition.is_flush_check_scheduled.swap(true, Ordering::AcqRel) {
-            self.flush_checks.scheduled().push(Arc::downgrade(partition));
+            lock(&self.flush_checks.scheduled).push(Arc::downgrade(partition));
         }
     }
 
@@ -68,7 +64,7 @@ impl LogDirectories {
     /// is due, the disk is not touched.
     pub async fn flush_scheduled(&self, now_ms: i64) -> Upkeep {
         let checks = &self.flush_checks;
-        let scheduled = std::mem::take(&mut *checks.scheduled());
+        let scheduled = std::mem::take(&mut *lock(&checks.scheduled));
         let mut logs: Vec<_> = scheduled.iter().filter_map(Weak::upgrade).collect();
         let bytes_max = self.settings.unflushed_bytes_max;
         let mut total = 0;

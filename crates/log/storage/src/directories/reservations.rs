@@ -4,7 +4,7 @@
 //! Not the job of this module: what exists already; that is the table's.
 
 use std::collections::BTreeSet;
-use std::sync::{Mutex, MutexGuard};
+use std::sync::Mutex;
 
 use protocol::sync::lock;
 use tokio::sync::Notify;
@@ -53,7 +53,7 @@ impl Reservations {
     }
 
     fn try_reserve(&self, name: &str, id: Option<TopicIdPartition>) -> bool {
-        let mut held = self.lock();
+        let mut held = lock(&self.held);
         let has_id = id.is_some_and(|id| held.ids.contains(&id));
         let is_free = !held.names.contains(name) && !has_id;
         if is_free {
@@ -62,15 +62,11 @@ impl Reservations {
         }
         is_free
     }
-
-    fn lock(&self) -> MutexGuard<'_, Held> {
-        lock(&self.held)
-    }
 }
 
 impl Drop for Reservation<'_> {
     fn drop(&mut self) {
-        let mut held = self.reservations.lock();
+        let mut held = lock(&self.reservations.held);
         held.names.remove(&self.name);
         if let Some(id) = &self.id {
             held.ids.remove(id);

@@ -8,7 +8,7 @@
 //!   short, or finds no space, leaves to the next one what shows that it is wrong.
 
 use std::path::Path;
-use std::sync::{Arc, Mutex, MutexGuard};
+use std::sync::{Arc, Mutex};
 
 use protocol::ids::Offset;
 use protocol::sync::lock;
@@ -48,7 +48,7 @@ impl Transactions {
     /// Those of a segment whose file makes no sense, before they are found again.
     pub(crate) fn unreadable(base_offset: Offset) -> Self {
         let none = Self::none(base_offset);
-        none.lock().supersede_file();
+        lock(&none.content).supersede_file();
         none
     }
 
@@ -81,7 +81,7 @@ impl Transactions {
 
     /// Adds a transaction, in memory.
     pub(crate) fn push(&self, transaction: AbortedTransaction) {
-        let mut content = self.lock();
+        let mut content = lock(&self.content);
         content.index.append(transaction);
         content.is_unsynced = true;
     }
@@ -89,7 +89,7 @@ impl Transactions {
     /// Writes what is in memory only to the file at `path`, which is made if need be.
     pub(crate) async fn write_tail(&self, disk: &dyn Disk, path: &Path) -> Result<(), DiskError> {
         let (file, written, is_file_wrong, bytes) = {
-            let content = self.lock();
+            let content = lock(&self.content);
             let tail = &content.index.entries()[content.written..];
             let bytes: Vec<u8> = tail.iter().flat_map(AbortedTransaction::encode).collect();
             (content.file.clone(), content.written, content.is_file_wrong, bytes)
@@ -101,7 +101,7 @@ impl Transactions {
         if is_file_wrong {
             disk::replace_whole(disk, path, &bytes).await?;
             let file = disk.open(path, OpenMode::Write).await?;
-            let mut content = self.lock();
+            let mut content = lock(&self.content);
             content.file = Some(file);
             content.written = bytes.len() / AbortedTransaction::SIZE_BYTES;
             content.is_file_wrong = false;
@@ -112,20 +112,20 @@ impl Transactions {
             None => {
                 let file = disk.open(path, OpenMode::WriteOrCreate).await?;
                 file.set_size(0).await?;
-                self.lock().file = Some(file.clone());
+                lock(&self.content).file = Some(file.clone());
                 file
             }
         };
         let position = written * AbortedTransaction::SIZE_BYTES;
         file.write_at(&[&bytes], position as u64).await?;
-        self.lock().written += bytes.len() / AbortedTransaction::SIZE_BYTES;
+        lock(&self.content).written += bytes.len() / AbortedTransaction::SIZE_BYTES;
         Ok(())
     }
 
     /// Forgets those whose markers are at `offset` or behind it, because they are to be found
     /// again.
     pub(crate) fn forget_from(&self, offset: Offset) {
-        let mut content = self.lock();
+        let mut content = lock(&self.content);
         let count = content.index.entries().len();
         content.truncate(offset);
         if content.index.entries().len() < count {
@@ -138,7 +138,7 @@ impl Transactions {
         if entries.is_empty() {
             return self.truncate(Offset::ZERO).await;
         }
-        let mut content = self.lock();
+        let mut content = lock(&self.content);
         if content.index.entries() != entries {
             content.truncate(Offset::ZERO);
             for entry in entries {
@@ -152,7 +152,7 @@ impl Transactions {
     /// Removes those whose markers are at `offset` or behind it.
     pub(crate) async fn truncate(&self, offset: Offset) -> Result<(), DiskError> {
         let (file, size) = {
-            let mut content = self.lock();
+            let mut content = lock(&self.content);
             content.truncate(offset);
             content.written = content.written.min(content.index.entries().len());
             let size = content.written * AbortedTransaction::SIZE_BYTES;
@@ -161,7 +161,7 @@ impl Transactions {
         };
         match file {
             Some(file) if file.size().await? != size => {
-                self.lock().is_unsynced = true;
+                lock(&self.content).is_unsynced = true;
                 file.set_size(size).await
             }
             _ => Ok(()),
@@ -171,12 +171,12 @@ impl Transactions {
     /// Makes what was written durable.
     pub(crate) async fn sync(&self) -> Result<(), DiskError> {
         let (file, count) = {
-            let content = self.lock();
+            let content = lock(&self.content);
             (content.file.clone(), content.index.entries().len())
         };
         if let Some(file) = file {
             file.sync().await?;
-            let mut content = self.lock();
+            let mut content = lock(&self.content);
             let is_all = content.written == count && content.index.entries().len() == count;
             content.is_unsynced &= !is_all || content.is_file_wrong;
         }
@@ -186,7 +186,7 @@ impl Transactions {
     /// Whether the file still holds the entries that were written to it.
     pub(crate) async fn is_file_intact(&self, from: ReadFrom) -> Result<bool, DiskError> {
         let (file, expected) = {
-            let content = self.lock();
+            let content = lock(&self.content);
             let written = &content.index.entries()[..content.written];
             let expected: Vec<u8> = written.iter().flat_map(AbortedTransaction::encode).collect();
             (content.file.clone(), expected)
@@ -199,24 +199,24 @@ impl Transactions {
 
     /// The checksum of the entries whose markers precede `offset`.
     pub(crate) fn checksum_below(&self, offset: Offset) -> IndexChecksum {
-        let mut content = self.lock();
+        let mut content = lock(&self.content);
         let count = content.index.entries().partition_point(|entry| entry.last_offset < offset);
         content.checksum_of(count)
     }
 
     /// Whether the first entries have this checksum.
     pub(crate) fn starts_with(&self, checksum: IndexChecksum) -> bool {
-        self.lock().checksum_of(checksum.count) == checksum
+        lock(&self.content).checksum_of(checksum.count) == checksum
     }
 
     /// All of them, in the order of their markers.
     pub(crate) fn all(&self) -> Vec<AbortedTransaction> {
-        self.lock().index.entries().to_vec()
+        lock(&self.content).index.entries().to_vec()
     }
 
     /// Whether there are none.
     pub(crate) fn is_empty(&self) -> bool {
-        self.lock().index.entries().is_empty()
+        lock(&self.content).index.entries().is_empty()
     }
 
     /// Adds those that overlap a range of offsets to `found`.
@@ -226,27 +226,23 @@ impl Transactions {
         upper_bound: Offset,
         found: &mut Vec<AbortedTransaction>,
     ) -> TransactionSearch {
-        self.lock().index.collect(fetch_offset, upper_bound, found)
+        lock(&self.content).index.collect(fetch_offset, upper_bound, found)
     }
 
     /// The one with the last marker.
     pub(crate) fn last(&self) -> Option<AbortedTransaction> {
-        self.lock().index.entries().last().copied()
+        lock(&self.content).index.entries().last().copied()
     }
 
     /// Whether there are entries that a crash could take away.
     pub(crate) fn is_unsynced(&self) -> bool {
-        self.lock().is_unsynced
+        lock(&self.content).is_unsynced
     }
 
     /// Whether there is anything that is not in the file.
     pub(crate) fn has_tail(&self) -> bool {
-        let content = self.lock();
+        let content = lock(&self.content);
         content.written < content.index.entries().len()
-    }
-
-    fn lock(&self) -> MutexGuard<'_, Content> {
-        lock(&self.content)
     }
 }
 

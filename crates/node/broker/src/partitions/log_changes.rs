@@ -20,7 +20,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::{Arc, Mutex, MutexGuard, Weak};
+use std::sync::{Arc, Mutex, Weak};
 use std::time::Duration;
 
 use metadata::image::{LocalReplica, MetadataImage, PartitionRegistration};
@@ -134,7 +134,7 @@ impl LogChanges {
 
     /// The directory in whose queue there is a partition of this name.
     pub(super) fn directory_of(&self, name: &PartitionName) -> Option<Arc<LogDirectory>> {
-        let queue = self.queues.iter().find(|queue| queue.lock().has(name));
+        let queue = self.queues.iter().find(|queue| lock(&queue.state).has(name));
         queue.map(|queue| Arc::clone(&queue.directory))
     }
 
@@ -149,7 +149,7 @@ impl LogChanges {
         let is_meant = |queue: &&Arc<Queue>| Arc::ptr_eq(&queue.directory, directory);
         let queue = self.queues.iter().find(is_meant).expect("each directory has a queue");
         let name = (Arc::clone(&replica.topic_name), replica.index);
-        let mut state = queue.lock();
+        let mut state = lock(&queue.state);
         if is_role_change {
             state.role_changes.insert(name.clone());
         }
@@ -170,7 +170,7 @@ impl LogChanges {
                 () = self.settle_queues() => return,
             }
             for queue in &self.queues {
-                let mut state = queue.lock();
+                let mut state = lock(&queue.state);
                 let count = state.waiting.len() - state.role_changes.len();
                 state.has_backlog |= count > AWAITED_COUNT_MAX;
             }
@@ -209,7 +209,7 @@ impl Queue {
     /// Waits until nothing but a backlog is left, or its directory is silent.
     async fn settle(&self) {
         let mut progress = self.progress.subscribe();
-        while !self.directory.is_silent() && self.lock().is_awaited() {
+        while !self.directory.is_silent() && lock(&self.state).is_awaited() {
             if timeout(TIMEOUT, progress.changed()).await.is_err() {
                 self.fall_silent();
             }
@@ -217,7 +217,7 @@ impl Queue {
     }
 
     fn fall_silent(&self) {
-        let state = self.lock();
+        let state = lock(&self.state);
         // It may have been done with at the last moment.
         if !state.is_empty() {
             self.directory.set_silent(true);
@@ -254,7 +254,7 @@ impl Queue {
 
     /// Takes the first that waits and is not under way, role changes before all others.
     fn take(&self) -> Option<(PartitionName, Turn)> {
-        let mut state = self.lock();
+        let mut state = lock(&self.state);
         let Queued { waiting, role_changes, under_way, .. } = &mut *state;
         let mut names = role_changes.iter().chain(waiting.keys());
         let name = names.find(|name| !under_way.contains_key(*name))?.clone();
@@ -270,7 +270,7 @@ impl Queue {
             changes.made.add(change);
         }
         drop(turn.expected);
-        let mut state = self.lock();
+        let mut state = lock(&self.state);
         state.under_way.remove(&name);
         if state.is_empty() && std::mem::take(&mut state.has_backlog) {
             changes.caught_up.notify_one();
@@ -282,10 +282,6 @@ impl Queue {
         }
         drop(state);
         self.progress.send_replace(());
-    }
-
-    fn lock(&self) -> MutexGuard<'_, Queued> {
-        lock(&self.state)
     }
 }
 

@@ -13,7 +13,7 @@
 //! offline. Here the directory goes offline only if its disk fails a write too.
 
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::{Arc, Mutex, MutexGuard, Weak};
+use std::sync::{Arc, Mutex, Weak};
 use std::{fmt, fs, io};
 
 use net::BoxFuture;
@@ -87,7 +87,8 @@ impl ReadErrors {
         let lookup = Place::Lookup(request.fetch_offset);
         let has_errors = self.has_errors.load(Ordering::Relaxed);
         if has_errors
-            && let Some((_, error)) = self.lock().unreadable.iter().find(|(it, _)| *it == lookup)
+            && let Some((_, error)) =
+                lock(&self.state).unreadable.iter().find(|(it, _)| *it == lookup)
         {
             return Err(error.clone().into());
         }
@@ -118,7 +119,7 @@ impl ReadErrors {
     /// Records and reports a place that the disk has failed to read, and requests its repair.
     fn on_read_error(self: &Arc<Self>, place: Place, error: &DiskError) {
         self.shared.suspects.add(&self.partition_log, place.in_log());
-        let mut state = self.lock();
+        let mut state = lock(&self.state);
         let is_excess =
             matches!(place, Place::Lookup(_)) && state.unreadable.len() >= LOOKUP_COUNT_MAX;
         if is_excess || state.unreadable.iter().any(|(known, _)| *known == place) {
@@ -145,13 +146,13 @@ impl ReadErrors {
             let Some(errors) = errors.upgrade() else {
                 return;
             };
-            let unreadable = errors.lock().unreadable.clone();
+            let unreadable = lock(&errors.state).unreadable.clone();
             for (place, _) in unreadable {
                 if !errors.is_unreadable(&place).await {
-                    errors.lock().unreadable.retain(|(known, _)| *known != place);
+                    lock(&errors.state).unreadable.retain(|(known, _)| *known != place);
                 }
             }
-            let mut state = errors.lock();
+            let mut state = lock(&errors.state);
             if state.unreadable.is_empty() {
                 state.finding = None;
                 errors.has_errors.store(false, Ordering::Relaxed);
@@ -196,7 +197,7 @@ impl ReadErrors {
     }
 
     fn readable_part(&self, mut slice: LogSlice) -> Result<LogSlice, DiskError> {
-        for (place, error) in &self.lock().unreadable {
+        for (place, error) in &lock(&self.state).unreadable {
             if let Place::Page { file, position, .. } = place
                 && file.ptr_eq(&Arc::downgrade(&slice.file))
                 && *position + SECTOR_BYTES as u64 > slice.position
@@ -226,10 +227,6 @@ impl ReadErrors {
                 .to_owned(),
             partitions: vec![(name.topic.as_str().to_owned(), name.partition)],
         }
-    }
-
-    fn lock(&self) -> MutexGuard<'_, State> {
-        lock(&self.state)
     }
 }
 

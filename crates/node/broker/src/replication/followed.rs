@@ -5,7 +5,7 @@ use protocol::ids::Offset;
 use protocol::sync::lock;
 use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicBool, AtomicI64, AtomicU32, AtomicU64, Ordering};
-use std::sync::{Arc, Mutex, MutexGuard};
+use std::sync::{Arc, Mutex};
 use storage::directories::{LogDirectory, TopicIdPartition};
 
 /// A partition that is copied from its leader.
@@ -46,7 +46,7 @@ pub(super) struct Work {
 
 impl Drop for Work {
     fn drop(&mut self) {
-        self.progress.works().directories.remove(&self.number);
+        lock(&self.progress.works).directories.remove(&self.number);
     }
 }
 
@@ -132,7 +132,7 @@ impl FetcherProgress {
 
     /// Notes that a log in this directory is being changed.
     pub(super) fn begin_work(self: &Arc<Self>, directory: Arc<LogDirectory>) -> Work {
-        let mut works = self.works();
+        let mut works = lock(&self.works);
         let number = works.next_number;
         works.next_number += 1;
         works.directories.insert(number, directory);
@@ -141,10 +141,6 @@ impl FetcherProgress {
 
     /// The numbers of the changes in progress, with the directories of their logs.
     pub(super) fn at_work(&self) -> BTreeMap<u64, Arc<LogDirectory>> {
-        self.works().directories.clone()
-    }
-
-    fn works(&self) -> MutexGuard<'_, Works> {
-        lock(&self.works)
+        lock(&self.works).directories.clone()
     }
 }

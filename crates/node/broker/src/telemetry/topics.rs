@@ -67,7 +67,7 @@ static PARTS_OF_ALL: [(&Family, Part); 2] = [
 impl Topics {
     /// The handle for a topic, to be kept as long as the node has partitions of it.
     pub(crate) fn handle(&self, topic: &str) -> Arc<TopicMetrics> {
-        let mut by_name = self.shared.lock();
+        let mut by_name = lock(&self.shared.by_name);
         if let Some(metrics) = by_name.get(topic).and_then(Weak::upgrade) {
             return metrics;
         }
@@ -85,7 +85,7 @@ impl Topics {
         collect_counters(&PARTS_OF_ALL, &self.shared.all, &[], exposition);
         // The last handle of a topic, when dropped, takes the lock; so none is dropped under it.
         let topics: Vec<_> = {
-            let by_name = self.shared.lock();
+            let by_name = lock(&self.shared.by_name);
             by_name.values().filter_map(Weak::upgrade).collect()
         };
         for topic in topics {
@@ -151,18 +151,12 @@ impl TopicMetrics {
 
 impl Drop for TopicMetrics {
     fn drop(&mut self) {
-        let mut by_name = self.shared.lock();
+        let mut by_name = lock(&self.shared.by_name);
         // A new handle may have been made meanwhile.
         let is_gone = |metrics: &Weak<Self>| metrics.strong_count() == 0;
         if by_name.get(&self.name).is_some_and(is_gone) {
             by_name.remove(&self.name);
         }
-    }
-}
-
-impl Shared {
-    fn lock(&self) -> std::sync::MutexGuard<'_, BTreeMap<Arc<str>, Weak<TopicMetrics>>> {
-        lock(&self.by_name)
     }
 }
 

@@ -13,7 +13,7 @@ use std::collections::VecDeque;
 use std::io;
 use std::net::SocketAddr;
 use std::pin::Pin;
-use std::sync::{Arc, Mutex, MutexGuard};
+use std::sync::{Arc, Mutex};
 use std::task::{Context, Poll, Waker, ready};
 use std::time::Duration;
 use tokio::io::{AsyncRead, AsyncWrite, AsyncWriteExt, ReadBuf};
@@ -88,7 +88,7 @@ impl Pipe {
 
     /// Resets the pipe: both ends fail, and bytes under way are lost.
     pub(super) fn reset(&self) {
-        let mut state = self.lock();
+        let mut state = lock(&self.state);
         state.is_reset = true;
         state.segments.clear();
         state.size = 0;
@@ -96,13 +96,9 @@ impl Pipe {
     }
 
     pub(super) fn set_held(&self, is_held: bool) {
-        let mut state = self.lock();
+        let mut state = lock(&self.state);
         state.is_held = is_held;
         state.wake_both();
-    }
-
-    fn lock(&self) -> MutexGuard<'_, State> {
-        lock(&self.state)
     }
 }
 
@@ -145,7 +141,7 @@ impl AsyncRead for Reader {
     ) -> Poll<io::Result<()>> {
         loop {
             let pipe = Arc::clone(&self.pipe);
-            let mut state = pipe.lock();
+            let mut state = lock(&pipe.state);
             if state.is_reset {
                 return Poll::Ready(Err(io::ErrorKind::ConnectionReset.into()));
             }
@@ -174,7 +170,7 @@ impl AsyncRead for Reader {
 
 impl Drop for Reader {
     fn drop(&mut self) {
-        let mut state = self.pipe.lock();
+        let mut state = lock(&self.pipe.state);
         state.reader_is_gone = true;
         state.wake_writer();
     }
@@ -192,7 +188,7 @@ impl AsyncWrite for Writer {
         context: &mut Context<'_>,
         bytes: &[u8],
     ) -> Poll<io::Result<usize>> {
-        let mut state = self.pipe.lock();
+        let mut state = lock(&self.pipe.state);
         if state.is_reset {
             return Poll::Ready(Err(io::ErrorKind::ConnectionReset.into()));
         }
@@ -212,7 +208,7 @@ impl AsyncWrite for Writer {
         };
         let count = room.min(bytes.len());
         if count > 0 {
-            self.pipe.lock().push(&bytes[..count], delay);
+            lock(&self.pipe.state).push(&bytes[..count], delay);
         }
         Poll::Ready(Ok(count))
     }
@@ -222,7 +218,7 @@ impl AsyncWrite for Writer {
     }
 
     fn poll_shutdown(self: Pin<&mut Self>, _: &mut Context<'_>) -> Poll<io::Result<()>> {
-        let mut state = self.pipe.lock();
+        let mut state = lock(&self.pipe.state);
         state.writer_is_done = true;
         state.wake_reader();
         Poll::Ready(Ok(()))
@@ -241,7 +237,7 @@ impl WriteHalf for Writer {
 
 impl Drop for Writer {
     fn drop(&mut self) {
-        let mut state = self.pipe.lock();
+        let mut state = lock(&self.pipe.state);
         state.writer_is_done = true;
         state.wake_reader();
     }
