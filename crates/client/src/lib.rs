@@ -65,6 +65,7 @@ pub use net::transport::{self, Address};
 pub use producer::{Producer, ProducerBuilder};
 pub use properties::{Properties, PropertyError};
 pub use protocol::{self, ErrorCode, Uuid};
+pub use reader::fetch;
 pub use record::{
     ConsumerRecord, GroupMetadata, Header, OffsetAndMetadata, Record, TimestampType, TopicPartition,
 };

@@ -68,14 +68,13 @@ enum OpenBatch {
 }
 
 impl Fetched {
-    /// The batches in `bytes`, which were fetched from `position`.
+    /// The batches in `bytes`, which were fetched from `position`. `aborted` is sorted.
     pub(super) fn new(
         (topic, partition): (Arc<str>, i32),
         bytes: Bytes,
         position: Position,
-        mut aborted: Vec<AbortedTransaction>,
+        aborted: Vec<AbortedTransaction>,
     ) -> Self {
-        aborted.sort_unstable_by_key(|transaction| transaction.first_offset);
         Self {
             topic,
             partition,

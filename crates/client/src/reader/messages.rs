@@ -4,10 +4,9 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
-use bytes::Bytes;
-use protocol::generated::fetch_response::AbortedTransaction;
 use protocol::{ErrorCode, Uuid};
 
+use super::fetch::Chunk;
 use crate::record::{OffsetAndMetadata, TopicPartition};
 
 /// The place of the next record in a partition.
@@ -98,18 +97,7 @@ pub(super) type Response = BTreeMap<TopicPartition, Result<ResponsePart, ErrorCo
 pub(super) enum ResponsePart {
     /// The listed offset or the end of the requested leader epoch; -1 if there is none.
     Offset(Position),
-    Records(FetchedPart),
-}
-
-/// The part of a fetch response for one partition.
-#[derive(Debug, Default)]
-pub(super) struct FetchedPart {
-    pub(super) records: Bytes,
-    pub(super) aborted: Vec<AbortedTransaction>,
-    /// The high watermark, or the last stable offset with `read_committed`.
-    pub(super) end_offset: i64,
-    /// The replica to fetch from (KIP-392).
-    pub(super) preferred_node: Option<i32>,
+    Records(Chunk),
 }
 
 impl Position {

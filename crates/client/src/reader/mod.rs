@@ -1,7 +1,7 @@
 //! Fetches the records of assigned partitions.
 //!
-//! `positions` is the pure core that decides which requests are sent, `requests` sends them, and
-//! `fetched` decodes records. This file drives them.
+//! `positions` is the pure core that decides which requests are sent, `requests` sends them,
+//! using `fetch`, and `fetched` decodes records. This file drives them.
 //!
 //! Not the job of this module: which partitions are assigned, and commits.
 //!
@@ -10,6 +10,7 @@
 //!   each node are buffered.
 //! - Requests run in their own tasks, so the next fetch overlaps the processing of records.
 
+pub mod fetch;
 mod fetch_limits;
 mod fetched;
 mod messages;

@@ -15,8 +15,9 @@ use protocol::compression::Decompressor;
 use tokio::time::Instant;
 use tracing::{info, warn};
 
+use super::fetch::Chunk;
 use super::fetched::Fetched;
-use super::messages::{FetchedPart, Kind, Leader, Lookup, Position, RequestPart, Start};
+use super::messages::{Kind, Leader, Lookup, Position, RequestPart, Start};
 use crate::backoff::RetryBackoff;
 use crate::error::{Error, ErrorKind, Result};
 use crate::record::{ConsumerRecord, TopicPartition};
@@ -188,20 +189,23 @@ impl PartitionState {
         &mut self,
         request: u64,
         part: &RequestPart,
-        fetched: FetchedPart,
+        chunk: Chunk,
         now: Instant,
     ) -> bool {
         self.failure_count = 0;
         self.leader_epoch = part.leader_epoch;
-        if let Some(node) = fetched.preferred_node {
+        if let Some(node) = chunk.preferred_node {
             self.preferred = Some((node, now + PREFERENCE_AGE_MAX));
         }
-        self.end_offset = Some(fetched.end_offset);
-        let (Start::At(position), false) = (part.start, fetched.records.is_empty()) else {
+        let is_read_committed = chunk.aborted.is_some();
+        self.end_offset =
+            Some(if is_read_committed { chunk.last_stable_offset } else { chunk.high_watermark });
+        let (Start::At(position), false) = (part.start, chunk.batches.is_empty()) else {
             return false;
         };
         let partition = (Arc::clone(&part.topic), part.partition.partition);
-        let fetched = Fetched::new(partition, fetched.records, position, fetched.aborted);
+        let fetched =
+            Fetched::new(partition, chunk.batches, position, chunk.aborted.unwrap_or_default());
         self.buffer_end = fetched.end();
         self.buffer.push_back((request, fetched));
         self.served = request;

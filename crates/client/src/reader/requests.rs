@@ -5,36 +5,29 @@
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
-use bytes::Bytes;
-use protocol::generated::fetch_request::{FetchPartition, FetchTopic};
-use protocol::generated::fetch_response::PartitionData;
+use protocol::ErrorCode;
 use protocol::generated::list_offsets_request::{ListOffsetsPartition, ListOffsetsTopic};
 use protocol::generated::offset_for_leader_epoch_request::{
     OffsetForLeaderPartition, OffsetForLeaderTopic,
 };
-use protocol::generated::{FetchRequest, ListOffsetsRequest, OffsetForLeaderEpochRequest};
-use protocol::wire::Records;
-use protocol::{ErrorCode, Uuid};
+use protocol::generated::{ListOffsetsRequest, OffsetForLeaderEpochRequest};
 use tokio::time::Instant;
 
 use super::ReaderSettings;
+use super::fetch::Fetch;
 use super::fetch_limits::FetchLimits;
 use super::messages::{
-    FetchedPart, Kind, Leader, Lookup, Position, Request, RequestPart, Response, ResponsePart,
-    Start, Topic, Topics,
+    Kind, Leader, Lookup, Position, Request, RequestPart, Response, ResponsePart, Start, Topic,
+    Topics,
 };
 use crate::cluster::{self, Cluster, Purpose};
-use crate::error::{Error, ErrorKind, Result};
+use crate::error::{ErrorKind, Result};
 use crate::record::TopicPartition;
 use crate::sync::lock;
 
 /// The newest versions that are useful for a consumer.
-const FETCH: i16 = 17;
 const LIST_OFFSETS: i16 = 10;
 const OFFSET_FOR_LEADER_EPOCH: i16 = 4;
-
-/// The newest version of Fetch that identifies topics by name.
-const FETCH_BY_NAME: i16 = 12;
 
 /// The timestamps that ListOffsets takes for the end and the beginning.
 const LATEST: i64 = -1;
@@ -96,7 +89,7 @@ impl Sender {
         });
         let topics = topics
             .into_iter()
-            .map(|((name, _), partitions)| ListOffsetsTopic { name: name.into(), partitions });
+            .map(|(name, partitions)| ListOffsetsTopic { name: name.into(), partitions });
         let request = ListOffsetsRequest {
             replica_id: CONSUMER,
             isolation_level: self.settings.is_read_committed.into(),
@@ -124,7 +117,7 @@ impl Sender {
         });
         let topics = topics
             .into_iter()
-            .map(|((name, _), partitions)| OffsetForLeaderTopic { topic: name.into(), partitions });
+            .map(|(name, partitions)| OffsetForLeaderTopic { topic: name.into(), partitions });
         let request =
             OffsetForLeaderEpochRequest { replica_id: CONSUMER, topics: topics.collect() };
         let connection = self.cluster.connection(*node, self.lookups.clone()).await?;
@@ -146,74 +139,29 @@ impl Sender {
 
         let (Request { node, parts, omits_backlog, .. }, settings) = (request, &self.settings);
         let wait_max = if *omits_backlog { BACKLOG_WAIT_MAX } else { Duration::MAX };
-        let topics = by_topic(parts, |part| FetchPartition {
-            partition: part.partition.partition,
-            current_leader_epoch: part.leader_epoch,
-            fetch_offset: position_of(part).offset,
-            partition_max_bytes: settings.partition_fetch_bytes_max,
-            ..FetchPartition::default()
-        });
-        let topics = topics.into_iter().map(|((name, topic_id), partitions)| FetchTopic {
-            topic: name.into(),
-            topic_id,
-            partitions,
-        });
-        let max_bytes = lock(&self.limits).bytes(*node);
-        let request = FetchRequest {
-            replica_id: CONSUMER,
-            max_wait_ms: milliseconds(settings.fetch_wait_max.min(wait_max)),
-            min_bytes: settings.fetch_bytes_min,
-            max_bytes,
-            isolation_level: settings.is_read_committed.into(),
-            topics: topics.collect(),
-            rack_id: settings.rack_id.as_deref().unwrap_or_default().into(),
-            ..FetchRequest::default()
-        };
-        let has_ids = parts.iter().all(|part| !part.topic_id.is_zero());
-        let version_max = if has_ids { FETCH } else { FETCH_BY_NAME };
+        let wait_ms = milliseconds(settings.fetch_wait_max.min(wait_max));
+        let mut fetch = Fetch::new(lock(&self.limits).bytes(*node), settings.is_read_committed)
+            .with_wait(settings.fetch_bytes_min, wait_ms);
+        fetch.request.rack_id = settings.rack_id.as_deref().unwrap_or_default().into();
+        for part in parts {
+            let partition = (part.partition.partition, part.leader_epoch);
+            let (offset, bytes_max) =
+                (position_of(part).offset, settings.partition_fetch_bytes_max);
+            fetch.add((&part.topic, part.topic_id), partition, offset, bytes_max);
+        }
         let timeout = self.cluster.request_timeout().saturating_add(settings.fetch_wait_max);
         let connection = self.cluster.connection(*node, self.fetches.clone()).await?;
         let sent_at = Instant::now();
-        let received = connection.send_with_timeout(&request, version_max, timeout).await;
-        if received.as_ref().is_err_and(|error| error.kind() == ErrorKind::Timeout) {
+        let outcome = fetch.send(&connection, timeout).await;
+        if outcome.as_ref().is_err_and(|error| error.kind() == ErrorKind::Timeout) {
             lock(&self.limits).on_timeout(*node);
         }
-        let received = received?;
-        lock(&self.limits).on_response(*node, received.bytes().len(), sent_at.elapsed());
-        let response = received.decode()?;
-        if let Ok(throttle_ms @ 1..) = u64::try_from(response.throttle_time_ms) {
-            connection.throttle(Duration::from_millis(throttle_ms));
-        }
-        Error::check(response.error_code, None)?;
-        let mut fetched = Response::new();
-        for topic in response.responses {
-            let mut name = &*topic.topic;
-            if !topic.topic_id.is_zero() {
-                let part = parts.iter().find(|part| part.topic_id == topic.topic_id);
-                name = part.map_or("", |part| &part.topic);
-            }
-            for partition in topic.partitions {
-                let (index, code) = (partition.partition_index, partition.error_code);
-                let part = ResponsePart::Records(self.fetched_part(partition, received.bytes()));
-                insert(&mut fetched, parts, (name, index), checked(code, part));
-            }
-        }
-        Ok(fetched)
-    }
-
-    /// The records are a slice of `response`.
-    fn fetched_part(&self, partition: PartitionData<'_>, response: &Bytes) -> FetchedPart {
-        let records = match partition.records {
-            Some(Records::Inline(records)) => response.slice_ref(records),
-            _ => Bytes::new(),
-        };
-        let (aborted, end_offset) = if self.settings.is_read_committed {
-            (partition.aborted_transactions.unwrap_or_default(), partition.last_stable_offset)
-        } else {
-            (Vec::new(), partition.high_watermark)
-        };
-        let preferred_node = Some(partition.preferred_read_replica).filter(|node| *node >= 0);
-        FetchedPart { records, aborted, end_offset, preferred_node }
+        let outcome = outcome?;
+        lock(&self.limits).on_response(*node, outcome.bytes, sent_at.elapsed());
+        let fetched = parts.iter().zip(outcome.chunks).filter_map(|(part, chunk)| {
+            chunk.map(|chunk| (part.partition.clone(), chunk.map(ResponsePart::Records)))
+        });
+        Ok(fetched.collect())
     }
 
     fn timestamp_of(&self, start: Start) -> i64 {
@@ -263,15 +211,11 @@ fn milliseconds(duration: Duration) -> i32 {
     i32::try_from(duration.as_millis()).unwrap_or(i32::MAX)
 }
 
-/// Groups consecutive partitions by topic. The order stays, because it decides which partitions a
-/// full response leaves out.
+/// Groups consecutive partitions by topic.
 fn by_topic<T>(
     parts: &[RequestPart],
     partition: impl Fn(&RequestPart) -> T,
-) -> Vec<((&str, Uuid), Vec<T>)> {
+) -> Vec<(&str, Vec<T>)> {
     let topics = parts.chunk_by(|one, next| one.topic == next.topic);
-    let topics = topics.map(|parts| {
-        ((&*parts[0].topic, parts[0].topic_id), parts.iter().map(&partition).collect())
-    });
-    topics.collect()
+    topics.map(|parts| (&*parts[0].topic, parts.iter().map(&partition).collect())).collect()
 }

@@ -84,8 +84,8 @@ mod tests {
         let mut scan = Scan::at(committed);
         while scan.needs_fetch(log.end) {
             let aborted = Some(vec![AbortedTransaction { producer_id: 9, first_offset: 0 }]);
-            let chunk =
-                Chunk { aborted, last_stable_offset: log.end, ..log.fetch(scan.next_offset, 1) };
+            let mut chunk = log.fetch(scan.next_offset, 1);
+            (chunk.aborted, chunk.last_stable_offset) = (aborted, log.end);
             scan = scan.advanced(&mut walker(), &chunk, log.end).unwrap();
         }
         scan.lag(log.end, 1_000)

@@ -11,25 +11,21 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Mutex;
 use std::time::Duration;
 
+use client::fetch::{Chunk, Fetch};
 use client::probe::join_all;
-use client::{Address, Cluster, ErrorCode, Purpose};
+use client::{Address, Cluster, ErrorCode, Purpose, Uuid};
 use inspection::SILENCE;
 use inspection::Topology;
 use inspection::listed_offsets::Partition;
-use protocol::generated::FetchRequest;
-use protocol::generated::fetch_request::{FetchPartition, FetchTopic};
 use tokio::time::{Instant, timeout};
 
 use super::scan::Scan;
 use super::{Lag, NO_COMMIT, Position};
 use crate::cluster::Offsets;
 use crate::error::Result;
-use crate::records::chunk::Chunk;
 use crate::records::decode;
 use crate::sync::lock;
 
-/// The last version with topic names.
-const FETCH_VERSION: i16 = 12;
 /// Holds a batch of the default `batch.size`. A partition with larger batches is fetched again.
 const PARTITION_BYTES: i32 = 20 << 10;
 const RESPONSE_BYTES_MAX: i32 = 1 << 20;
@@ -190,43 +186,19 @@ impl Scanner {
     /// Returns the jobs in order, without those whose partition failed.
     async fn fetch(&self, leader: &Address, jobs: Vec<Job>) -> Result<Vec<(Job, Chunk)>> {
         let is_read_committed = jobs.iter().all(|job| !job.scan.is_unstable);
-        let request = FetchRequest {
-            max_bytes: RESPONSE_BYTES_MAX,
-            isolation_level: is_read_committed.into(),
-            topics: jobs.iter().map(Job::to_request).collect(),
-            ..FetchRequest::default()
-        };
-        let connection = self.cluster.connection_to(leader, self.connections.clone()).await?;
-        let response = connection.send(&request, FETCH_VERSION).await?;
-        let mut partitions = BTreeMap::new();
-        for topic in response.decode()?.responses {
-            for data in topic.partitions {
-                if data.error_code == ErrorCode::NONE {
-                    partitions.insert((topic.topic.to_string(), data.partition_index), data);
-                } else if data.error_code == ErrorCode::TOPIC_AUTHORIZATION_FAILED {
-                    lock(&self.denied).insert(topic.topic.to_string(), Instant::now());
-                }
-            }
+        let mut fetch = Fetch::new(RESPONSE_BYTES_MAX, is_read_committed);
+        for Job { start: (at, _), scan, bytes_max, .. } in &jobs {
+            fetch.add((&at.0, Uuid::ZERO), (at.1, -1), scan.next_offset, *bytes_max);
         }
-        let chunks = jobs.into_iter().filter_map(|job| {
-            let data = partitions.remove(&*job.start.0)?;
-            let chunk = Chunk::of(data, response.bytes(), job.scan.next_offset, is_read_committed);
-            Some((job, chunk))
+        let connection = self.cluster.connection_to(leader, self.connections.clone()).await?;
+        let chunks = fetch.send(&connection, Duration::ZERO).await?.chunks;
+        let fetched = jobs.into_iter().zip(chunks).filter_map(|(job, chunk)| {
+            if matches!(chunk, Some(Err(ErrorCode::TOPIC_AUTHORIZATION_FAILED))) {
+                lock(&self.denied).insert(job.start.0.0.clone(), Instant::now());
+            }
+            Some((job, chunk?.ok()?))
         });
-        Ok(chunks.collect())
-    }
-}
-
-impl Job {
-    fn to_request(&self) -> FetchTopic<'static> {
-        let (topic, partition) = &*self.start.0;
-        let partitions = vec![FetchPartition {
-            partition: *partition,
-            fetch_offset: self.scan.next_offset,
-            partition_max_bytes: self.bytes_max,
-            ..FetchPartition::default()
-        }];
-        FetchTopic { topic: topic.clone().into(), partitions, ..FetchTopic::default() }
+        Ok(fetched.collect())
     }
 }
 

@@ -8,32 +8,16 @@
 use std::collections::BTreeSet;
 use std::ops::Range;
 
-use bytes::Bytes;
+pub(crate) use client::fetch::Chunk;
 use protocol::compression::Decompressor;
-use protocol::generated::fetch_response::{AbortedTransaction, PartitionData};
 use protocol::records::{
     BatchError, BatchHeader, EndTransactionMarker, RecordView, StoredBatch, TransactionResult,
 };
-use protocol::wire::Records;
 use serde::{Deserialize, Serialize};
 use thiserror::Error;
 
 /// A batch that decompresses to more is reported as unreadable.
 const INFLATED_BYTES_MAX: usize = 128 << 20;
-
-/// The part of a fetch response for one partition.
-#[derive(Debug, Clone, Default)]
-pub(crate) struct Chunk {
-    pub(crate) partition: i32,
-    /// The fetch offset. The first batch may begin before it.
-    pub(crate) offset: i64,
-    /// Batches, of which the last may be truncated.
-    pub(crate) batches: Bytes,
-    /// Sorted by first offset. None after a `read_uncommitted` fetch, which does not report them.
-    pub(crate) aborted: Option<Vec<AbortedTransaction>>,
-    pub(crate) last_stable_offset: i64,
-    pub(crate) high_watermark: i64,
-}
 
 /// A record in its context.
 pub(crate) struct Entry<'a> {
@@ -80,43 +64,6 @@ pub(crate) enum WalkError {
 pub(crate) struct Walker<'a> {
     decompressor: Decompressor,
     is_cancelled: &'a dyn Fn() -> bool,
-}
-
-impl Chunk {
-    /// The chunk of a partition that was decoded from `response`.
-    pub(crate) fn of(
-        data: PartitionData<'_>,
-        response: &Bytes,
-        offset: i64,
-        is_read_committed: bool,
-    ) -> Self {
-        let batches = match data.records {
-            Some(Records::Inline(records)) => response.slice_ref(records),
-            _ => Bytes::new(),
-        };
-        let mut aborted = data.aborted_transactions.unwrap_or_default();
-        aborted.sort_unstable_by_key(|transaction| transaction.first_offset);
-        Self {
-            partition: data.partition_index,
-            offset,
-            batches,
-            aborted: is_read_committed.then_some(aborted),
-            last_stable_offset: data.last_stable_offset,
-            high_watermark: data.high_watermark,
-        }
-    }
-
-    /// The base offset of the first batch; the fetch offset if there is no complete batch.
-    pub(crate) fn base_offset(&self) -> i64 {
-        let first = StoredBatch::parse(&self.batches, self.offset);
-        first.map_or(self.offset, |batch| batch.header().base_offset)
-    }
-
-    /// Whether a walk would neither advance nor fail.
-    pub(crate) fn is_empty(&self) -> bool {
-        let first = StoredBatch::parse(&self.batches, self.offset);
-        self.batches.is_empty() || matches!(first, Err(BatchError::Truncated { .. }))
-    }
 }
 
 impl State {
@@ -210,6 +157,8 @@ impl<'a> Walker<'a> {
 
 #[cfg(test)]
 mod tests {
+    use protocol::generated::fetch_response::AbortedTransaction;
+
     use super::*;
     use crate::records::test_log::{TestLog, walker};
 
@@ -234,16 +183,17 @@ mod tests {
 
     #[test]
     fn a_truncated_batch_is_left_for_the_next_fetch_and_a_corrupt_one_is_named() {
-        let whole = TestLog::default().append(&[(1, "a")]).append(&[(2, "b")]).all();
-        let size = whole.batches.len();
+        let mut chunk = TestLog::default().append(&[(1, "a")]).append(&[(2, "b")]).all();
+        let (whole, size) = (chunk.batches.clone(), chunk.batches.len());
         for kept in 0..size {
-            let chunk = Chunk { batches: whole.batches.slice(..kept), ..whole.clone() };
+            chunk.batches = whole.slice(..kept);
             assert_eq!(states(&chunk).unwrap().len(), kept / (size / 2));
             assert_eq!(chunk.is_empty(), kept < size / 2);
         }
-        let mut batches = whole.batches.to_vec();
+        let mut batches = whole.to_vec();
         batches[size - 2] ^= 1;
-        let error = states(&Chunk { batches: batches.into(), ..whole }).unwrap_err();
+        chunk.batches = batches.into();
+        let error = states(&chunk).unwrap_err();
         assert!(matches!(error, WalkError::Corrupt { offset: 1, .. }), "{error}");
     }
 

@@ -9,13 +9,10 @@ use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
-use bytes::Bytes;
 use client::admin::OffsetSpec;
+use client::fetch::Fetch;
 use client::probe::join_all;
 use client::{Admin, Error, ErrorCode, ErrorKind, Purpose, Topic, TopicPartition};
-use protocol::generated::FetchRequest;
-use protocol::generated::fetch_request::{FetchPartition, FetchTopic};
-use protocol::generated::fetch_response::PartitionData;
 use tokio::sync::oneshot;
 use tokio::time::{Instant, sleep, timeout};
 
@@ -31,8 +28,6 @@ const RETRY_BACKOFF: Duration = Duration::from_millis(200);
 const FETCH_TIMEOUT: Duration = Duration::from_secs(15);
 /// Stands for a partition that a throttled response omits. It is retried without a timeout.
 const THROTTLED: ErrorCode = ErrorCode::THROTTLING_QUOTA_EXCEEDED;
-const FETCH_VERSION: i16 = 17;
-const FETCH_BY_NAME_VERSION: i16 = 12;
 
 /// The error of each partition that cannot be read.
 pub(super) type Gaps = BTreeMap<i32, String>;
@@ -233,52 +228,33 @@ impl Reader {
     async fn send(&self, parts: &[FetchPart], mode: FetchMode) -> client::Result<Fetched> {
         let leader =
             parts.first().and_then(|it| self.leader(it.partition)).ok_or_else(no_leader)?;
-        let version = if self.topic.id.is_zero() { FETCH_BY_NAME_VERSION } else { FETCH_VERSION };
-        let limit = *lock(&self.limits).entry(leader).or_default();
-        let (request, began) = (self.request(parts, mode, limit), Instant::now());
+        let (topic, limit) = (&self.topic, *lock(&self.limits).entry(leader).or_default());
+        let mut fetch = Fetch::new(limit.bytes, mode.is_read_committed).with_wait(1, mode.wait_ms);
+        for &FetchPart { partition, offset, bytes_max } in parts {
+            let epoch = topic.partition(partition).map_or(-1, |it| it.leader_epoch);
+            let bytes_max = bytes_max.try_into().unwrap_or(limit.bytes);
+            fetch.add((&topic.name, topic.id), (partition, epoch), offset, bytes_max);
+        }
+        let began = Instant::now();
         let connecting = self.admin.cluster().connection(leader, self.connections.clone());
-        let sending = async { connecting.await?.send(&request, version).await };
+        let sending = async { fetch.send(&connecting.await?, Duration::ZERO).await };
         let silent = |_| Error::new(ErrorKind::Timeout, "the leader does not respond");
-        let received = timeout(FETCH_TIMEOUT, sending).await.map_err(silent).flatten();
-        let bytes = received.as_ref().map_or(0, |it| it.bytes().len());
+        let outcome = timeout(FETCH_TIMEOUT, sending).await.map_err(silent).flatten();
+        let bytes = outcome.as_ref().map_or(0, |it| it.bytes);
         lock(&self.limits).insert(leader, limit.after(bytes, began.elapsed()));
-        let received = received?;
-        let response = received.decode()?;
+        let outcome = outcome?;
         // The throttle time must not count towards the timeout of the next fetch.
-        if let Ok(throttle_ms @ 1..) = u64::try_from(response.throttle_time_ms) {
-            sleep(Duration::from_millis(throttle_ms)).await;
+        if !outcome.throttle_time.is_zero() {
+            sleep(outcome.throttle_time).await;
         }
-        Error::check(response.error_code, None)?;
-        let partitions = response.responses.into_iter().flat_map(|topic| topic.partitions);
-        let mut partitions: BTreeMap<_, _> =
-            partitions.map(|it| (it.partition_index, it)).collect();
-        let throttled = || Error::broker(THROTTLED, Some("the fetch quota is exceeded"));
-        let chunks = parts.iter().map(|part| {
-            let data = partitions.remove(&part.partition).ok_or_else(throttled);
-            (*part, data.and_then(|data| chunk(part, data, received.bytes(), mode)))
+        let chunks = outcome.chunks.into_iter().map(|chunk| match chunk {
+            None => Err(Error::broker(THROTTLED, Some("the fetch quota is exceeded"))),
+            Some(Err(code @ ErrorCode::OFFSET_OUT_OF_RANGE)) => {
+                Err(Error::broker(code, Some("records were deleted before they were read")))
+            }
+            Some(chunk) => chunk.map_err(|code| Error::broker(code, None)),
         });
-        Ok(chunks.collect())
-    }
-
-    fn request(&self, parts: &[FetchPart], mode: FetchMode, limit: FetchLimit) -> FetchRequest<'_> {
-        let epoch = |id| self.topic.partition(id).map_or(-1, |partition| partition.leader_epoch);
-        let partitions = parts.iter().map(|part| FetchPartition {
-            partition: part.partition,
-            current_leader_epoch: epoch(part.partition),
-            fetch_offset: part.offset,
-            partition_max_bytes: part.bytes_max.try_into().unwrap_or(limit.bytes),
-            ..FetchPartition::default()
-        });
-        let (topic, topic_id) = ((*self.topic.name).into(), self.topic.id);
-        FetchRequest {
-            replica_id: -1,
-            max_wait_ms: mode.wait_ms,
-            min_bytes: 1,
-            max_bytes: limit.bytes,
-            isolation_level: mode.is_read_committed.into(),
-            topics: vec![FetchTopic { topic, topic_id, partitions: partitions.collect() }],
-            ..FetchRequest::default()
-        }
+        Ok(parts.iter().copied().zip(chunks).collect())
     }
 
     fn leader(&self, partition: i32) -> Option<i32> {
@@ -316,17 +292,6 @@ async fn describe(admin: &Admin, name: &str) -> Result<Option<Arc<Topic>>> {
         Some(code) => Err(Error::broker(code, None).into()),
         None => Ok(metadata.topic(name).cloned()),
     }
-}
-
-fn chunk(
-    part: &FetchPart,
-    data: PartitionData<'_>,
-    response: &Bytes,
-    mode: FetchMode,
-) -> client::Result<Chunk> {
-    let is_gone = data.error_code == ErrorCode::OFFSET_OUT_OF_RANGE;
-    Error::check(data.error_code, is_gone.then_some("records were deleted before they were read"))?;
-    Ok(Chunk::of(data, response, part.offset, mode.is_read_committed))
 }
 
 fn no_leader() -> Error {

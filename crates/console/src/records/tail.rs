@@ -157,8 +157,8 @@ mod tests {
 
     #[test]
     fn only_a_search_works_through_a_large_backlog() {
-        let chunk = TestLog::default().append(&[(0, "a")]).all();
-        let chunk = Chunk { high_watermark: 1_000_000, ..chunk };
+        let mut chunk = TestLog::default().append(&[(0, "a")]).all();
+        chunk.high_watermark = 1_000_000;
         let (mut all, mut search) = (tail_after("[]", &chunk), tail_after(SEARCH, &chunk));
         assert_eq!((all.positions[&0], all.flush().skipped), (999_950, 999_949));
         assert_eq!((search.positions[&0], search.flush().backlog), (1, 999_999));

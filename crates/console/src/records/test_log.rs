@@ -57,7 +57,9 @@ impl TestLog {
             let size = if batches.is_empty() { batch.len() } else { batch.len().min(room) };
             batches.extend_from_slice(&batch[..size]);
         }
-        Chunk { offset, batches: batches.into(), high_watermark: self.end, ..Chunk::default() }
+        let mut chunk = Chunk::default();
+        (chunk.offset, chunk.batches, chunk.high_watermark) = (offset, batches.into(), self.end);
+        chunk
     }
 }
 

@@ -8,7 +8,8 @@ use protocol::records::{BatchBuilder, BatchTemplate, NewRecord};
 use super::*;
 use crate::backoff::RetryBackoff;
 use crate::exception::Exception;
-use crate::reader::messages::{FetchedPart, Leader, Lookup};
+use crate::reader::fetch::Chunk;
+use crate::reader::messages::{Leader, Lookup};
 
 const UNDEFINED: &str = "Undefined offset with no reset policy for partitions: [t-0]";
 
@@ -51,10 +52,10 @@ fn batch(base_offset: i64, leader_epoch: i32, values: &[&str]) -> Vec<u8> {
 }
 
 fn records(bytes: Vec<u8>) -> Result<ResponsePart, ErrorCode> {
-    Ok(ResponsePart::Records(FetchedPart {
-        records: bytes.into(),
-        end_offset: 100,
-        ..FetchedPart::default()
+    Ok(ResponsePart::Records(Chunk {
+        batches: bytes.into(),
+        high_watermark: 100,
+        ..Chunk::default()
     }))
 }
 
@@ -430,12 +431,8 @@ fn the_partition_that_was_served_last_is_the_last_in_the_next_fetch() {
 #[test]
 fn a_follower_is_read_while_it_responds() {
     let mut scene = Scene::reading();
-    let prefer = |node| {
-        Ok(ResponsePart::Records(FetchedPart {
-            preferred_node: Some(node),
-            ..FetchedPart::default()
-        }))
-    };
+    let prefer =
+        |node| Ok(ResponsePart::Records(Chunk { preferred_node: Some(node), ..Chunk::default() }));
     let fetch = scene.request();
     scene.respond(fetch, prefer(5));
     let fetch = scene.request();

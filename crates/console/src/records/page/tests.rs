@@ -23,9 +23,10 @@ fn fill(page: &mut Page, logs: &[TestLog], mut limit: impl FnMut() -> Option<usi
                 page.abandon(partition);
                 continue;
             };
-            let chunk = logs[partition as usize].fetch(offset, bytes_max.min(limit));
+            let mut chunk = logs[partition as usize].fetch(offset, bytes_max.min(limit));
+            chunk.partition = partition;
             bytes += chunk.batches.len();
-            page.take(&Chunk { partition, ..chunk }, &mut walker()).unwrap();
+            page.take(&chunk, &mut walker()).unwrap();
         }
     }
     bytes
