@@ -2,8 +2,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use client::TopicPartition;
 use client::admin::Reassignment;
-use inspection::listed_offsets::Partition;
 use inspection::{PartitionState, Topology};
 use serde::Serialize;
 
@@ -28,7 +28,7 @@ pub(crate) struct MappedTopic<'a> {
 
 #[derive(Clone, Copy)]
 pub(crate) struct MappedPartition<'a> {
-    key: &'a Partition,
+    key: &'a TopicPartition,
     state: &'a PartitionState,
     pub status: Status,
 }
@@ -94,14 +94,16 @@ impl<'a> ReplicaMap<'a> {
             let health = Health::of(self.details, key, state);
             let status = Status { health, is_settled: self.reassignment(key).is_none() };
             let partition = MappedPartition { key, state, status };
-            match topics.last_mut().filter(|topic| topic.name == key.0) {
+            match topics.last_mut().filter(|topic| topic.name == key.topic) {
                 Some(topic) => {
                     topic.partitions.push(partition);
                     topic.status = topic.status.min(status);
                 }
-                None => {
-                    topics.push(MappedTopic { name: &key.0, partitions: vec![partition], status })
-                }
+                None => topics.push(MappedTopic {
+                    name: &key.topic,
+                    partitions: vec![partition],
+                    status,
+                }),
             }
         }
         topics
@@ -137,7 +139,7 @@ impl<'a> ReplicaMap<'a> {
             size_bytes: self.details.replica_bytes(node, key),
         });
         let previous_leader = self.timeline.previous_leader(key);
-        PartitionRow { index: key.1, status, previous_leader, replicas: replicas.collect() }
+        PartitionRow { index: key.partition, status, previous_leader, replicas: replicas.collect() }
     }
 
     fn role(&self, &MappedPartition { key, state, .. }: &MappedPartition<'_>, node: i32) -> Role {
@@ -160,7 +162,7 @@ impl<'a> ReplicaMap<'a> {
         }
     }
 
-    fn reassignment(&self, partition: &Partition) -> Option<&Reassignment> {
+    fn reassignment(&self, partition: &TopicPartition) -> Option<&Reassignment> {
         self.details.snapshot.reassignments.as_ref().ok()?.get(partition)
     }
 }

@@ -9,7 +9,7 @@ mod place;
 use std::fmt;
 
 use anyhow::{Result, anyhow};
-use inspection::listed_offsets::Partition;
+use client::TopicPartition;
 use serde_json::Value;
 use terminal::{Style, complain};
 
@@ -135,8 +135,8 @@ impl<'a> Field<'a> {
     ///
     /// # Errors
     /// When one of them is missing or has another type.
-    pub(crate) fn partition(&self) -> Result<Partition> {
-        Ok((self.field("topic")?.string()?.to_owned(), self.field("partition")?.integer()?))
+    pub(crate) fn partition(&self) -> Result<TopicPartition> {
+        Ok(TopicPartition::new(self.field("topic")?.string()?, self.field("partition")?.integer()?))
     }
 
     /// # Errors
@@ -222,7 +222,7 @@ mod tests {
         let text = r#"{"topic": "a", "partition": 1, "offset": 5000000000, "more": [{}, {}]}"#;
         let document = parse(text, "").unwrap();
         let root = document.root_of_version_1().unwrap();
-        assert_eq!(root.partition().unwrap(), ("a".to_owned(), 1));
+        assert_eq!(root.partition().unwrap(), TopicPartition::new("a", 1));
         assert_eq!(root.field("offset").unwrap().long().unwrap(), 5_000_000_000);
         assert_eq!(root.objects("more").unwrap().len(), 2);
         assert_eq!(root.objects("nothing").unwrap().len(), 0);

@@ -98,7 +98,7 @@ fn partition_risks(topology: &Topology, min_isr: &BTreeMap<String, usize>, id: i
         }
         if state.isr.len() == 1 {
             offline.push(partition.clone());
-        } else if min_isr.get(&partition.0) == Some(&state.isr.len()) {
+        } else if min_isr.get(&partition.topic) == Some(&state.isr.len()) {
             read_only.push(partition.clone());
         }
     }
@@ -116,6 +116,7 @@ fn partition_risks(topology: &Topology, min_isr: &BTreeMap<String, usize>, id: i
 
 #[cfg(test)]
 mod tests {
+    use client::TopicPartition;
     use inspection::PartitionState;
     use inspection::quorum::QuorumReplica;
     use protocol::Uuid;
@@ -155,7 +156,8 @@ mod tests {
         ];
         let partitions = (0..).zip(states).map(|(index, (replicas, isr))| {
             let (replicas, isr) = (replicas.to_vec(), isr.to_vec());
-            (("t".to_owned(), index), PartitionState { leader: Some(isr[0]), replicas, isr })
+            let state = PartitionState { leader: Some(isr[0]), replicas, isr };
+            (TopicPartition::new("t", index), state)
         });
         let topology = Topology { partitions: partitions.collect(), ..Topology::default() };
         let risks = partition_risks(&topology, &BTreeMap::from([("t".to_owned(), 2)]), 1);

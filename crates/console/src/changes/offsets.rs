@@ -9,7 +9,7 @@ use client::admin::OffsetSpec;
 use client::{ErrorCode, OffsetAndMetadata, TopicPartition};
 use inspection::failure::words_of;
 use inspection::groups::ClusterGroups;
-use inspection::listed_offsets::{self, Partition, some_names};
+use inspection::listed_offsets::{self, some_names};
 use inspection::offset_reset::{Adjustment, ResetTarget};
 use serde::{Deserialize, Serialize};
 use serde_json::json;
@@ -41,12 +41,13 @@ enum Target {
     Offset(Long),
     Shift(Long),
     Timestamp(u64),
-    Offsets(Vec<(Partition, Long)>),
+    /// In JSON, a partition is an array of its topic and index.
+    Offsets(Vec<((String, i32), Long)>),
 }
 
 /// The change of one committed offset.
 struct Move {
-    partition: Partition,
+    partition: TopicPartition,
     /// The log start offset.
     start: i64,
     before: Option<i64>,
@@ -66,14 +67,14 @@ pub(super) async fn reset(caller: &Caller, reset: Reset) -> Result<Plan> {
     let starts = listed_offsets::list(&admin, &partitions, OffsetSpec::Earliest).await;
 
     let mut preview = Preview::new(format!("Reset offsets of {group}"), Vec::new(), command);
-    let pinned = offsets.iter().map(|(partition, offset)| (partition.clone(), Long(*offset)));
+    let pinned =
+        offsets.iter().map(|(it, offset)| ((it.topic.clone(), it.partition), Long(*offset)));
     preview.pinned = json!({ "target": Target::Offsets(pinned.collect()) });
     let (mut commits, mut moves) = (BTreeMap::new(), Vec::new());
-    for (key, offset) in offsets {
-        let partition = listed_offsets::to_client(&key);
+    for (partition, offset) in offsets {
         let before = committed.get(&partition).map(|committed| committed.offset);
-        let start = starts.get(&key).and_then(|start| *start.as_ref().ok()?).unwrap_or(0);
-        moves.push(Move { partition: key, start, before, after: offset });
+        let start = starts.get(&partition).and_then(|start| *start.as_ref().ok()?).unwrap_or(0);
+        moves.push(Move { partition: partition.clone(), start, before, after: offset });
         let before = before.map(|offset| offset.to_string());
         preview.rows.push(Difference { before, ..Difference::added(&partition, offset) });
         commits.insert(partition, offset.into());
@@ -122,18 +123,18 @@ impl Reset {
         &self,
         caller: &Caller,
         committed: &BTreeMap<TopicPartition, OffsetAndMetadata>,
-    ) -> Result<BTreeSet<Partition>> {
+    ) -> Result<BTreeSet<TopicPartition>> {
         match (&self.topic, &self.partitions[..]) {
             (None, []) if committed.is_empty() => {
                 Err(ApiError::conflict("the group has no committed offsets; name a topic"))
             }
-            (None, []) => Ok(committed.keys().map(|it| (it.topic.clone(), it.partition)).collect()),
+            (None, []) => Ok(committed.keys().cloned().collect()),
             (None, _) => Err(ApiError::bad_request("name the topic of these partitions")),
             (Some(name), []) => {
                 let topic = requests::topic(caller, name).await?;
-                Ok(topic.partitions.iter().map(|it| (name.clone(), it.index)).collect())
+                Ok(topic.partitions.iter().map(|it| TopicPartition::new(name, it.index)).collect())
             }
-            (Some(name), ids) => Ok(ids.iter().map(|id| (name.clone(), *id)).collect()),
+            (Some(name), ids) => Ok(ids.iter().map(|id| TopicPartition::new(name, *id)).collect()),
         }
     }
 
@@ -170,7 +171,9 @@ impl From<Target> for ResetTarget {
             Target::Shift(Long(count)) => Self::Shift(count),
             Target::Timestamp(at_ms) => Self::Timestamp(signed(at_ms)),
             Target::Offsets(offsets) => {
-                Self::Offsets(offsets.into_iter().map(|(key, Long(it))| (key, it)).collect())
+                let offset =
+                    |((topic, partition), Long(it))| (TopicPartition { topic, partition }, it);
+                Self::Offsets(offsets.into_iter().map(offset).collect())
             }
         }
     }
@@ -201,7 +204,7 @@ mod tests {
     #[test]
     fn a_preview_counts_neither_deleted_records_nor_partitions_without_a_commit() {
         let moved = |index, start, before, after| Move {
-            partition: ("t".to_owned(), index),
+            partition: TopicPartition::new("t", index),
             start,
             before,
             after,

@@ -4,9 +4,10 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::io::sink;
 use std::num::{NonZeroU32, NonZeroUsize};
 
+use client::TopicPartition;
 use inspection::administration::Administration;
 use inspection::failure::words_of;
-use inspection::listed_offsets::{Partition, name, some_names};
+use inspection::listed_offsets::some_names;
 use inspection::reassignment::{drain, factor, replicas, throttles};
 use serde::Deserialize;
 use serde_json::json;
@@ -18,7 +19,7 @@ use crate::http::Caller;
 
 const TOOL: &str = "reassign-partitions";
 
-type Assignment = BTreeMap<Partition, Vec<i32>>;
+type Assignment = BTreeMap<TopicPartition, Vec<i32>>;
 
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields)]
@@ -58,7 +59,7 @@ macro_rules! converted {
 pub(super) async fn start(caller: &Caller, Move { placement, throttle }: Move) -> Result<Plan> {
     let cluster = Administration::new(caller.clients.admin.clone(), requests::warn);
     let (mut targets, mut preview) = placement.propose(caller, &cluster).await?;
-    let topics = targets.keys().map(|(topic, _)| topic).collect();
+    let topics = targets.keys().map(|it| &it.topic).collect();
     let current = converted!(replicas::current(&cluster, &topics))?;
     let running = converted!(cluster.reassignments())?;
     targets.retain(|partition, target| current.get(partition) != Some(target));
@@ -77,11 +78,11 @@ pub(super) async fn start(caller: &Caller, Move { placement, throttle }: Move) -
     }
     for (partition, target) in &targets {
         let before = current.get(partition).map_or(&[][..], Vec::as_slice);
-        preview.rows.push(Difference::changed(name(partition), list(before), list(target)));
+        preview.rows.push(Difference::changed(partition, list(before), list(target)));
         if target.len() < before.len() && preview.confirmation.is_none() {
             let warning = "Replicas are deleted, so the topic survives fewer failures. With fewer \
                            replicas than min.insync.replicas, that guarantee no longer holds.";
-            preview.mark_destructive(&partition.0, warning);
+            preview.mark_destructive(&partition.topic, warning);
         }
     }
     if !running.is_empty() {
@@ -91,7 +92,7 @@ pub(super) async fn start(caller: &Caller, Move { placement, throttle }: Move) -
         preview.command += &format!(" --throttle {rate}");
         preview.rows.push(Difference::added("Throttle", format!("{rate} B/s")));
         for partition in running.keys() {
-            preview.rows.push(Difference::changed(name(partition), "moving", "moving, throttled"));
+            preview.rows.push(Difference::changed(partition, "moving", "moving, throttled"));
         }
         preview.warn("This replaces any earlier throttle of these brokers and topics.");
         preview.warn("The throttle stays until you remove it, which you should do after the move.");
@@ -113,13 +114,13 @@ pub(super) async fn cancel(caller: &Caller, topic: Option<String>) -> Result<Pla
     let topology = caller.monitor.topology().await?;
     let (mut rows, mut targets, mut unclean) = (Vec::new(), Assignment::new(), Vec::new());
     for (partition, moving) in running {
-        if topic.as_ref().is_none_or(|topic| *topic == partition.0) {
+        if topic.as_ref().is_none_or(|topic| *topic == partition.topic) {
             let without = |ids: &[i32]| {
                 Vec::from_iter(moving.replicas.iter().copied().filter(|id| !ids.contains(id)))
             };
             let (target, original) = (without(&moving.removing), without(&moving.adding));
             let before = format!("moving to {}", list(&target));
-            rows.push(Difference::changed(name(&partition), before, list(&original)));
+            rows.push(Difference::changed(&partition, before, list(&original)));
             let state = topology.partitions.get(&partition);
             if state.is_some_and(|state| !original.iter().any(|id| state.isr.contains(id))) {
                 unclean.push(partition.clone());
@@ -132,7 +133,7 @@ pub(super) async fn cancel(caller: &Caller, topic: Option<String>) -> Result<Pla
     }
     let command = plan_command(caller, "--cancel", &targets) + " --preserve-throttles";
     let mut preview = Preview::new("Cancel moves", rows, command);
-    if let Some((topic, _)) = unclean.first() {
+    if let Some(TopicPartition { topic, .. }) = unclean.first() {
         let warning = format!(
             "No original replica of {} is in sync, so this is an unclean election. It can lose \
              acknowledged records, and fails without unclean.leader.election.enable.",
@@ -174,7 +175,7 @@ impl Placement {
             Self::Partition { topic, partition, replicas } => {
                 check_replicas(caller, &topic, partition, &replicas).await?;
                 preview.title = format!("Move replicas of {topic}");
-                let targets = Assignment::from([((topic, partition), replicas)]);
+                let targets = Assignment::from([(TopicPartition { topic, partition }, replicas)]);
                 preview.command = plan_command(caller, "--execute", &targets);
                 targets
             }
@@ -219,19 +220,19 @@ async fn check_replicas(caller: &Caller, topic: &str, index: i32, replicas: &[i3
 
 async fn reassign(
     cluster: &Administration,
-    targets: Vec<(&Partition, Option<Vec<i32>>)>,
+    targets: Vec<(&TopicPartition, Option<Vec<i32>>)>,
 ) -> Result<()> {
     let total = targets.len();
     let failed = cluster.reassign(targets, true).await.into_iter();
     none_failed(
-        failed.map(|(key, it)| (name(&key), ApiError::conflict(it.message))).collect(),
+        failed.map(|(key, it)| (key.to_string(), ApiError::conflict(it.message))).collect(),
         total,
     )
 }
 
 fn plan_command(caller: &Caller, action: &str, targets: &Assignment) -> String {
-    let partitions = targets.iter().map(|((topic, partition), replicas)| {
-        json!({ "topic": topic, "partition": partition, "replicas": replicas })
+    let partitions = targets.iter().map(|(it, replicas)| {
+        json!({ "topic": it.topic, "partition": it.partition, "replicas": replicas })
     });
     let plan = json!({ "version": 1, "partitions": Vec::from_iter(partitions) });
     with_file(&caller.settings.command(TOOL, &[action, "--reassignment-json-file"]), &plan)

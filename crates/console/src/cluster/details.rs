@@ -3,9 +3,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use client::probe::{Probe, join_all};
-use client::{Address, Error, ErrorCode};
+use client::{Address, Error, ErrorCode, TopicPartition};
 use inspection::SILENCE;
-use inspection::listed_offsets::Partition;
 use inspection::quorum::QuorumState;
 use inspection::{Collected, LogDir, Snapshot, Topology, by_topic, collected, describe_log_dirs};
 use protocol::generated::ListOffsetsRequest;
@@ -28,7 +27,7 @@ pub(crate) struct Details {
     /// The log directories of each broker that described them, with the sizes of all replicas.
     pub log_dirs: BTreeMap<i32, Vec<LogDir>>,
     /// Without the partitions whose leader did not respond.
-    pub offsets: BTreeMap<Partition, Offsets>,
+    pub offsets: BTreeMap<TopicPartition, Offsets>,
     pub gaps: Vec<Gap>,
     pub rates: Rates,
     measured_at: Instant,
@@ -106,7 +105,7 @@ impl Details {
     }
 
     /// The size of a partition's log on one broker.
-    pub(crate) fn replica_bytes(&self, broker: i32, partition: &Partition) -> Option<u64> {
+    pub(crate) fn replica_bytes(&self, broker: i32, partition: &TopicPartition) -> Option<u64> {
         self.log_dirs.get(&broker)?.iter().find_map(|it| it.sizes.get(partition).copied())
     }
 
@@ -130,7 +129,7 @@ impl Details {
             let end = |details: &Self| details.offsets.get(partition)?.end.try_into().ok();
             let size = |details: &Self| details.replica_bytes(state.leader?, partition);
             Growth {
-                topic: &partition.0,
+                topic: &partition.topic,
                 end_offsets: end(previous).zip(end(self)),
                 sizes: size(previous).zip(size(self)),
             }
@@ -144,7 +143,7 @@ impl Offsets {
         clients: &Clients,
         address: &Address,
         topics: &[(&str, Vec<i32>)],
-    ) -> Result<Vec<(Partition, Self)>> {
+    ) -> Result<Vec<(TopicPartition, Self)>> {
         let probe = clients.probe.with_timeout_min(CALL_TIMEOUT);
         let list = |timestamp| list_offsets(&probe, address, topics, timestamp);
         let listing = async { tokio::try_join!(list(EARLIEST), list(LATEST)) };
@@ -178,7 +177,7 @@ async fn led_offsets(
     topology: &Topology,
     id: i32,
     address: &Address,
-) -> Result<Vec<(Partition, Offsets)>> {
+) -> Result<Vec<(TopicPartition, Offsets)>> {
     let led = topology.partitions.iter().filter(|(_, state)| state.leader == Some(id));
     let led = by_topic(led.map(|(partition, _)| partition));
     Offsets::list(clients, address, &led).await
@@ -189,7 +188,7 @@ async fn list_offsets(
     address: &Address,
     topics: &[(&str, Vec<i32>)],
     timestamp: i64,
-) -> Result<BTreeMap<Partition, i64>> {
+) -> Result<BTreeMap<TopicPartition, i64>> {
     let partition =
         |partition_index| ListOffsetsPartition { partition_index, timestamp, ..Default::default() };
     let topics = topics.iter().map(|(name, indexes)| ListOffsetsTopic {
@@ -203,7 +202,8 @@ async fn list_offsets(
     for topic in response.decode()?.topics {
         for listed in topic.partitions {
             if listed.error_code == ErrorCode::NONE && listed.offset >= 0 {
-                offsets.insert((topic.name.to_string(), listed.partition_index), listed.offset);
+                let partition = TopicPartition::new(&*topic.name, listed.partition_index);
+                offsets.insert(partition, listed.offset);
             }
         }
     }

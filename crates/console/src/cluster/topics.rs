@@ -2,8 +2,8 @@
 //!
 //! Invariant: a total is absent unless all its partitions were measured.
 
+use client::TopicPartition;
 use inspection::findings::{Condition, condition};
-use inspection::listed_offsets::Partition;
 use inspection::{PartitionState, Topology};
 use serde::Serialize;
 
@@ -57,7 +57,7 @@ pub(crate) fn is_internal(topic: &str) -> bool {
 
 /// The names of all topics, in order.
 pub(crate) fn names(topology: &Topology) -> Vec<&str> {
-    let mut names: Vec<_> = topology.partitions.keys().map(|(topic, _)| topic.as_str()).collect();
+    let mut names: Vec<_> = topology.partitions.keys().map(|it| it.topic.as_str()).collect();
     names.dedup();
     names
 }
@@ -68,12 +68,17 @@ pub(crate) fn partitions<'a>(
     details: &Details,
     topic: &str,
 ) -> Vec<PartitionRow<'a>> {
-    let range = topology.partitions.range((topic.to_owned(), 0)..=(topic.to_owned(), i32::MAX));
+    let [first, last] = [0, i32::MAX].map(|index| TopicPartition::new(topic, index));
+    let range = topology.partitions.range(first..=last);
     range.map(|(partition, state)| PartitionRow::of(details, partition, state)).collect()
 }
 
 impl Health {
-    pub(crate) fn of(details: &Details, partition: &Partition, state: &PartitionState) -> Self {
+    pub(crate) fn of(
+        details: &Details,
+        partition: &TopicPartition,
+        state: &PartitionState,
+    ) -> Self {
         match condition(&details.snapshot, partition, state) {
             Condition::Offline => Self::Offline,
             Condition::UnderMinIsr => Self::UnderMinIsr,
@@ -105,10 +110,10 @@ impl<'a> TopicRow<'a> {
 }
 
 impl<'a> PartitionRow<'a> {
-    fn of(details: &Details, partition: &Partition, state: &'a PartitionState) -> Self {
+    fn of(details: &Details, partition: &TopicPartition, state: &'a PartitionState) -> Self {
         let offsets = details.offsets.get(partition);
         Self {
-            index: partition.1,
+            index: partition.partition,
             health: Health::of(details, partition, state),
             leader: state.leader,
             replicas: &state.replicas,

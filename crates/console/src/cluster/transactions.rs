@@ -72,8 +72,8 @@ fn rows(
         // The offsets may be older than the transaction.
         let offsets = details.offsets.get(&open.partition).filter(|it| it.end > open.start_offset);
         TransactionRow {
-            topic: open.partition.0.clone(),
-            partition: open.partition.1,
+            topic: open.partition.topic.clone(),
+            partition: open.partition.partition,
             producer_id: Long(open.producer_id),
             start_offset: Long(open.start_offset),
             blocked_count: offsets.map(|it| Long(it.end - open.start_offset)),

@@ -7,7 +7,6 @@ use client::admin::{ConsumerGroupDescription, GroupListing, GroupType};
 use client::probe::join_all;
 use client::{Admin, OffsetAndMetadata, TopicPartition};
 use futures_util::{StreamExt, TryStreamExt, stream};
-use inspection::listed_offsets::Partition;
 use inspection::{Topology, by_topic};
 
 use super::descriptions::describe_groups;
@@ -64,7 +63,7 @@ pub(super) async fn groups(
     let offline = topology
         .partitions
         .iter()
-        .filter(|(it, state)| it.0 == OFFSETS_TOPIC && state.leader.is_none());
+        .filter(|(it, state)| it.topic == OFFSETS_TOPIC && state.leader.is_none());
     let hosts: BTreeSet<i32> = offline.flat_map(|(_, state)| state.replicas.clone()).collect();
     gaps.extend(hosts.into_iter().map(|id| Gap::new(id, "its groups have no coordinator")));
     groups.sort_unstable_by(|a, b| a.listing.group_id.cmp(&b.listing.group_id));
@@ -77,9 +76,9 @@ pub(super) async fn groups(
 pub(super) async fn offsets(
     clients: &Clients,
     topology: &Topology,
-    partitions: &BTreeSet<&Partition>,
+    partitions: &BTreeSet<&TopicPartition>,
     gaps: &mut Vec<Gap>,
-) -> BTreeMap<Partition, Offsets> {
+) -> BTreeMap<TopicPartition, Offsets> {
     let mut led = BTreeMap::<_, Vec<_>>::new();
     for &partition in partitions {
         let leader = topology.partitions.get(partition).and_then(|state| state.leader);
@@ -105,7 +104,7 @@ pub(super) fn positions(
     committed: BTreeMap<TopicPartition, OffsetAndMetadata>,
     description: Option<&ConsumerGroupDescription>,
     topology: &Topology,
-    names: &mut BTreeSet<Arc<Partition>>,
+    names: &mut BTreeSet<Arc<TopicPartition>>,
 ) -> Positions {
     let committed = committed.into_iter().map(|(partition, it)| (partition, it.offset));
     let members = description.into_iter().flat_map(|group| &group.members);
@@ -134,7 +133,7 @@ async fn describe(
     admin: &Admin,
     topology: &Topology,
     groups: &mut [Group],
-    names: &Mutex<BTreeSet<Arc<Partition>>>,
+    names: &Mutex<BTreeSet<Arc<TopicPartition>>>,
 ) -> client::Result<()> {
     let all = ids(groups, |group| group.listing.group_type != Some(GroupType::Share));
     let mut committed = admin.list_offsets_of_groups(&all).await;

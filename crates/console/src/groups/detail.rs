@@ -3,10 +3,9 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use client::ErrorCode;
 use client::admin::{ConsumerGroupDescription, Rebalance};
+use client::{ErrorCode, TopicPartition};
 use inspection::SILENCE;
-use inspection::listed_offsets::Partition;
 use serde::Serialize;
 
 use super::descriptions::describe_groups;
@@ -85,17 +84,17 @@ impl Groups {
     fn rows(
         &self,
         id: &str,
-        mut assigned: BTreeMap<Partition, PartitionRow>,
+        mut assigned: BTreeMap<TopicPartition, PartitionRow>,
         readings: &[Reading],
-        offsets: &BTreeMap<Partition, Offsets>,
+        offsets: &BTreeMap<TopicPartition, Offsets>,
     ) -> Vec<PartitionRow> {
         let curves = lock(&self.curves);
         let rows = readings.iter().map(|reading| {
             let (key, committed) = (&*reading.position.0, reading.position.1);
             let curve = curves.get(id).filter(|_| reading.lag.is_none_or(|it| it.records.0 > 0));
             PartitionRow {
-                topic: key.0.clone(),
-                partition: key.1,
+                topic: key.topic.clone(),
+                partition: key.partition,
                 committed_offset: (committed != NO_COMMIT).then_some(Long(committed)),
                 start_offset: offsets.get(key).map(|it| Long(it.start)),
                 end_offset: offsets.get(key).map(|it| Long(it.end)),
@@ -108,11 +107,11 @@ impl Groups {
     }
 }
 
-fn assigned(group: Option<&ConsumerGroupDescription>) -> BTreeMap<Partition, PartitionRow> {
+fn assigned(group: Option<&ConsumerGroupDescription>) -> BTreeMap<TopicPartition, PartitionRow> {
     let mut rows = BTreeMap::<_, PartitionRow>::new();
     for member in group.into_iter().flat_map(|group| &group.members) {
         for it in member.assignment.iter().flatten() {
-            let row = rows.entry((it.topic.clone(), it.partition)).or_default();
+            let row = rows.entry(it.clone()).or_default();
             row.member_id = Some(member.member_id.clone());
             row.client_id = Some(member.client_id.clone());
         }

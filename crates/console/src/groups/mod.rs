@@ -15,7 +15,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
-use inspection::listed_offsets::Partition;
+use client::TopicPartition;
 use tokio::sync::{Notify, watch};
 use tokio::time::{Instant, sleep, timeout};
 
@@ -136,9 +136,9 @@ impl Groups {
         self.scanner.scan(&topology, &offsets, &commits, SCAN_AGE_MAX).await;
         for group in &mut groups {
             let readings = self.readings(std::mem::take(&mut group.positions), &offsets);
-            for of_topic in readings.chunk_by(|a, b| a.position.0.0 == b.position.0.0) {
+            for of_topic in readings.chunk_by(|a, b| a.position.0.topic == b.position.0.topic) {
                 let lag = Lag::total(of_topic.iter().map(|it| it.lag));
-                group.topics.push((of_topic[0].position.0.0.clone(), lag));
+                group.topics.push((of_topic[0].position.0.topic.clone(), lag));
             }
             group.topics.shrink_to_fit();
             self.add_sample(&group.listing.group_id, &readings, group.member_count != Some(0));
@@ -167,12 +167,12 @@ impl Groups {
     fn readings(
         &self,
         positions: Positions,
-        offsets: &BTreeMap<Partition, Offsets>,
+        offsets: &BTreeMap<TopicPartition, Offsets>,
     ) -> Vec<Reading> {
         let readings = positions.all.iter().map(|position| Reading {
             position: position.clone(),
             lag: offsets.get(&*position.0).map(|offsets| self.scanner.lag(position, *offsets)),
-            is_subscribed: positions.is_subscribed(&position.0.0),
+            is_subscribed: positions.is_subscribed(&position.0.topic),
         });
         readings.collect()
     }
@@ -193,7 +193,7 @@ fn poll_cost(previous: Duration, elapsed: Duration, is_complete: bool) -> Durati
     if is_complete { elapsed } else { elapsed.min(previous) }
 }
 
-fn partitions_of<'a>(commits: &[&'a [Position]]) -> BTreeSet<&'a (String, i32)> {
+fn partitions_of<'a>(commits: &[&'a [Position]]) -> BTreeSet<&'a TopicPartition> {
     commits.iter().copied().flatten().map(|(partition, _)| &**partition).collect()
 }
 

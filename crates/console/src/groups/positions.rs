@@ -6,7 +6,6 @@ use std::sync::Arc;
 
 use client::TopicPartition;
 use inspection::Topology;
-use inspection::listed_offsets::Partition;
 
 use crate::lag::{NO_COMMIT, Position};
 
@@ -23,14 +22,13 @@ impl Positions {
         committed: impl Iterator<Item = (TopicPartition, i64)>,
         assigned: impl Iterator<Item = &'a TopicPartition>,
         topology: &Topology,
-        names: &mut BTreeSet<Arc<Partition>>,
+        names: &mut BTreeSet<Arc<TopicPartition>>,
     ) -> Self {
         let mut offsets = BTreeMap::from_iter(assigned.map(|it| (it.clone(), NO_COMMIT)));
         let assigned_topics = offsets.keys().map(|it| it.topic.clone()).collect();
         offsets.extend(committed);
         let mut all = Vec::with_capacity(offsets.len());
-        for (TopicPartition { topic, partition }, offset) in offsets {
-            let partition = (topic, partition);
+        for (partition, offset) in offsets {
             if let Some(shared) = names.get(&partition) {
                 all.push((Arc::clone(shared), offset));
             } else if topology.partitions.contains_key(&partition) {
@@ -58,7 +56,8 @@ mod tests {
     fn an_assigned_partition_without_a_commit_has_a_position() {
         let state = PartitionState { leader: None, replicas: Vec::new(), isr: Vec::new() };
         let existing = [("old", 0), ("t", 0), ("t", 1), ("t", 2)];
-        let partitions = existing.map(|(topic, index)| ((topic.to_owned(), index), state.clone()));
+        let partitions =
+            existing.map(|(topic, index)| (TopicPartition::new(topic, index), state.clone()));
         let topology = Topology {
             cluster_id: String::new(),
             brokers: BTreeMap::new(),

@@ -2,7 +2,7 @@
 //!
 //! Invariant: samples are in order of time and bounded in number; older ones are thinned first.
 
-use inspection::listed_offsets::Partition;
+use client::TopicPartition;
 use serde::Serialize;
 
 use super::progress::Progress;
@@ -81,7 +81,7 @@ impl Curve {
         self.progress.stalled_ms()
     }
 
-    pub(crate) fn forecast_of(&self, partition: &Partition) -> Option<Forecast> {
+    pub(crate) fn forecast_of(&self, partition: &TopicPartition) -> Option<Forecast> {
         self.progress.forecast_of(partition)
     }
 
@@ -152,7 +152,8 @@ mod tests {
 
     fn reading(index: i32, (committed, end): (i64, i64)) -> Reading {
         let lag = Some(Scan::at(committed.max(0)).lag(end, 0));
-        Reading { position: (("t".to_owned(), index).into(), committed), lag, is_subscribed: true }
+        let position = (TopicPartition::new("t", index).into(), committed);
+        Reading { position, lag, is_subscribed: true }
     }
 
     /// Samples the partitions every two seconds.
@@ -252,7 +253,7 @@ mod tests {
     #[test]
     fn a_partition_that_drains_a_burst_is_not_falling_behind() {
         let early: Offsets = |at| if at < 10 { (0, 1) } else { ((at - 10) * 5_000, 1_000_000) };
-        let partition = ("t".to_owned(), 0);
+        let partition = TopicPartition::new("t", 0);
         let draining = |zero_in_ms| Some(Forecast::CatchingUp { zero_in_ms });
         assert_eq!(curve(60, early).forecast_of(&partition), draining(150_000));
         assert_eq!(curve(80, early).forecast(), draining(130_000));

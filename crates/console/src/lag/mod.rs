@@ -17,7 +17,7 @@ mod scanner;
 
 use std::sync::Arc;
 
-use inspection::listed_offsets::Partition;
+use client::TopicPartition;
 use serde::Serialize;
 
 use crate::json::Long;
@@ -33,7 +33,7 @@ const WINDOW_MS: i64 = 60_000;
 const WINDOW_MS_MIN: i64 = 10_000;
 
 /// An offset in a partition. Groups share the names of partitions.
-pub(crate) type Position = (Arc<Partition>, i64);
+pub(crate) type Position = (Arc<TopicPartition>, i64);
 
 /// The lag in one partition, or the total of several.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]

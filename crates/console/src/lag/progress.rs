@@ -8,7 +8,7 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use inspection::listed_offsets::Partition;
+use client::TopicPartition;
 
 use super::{Forecast, NO_COMMIT, Reading, WINDOW_MS, WINDOW_MS_MIN};
 
@@ -17,7 +17,7 @@ const DRAIN_MS_MIN: i64 = WINDOW_MS / 2;
 
 #[derive(Debug, Default)]
 pub(super) struct Progress {
-    backlogs: BTreeMap<Arc<Partition>, Backlog>,
+    backlogs: BTreeMap<Arc<TopicPartition>, Backlog>,
     time_ms: i64,
     /// Some applications keep their offsets elsewhere, and never commit.
     has_commits: bool,
@@ -89,7 +89,7 @@ impl Progress {
     }
 
     /// The forecast of one partition. In an idle group, all partitions have the same.
-    pub(super) fn forecast_of(&self, partition: &Partition) -> Option<Forecast> {
+    pub(super) fn forecast_of(&self, partition: &TopicPartition) -> Option<Forecast> {
         let backlog = self.backlogs.get(partition);
         let since_ms = backlog.map_or(self.idle_since_ms, |it| it.waiting_since_ms);
         let stalled = self.stalled_ms_since(since_ms).map(|for_ms| Forecast::Stalled { for_ms });

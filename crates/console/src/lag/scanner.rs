@@ -13,10 +13,9 @@ use std::time::Duration;
 
 use client::fetch::{Chunk, Fetch};
 use client::probe::join_all;
-use client::{Address, Cluster, ErrorCode, Purpose, Uuid};
+use client::{Address, Cluster, ErrorCode, Purpose, TopicPartition, Uuid};
 use inspection::SILENCE;
 use inspection::Topology;
-use inspection::listed_offsets::Partition;
 use tokio::time::{Instant, timeout};
 
 use super::scan::Scan;
@@ -73,7 +72,7 @@ impl Scanner {
     pub(crate) async fn scan(
         &self,
         topology: &Topology,
-        offsets: &BTreeMap<Partition, Offsets>,
+        offsets: &BTreeMap<TopicPartition, Offsets>,
         commits: &[&[Position]],
         age_max: Duration,
     ) {
@@ -120,7 +119,7 @@ impl Scanner {
     fn jobs(
         &self,
         topology: &Topology,
-        offsets: &BTreeMap<Partition, Offsets>,
+        offsets: &BTreeMap<TopicPartition, Offsets>,
         commits: &[&[Position]],
         age_max: Duration,
     ) -> BTreeMap<Option<i32>, Vec<Job>> {
@@ -138,7 +137,7 @@ impl Scanner {
             };
             if queue.len() < PASS_POSITION_COUNT_MAX
                 && scan.needs_fetch(end)
-                && !self.is_denied(&partition.0)
+                && !self.is_denied(&partition.topic)
                 && seen.insert(start.clone())
             {
                 queue.push(Job { start, end, scan, began, bytes_max: PARTITION_BYTES });
@@ -188,13 +187,13 @@ impl Scanner {
         let is_read_committed = jobs.iter().all(|job| !job.scan.is_unstable);
         let mut fetch = Fetch::new(RESPONSE_BYTES_MAX, is_read_committed);
         for Job { start: (at, _), scan, bytes_max, .. } in &jobs {
-            fetch.add((&at.0, Uuid::ZERO), (at.1, -1), scan.next_offset, *bytes_max);
+            fetch.add((&at.topic, Uuid::ZERO), (at.partition, -1), scan.next_offset, *bytes_max);
         }
         let connection = self.cluster.connection_to(leader, self.connections.clone()).await?;
         let chunks = fetch.send(&connection, Duration::ZERO).await?.chunks;
         let fetched = jobs.into_iter().zip(chunks).filter_map(|(job, chunk)| {
             if matches!(chunk, Some(Err(ErrorCode::TOPIC_AUTHORIZATION_FAILED))) {
-                lock(&self.denied).insert(job.start.0.0.clone(), Instant::now());
+                lock(&self.denied).insert(job.start.0.topic.clone(), Instant::now());
             }
             Some((job, chunk?.ok()?))
         });

@@ -12,8 +12,7 @@ mod tests;
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::sync::{Arc, Mutex};
 
-use client::Cluster;
-use inspection::listed_offsets::Partition;
+use client::{Cluster, TopicPartition};
 use inspection::quorum::QuorumState;
 use inspection::{PartitionState, Topology};
 use serde::Serialize;
@@ -39,7 +38,7 @@ pub(crate) struct Timeline {
     outages: VecDeque<Outage>,
     /// The previous leader of each partition whose leader has just changed, with the time.
     #[serde(skip)]
-    leader_moves: BTreeMap<Partition, (i32, i64)>,
+    leader_moves: BTreeMap<TopicPartition, (i32, i64)>,
     #[serde(skip)]
     previous: Option<Observation>,
 }
@@ -100,7 +99,7 @@ impl Observation {
 }
 
 impl Timeline {
-    pub(crate) fn previous_leader(&self, partition: &Partition) -> Option<i32> {
+    pub(crate) fn previous_leader(&self, partition: &TopicPartition) -> Option<i32> {
         self.leader_moves.get(partition).map(|(leader, _)| *leader)
     }
 
@@ -131,13 +130,13 @@ impl Timeline {
 
     fn compare_partition(
         &mut self,
-        partition: &Partition,
+        partition: &TopicPartition,
         old: &PartitionState,
         new: &PartitionState,
         event: &mut Event,
     ) {
         let time_ms = event.time_ms;
-        let mut count = |change| event.count(change, &partition.0);
+        let mut count = |change| event.count(change, &partition.topic);
         match (old.leader, new.leader) {
             (Some(from), Some(to)) if from != to => {
                 self.leader_moves.insert(partition.clone(), (from, time_ms));
@@ -212,7 +211,7 @@ fn topic_changes(now_ms: i64, before: &Topology, now: &Topology) -> Event {
     let [old, new] = [before, now].map(|topology| BTreeSet::from_iter(topics::names(topology)));
     new.difference(&old).for_each(|topic| event.count(Change::TopicCreated, topic));
     old.difference(&new).for_each(|topic| event.count(Change::TopicDeleted, topic));
-    for partition @ (topic, _) in now.partitions.keys() {
+    for partition @ TopicPartition { topic, .. } in now.partitions.keys() {
         if !before.partitions.contains_key(partition) && old.contains(topic.as_str()) {
             event.count(Change::PartitionAdded, topic);
         }

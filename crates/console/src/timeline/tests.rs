@@ -1,12 +1,14 @@
 //! Sequences of cluster states, and the events that they leave.
 
+use client::TopicPartition;
+
 use super::*;
 
 /// Brokers 1 and 2, and partitions of the topic `t` on both, each led by the first of its ISR.
 fn cluster(second: BrokerState, isrs: &[&[i32]]) -> Observation {
     let partitions = isrs.iter().zip(0..).map(|(isr, index)| {
         let (leader, replicas) = (isr.first().copied(), vec![1, 2]);
-        (("t".to_owned(), index), PartitionState { leader, replicas, isr: isr.to_vec() })
+        (TopicPartition::new("t", index), PartitionState { leader, replicas, isr: isr.to_vec() })
     });
     Observation {
         is_reachable: true,
@@ -38,7 +40,7 @@ fn the_steps_of_a_failover_make_one_event_and_the_return_another() {
     ];
     assert_eq!(texts(&timeline), expected);
     assert_eq!(timeline.outages, [Outage { node: 2, from_ms: 1_500, to_ms: Some(2_500) }]);
-    assert_eq!(timeline.previous_leader(&("t".to_owned(), 0)), Some(2));
+    assert_eq!(timeline.previous_leader(&TopicPartition::new("t", 0)), Some(2));
 }
 
 #[test]

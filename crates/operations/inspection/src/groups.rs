@@ -7,12 +7,12 @@ use client::admin::{
     ConsumerGroupDescription, GroupListing, GroupType, OffsetSpec, Outcomes, Rebalance,
     TopicDescription,
 };
-use client::{Admin, OffsetAndMetadata};
+use client::{Admin, OffsetAndMetadata, TopicPartition};
 use protocol::ErrorCode;
 
 use crate::Warn;
 use crate::failure::{execution_failure, plain_failure};
-use crate::listed_offsets::{self, Partition, from_client, to_client};
+use crate::listed_offsets;
 
 /// A client for the groups of a cluster.
 pub struct ClusterGroups {
@@ -73,9 +73,9 @@ impl ClusterGroups {
     pub async fn committed_offsets(
         &self,
         group: &str,
-    ) -> Result<BTreeMap<Partition, OffsetAndMetadata>> {
+    ) -> Result<BTreeMap<TopicPartition, OffsetAndMetadata>> {
         let committed = self.admin.list_consumer_group_offsets(group).await;
-        Ok(from_client(committed.map_err(execution_failure)?))
+        Ok(committed.map_err(execution_failure)?)
     }
 
     /// Descriptions of topics. If one of several does not exist, a warning names it.
@@ -98,9 +98,9 @@ impl ClusterGroups {
     /// Offsets of partitions; none where there is no such offset.
     pub async fn offsets(
         &self,
-        partitions: impl IntoIterator<Item = &Partition>,
+        partitions: impl IntoIterator<Item = &TopicPartition>,
         spec: OffsetSpec,
-    ) -> Result<BTreeMap<Partition, Option<i64>>> {
+    ) -> Result<BTreeMap<TopicPartition, Option<i64>>> {
         let offsets = listed_offsets::list(&self.admin, partitions, spec).await.into_iter();
         let offsets =
             offsets.map(|(partition, offset)| Ok((partition, offset.map_err(execution_failure)?)));
@@ -108,8 +108,8 @@ impl ClusterGroups {
     }
 
     /// Commits offsets for a group without members.
-    pub async fn commit(&self, group: &str, offsets: &BTreeMap<Partition, i64>) -> Result<()> {
-        let offsets = offsets.iter().map(|(it, offset)| (to_client(it), (*offset).into()));
+    pub async fn commit(&self, group: &str, offsets: &BTreeMap<TopicPartition, i64>) -> Result<()> {
+        let offsets = offsets.iter().map(|(it, offset)| (it.clone(), (*offset).into()));
         let outcomes = self.admin.alter_consumer_group_offsets(group, &offsets.collect()).await;
         outcomes.into_values().try_for_each(|outcome| Ok(outcome.map_err(plain_failure)?))
     }
@@ -123,9 +123,9 @@ impl ClusterGroups {
     pub async fn delete_offsets(
         &self,
         group: &str,
-        partitions: &BTreeSet<Partition>,
-    ) -> Outcomes<Partition> {
-        let partitions: Vec<_> = partitions.iter().map(to_client).collect();
-        from_client(self.admin.delete_consumer_group_offsets(group, &partitions).await)
+        partitions: &BTreeSet<TopicPartition>,
+    ) -> Outcomes<TopicPartition> {
+        let partitions: Vec<_> = partitions.iter().cloned().collect();
+        self.admin.delete_consumer_group_offsets(group, &partitions).await
     }
 }

@@ -5,12 +5,12 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use anyhow::{Result, bail};
+use client::TopicPartition;
 use client::admin::OffsetSpec;
 use client::exception::Exception;
 
 use crate::failure::execution_failure;
 use crate::groups::ClusterGroups;
-use crate::listed_offsets::{Partition, name};
 
 /// The place to which offsets are reset.
 #[derive(Debug)]
@@ -20,7 +20,7 @@ pub enum ResetTarget {
     Current,
     Offset(i64),
     /// An offset for each of these partitions.
-    Offsets(BTreeMap<Partition, i64>),
+    Offsets(BTreeMap<TopicPartition, i64>),
     /// A distance from the committed offset.
     Shift(i64),
     /// Milliseconds since 1970.
@@ -31,9 +31,9 @@ pub enum ResetTarget {
 #[derive(Debug)]
 pub enum Adjustment {
     /// All records are older than the timestamp, so the end offset is used.
-    NoLaterRecord(Partition),
+    NoLaterRecord(TopicPartition),
     OutOfRange {
-        partition: Partition,
+        partition: TopicPartition,
         offset: i64,
         nearest: i64,
     },
@@ -48,8 +48,8 @@ impl ResetTarget {
         self,
         groups: &ClusterGroups,
         group: &str,
-        partitions: &BTreeSet<Partition>,
-    ) -> Result<(BTreeMap<Partition, i64>, Vec<Adjustment>)> {
+        partitions: &BTreeSet<TopicPartition>,
+    ) -> Result<(BTreeMap<TopicPartition, i64>, Vec<Adjustment>)> {
         let mut adjustments = Vec::new();
         check_partitions(groups, partitions).await?;
         Ok((self.offsets(groups, group, partitions, &mut adjustments).await?, adjustments))
@@ -59,9 +59,9 @@ impl ResetTarget {
         self,
         groups: &ClusterGroups,
         group: &str,
-        partitions: &BTreeSet<Partition>,
+        partitions: &BTreeSet<TopicPartition>,
         adjustments: &mut Vec<Adjustment>,
-    ) -> Result<BTreeMap<Partition, i64>> {
+    ) -> Result<BTreeMap<TopicPartition, i64>> {
         match self {
             Self::Earliest => {
                 all(groups, partitions, OffsetSpec::Earliest, "starting offset").await
@@ -85,18 +85,18 @@ impl ResetTarget {
 /// Checks that each partition exists and has a leader.
 pub async fn check_partitions(
     groups: &ClusterGroups,
-    partitions: &BTreeSet<Partition>,
+    partitions: &BTreeSet<TopicPartition>,
 ) -> Result<()> {
-    let names = partitions.iter().map(|(topic, _)| topic.clone()).collect();
+    let names = partitions.iter().map(|it| it.topic.clone()).collect();
     let topics = groups.topics(&names).await.map_err(execution_failure)?;
     let mut leaders = BTreeMap::new();
     for (name, topic) in topics {
         let of_topic = topic.partitions.into_iter().map(|it| (it.index, it.leader));
-        leaders.extend(of_topic.map(|(id, leader)| ((name.clone(), id), leader)));
+        leaders.extend(of_topic.map(|(id, leader)| (TopicPartition::new(&name, id), leader)));
     }
-    let listed = |is_listed: &dyn Fn(&Partition) -> bool| {
+    let listed = |is_listed: &dyn Fn(&TopicPartition) -> bool| {
         let listed = partitions.iter().filter(|partition| is_listed(partition));
-        listed.map(name).collect::<Vec<_>>().join(",")
+        listed.map(ToString::to_string).collect::<Vec<_>>().join(",")
     };
     let missing = listed(&|partition| !leaders.contains_key(partition));
     if !missing.is_empty() {
@@ -112,16 +112,17 @@ pub async fn check_partitions(
 /// An offset for each partition; `what` names it in the error.
 pub async fn all(
     groups: &ClusterGroups,
-    partitions: &BTreeSet<Partition>,
+    partitions: &BTreeSet<TopicPartition>,
     spec: OffsetSpec,
     what: &str,
-) -> Result<BTreeMap<Partition, i64>> {
+) -> Result<BTreeMap<TopicPartition, i64>> {
     let listed = groups.offsets(partitions, spec).await?;
     let offsets = partitions.iter().map(|partition| {
         let offset = listed.get(partition).copied().flatten();
         let offset = offset.ok_or_else(|| {
-            let name = name(partition);
-            Exception::illegal_argument(format!("Error getting {what} of topic partition: {name}"))
+            Exception::illegal_argument(format!(
+                "Error getting {what} of topic partition: {partition}"
+            ))
         })?;
         Ok((partition.clone(), offset))
     });
@@ -131,17 +132,16 @@ pub async fn all(
 async fn shift(
     groups: &ClusterGroups,
     group: &str,
-    partitions: &BTreeSet<Partition>,
+    partitions: &BTreeSet<TopicPartition>,
     count: i64,
-) -> Result<BTreeMap<Partition, i64>> {
+) -> Result<BTreeMap<TopicPartition, i64>> {
     let committed = groups.committed_offsets(group).await?;
     let wanted = partitions.iter().map(|partition| {
         let offset = committed.get(partition).map(|committed| committed.offset);
         let offset = offset.ok_or_else(|| {
-            let name = name(partition);
             Exception::illegal_argument(format!(
-                "Cannot shift offset for partition {name} since there is no current committed \
-                 offset"
+                "Cannot shift offset for partition {partition} since there is no current \
+                 committed offset"
             ))
         })?;
         Ok((partition.clone(), offset.saturating_add(count)))
@@ -153,10 +153,10 @@ async fn shift(
 /// none.
 async fn since(
     groups: &ClusterGroups,
-    partitions: &BTreeSet<Partition>,
+    partitions: &BTreeSet<TopicPartition>,
     timestamp_ms: i64,
     adjustments: &mut Vec<Adjustment>,
-) -> Result<BTreeMap<Partition, i64>> {
+) -> Result<BTreeMap<TopicPartition, i64>> {
     let listed = groups.offsets(partitions, OffsetSpec::Timestamp(timestamp_ms)).await?;
     let mut offsets = BTreeMap::new();
     let mut without = BTreeSet::new();
@@ -177,8 +177,8 @@ async fn since(
 async fn current(
     groups: &ClusterGroups,
     group: &str,
-    partitions: &BTreeSet<Partition>,
-) -> Result<BTreeMap<Partition, i64>> {
+    partitions: &BTreeSet<TopicPartition>,
+) -> Result<BTreeMap<TopicPartition, i64>> {
     let committed = groups.committed_offsets(group).await?;
     let mut offsets = BTreeMap::new();
     let mut without = BTreeSet::new();
@@ -199,9 +199,9 @@ async fn current(
 /// The given offsets, limited to the range of each partition.
 async fn within_range(
     groups: &ClusterGroups,
-    wanted: BTreeMap<Partition, i64>,
+    wanted: BTreeMap<TopicPartition, i64>,
     adjustments: &mut Vec<Adjustment>,
-) -> Result<BTreeMap<Partition, i64>> {
+) -> Result<BTreeMap<TopicPartition, i64>> {
     let starts = groups.offsets(wanted.keys(), OffsetSpec::Earliest).await?;
     let ends = groups.offsets(wanted.keys(), OffsetSpec::Latest).await?;
     let offsets = wanted.into_iter().map(|(partition, offset)| {

@@ -7,19 +7,20 @@
 use std::collections::BTreeMap;
 
 use anyhow::{Result, bail};
+use client::TopicPartition;
 use client::admin::Reassignment;
 
 use super::replicas;
 use super::spread::Spread;
 use crate::administration::Administration;
-use crate::listed_offsets::{Partition, some_names};
+use crate::listed_offsets::some_names;
 
 /// The new replicas of partitions.
 #[derive(Debug, Default, PartialEq, Eq)]
 pub struct Proposal {
-    pub targets: BTreeMap<Partition, Vec<i32>>,
+    pub targets: BTreeMap<TopicPartition, Vec<i32>>,
     /// Partitions without a replica on a running broker, from which a new one could copy.
-    pub sourceless: Vec<Partition>,
+    pub sourceless: Vec<TopicPartition>,
 }
 
 /// The moves that empty these brokers.
@@ -38,8 +39,8 @@ pub async fn proposal(cluster: &Administration, brokers: &[i32]) -> Result<Propo
 fn propose(
     drained: &[i32],
     racks: &BTreeMap<i32, Option<&str>>,
-    current: &BTreeMap<Partition, Vec<i32>>,
-    running: &BTreeMap<Partition, Reassignment>,
+    current: &BTreeMap<TopicPartition, Vec<i32>>,
+    running: &BTreeMap<TopicPartition, Reassignment>,
 ) -> Result<Proposal> {
     // A partition that is being reassigned counts with the replicas that it will have.
     let mut planned = current.clone();
@@ -57,7 +58,8 @@ fn propose(
         }
         if !replicas.iter().any(|id| racks.contains_key(id)) {
             proposal.sourceless.push(partition.clone());
-        } else if let Some(target) = spread.replace(&partition.0, &planned[partition], drained) {
+        } else if let Some(target) = spread.replace(&partition.topic, &planned[partition], drained)
+        {
             proposal.targets.insert(partition.clone(), target);
         } else {
             too_wide.push(partition.clone());
@@ -77,8 +79,8 @@ fn propose(
 mod tests {
     use super::*;
 
-    fn partitions(replicas: &[&[i32]]) -> BTreeMap<Partition, Vec<i32>> {
-        let names = (0..).map(|index| ("t".to_owned(), index));
+    fn partitions(replicas: &[&[i32]]) -> BTreeMap<TopicPartition, Vec<i32>> {
+        let names = (0..).map(|index| TopicPartition::new("t", index));
         names.zip(replicas.iter().map(|replicas| replicas.to_vec())).collect()
     }
 
@@ -106,7 +108,7 @@ mod tests {
     fn a_running_reassignment_keeps_its_target() {
         let racks = [1, 2, 3, 4].map(|id| (id, None)).into();
         let moving = Reassignment { replicas: vec![3, 1, 4], adding: vec![3], removing: vec![4] };
-        let running = BTreeMap::from([(("t".to_owned(), 0), moving)]);
+        let running = BTreeMap::from([(TopicPartition::new("t", 0), moving)]);
         let proposal = propose(&[4], &racks, &partitions(&[&[3, 1, 4]]), &running).unwrap();
         assert_eq!(proposal.targets, partitions(&[&[3, 1]]));
     }
@@ -117,6 +119,6 @@ mod tests {
         assert!(refusal.starts_with("Too few other brokers run to take the replicas of t-1."));
         let proposal = drain(&[1, 2], &[&[1, 4], &[4]]).unwrap();
         assert_eq!(proposal.targets, partitions(&[&[1, 2]]));
-        assert_eq!(proposal.sourceless, [("t".to_owned(), 1)]);
+        assert_eq!(proposal.sourceless, [TopicPartition::new("t", 1)]);
     }
 }

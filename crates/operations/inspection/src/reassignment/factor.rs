@@ -10,11 +10,11 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::io::Write;
 
 use anyhow::{Result, bail};
+use client::TopicPartition;
 
 use super::replicas;
 use super::spread::Spread;
 use crate::administration::Administration;
-use crate::listed_offsets::{Partition, name};
 
 /// The new replicas of the partitions of these topics, or of all, that do not have `count`.
 /// Partitions that have lost all replicas are reported to `out`.
@@ -26,7 +26,7 @@ pub async fn proposal(
     topics: &[String],
     count: usize,
     out: &mut (impl Write + ?Sized),
-) -> Result<BTreeMap<Partition, Vec<i32>>> {
+) -> Result<BTreeMap<TopicPartition, Vec<i32>>> {
     let admin = &cluster.admin;
     let registered = replicas::of_all_topics(cluster).await?;
     let mut current = if topics.is_empty() {
@@ -41,7 +41,7 @@ pub async fn proposal(
         let brokers = with_fenced.nodes.iter().map(|broker| broker.id).collect();
         let lost = leave_out_removed(&mut current, &running, &brokers)?;
         if !lost.is_empty() {
-            let lost = lost.iter().map(name).collect::<Vec<_>>().join(",");
+            let lost = lost.iter().map(ToString::to_string).collect::<Vec<_>>().join(",");
             writeln!(out, "No broker is left that has a replica of {lost}")?;
         }
     }
@@ -65,10 +65,10 @@ pub async fn proposal(
 /// # Errors
 /// When a broker with replicas is only away: it may come back with them.
 fn leave_out_removed(
-    current: &mut BTreeMap<Partition, Vec<i32>>,
+    current: &mut BTreeMap<TopicPartition, Vec<i32>>,
     running: &BTreeSet<i32>,
     registered: &BTreeSet<i32>,
-) -> Result<Vec<Partition>> {
+) -> Result<Vec<TopicPartition>> {
     let mut used = current.values().flatten();
     if let Some(away) = used.find(|id| registered.contains(id) && !running.contains(id)) {
         bail!(
@@ -92,14 +92,14 @@ mod tests {
         current: &[&[i32]],
         count: usize,
     ) -> Vec<Vec<i32>> {
-        let partitions = |topic: &str, replicas: &[&[i32]]| -> BTreeMap<Partition, Vec<i32>> {
-            let names = (0..).map(|id| (topic.to_owned(), id));
+        let partitions = |topic: &str, replicas: &[&[i32]]| -> BTreeMap<TopicPartition, Vec<i32>> {
+            let names = (0..).map(|id| TopicPartition::new(topic, id));
             names.zip(replicas.iter().map(|replicas| replicas.to_vec())).collect()
         };
         let mut all = partitions("s", others);
         all.append(&mut partitions("t", current));
         let targets = Spread::new(racks.iter().copied(), &all).targets(&all, &all, count);
-        targets.into_iter().filter(|((topic, _), _)| topic == "t").map(|(_, it)| it).collect()
+        targets.into_iter().filter(|(key, _)| key.topic == "t").map(|(_, it)| it).collect()
     }
 
     #[test]
@@ -124,7 +124,7 @@ mod tests {
 
     #[test]
     fn replicas_on_removed_brokers_are_replaced_but_not_those_on_brokers_that_are_away() {
-        let partition = |index| ("t".to_owned(), index);
+        let partition = |index| TopicPartition::new("t", index);
         let registered = BTreeMap::from([(partition(0), vec![1, 2]), (partition(1), vec![1])]);
         let mut current = registered.clone();
         let (running, all) = (BTreeSet::from([2, 3]), BTreeSet::from([1, 2, 3]));

@@ -3,10 +3,10 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use anyhow::Result;
+use client::TopicPartition;
 use client::exception::Exception;
 
 use crate::administration::Administration;
-use crate::listed_offsets::{Partition, name};
 
 const UNKNOWN: &str = "UnknownTopicOrPartitionException";
 
@@ -17,13 +17,13 @@ const UNKNOWN: &str = "UnknownTopicOrPartitionException";
 pub async fn current(
     cluster: &Administration,
     topics: &BTreeSet<&String>,
-) -> Result<BTreeMap<Partition, Vec<i32>>> {
+) -> Result<BTreeMap<TopicPartition, Vec<i32>>> {
     let described = cluster.admin.describe_topics(&Vec::from_iter(topics)).await;
     let mut replicas = BTreeMap::new();
     for (name, topic) in described {
         match topic {
             Ok(topic) => replicas.extend(topic.partitions.into_iter().map(|partition| {
-                let key = (name.clone(), partition.index);
+                let key = TopicPartition::new(&name, partition.index);
                 (key, partition.replicas)
             })),
             Err(error) if Exception::from(&error).class == UNKNOWN => {}
@@ -39,7 +39,7 @@ pub async fn current(
 /// When the cluster refuses.
 pub(super) async fn of_all_topics(
     cluster: &Administration,
-) -> Result<BTreeMap<Partition, Vec<i32>>> {
+) -> Result<BTreeMap<TopicPartition, Vec<i32>>> {
     let topics = cluster.admin.list_topics().await?;
     let topics: Vec<_> = topics.iter().map(|topic| topic.name.to_string()).collect();
     current(cluster, &topics.iter().collect()).await
@@ -52,10 +52,10 @@ pub(super) async fn of_all_topics(
 pub async fn of_topics(
     cluster: &Administration,
     topics: &BTreeSet<&String>,
-) -> Result<BTreeMap<Partition, Vec<i32>>> {
+) -> Result<BTreeMap<TopicPartition, Vec<i32>>> {
     let replicas = current(cluster, topics).await?;
     // A topic has one partition at least.
-    let found: BTreeSet<&String> = replicas.keys().map(|(topic, _)| topic).collect();
+    let found: BTreeSet<&String> = replicas.keys().map(|it| &it.topic).collect();
     match topics.difference(&found).next() {
         None => Ok(replicas),
         Some(missing) => Err(unknown(format!("Topic {missing} not found."))),
@@ -68,14 +68,14 @@ pub async fn of_topics(
 /// When one does not.
 pub async fn of_partitions<'a>(
     cluster: &Administration,
-    partitions: impl Iterator<Item = &'a Partition> + Clone,
-) -> Result<BTreeMap<Partition, Vec<i32>>> {
-    let topics = partitions.clone().map(|(topic, _)| topic);
+    partitions: impl Iterator<Item = &'a TopicPartition> + Clone,
+) -> Result<BTreeMap<TopicPartition, Vec<i32>>> {
+    let topics = partitions.clone().map(|it| &it.topic);
     let mut known = of_topics(cluster, &topics.collect()).await?;
     let missing = partitions.clone().filter(|each| !known.contains_key(each));
-    let missing: Vec<String> = missing.map(name).collect();
+    let missing: Vec<String> = missing.map(ToString::to_string).collect();
     if missing.is_empty() {
-        let wanted: BTreeSet<&Partition> = partitions.collect();
+        let wanted: BTreeSet<&TopicPartition> = partitions.collect();
         known.retain(|partition, _| wanted.contains(partition));
         return Ok(known);
     }

@@ -3,7 +3,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use crate::listed_offsets::Partition;
+use client::TopicPartition;
 
 /// The brokers that may take replicas, with their load by topic and overall.
 #[derive(Default)]
@@ -22,11 +22,11 @@ struct Load {
 impl<'a> Spread<'a> {
     pub(super) fn new(
         racks: impl IntoIterator<Item = (i32, Option<&'a str>)>,
-        current: &BTreeMap<Partition, Vec<i32>>,
+        current: &BTreeMap<TopicPartition, Vec<i32>>,
     ) -> Self {
         let mut spread = Self { racks: racks.into_iter().collect(), ..Self::default() };
-        for ((topic, _), replicas) in current {
-            spread.change(topic, replicas, |count| *count += 1);
+        for (partition, replicas) in current {
+            spread.change(&partition.topic, replicas, |count| *count += 1);
         }
         spread
     }
@@ -35,17 +35,17 @@ impl<'a> Spread<'a> {
     /// whose `registered` replicas differ.
     pub(super) fn targets(
         mut self,
-        registered: &BTreeMap<Partition, Vec<i32>>,
-        current: &BTreeMap<Partition, Vec<i32>>,
+        registered: &BTreeMap<TopicPartition, Vec<i32>>,
+        current: &BTreeMap<TopicPartition, Vec<i32>>,
         count: usize,
-    ) -> BTreeMap<Partition, Vec<i32>> {
+    ) -> BTreeMap<TopicPartition, Vec<i32>> {
         let is_right = |partition, replicas: &Vec<i32>| {
             replicas.len() == count && registered.get(partition) == Some(replicas)
         };
         let others = current.iter().filter(|(partition, replicas)| !is_right(partition, replicas));
         let mut targets = BTreeMap::new();
         for (partition, replicas) in others {
-            let (topic, _) = partition;
+            let topic = &partition.topic;
             self.change(topic, replicas, |count| *count -= 1);
             let mut target = replicas.clone();
             target.truncate(count);

@@ -7,11 +7,11 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::io::Write;
 
 use anyhow::Result;
+use client::TopicPartition;
 use client::admin::{ConfigEntry, ConfigOp, ConfigResource, Reassignment};
 use terminal::measures::{join, plural};
 
 use crate::administration::Administration;
-use crate::listed_offsets::Partition;
 
 const LEADER_RATE: &str = "leader.replication.throttled.rate";
 const FOLLOWER_RATE: &str = "follower.replication.throttled.rate";
@@ -32,8 +32,11 @@ struct Move {
 /// When the cluster refuses.
 pub async fn limit_brokers(
     cluster: &Administration,
-    (under_way, current): (&BTreeMap<Partition, Reassignment>, &BTreeMap<Partition, Vec<i32>>),
-    targets: &BTreeMap<Partition, Vec<i32>>,
+    (under_way, current): (
+        &BTreeMap<TopicPartition, Reassignment>,
+        &BTreeMap<TopicPartition, Vec<i32>>,
+    ),
+    targets: &BTreeMap<TopicPartition, Vec<i32>>,
     bytes_per_second: i64,
     out: &mut (impl Write + ?Sized),
 ) -> Result<()> {
@@ -134,10 +137,10 @@ pub async fn clear(
 }
 
 fn moves(
-    under_way: &BTreeMap<Partition, Reassignment>,
-    current: &BTreeMap<Partition, Vec<i32>>,
-    targets: &BTreeMap<Partition, Vec<i32>>,
-) -> BTreeMap<Partition, Move> {
+    under_way: &BTreeMap<TopicPartition, Reassignment>,
+    current: &BTreeMap<TopicPartition, Vec<i32>>,
+    targets: &BTreeMap<TopicPartition, Vec<i32>>,
+) -> BTreeMap<TopicPartition, Move> {
     let under_way = under_way.iter().map(|(partition, reassignment)| {
         let destinations: BTreeSet<i32> = reassignment.adding.iter().copied().collect();
         let replicas = reassignment.replicas.iter().copied();
@@ -146,7 +149,7 @@ fn moves(
         let of_partition = Move { sources, destinations };
         (partition.clone(), of_partition)
     });
-    let mut moves: BTreeMap<Partition, Move> = under_way.collect();
+    let mut moves: BTreeMap<TopicPartition, Move> = under_way.collect();
     for (partition, replicas) in targets {
         let sources = match moves.get(partition) {
             Some(under_way) => under_way.sources.clone(),
@@ -161,9 +164,11 @@ fn moves(
 }
 
 /// The throttled replicas of each topic, as `partition:broker`, in the order of these texts.
-fn throttled_topics(moves: &BTreeMap<Partition, Move>) -> Vec<(ConfigResource, Vec<ConfigOp>)> {
+fn throttled_topics(
+    moves: &BTreeMap<TopicPartition, Move>,
+) -> Vec<(ConfigResource, Vec<ConfigOp>)> {
     let mut topics: BTreeMap<&str, [BTreeSet<String>; 2]> = BTreeMap::new();
-    for ((topic, id), of_partition) in moves {
+    for (TopicPartition { topic, partition: id }, of_partition) in moves {
         let [leaders, followers] = topics.entry(topic).or_default();
         let texts = |brokers: &BTreeSet<i32>| -> Vec<String> {
             let brokers = brokers.iter();
@@ -188,7 +193,7 @@ mod tests {
 
     #[test]
     fn replicas_are_throttled_where_they_are_read_and_where_they_are_new() {
-        let partition = |id| ("t".to_owned(), id);
+        let partition = |id| TopicPartition::new("t", id);
         // Partition 10 moves from 1 and 2 to 3 already, and is to go to 4 instead.
         let under_way = BTreeMap::from([(
             partition(10),

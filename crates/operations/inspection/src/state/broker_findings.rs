@@ -4,6 +4,7 @@
 //! returns none.
 
 use anyhow::{Context, Result, bail};
+use client::TopicPartition;
 use client::exception::Exception;
 use client::probe::Probe;
 use net::transport::Address;
@@ -41,6 +42,7 @@ fn parse(broker_id: i32, json: &str) -> Option<Finding> {
     let object: Value = serde_json::from_str(json).ok()?;
     let text = |field: &str| Some(object[field].as_str()?.replace(char::is_control, " "));
     let is_critical = object["isCritical"].as_bool()?;
+    let pairs: Vec<(String, i32)> = serde_json::from_value(object["partitions"].clone()).ok()?;
     Some(Finding {
         severity: if is_critical { Severity::Critical } else { Severity::Warning },
         check: text("check")?,
@@ -48,6 +50,6 @@ fn parse(broker_id: i32, json: &str) -> Option<Finding> {
         next_step: text("nextStep")?,
         command: None,
         nodes: vec![broker_id],
-        partitions: serde_json::from_value(object["partitions"].clone()).ok()?,
+        partitions: pairs.into_iter().map(|(topic, id)| TopicPartition::new(topic, id)).collect(),
     })
 }

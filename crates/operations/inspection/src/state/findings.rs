@@ -10,10 +10,11 @@ mod tests;
 
 use std::collections::BTreeSet;
 
+use client::TopicPartition;
 use protocol::topic_names;
 use terminal::measures::{bytes, count_of, duration, id_list};
 
-use crate::listed_offsets::{Partition, name, some_names};
+use crate::listed_offsets::some_names;
 use crate::quorum::{Quorum, QuorumState};
 use crate::state::{BrokerReport, LogDir, OpenTransaction, PartitionState, Snapshot};
 
@@ -44,7 +45,7 @@ pub struct Finding {
     pub next_step: String,
     pub command: Option<String>,
     pub nodes: Vec<i32>,
-    pub partitions: Vec<Partition>,
+    pub partitions: Vec<TopicPartition>,
 }
 
 /// The condition of a partition's replicas.
@@ -91,14 +92,18 @@ pub fn cause_of(finding: &Finding, findings: &[Finding]) -> Option<usize> {
 }
 
 /// The condition of a partition. Replicas that a reassignment adds are not expected in the ISR.
-pub fn condition(snapshot: &Snapshot, partition: &Partition, state: &PartitionState) -> Condition {
+pub fn condition(
+    snapshot: &Snapshot,
+    partition: &TopicPartition,
+    state: &PartitionState,
+) -> Condition {
     let is_silent = |id| snapshot.reports.get(&id).is_some_and(Result::is_err);
     if state.leader.is_none_or(is_silent) {
         return Condition::Offline;
     }
     // As in Kafka, the minimum is capped by the number of replicas.
     let min_isr =
-        snapshot.min_isr.get(&partition.0).map_or(1, |min| state.replicas.len().min(*min));
+        snapshot.min_isr.get(&partition.topic).map_or(1, |min| state.replicas.len().min(*min));
     if state.isr.len() < min_isr {
         Condition::UnderMinIsr
     } else if out_of_sync(snapshot, partition, state).next().is_some() {
@@ -111,7 +116,7 @@ pub fn condition(snapshot: &Snapshot, partition: &Partition, state: &PartitionSt
 /// The brokers whose replicas should be in the ISR and are not.
 pub fn out_of_sync<'a>(
     snapshot: &'a Snapshot,
-    partition: &Partition,
+    partition: &TopicPartition,
     state: &'a PartitionState,
 ) -> impl Iterator<Item = i32> + use<'a> {
     let reassignment = snapshot.reassignments.as_ref().ok().and_then(|all| all.get(partition));
@@ -130,8 +135,7 @@ pub fn hanging_transactions(snapshot: &Snapshot) -> Result<Vec<&OpenTransaction>
     // A coordinator that is offline lists nothing, and may still complete the transaction.
     let mut partitions = snapshot.topology.partitions.iter();
     if !hanging.is_empty()
-        && partitions
-            .any(|((topic, _), state)| topic == TRANSACTION_TOPIC && state.leader.is_none())
+        && partitions.any(|(it, state)| it.topic == TRANSACTION_TOPIC && state.leader.is_none())
     {
         return Err("a transaction coordinator is offline");
     }
@@ -139,8 +143,8 @@ pub fn hanging_transactions(snapshot: &Snapshot) -> Result<Vec<&OpenTransaction>
 }
 
 /// Moves the partitions of internal topics to the end.
-fn users_first(mut partitions: Vec<Partition>) -> Vec<Partition> {
-    partitions.sort_by_key(|(topic, _)| topic_names::is_internal(topic));
+fn users_first(mut partitions: Vec<TopicPartition>) -> Vec<TopicPartition> {
+    partitions.sort_by_key(|it| topic_names::is_internal(&it.topic));
     partitions
 }
 
@@ -356,7 +360,7 @@ impl Findings<'_> {
     fn check_min_isr_is_known(&mut self) {
         let snapshot = self.snapshot;
         let unknown = snapshot.topology.partitions.iter().filter(|(partition, state)| {
-            !snapshot.min_isr.contains_key(&partition.0)
+            !snapshot.min_isr.contains_key(&partition.topic)
                 && condition(snapshot, partition, state) == Condition::UnderReplicated
         });
         let partitions = users_first(unknown.map(|(partition, _)| partition.clone()).collect());
@@ -385,10 +389,10 @@ impl Findings<'_> {
         let next_step = format!(
             "No coordinator will complete them. Abort them one by one, starting with that of \
              producer {} in {}.",
-            first.producer_id,
-            name(&first.partition)
+            first.producer_id, first.partition
         );
-        let ((topic, index), offset) = (&first.partition, first.start_offset);
+        let (TopicPartition { topic, partition: index }, offset) =
+            (&first.partition, first.start_offset);
         let abort = format!("abort --topic {topic} --partition {index} --start-offset {offset}");
         let command = self.command("transactions", &abort);
         let finding = self.add(Severity::Critical, "hanging-transactions", message, next_step);

@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use anyhow::Result;
+use client::TopicPartition;
 use client::probe::Probe;
 use net::transport::Address;
 use protocol::ErrorCode;
@@ -10,7 +11,6 @@ use protocol::generated::DescribeLogDirsRequest;
 use protocol::generated::describe_log_dirs_request::DescribableLogDirTopic;
 
 use super::by_topic;
-use crate::listed_offsets::Partition;
 
 /// A log directory.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
@@ -21,9 +21,9 @@ pub struct LogDir {
     pub total_bytes: Option<u64>,
     pub usable_bytes: Option<u64>,
     /// The sizes of the requested replicas.
-    pub sizes: BTreeMap<Partition, u64>,
+    pub sizes: BTreeMap<TopicPartition, u64>,
     /// The sizes of the requested replicas that are being copied here from another directory.
-    pub future_sizes: BTreeMap<Partition, u64>,
+    pub future_sizes: BTreeMap<TopicPartition, u64>,
 }
 
 /// Asks the broker at this address. The inner error is its refusal, such as a missing permission.
@@ -33,7 +33,7 @@ pub struct LogDir {
 pub async fn describe(
     probe: &Probe,
     address: &Address,
-    partitions: &BTreeSet<&Partition>,
+    partitions: &BTreeSet<&TopicPartition>,
 ) -> Result<Result<Vec<LogDir>, ErrorCode>> {
     let topics = by_topic(partitions.iter().copied()).into_iter();
     let topics = topics
@@ -59,7 +59,7 @@ pub async fn describe(
                 } else {
                     &mut directory.sizes
                 };
-                let partition = (topic.name.to_string(), replica.partition_index);
+                let partition = TopicPartition::new(&*topic.name, replica.partition_index);
                 sizes.insert(partition, replica.partition_size.try_into().unwrap_or(0));
             }
         }

@@ -13,6 +13,7 @@ mod transactions;
 mod transfers;
 
 use anyhow::Result;
+use client::TopicPartition;
 use client::probe::join_all;
 
 pub use log_dirs::{LogDir, describe as describe_log_dirs};
@@ -32,10 +33,10 @@ pub fn collected<T>(result: Result<T>) -> Collected<T> {
 
 /// The indexes of sorted partitions, grouped by topic as requests list them.
 pub fn by_topic<'a>(
-    partitions: impl IntoIterator<Item = &'a (String, i32)>,
+    partitions: impl IntoIterator<Item = &'a TopicPartition>,
 ) -> Vec<(&'a str, Vec<i32>)> {
     let mut topics: Vec<(&str, Vec<i32>)> = Vec::new();
-    for (topic, index) in partitions {
+    for TopicPartition { topic, partition: index } in partitions {
         match topics.last_mut() {
             Some((last, indexes)) if last == topic => indexes.push(*index),
             _ => topics.push((topic, vec![*index])),

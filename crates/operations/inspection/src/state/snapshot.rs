@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use anyhow::{Context, Result};
+use client::TopicPartition;
 use client::admin::Reassignment;
 use client::exception::Exception;
 use client::probe::Probe;
@@ -15,7 +16,6 @@ use super::{
     Collected, Destination, LogDir, OpenTransaction, Topology, Transactions, Transfer,
     broker_findings, collected, join_all, log_dirs, measure_transfers, transactions,
 };
-use crate::listed_offsets::{Partition, from_client};
 use crate::quorum::QuorumState;
 
 /// The state of a cluster at about one moment.
@@ -30,7 +30,7 @@ pub struct Snapshot {
     pub reports: BTreeMap<i32, Collected<BrokerReport>>,
     /// `min.insync.replicas` of the topics that have a replica out of sync.
     pub min_isr: BTreeMap<String, usize>,
-    pub reassignments: Collected<BTreeMap<Partition, Reassignment>>,
+    pub reassignments: Collected<BTreeMap<TopicPartition, Reassignment>>,
     /// The progress of all reassignments together.
     pub transfer: Transfer,
     pub transactions: Transactions,
@@ -149,7 +149,7 @@ async fn reassignments(
     probe: &Probe,
     topology: &Topology,
     address: &Address,
-) -> Result<BTreeMap<Partition, Reassignment>> {
+) -> Result<BTreeMap<TopicPartition, Reassignment>> {
     let request = ListPartitionReassignmentsRequest::default();
     let mut response = probe.send(address, &request).await?;
     // A broker in ZooKeeper mode does not forward the request.
@@ -159,5 +159,5 @@ async fn reassignments(
         let controller = topology.brokers.get(&id).context("there is no active controller")?;
         response = probe.send(&controller.address, &request).await?;
     }
-    Ok(from_client(Reassignment::all_of(response.decode()?)?))
+    Ok(Reassignment::all_of(response.decode()?)?)
 }

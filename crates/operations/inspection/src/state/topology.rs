@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use anyhow::Result;
+use client::TopicPartition;
 use client::probe::Probe;
 use net::transport::Address;
 use protocol::generated::describe_configs_request::DescribeConfigsResource;
@@ -11,7 +12,6 @@ use protocol::generated::{
 };
 
 use crate::TOOL_TIMEOUT;
-use crate::listed_offsets::Partition;
 
 /// The resource type of topics in DescribeConfigs.
 const TOPIC: i8 = 2;
@@ -23,7 +23,7 @@ pub struct Topology {
     pub cluster_id: String,
     /// Fenced brokers are included if the cluster lists them (KIP-1073).
     pub brokers: BTreeMap<i32, Broker>,
-    pub partitions: BTreeMap<Partition, PartitionState>,
+    pub partitions: BTreeMap<TopicPartition, PartitionState>,
 }
 
 /// A registered broker.
@@ -74,7 +74,7 @@ impl Topology {
                     replicas: partition.replica_nodes.clone(),
                     isr: partition.isr_nodes.clone(),
                 };
-                ((name.to_owned(), partition.partition_index), state)
+                (TopicPartition::new(name, partition.partition_index), state)
             })
         });
         Self {
@@ -101,7 +101,7 @@ impl Topology {
         address: &Address,
     ) -> Result<BTreeMap<String, usize>> {
         let degraded = self.partitions.iter().filter(|(_, state)| state.is_degraded());
-        let topics: BTreeSet<&str> = degraded.map(|((topic, _), _)| topic.as_str()).collect();
+        let topics: BTreeSet<&str> = degraded.map(|(it, _)| it.topic.as_str()).collect();
         if topics.is_empty() {
             return Ok(BTreeMap::new());
         }

@@ -7,8 +7,8 @@ use std::borrow::Cow;
 use std::collections::BTreeSet;
 
 use anyhow::{Context, Result, ensure};
-use client::Error;
 use client::probe::Probe;
+use client::{Error, TopicPartition};
 use net::transport::Address;
 use protocol::ErrorCode;
 use protocol::generated::describe_producers_request::TopicRequest;
@@ -19,7 +19,6 @@ use protocol::generated::{
 use security::acl::{ANY_CODE, ResourceType};
 
 use super::{Collected, Topology, by_topic, collected, join_all};
-use crate::listed_offsets::Partition;
 
 /// A transactional id that only the ACLs for all ids match.
 const ANY_ID: &str = "*";
@@ -31,13 +30,13 @@ pub struct Transactions {
     pub idle: Vec<OpenTransaction>,
     /// The producer ids and partitions of those that a coordinator will still complete. It takes
     /// the responses of all coordinators to know that.
-    pub coordinated: Collected<BTreeSet<(i64, Partition)>>,
+    pub coordinated: Collected<BTreeSet<(i64, TopicPartition)>>,
 }
 
 /// An open transaction in one partition.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
 pub struct OpenTransaction {
-    pub partition: Partition,
+    pub partition: TopicPartition,
     pub producer_id: i64,
     pub start_offset: i64,
 }
@@ -50,7 +49,7 @@ pub struct CoordinatedTransaction {
     pub state: String,
     pub start_ms: i64,
     pub timeout_ms: i32,
-    pub partitions: Vec<Partition>,
+    pub partitions: Vec<TopicPartition>,
 }
 
 /// The open transactions without a write since `since_ms`, in the partitions that a broker leads.
@@ -88,7 +87,7 @@ async fn describe_producers(
             let open = producers.filter(|producer| producer.current_txn_start_offset >= 0);
             idle.extend(open.filter(|producer| producer.last_timestamp < since_ms).map(
                 |producer| OpenTransaction {
-                    partition: (topic.name.to_string(), partition.partition_index),
+                    partition: TopicPartition::new(&*topic.name, partition.partition_index),
                     producer_id: producer.producer_id,
                     start_offset: producer.current_txn_start_offset,
                 },
@@ -124,7 +123,7 @@ async fn coordinated(
     probe: &Probe,
     topology: &Topology,
     idle: &[OpenTransaction],
-) -> Result<BTreeSet<(i64, Partition)>> {
+) -> Result<BTreeSet<(i64, TopicPartition)>> {
     let producer_ids: &BTreeSet<i64> = &idle.iter().map(|open| open.producer_id).collect();
     let brokers = topology.unfenced().filter(|_| !idle.is_empty());
     let requests = brokers.map(|(id, address)| async move {
@@ -205,7 +204,7 @@ pub async fn coordinated_at(
             Error::check(state.error_code, None)?;
         }
         let partitions = state.topics.iter().flat_map(|topic| {
-            topic.partitions.iter().map(|index| (topic.topic.to_string(), *index))
+            topic.partitions.iter().map(|index| TopicPartition::new(&*topic.topic, *index))
         });
         coordinated.push(CoordinatedTransaction {
             transactional_id: state.transactional_id.to_string(),

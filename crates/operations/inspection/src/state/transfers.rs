@@ -5,16 +5,16 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use client::TopicPartition;
 use client::admin::Reassignment;
 use client::probe::Probe;
 
 use super::{LogDir, Topology, join_all, log_dirs};
-use crate::listed_offsets::Partition;
 
 /// A replica that is being created.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Destination {
-    pub partition: Partition,
+    pub partition: TopicPartition,
     pub broker: i32,
     /// Whether the source is another log directory of this broker, instead of the leader.
     pub is_local: bool,
@@ -34,7 +34,7 @@ pub async fn measure_transfers(
     topology: &Topology,
     destinations: Vec<Destination>,
 ) -> BTreeMap<Destination, Option<Transfer>> {
-    let mut wanted: BTreeMap<i32, BTreeSet<&Partition>> = BTreeMap::new();
+    let mut wanted: BTreeMap<i32, BTreeSet<&TopicPartition>> = BTreeMap::new();
     for destination in &destinations {
         for broker in source(topology, destination).into_iter().chain([destination.broker]) {
             wanted.entry(broker).or_default().insert(&destination.partition);
@@ -81,7 +81,7 @@ fn transfer(
 
 impl Destination {
     /// The replicas that these reassignments add.
-    pub fn all_of(reassignments: &BTreeMap<Partition, Reassignment>) -> Vec<Self> {
+    pub fn all_of(reassignments: &BTreeMap<TopicPartition, Reassignment>) -> Vec<Self> {
         let all = reassignments.iter().flat_map(|(partition, reassignment)| {
             let adding = reassignment.adding.iter();
             adding.map(|&broker| Self { partition: partition.clone(), broker, is_local: false })
@@ -107,7 +107,7 @@ mod tests {
 
     #[test]
     fn a_new_replica_is_compared_with_its_source() {
-        let partition = ("t".to_owned(), 0);
+        let partition = TopicPartition::new("t", 0);
         let state = PartitionState { leader: Some(1), replicas: vec![1, 2, 3, 4], isr: vec![1] };
         let partitions = BTreeMap::from([(partition.clone(), state)]);
         let topology = Topology { partitions, ..Topology::default() };

@@ -41,6 +41,7 @@ fn risk_in(topology: &Topology, id: i32) -> Option<String> {
 
 #[cfg(test)]
 mod tests {
+    use client::TopicPartition;
     use inspection::PartitionState;
 
     use super::*;
@@ -50,7 +51,7 @@ mod tests {
         let is_needed = |replicas: &[i32], isr: &[i32]| {
             let (replicas, isr) = (replicas.to_vec(), isr.to_vec());
             let state = PartitionState { leader: isr.first().copied(), replicas, isr };
-            let partitions = [(("t".to_owned(), 0), state)].into();
+            let partitions = [(TopicPartition::new("t", 0), state)].into();
             risk_in(&Topology { partitions, ..Topology::default() }, 4).is_some()
         };
         assert!(is_needed(&[4], &[4]));

@@ -2,6 +2,7 @@
 //! partition and offset, with the group before them unless there is exactly one.
 
 use anyhow::{Result, anyhow, bail};
+use client::TopicPartition;
 
 use super::plan::Plan;
 
@@ -9,7 +10,7 @@ use super::plan::Plan;
 pub(super) fn write(plan: &Plan, with_groups: bool) -> String {
     let mut text = String::new();
     for (group, offsets) in plan {
-        for ((topic, id), offset) in offsets {
+        for (TopicPartition { topic, partition: id }, offset) in offsets {
             if with_groups {
                 text.push_str(&format!("{},", quote(group)));
             }
@@ -50,7 +51,7 @@ pub(crate) fn read(text: &str, only_group: Option<&str>) -> Result<Plan> {
         let id = id.parse().map_err(|_| anyhow!(number("partition", id)))?;
         let offset = offset.parse().map_err(|_| anyhow!(number("offset", offset)))?;
         let offsets = plan.entry(group.to_owned()).or_default();
-        offsets.insert((topic.to_owned(), id), offset);
+        offsets.insert(TopicPartition::new(topic, id), offset);
     }
     if plan.is_empty() {
         bail!("read plan: the file is empty");
@@ -104,7 +105,7 @@ mod tests {
 
     fn plan(group: &str) -> Plan {
         let topics = ["t1", "a-topic-with-quite-a-long-name"];
-        let offsets = topics.map(|topic| ((topic.to_owned(), 2), 61));
+        let offsets = topics.map(|topic| (TopicPartition::new(topic, 2), 61));
         BTreeMap::from([(group.to_owned(), BTreeMap::from(offsets))])
     }
 

@@ -3,10 +3,9 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use anyhow::Result;
-use client::Error;
 use client::exception::Exception;
+use client::{Error, TopicPartition};
 use inspection::groups::ClusterGroups;
-use inspection::listed_offsets::Partition;
 use protocol::ErrorCode;
 use terminal::Style;
 use terminal::arguments::Values;
@@ -51,11 +50,11 @@ pub(super) async fn offsets(
     for name in scope.topics {
         match groups.topics(&BTreeSet::from([name.clone()])).await {
             Err(error) => {
-                results.insert((name, -1), Err(error));
+                results.insert(TopicPartition::new(name, -1), Err(error));
             }
             Ok(topics) => {
                 let all = topics.into_values().flat_map(|topic| topic.partitions);
-                partitions.extend(all.map(|partition| (name.clone(), partition.index)));
+                partitions.extend(all.map(|partition| TopicPartition::new(&name, partition.index)));
             }
         }
     }
@@ -66,7 +65,7 @@ pub(super) async fn offsets(
     let mut rows: Vec<_> = results.iter().collect();
     if out.objects().is_none() {
         // The order of Kafka's tool.
-        rows.sort_by_cached_key(|((topic, id), _)| format!("{topic}{id}"));
+        rows.sort_by_cached_key(|(it, _)| format!("{}{}", it.topic, it.partition));
     }
     Ok(out.table(&table_of_offsets(group, &rows))?)
 }
@@ -119,8 +118,8 @@ fn verdict(group: &str, error: Option<&Error>) -> String {
     }
 }
 
-fn table_of_offsets(group: &str, results: &[(&Partition, &Result<(), Error>)]) -> Table {
-    let rows = results.iter().map(|((topic, id), result)| {
+fn table_of_offsets(group: &str, results: &[(&TopicPartition, &Result<(), Error>)]) -> Table {
+    let rows = results.iter().map(|(TopicPartition { topic, partition: id }, result)| {
         let exception = exception(result);
         let status = match &exception {
             None => "Successful".to_owned(),
@@ -178,8 +177,8 @@ These consumer groups were deleted successfully: 'a'
     #[test]
     fn offsets_that_are_deleted_and_those_that_are_not_are_told() {
         let results = BTreeMap::from([
-            (("t1".to_owned(), 0), Ok(())),
-            (("t2".to_owned(), -1), refused(ErrorCode::UNKNOWN_TOPIC_OR_PARTITION)),
+            (TopicPartition::new("t1", 0), Ok(())),
+            (TopicPartition::new("t2", -1), refused(ErrorCode::UNKNOWN_TOPIC_OR_PARTITION)),
         ]);
         let expected = "
 TOPIC           PARTITION  STATUS         

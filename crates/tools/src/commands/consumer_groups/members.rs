@@ -2,13 +2,11 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use client::TopicPartition;
 use client::admin::{ConsumerGroupDescription, MemberDescription};
-use inspection::listed_offsets::Partition;
 use serde_json::Value;
 use terminal::json_line::{Object, array};
 use terminal::output::{Cell, Column, Layout, MISSING, Table, Width};
-
-use super::offsets::partitions;
 
 /// A member of a group.
 #[derive(Debug)]
@@ -22,15 +20,13 @@ pub(super) struct Member {
     /// The epochs of the member and of the group's target assignment.
     epochs: [Option<i32>; 2],
     /// The current and the target assignment; none if the broker does not send them.
-    assignments: [Option<BTreeSet<Partition>>; 2],
+    assignments: [Option<BTreeSet<TopicPartition>>; 2],
     /// Whether it uses the consumer protocol (KIP-848); none if the broker does not say.
     is_upgraded: Option<bool>,
 }
 
 impl Member {
     pub(super) fn of(group: &ConsumerGroupDescription, member: &MemberDescription) -> Self {
-        let assigned = member.assignment.as_ref().map(partitions);
-        let target = member.target_assignment.as_ref().map(partitions);
         Self {
             group: group.group_id.clone(),
             id: member.member_id.clone(),
@@ -38,7 +34,7 @@ impl Member {
             host: member.client_host.clone(),
             client_id: member.client_id.clone(),
             epochs: [member.member_epoch, group.assignment_epoch],
-            assignments: [assigned, target],
+            assignments: [member.assignment.clone(), member.target_assignment.clone()],
             is_upgraded: member.is_upgraded,
         }
     }
@@ -105,8 +101,8 @@ impl Member {
 }
 
 /// Partitions as objects, and as `topic:0,1;other:3`.
-fn assignment_cell(partitions: &Option<BTreeSet<Partition>>) -> Cell {
-    let objects = partitions.iter().flatten().map(|(topic, id)| {
+fn assignment_cell(partitions: &Option<BTreeSet<TopicPartition>>) -> Cell {
+    let objects = partitions.iter().flatten().map(|TopicPartition { topic, partition: id }| {
         let object = Object::new().with("topic", topic.as_str());
         object.with("partition", *id).finish()
     });
@@ -118,9 +114,9 @@ fn assignment_cell(partitions: &Option<BTreeSet<Partition>>) -> Cell {
 }
 
 /// `topic:0,1;other:3`.
-fn assignment(partitions: &Option<BTreeSet<Partition>>) -> String {
+fn assignment(partitions: &Option<BTreeSet<TopicPartition>>) -> String {
     let mut by_topic: BTreeMap<&str, Vec<String>> = BTreeMap::new();
-    for (topic, id) in partitions.iter().flatten() {
+    for TopicPartition { topic, partition: id } in partitions.iter().flatten() {
         by_topic.entry(topic).or_default().push(id.to_string());
     }
     if by_topic.is_empty() {
@@ -143,7 +139,7 @@ mod tests {
             host: "/127.0.0.1".to_owned(),
             client_id: "cc2".to_owned(),
             epochs: is_upgraded.map_or([None; 2], |_| [Some(2); 2]),
-            assignments: [Some([0, 1, 2].map(|id| ("t1".to_owned(), id)).into()), None],
+            assignments: [Some([0, 1, 2].map(|id| TopicPartition::new("t1", id)).into()), None],
             is_upgraded,
         }
     }
@@ -171,7 +167,7 @@ g-consumer      Xbve2-ofRqSX_m7Wi_ufXg /127.0.0.1      cc2             3        
     #[test]
     fn what_nobody_says_of_a_member_is_null_in_json() {
         let mut member = member("m", "", None);
-        member.assignments[0] = Some([("t1".to_owned(), 2)].into());
+        member.assignments[0] = Some([TopicPartition::new("t1", 2)].into());
         let expected = r#"{"group":"g-consumer","memberId":"m","groupInstanceId":null,"#.to_owned()
             + r#""host":"/127.0.0.1","clientId":"cc2","epoch":null,"#
             + r#""assignment":[{"topic":"t1","partition":2}],"targetEpoch":null,"#

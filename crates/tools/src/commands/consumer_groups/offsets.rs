@@ -5,18 +5,17 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use anyhow::Result;
 use client::TopicPartition;
-use client::admin::{ConsumerGroupDescription, MemberDescription, OffsetSpec};
+use client::admin::{ConsumerGroupDescription, OffsetSpec};
 use terminal::Style;
 use terminal::output::{Cell, Column, Layout, Table, Width};
 
 use inspection::failure::execution_failure;
 use inspection::groups::ClusterGroups;
-use inspection::listed_offsets::Partition;
 
 /// A partition of a group.
 #[derive(Debug)]
 pub(super) struct Row {
-    partition: Partition,
+    partition: TopicPartition,
     leader_epoch: Option<i32>,
     offset: Option<i64>,
     end_offset: Option<i64>,
@@ -32,13 +31,13 @@ pub(super) async fn rows(
 ) -> Result<Vec<Row>> {
     let committed = groups.committed_offsets(&group.group_id).await?;
     let mut members: Vec<_> =
-        group.members.iter().map(|it| (it, assigned_partitions(it))).collect();
+        group.members.iter().map(|it| (it, it.assignment.clone().unwrap_or_default())).collect();
     members.retain(|(_, assigned)| !assigned.is_empty());
     members.sort_by_key(|(_, assigned)| std::cmp::Reverse(assigned.len()));
-    let read: BTreeSet<Partition> = members.iter().flat_map(|(_, it)| it.clone()).collect();
-    let all: BTreeSet<Partition> = committed.keys().chain(&read).cloned().collect();
+    let read: BTreeSet<TopicPartition> = members.iter().flat_map(|(_, it)| it.clone()).collect();
+    let all: BTreeSet<TopicPartition> = committed.keys().chain(&read).cloned().collect();
     let ends = end_offsets(groups, &all).await?;
-    let row = |partition: Partition, reader: Option<[String; 3]>| {
+    let row = |partition: TopicPartition, reader: Option<[String; 3]>| {
         let offset = committed.get(&partition);
         Row {
             leader_epoch: offset.and_then(|offset| offset.leader_epoch),
@@ -82,7 +81,7 @@ pub(super) fn table(group: &str, rows: &[Row], is_verbose: bool) -> Table {
 
 impl Row {
     fn cells(&self, group: &str) -> Vec<Cell> {
-        let (topic, id) = &self.partition;
+        let TopicPartition { topic, partition: id } = &self.partition;
         let reader = |field: usize| self.reader.as_ref().map(|reader| &*reader[field]);
         let offsets = self.offset.zip(self.end_offset);
         let lag = offsets.map(|(offset, end)| end - offset);
@@ -101,27 +100,18 @@ impl Row {
     }
 }
 
-fn assigned_partitions(member: &MemberDescription) -> BTreeSet<Partition> {
-    member.assignment.as_ref().map(partitions).unwrap_or_default()
-}
-
-/// The partitions of an assignment.
-pub(super) fn partitions(assignment: &BTreeSet<TopicPartition>) -> BTreeSet<Partition> {
-    assignment.iter().map(|it| (it.topic.clone(), it.partition)).collect()
-}
-
 /// The end offsets of the partitions that have a leader.
 async fn end_offsets(
     groups: &ClusterGroups,
-    partitions: &BTreeSet<Partition>,
-) -> Result<BTreeMap<Partition, Option<i64>>> {
-    let names = partitions.iter().map(|(topic, _)| topic.clone()).collect();
+    partitions: &BTreeSet<TopicPartition>,
+) -> Result<BTreeMap<TopicPartition, Option<i64>>> {
+    let names = partitions.iter().map(|it| it.topic.clone()).collect();
     let topics = groups.topics(&names).await.map_err(execution_failure)?;
-    let without_leader: BTreeSet<Partition> = topics
+    let without_leader: BTreeSet<TopicPartition> = topics
         .iter()
         .flat_map(|(name, topic)| topic.partitions.iter().map(move |it| (name, it)))
         .filter(|(_, partition)| partition.leader.is_none())
-        .map(|(name, partition)| (name.clone(), partition.index))
+        .map(|(name, partition)| TopicPartition::new(name, partition.index))
         .collect();
     let with_leader = partitions.difference(&without_leader);
     groups.offsets(with_leader, OffsetSpec::Latest).await
@@ -135,7 +125,7 @@ mod tests {
 
     fn row(id: i32, offset: Option<i64>, end_offset: i64, reader: Option<&str>) -> Row {
         Row {
-            partition: ("t1".to_owned(), id),
+            partition: TopicPartition::new("t1", id),
             leader_epoch: reader.map(|_| 0),
             offset,
             end_offset: Some(end_offset),

@@ -2,17 +2,16 @@
 
 use std::collections::BTreeMap;
 
+use client::TopicPartition;
 use terminal::output::{Cell, Column, Layout, Table, Width};
 
-use inspection::listed_offsets::Partition;
-
 /// Offsets of partitions, by group.
-pub(super) type Plan = BTreeMap<String, BTreeMap<Partition, i64>>;
+pub(super) type Plan = BTreeMap<String, BTreeMap<TopicPartition, i64>>;
 
 /// A row for each partition of each group.
 pub(super) fn table(plan: &Plan) -> Table {
     let rows = plan.iter().flat_map(|(group, offsets)| {
-        offsets.iter().map(move |((topic, id), offset)| {
+        offsets.iter().map(move |(TopicPartition { topic, partition: id }, offset)| {
             let names = [group, topic].map(|name| Cell::of(name.as_str()));
             names.into_iter().chain([Cell::of(*id), Cell::of(*offset)]).collect()
         })
@@ -37,7 +36,7 @@ mod tests {
 
     #[test]
     fn the_new_offsets_are_a_table() {
-        let offsets = [0, 1].map(|id| (("t1".to_owned(), id), 3));
+        let offsets = [0, 1].map(|id| (TopicPartition::new("t1", id), 3));
         let plan = BTreeMap::from([("g-inc".to_owned(), BTreeMap::from(offsets))]);
         let expected = "
 GROUP           TOPIC           PARTITION  NEW-OFFSET

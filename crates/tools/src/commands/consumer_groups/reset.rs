@@ -4,11 +4,10 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use anyhow::{Context, Result, anyhow, bail};
+use client::TopicPartition;
 use client::exception::Exception;
 use inspection::failure::{execution_failure, plain_failure};
 use inspection::groups::ClusterGroups;
-use inspection::listed_offsets::Partition;
-use inspection::listed_offsets::name;
 use inspection::offset_reset::{Adjustment, ResetTarget, check_partitions};
 use protocol::ErrorCode;
 use protocol::time::parse_duration;
@@ -70,7 +69,7 @@ async fn reset(
     values: &Values,
     group: &str,
     out: &mut dyn Output,
-) -> Result<BTreeMap<Partition, i64>> {
+) -> Result<BTreeMap<TopicPartition, i64>> {
     let partitions = partitions(groups, values, group).await?;
     check_partitions(groups, &partitions).await?;
     let offsets = new_offsets(groups, values, group, &partitions, out).await?;
@@ -85,7 +84,7 @@ async fn partitions(
     groups: &ClusterGroups,
     values: &Values,
     group: &str,
-) -> Result<BTreeSet<Partition>> {
+) -> Result<BTreeSet<TopicPartition>> {
     if values.has("all-topics") {
         return Ok(groups.committed_offsets(group).await?.into_keys().collect());
     }
@@ -98,7 +97,7 @@ async fn partitions(
     let topics = groups.topics(&scope.topics).await.map_err(plain_failure)?;
     for (name, topic) in topics {
         let ids = topic.partitions.iter().map(|partition| partition.index);
-        partitions.extend(ids.map(|id| (name.clone(), id)));
+        partitions.extend(ids.map(|id| TopicPartition::new(&name, id)));
     }
     Ok(partitions)
 }
@@ -107,9 +106,9 @@ async fn new_offsets(
     groups: &ClusterGroups,
     values: &Values,
     group: &str,
-    partitions: &BTreeSet<Partition>,
+    partitions: &BTreeSet<TopicPartition>,
     out: &mut dyn Output,
-) -> Result<BTreeMap<Partition, i64>> {
+) -> Result<BTreeMap<TopicPartition, i64>> {
     let Some(target) = target(values, group)? else {
         tell_of_group(group, &format!("No reset plan for group {group} found"), out)?;
         return Ok(BTreeMap::new());
@@ -118,7 +117,7 @@ async fn new_offsets(
     let offsets = target.offsets(groups, group, partitions, &mut adjustments).await;
     for adjustment in adjustments {
         match adjustment {
-            Adjustment::NoLaterRecord((topic, id)) => writeln!(
+            Adjustment::NoLaterRecord(TopicPartition { topic, partition: id }) => writeln!(
                 out,
                 "\nWarn: Partition {id} from topic {topic} is empty. Falling back to latest known \
                  offset."
@@ -127,7 +126,7 @@ async fn new_offsets(
                 "New offset ({offset}) is {} offset for topic partition {}. Value will be set to \
                  {nearest}",
                 if offset > nearest { "higher than latest" } else { "lower than earliest" },
-                name(&partition)
+                partition
             )),
         }
     }

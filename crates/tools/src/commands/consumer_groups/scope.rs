@@ -2,16 +2,15 @@
 
 use std::collections::BTreeSet;
 
+use client::TopicPartition;
 use client::exception::Exception;
-
-use inspection::listed_offsets::Partition;
 
 /// The selected topics and partitions.
 #[derive(Debug, Default, PartialEq, Eq)]
 pub(super) struct Scope {
     /// Topics with all their partitions.
     pub(super) topics: BTreeSet<String>,
-    pub(super) partitions: BTreeSet<Partition>,
+    pub(super) partitions: BTreeSet<TopicPartition>,
 }
 
 impl Scope {
@@ -38,7 +37,7 @@ impl Scope {
                         "Invalid partition '{id}' specified in topic arg '{value}''"
                     ))
                 });
-                scope.partitions.insert((topic.to_owned(), number?));
+                scope.partitions.insert(TopicPartition::new(topic, number?));
             }
         }
         Ok(scope)
@@ -53,7 +52,7 @@ mod tests {
     fn topics_and_partitions_are_told_apart_by_the_colon() {
         let scope = Scope::parse(["a", "b:0,2", "b:1"].into_iter()).unwrap();
         assert!(scope.topics.iter().eq(["a"]));
-        let partitions = [0, 1, 2].map(|id| ("b".to_owned(), id));
+        let partitions = [0, 1, 2].map(|id| TopicPartition::new("b", id));
         assert!(scope.partitions.iter().eq(&partitions));
         let check = |value, expected: &str| {
             let error = Scope::parse([value].into_iter()).unwrap_err();

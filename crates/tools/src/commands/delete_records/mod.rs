@@ -7,8 +7,8 @@ use std::collections::BTreeMap;
 use std::process::ExitCode;
 
 use anyhow::Result;
+use client::TopicPartition;
 use client::exception::Exception;
-use inspection::listed_offsets::{Partition, from_client, name, to_client};
 use serde_json::Value;
 use terminal::Style;
 use terminal::arguments::jopt::{Parsed, Tool};
@@ -58,13 +58,11 @@ fn delete(parsed: &Parsed, out: &mut dyn Output) -> Result<()> {
     let properties = cluster::properties(parsed.single("command-config")?, std::iter::empty())?;
     let path = parsed.single("offset-json-file")?.unwrap_or_default();
     let offsets = offsets::parse(&json_file::text(path)?)?;
-    let offsets =
-        offsets.into_iter().map(|(partition, offset)| (to_client(&partition), offset)).collect();
     out.heading("Executing records delete operation")?;
     cluster::run(async {
         let first = FirstCall::new("deleteRecords");
         let admin = cluster::admin(Bootstrap::Brokers(servers), &properties, first).await?;
-        let outcomes = from_client(admin.delete_records(&offsets).await).into_iter();
+        let outcomes = admin.delete_records(&offsets).await.into_iter();
         let outcomes = outcomes.map(|(key, it)| (key, it.map_err(Exception::from))).collect();
         out.heading("Records delete operation completed:")?;
         Ok(out.table(&table(&outcomes))?)
@@ -72,10 +70,10 @@ fn delete(parsed: &Parsed, out: &mut dyn Output) -> Result<()> {
 }
 
 /// A row for each partition.
-fn table(outcomes: &BTreeMap<Partition, Outcome>) -> Table {
+fn table(outcomes: &BTreeMap<TopicPartition, Outcome>) -> Table {
     const PLAIN: Width = Width::Fixed(0);
     let rows = outcomes.iter().map(|(partition, outcome)| {
-        let (topic, id) = partition;
+        let TopicPartition { topic, partition: id } = partition;
         let (low_watermark, failure) = match outcome {
             Ok(offset) => (Cell::of(*offset), Cell::without_text(Value::Null)),
             Err(exception) => {
@@ -87,7 +85,7 @@ fn table(outcomes: &BTreeMap<Partition, Outcome>) -> Table {
         vec![
             Cell::of(topic.as_str()),
             Cell::of(*id),
-            Cell::of(name(partition)),
+            Cell::of(partition.to_string()),
             low_watermark,
             failure,
             error,
@@ -121,8 +119,8 @@ mod tests {
         let out_of_range =
             Exception { class: "OffsetOutOfRangeException", message: "Too far.".to_owned() };
         let outcomes = BTreeMap::from([
-            (("b".to_owned(), 0), Err(out_of_range)),
-            (("a".to_owned(), 1), Ok(52)),
+            (TopicPartition::new("b", 0), Err(out_of_range)),
+            (TopicPartition::new("a", 1), Ok(52)),
         ]);
         let expected = "partition: a-1\tlow_watermark: 52\n\
                         partition: b-0\terror: org.apache.kafka.common.errors.\

@@ -6,7 +6,7 @@ use std::collections::BTreeMap;
 use std::collections::btree_map::Entry;
 
 use anyhow::{Result, bail};
-use inspection::listed_offsets::{Partition, name};
+use client::TopicPartition;
 
 use crate::json_file;
 
@@ -14,7 +14,7 @@ use crate::json_file;
 ///
 /// # Errors
 /// When the text is not such a file, or names a partition twice.
-pub(super) fn parse(text: &str) -> Result<BTreeMap<Partition, i64>> {
+pub(super) fn parse(text: &str) -> Result<BTreeMap<TopicPartition, i64>> {
     let json = json_file::parse(text, "The input string is not a valid JSON")?;
     let file = json.root_of_version_1()?;
     if file.get("partitions").is_none() {
@@ -28,7 +28,7 @@ pub(super) fn parse(text: &str) -> Result<BTreeMap<Partition, i64>> {
         match offsets.entry(partition) {
             Entry::Vacant(place) => drop(place.insert(offset)),
             Entry::Occupied(place) => {
-                duplicates.push(name(place.key()));
+                duplicates.push(place.key().to_string());
                 first_duplicate.get_or_insert(entry);
             }
         }
@@ -55,7 +55,7 @@ mod tests {
     fn a_file_names_an_offset_for_each_partition() {
         let text = r#"{"partitions": [{"topic": "a", "partition": 1, "offset": -1},
                        {"topic": "a", "partition": 0, "offset": 7}]}"#;
-        let expected = [(("a".to_owned(), 0), 7), (("a".to_owned(), 1), -1)];
+        let expected = [(TopicPartition::new("a", 0), 7), (TopicPartition::new("a", 1), -1)];
         assert_eq!(parse(text).unwrap(), BTreeMap::from(expected));
         assert!(parse(r#"{"version": 1, "partitions": []}"#).unwrap().is_empty());
     }

@@ -10,8 +10,8 @@ use std::sync::Arc;
 use anyhow::{Result, anyhow};
 use client::admin::OffsetSpec;
 use client::exception::Exception;
-use client::{Admin, Topic};
-use inspection::listed_offsets::{self, Partition, name};
+use client::{Admin, Topic, TopicPartition};
+use inspection::listed_offsets;
 use terminal::arguments::jopt::{Parsed, Tool, parse};
 use terminal::arguments::{KAFKA_VERSION, OptionSpec};
 use terminal::call::Call;
@@ -148,19 +148,23 @@ fn offset_spec(text: &str) -> Result<OffsetSpec> {
 }
 
 /// The selected partitions.
-fn partitions(known: &[Arc<Topic>], filter: &Filter, exclude_internal: bool) -> Vec<Partition> {
+fn partitions(
+    known: &[Arc<Topic>],
+    filter: &Filter,
+    exclude_internal: bool,
+) -> Vec<TopicPartition> {
     let topics = known.iter().filter(|topic| !(exclude_internal && topic.is_internal));
     let all = topics.flat_map(|topic| topic.partitions.iter().map(|it| (&*topic.name, it.index)));
     let meant = all.filter(|(topic, id)| filter.allows(topic, *id));
-    let mut partitions: Vec<Partition> = meant.map(|(topic, id)| (topic.to_owned(), id)).collect();
+    let mut partitions: Vec<_> = meant.map(|(topic, id)| TopicPartition::new(topic, id)).collect();
     // Sorted as text, as in Kafka's tool, so that partition 10 comes before 2.
-    partitions.sort_by_cached_key(name);
+    partitions.sort_by_cached_key(TopicPartition::to_string);
     partitions
 }
 
 async fn print_offsets(
     admin: &Admin,
-    partitions: Vec<Partition>,
+    partitions: Vec<TopicPartition>,
     spec: OffsetSpec,
     out: &mut dyn Output,
 ) -> Result<()> {
@@ -172,8 +176,7 @@ async fn print_offsets(
             Some(Err(error)) => {
                 let _ = writeln!(
                     io::stderr(),
-                    "Skip getting offsets for topic-partition {} due to error: {}",
-                    name(&partition),
+                    "Skip getting offsets for topic-partition {partition} due to error: {}",
                     Exception::from(&error).with_class()
                 );
             }
@@ -181,13 +184,13 @@ async fn print_offsets(
             Some(Ok(None)) | None => {}
         }
     }
-    let objects = rows.iter().map(|((topic, id), offset)| {
+    let objects = rows.iter().map(|(TopicPartition { topic, partition: id }, offset)| {
         let object = Object::new().with("topic", topic.as_str());
         object.with("partition", *id).with("offset", *offset)
     });
     Ok(out.rows(objects, || {
         let lines = rows.iter();
-        let lines = lines.map(|((topic, id), offset)| format!("{topic}:{id}:{offset}\n"));
+        let lines = lines.map(|(it, offset)| format!("{}:{}:{offset}\n", it.topic, it.partition));
         lines.collect()
     })?)
 }

@@ -3,8 +3,8 @@
 use std::collections::BTreeMap;
 use std::fmt;
 
+use client::TopicPartition;
 use client::exception::Exception;
-use inspection::listed_offsets::{Partition, name};
 use terminal::json_line::Object;
 
 use crate::json_fields::JsonFields;
@@ -41,9 +41,9 @@ impl fmt::Display for Kind {
 /// An object for each partition.
 pub(super) fn objects(
     kind: Kind,
-    outcomes: &BTreeMap<Partition, Outcome>,
+    outcomes: &BTreeMap<TopicPartition, Outcome>,
 ) -> impl Iterator<Item = Object> {
-    outcomes.iter().map(move |((topic, id), outcome)| {
+    outcomes.iter().map(move |(TopicPartition { topic, partition: id }, outcome)| {
         Object::new()
             .with("topic", topic.as_str())
             .with("partition", *id)
@@ -54,10 +54,10 @@ pub(super) fn objects(
 }
 
 /// The text of Kafka's tool.
-pub(super) fn report(kind: Kind, outcomes: &BTreeMap<Partition, Outcome>) -> String {
+pub(super) fn report(kind: Kind, outcomes: &BTreeMap<TopicPartition, Outcome>) -> String {
     let ended = |wanted: Outcome| {
         let same = outcomes.iter().filter(|(_, outcome)| **outcome == wanted);
-        let names: Vec<String> = same.map(|(partition, _)| name(partition)).collect();
+        let names: Vec<String> = same.map(|(partition, _)| partition.to_string()).collect();
         names.join(", ")
     };
     let mut text = String::new();
@@ -73,8 +73,7 @@ pub(super) fn report(kind: Kind, outcomes: &BTreeMap<Partition, Outcome>) -> Str
     for (partition, outcome) in outcomes {
         if let Err(exception) = outcome {
             text.push_str(&format!(
-                "Error completing leader election ({kind}) for partition: {}: {}\n",
-                name(partition),
+                "Error completing leader election ({kind}) for partition: {partition}: {}\n",
                 exception.with_class()
             ));
         }
@@ -93,10 +92,10 @@ mod tests {
             message: "No such topic as c".to_owned(),
         };
         let outcomes = BTreeMap::from([
-            (("a".to_owned(), 0), Ok(false)),
-            (("a".to_owned(), 1), Ok(true)),
-            (("b".to_owned(), 0), Ok(false)),
-            (("c".to_owned(), 0), Err(missing)),
+            (TopicPartition::new("a", 0), Ok(false)),
+            (TopicPartition::new("a", 1), Ok(true)),
+            (TopicPartition::new("b", 0), Ok(false)),
+            (TopicPartition::new("c", 0), Err(missing)),
         ]);
         let expected = "\
 Successfully completed leader election (PREFERRED) for partitions a-1

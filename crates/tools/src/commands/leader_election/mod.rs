@@ -10,10 +10,9 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::process::ExitCode;
 
 use anyhow::{Error, Result, anyhow, bail};
-use client::Admin;
 use client::admin::ElectionType;
 use client::exception::Exception;
-use inspection::listed_offsets::{Partition, from_client, name, to_client};
+use client::{Admin, TopicPartition};
 use terminal::arguments::KAFKA_VERSION;
 use terminal::arguments::jopt::Parsed;
 use terminal::call::Call;
@@ -88,7 +87,7 @@ fn request_failure(error: Error, out: &mut dyn Output) -> Result<Error> {
 }
 
 /// The partitions that are named; none for all.
-fn partitions(parsed: &Parsed) -> Result<Option<BTreeSet<Partition>>> {
+fn partitions(parsed: &Parsed) -> Result<Option<BTreeSet<TopicPartition>>> {
     if let Some(path) = parsed.single("path-to-json-file")? {
         let text = json_file::text(path);
         let text = text.map_err(|error| anyhow!("java.io.IOException: {error}"))?;
@@ -98,11 +97,11 @@ fn partitions(parsed: &Parsed) -> Result<Option<BTreeSet<Partition>>> {
         return Ok(None);
     };
     let id = parsed.integer("partition")?.unwrap_or_default();
-    Ok(Some(BTreeSet::from([(topic.to_owned(), id)])))
+    Ok(Some(BTreeSet::from([TopicPartition::new(topic, id)])))
 }
 
 /// Reads the partitions from JSON.
-fn parse(text: &str) -> Result<BTreeSet<Partition>> {
+fn parse(text: &str) -> Result<BTreeSet<TopicPartition>> {
     let json = json_file::parse(text, "Replica election data is empty")?;
     let file = json.root()?;
     if file.get("partitions").is_none() {
@@ -113,7 +112,7 @@ fn parse(text: &str) -> Result<BTreeSet<Partition>> {
     let mut first_duplicate = None;
     for entry in file.objects("partitions")? {
         let partition = entry.partition()?;
-        let text = name(&partition);
+        let text = partition.to_string();
         if !partitions.insert(partition) {
             duplicates.insert(text);
             first_duplicate.get_or_insert(entry);
@@ -131,14 +130,14 @@ fn parse(text: &str) -> Result<BTreeSet<Partition>> {
 async fn outcomes(
     admin: &Admin,
     kind: Kind,
-    partitions: Option<BTreeSet<Partition>>,
-) -> Result<BTreeMap<Partition, Outcome>> {
-    let named: Option<Vec<_>> = partitions.map(|all| all.iter().map(to_client).collect());
+    partitions: Option<BTreeSet<TopicPartition>>,
+) -> Result<BTreeMap<TopicPartition, Outcome>> {
+    let named = partitions.map(Vec::from_iter);
     let kind = match kind {
         Kind::Preferred => ElectionType::Preferred,
         Kind::Unclean => ElectionType::Unclean,
     };
-    let elected = from_client(admin.elect_leaders(kind, named.as_deref()).await?).into_iter();
+    let elected = admin.elect_leaders(kind, named.as_deref()).await?.into_iter();
     Ok(elected.map(|(partition, it)| (partition, it.map_err(Exception::from))).collect())
 }
 
@@ -150,7 +149,7 @@ mod tests {
     fn a_file_names_partitions() {
         let text =
             r#"{"partitions": [{"topic": "b", "partition": 1}, {"topic": "a", "partition": 0}]}"#;
-        let expected = BTreeSet::from([("a".to_owned(), 0), ("b".to_owned(), 1)]);
+        let expected = BTreeSet::from([TopicPartition::new("a", 0), TopicPartition::new("b", 1)]);
         assert_eq!(parse(text).unwrap(), expected);
     }
 

@@ -3,8 +3,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use client::TopicPartition;
 use client::exception::Exception;
-use inspection::listed_offsets::{Partition, name};
 use terminal::json_line::{Object, array};
 
 use crate::json_fields::JsonFields;
@@ -26,7 +26,7 @@ pub(super) struct Directory {
 /// The log of a partition in a directory.
 #[derive(Debug, PartialEq, Eq)]
 pub(super) struct Replica {
-    pub(super) partition: Partition,
+    pub(super) partition: TopicPartition,
     pub(super) size_bytes: i64,
     pub(super) offset_lag: i64,
     /// Whether it is a copy that will replace the log in another directory.
@@ -54,7 +54,7 @@ impl Directory {
 
     fn object(&self, broker: i32, path: &str, topics: &BTreeSet<String>) -> Object {
         let replicas = self.replicas_of(topics).map(|replica| {
-            let (topic, id) = &replica.partition;
+            let TopicPartition { topic, partition: id } = &replica.partition;
             let object = Object::new().with("topic", topic.as_str());
             replica.with_state(object.with("partition", *id)).finish()
         });
@@ -69,13 +69,13 @@ impl Directory {
     pub(super) fn replicas_of(&self, topics: &BTreeSet<String>) -> impl Iterator<Item = &Replica> {
         let is_meant = move |topic: &String| topics.is_empty() || topics.contains(topic);
         let replicas = self.replicas.iter();
-        replicas.filter(move |replica| is_meant(&replica.partition.0))
+        replicas.filter(move |replica| is_meant(&replica.partition.topic))
     }
 }
 
 impl Replica {
     fn json(&self) -> String {
-        let object = Object::new().with("partition", name(&self.partition));
+        let object = Object::new().with("partition", self.partition.to_string());
         self.with_state(object).finish()
     }
 
@@ -117,7 +117,7 @@ mod tests {
 
     fn replica(topic: &str, id: i32) -> Replica {
         Replica {
-            partition: (topic.to_owned(), id),
+            partition: TopicPartition::new(topic, id),
             size_bytes: 68,
             offset_lag: 0,
             is_future: false,

@@ -133,7 +133,7 @@ async fn describe(admin: &Admin, ids: &BTreeSet<i32>) -> Result<Brokers> {
                     let directory =
                         Directory::of(found.replicas.into_iter().map(|(partition, replica)| {
                             Replica {
-                                partition: (partition.topic, partition.partition),
+                                partition,
                                 size_bytes: replica.size_bytes,
                                 offset_lag: replica.offset_lag,
                                 is_future: replica.is_future,

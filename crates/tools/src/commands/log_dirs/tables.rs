@@ -3,7 +3,6 @@
 
 use std::collections::BTreeSet;
 
-use inspection::listed_offsets::name;
 use terminal::Style;
 use terminal::measures::bytes;
 use terminal::output::{Cell, Column, Layout, Table};
@@ -30,7 +29,7 @@ pub(super) fn of(brokers: &Brokers, topics: &BTreeSet<String>) -> Vec<Table> {
             for replica in directory.replicas_of(topics).filter(|_| !topics.is_empty()) {
                 let future = if replica.is_future { " (future)" } else { "" };
                 replicas.push(vec![
-                    Cell::of(name(&replica.partition) + future),
+                    Cell::of(replica.partition.to_string() + future),
                     Cell::of(*broker),
                     Cell::of(path.as_str()),
                     size(Some(replica.size_bytes)),
@@ -59,6 +58,7 @@ fn table(layout: Layout, headings: &[&'static str], rows: Vec<Vec<Cell>>) -> Tab
 
 #[cfg(test)]
 mod tests {
+    use client::TopicPartition;
     use client::exception::Exception;
 
     use super::super::listing::{Directory, Replica};
@@ -67,7 +67,7 @@ mod tests {
     #[test]
     fn directories_have_sums_and_named_topics_have_replicas() {
         let replicas = ["a", "b"].map(|topic| Replica {
-            partition: (topic.to_owned(), 0),
+            partition: TopicPartition::new(topic, 0),
             size_bytes: 1024,
             offset_lag: 0,
             is_future: false,

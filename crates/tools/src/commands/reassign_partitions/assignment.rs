@@ -2,8 +2,8 @@
 
 use std::collections::BTreeMap;
 
+use client::TopicPartition;
 use client::admin::Reassignment;
-use inspection::listed_offsets::{Partition, name};
 use serde_json::json;
 use terminal::json_line::{Object, array};
 use terminal::measures::join;
@@ -12,7 +12,7 @@ use super::plan::{ANY, Replica};
 
 /// The replicas of partitions as JSON in one line, with the log directories that are known.
 pub(super) fn json(
-    partitions: &BTreeMap<Partition, Vec<i32>>,
+    partitions: &BTreeMap<TopicPartition, Vec<i32>>,
     directories: &BTreeMap<Replica, String>,
 ) -> String {
     let partitions = partitions.iter().map(|(partition, replicas)| {
@@ -21,7 +21,7 @@ pub(super) fn json(
             directories.get(&replica).map_or(ANY, String::as_str)
         });
         let directories: Vec<&str> = directories.collect();
-        let (topic, id) = partition;
+        let TopicPartition { topic, partition: id } = partition;
         Object::new()
             .with("topic", topic.as_str())
             .with("partition", *id)
@@ -35,9 +35,9 @@ pub(super) fn json(
 
 /// An object for each partition that is being moved.
 pub(super) fn objects(
-    reassignments: &BTreeMap<Partition, Reassignment>,
+    reassignments: &BTreeMap<TopicPartition, Reassignment>,
 ) -> impl Iterator<Item = Object> {
-    reassignments.iter().map(|((topic, id), reassignment)| {
+    reassignments.iter().map(|(TopicPartition { topic, partition: id }, reassignment)| {
         Object::new()
             .with("topic", topic.as_str())
             .with("partition", *id)
@@ -48,14 +48,14 @@ pub(super) fn objects(
 }
 
 /// The text of `--list`.
-pub(super) fn reassignments(reassignments: &BTreeMap<Partition, Reassignment>) -> String {
+pub(super) fn reassignments(reassignments: &BTreeMap<TopicPartition, Reassignment>) -> String {
     if reassignments.is_empty() {
         return "No partition reassignments found.".to_owned();
     }
     let mut text = "Current partition reassignments:".to_owned();
     for (partition, reassignment) in reassignments {
         let replicas = join(&reassignment.replicas);
-        text.push_str(&format!("\n{}: replicas: {replicas}.", name(partition)));
+        text.push_str(&format!("\n{partition}: replicas: {replicas}."));
         for (what, replicas) in
             [("adding", &reassignment.adding), ("removing", &reassignment.removing)]
         {
@@ -73,7 +73,7 @@ mod tests {
 
     #[test]
     fn partitions_are_written_as_the_tool_reads_them() {
-        let a_1 = ("a".to_owned(), 1);
+        let a_1 = TopicPartition::new("a", 1);
         let replica = Replica { broker: 2, partition: a_1.clone() };
         let partitions = BTreeMap::from([(a_1, vec![1, 2])]);
         let directories = BTreeMap::from([(replica, "/d".to_owned())]);
@@ -88,8 +88,8 @@ mod tests {
         assert_eq!(reassignments(&BTreeMap::new()), none);
         let of = |replicas, adding, removing| Reassignment { replicas, adding, removing };
         let under_way = BTreeMap::from([
-            (("a".to_owned(), 0), of(vec![1, 2, 3], vec![3], vec![1, 2])),
-            (("b".to_owned(), 0), of(vec![1], vec![], vec![])),
+            (TopicPartition::new("a", 0), of(vec![1, 2, 3], vec![3], vec![1, 2])),
+            (TopicPartition::new("b", 0), of(vec![1], vec![], vec![])),
         ]);
         let expected = "Current partition reassignments:\n\
                         a-0: replicas: 1,2,3. adding: 3. removing: 1,2.\nb-0: replicas: 1.";

@@ -5,8 +5,8 @@ use std::io::Write;
 use std::time::Duration;
 
 use anyhow::{Result, anyhow};
+use client::TopicPartition;
 use inspection::administration::Administration;
-use inspection::listed_offsets::{Partition, name};
 use terminal::measures::plural;
 
 use super::Terse;
@@ -25,13 +25,13 @@ pub(super) async fn run(
     out: &mut dyn Write,
 ) -> Result<()> {
     let under_way = cluster.reassignments().await?;
-    let is_moving = |partition: &Partition| {
+    let is_moving = |partition: &TopicPartition| {
         let reassignment = under_way.get(partition);
         reassignment.is_some_and(|it| !it.adding.is_empty() || !it.removing.is_empty())
     };
     let partitions = plan.partitions.iter().map(|(partition, _)| partition);
     let moving = partitions.filter(|partition| is_moving(partition));
-    let moving: BTreeMap<&Partition, _> = moving.map(|each| (each, None)).collect();
+    let moving: BTreeMap<&TopicPartition, _> = moving.map(|each| (each, None)).collect();
     if moving.is_empty() {
         writeln!(out, "None of the specified partition reassignments are active.")?;
     } else {
@@ -41,7 +41,7 @@ pub(super) async fn run(
             let message = format!("Error cancelling partition reassignment{s} for:\n{refused}");
             return Err(anyhow!(Terse(message)));
         }
-        let names: Vec<String> = moving.keys().copied().map(name).collect();
+        let names: Vec<String> = moving.keys().map(ToString::to_string).collect();
         let (s, names) = (plural(names.len()), names.join(","));
         writeln!(out, "Successfully cancelled partition reassignment{s} for: {names}")?;
     }

@@ -5,10 +5,9 @@ use std::io::Write;
 use std::time::Duration;
 
 use anyhow::{Result, anyhow, bail};
-use client::Admin;
 use client::exception::Exception;
+use client::{Admin, TopicPartition};
 use inspection::administration::Administration;
-use inspection::listed_offsets::{Partition, name, to_client};
 use terminal::measures::{join, plural};
 use tokio::time::Instant;
 
@@ -25,7 +24,7 @@ const PAUSE: Duration = Duration::from_millis(100);
 /// When a broker refuses.
 pub(super) async fn current(
     cluster: &Administration,
-    partitions: &BTreeMap<Partition, Vec<i32>>,
+    partitions: &BTreeMap<TopicPartition, Vec<i32>>,
 ) -> Result<BTreeMap<Replica, String>> {
     let at_work = cluster.node_ids().await?;
     let replicas = partitions.iter().flat_map(|(partition, brokers)| {
@@ -53,7 +52,7 @@ pub(super) async fn directories_of(
     }
     let brokers = replicas.iter().map(|replica| replica.broker);
     let brokers = Vec::from_iter(cluster.answering(brokers.collect()).await);
-    let partitions: BTreeSet<_> = replicas.iter().map(|it| to_client(&it.partition)).collect();
+    let partitions: BTreeSet<_> = replicas.iter().map(|it| it.partition.clone()).collect();
     let partitions = Vec::from_iter(partitions);
     for (broker, directories) in cluster.admin.describe_log_dirs(&brokers, Some(&partitions)).await
     {
@@ -65,7 +64,6 @@ pub(super) async fn directories_of(
                 Err(error) => return Err(error.into()),
             };
             for (partition, found) in directory.replicas {
-                let partition = (partition.topic, partition.partition);
                 let Some(directories) = by_replica.get_mut(&Replica { broker, partition }) else {
                     continue;
                 };
@@ -95,7 +93,7 @@ pub(super) async fn begin_moves(
     loop {
         for replica in begun(admin, &pending).await? {
             let directory = pending.remove(&replica).unwrap_or_default();
-            let (partition, broker) = (name(&replica.partition), replica.broker);
+            let (partition, broker) = (&replica.partition, replica.broker);
             writeln!(
                 out,
                 "Successfully started moving log directory to {directory} for replica {partition} \
@@ -118,11 +116,10 @@ pub(super) async fn begin_moves(
 
 /// Returns the replicas whose moves have started.
 async fn begun(admin: &Admin, pending: &BTreeMap<Replica, String>) -> Result<BTreeSet<Replica>> {
-    let moves =
-        pending.iter().map(|(it, path)| ((it.broker, to_client(&it.partition)), path.clone()));
+    let moves = pending.iter().map(|(it, path)| ((it.broker, it.partition.clone()), path.clone()));
     let mut begun = BTreeSet::new();
     for ((broker, partition), result) in admin.alter_replica_log_dirs(&moves.collect()).await {
-        let replica = Replica { broker, partition: (partition.topic, partition.partition) };
+        let replica = Replica { broker, partition };
         match result.map_err(Exception::from) {
             Ok(()) => drop(begun.insert(replica)),
             // The broker may not have created the replica yet.

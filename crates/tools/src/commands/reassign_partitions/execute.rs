@@ -4,9 +4,10 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use anyhow::{Result, anyhow, bail, ensure};
+use client::TopicPartition;
 use client::exception::Exception;
 use inspection::administration::Administration;
-use inspection::listed_offsets::{Partition, name, some_names};
+use inspection::listed_offsets::some_names;
 use inspection::reassignment::{replicas, throttles};
 use terminal::arguments::jopt::Parsed;
 use terminal::json_line::Object;
@@ -20,7 +21,7 @@ use super::{Terse, assignment, directories, options, timeout, wait};
 /// The moves to start, and their limits.
 #[derive(Debug)]
 pub(super) struct Execution {
-    targets: BTreeMap<Partition, Vec<i32>>,
+    targets: BTreeMap<TopicPartition, Vec<i32>>,
     directories: BTreeMap<Replica, String>,
     /// Whether the user has chosen the brokers, which must all run then. A proposal of this tool
     /// may keep a replica on a broker that is down.
@@ -67,7 +68,7 @@ impl Execution {
     }
 
     /// The same for these partitions with their new replicas.
-    pub(super) fn with_proposal(self, targets: BTreeMap<Partition, Vec<i32>>) -> Self {
+    pub(super) fn with_proposal(self, targets: BTreeMap<TopicPartition, Vec<i32>>) -> Self {
         Self { targets, ..self }
     }
 
@@ -145,7 +146,7 @@ impl Execution {
 
     async fn begin(&self, cluster: &Administration, out: &mut dyn Output) -> Result<()> {
         let s = plural(self.targets.len());
-        let names: Vec<String> = self.targets.keys().map(name).collect();
+        let names: Vec<String> = self.targets.keys().map(ToString::to_string).collect();
         let targets = self.targets.iter().map(|(partition, to)| (partition, Some(to.clone())));
         let refused = cluster.reassign(targets, self.allow_replication_factor_change).await;
         if !refused.is_empty() {
@@ -168,8 +169,8 @@ const IN_THE_WAY: &str = "Cannot execute because there is an existing partition 
                           change the throttle by resubmitting the current reassignment.";
 
 /// A line for each partition that was refused.
-pub(super) fn refusals(refused: &BTreeMap<Partition, Exception>) -> String {
+pub(super) fn refusals(refused: &BTreeMap<TopicPartition, Exception>) -> String {
     let lines = refused.iter();
-    let lines = lines.map(|(partition, why)| format!("{}: {}", name(partition), why.message));
+    let lines = lines.map(|(partition, why)| format!("{partition}: {}", why.message));
     lines.collect::<Vec<_>>().join("\n")
 }

@@ -3,9 +3,9 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use anyhow::{Context, Result, anyhow, bail};
+use client::TopicPartition;
 use client::admin::NodeDescription;
 use inspection::administration::Administration;
-use inspection::listed_offsets::Partition;
 use inspection::reassignment::replicas;
 use metadata::controller::{UsableBroker, place};
 use terminal::arguments::jopt::Parsed;
@@ -72,9 +72,9 @@ impl Wanted {
     /// Places replicas as the controller does for new topics.
     fn propose(
         &self,
-        current: &BTreeMap<Partition, Vec<i32>>,
+        current: &BTreeMap<TopicPartition, Vec<i32>>,
         brokers: &[NodeDescription],
-    ) -> Result<BTreeMap<Partition, Vec<i32>>> {
+    ) -> Result<BTreeMap<TopicPartition, Vec<i32>>> {
         let brokers = brokers.iter().filter(|each| self.brokers.contains(&each.id));
         let brokers: Vec<UsableBroker<'_>> = brokers
             .map(|broker| UsableBroker {
@@ -91,7 +91,7 @@ impl Wanted {
             );
         }
         let mut topics: BTreeMap<&String, (i32, i16)> = BTreeMap::new();
-        for ((topic, _), replicas) in current {
+        for (TopicPartition { topic, .. }, replicas) in current {
             let factor = i16::try_from(replicas.len()).context("there are too many replicas")?;
             topics.entry(topic).or_insert((0, factor)).0 += 1;
         }
@@ -99,7 +99,7 @@ impl Wanted {
         for (topic, (count, factor)) in topics {
             let placed = place(brokers.iter().copied(), count, factor, &mut Random);
             let placed = placed.map_err(anyhow::Error::msg)?;
-            proposed.extend((0..).map(|id| (topic.clone(), id)).zip(placed));
+            proposed.extend((0..).map(|id| TopicPartition::new(topic, id)).zip(placed));
         }
         Ok(proposed)
     }

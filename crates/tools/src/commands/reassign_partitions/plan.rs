@@ -5,8 +5,8 @@ use std::fmt;
 use std::io::Write;
 
 use anyhow::Result;
+use client::TopicPartition;
 use inspection::administration::Administration;
-use inspection::listed_offsets::{Partition, name};
 use inspection::reassignment::throttles;
 
 use crate::json_file::{self, Field};
@@ -20,7 +20,7 @@ const NOT_JSON: &str = "The file is not a valid JSON";
 #[derive(Debug, PartialEq, Eq)]
 pub(super) struct Plan {
     /// The brokers of each partition, the preferred leader first; in the order of the file.
-    pub(super) partitions: Vec<(Partition, Vec<i32>)>,
+    pub(super) partitions: Vec<(TopicPartition, Vec<i32>)>,
     /// The log directories of replicas for which one is named.
     pub(super) directories: BTreeMap<Replica, String>,
 }
@@ -29,12 +29,12 @@ pub(super) struct Plan {
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) struct Replica {
     pub(super) broker: i32,
-    pub(super) partition: Partition,
+    pub(super) partition: TopicPartition,
 }
 
 impl fmt::Display for Replica {
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(formatter, "{}-{}", name(&self.partition), self.broker)
+        write!(formatter, "{}-{}", self.partition, self.broker)
     }
 }
 
@@ -47,7 +47,7 @@ impl Plan {
     ) -> Result<()> {
         let mut brokers = cluster.node_ids().await?;
         brokers.extend(self.partitions.iter().flat_map(|(_, replicas)| replicas));
-        let topics = self.partitions.iter().map(|((topic, _), _)| topic);
+        let topics = self.partitions.iter().map(|(it, _)| &it.topic);
         throttles::clear(cluster, brokers, topics.collect(), out).await
     }
 
@@ -90,7 +90,7 @@ impl Plan {
             let directories: Vec<&str> =
                 field.elements()?.iter().map(Field::string).collect::<Result<_>>()?;
             if directories.len() != replicas.len() {
-                let (name, directories) = (name(&partition), directories.join(", "));
+                let (name, directories) = (partition.to_string(), directories.join(", "));
                 return Err(field.error(format!(
                     "Size of replicas list {replicas:?} is different from size of log dirs list \
                      [{directories}] for partition {name}"
@@ -115,14 +115,14 @@ impl Plan {
         }
         let mut seen = BTreeSet::new();
         if let Some((_, entry)) = all().find(|((partition, _), _)| !seen.insert(partition)) {
-            let twice = duplicates(all().map(|((partition, _), _)| name(partition))).join(",");
+            let twice = duplicates(all().map(|((it, _), _)| it.to_string())).join(",");
             let message = "Partition reassignment contains duplicate topic partitions";
             return Err(entry.error(format!("{message}: {twice}")));
         }
         let repeating = all().filter_map(|((partition, replicas), entry)| {
             let twice = duplicates(replicas.iter().copied());
             let twice: Vec<String> = twice.iter().map(ToString::to_string).collect();
-            let (partition, twice) = (name(partition), twice.join(","));
+            let (partition, twice) = (partition.to_string(), twice.join(","));
             (!twice.is_empty())
                 .then(|| (format!("{partition} contains multiple entries for {twice}"), entry))
         });
@@ -166,8 +166,8 @@ mod tests {
                {"topic": "a", "partition": 3, "replicas": [1]}"#,
         );
         let plan = plan.unwrap();
-        let b_0 = ("b".to_owned(), 0);
-        let targets = [(b_0.clone(), vec![2, 1]), (("a".to_owned(), 3), vec![1])];
+        let b_0 = TopicPartition::new("b", 0);
+        let targets = [(b_0.clone(), vec![2, 1]), (TopicPartition::new("a", 3), vec![1])];
         assert_eq!(plan.partitions, targets);
         let replica = Replica { broker: 1, partition: b_0 };
         assert_eq!(replica.to_string(), "b-0-1");

@@ -9,7 +9,6 @@ use terminal::output::{Cell, Column, Layout, MISSING, Output, Table};
 use tokio::time::{Instant, sleep};
 
 use inspection::administration::Administration;
-use inspection::listed_offsets::name;
 use inspection::{Destination, Topology, Transfer, measure_transfers};
 
 /// The time between the two samples of a table. Throttled replicas fetch in bursts.
@@ -87,7 +86,7 @@ fn table(first: &Sample, second: &Sample, elapsed: Duration) -> Table {
             estimate.and_then(|it| it.seconds_left).map(duration),
         ];
         let figures = texts.map(|text| Cell::of(text.unwrap_or_else(|| MISSING.to_owned())));
-        let names = [Cell::of(name(&destination.partition)), Cell::of(destination.broker)];
+        let names = [Cell::of(destination.partition.to_string()), Cell::of(destination.broker)];
         names.into_iter().chain(figures).collect()
     });
     let headings = ["PARTITION", "TO-BROKER", "COPIED", "TOTAL", "RATE", "TIME-LEFT"];
@@ -150,6 +149,8 @@ impl Estimate {
 
 #[cfg(test)]
 mod tests {
+    use client::TopicPartition;
+
     use super::*;
 
     const MIB: u64 = 1 << 20;
@@ -157,7 +158,7 @@ mod tests {
     /// Partitions of the topic `t` that move to broker 4, with the MiB copied and in total.
     fn sample_of(replicas: &[(i32, Option<(u64, u64)>)]) -> Sample {
         let replicas = replicas.iter().map(|(index, sizes)| {
-            let partition = ("t".to_owned(), *index);
+            let partition = TopicPartition::new("t", *index);
             let transfer = sizes.map(|(copied, total)| Transfer {
                 copied_bytes: copied * MIB,
                 total_bytes: total * MIB,

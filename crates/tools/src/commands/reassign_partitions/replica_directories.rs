@@ -1,6 +1,6 @@
 //! The log directory of a replica, and the progress of its move to another one.
 
-use inspection::listed_offsets::name;
+use client::TopicPartition;
 use terminal::json_line::Object;
 
 use super::plan::Replica;
@@ -27,7 +27,7 @@ impl ReplicaDirectories {
 
     /// The state of the move to `target`, as text.
     pub(super) fn progress(&self, replica: &Replica, target: &str) -> String {
-        let partition = name(&replica.partition);
+        let partition = &replica.partition;
         let broker = replica.broker;
         match (&self.current, &self.future) {
             (None, _) => format!(
@@ -53,7 +53,7 @@ impl ReplicaDirectories {
 
     /// The state of the move to `target`, as JSON.
     pub(super) fn object(&self, replica: &Replica, target: &str) -> Object {
-        let (topic, id) = &replica.partition;
+        let TopicPartition { topic, partition: id } = &replica.partition;
         let (current, future) = (self.current.as_deref(), self.future.as_deref());
         let status = match (current, future) {
             (Some(current), None) if current == target => COMPLETED,
@@ -77,7 +77,7 @@ mod tests {
 
     #[test]
     fn the_progress_of_a_move_is_where_the_replica_lies_and_is_copied_to() {
-        let replica = Replica { broker: 1, partition: ("t".to_owned(), 0) };
+        let replica = Replica { broker: 1, partition: TopicPartition::new("t", 0) };
         let directories = |current: Option<&str>, future: Option<&str>| ReplicaDirectories {
             current: current.map(str::to_owned),
             future: future.map(str::to_owned),

@@ -3,9 +3,9 @@
 use std::collections::BTreeMap;
 
 use anyhow::Result;
+use client::TopicPartition;
 use client::admin::Reassignment;
 use inspection::administration::Administration;
-use inspection::listed_offsets::{Partition, name};
 use inspection::reassignment::replicas;
 use serde_json::json;
 use terminal::json_line::Object;
@@ -29,7 +29,7 @@ pub(super) async fn run(
     out: &mut dyn Output,
 ) -> Result<()> {
     let under_way = cluster.reassignments().await?;
-    let topics = plan.partitions.iter().map(|((topic, _), _)| topic);
+    let topics = plan.partitions.iter().map(|(it, _)| &it.topic);
     let current = replicas::current(cluster, &topics.collect()).await?;
     let statuses = statuses(plan, &under_way, &current);
     out.rows(statuses.iter().map(Status::object), || text(&statuses))?;
@@ -59,7 +59,7 @@ pub(super) async fn run(
 /// The progress of a partition.
 #[derive(Debug)]
 struct Status<'a> {
-    partition: &'a Partition,
+    partition: &'a TopicPartition,
     is_under_way: bool,
     current: &'a [i32],
     target: &'a [i32],
@@ -68,11 +68,11 @@ struct Status<'a> {
 /// The progress of the partitions of a plan, in their order.
 fn statuses<'a>(
     plan: &'a Plan,
-    under_way: &BTreeMap<Partition, Reassignment>,
-    current: &'a BTreeMap<Partition, Vec<i32>>,
+    under_way: &BTreeMap<TopicPartition, Reassignment>,
+    current: &'a BTreeMap<TopicPartition, Vec<i32>>,
 ) -> Vec<Status<'a>> {
     let targets = plan.partitions.iter();
-    let targets: BTreeMap<&Partition, &Vec<i32>> =
+    let targets: BTreeMap<&TopicPartition, &Vec<i32>> =
         targets.map(|(partition, replicas)| (partition, replicas)).collect();
     let statuses = targets.into_iter().map(|(partition, target)| Status {
         partition,
@@ -91,7 +91,7 @@ fn text(statuses: &[Status<'_>]) -> String {
 
 impl Status<'_> {
     fn object(&self) -> Object {
-        let (topic, id) = self.partition;
+        let TopicPartition { topic, partition: id } = self.partition;
         let status = match () {
             () if self.is_under_way => IN_PROGRESS,
             () if self.current == self.target => COMPLETED,
@@ -106,7 +106,7 @@ impl Status<'_> {
     }
 
     fn line(&self) -> String {
-        let name = name(self.partition);
+        let name = self.partition;
         match () {
             () if self.is_under_way => {
                 format!("Reassignment of partition {name} is still in progress.")
@@ -130,7 +130,7 @@ mod tests {
 
     #[test]
     fn each_partition_is_there_or_on_its_way_or_was_never_sent() {
-        let partition = |id| ("t".to_owned(), id);
+        let partition = |id| TopicPartition::new("t", id);
         let plan = Plan {
             partitions: vec![
                 (partition(2), vec![2, 3]),

@@ -7,10 +7,10 @@ use std::io;
 use std::time::Duration;
 
 use anyhow::Result;
+use client::TopicPartition;
 use client::admin::Reassignment;
 use inspection::Destination;
 use inspection::administration::Administration;
-use inspection::listed_offsets::Partition;
 use inspection::reassignment::replicas;
 use protocol::Backoff;
 use terminal::json_line::Object;
@@ -72,8 +72,11 @@ pub(super) async fn until_over(
 ///
 /// # Errors
 /// When the cluster refuses or does not respond.
-pub(super) async fn off_target(cluster: &Administration, plan: &Plan) -> Result<Vec<Partition>> {
-    let topics = plan.partitions.iter().map(|((topic, _), _)| topic).collect();
+pub(super) async fn off_target(
+    cluster: &Administration,
+    plan: &Plan,
+) -> Result<Vec<TopicPartition>> {
+    let topics = plan.partitions.iter().map(|(it, _)| &it.topic).collect();
     let deadline = Instant::now() + METADATA_TIMEOUT;
     loop {
         let current = replicas::current(cluster, &topics).await?;
@@ -97,7 +100,7 @@ impl Remaining {
     /// When a broker refuses.
     pub(super) async fn of(
         cluster: &Administration,
-        mut running: BTreeMap<Partition, Reassignment>,
+        mut running: BTreeMap<TopicPartition, Reassignment>,
         plan: Option<&Plan>,
     ) -> Result<Self> {
         let mut destinations = Vec::new();

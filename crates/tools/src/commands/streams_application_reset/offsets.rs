@@ -4,10 +4,9 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use anyhow::{Context, Result, bail};
-use client::Admin;
 use client::admin::OffsetSpec;
+use client::{Admin, TopicPartition};
 use inspection::groups::ClusterGroups;
-use inspection::listed_offsets::{Partition, name};
 use inspection::offset_reset::all as all_offsets;
 use terminal::json_line::Object;
 use terminal::output::Output;
@@ -18,7 +17,7 @@ use crate::commands::consumer_groups::{ago_ms, read_plan};
 use crate::json_fields::JsonFields;
 use crate::text_file;
 
-type Offsets = BTreeMap<Partition, i64>;
+type Offsets = BTreeMap<TopicPartition, i64>;
 
 /// Resets the offsets of those user topics that exist. `offset_reset` is `auto.offset.reset`.
 pub(super) async fn reset(
@@ -39,7 +38,8 @@ pub(super) async fn reset(
     for (topic, description) in groups.topics(&existing).await? {
         let is_input = options.input_topics.contains(&topic.as_str());
         let partitions = if is_input { &mut inputs } else { &mut intermediates };
-        partitions.extend(description.partitions.iter().map(|it| (topic.clone(), it.index)));
+        let indexes = description.partitions.iter().map(|it| it.index);
+        partitions.extend(indexes.map(|index| TopicPartition::new(&topic, index)));
     }
     let group = options.application_id;
     let mut offsets = Offsets::new();
@@ -48,7 +48,7 @@ pub(super) async fn reset(
             "Following input topics offsets will be reset to (for consumer group {group})"
         ))?;
         offsets = input_offsets(&groups, options, &inputs, offset_reset, out).await?;
-        for ((topic, id), offset) in &offsets {
+        for (TopicPartition { topic, partition: id }, offset) in &offsets {
             let text = || format!("Topic: {topic} Partition: {id} Offset: {offset}\n");
             out.rows([to_object(topic, *id, *offset)], text)?;
         }
@@ -58,9 +58,10 @@ pub(super) async fn reset(
             "Following intermediate topics offsets will be reset to end (for consumer group \
              {group})"
         ))?;
-        for ((topic, id), offset) in ends(&groups, &intermediates).await? {
-            out.rows([to_object(&topic, id, offset)], || format!("Topic: {topic}\n"))?;
-            offsets.insert((topic, id), offset);
+        for (partition, offset) in ends(&groups, &intermediates).await? {
+            let TopicPartition { topic, partition: id } = &partition;
+            out.rows([to_object(topic, *id, offset)], || format!("Topic: {topic}\n"))?;
+            offsets.insert(partition, offset);
         }
     }
     if !options.is_dry_run {
@@ -105,7 +106,7 @@ fn announce(options: &Options<'_>, topics: &BTreeSet<&str>, out: &mut dyn Output
 async fn input_offsets(
     groups: &ClusterGroups,
     options: &Options<'_>,
-    partitions: &BTreeSet<Partition>,
+    partitions: &BTreeSet<TopicPartition>,
     offset_reset: &str,
     out: &mut dyn Output,
 ) -> Result<Offsets> {
@@ -128,14 +129,14 @@ async fn input_offsets(
 async fn positions(
     groups: &ClusterGroups,
     group: &str,
-    partitions: &BTreeSet<Partition>,
+    partitions: &BTreeSet<TopicPartition>,
     offset_reset: &str,
     out: &mut dyn Output,
 ) -> Result<Offsets> {
     let committed = groups.committed_offsets(group).await?.into_iter();
     let committed = committed.filter(|(partition, _)| partitions.contains(partition));
     let mut offsets: Offsets = committed.map(|(partition, it)| (partition, it.offset)).collect();
-    let without: BTreeSet<Partition> =
+    let without: BTreeSet<TopicPartition> =
         partitions.iter().filter(|it| !offsets.contains_key(*it)).cloned().collect();
     let Some(first) = without.first() else {
         return Ok(offsets);
@@ -146,17 +147,17 @@ async fn positions(
         (_, Some(duration)) => since(groups, &without, ago_ms(duration)?.max(0), out).await?,
         _ => bail!(
             "shift offset of {}: no offset is committed, and auto.offset.reset is {offset_reset}",
-            name(first)
+            first
         ),
     });
     Ok(offsets)
 }
 
 /// The offsets in a CSV file, which must have all the partitions.
-fn planned(path: &str, group: &str, partitions: &BTreeSet<Partition>) -> Result<Offsets> {
+fn planned(path: &str, group: &str, partitions: &BTreeSet<TopicPartition>) -> Result<Offsets> {
     let plan = read_plan(&text_file::read(path)?, Some(group))?.remove(group).unwrap_or_default();
     let offsets = partitions.iter().map(|partition| {
-        let missing = || format!("read plan: {path} has no offset for {}", name(partition));
+        let missing = || format!("read plan: {path} has no offset for {partition}");
         Ok((partition.clone(), *plan.get(partition).with_context(missing)?))
     });
     offsets.collect()
@@ -165,16 +166,16 @@ fn planned(path: &str, group: &str, partitions: &BTreeSet<Partition>) -> Result<
 /// The offset of the first record with this timestamp or a later timestamp, else the end offset.
 async fn since(
     groups: &ClusterGroups,
-    partitions: &BTreeSet<Partition>,
+    partitions: &BTreeSet<TopicPartition>,
     timestamp_ms: i64,
     out: &mut dyn Output,
 ) -> Result<Offsets> {
     // Listed first, so that a record that is written between the requests is not skipped.
     let mut offsets = ends(groups, partitions).await?;
     let listed = groups.offsets(partitions, OffsetSpec::Timestamp(timestamp_ms)).await?;
-    for ((topic, id), offset) in listed {
+    for (TopicPartition { topic, partition: id }, offset) in listed {
         if let Some(offset) = offset {
-            offsets.insert((topic, id), offset);
+            offsets.insert(TopicPartition::new(topic, id), offset);
         } else {
             writeln!(
                 out,
@@ -193,7 +194,7 @@ async fn within_range(
     mut offsets: Offsets,
     out: &mut dyn Output,
 ) -> Result<Offsets> {
-    let partitions: BTreeSet<Partition> = offsets.keys().cloned().collect();
+    let partitions: BTreeSet<TopicPartition> = offsets.keys().cloned().collect();
     let starts = starts(groups, &partitions).await?;
     let ends = ends(groups, &partitions).await?;
     for (partition, offset) in &mut offsets {
@@ -208,11 +209,11 @@ async fn within_range(
     Ok(offsets)
 }
 
-async fn starts(groups: &ClusterGroups, partitions: &BTreeSet<Partition>) -> Result<Offsets> {
+async fn starts(groups: &ClusterGroups, partitions: &BTreeSet<TopicPartition>) -> Result<Offsets> {
     all_offsets(groups, partitions, OffsetSpec::Earliest, "starting offset").await
 }
 
-async fn ends(groups: &ClusterGroups, partitions: &BTreeSet<Partition>) -> Result<Offsets> {
+async fn ends(groups: &ClusterGroups, partitions: &BTreeSet<TopicPartition>) -> Result<Offsets> {
     all_offsets(groups, partitions, OffsetSpec::Latest, "ending offset").await
 }
 

@@ -128,7 +128,7 @@ fn condition_counts(snapshot: &Snapshot) -> [usize; 3] {
 }
 
 fn topic_count(snapshot: &Snapshot) -> usize {
-    snapshot.topology.partitions.keys().map(|(topic, _)| topic).collect::<BTreeSet<_>>().len()
+    snapshot.topology.partitions.keys().map(|it| &it.topic).collect::<BTreeSet<_>>().len()
 }
 
 fn object(snapshot: &Snapshot, findings: &[Finding], now_ms: i64) -> Object {
@@ -155,7 +155,7 @@ fn object(snapshot: &Snapshot, findings: &[Finding], now_ms: i64) -> Object {
 
 fn finding_json(finding: &Finding, findings: &[Finding]) -> String {
     let partitions = finding.partitions.iter();
-    let partitions = partitions.map(|(topic, index)| json!({"topic": topic, "partition": index}));
+    let partitions = partitions.map(|it| json!({"topic": it.topic, "partition": it.partition}));
     Object::new()
         .with("severity", label(finding.severity).0)
         .with("check", finding.check.as_str())
