@@ -48,7 +48,6 @@ pub mod producer;
 pub mod properties;
 mod reader;
 mod record;
-mod sync;
 mod telemetry;
 pub mod topics;
 

@@ -24,7 +24,6 @@ mod lag;
 mod records;
 mod replica_map;
 mod settings;
-mod sync;
 mod timeline;
 
 pub use connectors::ConnectCluster;

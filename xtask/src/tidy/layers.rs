@@ -46,7 +46,7 @@ const LAYERS: &[Layer] = &[
     shell("storage", &["protocol"]),
     shell("gssapi", &["security"]).with_one_unsafe_module(),
     shell("net", &["protocol", "security", "gssapi"]),
-    shell("exposition", &[]),
+    pure("exposition", &[]),
     shell("rest", &["security", "net", "exposition"]),
     shell("terminal", &["protocol", "java", "security"]),
     shell("providers", &["java", "security"]),
@@ -71,12 +71,12 @@ const LAYERS: &[Layer] = &[
         ],
     ),
     shell("klamm-client", &["protocol", "java", "security", "net"]),
-    shell("klamm-streams", &["protocol", "java", "security", "net", "klamm-client"]),
+    shell("klamm-streams", &["protocol", "java", "security", "net", "exposition", "klamm-client"]),
     shell("inspection", &["protocol", "security", "net", "terminal", "klamm-client"]),
     pure("connect-core", &["protocol", "java", "security"]),
     shell("klamm-connect-api", &["protocol", "java", "security", "klamm-client"]),
     shell("connect-plugins", &["protocol", "java", "klamm-connect-api"]),
-    shell("connect-postgres", &["security", "net", "klamm-connect-api"]),
+    shell("connect-postgres", &["protocol", "security", "net", "klamm-connect-api"]),
     shell("connect-postgres-sink", BELOW_CONNECTORS),
     shell("connect-postgres-source", BELOW_CONNECTORS),
     // `net` has the HTTP client.
@@ -91,6 +91,7 @@ const LAYERS: &[Layer] = &[
             "java",
             "security",
             "net",
+            "exposition",
             "providers",
             "klamm-client",
             "connect-core",
@@ -159,7 +160,10 @@ const LAYERS: &[Layer] = &[
             "rest",
         ],
     ),
-    shell("zookeeper-shell", &["java", "security", "net", "znode", "zookeeper", "terminal"]),
+    shell(
+        "zookeeper-shell",
+        &["protocol", "java", "security", "net", "znode", "zookeeper", "terminal"],
+    ),
     shell(
         "klamm",
         &[

@@ -1,5 +1,5 @@
 //! HTTP for all products: a server with TLS, limits and basic authentication, the metrics endpoint
-//! on it, and a client for Kafka Connect's REST API.
+//! on it with the resource usage of the process, and a client for Kafka Connect's REST API.
 //!
 //! Not the job of this crate: routes and configuration keys, which stay with their products.
 //!
@@ -13,6 +13,8 @@ mod connections;
 mod error;
 mod metrics;
 mod own_hosts;
+mod platform;
+mod process;
 mod server;
 mod stall;
 mod tls;
@@ -25,6 +27,7 @@ pub use error::Error;
 pub use hyper::{Method, StatusCode};
 pub use metrics::{MetricsEndpoint, Monitored, Response};
 pub use own_hosts::OwnHosts;
+pub use process::ProcessUsage;
 pub use server::{Server, ServerOptions, Service};
 pub use tls::https_acceptor;
 pub use users::Users;

@@ -11,6 +11,7 @@ use protocol::generated::offset_for_leader_epoch_request::{
     OffsetForLeaderPartition, OffsetForLeaderTopic,
 };
 use protocol::generated::{ListOffsetsRequest, OffsetForLeaderEpochRequest};
+use protocol::sync::lock;
 use tokio::time::Instant;
 
 use super::ReaderSettings;
@@ -23,7 +24,6 @@ use super::messages::{
 use crate::cluster::{self, Cluster, Purpose};
 use crate::error::{ErrorKind, Result};
 use crate::record::TopicPartition;
-use crate::sync::lock;
 
 /// The newest versions that are useful for a consumer.
 const LIST_OFFSETS: i16 = 10;

@@ -9,6 +9,7 @@ use std::collections::BTreeMap;
 use axum::Json;
 use axum::extract::Query;
 use inspection::quorum::QuorumState;
+use protocol::sync::lock;
 use serde::Deserialize;
 use serde_json::{Value, json};
 
@@ -18,7 +19,6 @@ use crate::error::{ApiError, Result};
 use crate::http::Caller;
 use crate::http::list::{ListQuery, Page};
 use crate::replica_map::{MappedPartition, MappedTopic, ReplicaMap, TopicRow};
-use crate::sync::lock;
 
 /// The number of partitions in a small map.
 const UNFOLDED_COUNT_MAX: usize = 64;

@@ -3,9 +3,8 @@
 use std::sync::Mutex;
 use std::time::Duration;
 
+use protocol::sync::lock;
 use tokio::time::Instant;
-
-use crate::sync::lock;
 
 /// An open page reloads its data every few seconds.
 const IDLE_TIMEOUT: Duration = Duration::from_secs(15);

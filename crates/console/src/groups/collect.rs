@@ -8,13 +8,13 @@ use client::probe::join_all;
 use client::{Admin, OffsetAndMetadata, TopicPartition};
 use futures_util::{StreamExt, TryStreamExt, stream};
 use inspection::{Topology, by_topic};
+use protocol::sync::lock;
 
 use super::descriptions::describe_groups;
 use super::positions::Positions;
 use crate::cluster::{Clients, Gap, Offsets};
 use crate::error::Result;
 use crate::lag::Lag;
-use crate::sync::lock;
 
 /// The groups in one request, which bounds the size of its response.
 const REQUEST_GROUP_COUNT_MAX: usize = 250;

@@ -6,6 +6,7 @@ use std::time::Duration;
 use client::admin::{ConsumerGroupDescription, Rebalance};
 use client::{ErrorCode, TopicPartition};
 use inspection::SILENCE;
+use protocol::sync::lock;
 use serde::Serialize;
 
 use super::descriptions::describe_groups;
@@ -14,7 +15,6 @@ use crate::cluster::{Gap, Offsets};
 use crate::error::{ApiError, Result};
 use crate::json::Long;
 use crate::lag::{Forecast, Lag, NO_COMMIT, Reading};
-use crate::sync::lock;
 
 const SCAN_AGE_MAX: Duration = Duration::from_secs(10);
 

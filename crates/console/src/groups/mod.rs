@@ -16,13 +16,13 @@ use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use client::TopicPartition;
+use protocol::sync::lock;
 use tokio::sync::{Notify, watch};
 use tokio::time::{Instant, sleep, timeout};
 
 use crate::cluster::{Clients, FIRST_POLL_TIMEOUT, Gap, Interest, Monitor, Offsets};
 use crate::error::{ApiError, Result};
 use crate::lag::{Curve, Forecast, Lag, Position, Reading, Sample, Scanner, offset_sum};
-use crate::sync::lock;
 use positions::Positions;
 
 pub(crate) use collect::Group;

@@ -17,6 +17,7 @@ use axum::http::header::{COOKIE, ORIGIN};
 use axum::http::{HeaderMap, StatusCode};
 use client::Address;
 use futures_util::{StreamExt, stream};
+use protocol::sync::lock;
 use security::Secret;
 use serde::Deserialize;
 use tokio::time::{Instant, MissedTickBehavior, interval_at};
@@ -27,7 +28,6 @@ use super::origin::Origins;
 use crate::error::{ApiError, Result, StartError};
 use crate::identity::{self, Credentials, Identity, SignInMethod};
 use crate::settings::Settings;
-use crate::sync::lock;
 
 const LIFETIME: Duration = Duration::from_secs(12 * 3600);
 const CHECK_INTERVAL: Duration = Duration::from_secs(60);

@@ -16,6 +16,7 @@ use client::probe::join_all;
 use client::{Address, Cluster, ErrorCode, Purpose, TopicPartition, Uuid};
 use inspection::SILENCE;
 use inspection::Topology;
+use protocol::sync::lock;
 use tokio::time::{Instant, timeout};
 
 use super::scan::Scan;
@@ -23,7 +24,6 @@ use super::{Lag, NO_COMMIT, Position};
 use crate::cluster::Offsets;
 use crate::error::Result;
 use crate::records::decode;
-use crate::sync::lock;
 
 /// Holds a batch of the default `batch.size`. A partition with larger batches is fetched again.
 const PARTITION_BYTES: i32 = 20 << 10;

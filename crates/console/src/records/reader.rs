@@ -13,6 +13,7 @@ use client::admin::OffsetSpec;
 use client::fetch::Fetch;
 use client::probe::join_all;
 use client::{Admin, Error, ErrorCode, ErrorKind, Purpose, Topic, TopicPartition};
+use protocol::sync::lock;
 use tokio::sync::oneshot;
 use tokio::time::{Instant, sleep, timeout};
 
@@ -20,7 +21,6 @@ use super::chunk::{Chunk, Entry, Walker};
 use super::fetch_limit::FetchLimit;
 use super::page::FetchPart;
 use crate::error::{ApiError, Result};
-use crate::sync::lock;
 
 /// The time after which a partition that keeps failing is reported.
 pub(super) const RETRY_TIMEOUT: Duration = Duration::from_secs(3);

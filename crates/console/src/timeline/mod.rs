@@ -15,11 +15,11 @@ use std::sync::{Arc, Mutex};
 use client::{Cluster, TopicPartition};
 use inspection::quorum::QuorumState;
 use inspection::{PartitionState, Topology};
+use protocol::sync::lock;
 use serde::Serialize;
 
 use crate::cluster::nodes::{BrokerState, brokers};
 use crate::cluster::{ClusterView, Monitor, topics};
-use crate::sync::lock;
 use event::{Change, Event, Severity};
 
 const HISTORY_MS: i64 = 3_600_000;

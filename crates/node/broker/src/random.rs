@@ -2,10 +2,11 @@
 //! that a simulated run can be repeated.
 
 use protocol::Uuid;
+use protocol::sync::lock;
 use rand::rngs::{StdRng, SysRng};
 use rand::{RngExt, SeedableRng};
 use std::fmt;
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::{Arc, Mutex};
 
 /// Clones share the generator.
 #[derive(Clone)]
@@ -54,7 +55,7 @@ impl Random {
     }
 
     fn draw<T>(&self, draw: impl FnOnce(&mut StdRng) -> T) -> T {
-        let mut generator = self.generator.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut generator = lock(&self.generator);
         draw(&mut generator)
     }
 }

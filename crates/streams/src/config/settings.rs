@@ -17,7 +17,7 @@ use crate::error::{Error, ErrorKind, Result};
 use crate::group::GroupSettings;
 use crate::handler::{Handler, Handlers, Response};
 use crate::limits::Limits;
-use crate::metrics::{Level, MetricsSettings, Sampling};
+use crate::metrics::{Level, MetricsSettings};
 use crate::processor::Timestamps;
 use crate::task::TaskSettings;
 
@@ -257,7 +257,8 @@ fn metrics(values: &mut Values) -> Result<MetricsSettings> {
     let window = values.interval("metrics.sample.window.ms", 30_000, 0)?;
     let window = window.max(Duration::from_millis(1));
     let count = values.number("metrics.num.samples", 2, 1)?;
-    Ok(MetricsSettings { level, sampling: Sampling { window, count } })
+    let sampling = exposition::Sampling { window, count, is_aligned: true };
+    Ok(MetricsSettings { level, sampling })
 }
 
 fn endpoint(values: &mut Values) -> Result<Option<(String, u16)>> {

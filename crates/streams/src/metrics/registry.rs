@@ -8,11 +8,11 @@ use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, Weak};
 
 use exposition::{Samples, Sampling, Statistic, Summary};
+use protocol::sync::lock;
 use tokio::time::Instant;
 
 use super::catalog::{Definition, Level};
 use super::snapshot::{Metric, MetricValue, Metrics};
-use crate::sync::lock;
 
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct MetricsSettings {

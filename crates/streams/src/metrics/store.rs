@@ -5,9 +5,10 @@
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, Weak};
 
+use protocol::sync::lock;
+
 use super::catalog::{self, Level};
 use super::registry::{Scope, Sensor, Timer};
-use crate::sync::lock;
 
 /// Selects the tag and the operations of a store.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

@@ -9,10 +9,10 @@ use std::time::Duration;
 use connect_api::drops::Drops;
 use connect_core::TaskId;
 use exposition::{Samples, Sampling, Summary};
+use protocol::sync::lock;
 use tokio::time::Instant;
 
 use crate::host::{Metric, MetricValue};
-use crate::sync::lock;
 use crate::worker_config::WorkerConfig;
 
 pub(crate) use names::{Group, Measure};

@@ -113,7 +113,7 @@ impl ErrorHandler {
         metrics.count(Measure::Error, 1);
         metrics.record(
             Measure::ErrorTimestamp,
-            UNIX_EPOCH.elapsed().unwrap_or_default().as_millis() as f64,
+            UNIX_EPOCH.elapsed().unwrap_or_default().as_millis() as i64,
         );
         let Stage { name, class } = failure.stage;
         let what = format!("Executing stage '{name}' with class '{class}' for {location}");

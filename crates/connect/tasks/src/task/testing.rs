@@ -5,6 +5,7 @@ use std::sync::{Arc, Mutex};
 
 use connect_api::{Bytes, Plugins, Result, async_trait};
 use connect_core::{TargetState, TaskId};
+use protocol::sync::lock;
 
 use super::context::TaskContext;
 use crate::catalog::Catalog;
@@ -12,7 +13,6 @@ use crate::connector::{ConfiguredConnector, Worker};
 use crate::control::Control;
 use crate::host::{OffsetEntry, OffsetStore, RunEvent, Supervisor};
 use crate::metrics::TaskMetrics;
-use crate::sync::lock;
 use crate::worker_config::tests::distributed;
 
 #[derive(Default)]

@@ -4,11 +4,12 @@ use crate::clock::Clock;
 use crate::metadata_cache::MetadataCache;
 use metadata::image::{self, MetadataImage, token_lifetime_ms};
 use protocol::ids::Offset;
+use protocol::sync::lock;
 use security::sasl::delegation::{DelegationTokenConfig, TokenCredential};
 use security::sasl::scram::{Decoys, ScramCredential, ScramCredentials, ScramMechanism};
 use security::{Principal, Secret};
 use std::collections::BTreeMap;
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::{Arc, Mutex};
 
 #[derive(Debug)]
 pub(super) struct MetadataCredentials {
@@ -47,7 +48,7 @@ impl ScramCredentials for MetadataCredentials {
 
     fn decoy(&self, mechanism: ScramMechanism, user: &str) -> ScramCredential {
         let published = self.metadata.current();
-        let mut cached = self.decoys.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut cached = lock(&self.decoys);
         cached.take_if(|(end_offset, _)| *end_offset != published.end_offset);
         let (_, decoys) = cached.get_or_insert_with(|| {
             let cluster_id = self.metadata.cluster_id().unwrap_or_default();
@@ -61,7 +62,7 @@ impl ScramCredentials for MetadataCredentials {
         let tokens = published.image.delegation_tokens();
         let token = tokens.get(id)?;
         let lifetime_ms = token_lifetime_ms(token, self.clock.now().wall_ms)?;
-        let mut derived = self.of_tokens.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut derived = lock(&self.of_tokens);
         // A token has at most two entries, so at least half are of removed tokens.
         if derived.len() > 4 * tokens.count() {
             derived.retain(|(_, id), _| tokens.get(id).is_some());

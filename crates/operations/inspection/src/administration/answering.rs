@@ -2,10 +2,10 @@
 //! `broker.session.timeout.ms`, and the admin client retries each call for a minute.
 
 use std::collections::BTreeSet;
-use std::sync::PoisonError;
 
 use client::{Error, ErrorKind};
 use protocol::ErrorCode;
+use protocol::sync::lock;
 
 use super::Administration;
 use crate::SILENCE;
@@ -18,7 +18,7 @@ impl Administration {
         if admin.cluster().is_controllers() {
             return brokers;
         }
-        let known = silent.lock().unwrap_or_else(PoisonError::into_inner).clone();
+        let known = lock(silent).clone();
         let asked: Vec<i32> = brokers.difference(&known).copied().collect();
         // Without partitions the answer is small.
         let answers = admin.with_timeout(SILENCE).describe_log_dirs(&asked, Some(&[])).await;
@@ -28,7 +28,7 @@ impl Administration {
         if !new.is_empty() {
             warn(format_args!("{}", message(&new)));
         }
-        let mut silent = silent.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut silent = lock(silent);
         silent.extend(new);
         brokers.difference(&silent).copied().collect()
     }

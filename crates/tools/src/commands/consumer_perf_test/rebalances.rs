@@ -1,9 +1,10 @@
 //! Measures the time in which the consumer had no partitions.
 
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::{Arc, Mutex, MutexGuard};
 
 use client::consumer::{Rebalance, RebalanceListener};
 use client::group::Partitions;
+use protocol::sync::lock;
 
 use crate::system;
 
@@ -58,7 +59,7 @@ impl Rebalances {
     }
 
     fn state(&self) -> MutexGuard<'_, State> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+        lock(&self.0)
     }
 }
 

@@ -12,6 +12,7 @@ use client::admin::OffsetSpec;
 use client::exception::Exception;
 use client::{Admin, Topic, TopicPartition};
 use inspection::listed_offsets;
+use protocol::address::split_host_port;
 use terminal::arguments::jopt::{Parsed, Tool, parse};
 use terminal::arguments::{KAFKA_VERSION, OptionSpec};
 use terminal::call::Call;
@@ -84,7 +85,7 @@ pub fn run(call: &Call, out: &mut dyn Output) -> Result<ExitCode> {
 fn check_addresses(call: &Call, parsed: &Parsed) -> Result<()> {
     let addresses = parsed.values.last("bootstrap-server").unwrap_or_default();
     let has_port = |address: &str| {
-        let port = address.rsplit_once(':').map(|(_, port)| port);
+        let (_, port, _) = split_host_port(address);
         port.is_some_and(|port| !port.is_empty() && port.bytes().all(|byte| byte.is_ascii_digit()))
     };
     if addresses.split(',').all(has_port) {

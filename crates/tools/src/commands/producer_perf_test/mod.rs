@@ -13,12 +13,13 @@ mod stats;
 use std::io::{self, Write};
 use std::ops::ControlFlow;
 use std::process::ExitCode;
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::{Arc, Mutex};
 
 use anyhow::{Result, anyhow};
 use client::exception::Exception;
 use client::producer::{Producer, RecordMetadata};
 use client::{Cluster, Properties, Record};
+use protocol::sync::lock;
 use terminal::call::Call;
 use terminal::output::Output;
 use terminal::{Progress, Style, Unit};
@@ -251,9 +252,4 @@ fn print_totals(totals: &Mutex<Totals>, out: &mut dyn Output) -> Result<()> {
         steady.total(now_ms).print(out)?;
     }
     Ok(())
-}
-
-/// A thread that panicked left the data consistent: each record is added in one step.
-fn lock(totals: &Mutex<Totals>) -> std::sync::MutexGuard<'_, Totals> {
-    totals.lock().unwrap_or_else(PoisonError::into_inner)
 }

@@ -7,12 +7,13 @@ mod options;
 use std::io::{self, Write};
 use std::ops::ControlFlow;
 use std::process::ExitCode;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::{Arc, Mutex, MutexGuard};
 
 use anyhow::{Result, anyhow};
 use client::exception::Exception;
 use client::producer::{Producer, RecordMetadata};
 use client::{Cluster, Properties, Record};
+use protocol::sync::lock;
 use terminal::call::Call;
 use terminal::output::Output;
 use terminal::signals::{OnHangup, Signals};
@@ -89,7 +90,7 @@ impl Reporter {
 
     /// A thread that panicked left the counts consistent.
     fn totals(&self) -> MutexGuard<'_, Totals> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+        lock(&self.0)
     }
 }
 

@@ -4,7 +4,8 @@
 
 use std::collections::BTreeMap;
 
-use exposition::{Exposition, Family, Kind, Number, ProcessUsage};
+use exposition::{Exposition, Family, Kind, Number};
+use rest::ProcessUsage;
 use serde_json::Value;
 use znode::tree::Tree;
 use znode::{RecordSizes, Statistics, path};

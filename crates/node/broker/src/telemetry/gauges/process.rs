@@ -9,7 +9,8 @@
 
 use super::GaugeSource;
 use crate::telemetry::families;
-use exposition::{Exposition, Number, ProcessUsage};
+use exposition::{Exposition, Number};
+use rest::ProcessUsage;
 
 /// Gauges of the process; to be added once.
 #[derive(Debug)]

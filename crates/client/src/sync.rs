@@ -1,7 +1,0 @@
-//! Locking. A panic leaves no state of this crate inconsistent, so poisoning is ignored.
-
-use std::sync::{Mutex, MutexGuard, PoisonError};
-
-pub(crate) fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
-    mutex.lock().unwrap_or_else(PoisonError::into_inner)
-}
