@@ -138,7 +138,9 @@ impl Error {
         self.place.as_ref()?.1
     }
 
-    pub(crate) fn at(self, partition: &TopicPartition, offset: Option<i64>) -> Self {
+    #[doc(hidden)]
+    #[must_use]
+    pub fn at(self, partition: &TopicPartition, offset: Option<i64>) -> Self {
         Self { place: Some(Arc::new((partition.clone(), offset))), ..self }
     }
 

@@ -106,7 +106,8 @@ impl Admin {
     }
 
     /// The offset at which a leader epoch ends in each partition. A position of that epoch beyond
-    /// its end was truncated (KIP-320). None if the leader does not know the epoch.
+    /// its end was truncated (KIP-320). None if the epoch is newer than the leader's log, and 0 if
+    /// the log has skipped it, because it may then diverge anywhere.
     #[must_use = "each item may have failed"]
     pub async fn epoch_end_offsets(
         &self,
@@ -127,9 +128,11 @@ impl Admin {
             let mut outcomes = Outcomes::new();
             for topic in response.decode()?.topics {
                 for result in topic.partitions {
+                    let partition = partitions::listed(&topic.topic, result.partition)?;
+                    let is_skipped = epochs.get(&partition) > Some(&result.leader_epoch);
                     let end = Some(result.end_offset).filter(|offset| *offset >= 0);
-                    let outcome = Error::check(result.error_code, None).map(|()| end);
-                    outcomes.insert(partitions::listed(&topic.topic, result.partition)?, outcome);
+                    let end = end.map(|offset| if is_skipped { 0 } else { offset });
+                    outcomes.insert(partition, Error::check(result.error_code, None).map(|()| end));
                 }
             }
             Ok(outcomes)

@@ -258,6 +258,16 @@ impl PartitionState {
                 );
                 self.reset_stage()
             }
+            // The leader lacks the position's epoch, and has older records beyond the position.
+            // Either they replace those that were read, or compaction has removed the epoch.
+            Start::At(position) if has_diverged(position, found) => {
+                warn!(
+                    "The log of partition {partition} lacks leader epoch {} of offset {}: unless it \
+                     is compacted, records before this offset were replaced, and are not consumed",
+                    position.leader_epoch, position.offset
+                );
+                Stage::Started(Start::At(Position { offset: position.offset, ..found }))
+            }
             start @ Start::At(position) if found.offset >= position.offset => Stage::Started(start),
             // The log was truncated: continue where it diverges.
             Start::At(Position { offset, .. }) if self.reset.is_some() => {
@@ -279,7 +289,8 @@ impl PartitionState {
         };
         self.failure_count = 0;
         self.leader_epoch = part.leader_epoch;
-        Ok(matches!(part.start, Start::At(position) if found.offset < position.offset))
+        let Start::At(position) = part.start else { return Ok(false) };
+        Ok(found.offset < position.offset || has_diverged(position, found))
     }
 
     /// Appends records of the first buffered response until `records` has `count`. Returns whether
@@ -309,4 +320,9 @@ impl PartitionState {
         self.buffer.clear();
         self.request = None;
     }
+}
+
+/// Whether the log has a record of an older epoch at the position, by the `end` of that epoch.
+const fn has_diverged(position: Position, end: Position) -> bool {
+    end.leader_epoch < position.leader_epoch && end.offset > position.offset
 }

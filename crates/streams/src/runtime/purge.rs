@@ -1,13 +1,15 @@
 //! Deletes the committed records of repartition topics, which have no retention time.
 //!
 //! An offset of a replaced log would delete records that were not read. A task withdraws it when it
-//! learns of the reset. That may take as long as its backlog, so the topic id is checked too.
+//! learns of the reset. That may take as long as its backlog, so each purge also checks the
+//! topic id and the leader epoch.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::mem;
 use std::sync::Mutex;
 
-use client::{Admin, TopicPartition, Uuid};
+use client::admin::Outcomes;
+use client::{Admin, OffsetAndMetadata, TopicPartition, Uuid};
 use protocol::sync::lock;
 
 use crate::task::{Offsets, stamped_topic_id};
@@ -17,7 +19,7 @@ use crate::topology::Plan;
 type TopicIds = BTreeMap<String, Uuid>;
 
 /// Offsets, each with the id of the topic that it belongs to, if that is known.
-type Ends = BTreeMap<TopicPartition, (i64, Option<Uuid>)>;
+type Ends = BTreeMap<TopicPartition, (OffsetAndMetadata, Option<Uuid>)>;
 
 /// The offsets below which records can be deleted, and have not been deleted yet.
 #[derive(Default)]
@@ -29,7 +31,7 @@ impl Purgeable {
         let offsets = committed.into_iter().filter(|(it, _)| topics.contains_key(&it.topic));
         lock(&self.0).extend(offsets.map(|(partition, next)| {
             let topic_id = stamped_topic_id(cluster_id, &partition, &next);
-            (partition, (next.offset, topic_id))
+            (partition, (next, topic_id))
         }));
     }
 
@@ -61,14 +63,17 @@ impl Purgeable {
             }
         }
         let offsets = self.take(&topic_ids);
-        let outcomes = admin.delete_records(&offsets).await;
+        let epochs =
+            offsets.iter().filter_map(|(key, next)| Some((key.clone(), next.leader_epoch?)));
+        let epoch_ends = admin.epoch_end_offsets(&epochs.collect()).await;
+        let outcomes = admin.delete_records(&untruncated(offsets, &epoch_ends)).await;
         if let Some((partition, Err(error))) = outcomes.iter().find(|(_, it)| it.is_err()) {
             tracing::warn!("Failed to delete the processed records of {partition}: {error}");
         }
     }
 
     /// Removes the offsets of these topics, and returns them unless their ids are known to differ.
-    fn take(&self, topic_ids: &TopicIds) -> BTreeMap<TopicPartition, i64> {
+    fn take(&self, topic_ids: &TopicIds) -> Offsets {
         let (mut ends, mut offsets) = (lock(&self.0), BTreeMap::new());
         for (partition, (offset, id)) in mem::take(&mut *ends) {
             match topic_ids.get(&partition.topic) {
@@ -81,10 +86,20 @@ impl Purgeable {
     }
 }
 
+/// The offsets that do not lie beyond the end of their leader epoch, if they have one.
+fn untruncated(
+    offsets: Offsets,
+    epoch_ends: &Outcomes<TopicPartition, Option<i64>>,
+) -> BTreeMap<TopicPartition, i64> {
+    let offsets = offsets.into_iter().map(|(partition, next)| (partition, next.offset));
+    let is_valid = |(partition, offset): &(TopicPartition, i64)| {
+        epoch_ends.get(partition).is_none_or(|end| matches!(end, Ok(Some(end)) if offset <= end))
+    };
+    offsets.filter(is_valid).collect()
+}
+
 #[cfg(test)]
 mod tests {
-    use client::OffsetAndMetadata;
-
     use super::*;
 
     #[test]
@@ -92,23 +107,35 @@ mod tests {
         let [former_id, id] = [1, 2].map(|byte| Uuid::from_bytes([byte; 16]));
         let [truncated, deleted, kept] = [0, 1, 2].map(|index| TopicPartition::new("t", index));
         let purgeable = Purgeable(Mutex::new(Ends::from([
-            (truncated.clone(), (900, Some(id))),
-            (deleted, (900, Some(former_id))),
-            (kept.clone(), (7, Some(id))),
+            (truncated.clone(), (900.into(), Some(id))),
+            (deleted, (900.into(), Some(former_id))),
+            (kept.clone(), (7.into(), Some(id))),
         ])));
         let mut in_flight = Offsets::from([(truncated.clone(), OffsetAndMetadata::new(950))]);
         purgeable.forget(&truncated, [&mut in_flight]);
         assert!(in_flight.is_empty());
         assert!(purgeable.take(&TopicIds::new()).is_empty());
         let topic_ids = TopicIds::from([("t".to_owned(), id)]);
-        assert_eq!(purgeable.take(&topic_ids), BTreeMap::from([(kept, 7)]));
+        assert_eq!(purgeable.take(&topic_ids), Offsets::from([(kept, 7.into())]));
+    }
+
+    #[test]
+    fn an_offset_beyond_the_end_of_its_epoch_is_not_purged() {
+        let partition = TopicPartition::new("t", 0);
+        let is_purged = |end: Option<Option<i64>>| {
+            let ends = Outcomes::from_iter(end.map(|end| (partition.clone(), Ok(end))));
+            !untruncated(Offsets::from([(partition.clone(), 900.into())]), &ends).is_empty()
+        };
+        let ends = [None, Some(Some(900)), Some(Some(50)), Some(None)];
+        assert_eq!(ends.map(is_purged), [true, true, false, false]);
     }
 
     #[test]
     fn an_unknown_topic_id_does_not_prevent_a_purge() {
         let (partition, id) = (TopicPartition::new("t", 0), Uuid::from_bytes([1; 16]));
         for (stamped, described) in [(None, id), (Some(id), Uuid::ZERO), (None, Uuid::ZERO)] {
-            let purgeable = Purgeable(Mutex::new(Ends::from([(partition.clone(), (7, stamped))])));
+            let purgeable =
+                Purgeable(Mutex::new(Ends::from([(partition.clone(), (7.into(), stamped))])));
             assert_eq!(purgeable.take(&TopicIds::from([("t".to_owned(), described)])).len(), 1);
         }
     }

@@ -18,7 +18,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use client::group::GroupOffsets;
-use client::{ErrorCode, GroupMetadata, Producer, Uuid};
+use client::{ErrorCode, GroupMetadata, Producer, TopicPartition, Uuid};
 use protocol::sync::lock;
 use tokio::sync::{mpsc, oneshot};
 use tokio::time::{Instant, sleep_until, timeout};
@@ -218,16 +218,7 @@ impl Writer {
         if self.shared.settings.is_exactly_once {
             retry(|| self.producer.commit_transaction()).await?;
         } else if !offsets.is_empty() {
-            let topic_ids = topic_ids(&self.shared.settings.task.cluster_id, &offsets);
-            // The offsets of other topics are committed even if one topic was deleted.
-            retry(|| async {
-                match self.group_offsets.commit_validated(member, &offsets, &topic_ids).await {
-                    Err(error) if error.code() == Some(ErrorCode::UNKNOWN_TOPIC_ID) => Ok(()),
-                    Err(error) if is_unknown_topic(error.code()) => Ok(()),
-                    committed => committed,
-                }
-            })
-            .await?;
+            retry(|| commit_offsets(&self.shared, &self.group_offsets, member, &offsets)).await?;
         }
         lock(&self.shared.limits).on_commit();
         for Commit { signal, .. } in commits {
@@ -286,6 +277,31 @@ impl Writer {
         }
         Ok(())
     }
+}
+
+/// The offsets of other topics are committed even if one topic was deleted. A coordinator that
+/// only does not know a new topic yet returns the same errors, which are then retried.
+async fn commit_offsets(
+    shared: &Shared,
+    group: &GroupOffsets,
+    member: &GroupMetadata,
+    offsets: &Offsets,
+) -> client::Result<()> {
+    let topic_ids = topic_ids(&shared.settings.task.cluster_id, offsets);
+    let committed = group.commit_validated(member, offsets, &topic_ids).await;
+    let code = committed.as_ref().err().and_then(client::Error::code);
+    if !is_unknown_topic(code) && code != Some(ErrorCode::UNKNOWN_TOPIC_ID) {
+        return committed;
+    }
+    let names = Vec::from_iter(topic_ids.keys().map(String::as_str));
+    let metadata = shared.cluster.refresh(&names).await?;
+    let exists = |TopicPartition { topic, partition }: &TopicPartition| {
+        let current = metadata.topic(topic).filter(|it| it.partition(*partition).is_some());
+        current.is_some_and(|it| topic_ids[topic].is_zero() || topic_ids[topic] == it.id)
+    };
+    let Some(deleted) = offsets.keys().find(|it| !exists(it)) else { return committed };
+    tracing::warn!("Not committing the offset of {deleted}, whose topic was deleted");
+    Ok(())
 }
 
 /// The id of each topic. It is zero unless all offsets agree, since tasks learn of a recreated

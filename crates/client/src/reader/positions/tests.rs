@@ -329,6 +329,9 @@ fn a_truncated_log_is_read_from_where_it_differs() {
     assert_eq!(scene.request().parts[0].start, Start::At(Position { offset: 8, leader_epoch: 2 }));
     assert_eq!(scene.positions.reset_count, 1);
     assert_eq!(truncated(reset, offset(10, 3)).positions.reset_count, 0);
+    assert_eq!(truncated(reset, offset(10, 2)).positions.reset_count, 0);
+    let scene = truncated(reset, offset(20, 2));
+    assert_eq!((scene.positions.reset_count, scene.position().unwrap().offset), (1, 10));
     let mut scene = truncated(reset, offset(-1, -1));
     assert_eq!(scene.request().parts[0].start, Start::Lookup(Lookup::End));
     let mut scene = truncated(None, offset(-1, -1));

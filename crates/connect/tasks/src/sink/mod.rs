@@ -142,7 +142,7 @@ impl Sink {
                         self.context.warn("consume", &error);
                         sleep(RETRY_BACKOFF).await;
                     }
-                    Err(error) => return Err(kafka_error("consume")(error)),
+                    Err(error) => return Err(consume_error(&self.context.id.connector, error)),
                 },
             }
             if !is_paused && Instant::now() >= self.put_at && !self.must_reopen() {
@@ -364,4 +364,17 @@ impl Sink {
         self.records.retain(|record| is_open(&record.origin.topic, record.origin.partition));
         self.member.attend(self.task.close(partitions)).await
     }
+}
+
+/// A position that does not fit its log stays a failure: once the log has grown, a restart would
+/// accept the position and skip records.
+fn consume_error(connector: &str, error: client::Error) -> Error {
+    if error.kind() != client::ErrorKind::IllegalState || error.partition().is_none() {
+        return kafka_error("consume")(error);
+    }
+    Error::permanent(format!(
+        "consume: {error} Run `klamm connectors stop {connector}`, set the partition's offset with \
+         `klamm connectors offsets --alter FILE {connector}`, and run `klamm connectors resume \
+         {connector}`."
+    ))
 }

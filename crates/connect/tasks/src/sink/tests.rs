@@ -179,3 +179,11 @@ async fn uncommitted_records_are_delivered_again_after_a_failed_flush() {
         assert_eq!(sink.member.ledger.current(), Offsets::new());
     }
 }
+
+#[test]
+fn a_position_that_does_not_fit_its_log_fails_the_task_permanently() {
+    let error = client::Error::new(client::ErrorKind::IllegalState, "Offset 100 has epoch 3.");
+    assert!(!consume_error("copy", error.clone()).is_permanent());
+    let error = consume_error("copy", error.at(&partition(0), Some(100)));
+    assert!(error.is_permanent() && error.message.contains("klamm connectors stop copy"));
+}
