@@ -18,6 +18,7 @@ const STAGES: &[Stage] = &[
     Stage { name: "generated pages", work: compat_page::check },
     Stage { name: "Python, Go, JavaScript", work: lint::run },
     Stage { name: "dependencies", work: check_dependencies },
+    Stage { name: "packages", work: check_packages },
     Stage { name: "lints", work: check_lints },
     Stage { name: "documentation", work: build_documentation },
     Stage { name: "tests", work: |root| cargo(root, &["test", "--workspace", "--locked"]) },
@@ -72,6 +73,12 @@ fn check_dependencies(root: &Path) -> Result<()> {
     // Advisories are left out: their database is on the network and changes without a commit.
     cargo(root, &["deny", "--all-features", "check", "bans", "licenses", "sources"])
         .context("needs cargo-deny, which `.ci/run` installs")
+}
+
+/// Checks that the libraries, and the crates below them, can be published.
+fn check_packages(root: &Path) -> Result<()> {
+    let options = ["--no-verify", "--allow-dirty", "--locked", "--registry", "crates-io"];
+    cargo(root, &[&["package", "--package", "klamm-*"], &options[..]].concat())
 }
 
 fn check_lints(root: &Path) -> Result<()> {

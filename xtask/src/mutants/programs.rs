@@ -46,7 +46,7 @@ struct Program {
 pub(super) fn build(root: &Path, is_quick: bool) -> Result<Programs> {
     let mut command = workspace::cargo(root);
     // All of the workspace, so that the crates from outside have the features of other builds.
-    command.args(["test", "--no-run", "--workspace", "--features", "protocol/mutants"]);
+    command.args(["test", "--no-run", "--workspace", "--features", "klamm-protocol/mutants"]);
     command.arg("--message-format=json-render-diagnostics");
     command.args(TESTS.iter().flat_map(|test| ["--test", test]));
     command.args((!is_quick).then_some("--lib"));

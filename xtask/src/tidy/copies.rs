@@ -11,6 +11,7 @@ use super::files::TrackedFile;
 const JOBS: &[(&str, &str, &str)] = &[
     (r"hyper::client::|HTTP/1\.[01]\\r\\n", "base/net/src/http.rs", "`net::http`"),
     (r#"hyper::server::|"HTTP/1\.[01] "#, "base/rest/", "`rest::Server`"),
+    (r"\bfn lock<T>", "base/protocol/src/sync.rs", "`protocol::sync::lock`"),
     (r"\bfancy_regex::", "base/java/", "`java::Pattern`"),
     (
         r"(?i)(backoff|pause|delay)\w*( \*=? 2\b|\.saturating_mul\((2\)|1 <<))",
@@ -54,6 +55,7 @@ mod tests {
             "use hyper::client::conn::http1;",
             r#"write!(out, "GET / HTTP/1.1\r\n")"#,
             r#"write!(out, "HTTP/1.1 200 OK")"#,
+            "fn lock<T>(mutex: &Mutex<T>)",
             "use fancy_regex::Regex;",
             "backoff = (backoff * 2).min(BACKOFF_MAX);",
             "b\"ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/\"",

@@ -70,20 +70,17 @@ const LAYERS: &[Layer] = &[
             "rest",
         ],
     ),
-    shell("klamm-client", &["protocol", "java", "security", "net"]),
-    shell("klamm-streams", &["protocol", "java", "security", "net", "exposition", "klamm-client"]),
-    shell("inspection", &["protocol", "security", "net", "terminal", "klamm-client"]),
+    shell("client", &["protocol", "java", "security", "net"]),
+    shell("streams", &["protocol", "java", "security", "net", "exposition", "client"]),
+    shell("inspection", &["protocol", "security", "net", "terminal", "client"]),
     pure("connect-core", &["protocol", "java", "security"]),
-    shell("klamm-connect-api", &["protocol", "java", "security", "klamm-client"]),
-    shell("connect-plugins", &["protocol", "java", "klamm-connect-api"]),
-    shell("connect-postgres", &["protocol", "security", "net", "klamm-connect-api"]),
+    shell("connect-api", &["protocol", "java", "security", "client"]),
+    shell("connect-plugins", &["protocol", "java", "connect-api"]),
+    shell("connect-postgres", &["protocol", "security", "net", "connect-api"]),
     shell("connect-postgres-sink", BELOW_CONNECTORS),
     shell("connect-postgres-source", BELOW_CONNECTORS),
     // `net` has the HTTP client.
-    shell(
-        "connect-s3",
-        &["protocol", "java", "security", "net", "klamm-connect-api", "connect-plugins"],
-    ),
+    shell("connect-s3", &["protocol", "java", "security", "net", "connect-api", "connect-plugins"]),
     shell(
         "connect-tasks",
         &[
@@ -93,18 +90,18 @@ const LAYERS: &[Layer] = &[
             "net",
             "exposition",
             "providers",
-            "klamm-client",
+            "client",
             "connect-core",
-            "klamm-connect-api",
+            "connect-api",
             "connect-plugins",
         ],
     ),
     shell(
         "connect-hosts",
-        &["protocol", "security", "connect-core", "klamm-connect-api", "connect-tasks"],
+        &["protocol", "security", "connect-core", "connect-api", "connect-tasks"],
     ),
     shell(
-        "klamm-connect",
+        "connect",
         &[
             "protocol",
             "java",
@@ -112,9 +109,9 @@ const LAYERS: &[Layer] = &[
             "net",
             "exposition",
             "providers",
-            "klamm-client",
+            "client",
             "connect-core",
-            "klamm-connect-api",
+            "connect-api",
             "connect-plugins",
             "connect-tasks",
             "connect-hosts",
@@ -134,7 +131,7 @@ const LAYERS: &[Layer] = &[
             "quorum",
             "config",
             "security",
-            "klamm-client",
+            "client",
             "exposition",
             "terminal",
             "inspection",
@@ -142,7 +139,7 @@ const LAYERS: &[Layer] = &[
     ),
     shell(
         "console",
-        &["protocol", "java", "security", "net", "klamm-client", "rest", "terminal", "inspection"],
+        &["protocol", "java", "security", "net", "client", "rest", "terminal", "inspection"],
     ),
     pure("znode", &["protocol", "security"]),
     shell(
@@ -176,10 +173,10 @@ const LAYERS: &[Layer] = &[
             "quorum",
             "config",
             "broker",
-            "klamm-client",
+            "client",
             "tools",
-            "klamm-connect",
-            "klamm-connect-api",
+            "connect",
+            "connect-api",
             "connect-core",
             "connect-plugins",
             "connect-tasks",
@@ -208,15 +205,15 @@ const LAYERS: &[Layer] = &[
             "quorum",
             "config",
             "broker",
-            "klamm-client",
-            "klamm-streams",
+            "client",
+            "streams",
         ],
     ),
     chore("compat-quorum", &["protocol", "raft", "metadata", "storage", "quorum"]),
     chore("compat-storage", &["protocol", "storage"]),
     chore("fuzz", &["protocol", "security", "znode"]),
-    chore("load-klamm", &["klamm-client"]),
-    chore("load-streams", &["klamm-client", "klamm-streams"]),
+    chore("load-klamm", &["client"]),
+    chore("load-streams", &["client", "streams"]),
     chore("load-zookeeper", &["znode"]),
     chore("null-server", &["protocol"]),
     chore("xtask", &[]),
@@ -224,7 +221,7 @@ const LAYERS: &[Layer] = &[
 
 /// A connector sees the interfaces of plugins, and nothing of the worker.
 const BELOW_CONNECTORS: &[&str] =
-    &["protocol", "java", "security", "klamm-connect-api", "connect-plugins", "connect-postgres"];
+    &["protocol", "java", "security", "connect-api", "connect-plugins", "connect-postgres"];
 
 /// External crates that a pure crate has no use for, with the reason. A name also stands for the
 /// names that go on after it with a hyphen or an underscore (`tokio-util`).
@@ -261,7 +258,12 @@ const ANYHOW_ALLOWED: &[&str] = &[
 
 /// The row of a crate.
 pub(super) fn of(name: &str) -> Option<&'static Layer> {
-    LAYERS.iter().find(|layer| layer.name == name)
+    LAYERS.iter().find(|layer| layer.name == short_name(name))
+}
+
+/// The table omits the prefix of the published packages.
+fn short_name(package: &str) -> &str {
+    package.strip_prefix("klamm-").unwrap_or(package)
 }
 
 /// Edges that the table does not have.
@@ -279,7 +281,7 @@ pub(super) fn wrong_edges(each: &Crate) -> Vec<Finding> {
 }
 
 fn wrong_inside(layer: &Layer, used: &str) -> Option<String> {
-    let may_use = layer.may_use.contains(&used);
+    let may_use = layer.may_use.contains(&short_name(used));
     (!may_use).then(|| format!("`{}` may not use `{used}`", layer.name))
 }
 
