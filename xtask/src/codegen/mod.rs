@@ -1,4 +1,4 @@
-//! `cargo xtask codegen`: from `crates/base/protocol/messages` to `crates/base/protocol/src/generated`.
+//! `cargo xtask codegen`: from `messages` to `src/generated`, in `crates/base/protocol`.
 //!
 //! The committed output must match the definitions, which `--check` and a test compare. Output is
 //! formatted in a separate folder, so that a failure does not change the tree.

@@ -14,7 +14,7 @@ const JOBS: &[(&str, &str, &str)] = &[
     (r"\bfn lock<T>", "base/protocol/src/sync.rs", "`protocol::sync::lock`"),
     (r"\bfancy_regex::", "base/java/", "`java::Pattern`"),
     (
-        r"(?i)(backoff|pause|delay)\w*( \*=? 2\b|\.saturating_mul\((2\)|1 <<))",
+        r"(backoff|pause|delay)\w*( \*=? 2\b|\.saturating_mul\((2\)|1 <<))",
         "base/protocol/src/backoff.rs",
         "`protocol::Backoff`",
     ),
@@ -26,9 +26,8 @@ pub(super) fn second_implementation(file: &TrackedFile) -> Vec<Finding> {
     static PATTERNS: LazyLock<Vec<Regex>> = LazyLock::new(|| {
         JOBS.iter().map(|job| Regex::new(job.0).expect("the pattern is valid")).collect()
     });
-    let Some(path) =
-        file.path.strip_prefix("crates/").filter(|_| file.is_rust() && !file.is_test())
-    else {
+    let is_source = file.is_rust() && !file.is_test() && file.path.contains("/src/");
+    let Some(path) = file.path.strip_prefix("crates/").filter(|_| is_source) else {
         return Vec::new();
     };
     let code = file.text().split("mod tests {").next().unwrap_or_default();

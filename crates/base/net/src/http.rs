@@ -56,7 +56,7 @@ pub struct ClientOptions {
     pub proxy: Option<Proxy>,
     /// For each address of a host, without the DNS lookup and handshakes.
     pub connect_timeout: Duration,
-    /// How long a connection is kept for another request. Without it, none is reused.
+    /// The time for which a connection is kept for another request. Without it, none is reused.
     pub idle_timeout: Option<Duration>,
     pub body_bytes_max: usize,
 }

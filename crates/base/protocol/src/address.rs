@@ -3,7 +3,7 @@
 //! Not the job of this file: deciding which hosts and ports are valid, which differs between
 //! configurations.
 
-/// How a host was written.
+/// The brackets around a host.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Brackets {
     /// Without a bracket at either end.

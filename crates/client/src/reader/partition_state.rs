@@ -262,8 +262,8 @@ impl PartitionState {
             // Either they replace those that were read, or compaction has removed the epoch.
             Start::At(position) if has_diverged(position, found) => {
                 warn!(
-                    "The log of partition {partition} lacks leader epoch {} of offset {}: unless it \
-                     is compacted, records before this offset were replaced, and are not consumed",
+                    "The log of partition {partition} lacks leader epoch {} of offset {}: unless \
+                     it is compacted, earlier records were replaced, and are not consumed again",
                     position.leader_epoch, position.offset
                 );
                 Stage::Started(Start::At(Position { offset: position.offset, ..found }))

@@ -100,7 +100,7 @@ impl ProducerState {
 impl IdempotentProducer {
     pub(crate) fn new(parts: &ClientParts, state: &Arc<Mutex<ProducerState>>) -> Self {
         let state = Arc::clone(state);
-        let id = lock(state).id;
+        let id = lock(&state).id;
         Self {
             parts: parts.clone(),
             random: parts.random(&format!("idempotent producer {id}")),

@@ -81,7 +81,7 @@ async fn retries_have_jitter_and_the_earliest_one_may_reconnect() {
     assert!(cluster.connection(2, Purpose::CONTROL).await.is_err());
     mock.add_node(2, |_| Reaction::Ignore).await;
     // 80 % of `reconnect.backoff.ms`.
-    tokio::time::sleep(SECOND / 25).await;
+    tokio::time::advance(SECOND / 25).await;
     assert!(cluster.connection(2, Purpose::CONTROL).await.is_ok());
 }
 
