@@ -1,4 +1,4 @@
-//! Text files that tools take: their text, in whatever encoding `config::to_utf8` recognises.
+//! Text files that tools take: their text, in whatever encoding `java::text_file` recognises.
 //!
 //! Not the job of this module: the ends of lines, which belong to the format of a file.
 

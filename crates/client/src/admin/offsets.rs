@@ -105,13 +105,15 @@ impl Admin {
         self.call_each(call, to_leaders(partitions), send).await
     }
 
-    /// The offset at which a leader epoch ends in each partition. A position of that epoch beyond
-    /// its end was truncated (KIP-320). None if the epoch is newer than the leader's log, and 0 if
-    /// the log has skipped it, because it may then diverge anywhere.
+    /// The offset at which the leader epoch of each position ends; a position without an epoch is
+    /// omitted. A position beyond the end was truncated (KIP-320).
+    ///
+    /// None if the epoch is newer than the leader's log. 0 if the log lacks the epoch and has an
+    /// older one at the position, because it may then diverge anywhere.
     #[must_use = "each item may have failed"]
     pub async fn epoch_end_offsets(
         &self,
-        epochs: &BTreeMap<TopicPartition, i32>,
+        positions: &BTreeMap<TopicPartition, OffsetAndMetadata>,
     ) -> Outcomes<TopicPartition, Option<i64>> {
         let send = |attempt: Attempt, partitions: Vec<TopicPartition>| async move {
             let topics = by_topic(
@@ -119,7 +121,7 @@ impl Admin {
                 |it| OffsetForLeaderPartition {
                     partition: it.partition,
                     current_leader_epoch: -1,
-                    leader_epoch: epochs[it],
+                    leader_epoch: positions[it].leader_epoch.unwrap_or(-1),
                 },
                 |name, partitions| OffsetForLeaderTopic { topic: name.into(), partitions },
             );
@@ -129,16 +131,19 @@ impl Admin {
             for topic in response.decode()?.topics {
                 for result in topic.partitions {
                     let partition = partitions::listed(&topic.topic, result.partition)?;
-                    let is_skipped = epochs.get(&partition) > Some(&result.leader_epoch);
+                    let has_diverged = positions.get(&partition).is_some_and(|it| {
+                        Some(result.leader_epoch) < it.leader_epoch && result.end_offset > it.offset
+                    });
                     let end = Some(result.end_offset).filter(|offset| *offset >= 0);
-                    let end = end.map(|offset| if is_skipped { 0 } else { offset });
+                    let end = end.map(|offset| if has_diverged { 0 } else { offset });
                     outcomes.insert(partition, Error::check(result.error_code, None).map(|()| end));
                 }
             }
             Ok(outcomes)
         };
         let call = Call::idempotent("offsetForLeaderEpoch(api=METADATA)");
-        self.call_each(call, to_leaders(epochs.keys()), send).await
+        let with_epoch = positions.iter().filter(|(_, it)| it.leader_epoch.is_some());
+        self.call_each(call, to_leaders(with_epoch.map(|(partition, _)| partition)), send).await
     }
 
     /// Deletes the records below an offset of each partition, and returns its new log start offset.

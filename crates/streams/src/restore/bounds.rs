@@ -7,7 +7,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use client::admin::{ListedOffset, OffsetSpec, Outcomes, api_timeout};
 use client::topics::topic_error;
-use client::{Admin, Cluster, ErrorCode, Properties, TopicPartition};
+use client::{Admin, Cluster, ErrorCode, OffsetAndMetadata, Properties, TopicPartition};
 use protocol::Backoff;
 use tokio::time::sleep;
 
@@ -93,13 +93,16 @@ impl Lister {
             let topic = metadata.topic(name).ok_or_else(|| topic_error(name, code))?;
             topic_ids.push(u128::from_be_bytes(*topic.id.as_bytes()));
             let current = topic.partition(*index).map(|it| it.leader_epoch);
-            let stored = position.offsets.get(index).and_then(|next| next.leader_epoch);
+            let next = position.offsets.get(index);
+            let stored = next.and_then(|next| next.leader_epoch);
             // The brokers were restored from a backup.
             if stored.zip(current).is_some_and(|(stored, current)| (0..stored).contains(&current)) {
                 rolled_back.insert(partition);
             }
-            let past = stored.filter(|epoch| Some(*epoch) < current);
-            past_epochs.extend(past.map(|epoch| (partition.clone(), epoch)));
+            let past = next.filter(|_| stored < current);
+            let past =
+                past.map(|it| OffsetAndMetadata { leader_epoch: stored, ..it.offset.into() });
+            past_epochs.extend(past.map(|next| (partition.clone(), next)));
         }
         let mut committed = None;
         if !sources.names.is_empty() {

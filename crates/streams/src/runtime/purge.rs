@@ -63,9 +63,10 @@ impl Purgeable {
             }
         }
         let offsets = self.take(&topic_ids);
-        let epochs =
-            offsets.iter().filter_map(|(key, next)| Some((key.clone(), next.leader_epoch?)));
-        let epoch_ends = admin.epoch_end_offsets(&epochs.collect()).await;
+        let epoch_ends = admin.epoch_end_offsets(&offsets).await;
+        if let Some((partition, Err(error))) = epoch_ends.iter().find(|(_, it)| it.is_err()) {
+            tracing::warn!("Failed to validate the offset of {partition} for a purge: {error}");
+        }
         let outcomes = admin.delete_records(&untruncated(offsets, &epoch_ends)).await;
         if let Some((partition, Err(error))) = outcomes.iter().find(|(_, it)| it.is_err()) {
             tracing::warn!("Failed to delete the processed records of {partition}: {error}");

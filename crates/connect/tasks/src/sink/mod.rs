@@ -375,6 +375,6 @@ fn consume_error(connector: &str, error: client::Error) -> Error {
     Error::permanent(format!(
         "consume: {error} Run `klamm connectors stop {connector}`, set the partition's offset with \
          `klamm connectors offsets --alter FILE {connector}`, and run `klamm connectors resume \
-         {connector}`."
+         {connector}`. If a former leader was only isolated, restart the task instead."
     ))
 }

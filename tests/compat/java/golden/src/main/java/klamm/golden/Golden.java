@@ -9,10 +9,10 @@ public final class Golden {
     }
 
     public static void main(String[] args) throws Exception {
-        if (args.length != 1 || !Files.isDirectory(Path.of(args[0], "crates", "protocol"))) {
+        if (args.length != 1 || !Files.isDirectory(Path.of(args[0], "crates", "base", "protocol"))) {
             throw new IllegalArgumentException("write golden files: give the repository root as the only argument");
         }
-        Path tests = Path.of(args[0], "crates", "protocol", "tests");
+        Path tests = Path.of(args[0], "crates", "base", "protocol", "tests");
         GoldenMessages.write(tests.resolve("golden"));
         GoldenBatches.write(tests.resolve("golden_batches"));
     }

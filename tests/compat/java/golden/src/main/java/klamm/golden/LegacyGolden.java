@@ -27,7 +27,7 @@ public final class LegacyGolden {
     }
 
     public static void main(String[] args) throws Exception {
-        LegacyGolden golden = new LegacyGolden(Path.of(args[0], "crates", "protocol", "tests"));
+        LegacyGolden golden = new LegacyGolden(Path.of(args[0], "crates", "base", "protocol", "tests"));
         GoldenFiles.clear(golden.legacy);
         for (ApiKeys key : ApiKeys.values()) {
             JsonNode request = definition(key.messageType.name + "Request");
