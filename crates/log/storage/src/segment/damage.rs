@@ -1,8 +1,8 @@
 //! Steps over bytes that are no batch, to the sound ones behind them.
 //!
 //! A batch whose header is damaged does not say where the next one begins, or says it wrongly. Its
-//! length is believed if a sound batch or the end lies there. Otherwise the next batch is looked
-//! for byte by byte, and has to agree with its checksum.
+//! length is believed if a sound batch or the end lies there, unless its checksum proves it
+//! shorter. Otherwise the next batch is looked for byte by byte, and has to agree with its checksum.
 //!
 //! Not the job of this module: batches that are damaged behind their header. A walk over headers
 //! passes them.
@@ -96,7 +96,7 @@ impl Scan {
         if let Some(end) = self.announced_end(damaged).await?
             && (end == self.end || self.is_sound_at(end).await?)
         {
-            self.position = end;
+            self.position = self.checksummed_end(damaged, end).await?.unwrap_or(end);
             return Ok(());
         }
         let mut position = damaged + 1;
@@ -148,6 +148,33 @@ impl Scan {
         let batch_length = (remaining - BatchHeader::LENGTH_OVERHEAD) as i32;
         let header = BatchHeader { batch_length, ..header };
         Ok(self.check(&BatchAt { position, header }).await?.is_err())
+    }
+
+    /// Where the batch at `position` ends if only its length is damaged, and has grown to `limit`:
+    /// at the first header that continues its offsets, if the bytes before it have its checksum.
+    async fn checksummed_end(
+        &mut self,
+        position: u64,
+        limit: u64,
+    ) -> Result<Option<u64>, DiskError> {
+        let header = match self.batch_at(position).await {
+            Ok(batch) => batch.header,
+            Err(ScanError::Corrupt { .. }) => return Ok(None),
+            Err(ScanError::Disk(error)) => return Err(error),
+        };
+        let next_offset = header.next_offset().to_be_bytes();
+        let mut start = position + BatchHeader::SIZE as u64;
+        while start + (BatchHeader::SIZE as u64) < limit {
+            let bytes = self.read(start, SEARCHED_BYTES.min((limit - start) as usize)).await?;
+            if let Some(at) = bytes.windows(next_offset.len()).position(|it| it == next_offset) {
+                let end = start + at as u64;
+                let batch_length = (end - position) as i32 - BatchHeader::LENGTH_OVERHEAD as i32;
+                let batch = BatchAt { position, header: BatchHeader { batch_length, ..header } };
+                return Ok(self.check(&batch).await?.is_ok().then_some(end));
+            }
+            start += (SEARCHED_BYTES - next_offset.len()) as u64;
+        }
+        Ok(None)
     }
 
     /// Where the batch at `position` ends by its length, if that lies within the bounds.

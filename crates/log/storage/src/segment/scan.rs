@@ -1,9 +1,10 @@
 //! Walks over the batches of a segment file, by their headers or as a whole.
 //!
-//! Not the job of this module: checksums and records. It only makes sure that a batch has a header
-//! that can be one, lies within the bounds given, and that offsets ascend.
+//! Not the job of this module: records. It only makes sure that a batch has a header that can be
+//! one, lies within the bounds given, and that offsets ascend.
 //!
-//! A damaged length or base offset shows by the batch behind it.
+//! A damaged length or base offset shows by the batch behind it. Unless that continues the offsets,
+//! the checksum decides.
 
 use std::ops::Range;
 use std::sync::Arc;
@@ -136,6 +137,8 @@ pub(crate) struct Scan {
     is_next_known: bool,
     /// See [`Self::with_flushed_end`].
     pub(super) flushed_end: Option<Offset>,
+    /// See [`Self::with_last_checked`].
+    checks_last: bool,
     buffer: Vec<u8>,
     buffer_position: u64,
     chunk_bytes: usize,
@@ -158,6 +161,7 @@ impl Scan {
             next_offset: base_offset,
             is_next_known: range.start == 0,
             flushed_end: None,
+            checks_last: false,
             buffer: Vec::new(),
             buffer_position: range.start,
             chunk_bytes,
@@ -174,6 +178,11 @@ impl Scan {
     pub(crate) fn with_flushed_end(self, flushed_end: Option<Offset>) -> Self {
         protocol::mutant!(startup_trusts_the_last_base_offset: flushed_end = None);
         Self { flushed_end, ..self }
+    }
+
+    /// Sets whether the last batch is always compared with its checksum.
+    pub(crate) fn with_last_checked(self, checks_last: bool) -> Self {
+        Self { checks_last, ..self }
     }
 
     /// Where the next batch begins, in bytes.
@@ -202,7 +211,7 @@ impl Scan {
     }
 
     /// The batch that begins at `position` by its header.
-    async fn batch_at(&mut self, position: u64) -> Result<BatchAt, ScanError> {
+    pub(super) async fn batch_at(&mut self, position: u64) -> Result<BatchAt, ScanError> {
         let next_offset = self.next_offset;
         let remaining = (self.end - position) as usize;
         let bytes = self.read(position, BatchHeader::SIZE.min(remaining)).await?;
@@ -233,7 +242,9 @@ impl Scan {
             }
             // Nothing follows that would show a wrong last offset; a whole batch has as many
             // records.
-            if batch.header.record_count.wrapping_sub(1) == batch.header.last_offset_delta {
+            if !self.checks_last
+                && batch.header.record_count.wrapping_sub(1) == batch.header.last_offset_delta
+            {
                 return Ok(None);
             }
             return Ok(self.check(batch).await?.err());
@@ -241,11 +252,15 @@ impl Scan {
         let next_offset = batch.next_offset().0;
         let next = self.header_ahead(position, next_offset).await?.ok();
         let next = next.filter(|next| next.size() as u64 <= self.end - position);
-        if next.is_some_and(|next| next.base_offset >= next_offset) {
+        if next.is_some_and(|next| next.base_offset == next_offset) {
             return Ok(None);
         }
+        // Also before a gap: a length that has grown may end at a later batch and hide others.
         if let Err(fault) = self.check(batch).await? {
             return Ok(Some(fault));
+        }
+        if next.is_some_and(|next| next.base_offset > next_offset) {
+            return Ok(None);
         }
         let is_expected = !self.is_next_known || batch.base_offset() == self.next_offset;
         let Some(next) = next.filter(|next| !is_expected && next.base_offset >= self.next_offset.0)

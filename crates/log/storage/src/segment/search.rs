@@ -53,17 +53,40 @@ impl Segment {
         offset: Offset,
         end: u64,
     ) -> Result<Option<BatchAt>, ScanError> {
+        self.search(offset, end, false).await
+    }
+
+    /// As [`Self::locate`], but before it returns none, the checksum of the last batch must show
+    /// that its length hides no others.
+    pub(crate) async fn locate_or_verify(
+        &self,
+        offset: Offset,
+        end: u64,
+    ) -> Result<Option<BatchAt>, ScanError> {
+        match self.locate(offset, end).await? {
+            None => self.search(offset, end, true).await,
+            located => Ok(located),
+        }
+    }
+
+    async fn search(
+        &self,
+        offset: Offset,
+        end: u64,
+        checks_last: bool,
+    ) -> Result<Option<BatchAt>, ScanError> {
+        let scan = |start| self.scan_headers(start, end).with_last_checked(checks_last);
         let base_offset = self.base_offset;
         let is_before =
             |entry: &OffsetEntry| entry.position() > 0 && entry.last_offset(base_offset) <= offset;
         if let Some((entry, _)) = self.offset_index.last_where(is_before).await? {
-            match self.locate_from(Some(entry), offset, end).await? {
+            match self.locate_from(Some(entry), offset, scan(entry.position())).await? {
                 Located::Batch(batch) => return Ok(Some(batch)),
                 Located::Nothing => return Ok(None),
                 Located::WrongEntry => {}
             }
         }
-        match self.locate_from(None, offset, end).await? {
+        match self.locate_from(None, offset, scan(0)).await? {
             Located::Batch(batch) => Ok(Some(batch)),
             Located::Nothing | Located::WrongEntry => Ok(None),
         }
@@ -113,13 +136,10 @@ impl Segment {
     /// Looks from the batch of an index entry on, or from the start.
     async fn locate_from(
         &self,
-        entry: Option<OffsetEntry>,
+        mut unconfirmed: Option<OffsetEntry>,
         offset: Offset,
-        end: u64,
+        mut scan: Scan,
     ) -> Result<Located, ScanError> {
-        let start = entry.map_or(0, |entry| entry.position());
-        let mut unconfirmed = entry;
-        let mut scan = self.scan_headers(start, end);
         loop {
             let Sound { batch, damage } = scan.next_sound().await?;
             if let Some(entry) = unconfirmed.take() {

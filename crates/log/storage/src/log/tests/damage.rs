@@ -5,7 +5,7 @@ use super::*;
 use crate::disk::OpenMode;
 use fastrand::Rng;
 use protocol::ErrorCode;
-use protocol::records::BatchMut;
+use protocol::records::{BatchHeader, BatchMut};
 
 pub(super) fn write(fixture: &Fixture, name: &str, bytes: &[u8]) {
     let path = Path::new(DIRECTORY).join(name);
@@ -196,6 +196,30 @@ fn a_damaged_byte_takes_no_sound_record_away_that_was_flushed() {
             }
             for (name, content) in &files {
                 write(&fixture, name, content);
+            }
+        }
+    }
+}
+
+#[test]
+fn a_damaged_length_that_points_into_a_later_batch_does_not_hide_it() {
+    let mut fixture = filled(1);
+    let end = fixture.log.log_end_offset();
+    run(fixture.log.close(NOW_MS)).unwrap();
+    let batches = batches_in_files(&fixture);
+    let files: BTreeMap<_, _> =
+        fixture.names().into_iter().map(|name| (name.clone(), fixture.content(&name))).collect();
+    let first_segment = batches.iter().filter(|batch| batch.0 == batches[0].0);
+    for (name, start, damaged, _) in first_segment {
+        for length in 0..=u8::MAX {
+            files.iter().for_each(|(name, content)| write(&fixture, name, content));
+            let mut content = files[name].clone();
+            content[start + BatchHeader::LENGTH_OVERHEAD - 1] = length;
+            write(&fixture, name, &content);
+            fixture.reopen(true, end).unwrap();
+            for (_, _, offset, expected) in batches.iter().filter(|batch| batch.2 != *damaged) {
+                let read = fixture.read(Offset(*offset), 1, end);
+                assert_eq!(read.as_ref(), Some(expected), "length {length} at {damaged}");
             }
         }
     }
