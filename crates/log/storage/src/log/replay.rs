@@ -122,7 +122,7 @@ impl ProducersLoad<'_> {
         // Retention deletes records of open transactions too.
         let Some(index) = floor_index(self.segments, offset) else { return Ok(false) };
         let segment = &self.segments[index];
-        match segment.locate(offset, segment.size()).await {
+        match segment.locate_or_verify(offset, segment.size()).await {
             Ok(batch) => Ok(batch.is_none_or(|batch| batch.base_offset() > offset)),
             Err(ScanError::Corrupt { .. }) => Ok(false),
             Err(ScanError::Disk(error)) => Err(error),
@@ -199,7 +199,7 @@ impl Replay {
             Err(ScanError::Corrupt { .. }) => 0,
             Err(error) => return Err(error),
         };
-        let mut scan = segment.scan_headers(first, size);
+        let mut scan = segment.scan_headers(first, size).with_last_checked(true);
         while let Some(batch) = scan.next_sound().await?.batch {
             if batch.last_offset() < start || !batch.header.has_producer_id() {
                 continue;

@@ -241,8 +241,9 @@ impl Scan {
                 return Ok(Some(self.wrong_offsets(batch)));
             }
             // Nothing follows that would show a wrong last offset; a whole batch has as many
-            // records.
-            if !self.checks_last
+            // records. An end before the flushed one may be that of a length that has grown.
+            let is_early = self.flushed_end > Some(batch.next_offset());
+            if !(self.checks_last || is_early)
                 && batch.header.record_count.wrapping_sub(1) == batch.header.last_offset_delta
             {
                 return Ok(None);

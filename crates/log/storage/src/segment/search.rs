@@ -42,6 +42,7 @@ impl Segment {
     /// A walk over whole batches between two positions, in bytes.
     pub(crate) fn scan_batches(&self, start: u64, end: u64) -> Scan {
         Scan::new(self.scanned_file(), self.base_offset, start..end, BATCHES_CHUNK_BYTES)
+            .with_last_checked(true)
     }
 
     /// The first batch that ends at or behind `offset`, of those before the position `end`.

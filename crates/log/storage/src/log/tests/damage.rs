@@ -201,28 +201,58 @@ fn a_damaged_byte_takes_no_sound_record_away_that_was_flushed() {
     }
 }
 
-#[test]
-fn a_damaged_length_that_points_into_a_later_batch_does_not_hide_it() {
-    let mut fixture = filled(1);
+/// Calls `check` after each restart with a length that ends at a later batch, within one, or at the
+/// end of its segment. It is given the other batches with their offsets, and the log end.
+fn with_grown_lengths(is_clean: bool, check: impl Fn(&mut Fixture, &[(i64, &Vec<u8>)], Offset)) {
+    // Without index entries, a start has to walk over all batches of the last segment.
+    let mut fixture = Fixture::with_seed(LogConfig { index_interval_bytes: 1500, ..small() }, 1);
+    for round in 0..16 {
+        fixture.append(Records::plain(&[NOW_MS + round; 3]).build()).unwrap();
+    }
     let end = fixture.log.log_end_offset();
     run(fixture.log.close(NOW_MS)).unwrap();
     let batches = batches_in_files(&fixture);
     let files: BTreeMap<_, _> =
         fixture.names().into_iter().map(|name| (name.clone(), fixture.content(&name))).collect();
-    let first_segment = batches.iter().filter(|batch| batch.0 == batches[0].0);
-    for (name, start, damaged, _) in first_segment {
-        for length in 0..=u8::MAX {
-            files.iter().for_each(|(name, content)| write(&fixture, name, content));
-            let mut content = files[name].clone();
-            content[start + BatchHeader::LENGTH_OVERHEAD - 1] = length;
-            write(&fixture, name, &content);
-            fixture.reopen(true, end).unwrap();
-            for (_, _, offset, expected) in batches.iter().filter(|batch| batch.2 != *damaged) {
-                let read = fixture.read(Offset(*offset), 1, end);
-                assert_eq!(read.as_ref(), Some(expected), "length {length} at {damaged}");
+    for (name, start, damaged, _) in &batches {
+        let others = batches.iter().filter(|batch| batch.2 != *damaged);
+        let others = Vec::from_iter(others.map(|batch| (batch.2, &batch.3)));
+        let later = batches.iter().filter(|batch| batch.0 == *name && batch.1 > *start);
+        for grown_end in later.flat_map(|it| [it.1 + 6, it.1 + 21, it.1 + it.3.len()]) {
+            for name in fixture.names() {
+                run(fixture.disk.remove_file(&Path::new(DIRECTORY).join(name))).unwrap();
             }
+            files.iter().for_each(|(name, content)| write(&fixture, name, content));
+            let (mut content, body) = (files[name].clone(), start + BatchHeader::LENGTH_OVERHEAD);
+            content[body - 4..body].copy_from_slice(&((grown_end - body) as i32).to_be_bytes());
+            write(&fixture, name, &content);
+            fixture.reopen(is_clean, end).unwrap();
+            check(&mut fixture, &others, end);
         }
     }
+}
+
+#[test]
+fn a_length_that_has_grown_hides_no_batch() {
+    for is_clean in [true, false] {
+        with_grown_lengths(is_clean, |fixture, batches, end| {
+            assert_eq!(fixture.log.log_end_offset(), end, "clean {is_clean}");
+            for (offset, expected) in batches {
+                assert_eq!(fixture.read(Offset(*offset), 1, end).as_ref(), Some(*expected));
+            }
+        });
+    }
+}
+
+#[test]
+fn a_length_that_has_grown_keeps_no_batch_from_a_truncation() {
+    with_grown_lengths(true, |fixture, batches, _| {
+        let (offset, last) = batches[batches.len() - 1];
+        run(fixture.log.truncate_to(Offset(offset), NOW_MS)).unwrap();
+        for name in fixture.names() {
+            assert!(!fixture.content(&name).ends_with(last), "{name}");
+        }
+    });
 }
 
 #[test]
