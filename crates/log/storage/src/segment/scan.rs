@@ -10,7 +10,9 @@ use std::ops::Range;
 use std::sync::Arc;
 
 use protocol::ids::Offset;
-use protocol::records::{BatchError, BatchHeader, StoredBatch, StoredChecksum};
+use protocol::records::{
+    BatchError, BatchHeader, NO_PARTITION_LEADER_EPOCH, StoredBatch, StoredChecksum,
+};
 
 use super::offset_index::relative_offset;
 use crate::disk::{DiskError, DiskFile};
@@ -253,14 +255,14 @@ impl Scan {
         let next_offset = batch.next_offset().0;
         let next = self.header_ahead(position, next_offset).await?.ok();
         let next = next.filter(|next| next.size() as u64 <= self.end - position);
-        if next.is_some_and(|next| next.base_offset == next_offset) {
+        if next.is_some_and(|next| next.base_offset == next_offset && !is_wrapper(&next)) {
             return Ok(None);
         }
         // Also before a gap: a length that has grown may end at a later batch and hide others.
         if let Err(fault) = self.check(batch).await? {
             return Ok(Some(fault));
         }
-        if next.is_some_and(|next| next.base_offset > next_offset) {
+        if next.is_some_and(|next| next.base_offset >= next_offset) {
             return Ok(None);
         }
         let is_expected = !self.is_next_known || batch.base_offset() == self.next_offset;
@@ -400,4 +402,10 @@ const fn offset_count(header: &BatchHeader) -> i64 {
 fn corrupt(position: u64, fault: impl Into<BatchFault>) -> ScanError {
     let source = fault.into();
     ScanError::Corrupt { position, source }
+}
+
+/// Whether it may be a compressed message of magic 0 or 1. Its header has only the last offset, so
+/// its base offset is taken from the batch before it, and confirms nothing.
+pub(super) const fn is_wrapper(header: &BatchHeader) -> bool {
+    header.partition_leader_epoch == NO_PARTITION_LEADER_EPOCH && header.record_count > 1
 }

@@ -2,12 +2,12 @@
 
 use protocol::compression::Decompressor;
 use protocol::ids::{LeaderEpoch, Offset};
-use protocol::records::{INFLATED_BYTES_MAX, NO_PARTITION_LEADER_EPOCH, StoredBatch};
+use protocol::records::{INFLATED_BYTES_MAX, StoredBatch};
 
 use super::damage::Sound;
 use super::offset_index::OffsetEntry;
 use super::progress::Progress;
-use super::scan::{BATCHES_CHUNK_BYTES, BatchAt, HEADERS_CHUNK_BYTES, Scan, ScanError};
+use super::scan::{BATCHES_CHUNK_BYTES, BatchAt, HEADERS_CHUNK_BYTES, Scan, ScanError, is_wrapper};
 use super::time_index::TimeEntry;
 use super::{BatchFault, Segment};
 use crate::disk::DiskError;
@@ -149,11 +149,11 @@ impl Segment {
                     return Ok(Located::WrongEntry);
                 }
             }
-            let is_behind = |batch: &BatchAt| batch.base_offset() > offset;
-            if let Some(damage) = damage
-                && batch.as_ref().is_none_or(is_behind)
-            {
-                return Err(damage.into());
+            if let Some(damage) = damage {
+                match &batch {
+                    Some(batch) if self.first_offset(batch).await? <= offset => {}
+                    _ => return Err(damage.into()),
+                }
             }
             match batch {
                 None => return Ok(Located::Nothing),
@@ -166,8 +166,8 @@ impl Segment {
     /// The offset of the first record of a batch, also of a compressed message, whose header does
     /// not tell. One that is damaged is taken to begin where its header says.
     pub(crate) async fn first_offset(&self, batch: &BatchAt) -> Result<Offset, DiskError> {
-        let (header, known) = (&batch.header, batch.base_offset());
-        if header.partition_leader_epoch != NO_PARTITION_LEADER_EPOCH || header.record_count <= 1 {
+        let known = batch.base_offset();
+        if !is_wrapper(&batch.header) {
             return Ok(known);
         }
         let mut scan = self.scan_batches(batch.position, batch.end());

@@ -210,3 +210,24 @@ fn old_messages_expire_by_the_size_of_the_log() {
     let start = fixture.log.log_start_offset();
     assert_eq!(contents(&fixture, start), expected[start.0 as usize..]);
 }
+
+#[test]
+fn a_length_that_has_grown_over_a_compressed_message_is_not_skipped() {
+    let format = Format::Message(MessageFormat::One, Codec::Gzip);
+    let (mut fixture, _) = log_of(&[format; 4], LogConfig::default());
+    let (end, name) = (fixture.log.log_end_offset(), format!("{:020}.log", 0));
+    run(fixture.log.close(NOW_MS)).unwrap();
+    let mut content = fixture.content(&name);
+    let length = written(&[format; 2]).0.len() as i32 - 12;
+    content[8..12].copy_from_slice(&length.to_be_bytes());
+    write(&fixture, &name, &content);
+    fixture.reopen(true, end).unwrap();
+    let request = ReadRequest {
+        fetch_offset: Offset(3),
+        size_max: 1,
+        upper_bound: end,
+        at_least_one_batch: true,
+    };
+    assert!(matches!(run(fixture.log.read(&request)), Err(LogError::Corrupt { .. })));
+    assert_eq!(contents(&fixture, Offset(6)).len(), 6);
+}
