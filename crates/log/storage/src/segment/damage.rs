@@ -2,7 +2,7 @@
 //!
 //! A batch whose header is damaged does not say where the next one begins, or says it wrongly. Its
 //! length is believed if a sound batch or the end lies there, unless its checksum proves it
-//! shorter. Otherwise the next batch is looked for byte by byte, and has to agree with its checksum.
+//! shorter. Otherwise the next batch is looked for byte by byte, and must match its checksum.
 //!
 //! Not the job of this module: batches that are damaged behind their header. A walk over headers
 //! passes them.
