@@ -31,7 +31,7 @@ pub(super) type Fetches = Vec<(Arc<TopicPartition>, Fetched)>;
 
 pub(super) type Starts = BTreeMap<TopicPartition, Start>;
 
-/// Where the consumer starts to read a partition.
+/// The consumer's first position in a partition.
 pub(super) struct Start {
     pub(super) committed: Option<OffsetAndMetadata>,
     /// The topic that `committed` belongs to, if it is known.

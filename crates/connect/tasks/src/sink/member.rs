@@ -4,7 +4,7 @@
 //! - There is one batch at most, and no record is fetched until it is delivered.
 //! - The consumer is polled during every call of the task, so it stays in its group.
 //! - An offset is committed only after the dead letters before it are stored.
-//! - No offset of a log that the consumer has left is committed, whoever requests it.
+//! - Neither the worker nor the task commits an offset of a log that the consumer has left.
 
 use std::convert::Infallible;
 use std::sync::Arc;

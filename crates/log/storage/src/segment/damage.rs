@@ -150,8 +150,8 @@ impl Scan {
         Ok(self.check(&BatchAt { position, header }).await?.is_err())
     }
 
-    /// Where the batch at `position` ends if only its length is damaged, and has grown to `limit`:
-    /// at the first header that continues its offsets, if the bytes before it have its checksum.
+    /// The end of the batch at `position` if only its length is damaged, and has grown to `limit`:
+    /// the first header that continues its offsets, if the bytes before it have its checksum.
     async fn checksummed_end(
         &mut self,
         position: u64,
