@@ -1,5 +1,5 @@
 # The image of Klamm: docker build --tag klamm .
-# See docs/operations/containers.md.
+# See docs/install/containers.md.
 
 FROM docker.io/library/rust:1.95-bookworm AS build
 RUN apt-get update \

@@ -1,4 +1,4 @@
-# See docs/operations/kubernetes.md in Klamm's repository.
+# See docs/install/kubernetes.md in Klamm's repository.
 
 image:
   # No image is published. Build it from the repository, and push it to your registry.

@@ -1,4 +1,4 @@
-"""What docs/operations/security.md and authorization.md guarantee, whatever Kafka does."""
+"""What docs/security/README.md and authorization.md guarantee, whatever Kafka does."""
 
 import base64
 import errno

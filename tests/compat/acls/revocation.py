@@ -1,4 +1,4 @@
-"""The procedure of docs/operations/secure-setup.md that revokes the key of a node."""
+"""The procedure of docs/security/setup.md that revokes the key of a node."""
 
 import json
 import shlex

@@ -38,7 +38,7 @@ test("a published port and a path lead to every kind of request", async (t) => {
 
 longTest("the documented nginx configuration works, and the log names the client", async (t) => {
   const manual = await readFile(
-    resolve(import.meta.dirname, "../../../docs/operations/console.md"),
+    resolve(import.meta.dirname, "../../../docs/operate/console.md"),
   );
   const [, location] = /```nginx(.*?)```/s.exec(manual);
   const server = await behindNginx(t, "/kafka", location.replace("127.0.0.1:9080", "console"));

@@ -113,7 +113,7 @@ def a_purge_keeps_the_data(machine: Machine) -> None:
 
 
 def an_emptied_node_starts_a_secured_cluster(machine: Machine) -> None:
-    """The steps of docs/operations/debian.md."""
+    """The steps of docs/install/debian.md."""
     machine.sh("""
         systemctl stop klamm
         rm -r /var/lib/klamm/data /var/lib/klamm-service/formatted

@@ -2,7 +2,7 @@
 
 First it copies in both directions at the same time, exactly once, and is killed in between: topics
 with their configurations, records, committed offsets and heartbeats have to arrive. Then an
-application moves from Apache Kafka to Klamm, as docs/guides/mirror-maker.md says.
+application moves from Apache Kafka to Klamm, as docs/migrate/mirror-maker.md says.
 """
 
 import os

@@ -1,6 +1,6 @@
 """Secures a running cluster: main.py KLAMM SCRATCH dynamic|static [--and-back]
 
-Performs the steps of docs/operations/securing-a-cluster.md on three nodes with a dynamic quorum or
+Performs the steps of docs/security/migration.md on three nodes with a dynamic quorum or
 static voters, while an application produces with acks=all and consumes. It must consume every
 record once and in order. With --and-back, the steps are then reversed.
 """

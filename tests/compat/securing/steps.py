@@ -1,4 +1,4 @@
-"""The node configuration after each rolling restart of docs/operations/securing-a-cluster.md."""
+"""The node configuration after each rolling restart of docs/security/migration.md."""
 
 from enum import IntEnum
 

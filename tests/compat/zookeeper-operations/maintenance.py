@@ -1,4 +1,4 @@
-"""The procedures of docs/operations/zookeeper.md."""
+"""The procedures of docs/zookeeper/README.md."""
 
 import shutil
 from pathlib import Path

@@ -1,4 +1,4 @@
-//! `docs/performance.md` and its plots, written from the results.
+//! `docs/performance/README.md` and its plots, written from the results.
 
 mod sections;
 

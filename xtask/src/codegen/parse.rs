@@ -1,6 +1,6 @@
 //! Reads the definitions under `crates/base/protocol/messages` and checks them.
 //!
-//! Their language is described in `docs/format/message-definitions.md`. What that page does not
+//! Their language is described in `docs/internals/message-definitions.md`. What that page does not
 //! allow is refused, with file and line.
 
 mod fields;

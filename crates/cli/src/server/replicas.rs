@@ -35,7 +35,7 @@ impl Replicas {
              # with acks=all. Use the same values on all nodes.\n\
              default.replication.factor={factor}\n\
              # The cluster stores the value from its first start. To change it later, see\n\
-             # docs/operations/replicas.md\n\
+             # docs/operate/replication.md\n\
              min.insync.replicas={in_sync_min}\n\n\
              # Replication factor and minimum ISR size of the internal topics.\n\
              offsets.topic.replication.factor={factor}\n\

@@ -326,6 +326,6 @@ async fn an_idle_producer_refreshes_the_partitions_before_it_places_a_record() {
 
 #[test]
 fn the_guide_contains_the_example_that_is_compiled() {
-    let guide = include_str!("../../../../docs/guides/rust-client.md");
+    let guide = include_str!("../../../../docs/client/README.md");
     assert!(guide.contains(include_str!("../../examples/copier.rs")));
 }

@@ -23,7 +23,7 @@ const TEXT_BYTES_MAX: usize = 1000;
 /// A problem, and what the operator should do about it.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct Finding {
-    /// A stable name for scripts, listed in docs/operations/health.md.
+    /// A stable name for scripts, listed in docs/operate/health.md.
     pub check: &'static str,
     /// Whether clients are failing or blocked; otherwise the finding is a warning.
     pub is_critical: bool,

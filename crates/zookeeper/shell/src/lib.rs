@@ -8,7 +8,7 @@
 //! ```
 //!
 //! Messages, streams and exit codes are those of ZooKeeper 3.9.5, because scripts read them;
-//! `docs/operations/zookeeper.md` lists the differences.
+//! `docs/zookeeper/README.md` lists the differences.
 
 #![forbid(unsafe_code)]
 

@@ -67,7 +67,7 @@ impl Plan {
         if self.is_secure && !cluster.is_secure() {
             bail!(
                 "the cluster in {} was created without --secure; to secure it, see \
-                 docs/operations/securing-a-cluster.md, or create another one with --data \
+                 docs/security/migration.md, or create another one with --data \
                  DIRECTORY",
                 cluster.path.display()
             );

@@ -73,7 +73,7 @@ impl Properties {
         format!(
             "# {about}\n\
              # Changes take effect when the node restarts, unless noted otherwise.\n\
-             # All configuration keys: docs/operations/configuration.md\n\n\
+             # All configuration keys: docs/reference/configuration.md\n\n\
              process.roles={roles}\n\
              # Do not change: the log directory is formatted with this id.\n\
              node.id={id}\n\

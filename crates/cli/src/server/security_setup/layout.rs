@@ -130,7 +130,7 @@ impl Layout {
         };
         let quorum: Vec<Address> = self.voters().map(|(it, _)| it.controller_address()).collect();
         format!(
-            "# All configuration keys: docs/operations/configuration.md\n\n\
+            "# All configuration keys: docs/reference/configuration.md\n\n\
              process.roles={roles}\n\
              node.id={id}\n\
              log.dirs={log_dir}\n\n\

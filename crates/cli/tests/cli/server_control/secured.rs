@@ -113,7 +113,7 @@ fn a_plaintext_cluster_is_not_started_as_a_secured_one() {
     let stage = Stage::new("cluster-not-secure");
     klamm(&stage, &format!("cluster start --nodes 1 --port {}", free_ports())).succeeded();
     let refusal = klamm(&stage, "cluster start --secure").failed();
-    assert!(refusal.contains("docs/operations/securing-a-cluster.md"), "{refusal}");
+    assert!(refusal.contains("docs/security/migration.md"), "{refusal}");
 }
 
 #[test]

@@ -1,6 +1,6 @@
 //! All families of metrics, with names and descriptions.
 //!
-//! Names follow the rules in `docs/operations/metrics.md`, whose tables a test compares with this
+//! Names follow the rules in `docs/reference/metrics.md`, whose tables a test compares with this
 //! file.
 
 use exposition::{Family, Kind};

@@ -1,7 +1,7 @@
 //! Metrics under Kafka's names, and the log of connections.
 //!
 //! Counters and histograms are updated where things happen, by a few additions; gauges are
-//! computed for each collection ([`GaugeSource`]). `docs/operations/metrics.md` lists all metrics
+//! computed for each collection ([`GaugeSource`]). `docs/reference/metrics.md` lists all metrics
 //! and has the rules for their names.
 //!
 //! Not the job of this module: rates and quantiles, which the collector derives, except where

@@ -1,5 +1,5 @@
 //! The catalog: one row that lists all stores with their positions, written by every flush.
-//! `docs/format/streams-state.md` has its bytes.
+//! `docs/reference/streams-state.md` has its bytes.
 //!
 //! Invariant: an id is never used twice, so the rows of an id that the catalog lacks are dead.
 

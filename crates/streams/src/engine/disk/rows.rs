@@ -1,4 +1,4 @@
-//! The data rows of the database; see `docs/format/streams-state.md`.
+//! The data rows of the database; see `docs/reference/streams-state.md`.
 //!
 //! ```text
 //! 0x01 | id: u64 | head of a key  ->  (tail | timestamp: i64 | value)+

@@ -1,5 +1,5 @@
 //! Metrics of a node as Kafka's objects with their attributes: the rule of
-//! `docs/operations/metrics.md` in reverse. That rule loses capitals, so names are listed here.
+//! `docs/reference/metrics.md` in reverse. That rule loses capitals, so names are listed here.
 //!
 //! Metrics that Kafka does not have are objects of the domain `klamm`. A text, such as a state, is
 //! the label of a metric that is called like the label.
@@ -392,7 +392,7 @@ impl Histogram {
 mod tests {
     use super::*;
 
-    const PAGE: &str = include_str!("../../../../../docs/operations/metrics.md");
+    const PAGE: &str = include_str!("../../../../../docs/reference/metrics.md");
 
     #[test]
     fn every_metric_of_kafka_that_nodes_serve_has_its_name_here() {

@@ -1,4 +1,4 @@
-//! Compares `docs/operations/metrics.md` with the metrics.
+//! Compares `docs/reference/metrics.md` with the metrics.
 
 use crate::telemetry::families;
 use std::collections::BTreeSet;
@@ -51,7 +51,7 @@ const DASHBOARDS: [&str; 42] = [
     "process_open_fds",
 ];
 
-const PAGE: &str = include_str!("../../../../../../docs/operations/metrics.md");
+const PAGE: &str = include_str!("../../../../../../docs/reference/metrics.md");
 
 /// The names in the first column of the page's tables.
 fn documented() -> BTreeSet<&'static str> {

@@ -5,7 +5,7 @@ use std::path::Path;
 
 use super::*;
 
-const PAGE: &str = "../../../docs/operations/configuration.md";
+const PAGE: &str = "../../../docs/reference/configuration.md";
 
 const INTRODUCTION: &str = "# Configuration keys
 
