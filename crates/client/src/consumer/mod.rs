@@ -22,6 +22,7 @@ mod pattern;
 mod polling;
 mod rebalance;
 mod settings;
+mod stamp;
 mod steps;
 #[cfg(test)]
 mod tests;
@@ -55,6 +56,7 @@ pub use listener::{Rebalance, RebalanceListener};
 pub use metrics::ConsumerMetrics;
 pub use offset_store::OffsetStore;
 pub use partitions::SeekTo;
+pub use stamp::TopicStamp;
 
 /// The longest interval at which a waiting consumer checks its periodic work.
 const TICK_MAX: Duration = Duration::from_secs(1);

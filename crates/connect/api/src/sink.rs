@@ -142,7 +142,8 @@ pub trait SinkContext: Send + Sync {
     /// does not repeat an offset that this task has committed.
     async fn commit_with_metadata(&self, commits: Commits) -> Result<()>;
 
-    /// Fetches the committed offsets. Like [`Self::commit`], it completes only during a call.
+    /// Fetches the committed offsets, except those that were committed for a deleted topic of the
+    /// same name. Like [`Self::commit`], it completes only during a call.
     ///
     /// # Errors
     /// A retriable error if the coordinator is unavailable.

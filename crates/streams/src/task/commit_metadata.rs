@@ -7,41 +7,23 @@
 //!
 //! The entries are the processor metadata. Version 1 has only the partition time.
 //!
-//! The stamp after the entries names the topic that the offset belongs to. Java ignores it, and
-//! does not copy it to its own commits as it would an entry. MirrorMaker and other tools copy the
-//! metadata to other clusters, topics and offsets, where the check voids the stamp.
+//! A [`TopicStamp`] follows the entries. Java ignores it, and does not copy it to its own commits
+//! as it would an entry.
 
 use std::collections::BTreeMap;
 
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use bytes::{Buf, BufMut};
+use client::consumer::TopicStamp;
 use client::{OffsetAndMetadata, TopicPartition, Uuid};
 
 const VERSION: u8 = 0x02;
 
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) struct Stamp {
-    topic_id: Uuid,
-    check: i32,
-}
-
-impl Stamp {
-    pub(super) fn new(
-        topic_id: Uuid,
-        cluster_id: &str,
-        TopicPartition { topic, partition }: &TopicPartition,
-        offset: i64,
-    ) -> Self {
-        let check = java::hash::string(&format!("{cluster_id} {topic} {partition} {offset}"));
-        Self { topic_id, check }
-    }
-}
-
 pub(super) fn encode(
     partition_time: i64,
     processors: &BTreeMap<String, i64>,
-    stamp: Option<Stamp>,
+    stamp: Option<TopicStamp>,
 ) -> String {
     let mut bytes = vec![VERSION];
     bytes.put_i64(partition_time);
@@ -53,7 +35,7 @@ pub(super) fn encode(
         bytes.put_slice(key.as_bytes());
         bytes.put_i64(*value);
     }
-    if let Some(Stamp { topic_id, check }) = stamp {
+    if let Some(TopicStamp { topic_id, check }) = stamp {
         bytes.put_slice(topic_id.as_bytes());
         bytes.put_i32(check);
     }
@@ -62,7 +44,7 @@ pub(super) fn encode(
 
 /// The arguments of [`encode`]. None for metadata that Streams has not written, as after an offset
 /// reset.
-pub(super) fn decode(text: &str) -> Option<(i64, BTreeMap<String, i64>, Option<Stamp>)> {
+pub(super) fn decode(text: &str) -> Option<(i64, BTreeMap<String, i64>, Option<TopicStamp>)> {
     let bytes = STANDARD.decode(text).ok()?;
     let mut bytes = bytes.as_slice();
     if !(0x01..=VERSION).contains(&bytes.try_get_u8().ok()?) {
@@ -76,7 +58,7 @@ pub(super) fn decode(text: &str) -> Option<(i64, BTreeMap<String, i64>, Option<S
         processors.insert(key, bytes.try_get_i64().ok()?);
     }
     let stamp = bytes.try_get_u128().ok().zip(bytes.try_get_i32().ok());
-    let stamp = stamp.map(|(id, check)| Stamp { topic_id: Uuid::from_u128(id), check });
+    let stamp = stamp.map(|(id, check)| TopicStamp { topic_id: Uuid::from_u128(id), check });
     Some((partition_time, processors, stamp))
 }
 
@@ -86,9 +68,7 @@ pub(crate) fn stamped_topic_id(
     partition: &TopicPartition,
     next: &OffsetAndMetadata,
 ) -> Option<Uuid> {
-    let stamp = decode(&next.metadata)?.2?;
-    let is_valid = stamp == Stamp::new(stamp.topic_id, cluster_id, partition, next.offset);
-    is_valid.then_some(stamp.topic_id)
+    decode(&next.metadata)?.2?.verify(cluster_id, partition, next.offset)
 }
 
 #[cfg(test)]
@@ -100,7 +80,7 @@ mod tests {
         assert_eq!(encode(258, &BTreeMap::new(), None), "AgAAAAAAAAEC");
         assert_eq!(decode("AgAAAAAAAAEC"), Some((258, BTreeMap::new(), None)));
         let processors = BTreeMap::from([("counts".to_owned(), 7)]);
-        for stamp in [None, Some(Stamp { topic_id: Uuid::from_u128(9), check: -3 })] {
+        for stamp in [None, Some(TopicStamp { topic_id: Uuid::from_u128(9), check: -3 })] {
             let decoded = decode(&encode(-1, &processors, stamp));
             assert_eq!(decoded, Some((-1, processors.clone(), stamp)));
         }
@@ -109,7 +89,7 @@ mod tests {
     #[test]
     fn a_stamp_is_void_in_another_cluster_or_topic_or_at_another_offset() {
         let id = Uuid::from_u128(9);
-        let stamp = Stamp::new(id, "east", &TopicPartition::new("t", 0), 5);
+        let stamp = TopicStamp::new(id, "east", &TopicPartition::new("t", 0), 5);
         let metadata = encode(258, &BTreeMap::new(), Some(stamp));
         assert!(metadata.starts_with("AgAAAAAAAAECAAAAA"), "the count is 0 in {metadata}");
         let read = |cluster_id: &str, topic: &str, offset: i64| {

@@ -26,6 +26,7 @@ use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
+use client::consumer::TopicStamp;
 use client::{ConsumerRecord, OffsetAndMetadata, TopicPartition, Uuid};
 
 use crate::error::{Error, ErrorKind, Result, catch_panic};
@@ -40,7 +41,6 @@ use crate::processor::{
 use crate::record::TaskId;
 use crate::state::{BufferedBytes, Changelog, Store};
 use crate::topology::{NodeKind, Plan, Subtopology};
-use commit_metadata::Stamp;
 pub(crate) use commit_metadata::stamped_topic_id;
 pub(crate) use horizon::Horizons;
 use input::{Input, Wait};
@@ -574,7 +574,7 @@ impl Task {
     fn changed_offsets(&self) -> Offsets {
         let offsets = self.inputs.iter().filter_map(|input| {
             let mut next = input.next_offset()?;
-            let stamp = |id| Stamp::new(id, &self.cluster_id, &input.partition, next.offset);
+            let stamp = |id| TopicStamp::new(id, &self.cluster_id, &input.partition, next.offset);
             let (stamp, processors) = (input.topic_id.map(stamp), &self.graph.processor_metadata);
             next.metadata = commit_metadata::encode(input.partition_time, processors, stamp);
             let last = self.checkpointed.get(&input.partition);

@@ -5,26 +5,33 @@
 //! - The consumer is polled during every call of the task, so it stays in its group.
 //! - An offset is committed only after the dead letters before it are stored.
 //! - Neither the worker nor the task commits an offset of a log that the consumer has left.
+//! - A commit is stamped with its topic id, because older brokers commit by topic name. An offset
+//!   whose stamp names a former topic is neither resumed nor passed to the task.
 
+use std::collections::{BTreeMap, BTreeSet};
 use std::convert::Infallible;
 use std::sync::Arc;
 use std::time::Duration;
 
-use client::{Consumer, ConsumerRecord};
+use client::{Cluster, Consumer, ConsumerRecord, ErrorCode, OffsetAndMetadata, Uuid};
 use connect_api::sink::{Commits, LogIdentity};
-use connect_api::{Error, Result};
+use connect_api::{Error, ErrorKind, Result, TopicPartition};
 use tokio::sync::mpsc;
 use tokio::time::{Instant, sleep, timeout};
 
+use super::commit_metadata::{add_stamp, take_stamp};
 use super::dead_letters::DeadLetters;
 use super::ledger::{Ledger, Position};
 use super::services::{CommitRequest, Services};
 use crate::kafka::{RETRY_BACKOFF, kafka_error};
 use crate::metrics::Measure;
-use crate::task::{ErrorHandler, TaskContext};
+use crate::task::{Backoff, ErrorHandler, TaskContext};
 
 /// A call that returns within this time does not need to pause the partitions.
 const SLOW_CALL: Duration = Duration::from_millis(100);
+
+/// Committed offsets with the task's own metadata, and the topic ids of their valid stamps.
+type Stamped = BTreeMap<TopicPartition, (OffsetAndMetadata, Option<Uuid>)>;
 
 pub(super) struct Member {
     pub(super) consumer: Consumer,
@@ -34,13 +41,21 @@ pub(super) struct Member {
     pub(super) batch: Vec<ConsumerRecord>,
     /// The state of all partitions; `None` after a change of the assignment.
     pub(super) is_paused: Option<bool>,
+    /// The stamped offsets at which partitions were resumed.
+    resumed: BTreeMap<TopicPartition, Position>,
+    has_warned_of_stamps: bool,
+    cluster: Cluster,
     context: Arc<TaskContext>,
     dead_letters: Option<DeadLetters>,
     commit_requests: mpsc::UnboundedReceiver<CommitRequest>,
 }
 
 impl Member {
-    pub(super) async fn new(context: &Arc<TaskContext>, consumer: Consumer) -> Result<Self> {
+    pub(super) async fn new(
+        context: &Arc<TaskContext>,
+        cluster: Cluster,
+        consumer: Consumer,
+    ) -> Result<Self> {
         let (commits, commit_requests) = mpsc::unbounded_channel();
         Ok(Self {
             consumer,
@@ -48,6 +63,9 @@ impl Member {
             ledger: Ledger::default(),
             batch: Vec::new(),
             is_paused: None,
+            resumed: BTreeMap::new(),
+            has_warned_of_stamps: false,
+            cluster,
             context: Arc::clone(context),
             dead_letters: DeadLetters::open(context).await?,
             commit_requests,
@@ -72,6 +90,38 @@ impl Member {
         }
     }
 
+    pub(super) fn seek(&mut self, partition: &TopicPartition, to: Position) -> Result<()> {
+        let next = OffsetAndMetadata { leader_epoch: to.log.leader_epoch, ..to.offset.into() };
+        let sought = self.consumer.seek_validated(partition, &next, to.log.topic_id);
+        sought.map_err(kafka_error(format!("resume {partition} at offset {}", to.offset)))
+    }
+
+    /// Moves newly assigned partitions to their stamped offsets. The consumer resets those of a
+    /// former topic before it fetches.
+    pub(super) async fn resume(&mut self, partitions: &[TopicPartition]) -> Result<()> {
+        let partitions = BTreeSet::from_iter(partitions.iter().cloned());
+        let mut backoff = Backoff::default();
+        let stamped = loop {
+            match self.fetch_offsets(&partitions).await {
+                Err(error) if error.kind == ErrorKind::Retriable => {
+                    let delay = backoff.after(&self.context, "the assignment", &error);
+                    self.attend(sleep(delay)).await;
+                }
+                result => break result?,
+            }
+        };
+        self.resumed.retain(|partition, _| self.ledger.is_open(partition));
+        for (partition, (next, topic_id)) in stamped {
+            if topic_id.is_some() {
+                let log = LogIdentity { topic_id, leader_epoch: next.leader_epoch };
+                let position = Position { offset: next.offset, log };
+                self.seek(&partition, position)?;
+                self.resumed.insert(partition, position);
+            }
+        }
+        Ok(())
+    }
+
     /// Notes the consumer's positions, which any poll may have reset. Without a commit of the first
     /// position, `auto.offset.reset=latest` would skip records at the next start.
     pub(super) fn note_positions(&mut self) {
@@ -82,6 +132,12 @@ impl Member {
                 offset: it.offset,
                 log: LogIdentity { topic_id, leader_epoch: it.leader_epoch },
             });
+            // Until a fetch has succeeded, the stamp may name a former topic.
+            if next.is_some_and(|it| self.resumed.get(&partition) == Some(&it))
+                && self.consumer.lag(&partition).is_none()
+            {
+                continue;
+            }
             self.ledger.note_position(&partition, next);
             if let Some(Position { offset, log }) = next {
                 self.ledger.note_epoch(&partition, offset..=offset, log.leader_epoch);
@@ -120,8 +176,9 @@ impl Member {
                 next.leader_epoch.or(self.ledger.epoch_before(partition, next.offset));
         }
         let limit = self.context.worker_config().duration("offset.flush.timeout.ms");
-        let (metrics, start) = (self.context.metrics(), Instant::now());
-        let result = timeout(limit, self.consumer.commit(&offsets)).await;
+        let start = Instant::now();
+        let result = timeout(limit, self.commit_stamped(&offsets)).await;
+        let metrics = self.context.metrics();
         metrics.record_commit(start, result == Ok(Ok(())));
         metrics.count(Measure::CommitSkip, result.is_err().into());
         let result = result.map_err(|_| Error::retriable("offset.flush.timeout.ms has elapsed"))?;
@@ -129,6 +186,52 @@ impl Member {
         self.ledger.set_committed(&offsets.into_iter().map(|(key, it)| (key, it.offset)).collect());
         metrics.count(Measure::Active, self.ledger.uncommitted_count());
         Ok(())
+    }
+
+    /// Omits the stamps if they exceed the broker's limit.
+    async fn commit_stamped(&mut self, offsets: &Commits) -> client::Result<()> {
+        let (metadata, mut stamped) = (self.cluster.metadata(), offsets.clone());
+        for (partition, next) in &mut stamped {
+            if let Some(topic_id) = self.consumer.topic_id(partition) {
+                add_stamp(metadata.cluster_id().unwrap_or(""), partition, next, topic_id);
+            }
+        }
+        match self.consumer.commit(&stamped).await {
+            Err(error) if error.code() == Some(ErrorCode::OFFSET_METADATA_TOO_LARGE) => {
+                if !std::mem::replace(&mut self.has_warned_of_stamps, true) {
+                    let reason = "offset.metadata.max.bytes leaves no room for the topic id, so an \
+                                  offset of a deleted topic may be applied to its successor";
+                    self.context.warn("commit offsets", &reason);
+                }
+                self.consumer.commit(offsets).await
+            }
+            result => result,
+        }
+    }
+
+    /// Also refreshes the metadata of the topics that have an offset.
+    async fn fetch_offsets(&mut self, partitions: &BTreeSet<TopicPartition>) -> Result<Stamped> {
+        let committed = self.consumer.committed(partitions).await;
+        let committed = committed.map_err(kafka_error("fetch offsets"))?;
+        let mut names: Vec<&str> = committed.keys().map(|it| it.topic.as_str()).collect();
+        names.dedup();
+        let metadata = self.cluster.refresh(&names).await.map_err(kafka_error("fetch metadata"))?;
+        let stamped = committed.into_iter().map(|(partition, mut next)| {
+            let topic_id = take_stamp(metadata.cluster_id().unwrap_or(""), &partition, &mut next);
+            (partition, (next, topic_id))
+        });
+        Ok(stamped.collect())
+    }
+
+    /// The committed offsets, except those of deleted topics.
+    async fn committed(&mut self, partitions: &BTreeSet<TopicPartition>) -> Result<Commits> {
+        let mut stamped = self.fetch_offsets(partitions).await?;
+        let metadata = self.cluster.metadata();
+        stamped.retain(|partition, (_, topic_id)| {
+            let current = metadata.topic(&partition.topic);
+            topic_id.is_none_or(|id| current.is_some_and(|it| it.id.is_zero() || it.id == id))
+        });
+        Ok(stamped.into_iter().map(|(partition, (next, _))| (partition, next)).collect())
     }
 
     /// Leaves the group.
@@ -161,8 +264,7 @@ impl Member {
                     });
                 }
                 Some(CommitRequest::Fetch(partitions, result)) => {
-                    let committed = self.consumer.committed(&partitions).await;
-                    let _ = result.send(committed.map_err(kafka_error("fetch offsets")));
+                    let _ = result.send(self.committed(&partitions).await);
                 }
                 None => {}
             }

@@ -7,6 +7,7 @@
 //! - A task never holds records of two logs of a partition: after a truncation, or if the topic was
 //!   recreated, the partition is closed and opened again.
 
+mod commit_metadata;
 mod dead_letters;
 mod ledger;
 mod member;
@@ -19,7 +20,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
-use client::{Consumer, ConsumerRecord, OffsetAndMetadata};
+use client::{Consumer, ConsumerRecord};
 use connect_api::drops;
 use connect_api::sink::{LogIdentity, SinkConnector, SinkRecord, SinkTask, without_metadata};
 use connect_api::{Error, ErrorKind, Result, TopicPartition};
@@ -90,9 +91,10 @@ impl Sink {
         {
             properties.set("max.poll.records", count.to_string());
         }
-        let consumer = Consumer::new(&connect(&properties)?, &properties);
-        let mut member =
-            Member::new(context, consumer.map_err(kafka_error("create consumer"))?).await?;
+        let cluster = connect(&properties)?;
+        let consumer = Consumer::new(&cluster, &properties);
+        let consumer = consumer.map_err(kafka_error("create consumer"))?;
+        let mut member = Member::new(context, cluster, consumer).await?;
         context.connector.warn_of_unused("consumer", &properties);
         Ok(Self {
             context: Arc::clone(context),
@@ -283,7 +285,7 @@ impl Sink {
         partitions.retain(|it| self.must_rewind || replacements.contains_key(it));
         for partition in &partitions {
             if let Some(position) = self.member.ledger.first_uncommitted(partition) {
-                self.seek(partition, position)?;
+                self.member.seek(partition, position)?;
             }
         }
         if !partitions.is_empty() {
@@ -299,23 +301,20 @@ impl Sink {
             if ids.is_some_and(|(stored, id)| stored != id)
                 || positions.get(&partition).is_some_and(|it| it.offset > next.offset)
             {
-                self.seek(&partition, next)?;
+                self.member.seek(&partition, next)?;
             }
         }
         self.must_rewind = false;
         Ok(())
     }
 
-    fn seek(&mut self, partition: &TopicPartition, to: Position) -> Result<()> {
-        let next = OffsetAndMetadata { leader_epoch: to.log.leader_epoch, ..to.offset.into() };
-        let sought = self.member.consumer.seek_validated(partition, &next, to.log.topic_id);
-        sought.map_err(kafka_error(format!("resume {partition} at offset {}", to.offset)))
-    }
-
     async fn rebalance(&mut self, change: &Change) -> Result<()> {
         self.member.is_paused = None;
         match change.kind {
-            ChangeKind::Assigned => self.open(&change.partitions).await?,
+            ChangeKind::Assigned => {
+                self.member.resume(&change.partitions).await?;
+                self.open(&change.partitions).await?;
+            }
             ChangeKind::Revoked => self.revoke(&change.partitions).await?,
             ChangeKind::Lost => self.close(&change.partitions).await?,
         }
@@ -336,7 +335,7 @@ impl Sink {
         };
         for (partition, offset) in partitions.iter().filter_map(|it| stored.get_key_value(it)) {
             let log = self.task.stored_identity(partition);
-            self.seek(partition, Position { offset: *offset, log })?;
+            self.member.seek(partition, Position { offset: *offset, log })?;
         }
         Ok(())
     }

@@ -129,7 +129,7 @@ async fn sink_at(next: Position) -> (Sink, TcpListener) {
     sink.member.consumer.unsubscribe().await.unwrap();
     sink.member.consumer.assign([partition(0)]).unwrap();
     sink.open(&[partition(0)]).await.unwrap();
-    sink.seek(&partition(0), next).unwrap();
+    sink.member.seek(&partition(0), next).unwrap();
     let ledger = &mut sink.member.ledger;
     ledger.note_position(&partition(0), Some(position(1, 40)));
     ledger.note_epoch(&partition(0), 41..=100, Some(0));

@@ -4,7 +4,9 @@ use std::net::SocketAddr;
 use std::sync::Arc;
 
 use client::admin::OffsetSpec;
-use connect_api::sink::{Offsets, SinkConnector, SinkContext, SinkRecord, SinkTask};
+use client::consumer::TopicStamp;
+use client::{OffsetAndMetadata, Uuid};
+use connect_api::sink::{Commits, Offsets, SinkConnector, SinkContext, SinkRecord, SinkTask};
 use connect_api::{ConfigMap, Connector, Error, Factory, Result, TopicPartition, async_trait};
 use connect_tasks::host::{Host, StopReason};
 use tokio::sync::{mpsc, oneshot};
@@ -130,6 +132,44 @@ fn a_task_that_blocks_its_thread_is_abandoned_and_does_nothing_more() {
         assert!(context.commit(at(0, 2)).await.is_err());
         assert!(worker.offsets().await.iter().all(|it| it == r#"{"kafka_offset":0}"#));
         assert!(puts.is_empty());
+    });
+}
+
+#[test]
+fn an_offset_that_was_committed_for_a_former_topic_skips_no_record() {
+    with_node("connect-sink-stamp", async |address| {
+        let (admin, partitions) = (admin(address).await, [TopicPartition::new("topic", 0)]);
+        let metadata = admin.cluster().refresh(&["topic"]).await.unwrap();
+        let stamp = |id: Uuid, offset: i64| {
+            let stamp = TopicStamp::new(id, metadata.cluster_id().unwrap(), &partitions[0], offset);
+            format!("klamm.topic:{id}:{}:", stamp.check)
+        };
+        let commits = |offset: i64, metadata: String| {
+            let next = OffsetAndMetadata { leader_epoch: Some(0), offset, metadata };
+            Commits::from([(partitions[0].clone(), next)])
+        };
+        let former = commits(2, stamp(Uuid::from_u128(9), 2) + "former");
+        let altered = admin.alter_consumer_group_offsets("connect-scripted", &former).await;
+        assert_eq!(altered[&partitions[0]], Ok(()));
+
+        let (worker, mut puts) = started(address, &[("offset.flush.interval.ms", "3600000")]).await;
+        let put = puts.recv().await.unwrap();
+        assert_eq!(put.offsets(), [0, 1]);
+        assert_eq!(put.context.committed(&partitions).await.unwrap(), Commits::new());
+        // The second fills `offset.metadata.max.bytes`.
+        for own in [commits(1, "own".to_owned()), commits(1, "x".repeat(4096))] {
+            put.context.commit_with_metadata(own.clone()).await.unwrap();
+            assert_eq!(put.context.committed(&partitions).await.unwrap(), own);
+        }
+        drop(put);
+        assert_eq!(puts.recv().await.unwrap().offsets(), [2]);
+        worker.host.stop(&task(0), StopReason::Revoked).await;
+        let listed = admin.list_consumer_group_offsets("connect-scripted").await.unwrap();
+        assert_eq!(listed, commits(3, stamp(metadata.topic("topic").unwrap().id, 3)));
+
+        produce(address, &[], "topic", &[("key", "value")]).await;
+        worker.start(0).await;
+        assert_eq!(puts.recv().await.unwrap().offsets(), [3]);
     });
 }
 

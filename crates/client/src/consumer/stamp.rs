@@ -1,0 +1,35 @@
+//! The stamp in the metadata of a committed offset, which names the topic that it belongs to.
+//!
+//! Invariant: the check is stored with offsets, so its computation never changes.
+
+use protocol::Uuid;
+
+use crate::record::TopicPartition;
+
+/// Ties a committed offset to a topic id, when it is stored in the offset's metadata.
+///
+/// A broker without OffsetCommit v10 commits by topic name, so an offset of a deleted topic can end
+/// up on its successor. [`Consumer::seek_validated`](super::Consumer::seek_validated) with the
+/// stamped id then resets the position.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct TopicStamp {
+    /// The topic that the offset belongs to.
+    pub topic_id: Uuid,
+    /// A hash of the cluster id, the partition and the offset.
+    pub check: i32,
+}
+
+impl TopicStamp {
+    /// The stamp for an offset of the topic with this id.
+    pub fn new(topic_id: Uuid, cluster_id: &str, partition: &TopicPartition, offset: i64) -> Self {
+        let TopicPartition { topic, partition } = partition;
+        let check = java::hash::string(&format!("{cluster_id} {topic} {partition} {offset}"));
+        Self { topic_id, check }
+    }
+
+    /// The topic id, unless the stamp was made for another cluster, partition or offset.
+    /// MirrorMaker and other tools copy metadata in this way.
+    pub fn verify(self, cluster_id: &str, partition: &TopicPartition, offset: i64) -> Option<Uuid> {
+        (self == Self::new(self.topic_id, cluster_id, partition, offset)).then_some(self.topic_id)
+    }
+}

@@ -1,0 +1,58 @@
+//! The metadata that a worker commits with each offset of a sink: a [`TopicStamp`], and then the
+//! task's own metadata.
+//!
+//! ```text
+//! klamm.topic:TOPIC_ID:CHECK:OWN
+//! ```
+//!
+//! Other metadata belongs to the task as a whole, and its offset to whichever topic has the name.
+
+use client::consumer::TopicStamp;
+use client::{OffsetAndMetadata, TopicPartition, Uuid};
+
+const PREFIX: &str = "klamm.topic:";
+
+pub(super) fn add_stamp(
+    cluster_id: &str,
+    partition: &TopicPartition,
+    next: &mut OffsetAndMetadata,
+    topic_id: Uuid,
+) {
+    let check = TopicStamp::new(topic_id, cluster_id, partition, next.offset).check;
+    next.metadata.insert_str(0, &format!("{PREFIX}{topic_id}:{check}:"));
+}
+
+/// Leaves the task's own metadata, and returns the topic id if the stamp is valid.
+pub(super) fn take_stamp(
+    cluster_id: &str,
+    partition: &TopicPartition,
+    next: &mut OffsetAndMetadata,
+) -> Option<Uuid> {
+    let (topic_id, rest) = next.metadata.strip_prefix(PREFIX)?.split_once(':')?;
+    let (check, own) = rest.split_once(':')?;
+    let stamp = TopicStamp { topic_id: topic_id.parse().ok()?, check: check.parse().ok()? };
+    next.metadata = own.to_owned();
+    stamp.verify(cluster_id, partition, next.offset)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_task_gets_its_own_metadata_from_a_valid_a_void_and_a_missing_stamp() {
+        let (partition, id) = (TopicPartition::new("t", 0), Uuid::from_u128(9));
+        for metadata in ["", "klamm.s3:7:1000", "klamm.topic:a:b:c"] {
+            let own = OffsetAndMetadata { metadata: metadata.to_owned(), ..5.into() };
+            let mut stamped = own.clone();
+            add_stamp("east", &partition, &mut stamped, id);
+            let cases =
+                [("east", &stamped, Some(id)), ("west", &stamped, None), ("east", &own, None)];
+            for (cluster_id, committed, expected) in cases {
+                let mut next = committed.clone();
+                assert_eq!(take_stamp(cluster_id, &partition, &mut next), expected);
+                assert_eq!(next, own);
+            }
+        }
+    }
+}
