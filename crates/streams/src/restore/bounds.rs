@@ -7,14 +7,14 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use client::admin::{ListedOffset, OffsetSpec, Outcomes, api_timeout};
 use client::topics::topic_error;
-use client::{Admin, Cluster, ErrorCode, OffsetAndMetadata, Properties, TopicPartition};
+use client::{Admin, Cluster, ErrorCode, OffsetAndMetadata, Properties, TopicPartition, Uuid};
 use protocol::Backoff;
 use tokio::time::sleep;
 
 use super::rules::Bounds;
 use crate::error::{Error, ErrorKind, Result};
 use crate::state::Position;
-use crate::task::stamped_topic_id;
+use crate::task::{Offsets, stamped_topic_id};
 
 pub(super) const BACKOFF: Backoff = Backoff::from_millis(100, 5_000);
 
@@ -107,11 +107,8 @@ impl Lister {
         let mut committed = None;
         if !sources.names.is_empty() {
             let mut offsets = self.0.list_consumer_group_offsets(&sources.group_id).await?;
-            // An offset of a deleted topic covers no record of its successor.
-            offsets.retain(|partition, next| {
-                let id = stamped_topic_id(metadata.cluster_id().unwrap_or(""), partition, next);
-                let ids = id.zip(metadata.topic(&partition.topic).map(|topic| topic.id));
-                ids.is_none_or(|(stamped, current)| current.is_zero() || stamped == current)
+            remove_former(&mut offsets, metadata.cluster_id().unwrap_or(""), |name| {
+                metadata.topic(name).map(|topic| topic.id)
             });
             committed = Some(offsets);
         }
@@ -135,6 +132,18 @@ impl Lister {
     }
 }
 
+/// Removes the offsets of deleted topics, which cover no record of their successors.
+fn remove_former(
+    offsets: &mut Offsets,
+    cluster_id: &str,
+    current_id: impl Fn(&str) -> Option<Uuid>,
+) {
+    offsets.retain(|partition, next| {
+        let ids = stamped_topic_id(cluster_id, partition, next).zip(current_id(&partition.topic));
+        ids.is_none_or(|(stamped, current)| current.is_zero() || stamped == current)
+    });
+}
+
 /// Whether the same request may succeed later.
 pub(super) fn is_transient(error: &client::Error) -> bool {
     use client::ErrorKind::{Network, Timeout};
@@ -149,4 +158,22 @@ pub(crate) fn listed_offset(
     let found = listed.get(partition).cloned().transpose()?.flatten();
     let missing = || client::Error::broker(ErrorCode::OFFSET_NOT_AVAILABLE, None);
     found.map(|found| found.offset).ok_or_else(missing)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::task::stamped_offset;
+
+    #[test]
+    fn an_offset_of_a_former_source_topic_is_no_limit() {
+        let (partition, id) = (TopicPartition::new("t", 0), Uuid::from_u128(1));
+        let is_kept = |current: Uuid| {
+            let next = stamped_offset(&partition, 5, id);
+            let mut offsets = Offsets::from([(partition.clone(), next)]);
+            remove_former(&mut offsets, "east", |_| Some(current));
+            !offsets.is_empty()
+        };
+        assert_eq!([id, Uuid::ZERO, Uuid::from_u128(2)].map(is_kept), [true, true, false]);
+    }
 }

@@ -295,9 +295,21 @@ async fn commit_offsets(
     }
     let names = Vec::from_iter(topic_ids.keys().map(String::as_str));
     let metadata = shared.cluster.refresh(&names).await?;
-    let exists = |TopicPartition { topic, partition }: &TopicPartition| {
-        let current = metadata.topic(topic).filter(|it| it.partition(*partition).is_some());
-        current.is_some_and(|it| topic_ids[topic].is_zero() || topic_ids[topic] == it.id)
+    unless_deleted(committed, offsets, &topic_ids, |TopicPartition { topic, partition }| {
+        metadata.topic(topic).filter(|it| it.partition(*partition).is_some()).map(|it| it.id)
+    })
+}
+
+/// Keeps the error for an unknown topic unless a partition is gone, or belongs to another topic.
+fn unless_deleted(
+    committed: client::Result<()>,
+    offsets: &Offsets,
+    topic_ids: &BTreeMap<String, Uuid>,
+    current_id: impl Fn(&TopicPartition) -> Option<Uuid>,
+) -> client::Result<()> {
+    let exists = |partition: &TopicPartition| {
+        let id = topic_ids[&partition.topic];
+        current_id(partition).is_some_and(|current| id.is_zero() || id == current)
     };
     let Some(deleted) = offsets.keys().find(|it| !exists(it)) else { return committed };
     tracing::warn!("Not committing the offset of {deleted}, whose topic was deleted");
@@ -316,4 +328,25 @@ fn topic_ids(cluster_id: &str, offsets: &Offsets) -> BTreeMap<String, Uuid> {
         }
     }
     topic_ids
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::task::stamped_offset;
+
+    #[test]
+    fn a_commit_for_an_unknown_topic_id_is_retried_unless_the_topic_was_deleted() {
+        let (partition, id) = (TopicPartition::new("t", 0), Uuid::from_u128(1));
+        let offsets = Offsets::from([(partition.clone(), stamped_offset(&partition, 5, id))]);
+        let is_retried = |current: Option<Uuid>| {
+            let unknown = Err(client::Error::broker(ErrorCode::UNKNOWN_TOPIC_ID, None));
+            unless_deleted(unknown, &offsets, &topic_ids("east", &offsets), |_| current)
+                .is_err_and(|error| error.is_retriable())
+        };
+        assert_eq!(
+            [Some(id), Some(Uuid::from_u128(2)), None].map(is_retried),
+            [true, false, false]
+        );
+    }
 }

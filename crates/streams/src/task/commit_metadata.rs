@@ -71,6 +71,17 @@ pub(crate) fn stamped_topic_id(
     decode(&next.metadata)?.2?.verify(cluster_id, partition, next.offset)
 }
 
+/// An offset as a task commits it in the cluster `east`.
+#[cfg(test)]
+pub(crate) fn stamped_offset(
+    partition: &TopicPartition,
+    offset: i64,
+    id: Uuid,
+) -> OffsetAndMetadata {
+    let stamp = TopicStamp::new(id, "east", partition, offset);
+    OffsetAndMetadata { metadata: encode(0, &BTreeMap::new(), Some(stamp)), ..offset.into() }
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

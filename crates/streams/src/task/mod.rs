@@ -41,6 +41,8 @@ use crate::processor::{
 use crate::record::TaskId;
 use crate::state::{BufferedBytes, Changelog, Store};
 use crate::topology::{NodeKind, Plan, Subtopology};
+#[cfg(test)]
+pub(crate) use commit_metadata::stamped_offset;
 pub(crate) use commit_metadata::stamped_topic_id;
 pub(crate) use horizon::Horizons;
 use input::{Input, Wait};
