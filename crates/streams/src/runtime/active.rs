@@ -355,8 +355,7 @@ impl Active {
     }
 
     async fn on_committed(&mut self, committed: InFlight) -> Result<(), End> {
-        let cluster_id = &self.shared.settings.task.cluster_id;
-        self.shared.purgeable.add(&self.shared.plan, cluster_id, committed.purgeable);
+        self.shared.purgeable.add(&self.shared.plan, committed.purgeable);
         let offsets = committed.changelog_offsets.take(self.id.partition);
         self.execute(move |task| task.on_committed(committed.checkpoint_id, &offsets)).await
     }

@@ -280,7 +280,7 @@ async fn purge_periodically(shared: Arc<Shared>) -> Result<()> {
     let admin = Admin::new(&shared.cluster)?;
     loop {
         sleep(shared.settings.purge_interval.max(PERIOD_MIN)).await;
-        shared.purgeable.purge(&admin).await;
+        shared.purgeable.purge(&admin, &shared.settings.task.cluster_id).await;
     }
 }
 

@@ -9,7 +9,7 @@ use std::mem;
 use std::sync::Mutex;
 
 use client::admin::Outcomes;
-use client::{Admin, OffsetAndMetadata, TopicPartition, Uuid};
+use client::{Admin, TopicPartition, Uuid};
 use protocol::sync::lock;
 
 use crate::task::{Offsets, stamped_topic_id};
@@ -18,21 +18,15 @@ use crate::topology::Plan;
 /// By topic name. An id is zero if the broker reports none.
 type TopicIds = BTreeMap<String, Uuid>;
 
-/// Offsets, each with the id of the topic that it belongs to, if that is known.
-type Ends = BTreeMap<TopicPartition, (OffsetAndMetadata, Option<Uuid>)>;
-
 /// The offsets below which records can be deleted, and have not been deleted yet.
 #[derive(Default)]
-pub(super) struct Purgeable(Mutex<Ends>);
+pub(super) struct Purgeable(Mutex<Offsets>);
 
 impl Purgeable {
-    pub(super) fn add(&self, plan: &Plan, cluster_id: &str, committed: Offsets) {
+    pub(super) fn add(&self, plan: &Plan, committed: Offsets) {
         let topics = &plan.topology.repartition_topics;
         let offsets = committed.into_iter().filter(|(it, _)| topics.contains_key(&it.topic));
-        lock(&self.0).extend(offsets.map(|(partition, next)| {
-            let topic_id = stamped_topic_id(cluster_id, &partition, &next);
-            (partition, (next, topic_id))
-        }));
+        lock(&self.0).extend(offsets);
     }
 
     /// Withdraws the offset of a partition, also from the checkpoints whose commits are in flight.
@@ -48,7 +42,7 @@ impl Purgeable {
     }
 
     /// A failure is only logged: the next commit makes up for it.
-    pub(super) async fn purge(&self, admin: &Admin) {
+    pub(super) async fn purge(&self, admin: &Admin, cluster_id: &str) {
         let names: BTreeSet<String> = lock(&self.0).keys().map(|it| it.topic.clone()).collect();
         if names.is_empty() {
             return;
@@ -62,7 +56,7 @@ impl Purgeable {
                 }
             }
         }
-        let offsets = self.take(&topic_ids);
+        let offsets = self.take(cluster_id, &topic_ids);
         let epoch_ends = admin.epoch_end_offsets(&offsets).await;
         if let Some((partition, Err(error))) = epoch_ends.iter().find(|(_, it)| it.is_err()) {
             tracing::warn!("Failed to validate the offset of {partition} for a purge: {error}");
@@ -74,13 +68,14 @@ impl Purgeable {
     }
 
     /// Removes the offsets of these topics, and returns them unless their ids are known to differ.
-    fn take(&self, topic_ids: &TopicIds) -> Offsets {
+    fn take(&self, cluster_id: &str, topic_ids: &TopicIds) -> Offsets {
         let (mut ends, mut offsets) = (lock(&self.0), BTreeMap::new());
-        for (partition, (offset, id)) in mem::take(&mut *ends) {
+        for (partition, offset) in mem::take(&mut *ends) {
+            let id = stamped_topic_id(cluster_id, &partition, &offset);
             match topic_ids.get(&partition.topic) {
                 Some(current) if !current.is_zero() && id.is_some_and(|it| it != *current) => {}
                 Some(_) => _ = offsets.insert(partition, offset),
-                None => _ = ends.insert(partition, (offset, id)),
+                None => _ = ends.insert(partition, offset),
             }
         }
         offsets
@@ -101,23 +96,24 @@ fn untruncated(
 
 #[cfg(test)]
 mod tests {
+    use client::OffsetAndMetadata;
+
     use super::*;
+    use crate::task::stamped_offset;
 
     #[test]
     fn no_offset_of_a_replaced_log_is_purged() {
         let [former_id, id] = [1, 2].map(|byte| Uuid::from_bytes([byte; 16]));
         let [truncated, deleted, kept] = [0, 1, 2].map(|index| TopicPartition::new("t", index));
-        let purgeable = Purgeable(Mutex::new(Ends::from([
-            (truncated.clone(), (900.into(), Some(id))),
-            (deleted, (900.into(), Some(former_id))),
-            (kept.clone(), (7.into(), Some(id))),
-        ])));
+        let offsets = [(&truncated, id), (&deleted, former_id), (&kept, id)];
+        let offsets = offsets.map(|(it, id)| (it.clone(), stamped_offset(it, 900, id)));
+        let purgeable = Purgeable(Mutex::new(Offsets::from(offsets)));
         let mut in_flight = Offsets::from([(truncated.clone(), OffsetAndMetadata::new(950))]);
         purgeable.forget(&truncated, [&mut in_flight]);
         assert!(in_flight.is_empty());
-        assert!(purgeable.take(&TopicIds::new()).is_empty());
+        assert!(purgeable.take("east", &TopicIds::new()).is_empty());
         let topic_ids = TopicIds::from([("t".to_owned(), id)]);
-        assert_eq!(purgeable.take(&topic_ids), Offsets::from([(kept, 7.into())]));
+        assert_eq!(Vec::from_iter(purgeable.take("east", &topic_ids).into_keys()), [kept]);
     }
 
     #[test]
@@ -135,9 +131,10 @@ mod tests {
     fn an_unknown_topic_id_does_not_prevent_a_purge() {
         let (partition, id) = (TopicPartition::new("t", 0), Uuid::from_bytes([1; 16]));
         for (stamped, described) in [(None, id), (Some(id), Uuid::ZERO), (None, Uuid::ZERO)] {
-            let purgeable =
-                Purgeable(Mutex::new(Ends::from([(partition.clone(), (7.into(), stamped))])));
-            assert_eq!(purgeable.take(&TopicIds::from([("t".to_owned(), described)])).len(), 1);
+            let next = stamped.map_or_else(|| 7.into(), |id| stamped_offset(&partition, 7, id));
+            let purgeable = Purgeable(Mutex::new(Offsets::from([(partition.clone(), next)])));
+            let topic_ids = TopicIds::from([("t".to_owned(), described)]);
+            assert_eq!(purgeable.take("east", &topic_ids).len(), 1);
         }
     }
 }
