@@ -7,10 +7,11 @@ use std::fs::File;
 use std::io;
 use std::io::IoSlice;
 use std::path::Path;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::{Arc, Mutex, MutexGuard};
 
 use anyhow::{Result, bail};
 use protocol::records::{BatchView, Batches};
+use protocol::sync::lock;
 use rustix::io::pwritev;
 
 #[derive(Debug)]
@@ -75,7 +76,7 @@ impl PartitionLog {
     }
 
     fn ends(&self) -> MutexGuard<'_, Vec<BatchEnd>> {
-        self.ends.lock().unwrap_or_else(PoisonError::into_inner)
+        lock(&self.ends)
     }
 
     /// The offset that the next record will have.

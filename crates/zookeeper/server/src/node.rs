@@ -10,6 +10,7 @@ use std::time::Duration;
 use net::random::Random;
 use net::transport::Transport;
 use protocol::ids::LeaderEpoch;
+use protocol::sync::lock;
 use protocol::time::Now;
 use quorum::Quorum;
 use storage::disk::Disk;
@@ -135,7 +136,7 @@ impl Node {
     }
 
     pub(crate) fn lock(&self) -> MutexGuard<'_, Core> {
-        self.core.lock().expect("a panic ends the server")
+        lock(&self.core)
     }
 
     /// Calls the core, and wakes the connections that it has changed.
@@ -196,7 +197,7 @@ impl Leadership {
     }
 
     pub(crate) fn lock(&self) -> MutexGuard<'_, Leader> {
-        self.leader.lock().expect("a panic ends the server")
+        lock(&self.leader)
     }
 
     pub(crate) fn submit(&self, submission: Submission, now: Now) {

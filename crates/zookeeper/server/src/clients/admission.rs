@@ -8,6 +8,7 @@ use std::net::IpAddr;
 use std::sync::{Arc, Mutex};
 
 use net::transport::Connection;
+use protocol::sync::lock;
 
 use crate::config::Config;
 use crate::node::Node;
@@ -67,7 +68,7 @@ impl Counts {
     /// The tokens for a new connection, or a message about the limit that it exceeds.
     pub(super) fn admit(&self, config: &Config, address: IpAddr) -> Result<[Arc<()>; 2], String> {
         let count = |token: &Arc<()>| Arc::strong_count(token) - 1;
-        let mut tokens = self.by_address.lock().expect("a panic ends the server");
+        let mut tokens = lock(&self.by_address);
         if tokens.len() > 2 * count(&self.all) {
             tokens.retain(|_, token| count(token) > 0);
         }

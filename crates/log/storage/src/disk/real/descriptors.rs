@@ -21,6 +21,8 @@ use std::num::NonZeroUsize;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard};
 
+use protocol::sync::lock;
+
 /// The kept descriptors of all files.
 #[derive(Debug)]
 pub(super) struct DescriptorCache {
@@ -111,7 +113,7 @@ impl DescriptorCache {
     }
 
     fn lock_ring(&self) -> MutexGuard<'_, Ring> {
-        self.ring.lock().expect("no holder of the ring panics")
+        lock(&self.ring)
     }
 }
 
@@ -128,7 +130,7 @@ impl DescriptorCell {
     }
 
     fn lock(&self) -> MutexGuard<'_, Option<Kept>> {
-        self.kept.lock().expect("no holder of a cell panics")
+        lock(&self.kept)
     }
 }
 

@@ -22,6 +22,7 @@ use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex, MutexGuard, RwLock};
 use std::time::Instant;
 
+use protocol::sync::lock;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 
 use super::super::dedicated_threads;
@@ -164,7 +165,7 @@ impl Devices {
     }
 
     fn lock(&self) -> MutexGuard<'_, Met> {
-        self.met.lock().expect("no holder of the devices panics")
+        lock(&self.met)
     }
 }
 

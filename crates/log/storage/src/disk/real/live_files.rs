@@ -20,6 +20,7 @@ use std::os::unix::fs::{MetadataExt, OpenOptionsExt};
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError, Weak};
 
+use protocol::sync::lock;
 use rustix::fs::OFlags;
 
 use super::super::error::lacks_descriptors;
@@ -251,7 +252,7 @@ impl LiveFiles {
     }
 
     fn lock_by_path(&self) -> MutexGuard<'_, ByPath> {
-        self.by_path.lock().expect("no holder of the map panics")
+        lock(&self.by_path)
     }
 }
 
@@ -288,7 +289,7 @@ impl LiveFile {
     /// After a failure the system drops the bytes it could not write, and a second sync would
     /// find nothing to do and report success: so the first failure is final.
     pub(super) fn sync(&self) -> Result<(), DiskError> {
-        let mut failure = self.sync_failure.lock().expect("no sync panics");
+        let mut failure = lock(&self.sync_failure);
         if let Some(failure) = &*failure {
             return Err(failure.clone());
         }
@@ -334,7 +335,7 @@ impl LiveFile {
     }
 
     fn lock_location(&self) -> MutexGuard<'_, Location> {
-        self.location.lock().expect("no holder of a location panics")
+        lock(&self.location)
     }
 }
 

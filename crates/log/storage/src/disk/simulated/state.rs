@@ -12,6 +12,8 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Mutex, MutexGuard};
 use std::task::{Poll, Waker};
 
+use protocol::sync::lock;
+
 use super::super::{DiskError, DiskErrorKind};
 use super::faults::{Faults, Operation};
 use super::random::SplitMix64;
@@ -168,7 +170,7 @@ impl Shared {
     }
 
     pub(super) fn lock(&self) -> MutexGuard<'_, State> {
-        self.state.lock().expect("no holder of the state panics")
+        lock(&self.state)
     }
 
     async fn turn(&self, operation: Operation, target: &Target<'_>, crashes: u64) {
