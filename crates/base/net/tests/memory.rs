@@ -5,11 +5,10 @@
 
 use net::BoxFuture;
 use net::frame_budget::FrameBudget;
-use net::request_context::{ConnectionContext, ListenerName, RequestContext};
+use net::request_context::ListenerName;
 use net::server::{
-    Allowance, Answer, AnyRate, CloseReason, ConnectionLimits, HANDSHAKE_TIMEOUT, Handled,
-    ListenerSecurity, Observer, Refusal, Reply, ReplySummary, Request, RequestSizes, RequestTimes,
-    Server, ServerConfig, ServerParts, Service, TimeoutConfig,
+    Allowance, Answer, AnyRate, ConnectionLimits, HANDSHAKE_TIMEOUT, Handled, ListenerSecurity,
+    Observer, Reply, Request, Server, ServerConfig, ServerParts, Service, TimeoutConfig,
 };
 use net::timers::Timers;
 use net::tls::TlsAcceptor;
@@ -19,8 +18,6 @@ use protocol::generated::ApiVersionsResponse;
 use security::Secret;
 use security::tls::{ClientAuth, StoreFiles, Stores, TlsConfig};
 use std::collections::BTreeMap;
-use std::io;
-use std::net::SocketAddr;
 use std::sync::Arc;
 use std::sync::atomic::AtomicU64;
 use std::time::Duration;
@@ -45,21 +42,7 @@ impl Service for Plain {
     }
 }
 
-impl Observer for Deaf {
-    fn connection_opened(&self, _: &ConnectionContext) {}
-    fn connection_closed(&self, _: &ConnectionContext, _: &CloseReason) {}
-    fn connection_refused(&self, _: &ListenerName, _: SocketAddr, _: Refusal) {}
-    fn connection_waits(&self, _: &ListenerName, _: SocketAddr) {}
-    fn accept_failed(&self, _: &ListenerName, _: &io::Error) {}
-    fn request_answered(
-        &self,
-        _: &RequestContext,
-        _: &RequestTimes,
-        _: RequestSizes,
-        _: &ReplySummary,
-    ) {
-    }
-}
+impl Observer for Deaf {}
 
 #[tokio::test(start_paused = true)]
 async fn two_thousand_unfinished_requests_or_handshakes_cost_under_128_mib() {

@@ -12,31 +12,32 @@ use std::time::Duration;
 use thiserror::Error;
 use tokio::time::Instant;
 
-/// Receives events. Calls are made inline, so they have to be quick.
+/// Receives events, and ignores them by default. Calls are made inline, so they have to be quick.
 pub trait Observer: Send + Sync + 'static {
-    fn connection_opened(&self, connection: &ConnectionContext);
+    fn connection_opened(&self, _connection: &ConnectionContext) {}
 
     /// A client has completed the TLS handshake and the SASL login that its listener requires.
     fn connection_authenticated(&self, _connection: &ConnectionContext, _is_renewal: bool) {}
 
-    fn connection_closed(&self, connection: &ConnectionContext, reason: &CloseReason);
+    fn connection_closed(&self, _connection: &ConnectionContext, _reason: &CloseReason) {}
 
-    fn connection_refused(&self, listener: &ListenerName, peer: SocketAddr, refusal: Refusal);
+    fn connection_refused(&self, _listener: &ListenerName, _peer: SocketAddr, _refusal: Refusal) {}
 
     /// A connection waits because a limit is reached, and with it all that come after it.
-    fn connection_waits(&self, listener: &ListenerName, peer: SocketAddr);
+    fn connection_waits(&self, _listener: &ListenerName, _peer: SocketAddr) {}
 
     /// No connection can be accepted for now, perhaps because no file descriptor is left.
-    fn accept_failed(&self, listener: &ListenerName, error: &io::Error);
+    fn accept_failed(&self, _listener: &ListenerName, _error: &io::Error) {}
 
     /// A request has been answered; its answer is with the transport.
     fn request_answered(
         &self,
-        context: &RequestContext,
-        times: &RequestTimes,
-        sizes: RequestSizes,
-        summary: &ReplySummary,
-    );
+        _context: &RequestContext,
+        _times: &RequestTimes,
+        _sizes: RequestSizes,
+        _summary: &ReplySummary,
+    ) {
+    }
 }
 
 /// The times of a request's steps, in order.

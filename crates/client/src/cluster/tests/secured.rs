@@ -1,18 +1,15 @@
 //! TLS and SASL against the listener of `net`.
 
 use std::collections::BTreeMap;
-use std::io;
-use std::net::SocketAddr;
 use std::num::NonZeroU64;
 use std::sync::Arc;
 
 use net::BoxFuture;
 use net::frame_budget::FrameBudget;
-use net::request_context::{ConnectionContext, ListenerName, RequestContext};
+use net::request_context::{ListenerName, RequestContext};
 use net::server::{
-    Allowance, AnyRate, CloseReason, ConnectionLimits, Handled, ListenerSecurity, Observer,
-    Refusal, Reply, ReplySummary, Request, RequestSizes, RequestTimes, SaslAcceptor, Server,
-    ServerConfig, ServerParts, Service, TimeoutConfig,
+    Allowance, AnyRate, ConnectionLimits, Handled, ListenerSecurity, Observer, Reply, Request,
+    SaslAcceptor, Server, ServerConfig, ServerParts, Service, TimeoutConfig,
 };
 use net::timers::Timers;
 use net::tls::TlsAcceptor;
@@ -215,18 +212,4 @@ impl ScramCredentials for Alice {
     }
 }
 
-impl Observer for Nothing {
-    fn connection_opened(&self, _: &ConnectionContext) {}
-    fn connection_closed(&self, _: &ConnectionContext, _: &CloseReason) {}
-    fn connection_refused(&self, _: &ListenerName, _: SocketAddr, _: Refusal) {}
-    fn connection_waits(&self, _: &ListenerName, _: SocketAddr) {}
-    fn accept_failed(&self, _: &ListenerName, _: &io::Error) {}
-    fn request_answered(
-        &self,
-        _: &RequestContext,
-        _: &RequestTimes,
-        _: RequestSizes,
-        _: &ReplySummary,
-    ) {
-    }
-}
+impl Observer for Nothing {}

@@ -2,8 +2,7 @@
 //! in a node is done here in its shortest form.
 
 use std::collections::BTreeMap;
-use std::io;
-use std::net::{IpAddr, SocketAddr};
+use std::net::IpAddr;
 use std::path::PathBuf;
 use std::sync::Arc;
 use std::sync::atomic::AtomicU64;
@@ -12,11 +11,10 @@ use std::time::Duration;
 use net::BoxFuture;
 use net::connector::Connector;
 use net::frame_budget::FrameBudget;
-use net::request_context::{ConnectionContext, ListenerName, RequestContext};
+use net::request_context::{ListenerName, RequestContext};
 use net::server::{
-    Allowance, Answer, AnyRate, CloseReason, ConnectionLimits, Handled, Observer, Refusal, Reply,
-    ReplySummary, Request, RequestSizes, RequestTimes, Server, ServerConfig, ServerParts, Service,
-    TimeoutConfig,
+    Allowance, Answer, AnyRate, ConnectionLimits, Handled, Observer, Reply, Request, Server,
+    ServerConfig, ServerParts, Service, TimeoutConfig,
 };
 use net::timers::Timers;
 use net::transport::memory::{MemoryFaults, MemoryNetwork};
@@ -422,23 +420,4 @@ impl ControllerService {
     }
 }
 
-impl Observer for Silent {
-    fn connection_opened(&self, _: &ConnectionContext) {}
-
-    fn connection_closed(&self, _: &ConnectionContext, _: &CloseReason) {}
-
-    fn connection_refused(&self, _: &ListenerName, _: SocketAddr, _: Refusal) {}
-
-    fn connection_waits(&self, _: &ListenerName, _: SocketAddr) {}
-
-    fn accept_failed(&self, _: &ListenerName, _: &io::Error) {}
-
-    fn request_answered(
-        &self,
-        _: &RequestContext,
-        _: &RequestTimes,
-        _: RequestSizes,
-        _: &ReplySummary,
-    ) {
-    }
-}
+impl Observer for Silent {}

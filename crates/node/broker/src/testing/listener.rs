@@ -4,14 +4,13 @@ use crate::api::{DirectoryShares, NodeService, Served};
 use crate::environment::Environment;
 use net::frame_budget::FrameBudget;
 use net::request_connection::{RequestConnection, RequestConnectionOptions};
-use net::request_context::{ConnectionContext, ListenerName, RequestContext};
+use net::request_context::{ConnectionContext, ListenerName};
 use net::server::{
-    Allowance, AnyRate, CloseReason, ConnectionLimits, Observer, Refusal, ReplySummary,
-    RequestSizes, RequestTimes, Server, ServerConfig, ServerParts, TimeoutConfig,
+    Allowance, AnyRate, CloseReason, ConnectionLimits, Observer, Server, ServerConfig, ServerParts,
+    TimeoutConfig,
 };
 use net::transport::Address;
 use std::collections::BTreeMap;
-use std::io;
 use std::net::SocketAddr;
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
@@ -86,24 +85,7 @@ impl Listener {
 }
 
 impl Observer for Events {
-    fn connection_opened(&self, _: &ConnectionContext) {}
-
     fn connection_closed(&self, _: &ConnectionContext, reason: &CloseReason) {
         self.closed.lock().unwrap().push(reason.to_string());
-    }
-
-    fn connection_refused(&self, _: &ListenerName, _: SocketAddr, _: Refusal) {}
-
-    fn connection_waits(&self, _: &ListenerName, _: SocketAddr) {}
-
-    fn accept_failed(&self, _: &ListenerName, _: &io::Error) {}
-
-    fn request_answered(
-        &self,
-        _: &RequestContext,
-        _: &RequestTimes,
-        _: RequestSizes,
-        _: &ReplySummary,
-    ) {
     }
 }

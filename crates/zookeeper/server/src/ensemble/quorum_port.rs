@@ -13,11 +13,10 @@ use std::time::Duration;
 use net::BoxFuture;
 use net::connector::Connector;
 use net::frame_budget::FrameBudget;
-use net::request_context::{ConnectionContext, ListenerName, RequestContext};
+use net::request_context::{ListenerName, RequestContext};
 use net::server::{
-    Allowance, Answer, AnyRate, CloseReason, ConnectionLimits, Handled, ListenerSecurity, Observer,
-    Refusal, Reply, ReplySummary, Request, RequestSizes, RequestTimes, Server, ServerConfig,
-    ServerParts, Service, TimeoutConfig,
+    Allowance, Answer, AnyRate, ConnectionLimits, Handled, ListenerSecurity, Observer, Refusal,
+    Reply, Request, Server, ServerConfig, ServerParts, Service, TimeoutConfig,
 };
 use net::timers::Timers;
 use net::transport::{Acceptor, Connection};
@@ -292,26 +291,11 @@ impl QuorumService {
 }
 
 impl Observer for QuorumService {
-    fn connection_opened(&self, _: &ConnectionContext) {}
-
-    fn connection_closed(&self, _: &ConnectionContext, _: &CloseReason) {}
-
     fn connection_refused(&self, _: &ListenerName, peer: SocketAddr, _: Refusal) {
         warn!(%peer, "too many connections to the quorum port");
     }
 
-    fn connection_waits(&self, _: &ListenerName, _: SocketAddr) {}
-
     fn accept_failed(&self, _: &ListenerName, error: &io::Error) {
         warn!("accept a connection on the quorum port: {error}");
-    }
-
-    fn request_answered(
-        &self,
-        _: &RequestContext,
-        _: &RequestTimes,
-        _: RequestSizes,
-        _: &ReplySummary,
-    ) {
     }
 }
