@@ -49,6 +49,26 @@ impl Tool {
         }
     }
 
+    /// Reads the arguments and checks their combination, unless the version is asked for.
+    ///
+    /// # Errors
+    /// As [`Self::read`]; with the message of `check`; and with the help if there are no arguments.
+    pub fn read_checked(
+        &self,
+        program: &str,
+        arguments: &[String],
+        check: fn(&Values) -> Result<(), String>,
+    ) -> Result<Parsed, UsageError> {
+        if arguments.is_empty() {
+            return Err(self.refusal(program, self.about));
+        }
+        let parsed = self.read(program, arguments)?;
+        if !parsed.values.has("version") {
+            check(&parsed.values).map_err(|message| self.refusal(program, &message))?;
+        }
+        Ok(parsed)
+    }
+
     /// The error for a combination of arguments: the message, then the help.
     pub fn refusal(&self, program: &str, message: &str) -> UsageError {
         let usage = format!("usage: {program} [OPTION]...");

@@ -90,14 +90,7 @@ const ENTRY_OPTIONS: [&str; 4] = ["allow-host", "allow-principal", "deny-host", 
 /// # Errors
 /// When they are not arguments of this tool, or ask for its help.
 pub(super) fn read(program: &str, arguments: &[String]) -> Result<Parsed, UsageError> {
-    if arguments.is_empty() {
-        return Err(TOOL.refusal(program, TOOL.about));
-    }
-    let parsed = TOOL.read(program, arguments)?;
-    if !parsed.values.has("version") {
-        check(&parsed.values).map_err(|message| TOOL.refusal(program, &message))?;
-    }
-    Ok(parsed)
+    TOOL.read_checked(program, arguments, check)
 }
 
 fn check(values: &Values) -> Result<(), String> {

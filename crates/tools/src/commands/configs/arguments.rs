@@ -34,23 +34,12 @@ pub(super) enum Action {
 /// # Errors
 /// When they are not arguments of this tool.
 pub(super) fn read(program: &str, arguments: &[String]) -> Result<Parsed, UsageError> {
-    if arguments.is_empty() {
-        return Err(TOOL.refusal(program, TOOL.about));
-    }
-    let parsed = TOOL.read(program, arguments)?;
-    let has = |option: &str| parsed.values.has(option);
-    if has("version") {
-        return Ok(parsed);
-    }
-    if has("alter") == has("describe") {
-        let message = "Command must include exactly one action: --describe, --alter";
-        return Err(TOOL.refusal(program, message));
-    }
-    let changes = ["add-config", "delete-config"];
-    match parsed.values.exclude("describe", &changes) {
-        Ok(()) => Ok(parsed),
-        Err(message) => Err(TOOL.refusal(program, &message)),
-    }
+    TOOL.read_checked(program, arguments, |values| {
+        if values.has("alter") == values.has("describe") {
+            return Err("Command must include exactly one action: --describe, --alter".to_owned());
+        }
+        values.exclude("describe", &["add-config", "delete-config"])
+    })
 }
 
 impl Arguments {

@@ -76,14 +76,7 @@ pub(super) enum Action {
 /// # Errors
 /// When they are not arguments of this tool, or its help is requested.
 pub(super) fn read(program: &str, arguments: &[String]) -> Result<Parsed, UsageError> {
-    if arguments.is_empty() {
-        return Err(TOOL.refusal(program, TOOL.about));
-    }
-    let parsed = TOOL.read(program, arguments)?;
-    if !parsed.values.has("version") {
-        check(&parsed.values).map_err(|message| TOOL.refusal(program, &message))?;
-    }
-    Ok(parsed)
+    TOOL.read_checked(program, arguments, check)
 }
 
 fn check(values: &Values) -> Result<(), String> {

@@ -64,15 +64,7 @@ pub fn run(call: &Call, out: &mut dyn Output) -> Result<ExitCode> {
 }
 
 fn read(call: &Call) -> Result<Parsed, UsageError> {
-    let refuse = |message: &str| TOOL.refusal(&call.program, message);
-    if call.arguments.is_empty() {
-        return Err(refuse(TOOL.about));
-    }
-    let parsed = TOOL.read(&call.program, &call.arguments)?;
-    if !parsed.values.has("version") {
-        check(&parsed.values).map_err(|message| refuse(&message))?;
-    }
-    Ok(parsed)
+    TOOL.read_checked(&call.program, &call.arguments, check)
 }
 
 fn check(values: &Values) -> Result<(), String> {

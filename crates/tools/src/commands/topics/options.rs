@@ -1,7 +1,7 @@
 //! The options of `klamm topics`, and the checks which of them exclude each other.
 
 use terminal::arguments::jopt::{Parsed, Tool};
-use terminal::arguments::{OptionSpec, UsageError, clash, missing_option};
+use terminal::arguments::{OptionSpec, UsageError, Values, clash, missing_option};
 use terminal::words::quote;
 
 /// The options for actions, of which exactly one is given.
@@ -106,22 +106,12 @@ const OPTIONS: &[OptionSpec] = &[
 /// # Errors
 /// When they do not.
 pub(super) fn read(program: &str, arguments: &[String]) -> Result<Parsed, UsageError> {
-    if arguments.is_empty() {
-        return Err(TOOL.refusal(program, TOOL.about));
-    }
-    let parsed = TOOL.read(program, arguments)?;
-    if parsed.values.has("version") {
-        return Ok(parsed);
-    }
-    match contradiction(&parsed) {
-        None => Ok(parsed),
-        Some(message) => Err(TOOL.refusal(program, &message)),
-    }
+    TOOL.read_checked(program, arguments, |values| contradiction(values).map_or(Ok(()), Err))
 }
 
 /// The first error in the combination of options, in Kafka's words and order.
-fn contradiction(parsed: &Parsed) -> Option<String> {
-    let has = |long: &str| parsed.values.has(long);
+fn contradiction(values: &Values) -> Option<String> {
+    let has = |long: &str| values.has(long);
     let given: Vec<_> = ACTIONS.into_iter().filter(|action| has(action)).collect();
     let [action] = given[..] else {
         return Some(
@@ -147,7 +137,7 @@ fn contradiction(parsed: &Parsed) -> Option<String> {
         );
     }
     if action == "alter" && has("replication-factor") {
-        let value = |long| quote(parsed.values.last(long).unwrap_or_default());
+        let value = |long| quote(values.last(long).unwrap_or_default());
         return Some(format!(
             "{}. To change the replication factor: klamm reassign-partitions --bootstrap-server \
              {} --topic {} --replication-factor {} --wait",
@@ -166,7 +156,7 @@ fn contradiction(parsed: &Parsed) -> Option<String> {
             return Some(clash(option, action));
         }
     }
-    exclusive_pair(parsed)
+    exclusive_pair(values)
 }
 
 /// The actions that take an option.
@@ -186,8 +176,8 @@ const PLACES: &[(&str, &[&str])] = &[
 ];
 
 /// The first pair of options that exclude each other for every action.
-fn exclusive_pair(parsed: &Parsed) -> Option<String> {
-    let has = |long: &str| parsed.values.has(long);
+fn exclusive_pair(values: &Values) -> Option<String> {
+    let has = |long: &str| values.has(long);
     let counts = ["partitions", "replication-factor"];
     if has("create")
         && has("replica-assignment")
