@@ -9,6 +9,7 @@ mod altered_configs;
 mod api;
 mod authorisation;
 mod auto_topic_creation;
+mod background_tasks;
 mod broker;
 mod broker_peers;
 mod client_telemetry;

@@ -1,8 +1,9 @@
 //! The part of a node that holds partitions, while it runs and as it stops.
 
+use crate::background_tasks::BackgroundTasks;
 use crate::broker::Broker;
 use crate::lifecycle::BrokerLifecycle;
-use crate::partitions::{LogReporter, Partitions, ReplicaMover, Scrubbing, Upkeep};
+use crate::partitions::{LogReporter, Partitions};
 use crate::replication::Replication;
 use net::server::Server;
 use std::sync::Arc;
@@ -14,19 +15,19 @@ pub(super) struct BrokerHalf {
     pub(super) lifecycle: Arc<BrokerLifecycle>,
     pub(super) servers: Vec<Server>,
     pub(super) replication: Replication,
-    pub(super) mover: ReplicaMover,
+    pub(super) mover: BackgroundTasks,
     pub(super) reporter: LogReporter,
-    pub(super) upkeep: Upkeep,
-    pub(super) scrubbing: Scrubbing,
+    pub(super) upkeep: BackgroundTasks,
+    pub(super) scrubbing: BackgroundTasks,
     pub(super) broker: Arc<Broker>,
 }
 
 /// A broker that has answered everything, with its logs open.
 pub(super) struct Drained {
     replication: Replication,
-    mover: ReplicaMover,
-    upkeep: Upkeep,
-    scrubbing: Scrubbing,
+    mover: BackgroundTasks,
+    upkeep: BackgroundTasks,
+    scrubbing: BackgroundTasks,
     partitions: Arc<Partitions>,
 }
 

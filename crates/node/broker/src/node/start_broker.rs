@@ -10,6 +10,7 @@ use super::start::{RolesStart, Starting};
 use super::{StartError, settings};
 use crate::api::{DirectoryShares, NodeService};
 use crate::auto_topic_creation::AutoTopicCreation;
+use crate::background_tasks::BackgroundTasks;
 use crate::broker::Broker;
 use crate::broker_peers::BrokerPeers;
 use crate::codec_pool::CodecPool;
@@ -24,7 +25,8 @@ use crate::metadata_follower::MetadataFollower;
 use crate::metadata_log::{CommittedState, MetadataLog};
 use crate::node_context::NodeContext;
 use crate::partitions::{
-    CompactionGauges, LogReporter, PartitionParts, Partitions, ReplicaMover, Scrubbing, Upkeep,
+    CompactionGauges, LogReporter, PartitionParts, Partitions, start_mover, start_scrubbing,
+    start_upkeep,
 };
 use crate::producers::first_batches::RefusedFirstBatches;
 use crate::producers::producer_ids::ProducerIds;
@@ -324,21 +326,21 @@ impl Starting {
         self.security.connector(&self.config.listeners.inter_broker_name)
     }
 
-    fn start_upkeep(&self, partitions: &Arc<Partitions>) -> Upkeep {
+    fn start_upkeep(&self, partitions: &Arc<Partitions>) -> BackgroundTasks {
         let report = |partition: &TopicPartition, error: &(dyn Error + 'static)| {
             let causes = successors(error.source(), |&error| error.source());
             let causes: String = causes.map(|cause| format!(": {cause}")).collect();
             warn!("maintain the log of {partition}: {error}{causes}");
         };
-        Upkeep::start(partitions, settings::upkeep(&self.config), Arc::new(report))
+        start_upkeep(partitions, settings::upkeep(&self.config), Arc::new(report))
     }
 
     fn start_scrubbing(
         &self,
         partitions: &Arc<Partitions>,
         controller: &ControllerChannel,
-    ) -> Scrubbing {
-        Scrubbing::start(partitions, self.config.logs.scrub, self.peers("repair"), controller)
+    ) -> BackgroundTasks {
+        start_scrubbing(partitions, self.config.logs.scrub, self.peers("repair"), controller)
     }
 
     fn peers(&self, purpose: &str) -> BrokerPeers {
@@ -369,10 +371,10 @@ impl Starting {
         &self,
         partitions: &Arc<Partitions>,
         controller: &ControllerChannel,
-    ) -> ReplicaMover {
+    ) -> BackgroundTasks {
         let configured = self.config.replication.log_directory_move_count;
         let concurrency = configured.unwrap_or(partitions.logs().directories().len());
-        ReplicaMover::start(partitions, controller.clone(), concurrency)
+        start_mover(partitions, controller.clone(), concurrency)
     }
 
     /// Asks the controller to let the broker in as soon as the metadata allow it. Waits until it

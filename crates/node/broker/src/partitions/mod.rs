@@ -3,7 +3,7 @@
 //!
 //! Order at a start: the log directories are loaded; [`Partitions::start`]; under the first image
 //! [`Partitions::reconcile`], then [`Partitions::apply`] with all that is in it;
-//! [`Upkeep::start`]. At a stop: there are no more appends; [`Upkeep::end`]; [`Partitions::close`].
+//! [`start_upkeep`]. At a stop: there are no more appends; the upkeep ends; [`Partitions::close`].
 //!
 //! Not the job of this module: requests, sessions and quotas; connections to other brokers, and
 //! changes of in-sync replicas on their way to the controller (`replication`).
@@ -77,13 +77,13 @@ pub(crate) use isr_changes::IsrChange;
 pub(crate) use local_partition::LocalPartition;
 pub(crate) use log_reports::LogReporter;
 pub(crate) use mailbox::Mailbox;
-pub(crate) use moves::ReplicaMover;
+pub(crate) use moves::start_mover;
 pub(crate) use offsets::{FoundOffset, OffsetLookup, OffsetQuery};
 pub(crate) use produce_window::Room;
 pub(crate) use read::{Found, PartitionRead, ReadLimits};
-pub(crate) use scrubbing::Scrubbing;
+pub(crate) use scrubbing::start_scrubbing;
 pub(crate) use shared::{IsrProposal, PartitionParts, PartitionSettings};
-pub(crate) use upkeep::{Upkeep, UpkeepReport, UpkeepSettings};
+pub(crate) use upkeep::{UpkeepReport, UpkeepSettings, start_upkeep};
 pub(crate) use wait::{PartitionFetch, RecordsListener, RecordsWait};
 
 use deadlines::Deadlines;

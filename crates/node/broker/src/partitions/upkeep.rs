@@ -24,6 +24,7 @@ use tracing::info;
 
 use super::Partitions;
 use super::compaction::Compactors;
+use crate::background_tasks::BackgroundTasks;
 
 /// The intervals of the upkeep in milliseconds.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -58,13 +59,6 @@ impl UpkeepSettings {
 /// Receives errors of the upkeep with their logs.
 pub(crate) type UpkeepReport = Arc<dyn Fn(&TopicPartition, &(dyn Error + 'static)) + Send + Sync>;
 
-/// The tasks at work. They end with [`Self::end`], or unasked when this is dropped.
-#[derive(Debug)]
-pub(crate) struct Upkeep {
-    end: watch::Sender<bool>,
-    tasks: JoinSet<()>,
-}
-
 #[derive(Clone)]
 struct Worker {
     partitions: Arc<Partitions>,
@@ -73,43 +67,33 @@ struct Worker {
     end: watch::Receiver<bool>,
 }
 
-impl Upkeep {
-    /// Begins.
-    ///
-    /// # Panics
-    /// Outside a tokio runtime.
-    pub(crate) fn start(
-        partitions: &Arc<Partitions>,
-        settings: UpkeepSettings,
-        report: UpkeepReport,
-    ) -> Self {
-        let (end, ended) = watch::channel(false);
-        let worker = || Worker {
-            partitions: Arc::clone(partitions),
-            settings,
-            report: Arc::clone(&report),
-            end: ended.clone(),
-        };
-        let mut tasks = JoinSet::new();
-        tasks.spawn(worker().flush());
-        tasks.spawn(worker().flush_for_acknowledgements());
-        tasks.spawn(worker().retain());
-        tasks.spawn(worker().remove());
-        tasks.spawn(worker().checkpoint_recovery_points());
-        tasks.spawn(worker().checkpoint_log_starts());
-        tasks.spawn(worker().checkpoint_high_watermarks());
-        tasks.spawn(worker().expire_producers());
-        tasks.spawn(Compactors::new(partitions, &report, &ended).run());
-        Self { end, tasks }
-    }
-
-    /// Ends the tasks, what is being done first. To be awaited before the partitions are closed.
-    pub(crate) async fn end(mut self) {
-        self.end.send_replace(true);
-        while let Some(ended) = self.tasks.join_next().await {
-            ended.expect("no task of the upkeep panics, and nobody aborts it");
-        }
-    }
+/// Starts the tasks of the upkeep.
+///
+/// # Panics
+/// Outside a tokio runtime.
+pub(crate) fn start_upkeep(
+    partitions: &Arc<Partitions>,
+    settings: UpkeepSettings,
+    report: UpkeepReport,
+) -> BackgroundTasks {
+    let (end, ended) = watch::channel(false);
+    let worker = || Worker {
+        partitions: Arc::clone(partitions),
+        settings,
+        report: Arc::clone(&report),
+        end: ended.clone(),
+    };
+    let mut tasks = JoinSet::new();
+    tasks.spawn(worker().flush());
+    tasks.spawn(worker().flush_for_acknowledgements());
+    tasks.spawn(worker().retain());
+    tasks.spawn(worker().remove());
+    tasks.spawn(worker().checkpoint_recovery_points());
+    tasks.spawn(worker().checkpoint_log_starts());
+    tasks.spawn(worker().checkpoint_high_watermarks());
+    tasks.spawn(worker().expire_producers());
+    tasks.spawn(Compactors::new(partitions, &report, &ended).run());
+    BackgroundTasks { end, tasks }
 }
 
 impl Partitions {

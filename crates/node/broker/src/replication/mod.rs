@@ -20,6 +20,7 @@ mod lanes;
 mod messages;
 mod session;
 
+use crate::background_tasks::BackgroundTasks;
 use crate::controller::ControllerChannel;
 use crate::environment::Environment;
 use crate::metadata_cache::MetadataCache;
@@ -60,8 +61,7 @@ pub(crate) struct ReplicationParts {
 /// Replication at work. It ends with [`Self::end`], or unasked when this is dropped.
 pub(crate) struct Replication {
     distribution: Distribution,
-    end: watch::Sender<bool>,
-    tasks: JoinSet<()>,
+    tasks: BackgroundTasks,
 }
 
 /// The distribution of partitions among fetchers, which may change; clones change the same.
@@ -109,7 +109,8 @@ impl Replication {
             tasks.spawn_on(lanes::watch(fetchers, partitions, ended.clone()), &control);
         }
         tasks.spawn(distribute(Arc::clone(&partitions), Arc::clone(&fetchers), ended));
-        Self { distribution: Distribution { fetchers, partitions }, end, tasks }
+        let tasks = BackgroundTasks { end, tasks };
+        Self { distribution: Distribution { fetchers, partitions }, tasks }
     }
 
     pub(crate) fn distribution(&self) -> Distribution {
@@ -122,11 +123,8 @@ impl Replication {
     }
 
     /// Ends the tasks, what is being done first. To be awaited before the partitions are closed.
-    pub(crate) async fn end(mut self) {
-        self.end.send_replace(true);
-        while let Some(ended) = self.tasks.join_next().await {
-            ended.expect("no task of replication panics, and nobody aborts it");
-        }
+    pub(crate) async fn end(self) {
+        self.tasks.end().await;
     }
 }
 

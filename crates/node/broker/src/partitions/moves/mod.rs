@@ -32,6 +32,7 @@ use tokio::task::JoinSet;
 use tracing::warn;
 
 use super::{LocalPartition, Partitions};
+use crate::background_tasks::BackgroundTasks;
 use crate::controller::ControllerChannel;
 pub(super) use assignments::Assignment;
 use assignments::Assignments;
@@ -57,41 +58,24 @@ pub(super) struct Moves {
     altering: tokio::sync::Mutex<()>,
 }
 
-/// The tasks at work. They end with [`Self::end`], or unasked when this is dropped.
-#[derive(Debug)]
-pub(crate) struct ReplicaMover {
-    end: watch::Sender<bool>,
-    tasks: JoinSet<()>,
-}
-
-impl ReplicaMover {
-    /// Begins, with so many moves at a time.
-    ///
-    /// # Panics
-    /// Outside a tokio runtime.
-    pub(crate) fn start(
-        partitions: &Arc<Partitions>,
-        controller: ControllerChannel,
-        concurrency: usize,
-    ) -> Self {
-        let (end, ended) = watch::channel(false);
-        let worker = || Worker { partitions: Arc::clone(partitions), end: ended.clone() };
-        let mut tasks = JoinSet::new();
-        // A hanging disk can block the threads of requests, and this task reports it.
-        tasks.spawn_on(worker().tell(controller), &partitions.shared.parts.environment.control);
-        for _ in 0..concurrency.max(1) {
-            tasks.spawn(worker().work());
-        }
-        Self { end, tasks }
+/// Starts the tasks that move replicas, with so many moves at a time.
+///
+/// # Panics
+/// Outside a tokio runtime.
+pub(crate) fn start_mover(
+    partitions: &Arc<Partitions>,
+    controller: ControllerChannel,
+    concurrency: usize,
+) -> BackgroundTasks {
+    let (end, ended) = watch::channel(false);
+    let worker = || Worker { partitions: Arc::clone(partitions), end: ended.clone() };
+    let mut tasks = JoinSet::new();
+    // A hanging disk can block the threads of requests, and this task reports it.
+    tasks.spawn_on(worker().tell(controller), &partitions.shared.parts.environment.control);
+    for _ in 0..concurrency.max(1) {
+        tasks.spawn(worker().work());
     }
-
-    /// Ends the tasks, what is being done first. To be awaited before the partitions are closed.
-    pub(crate) async fn end(mut self) {
-        self.end.send_replace(true);
-        while let Some(ended) = self.tasks.join_next().await {
-            ended.expect("no task of the mover panics, and nobody aborts it");
-        }
-    }
+    BackgroundTasks { end, tasks }
 }
 
 impl Moves {

@@ -31,6 +31,7 @@ use tracing::warn;
 
 use super::compaction::Throttle;
 use super::{LocalPartition, Partitions};
+use crate::background_tasks::BackgroundTasks;
 use crate::broker_peers::BrokerPeers;
 use crate::controller::ControllerChannel;
 use crate::environment::Environment;
@@ -39,13 +40,6 @@ pub(super) use suspects::Suspects;
 
 /// The least rate of a repair, which consumers may be waiting for.
 const REPAIR_BYTES_PER_SECOND_MIN: u64 = 128 << 20;
-
-/// The running tasks. They end with [`Self::end`], or when this is dropped.
-#[derive(Debug)]
-pub(crate) struct Scrubbing {
-    end: watch::Sender<bool>,
-    tasks: JoinSet<()>,
-}
 
 /// The state that the two tasks of a log directory share.
 struct Scrubber {
@@ -64,39 +58,31 @@ struct RateLimit<'a> {
     throttle: Mutex<Throttle>,
 }
 
-impl Scrubbing {
-    /// # Panics
-    /// Outside a tokio runtime.
-    pub(crate) fn start(
-        partitions: &Arc<Partitions>,
-        settings: ScrubSettings,
-        peers: BrokerPeers,
-        controller: &ControllerChannel,
-    ) -> Self {
-        let (end, ended) = watch::channel(false);
-        let peers = Arc::new(peers);
-        let mut tasks = JoinSet::new();
-        for directory in partitions.logs().directories() {
-            let scrubber = Scrubber {
-                partitions: Arc::clone(partitions),
-                directory: Arc::clone(directory),
-                peers: Arc::clone(&peers),
-                checkpoint: tokio::sync::Mutex::default(),
-                damage_found: Notify::new(),
-                end: ended.clone(),
-            };
-            tasks.spawn(scrubber.run(settings, controller.clone()));
-        }
-        Self { end, tasks }
+/// Starts a scrubber for each log directory. A swap in progress delays its end.
+///
+/// # Panics
+/// Outside a tokio runtime.
+pub(crate) fn start_scrubbing(
+    partitions: &Arc<Partitions>,
+    settings: ScrubSettings,
+    peers: BrokerPeers,
+    controller: &ControllerChannel,
+) -> BackgroundTasks {
+    let (end, ended) = watch::channel(false);
+    let peers = Arc::new(peers);
+    let mut tasks = JoinSet::new();
+    for directory in partitions.logs().directories() {
+        let scrubber = Scrubber {
+            partitions: Arc::clone(partitions),
+            directory: Arc::clone(directory),
+            peers: Arc::clone(&peers),
+            checkpoint: tokio::sync::Mutex::default(),
+            damage_found: Notify::new(),
+            end: ended.clone(),
+        };
+        tasks.spawn(scrubber.run(settings, controller.clone()));
     }
-
-    /// Waits for a swap in progress. To be awaited before the logs are closed.
-    pub(crate) async fn end(mut self) {
-        self.end.send_replace(true);
-        while let Some(ended) = self.tasks.join_next().await {
-            ended.expect("no scrubber panics, and nobody aborts it");
-        }
-    }
+    BackgroundTasks { end, tasks }
 }
 
 impl Scrubber {

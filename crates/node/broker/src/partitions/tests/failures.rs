@@ -1,7 +1,7 @@
 //! A log directory fails, and what it takes along.
 
 use super::node::*;
-use crate::partitions::{RecordsListener, Upkeep};
+use crate::partitions::{RecordsListener, start_upkeep};
 use metadata::image::DIRECTORY_UNASSIGNED;
 use protocol::ErrorCode;
 use protocol::generated::metadata::{MetadataRecord, RemoveTopicRecord};
@@ -198,7 +198,7 @@ async fn a_stalled_directory_holds_up_no_acknowledgement_in_another_one() {
     node.disk.stall_below(&slow);
     let stuck = node.find(0);
     let stuck = tokio::spawn(async move { append(&stuck, "a", Acks::All).await.map(|_| ()) });
-    let upkeep = Upkeep::start(&node.partitions, UPKEEP, Arc::new(|_, _| ()));
+    let upkeep = start_upkeep(&node.partitions, UPKEEP, Arc::new(|_, _| ()));
     // Long enough for all that is done from time to time to get stuck as well.
     for _ in 0..20 {
         tokio::time::advance(Duration::from_secs(60)).await;

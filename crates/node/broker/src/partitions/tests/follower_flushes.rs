@@ -11,7 +11,7 @@ use std::time::Duration;
 use storage::disk::simulated::SimulatedDisk;
 use tokio::time::timeout;
 
-use crate::partitions::Upkeep;
+use crate::partitions::start_upkeep;
 use crate::testing::records;
 
 async fn follower(configs: &[MetadataRecord]) -> Node {
@@ -73,7 +73,7 @@ async fn a_new_flush_messages_defers_the_next_fetch_until_the_log_is_flushed() {
     node.apply(&[config("flush.messages", "1")]).await;
     node.partitions.followed().take();
     assert_eq!(reported_and_synced(&node), (None, 0));
-    let upkeep = Upkeep::start(&node.partitions, UPKEEP, Arc::new(|_, _| ()));
+    let upkeep = start_upkeep(&node.partitions, UPKEEP, Arc::new(|_, _| ()));
     assert_eq!(node.partitions.followed().next().await, [id(0)]);
     assert_eq!(reported_and_synced(&node), (Some(1), 1));
     upkeep.end().await;
@@ -82,7 +82,7 @@ async fn a_new_flush_messages_defers_the_next_fetch_until_the_log_is_flushed() {
 #[tokio::test(start_paused = true)]
 async fn flush_ms_applies_to_records_that_were_fetched_before_it_was_set() {
     let node = follower(&[]).await;
-    let upkeep = Upkeep::start(&node.partitions, UPKEEP, Arc::new(|_, _| ()));
+    let upkeep = start_upkeep(&node.partitions, UPKEEP, Arc::new(|_, _| ()));
     let checks = Duration::from_millis(3 * UPKEEP.flush_check_interval_ms);
     replicate(&node).await;
     node.environment.timers.sleep(checks).await;

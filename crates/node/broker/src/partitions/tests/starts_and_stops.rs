@@ -16,7 +16,7 @@ use storage::disk::simulated::{Fault, Operation, SimulatedDisk};
 use storage::disk::{Disk, DiskErrorKind, read_whole, replace_whole};
 
 use crate::metadata_cache::Published;
-use crate::partitions::{Found, Upkeep};
+use crate::partitions::{Found, start_upkeep};
 use crate::testing::records;
 
 /// Applies the node's metadata as the first image of its next life.
@@ -33,7 +33,7 @@ async fn start_again(disk: &Arc<SimulatedDisk>, before: &Node) -> Node {
 async fn a_node_that_was_stopped_keeps_records_and_high_watermark() {
     let disk = Arc::new(SimulatedDisk::new(1));
     let node = Node::start(&disk).await;
-    let upkeep = Upkeep::start(&node.partitions, UPKEEP, Arc::new(|_, _| ()));
+    let upkeep = start_upkeep(&node.partitions, UPKEEP, Arc::new(|_, _| ()));
     node.apply(&[broker(1), broker(2), topic(), partition(0, &[1]), partition(1, &[1, 2])]).await;
     append_acked(&node.find(0), "a").await;
     append_at(&node.find(1), 10).await;

@@ -12,14 +12,15 @@ use storage::disk::simulated::SimulatedDisk;
 use storage::disk::{Disk, read_whole};
 use storage::log::Codecs;
 
-use crate::partitions::{RecordsListener, Upkeep, UpkeepReport};
+use crate::background_tasks::BackgroundTasks;
+use crate::partitions::{RecordsListener, UpkeepReport, start_upkeep};
 
 /// The default of `log.cleaner.backoff.ms`.
 const COMPACTION_BACKOFF_MS: u64 = 15_000;
 
-async fn started() -> (Node, Upkeep) {
+async fn started() -> (Node, BackgroundTasks) {
     let node = Node::start(&Arc::new(SimulatedDisk::new(1))).await;
-    let upkeep = Upkeep::start(&node.partitions, UPKEEP, Arc::new(|_, _| ()));
+    let upkeep = start_upkeep(&node.partitions, UPKEEP, Arc::new(|_, _| ()));
     node.apply(&[broker(1), topic(), partition(0, &[1])]).await;
     (node, upkeep)
 }
@@ -189,7 +190,7 @@ async fn a_damaged_segment_is_left_as_it_is_and_the_others_are_cleaned() {
     let report: UpkeepReport = Arc::new(move |_, _| {
         count.fetch_add(1, Ordering::Relaxed);
     });
-    let upkeep = Upkeep::start(&node.partitions, UPKEEP, report);
+    let upkeep = start_upkeep(&node.partitions, UPKEEP, report);
     let partition = node.find(0);
     append_keyed(&partition, b"key").await;
     partition.log().roll(WALL_MS).await.unwrap();
@@ -229,7 +230,7 @@ async fn a_record_that_an_earlier_flush_has_left_hidden_is_flushed_for_its_retry
     // As if the flush had not been asked for, and one had ended that began before "b".
     partition.shared.awaited_flushes.next().await;
     partition.log().flush(Offset(1), WALL_MS).await.unwrap();
-    let upkeep = Upkeep::start(&node.partitions, UPKEEP, Arc::new(|_, _| ()));
+    let upkeep = start_upkeep(&node.partitions, UPKEEP, Arc::new(|_, _| ()));
     send().await.wait().await.unwrap();
     assert_eq!(partition.high_watermark(), Offset(2));
     upkeep.end().await;
