@@ -65,7 +65,7 @@ pub(crate) async fn first_success<T, E: AttemptError, F: Future<Output = Result<
 }
 
 /// Waits for one of the futures and removes it.
-async fn next_result<F: Future>(running: &mut Vec<Pin<Box<F>>>) -> F::Output {
+pub async fn next_result<F: Future + ?Sized>(running: &mut Vec<Pin<Box<F>>>) -> F::Output {
     poll_fn(|context| {
         for index in 0..running.len() {
             if let Poll::Ready(result) = running[index].as_mut().poll(context) {

@@ -39,6 +39,7 @@ pub mod transport;
 
 use std::pin::Pin;
 
+pub use address_attempts::next_result;
 pub use nonce::nonce;
 
 /// A boxed future, for methods of trait objects.

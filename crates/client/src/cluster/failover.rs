@@ -9,12 +9,10 @@
 //! - A node is preferred only for [`PREFERENCE`], because it may be cut off from the controller and
 //!   keep serving stale metadata.
 
-use std::future::poll_fn;
-use std::task::Poll;
 use std::time::Duration;
 
-use net::BoxFuture;
 use net::transport::Address;
+use net::{BoxFuture, next_result};
 use protocol::sync::lock;
 use tokio::time::{Instant, sleep};
 
@@ -136,18 +134,4 @@ fn significance(error: &Error) -> u8 {
         _ if error.is_fatal() => 1,
         _ => 2,
     }
-}
-
-/// Waits for one of the futures and removes it.
-async fn next_result<T>(running: &mut Vec<BoxFuture<'_, T>>) -> T {
-    poll_fn(|context| {
-        for index in 0..running.len() {
-            if let Poll::Ready(result) = running[index].as_mut().poll(context) {
-                drop(running.remove(index));
-                return Poll::Ready(result);
-            }
-        }
-        Poll::Pending
-    })
-    .await
 }
