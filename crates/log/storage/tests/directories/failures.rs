@@ -12,12 +12,7 @@ use storage::disk::{Disk, DiskErrorKind};
 use storage::log::LogError;
 
 use crate::node::{NOW_MS, Node, PATHS, append, config, list, read, topic_partition, values};
-use crate::run;
-
-fn disk() -> (Arc<SimulatedDisk>, Arc<dyn Disk>) {
-    let simulated = Arc::new(SimulatedDisk::new(1));
-    (simulated.clone(), simulated)
-}
+use crate::{disk, run};
 
 fn fault(operation: Operation, path_suffix: &str, kind: DiskErrorKind) -> Fault {
     Fault { operation, path_suffix: path_suffix.to_owned(), successes_before: 0, kind }

@@ -14,7 +14,15 @@ mod real;
 mod start;
 mod upkeep;
 
-use storage::disk::simulated::poll_once;
+use std::sync::Arc;
+
+use storage::disk::Disk;
+use storage::disk::simulated::{SimulatedDisk, poll_once};
+
+fn disk() -> (Arc<SimulatedDisk>, Arc<dyn Disk>) {
+    let simulated = Arc::new(SimulatedDisk::new(1));
+    (simulated.clone(), simulated)
+}
 
 /// Runs what never waits.
 fn run<T>(future: impl Future<Output = T>) -> T {

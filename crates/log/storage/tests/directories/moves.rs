@@ -16,12 +16,7 @@ use crate::node::{
     DELETE_DELAY_MS, NOW_MS, Node, PATHS, append, append_guarded, append_in, claim, configured,
     list, values,
 };
-use crate::run;
-
-fn disk() -> (Arc<SimulatedDisk>, Arc<dyn Disk>) {
-    let simulated = Arc::new(SimulatedDisk::new(1));
-    (simulated.clone(), simulated)
-}
+use crate::{disk, run};
 
 /// Appends a record of a producer, in this epoch.
 async fn produce(partition: &PartitionLog, epoch: i32, producer: ProducerFields) {

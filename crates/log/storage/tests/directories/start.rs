@@ -16,12 +16,7 @@ use crate::node::{
     BROKER_EPOCH, DELETE_DELAY_MS, NOW_MS, Node, PATHS, append, claim, config, configured, list,
     read, settings, topic_partition, values, write,
 };
-use crate::run;
-
-fn disk() -> (Arc<SimulatedDisk>, Arc<dyn Disk>) {
-    let simulated = Arc::new(SimulatedDisk::new(1));
-    (simulated.clone(), simulated)
-}
+use crate::{disk, run};
 
 fn both() -> [ConfiguredDirectory; 2] {
     PATHS.map(|path| configured(Path::new(path)))

@@ -18,12 +18,7 @@ use storage::disk::simulated::SimulatedDisk;
 use crate::node::{
     NOW_MS, Node, append, append_record, config, read, topic_partition, values, write,
 };
-use crate::run;
-
-fn disk() -> (Arc<SimulatedDisk>, Arc<dyn Disk>) {
-    let simulated = Arc::new(SimulatedDisk::new(1));
-    (simulated.clone(), simulated)
-}
+use crate::{disk, run};
 
 fn at_end(partition: &PartitionLog) -> Option<Offset> {
     Some(partition.log().log_end_offset())

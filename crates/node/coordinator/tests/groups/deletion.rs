@@ -9,7 +9,7 @@ use protocol::generated::offset_delete_request::{
 
 use crate::harness::{GROUP, Harness, config};
 
-fn delete_group(harness: &mut Harness) -> ErrorCode {
+pub(crate) fn delete_group(harness: &mut Harness) -> ErrorCode {
     let request = DeleteGroupsRequest { groups_names: vec![GROUP.into()] };
     let asked = harness.ask(|it, now, caller| it.delete_groups(now, caller, &request));
     match harness.answers.get(&asked) {

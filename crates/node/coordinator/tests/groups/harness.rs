@@ -67,6 +67,23 @@ impl Harness {
         Self::load(config(), &[])
     }
 
+    /// For simulations: records are committed when the test says so, and groups do not expire, so
+    /// that generations and epochs count on.
+    pub(crate) fn endless(log: &[Record]) -> Self {
+        let config = GroupConfig { offsets_retention_check_interval_ms: 1 << 40, ..config() };
+        Self { commits_at_once: false, ..Self::load(config, log) }
+    }
+
+    /// The node of a simulation is gone, with all unwritten records, and comes back.
+    pub(crate) fn crash_and_reload(&mut self) {
+        let effects = self.coordinator.on_unloaded();
+        self.unwritten.clear();
+        self.carry_out(effects);
+        assert_eq!(self.answers.len() as u64, self.asked);
+        let answers = std::mem::take(&mut self.answers);
+        *self = Self { answers, asked: self.asked, ..Self::endless(&self.log) };
+    }
+
     pub(crate) fn load(config: GroupConfig, log: &[Record]) -> Self {
         Self::load_at(config, log, Now { monotonic_ms: 0, wall_ms: WALL_MS })
     }

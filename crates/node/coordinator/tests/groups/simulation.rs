@@ -7,11 +7,11 @@
 
 use std::collections::BTreeMap;
 
-use coordinator::{GroupConfig, Response};
+use coordinator::Response;
 use proptest::prelude::*;
 use protocol::ErrorCode;
 
-use crate::harness::{Harness, config};
+use crate::harness::Harness;
 
 const PARTITION_COUNT: usize = 3;
 
@@ -75,12 +75,10 @@ fn step() -> impl Strategy<Value = Step> {
 
 impl Simulation {
     fn new() -> Self {
-        let mut harness = Harness::load(endless(), &[]);
-        harness.commits_at_once = false;
         let instance_ids = [None, None, None, Some("i".to_owned())];
         let clients = instance_ids.map(|instance_id| Client { instance_id, ..Client::default() });
         Self {
-            harness,
+            harness: Harness::endless(&[]),
             clients: clients.into(),
             syncs: BTreeMap::new(),
             given: BTreeMap::new(),
@@ -128,7 +126,7 @@ impl Simulation {
             }
             Step::Write | Step::FailWrite => {}
             Step::Pass(duration_ms) => self.harness.pass(duration_ms),
-            Step::Restart => self.restart(),
+            Step::Restart => self.harness.crash_and_reload(),
         }
         self.check();
     }
@@ -182,19 +180,6 @@ impl Simulation {
             }
             _ => {}
         }
-    }
-
-    /// The node is gone, with all unwritten records, and comes back.
-    fn restart(&mut self) {
-        let effects = self.harness.coordinator.on_unloaded();
-        self.harness.unwritten.clear();
-        self.harness.carry_out(effects);
-        assert_eq!(self.harness.answers.len() as u64, self.harness.asked);
-        let mut loaded = Harness::load(endless(), &self.harness.log);
-        loaded.commits_at_once = false;
-        loaded.answers = std::mem::take(&mut self.harness.answers);
-        loaded.asked = self.harness.asked;
-        self.harness = loaded;
     }
 
     fn check(&mut self) {
@@ -258,11 +243,6 @@ impl Simulation {
         assert_eq!(self.harness.answers.len() as u64, self.harness.asked);
         self.check();
     }
-}
-
-/// Groups do not expire, so that generations count on.
-fn endless() -> GroupConfig {
-    GroupConfig { offsets_retention_check_interval_ms: 1 << 40, ..config() }
 }
 
 proptest! {

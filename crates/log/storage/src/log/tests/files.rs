@@ -2,16 +2,10 @@
 
 use std::num::NonZeroUsize;
 
+use super::damage::write;
 use super::*;
 use crate::disk::{OpenMode, RealDisk};
 use crate::log::MisplacedStart;
-
-fn write(fixture: &Fixture, name: &str, bytes: &[u8]) {
-    let path = Path::new(DIRECTORY).join(name);
-    let file = run(fixture.disk.open(&path, OpenMode::WriteOrCreate)).unwrap();
-    run(file.set_size(0)).unwrap();
-    run(file.write_at(&[bytes], 0)).unwrap();
-}
 
 fn hex(text: &str) -> Vec<u8> {
     let digits: Vec<u8> = text.bytes().filter(|byte| !byte.is_ascii_whitespace()).collect();

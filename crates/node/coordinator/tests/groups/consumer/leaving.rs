@@ -2,19 +2,10 @@
 
 use coordinator::Response;
 use protocol::ErrorCode;
-use protocol::generated::DeleteGroupsRequest;
 
 use super::{Consumer, harness_with};
-use crate::harness::{GROUP, Harness};
-
-fn delete_group(harness: &mut Harness) -> ErrorCode {
-    let request = DeleteGroupsRequest { groups_names: vec![GROUP.into()] };
-    let asked = harness.ask(|it, now, caller| it.delete_groups(now, caller, &request));
-    match harness.answers.get(&asked) {
-        Some(Response::DeleteGroups(response)) => response.results[0].error_code,
-        other => panic!("no answer to a deletion: {other:?}"),
-    }
-}
+use crate::deletion::delete_group;
+use crate::harness::Harness;
 
 fn removal_error(harness: &mut Harness, member_id: &str, instance_id: Option<&str>) -> ErrorCode {
     let asked = harness.leave(member_id, instance_id);

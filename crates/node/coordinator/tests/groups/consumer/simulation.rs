@@ -3,12 +3,12 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use coordinator::{GroupConfig, Response};
+use coordinator::Response;
 use proptest::prelude::*;
 use protocol::{ErrorCode, Uuid};
 
 use super::{Consumer, topic_id, topics};
-use crate::harness::{Harness, config};
+use crate::harness::Harness;
 
 const CONSUMER_COUNT: usize = 4;
 
@@ -66,14 +66,13 @@ impl Simulation {
             (0..CONSUMER_COUNT).map(|index| Consumer::new(&format!("m{index}"))).collect();
         consumers[3].instance_id = Some("static");
         let mut simulation = Self {
-            harness: Harness::load(endless(), &[]),
+            harness: Harness::endless(&[]),
             consumers,
             asked: BTreeMap::new(),
             partition_counts: (5, 2),
             topics_version: 0,
             process_count: CONSUMER_COUNT,
         };
-        simulation.harness.commits_at_once = false;
         simulation.change_topics((5, 2));
         simulation
     }
@@ -108,7 +107,10 @@ impl Simulation {
             }
             Step::Write | Step::FailWrite => {}
             Step::Pass(duration_ms) => self.harness.pass(duration_ms),
-            Step::Restart => self.restart(),
+            Step::Restart => {
+                self.harness.crash_and_reload();
+                self.change_topics(self.partition_counts);
+            }
         }
         self.check();
     }
@@ -152,20 +154,6 @@ impl Simulation {
         let all = [("t", t), ("u", u)];
         let existing: Vec<(&str, i32)> = all.into_iter().filter(|(_, count)| *count > 0).collect();
         self.harness.coordinator.on_topics_changed(topics(&existing, self.topics_version));
-    }
-
-    /// The node is gone, with all unwritten records, and comes back.
-    fn restart(&mut self) {
-        let effects = self.harness.coordinator.on_unloaded();
-        self.harness.unwritten.clear();
-        self.harness.carry_out(effects);
-        assert_eq!(self.harness.answers.len() as u64, self.harness.asked);
-        let mut loaded = Harness::load(endless(), &self.harness.log);
-        loaded.commits_at_once = false;
-        loaded.answers = std::mem::take(&mut self.harness.answers);
-        loaded.asked = self.harness.asked;
-        self.harness = loaded;
-        self.change_topics(self.partition_counts);
     }
 
     fn check(&self) {
@@ -215,11 +203,6 @@ impl Simulation {
             assert_eq!(read_count as i32, expected, "{name}: {:?}", self.consumers);
         }
     }
-}
-
-/// The group does not expire, so that its epoch counts on.
-fn endless() -> GroupConfig {
-    GroupConfig { offsets_retention_check_interval_ms: 1 << 40, ..config() }
 }
 
 proptest! {
