@@ -1,98 +1,48 @@
-//! Bar charts as small SVG files.
+//! The bar chart of the overview, as SVG.
 
 use std::fmt::Write as _;
 
-use super::statistics::Summary;
+use anyhow::Result;
 
-const WIDTH: f64 = 640.0;
-const BAR_LEFT: f64 = 80.0;
-const BAR_WIDTH_MAX: f64 = 440.0;
-const ROW: f64 = 34.0;
-const BAR_HEIGHT: f64 = 20.0;
+const BAR_LEFT: f64 = 250.0;
+const BAR_WIDTH_MAX: f64 = 360.0;
+const ROW_HEIGHT: f64 = 28.0;
 const TOP: f64 = 40.0;
 
-/// One bar: as long as the median, with a line from the smallest value to the largest.
-pub(super) struct Bar {
-    pub(super) label: &'static str,
-    pub(super) summary: Summary,
-}
-
-/// A chart of horizontal bars that start at zero.
-pub(super) fn bars(title: &str, decimals: usize, bars: &[Bar]) -> String {
-    let largest = bars.iter().map(|bar| bar.summary.max).fold(0.0, f64::max);
-    // All zero is a chart too.
-    let scale = BAR_WIDTH_MAX / if largest > 0.0 { largest } else { 1.0 };
-    let height = TOP + ROW * bars.len() as f64 + 8.0;
+/// A bar for each label and share, in front of a grey bar of 100 %. Labels must be valid XML text.
+pub(super) fn shares(bars: &[(&str, f64)]) -> Result<String> {
+    let whole = BAR_WIDTH_MAX / bars.iter().map(|bar| bar.1).fold(1.0, f64::max);
+    let height = TOP + ROW_HEIGHT * bars.len() as f64;
     let mut svg = format!(
-        "<svg xmlns=\"http://www.w3.org/2000/svg\" viewBox=\"0 0 {WIDTH} {height}\" \
-         font-family=\"sans-serif\" font-size=\"13\">\n\
-         <rect width=\"{WIDTH}\" height=\"{height}\" fill=\"white\"/>\n\
-         <text x=\"12\" y=\"24\" font-size=\"15\">{}</text>\n",
-        escape(title)
+        r#"<svg xmlns="http://www.w3.org/2000/svg" viewBox="0 0 660 {height}" font-size="13"
+font-family="sans-serif"><rect width="660" height="{height}" fill="white"/>
+<text x="12" y="24" font-size="15">Klamm (orange) relative to Apache (grey); lower is better</text>
+"#
     );
-    for (index, bar) in bars.iter().enumerate() {
-        row(&mut svg, bar, TOP + ROW * index as f64, scale, decimals);
+    for (index, (label, share)) in bars.iter().enumerate() {
+        let y = TOP + ROW_HEIGHT * index as f64;
+        let (width, percent) = (whole * share, 100.0 * share);
+        writeln!(
+            svg,
+            r##"<g transform="translate({BAR_LEFT} {y})">
+<text x="-8" y="15" text-anchor="end">{label}</text>
+<rect width="{whole:.1}" height="20" fill="#dde4ec"/>
+<rect width="{width:.1}" height="20" fill="#e08a2c"/>
+<text x="{width:.1}" dx="6" y="15">{percent:.0} %</text></g>"##
+        )?;
     }
-    svg.push_str("</svg>\n");
-    svg
-}
-
-fn row(svg: &mut String, bar: &Bar, top: f64, scale: f64, decimals: usize) {
-    let Summary { median, min, max } = bar.summary;
-    let at = |value: f64| BAR_LEFT + value * scale;
-    let (middle, text) = (top + BAR_HEIGHT / 2.0, top + 15.0);
-    let label = escape(bar.label);
-    let lines = [
-        format!("<text x=\"12\" y=\"{text:.1}\">{label}</text>"),
-        format!(
-            "<rect x=\"{BAR_LEFT}\" y=\"{top:.1}\" width=\"{:.1}\" height=\"{BAR_HEIGHT}\" \
-             fill=\"{}\"/>",
-            median * scale,
-            colour(bar.label)
-        ),
-        format!(
-            "<path d=\"M{:.1} {middle:.1}H{:.1}\" stroke=\"black\" stroke-width=\"1.5\"/>",
-            at(min),
-            at(max)
-        ),
-        format!("<text x=\"{:.1}\" y=\"{text:.1}\">{median:.decimals$}</text>", at(max) + 8.0),
-    ];
-    for line in lines {
-        // Writing to a string does not fail.
-        let _ = writeln!(svg, "{line}");
-    }
-}
-
-/// Klamm stands out.
-fn colour(label: &str) -> &'static str {
-    if label == "klamm" { "#e08a2c" } else { "#9fb3c8" }
-}
-
-fn escape(text: &str) -> String {
-    text.replace('&', "&amp;").replace('<', "&lt;").replace('>', "&gt;")
+    Ok(svg + "</svg>\n")
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
 
-    fn bar(label: &'static str, median: f64, max: f64) -> Bar {
-        let min = 0.0;
-        Bar { label, summary: Summary { median, min, max } }
-    }
-
     #[test]
-    fn bars_are_as_long_as_their_medians_and_fit_with_the_largest_value() {
-        let svg = bars("A & B", 1, &[bar("kafka", 2.0, 4.0), bar("klamm", 1.0, 1.0)]);
-        assert!(svg.contains("A &amp; B"), "{svg}");
-        assert!(svg.contains("width=\"220.0\"") && svg.contains("width=\"110.0\""), "{svg}");
-        assert!(svg.contains(">2.0</text>") && svg.contains("H520.0"), "{svg}");
-        assert_eq!(svg.matches("<path").count(), 2);
-    }
-
-    #[test]
-    fn a_chart_of_zeros_has_no_odd_numbers() {
-        let svg = bars("nothing", 0, &[bar("null", 0.0, 0.0)]);
-        assert!(!svg.contains("NaN") && !svg.contains("inf"), "{svg}");
+    fn bars_are_proportional_and_the_longest_fits() {
+        let svg = shares(&[("less", 0.5), ("more", 2.0)]).unwrap();
+        for part in ["width=\"90.0\"", "width=\"180.0\"", "width=\"360.0\"", ">50 %<", ">200 %<"] {
+            assert!(svg.contains(part), "{part}: {svg}");
+        }
     }
 }

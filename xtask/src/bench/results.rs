@@ -1,7 +1,7 @@
-//! Measurements as lines of a table, which is kept beside the page.
+//! Measurements as lines of a table, which is kept beside the pages.
 //!
 //! A line that starts with `#` is a fact about the machine; the others have the columns scenario,
-//! date, server, round, measure and value.
+//! date, commit, server, round, measure and value.
 
 use std::fmt::Write as _;
 use std::fs;
@@ -12,11 +12,15 @@ use anyhow::{Context, Result};
 
 use super::statistics::{Summary, summary};
 
+/// The commit of a measurement for which none was recorded.
+pub(super) const NO_COMMIT: &str = "-";
+
 /// One value of one round.
 #[derive(Clone, PartialEq, Debug)]
 pub(super) struct Measurement {
     pub(super) scenario: String,
     pub(super) date: String,
+    pub(super) commit: String,
     pub(super) server: String,
     pub(super) round: u32,
     pub(super) measure: String,
@@ -73,9 +77,12 @@ impl Results {
 
     /// The day on which a scenario was measured, if it was.
     pub(super) fn date(&self, scenario: &str) -> Option<&str> {
-        let mut measurements = self.measurements.iter();
-        let first = measurements.find(|each| each.scenario == scenario)?;
-        Some(&first.date)
+        Some(&self.measurements.iter().find(|each| each.scenario == scenario)?.date)
+    }
+
+    /// The commit at which a scenario was measured, if it was.
+    pub(super) fn commit(&self, scenario: &str) -> Option<&str> {
+        Some(&self.measurements.iter().find(|each| each.scenario == scenario)?.commit)
     }
 
     /// In the order of the rounds.
@@ -93,21 +100,24 @@ impl Results {
         summary(&self.values(scenario, server, measure))
     }
 
-    fn from_text(text: &str) -> Result<Self> {
+    pub(super) fn from_text(text: &str) -> Result<Self> {
         let mut results = Self::default();
         for line in text.lines() {
             let columns: Vec<&str> = line.split('\t').collect();
             match columns[..] {
                 ["#", name, value] => results.facts.push((name.to_owned(), value.to_owned())),
-                [scenario, date, server, round, measure, value] => results.add(Measurement {
-                    scenario: scenario.to_owned(),
-                    date: date.to_owned(),
-                    server: server.to_owned(),
-                    round: round.parse().with_context(|| format!("read round: {line}"))?,
-                    measure: measure.to_owned(),
-                    value: value.parse().with_context(|| format!("read value: {line}"))?,
-                }),
-                _ => anyhow::bail!("read results: `{line}` has not the columns of a result"),
+                [scenario, date, commit, server, round, measure, value] => {
+                    results.add(Measurement {
+                        scenario: scenario.to_owned(),
+                        date: date.to_owned(),
+                        commit: commit.to_owned(),
+                        server: server.to_owned(),
+                        round: round.parse().with_context(|| format!("read round: {line}"))?,
+                        measure: measure.to_owned(),
+                        value: value.parse().with_context(|| format!("read value: {line}"))?,
+                    })
+                }
+                _ => anyhow::bail!("read results: `{line}` does not have the columns of a result"),
             }
         }
         Ok(results)
@@ -119,8 +129,9 @@ impl Results {
             writeln!(text, "#\t{name}\t{value}")?;
         }
         for each in &self.measurements {
-            let Measurement { scenario, date, server, round, measure, value } = each;
-            writeln!(text, "{scenario}\t{date}\t{server}\t{round}\t{measure}\t{value:.3}")?;
+            let Measurement { scenario, date, commit, server, round, measure, value } = each;
+            write!(text, "{scenario}\t{date}\t{commit}\t")?;
+            writeln!(text, "{server}\t{round}\t{measure}\t{value:.3}")?;
         }
         Ok(text)
     }
@@ -131,9 +142,9 @@ mod tests {
     use super::*;
 
     const TEXT: &str = "#\tcores\t2\n\
-        latency\t2026-01-31\tklamm\t2\tp99_ms\t4.500\n\
-        latency\t2026-01-31\tklamm\t1\tp99_ms\t2.000\n\
-        build\t2026-01-30\tklamm\t1\tseconds\t90.000\n";
+        latency\t2026-01-31\t0123abcd\tklamm\t2\tp99_ms\t4.500\n\
+        latency\t2026-01-31\t0123abcd\tklamm\t1\tp99_ms\t2.000\n\
+        build\t2026-01-30\t-\tklamm\t1\tseconds\t90.000\n";
 
     #[test]
     fn results_are_read_as_they_were_written() {
@@ -152,11 +163,13 @@ mod tests {
 
     #[test]
     fn a_later_run_replaces_the_scenarios_it_has_measured() {
-        let newer = "#\tcores\t4\nbuild\t2026-02-01\tklamm\t1\tseconds\t80.000\n";
+        let newer = "#\tcores\t4\nbuild\t2026-02-01\t4567cdef\tklamm\t1\tseconds\t80.000\n";
         let old = Results::from_text(TEXT).unwrap();
         let both = old.replaced_by(Results::from_text(newer).unwrap());
         assert_eq!(both.values("build", "klamm", "seconds"), [80.0]);
         assert_eq!(both.values("latency", "klamm", "p99_ms").len(), 2);
+        assert_eq!(both.commit("build"), Some("4567cdef"));
+        assert_eq!(both.commit("latency"), Some("0123abcd"));
         assert_eq!(both.facts()[0].1, "4");
     }
 }

@@ -1,59 +1,50 @@
-//! The page of results that are made up here.
+//! Tables of made-up results, and the pages of this tree.
 
 use super::*;
-use crate::bench::results::Measurement;
+use crate::bench::RESULTS;
+use crate::workspace;
 
-fn add(results: &mut Results, scenario: &str, server: &str, measure: &str, values: &[f64]) {
-    for (value, round) in values.iter().zip(1..) {
-        results.add(Measurement {
-            scenario: scenario.to_owned(),
-            date: "2026-01-31".to_owned(),
-            server: server.to_owned(),
-            round,
-            measure: measure.to_owned(),
-            value: *value,
-        });
+const PRODUCE: &str = "produce\t2026-01-31\t0123abcd\tkafka\t1\tcpu_s_per_gb\t3\n\
+    produce\t2026-01-31\t0123abcd\tklamm\t1\tcpu_s_per_gb\t0.5\n\
+    produce\t2026-01-31\t0123abcd\tklamm\t2\tcpu_s_per_gb\t1\n";
+
+#[test]
+fn the_pages_are_up_to_date_and_show_each_scenario_once() {
+    let root = workspace::root().unwrap();
+    let files = files(&Results::read(&root.join(RESULTS)).unwrap(), &root).unwrap();
+    for (path, text) in &files {
+        let is_current = fs::read_to_string(root.join(path)).unwrap() == *text;
+        assert!(is_current, "{path} is outdated; run `cargo xtask bench --again --page`");
+    }
+    for (scenario, _) in TABLES {
+        let start = format!("{BLOCK_START}{scenario} -->");
+        let count: usize = files.iter().map(|file| file.1.matches(&start).count()).sum();
+        assert_eq!(count, 1, "{scenario}");
     }
 }
 
 #[test]
-fn a_table_has_medians_extremes_and_ratios() {
-    let mut results = Results::new(vec![("cores".to_owned(), "2".to_owned())]);
-    add(&mut results, "produce", "kafka", "cpu_s_per_gb", &[3.0, 4.0, 2.0]);
-    add(&mut results, "produce", "klamm", "cpu_s_per_gb", &[0.75, 0.5, 1.0]);
-    let page = text(&results).unwrap();
-    let row = "| server CPU, s per GB | 3.00 (2.00 to 4.00) | 0.75 (0.50 to 1.00) | - | 0.25 | - |";
-    assert!(page.contains(row), "{page}");
-    assert!(page.contains("| cores | 2 |"), "{page}");
-    assert!(page.contains("Measured on 2026-01-31; rounds: 3."), "{page}");
-    assert!(page.contains("| 0.25 of Kafka's (0.75 to 3.00) | met |"), "{page}");
+fn a_block_is_replaced_and_the_text_around_it_stays() {
+    let page = "before\n<!-- generated: produce -->\nold\n<!-- end -->\nafter\n";
+    let expected = "|  | Kafka | Klamm | Klamm / Kafka |\n\
+        | --- | --- | --- | --- |\n\
+        | server CPU, s per GB | 3.00 | 0.75 (0.50 to 1.00) | 0.25 |\n\n\
+        Measured on 2026-01-31, commit `0123abcd`; rounds: 2 (1 with Kafka).";
+    let results = Results::from_text(PRODUCE).unwrap();
+    assert_eq!(fill(page, &results).unwrap(), page.replace("old", expected));
 }
 
 #[test]
-fn what_was_not_measured_has_no_section_and_an_open_aim() {
-    let mut results = Results::default();
-    add(&mut results, "build", "klamm", "seconds", &[400.0]);
-    let page = text(&results).unwrap();
-    assert!(page.contains("## Build") && !page.contains("## Latency"), "{page}");
-    assert!(page.contains("| 400 | missed |"), "{page}");
-    assert!(page.contains("at most Kafka's | not measured | open |"), "{page}");
+fn a_block_without_an_end_or_with_an_unknown_name_is_an_error() {
+    let unended = "<!-- generated: produce -->\ntext\n<!-- generated: consume -->\n<!-- end -->\n";
+    assert!(fill(unended, &Results::default()).is_err());
+    assert!(fill("<!-- generated: other -->\n<!-- end -->\n", &Results::default()).is_err());
 }
 
 #[test]
-fn latency_shows_every_round() {
-    let mut results = Results::default();
-    add(&mut results, "latency", "klamm", "p99_ms", &[2.0, 12.5, 3.0]);
-    let page = text(&results).unwrap();
-    assert!(page.contains("| end to end, klamm | 2.00, 12.50, 3.00 |"), "{page}");
-}
-
-#[test]
-fn every_measure_that_is_plotted_has_a_name_of_its_own() {
-    let plotted = |section: &'static Section| {
-        let measures = section.measures.iter().filter(|each| each.is_plotted);
-        measures.map(move |measure| plot_name(section, measure))
-    };
-    let names: Vec<String> = SECTIONS.iter().flat_map(plotted).collect();
-    let distinct: std::collections::BTreeSet<&String> = names.iter().collect();
-    assert_eq!(distinct.len(), names.len());
+fn the_terminal_shows_only_what_was_measured() {
+    let results = Results::from_text("build\t2026-01-31\t-\tklamm\t1\tseconds\t400\n").unwrap();
+    let text = text(&results).unwrap();
+    assert!(text.contains("| build, s | 400 |\n") && !text.contains("Kafka"), "{text}");
+    assert!(text.contains("commit not recorded") && text.contains("missed"), "{text}");
 }

@@ -1,0 +1,307 @@
+//! The rows of the tables in `docs/performance`.
+
+use crate::bench::clients::{FRANZ_GO, KLAMM_CLIENT, RDKAFKA};
+
+/// Name of the measure in the results, title, and number of decimals.
+pub(super) type Row = (&'static str, &'static str, usize);
+
+/// The overview's first table, each row with its scenario. Lower is better in all of them.
+pub(super) const HEADLINE: &[(&str, Row)] = &[
+    ("produce", ("cpu_s_per_gb", "CPU per GB produced, s", 2)),
+    ("consume", ("cpu_s_per_gb", "CPU per GB consumed, s", 2)),
+    ("tls-produce", ("cpu_s_per_gb", "CPU per GB produced over TLS, s", 2)),
+    ("latency", ("p99_ms", "p99 latency at 2,000 records/s, ms", 2)),
+    ("produce", ("anonymous_mib", "memory while producing, MiB", 1)),
+    ("ready", ("ready_ms", "startup time, ms", 0)),
+    ("streams-restore", ("seconds", "Streams: time to restore 2 GB, s", 1)),
+    ("connect-files", ("cpu_us", "Connect: CPU per record, µs", 2)),
+    ("zookeeper-write", ("cpu_us", "ZooKeeper: CPU per write, µs", 1)),
+];
+
+/// The overview's figures for sizing, each row with its scenario.
+pub(super) const SIZING: &[(&str, Row)] = &[
+    ("produce", ("mb_per_s", "one node: produce throughput, MB/s", 0)),
+    ("partitions", ("restarted_mib", "one node: memory with 10,000 partitions, MiB", 1)),
+    ("cluster-produce", ("mb_per_s", "three brokers: produce throughput, MB/s", 0)),
+    ("cluster-produce", ("cpu_s_per_gb", "three brokers: total CPU per GB produced, s", 2)),
+    ("cluster-produce", ("anonymous_mib", "three brokers: total memory while producing, MiB", 1)),
+    ("cluster-catch-up", ("mb_per_s", "catch-up rate of a restarted broker, MB/s", 0)),
+];
+
+const CONSOLE_PAGES: &[Row] = &[
+    ("start_ms", "time to the first response, ms", 0),
+    ("paint_ms", "first contentful paint, ms", 0),
+    ("overview_ms", "overview loaded, ms", 0),
+    ("list_ms", "slowest list, ms", 0),
+    ("leader_ms", "new leader shown, ms", 0),
+    ("resident_mib", "peak resident memory with ten tabs, MiB", 0),
+    ("cpu_percent", "CPU of the busiest broker for an open overview, % of a core", 2),
+];
+
+const CONNECT_MEMORY: Row = ("resident_mib", "resident memory, MiB", 0);
+
+const CONNECT_FILES: &[Row] =
+    &[("cpu_us", "CPU per record, µs", 2), ("per_s", "records per second", 0), CONNECT_MEMORY];
+
+const ZOOKEEPER_REQUESTS: &[Row] = &[
+    ("cpu_us", "CPU per request, µs", 1),
+    ("per_s", "requests per second", 0),
+    ("pipelined_cpu_us", "pipelined: CPU per request, µs", 1),
+    ("pipelined_per_s", "pipelined: requests per second", 0),
+];
+
+const TRANSFER: &[Row] = &[
+    ("cpu_s_per_gb", "server CPU, s per GB", 2),
+    ("mb_per_s", "throughput, MB/s", 0),
+    ("anonymous_mib", "anonymous memory, MiB", 1),
+    ("file_mib", "mapped files, MiB", 1),
+    ("resident_mib", "peak resident memory, MiB", 1),
+];
+
+const LATENCY: &[Row] = &[
+    ("p50_ms", "end to end, p50, ms", 2),
+    ("p99_ms", "end to end, p99, ms", 2),
+    ("p999_ms", "end to end, p99.9, ms", 2),
+    ("max_ms", "end to end, maximum, ms", 2),
+    ("ack_p99_ms", "acknowledgement, p99, ms", 2),
+    ("ack_max_ms", "acknowledgement, maximum, ms", 2),
+    ("cpu_us", "server CPU per record, µs", 0),
+    ("anonymous_mib", "anonymous memory, MiB", 1),
+];
+
+const STREAMS_CPU: Row = ("per_cpu_s", "input records per CPU second", 0);
+const STREAMS_MEMORY: Row = ("resident_mib", "peak resident memory, MiB", 0);
+
+const IDLE_PARTITIONS: &[Row] = &[
+    ("cpu_us", "no idle partitions: CPU per record, µs", 0),
+    ("p50_ms", "no idle partitions: end to end, p50, ms", 2),
+    ("some_cpu_ratio", "3,000 idle: CPU per record, relative to none", 2),
+    ("some_p50_ratio", "3,000 idle: p50, relative to none", 2),
+    ("some_idle_percent", "3,000 idle: CPU without clients, % of a core", 1),
+    ("all_cpu_ratio", "10,000 idle: CPU per record, relative to none", 2),
+    ("all_p50_ratio", "10,000 idle: p50, relative to none", 2),
+    ("all_idle_percent", "10,000 idle: CPU without clients, % of a core", 1),
+];
+
+const COLD: &[Row] = &[
+    ("p50_ms", "end to end, p50, ms", 2),
+    ("p99_ms", "end to end, p99, ms", 2),
+    ("p999_ms", "end to end, p99.9, ms", 2),
+    ("ack_p99_ms", "acknowledgement, p99, ms", 2),
+    ("ack_max_ms", "acknowledgement, maximum, ms", 2),
+    ("anonymous_mib", "anonymous memory, MiB", 1),
+    ("disk_read_mb", "read from disk by the server, MB", 0),
+];
+
+const SLOW_DISK: &[Row] = &[
+    ("p50_ms", "end to end, p50, ms", 2),
+    ("p99_ms", "end to end, p99, ms", 2),
+    ("ack_p99_ms", "acknowledgement, p99, ms", 2),
+    ("ack_max_ms", "acknowledgement, maximum, ms", 2),
+    ("anonymous_mib", "anonymous memory, MiB", 1),
+];
+
+const PARTITIONS: &[Row] = &[
+    ("create_s", "time to create the topics, s", 1),
+    ("create_cpu_s", "server CPU to create them, s", 2),
+    ("created_mib", "anonymous memory after creation, MiB", 1),
+    ("restart_ms", "time until ready after the restart, ms", 0),
+    ("restarted_mib", "anonymous memory after the restart, MiB", 1),
+    ("list_ms", "`klamm topics --list`, ms", 1),
+    ("describe_ms", "`klamm topics --describe`, ms", 1),
+];
+
+const MEMBERS: &[Row] = &[
+    ("cpu_s", "server CPU, s", 2),
+    ("seconds", "five rebalances, s", 2),
+    ("anonymous_mib", "anonymous memory, MiB", 1),
+];
+
+const CONSUMERS: &[Row] = &[
+    ("cpu_s", "server CPU, s", 2),
+    ("seconds", "four rebalances, s", 1),
+    ("anonymous_mib", "anonymous memory, MiB", 1),
+];
+
+const TRANSACTIONS: &[Row] = &[
+    ("per_s", "transactions per second", 0),
+    ("cpu_ms", "server CPU per transaction, ms", 2),
+    ("commit_p50_ms", "commit, p50, ms", 2),
+    ("commit_p99_ms", "commit, p99, ms", 2),
+    ("anonymous_mib", "anonymous memory, MiB", 1),
+];
+
+const OFFSETS: &[Row] = &[
+    ("commit_s", "time to commit, s", 2),
+    ("ready_ms", "first response after the restart, ms", 0),
+    ("loaded_ms", "further time until all offsets are loaded, ms", 0),
+];
+
+const COMPACTION: &[Row] =
+    &[("mb_per_s", "throughput, MB/s", 0), ("cpu_s_per_gb", "server CPU, s per GB", 2)];
+
+const CLUSTER_LATENCY: &[Row] = &[
+    ("p50_ms", "end to end, p50, ms", 2),
+    ("p99_ms", "end to end, p99, ms", 2),
+    ("p999_ms", "end to end, p99.9, ms", 2),
+    ("ack_p99_ms", "acknowledgement, p99, ms", 2),
+    ("ack_max_ms", "acknowledgement, maximum, ms", 2),
+    ("cpu_s", "CPU of the brokers for 18 s, s", 2),
+    ("anonymous_mib", "anonymous memory, MiB", 1),
+];
+
+const CATCH_UP: &[Row] = &[
+    ("mb_per_s", "catch-up rate, MB/s", 0),
+    ("p50_ms", "end to end, p50, ms", 2),
+    ("p99_ms", "end to end, p99, ms", 2),
+    ("ack_p99_ms", "acknowledgement, p99, ms", 2),
+    ("ack_max_ms", "acknowledgement, maximum, ms", 2),
+];
+
+const FAILOVER: &[Row] = &[
+    ("java_ms", "longest wait, Java, ms", 0),
+    ("franz_go_ms", "longest wait, franz-go, ms", 0),
+    ("failed", "failed records", 0),
+];
+
+const BUSY: &[Row] = &[
+    ("elections", "elections", 0),
+    ("fencings", "fenced brokers", 0),
+    ("java_ms", "longest wait, Java, ms", 0),
+    ("franz_go_ms", "longest wait, franz-go, ms", 0),
+];
+
+const LIBRARIES: &[Row] = &[
+    (KLAMM_CLIENT, "`klamm-client`, records per CPU second", 0),
+    (RDKAFKA, "rdkafka, records per CPU second", 0),
+    (FRANZ_GO, "franz-go, records per CPU second", 0),
+];
+
+/// Each scenario with the rows of its table.
+pub(super) const TABLES: &[(&str, &[Row])] = &[
+    ("produce", TRANSFER),
+    ("consume", TRANSFER),
+    ("latency", LATENCY),
+    ("cold", COLD),
+    ("slow-disk", SLOW_DISK),
+    ("partitions", PARTITIONS),
+    ("members", MEMBERS),
+    ("consumers", CONSUMERS),
+    ("transactions", TRANSACTIONS),
+    ("offsets", OFFSETS),
+    ("compaction", COMPACTION),
+    ("cluster-produce", TRANSFER),
+    ("cluster-latency", CLUSTER_LATENCY),
+    ("cluster-catch-up", CATCH_UP),
+    ("idle-partitions", IDLE_PARTITIONS),
+    ("record-cost", LATENCY),
+    ("sustained", LATENCY),
+    ("small-records", TRANSFER),
+    ("spread", LATENCY),
+    ("failover-kill", FAILOVER),
+    ("failover-restart", FAILOVER),
+    ("failover-suspend", FAILOVER),
+    ("failover-suspend-active", FAILOVER),
+    ("failover-busy", BUSY),
+    ("failover-partitions", &[("created_ms", "time until a topic is created, ms", 0)]),
+    (
+        "failover-idle",
+        &[("cpu_percent", "CPU, % of a core", 1), ("anonymous_mib", "anonymous memory, MiB", 1)],
+    ),
+    ("tls-produce", TRANSFER),
+    ("tls-consume", TRANSFER),
+    (
+        "tls-connect",
+        &[
+            ("per_s", "connections per second", 0),
+            ("cpu_ms", "server CPU per connection, ms", 2),
+            ("anonymous_mib", "anonymous memory, MiB", 1),
+        ],
+    ),
+    (
+        "acls-cpu",
+        &[
+            ("produce_ratio", "produce 200,000 records of 1 KiB", 2),
+            ("consume_ratio", "consume 1,000,000 records of 1 KiB", 2),
+            ("single_ratio", "produce and consume 2,000 single records per second", 2),
+        ],
+    ),
+    ("acls-metadata", &[("p50_ms", "response time, ms", 1)]),
+    (
+        "logins",
+        &[
+            ("p50_ms", "end to end, p50, ms", 2),
+            ("p99_ms", "end to end, p99, ms", 2),
+            ("quiet_p99_ms", "end to end without logins, p99, ms", 2),
+            ("max_ms", "end to end, maximum, ms", 2),
+            ("burst_s", "1,000 logins, s", 2),
+        ],
+    ),
+    ("client-produce-1024", LIBRARIES),
+    ("client-consume-1024", LIBRARIES),
+    ("client-produce-100", LIBRARIES),
+    ("client-consume-100", LIBRARIES),
+    ("streams-words", &[STREAMS_CPU, STREAMS_MEMORY]),
+    ("streams-windows", &[STREAMS_CPU, STREAMS_MEMORY]),
+    ("streams-join", &[STREAMS_CPU, STREAMS_MEMORY]),
+    ("streams-restore", &[("seconds", "time, s", 1), ("cpu_s", "CPU, s", 1), STREAMS_MEMORY]),
+    (
+        "streams-large",
+        &[
+            ("per_s", "updates per second", 0),
+            ("per_cpu_s", "updates per CPU second", 0),
+            ("restore_s", "restoration, s", 0),
+            STREAMS_MEMORY,
+        ],
+    ),
+    (
+        "streams-latency",
+        &[("p50_ms", "end to end, p50, ms", 1), ("p99_ms", "end to end, p99, ms", 1)],
+    ),
+    ("streams-tasks", &[STREAMS_MEMORY, ("anonymous_mib", "anonymous memory, MiB", 0)]),
+    ("streams-start", &[("first_ms", "time to the first result, ms", 0)]),
+    ("connect-start", &[("rest_ms", "time to the first REST response, ms", 0), CONNECT_MEMORY]),
+    ("connect-files", CONNECT_FILES),
+    ("connect-java", CONNECT_FILES),
+    (
+        "connect-postgres",
+        &[
+            ("p50_ms", "100 commits/s: p50, ms", 1),
+            ("p99_ms", "100 commits/s: p99, ms", 1),
+            ("cpu_us", "100 commits/s: CPU per change, µs", 0),
+            ("backlog_cpu_us", "backlog: CPU per change, µs", 1),
+            ("per_s", "backlog: changes per second", 0),
+            CONNECT_MEMORY,
+        ],
+    ),
+    ("zookeeper-read", ZOOKEEPER_REQUESTS),
+    ("zookeeper-write", ZOOKEEPER_REQUESTS),
+    (
+        "zookeeper-tree",
+        &[
+            ("per_s", "writes per second", 0),
+            ("p99_ms", "p99, ms", 0),
+            ("snapshot_p99_ms", "p99 during a snapshot, ms", 0),
+            ("ready_cpu_s", "CPU until ready, s", 2),
+            ("resident_mib", "resident memory, MiB", 0),
+        ],
+    ),
+    ("zookeeper-failover", &[("median_ms", "median, ms", 0), ("max_ms", "maximum, ms", 0)]),
+    ("console-small", CONSOLE_PAGES),
+    ("console-large", CONSOLE_PAGES),
+    (
+        "console-records",
+        &[
+            ("text_s", "search of 1 GB for a text, s", 1),
+            ("regex_s", "search with a regular expression, s", 1),
+            ("json_s", "search by `items[*].price > 100`, s", 1),
+            ("stop_ms", "search stopped, ms", 0),
+            ("record_ms", "new record shown, ms", 0),
+            ("key_ms", "key press while following, ms", 0),
+            ("per_s", "followed records per second", 0),
+        ],
+    ),
+    ("ready", &[("ready_ms", "time to the first response, ms", 0)]),
+    ("recovery", &[("ready_ms", "time to the first response, ms", 0)]),
+    ("build", &[("seconds", "build, s", 0)]),
+];
