@@ -16,6 +16,7 @@ use terminal::{Screen, Style};
 
 use crate::failure::message;
 use crate::shell::commands::{COMMANDS, Command, PROGRAM, file_name, find, find_linked};
+use crate::shell::headings::HEADINGS;
 use crate::shell::other_tools::{WITHOUT_ZOOKEEPER, ZOOKEEPER_TOOLS, pointer};
 use crate::shell::run_class;
 
@@ -237,9 +238,12 @@ fn help() -> String {
     let mut text = format!(
         "usage: {PROGRAM} COMMAND [ARGUMENT]...\n       {PROGRAM} help [COMMAND]\n       \
          {PROGRAM} --version\n\n\
-         Every command takes `--output json` to print one JSON object per line.\n\ncommands:\n"
+         Every command takes `--output json` to print one JSON object per line.\n"
     );
-    text.extend(COMMANDS.iter().map(summary));
+    for heading in HEADINGS {
+        text.push_str(&format!("\n{}:\n", heading.title));
+        text.extend(heading.commands().map(summary));
+    }
     text.push_str(
         "\nA link to this program that is named after one of Apache Kafka's tools, such as\n\
          kafka-storage or kafka-storage.sh, runs that tool.\n",

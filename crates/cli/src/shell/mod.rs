@@ -4,6 +4,7 @@
 
 mod commands;
 mod completions;
+mod headings;
 pub(crate) mod invocation;
 mod links;
 mod manual;

@@ -5,6 +5,7 @@ use std::path::Path;
 use std::process::{Command, Output};
 
 use crate::program::{Ran, TestDirectory, remove_variables};
+use crate::top_level::listed_commands;
 
 /// Candidates of bash for a line after the script is loaded, one on each line.
 fn completed(line: &str) -> String {
@@ -43,10 +44,8 @@ fn the_manual_has_a_page_for_each_command() {
     assert_eq!(directory.klamm("man server start").succeeded(), page);
     assert_eq!(directory.klamm("man").succeeded(), directory.read("pages/klamm.1"));
     let pages = fs::read_dir(directory.path("pages")).unwrap().count();
-    let commands = directory.klamm("help").succeeded();
-    let (_, commands) = commands.split_once("\ncommands:\n").unwrap();
-    let commands = commands.lines().take_while(|line| !line.is_empty());
-    assert_eq!(pages, commands.count() + 1);
+    let help = directory.klamm("help").succeeded();
+    assert_eq!(pages, listed_commands(&help).len() + 1);
     let refusal = directory.klamm("man brew").failed();
     assert!(refusal.ends_with("error: there is no command `brew`\n"), "{refusal}");
 }

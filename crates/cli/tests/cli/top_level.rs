@@ -31,10 +31,17 @@ fn the_version_is_that_of_the_package() {
 }
 
 #[test]
+fn the_changelog_has_a_section_for_the_version() {
+    let heading = concat!("## ", env!("CARGO_PKG_VERSION"));
+    assert!(include_str!("../../../../CHANGELOG.md").lines().any(|line| line == heading));
+}
+
+#[test]
 fn help_lists_the_commands_and_explains_each() {
     let directory = TestDirectory::new("help", "d");
     let help = directory.klamm("help").succeeded();
-    assert!(help.contains("\n  storage "), "{help}");
+    assert!(help.contains("per line.\n\neveryday commands:\n  server start "), "{help}");
+    assert!(help.contains("\n\nstorage commands:\n  storage "), "{help}");
     assert_eq!(directory.klamm("--help").succeeded(), help);
     let of_storage = directory.klamm("help storage").succeeded();
     let usage = "usage: klamm storage [-h] COMMAND ...\n";
@@ -43,7 +50,7 @@ fn help_lists_the_commands_and_explains_each() {
 }
 
 /// The names in the lists of commands of a help text.
-fn listed_commands(help: &str) -> Vec<&str> {
+pub(crate) fn listed_commands(help: &str) -> Vec<&str> {
     let lists = help.split("commands:\n").skip(1).filter_map(|rest| rest.split("\n\n").next());
     let lines = lists.flat_map(str::lines).filter_map(|line| line.strip_prefix("  "));
     lines.filter_map(|line| line.split("  ").next()).filter(|name| !name.is_empty()).collect()

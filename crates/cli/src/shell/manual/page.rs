@@ -4,6 +4,7 @@ use terminal::arguments::{OptionSpec, with_common};
 
 use super::roff::Page;
 use crate::shell::commands::{COMMANDS, Command, PROGRAM};
+use crate::shell::headings::HEADINGS;
 
 /// The name of the page of a command, such as `klamm-topics`.
 pub(super) fn name(command: &Command) -> String {
@@ -23,8 +24,11 @@ pub(super) fn of_program() -> String {
          Kafka's tools, such as kafka-topics or kafka-topics.sh, is that tool.",
     );
     page.section("COMMANDS");
-    for command in COMMANDS {
-        page.term(&[(&command.words.join(" "), None)], command.about);
+    for heading in HEADINGS {
+        page.subsection(heading.title);
+        for command in heading.commands() {
+            page.term(&[(&command.words.join(" "), None)], command.about);
+        }
     }
     page.section("OPTIONS");
     page.paragraph("Every command takes these:");

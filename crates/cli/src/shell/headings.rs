@@ -1,0 +1,106 @@
+//! The groups in which the help and the manual list the commands, the everyday ones first.
+//!
+//! Invariant: each command is under exactly one heading.
+
+use super::commands::{COMMANDS, Command};
+
+/// A group of commands.
+pub(super) struct Heading {
+    pub(super) title: &'static str,
+    /// The names of its commands. A final `*` matches any rest of a name.
+    names: &'static [&'static str],
+}
+
+pub(super) const HEADINGS: &[Heading] = &[
+    Heading {
+        title: "everyday commands",
+        names: &[
+            "server *",
+            "topics",
+            "console-producer",
+            "console-consumer",
+            "consumer-groups",
+            "configs",
+            "cluster health",
+            "console",
+        ],
+    },
+    Heading {
+        title: "test cluster commands",
+        names: &["cluster start", "cluster stop", "cluster kill", "cluster add", "cluster status"],
+    },
+    Heading {
+        title: "record and group commands",
+        names: &[
+            "get-offsets",
+            "delete-records",
+            "groups",
+            "transactions",
+            "streams-application-reset",
+        ],
+    },
+    Heading {
+        title: "cluster administration commands",
+        names: &[
+            "cluster",
+            "reassign-partitions",
+            "leader-election",
+            "metadata-quorum",
+            "features",
+            "metrics",
+            "client-metrics",
+            "broker-api-versions",
+            "takeover check",
+        ],
+    },
+    Heading { title: "security commands", names: &["security setup", "acls", "delegation-tokens"] },
+    Heading {
+        title: "storage commands",
+        names: &["storage", "log-dirs", "log *", "dump-log", "metadata-shell"],
+    },
+    Heading { title: "Connect commands", names: &["connect*"] },
+    Heading { title: "ZooKeeper commands", names: &["zookeeper *"] },
+    Heading {
+        title: "benchmark and test commands",
+        names: &["producer-perf-test", "consumer-perf-test", "e2e-latency", "verifiable-*"],
+    },
+    Heading {
+        title: "installation commands",
+        names: &["container *", "links", "completions", "man"],
+    },
+];
+
+impl Heading {
+    /// The commands, in the order of their names here.
+    pub(super) fn commands(&self) -> impl Iterator<Item = &'static Command> {
+        self.names.iter().copied().flat_map(named)
+    }
+}
+
+fn named(pattern: &'static str) -> impl Iterator<Item = &'static Command> {
+    COMMANDS.iter().filter(move |command| {
+        let name = command.words.join(" ");
+        pattern.strip_suffix('*').map_or(name == pattern, |prefix| name.starts_with(prefix))
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn each_command_is_under_exactly_one_heading() {
+        let listed: Vec<_> = HEADINGS.iter().flat_map(Heading::commands).collect();
+        for command in COMMANDS {
+            let count = listed.iter().filter(|it| it.words == command.words).count();
+            assert_eq!(count, 1, "{:?}", command.words);
+        }
+    }
+
+    #[test]
+    fn each_name_matches_a_command() {
+        for &name in HEADINGS.iter().flat_map(|heading| heading.names) {
+            assert!(named(name).next().is_some(), "{name}");
+        }
+    }
+}
