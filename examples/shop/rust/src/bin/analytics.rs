@@ -30,5 +30,5 @@ async fn main() -> Result<()> {
             minutes.pop_first();
         }
     }
-    Ok(())
+    member.leave().await
 }

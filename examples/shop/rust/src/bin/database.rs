@@ -34,5 +34,5 @@ async fn main() -> Result<()> {
             event.visitor, event.action, event.product
         );
     }
-    Ok(())
+    member.leave().await
 }

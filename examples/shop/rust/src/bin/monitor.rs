@@ -29,5 +29,5 @@ async fn main() -> Result<()> {
         }
         member.commit().await;
     }
-    Ok(())
+    member.leave().await
 }

@@ -5,7 +5,6 @@
 //! out of order when it has to try again. With acks=1 a purchase could be lost with the broker
 //! that took it, with acks=0 on the way there.
 
-use std::sync::Arc;
 use std::time::Duration;
 
 use anyhow::Result;
@@ -15,8 +14,8 @@ use axum::response::{IntoResponse, Response};
 use axum::routing::post;
 use axum::{Json, Router};
 use jiff::Timestamp;
-use krafka::Record;
-use krafka::producer::{Acks, DeliveryHandle, Producer};
+use klamm_client::Record;
+use klamm_client::producer::{Acks, Delivery, Producer};
 use serde_json::json;
 use shop::{Event, TOPIC, connect, setting};
 use tokio::net::TcpListener;
@@ -27,18 +26,14 @@ type Failure = (StatusCode, String);
 
 #[tokio::main]
 async fn main() -> Result<()> {
-    let producer = connect()
-        .await?
-        .producer()
+    let producer = Producer::builder(&connect().await?)
         .acks(Acks::All)
         .max_block(Duration::from_secs(10))
         .delivery_timeout(Duration::from_secs(10))
-        .build()
-        .await?;
-    let producer = Arc::new(producer);
+        .build()?;
     let visits = Router::new()
         .route("/{visitor}/{action}/{product}", post(visit))
-        .with_state(Arc::clone(&producer));
+        .with_state(producer.clone());
     let address = format!("127.0.0.1:{}", setting("PORT", "8080"));
     let listener = TcpListener::bind(&address).await?;
     println!("web: visits are welcome: POST http://{address}/VISITOR/ACTION/PRODUCT");
@@ -46,12 +41,12 @@ async fn main() -> Result<()> {
     axum::serve(listener, visits)
         .with_graceful_shutdown(stopped)
         .await?;
-    producer.close().await?;
+    producer.close().await;
     Ok(())
 }
 
 async fn visit(
-    State(producer): State<Arc<Producer>>,
+    State(producer): State<Producer>,
     Path((visitor, action, product)): Visit,
 ) -> Result<Response, Failure> {
     let is_purchase = match action.as_str() {
@@ -80,7 +75,7 @@ async fn publish(
     visitor: String,
     action: String,
     product: String,
-) -> krafka::Result<DeliveryHandle> {
+) -> klamm_client::Result<Delivery> {
     let time = Timestamp::now().as_millisecond();
     let event = Event {
         id: Uuid::new_v4(),
@@ -91,10 +86,10 @@ async fn publish(
     };
     let value = json!(event).to_string();
     producer
-        .enqueue(Record::new(TOPIC, value).key(event.visitor))
+        .send(Record::new(TOPIC, value).with_key(event.visitor))
         .await
 }
 
-fn unavailable(error: krafka::KrafkaError) -> Failure {
+fn unavailable(error: klamm_client::Error) -> Failure {
     (StatusCode::SERVICE_UNAVAILABLE, error.to_string())
 }
