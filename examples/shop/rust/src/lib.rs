@@ -37,6 +37,7 @@ pub async fn connect() -> Result<Cluster> {
     let broker = setting("BOOTSTRAP_SERVERS", "127.0.0.1:9092");
     let cluster = Cluster::builder(&broker)
         // A producer may try twice in the ten seconds that a visitor waits at most.
+        .property("socket.connection.setup.timeout.ms", "5000")
         .request_timeout(Duration::from_secs(5))
         .connect()
         .await?;
