@@ -1,4 +1,4 @@
-"""Three nodes as in docs/operate/production-cluster.md, and the operator's access to their machines.
+"""Three nodes as in production-cluster.md, and the operator's access to their machines.
 
 Each node has a loopback address that includes the test's process id, so another cluster cannot take
 its ports while it is down.

@@ -1,4 +1,4 @@
-"""The procedures of files.md for lost or damaged files of one node."""
+"""The procedures of the manual for lost or damaged files of one node."""
 
 import re
 import shlex
@@ -15,7 +15,7 @@ DERIVED_FILES = ("*.index", "*.timeindex", "*.txnindex", "*.snapshot", "leader-e
 
 
 def meta_properties(drill):
-    """files.md, "Small files that are lost": the command in the error message."""
+    """recovery.md, "Small files that are lost": the command in the error message."""
     nodes = drill.nodes
     with drill.downtime(is_crash=True) as node:
         directory_id = nodes.directory_id(node)
@@ -29,7 +29,7 @@ def meta_properties(drill):
 
 
 def small_files(drill):
-    """files.md, "Small files that are lost": the files that are removed, one after another."""
+    """recovery.md, "Small files that are lost": the files that are removed, one after another."""
     nodes = drill.nodes
     with drill.downtime(is_crash=True) as node:
         log = nodes.metadata_log(node)
@@ -45,7 +45,7 @@ def small_files(drill):
 
 
 def derived_files(drill):
-    """files.md, "Check the files": indexes, producer snapshots and leader epochs are rebuilt."""
+    """recovery.md, "Check the files": indexes, producer snapshots and leader epochs are rebuilt."""
     with drill.downtime() as node:
         for log in LOGS:
             for pattern in DERIVED_FILES:
@@ -54,7 +54,7 @@ def derived_files(drill):
 
 
 def removed_partition(drill):
-    """files.md, "Check the files": the directories of partitions with missing segments."""
+    """recovery.md, "Check the files": the directories of partitions with missing segments."""
     nodes = drill.nodes
     with drill.downtime() as node:
         for log in LOGS:
@@ -67,7 +67,7 @@ def removed_partition(drill):
 
 
 def restored_partition(drill):
-    """files.md, "Partitions that are restored from a backup"."""
+    """recovery.md, "Partitions that are restored from a backup"."""
     directories = [drill.nodes.partition_dir(drill.victim, log) for log in LOGS]
     backups = {directory: drill.backup(directory) for directory in directories}
     with drill.downtime():
@@ -76,7 +76,7 @@ def restored_partition(drill):
 
 
 def partition_metadata(drill):
-    """files.md, "Partitions without `partition.metadata`": one partition for each remedy."""
+    """recovery.md, "Partitions without `partition.metadata`": one partition for each remedy."""
     nodes = drill.nodes
     with drill.downtime() as node:
         moved, kept = (nodes.partition_dir(node, log) for log in TOPIC_LOGS[1:])
@@ -91,7 +91,7 @@ def partition_metadata(drill):
 
 
 def returning_log_directory(drill):
-    """files.md, "Log directories that come back". The operator keeps the older logs."""
+    """replacement.md, "Log directories that come back". The operator keeps the older logs."""
     nodes = drill.nodes
     first, second = nodes.layouts[drill.victim].log_dirs
     nodes.stop(drill.victim)
@@ -110,7 +110,7 @@ def returning_log_directory(drill):
 
 
 def cut_off_records(drill):
-    """files.md, "Records that were cut off". They begin with the corrupt batch, which is skipped."""
+    """recovery.md, "Records that were cut off". The first batch is corrupt, and is skipped."""
     nodes, topic = drill.nodes, "rescued"
     with drill.downtime(is_crash=True) as node:
         directory = nodes.partition_dir(node, TOPIC_LOGS[0])

@@ -1,4 +1,4 @@
-"""The procedures of running.md that replace a node or a disk, while a majority keeps its log."""
+"""The procedures of replacement.md for a node or a disk, while a majority keeps its log."""
 
 import shutil
 
@@ -13,7 +13,7 @@ NEW_NODE = 4
 
 
 def same_id(drill):
-    """running.md, "With the same id"."""
+    """replacement.md, "With the same id"."""
     nodes = drill.nodes
     (cluster,) = nodes.admin("cluster cluster-id")
     expect("the cluster id", cluster["clusterId"], CLUSTER_ID)
@@ -25,7 +25,7 @@ def same_id(drill):
 
 
 def another_id(drill):
-    """running.md, "With another id", for a node that is still running."""
+    """replacement.md, "With another id", for a node that is still running."""
     nodes, old = drill.nodes, drill.victim
     nodes.add_machine(NEW_NODE, nodes.layouts[old]._replace(controllers=(*IDS, NEW_NODE)))
     nodes.format(NEW_NODE, "--no-initial-controllers")
@@ -41,14 +41,14 @@ def another_id(drill):
 
 
 def another_id_after_failure(drill):
-    """running.md, "With another id", for a node that has failed permanently."""
+    """replacement.md, "With another id", for a node that has failed permanently."""
     drill.nodes.kill(drill.victim)
     drill.advance()
     another_id(drill)
 
 
 def other_addresses(drill):
-    """running.md, "With other addresses": all nodes that are stopped move."""
+    """replacement.md, "With other addresses": all nodes that are stopped move."""
     nodes = drill.nodes
     drill.finish_load()
     drill.start_load(*(f"{host(it + MOVED)}:{nodes.port(it, 'PLAINTEXT')}" for it in drill.order))
@@ -58,14 +58,14 @@ def other_addresses(drill):
 
 
 def data_disk(drill):
-    """running.md, "Replace a disk"."""
+    """replacement.md, "Replace a disk"."""
     with drill.downtime() as node:
         empty(drill.nodes.data_dir(node))
         format_new_disks(drill.nodes, node)
 
 
 def metadata_disk(drill):
-    """running.md, "Replace a disk", for the disk of the metadata log."""
+    """replacement.md, "Replace a disk", for the disk of the metadata log."""
     nodes = drill.nodes
     with drill.downtime(is_crash=True) as node:
         empty(nodes.metadata_dir(node))
@@ -81,7 +81,7 @@ def metadata_disk(drill):
 
 
 def moved_metadata_log(drill):
-    """running.md, "Move the metadata log", out of a directory of `log.dirs`."""
+    """replacement.md, "Move the metadata log", out of a directory of `log.dirs`."""
     nodes = drill.nodes
     with drill.downtime() as node:
         old_log, old_id = nodes.metadata_log(node), nodes.directory_id(node)
@@ -93,7 +93,7 @@ def moved_metadata_log(drill):
 
 
 def moved_metadata_directory(drill):
-    """running.md, "Move the metadata log", with a directory of its own."""
+    """replacement.md, "Move the metadata log", with a directory of its own."""
     nodes = drill.nodes
     with drill.downtime() as node:
         old_directory = nodes.metadata_dir(node)
@@ -103,7 +103,7 @@ def moved_metadata_directory(drill):
 
 
 def more_static_voters(drill):
-    """running.md, "A controller without its log": `controller.quorum.voters` grows to three."""
+    """replacement.md, "A controller without its log": `controller.quorum.voters` grows to three."""
     nodes = drill.nodes
     drill.outage(is_crash=True)
     nodes.change_layout(IDS, controllers=IDS)

@@ -11,7 +11,7 @@ from waiting import expect
 
 
 def metadata_backup(drill, reformatted=()):
-    """files.md, "Restore the metadata". The backup has a stale replica in each ISR."""
+    """recovery.md, "Restore the metadata". The backup has a stale replica in each ISR."""
     drill.outage(is_crash=True)
     restore(drill.nodes, STALE, "--from", drill.metadata_backup, reformatted=reformatted)
     drill.retention_ms = None
@@ -23,7 +23,7 @@ def metadata_backup(drill, reformatted=()):
 
 
 def metadata_backup_of_other_voters(drill):
-    """files.md, "Restore the metadata", from a backup that predates a node's replacement."""
+    """recovery.md, "Restore the metadata", from a backup that predates a node's replacement."""
     nodes = drill.nodes
     nodes.kill(VICTIM)
     replace_failed_node(nodes, VICTIM)
@@ -32,7 +32,7 @@ def metadata_backup_of_other_voters(drill):
 
 
 def metadata_backup_without_a_broker(drill):
-    """files.md, "Restore the metadata": the victim is replaced only after an unclean election."""
+    """recovery.md, "Restore the metadata": the victim is replaced after an unclean election."""
     nodes = drill.nodes
     drill.outage(is_crash=True)
     restore(nodes, STALE, "--from", drill.metadata_backup)
@@ -44,7 +44,7 @@ def metadata_backup_without_a_broker(drill):
 
 
 def majority_lost(drill):
-    """running.md, "When the disks of the majority are lost"."""
+    """recovery.md, "When the disks of the majority are lost"."""
     nodes = drill.nodes
     drill.outage(is_crash=True)
     for node in (STALE, VICTIM):
@@ -54,7 +54,7 @@ def majority_lost(drill):
     nodes.start_in_order(first)
     nodes.settle()
     if last == INTACT:
-        # replicas.md: an empty replica is not elected while another broker can have records.
+        # replication.md: an empty replica is not elected while another broker can have records.
         done = nodes.run("leader-election", *nodes.bootstrap(), *UNCLEAN_ELECTION)
         expect(done, done.returncode, 1)
     nodes.start_in_order([last])
@@ -62,7 +62,7 @@ def majority_lost(drill):
 
 
 def majority_replaced(drill):
-    """running.md, "A controller without its log": two nodes have started with new disks."""
+    """replacement.md, "A controller without its log": two nodes have started with new disks."""
     nodes = drill.nodes
     drill.leave_behind()
     nodes.kill(VICTIM)
@@ -79,7 +79,7 @@ def majority_replaced(drill):
 
 
 def only_controller_lost(drill):
-    """running.md, "When the disks of the majority are lost", from the log of a broker."""
+    """recovery.md, "When the disks of the majority are lost", from the log of a broker."""
     nodes = drill.nodes
     (controller,) = nodes.layouts[VICTIM].controllers
     drill.leave_behind()
@@ -93,7 +93,7 @@ def only_controller_lost(drill):
 
 
 def damaged_metadata_log(drill):
-    """files.md, "A damaged metadata log", on a controller or on a broker-only node."""
+    """recovery.md, "A damaged metadata log", on a controller or on a broker-only node."""
     nodes = drill.nodes
     with drill.downtime() as node:
         segment = segments(nodes.metadata_log(node))[-1]
@@ -111,7 +111,7 @@ def damaged_metadata_log(drill):
 
 
 def damaged_only_metadata_log(drill):
-    """files.md, "A damaged metadata log": the only controller restores the readable part."""
+    """recovery.md, "A damaged metadata log": the only controller restores the readable part."""
     nodes = drill.nodes
     (controller,) = nodes.layouts[VICTIM].controllers
     end = nodes.raft(controller, "log_end_offset")
@@ -125,7 +125,7 @@ def damaged_only_metadata_log(drill):
 
 
 def restore(nodes, controller, *options, reformatted=()):
-    """Steps 2 to 4 of files.md, "Restore the metadata".
+    """Steps 2 to 4 of recovery.md, "Restore the metadata".
 
     The directory ids of the `reformatted` controllers are not in the restored voter set.
     """

@@ -15,7 +15,7 @@ UNCLEAN_ELECTION = ["--election-type", "unclean", "--all-topic-partitions"]
 
 
 def power_cut(drill):
-    """running.md, "After a power cut". The victim loses the unflushed half of each log."""
+    """recovery.md, "After a power cut". The victim loses the unflushed half of each log."""
     with drill.downtime(is_crash=True) as node:
         for log in TOPIC_LOGS + OFFSETS_LOGS:
             segment = segments(drill.nodes.partition_dir(node, log))[-1]
@@ -23,7 +23,7 @@ def power_cut(drill):
 
 
 def power_cut_without_a_broker(drill):
-    """running.md, "After a power cut": the victim is replaced only after an unclean election."""
+    """recovery.md, "After a power cut": the victim is replaced only after an unclean election."""
     nodes = drill.nodes
     drill.outage(is_crash=True)
     nodes.start_in_order(drill.order)
