@@ -43,6 +43,7 @@ const FILE_RULES: &[FileRule] = &[
     files::large_blob,
     files::path_of_one_machine,
     naming::banned_name,
+    pages::long_overview,
     pages::one_title,
     platform::linux_only,
     source::long_file,
@@ -84,6 +85,8 @@ fn findings(root: &Path) -> Result<Vec<Finding>> {
     findings.extend(checkout::differs_on_windows(root)?);
     findings.extend(pages::broken_links(&files));
     findings.extend(pages::broken_anchors(&files));
+    findings.extend(pages::broken_paths(&files));
+    findings.extend(pages::unlisted_pages(&files));
     Ok(findings)
 }
 

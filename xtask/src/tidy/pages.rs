@@ -1,9 +1,17 @@
-//! Rules for Markdown pages.
+//! Rules for Markdown pages: titles, lengths, the index, and the links and paths that lead to them.
 
 use std::path::{Component, Path, PathBuf};
+use std::sync::LazyLock;
+
+use regex::Regex;
 
 use super::Finding;
 use super::files::TrackedFile;
+
+const INDEX: &str = "docs/README.md";
+
+/// Pages that a new reader sees first, each with its maximum number of lines.
+const OVERVIEWS: &[(&str, usize)] = &[("README.md", 100), ("docs/performance/README.md", 120)];
 
 /// A page opens with its title, and has no second one.
 pub(super) fn one_title(file: &TrackedFile) -> Vec<Finding> {
@@ -20,6 +28,18 @@ pub(super) fn one_title(file: &TrackedFile) -> Vec<Finding> {
         titles.skip(1).map(|(index, _)| Finding::at_line(&file.path, *index, "a second title")),
     );
     findings
+}
+
+/// An overview stays short; details belong in the pages that it links.
+pub(super) fn long_overview(file: &TrackedFile) -> Vec<Finding> {
+    let Some((_, lines_max)) = OVERVIEWS.iter().find(|(path, _)| *path == file.path) else {
+        return Vec::new();
+    };
+    let lines = file.text().lines().count();
+    if lines <= *lines_max {
+        return Vec::new();
+    }
+    vec![Finding::in_file(&file.path, format!("has {lines} lines, more than {lines_max}"))]
 }
 
 /// A link to another place of the tree leads to a file or a folder.
@@ -52,7 +72,7 @@ pub(super) fn broken_anchors(files: &[TrackedFile]) -> Vec<Finding> {
                 let path = resolve(&page.path, target);
                 let other = pages().find(|other| Path::new(&other.path) == path);
                 let Some(linked) = target.is_empty().then_some(page).or(other) else { continue };
-                if !headings(linked.text()).any(|(_, heading)| anchor(heading) == fragment) {
+                if !has_section(linked, fragment) {
                     let message = format!("links to `{target}#{fragment}`, which is not there");
                     findings.push(Finding::at_line(&page.path, index, message));
                 }
@@ -60,6 +80,68 @@ pub(super) fn broken_anchors(files: &[TrackedFile]) -> Vec<Finding> {
         }
     }
     findings
+}
+
+/// A path of the manual outside Markdown, such as in a message, names a page and one of its
+/// headings. The tests of these rules are exempt, because they invent pages.
+pub(super) fn broken_paths(files: &[TrackedFile]) -> Vec<Finding> {
+    let mut findings = Vec::new();
+    for file in files.iter().filter(|file| !file.path.ends_with(".md")) {
+        let is_rule = file.path.starts_with("xtask/src/tidy/");
+        let lines = file.text().lines().take_while(|line| !is_rule || *line != "#[cfg(test)]");
+        for (index, line) in lines.enumerate().filter(|(_, line)| line.contains("docs/")) {
+            for path in manual_paths(line).filter(|path| !is_in_manual(path, files)) {
+                let message = format!("names `{path}`, which is not there");
+                findings.push(Finding::at_line(&file.path, index, message));
+            }
+        }
+    }
+    findings
+}
+
+/// A page of the manual is linked from the index, or from the README of its own folder.
+pub(super) fn unlisted_pages(files: &[TrackedFile]) -> Vec<Finding> {
+    let pages =
+        || files.iter().filter(|file| file.path.starts_with("docs/") && file.path.ends_with(".md"));
+    let mut findings = Vec::new();
+    for page in pages().filter(|page| page.path != INDEX) {
+        let readme = resolve(&page.path, "README.md");
+        let is_listed = pages()
+            .filter(|list| list.path == INDEX || Path::new(&list.path) == readme)
+            .any(|list| list.path != page.path && links_to(list, page));
+        if !is_listed {
+            let message = format!("is linked neither from {INDEX} nor from its folder's README.md");
+            findings.push(Finding::in_file(&page.path, message));
+        }
+    }
+    findings
+}
+
+/// Paths of pages in a line, with their fragments. Those within a URL belong to other projects.
+fn manual_paths(line: &str) -> impl Iterator<Item = &str> {
+    static PATH_OR_URL: LazyLock<Regex> = LazyLock::new(|| {
+        Regex::new(r"://\S+|\bdocs/[\w./*-]+\.md\b(?:#[\w-]+)?").expect("the pattern is valid")
+    });
+    PATH_OR_URL.find_iter(line).map(|found| found.as_str()).filter(|path| path.starts_with("docs/"))
+}
+
+/// A path with a wildcard, as in a package's manifest, needs a file that starts like it.
+fn is_in_manual(path: &str, files: &[TrackedFile]) -> bool {
+    if let Some((start, _)) = path.split_once('*') {
+        return files.iter().any(|file| file.path.starts_with(start));
+    }
+    let (path, fragment) = path.split_once('#').unwrap_or((path, ""));
+    let page = files.iter().find(|file| file.path == path);
+    page.is_some_and(|page| fragment.is_empty() || has_section(page, fragment))
+}
+
+fn links_to(from: &TrackedFile, to: &TrackedFile) -> bool {
+    let mut targets = prose(from.text()).flat_map(|(_, line)| link_targets(line));
+    targets.any(|target| resolve(&from.path, target) == Path::new(&to.path))
+}
+
+fn has_section(page: &TrackedFile, fragment: &str) -> bool {
+    headings(page.text()).any(|(_, heading)| anchor(heading) == fragment)
 }
 
 /// Anchor of a heading as GitHub derives it: lower case, hyphens for spaces, no punctuation.
@@ -154,6 +236,57 @@ mod tests {
         ];
         let lines: Vec<usize> = broken_anchors(&files).iter().map(|finding| finding.line).collect();
         assert_eq!(lines, [4, 5]);
+    }
+
+    #[test]
+    fn a_path_outside_markdown_names_a_page_and_a_heading() {
+        let source = "// docs/a.md, `../docs/a.md#the-b`, docs/*.md, https://a.org/docs/c.md\n\
+                      // See docs/c.md.\n\
+                      #[cfg(test)]\n\
+                      // docs/a.md#c docs/c/*.md\n";
+        let files = [
+            TrackedFile::new("docs/a.md", "# A\n\n## The `b`\n\ndocs/c.md\n"),
+            TrackedFile::new("src/main.rs", source),
+            TrackedFile::new("xtask/src/tidy/rule.rs", source),
+        ];
+        let found: Vec<String> = broken_paths(&files).iter().map(Finding::to_string).collect();
+        let expected = [
+            "src/main.rs:2: names `docs/c.md`, which is not there",
+            "src/main.rs:4: names `docs/a.md#c`, which is not there",
+            "src/main.rs:4: names `docs/c/*.md`, which is not there",
+            "xtask/src/tidy/rule.rs:2: names `docs/c.md`, which is not there",
+        ];
+        assert_eq!(found, expected);
+    }
+
+    #[test]
+    fn a_page_is_linked_from_the_index_or_the_readme_of_its_folder() {
+        let files = [
+            TrackedFile::new("CHANGELOG.md", "[a](docs/a/unlisted.md)"),
+            TrackedFile::new("docs/README.md", "[a](a/README.md) [a](b/listed.md#a)"),
+            TrackedFile::new("docs/a/README.md", "[a](listed.md) [a](../b/unlisted.md)"),
+            TrackedFile::new("docs/a/listed.md", "[a](unlisted.md)"),
+            TrackedFile::new("docs/a/plot.svg", ""),
+            TrackedFile::new("docs/a/unlisted.md", ""),
+            TrackedFile::new("docs/b/README.md", "[a](README.md)"),
+            TrackedFile::new("docs/b/listed.md", ""),
+            TrackedFile::new("docs/b/unlisted.md", ""),
+        ];
+        let found: Vec<String> =
+            unlisted_pages(&files).into_iter().map(|finding| finding.path).collect();
+        assert_eq!(found, ["docs/a/unlisted.md", "docs/b/README.md", "docs/b/unlisted.md"]);
+    }
+
+    #[test]
+    fn only_overviews_have_a_maximum_length() {
+        let is_long = |path: &str, lines: usize| {
+            !long_overview(&TrackedFile::new(path, "a\n".repeat(lines))).is_empty()
+        };
+        assert!(!is_long("README.md", 100));
+        assert!(is_long("README.md", 101));
+        assert!(!is_long("docs/performance/README.md", 120));
+        assert!(is_long("docs/performance/README.md", 121));
+        assert!(!is_long("docs/README.md", 121));
     }
 
     #[test]
