@@ -1,22 +1,9 @@
-//! A client for Klamm and Apache Kafka: producer, consumer and admin client, configured with typed
-//! builders or with the property names of Kafka's Java clients. It runs on tokio, and supports TLS
-//! and the SASL mechanisms PLAIN, SCRAM, OAUTHBEARER and GSSAPI.
+//! A client for Klamm and Apache Kafka.
 //!
-//! Everything starts with a [`Cluster`], which holds the connections and the metadata that
-//! [`producer`], [`consumer`] and [`admin`] share:
+#![doc = include_str!("../README.md")]
 //!
-//! ```no_run
-//! use klamm_client::Cluster;
-//!
-//! async fn print_leaders() -> klamm_client::Result<()> {
-//!     let cluster = Cluster::builder("localhost:9092").client_id("example").connect().await?;
-//!     let metadata = cluster.refresh(&["orders"]).await?;
-//!     for partition in metadata.topic("orders").iter().flat_map(|topic| &topic.partitions) {
-//!         println!("partition {} has the leader {:?}", partition.index, partition.leader);
-//!     }
-//!     Ok(())
-//! }
-//! ```
+//! A [`Cluster`] holds the connections and the metadata that [`producer`], [`consumer`] and
+//! [`admin`] share.
 //!
 //! Every failure is an [`Error`], whose [`Severity`] says whether to retry, to abort the
 //! transaction, or to give up.

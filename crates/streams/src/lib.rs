@@ -1,23 +1,6 @@
 //! Kafka Streams in Rust, for Klamm and Apache Kafka.
 //!
-//! ```no_run
-//! use klamm_streams::{Bytes, Config, Streams};
-//!
-//! fn words(line: &str) -> Vec<String> {
-//!     line.split_whitespace().map(str::to_lowercase).collect()
-//! }
-//!
-//! fn main() -> klamm_streams::Result<()> {
-//!     let app = Streams::new("wordcount");
-//!     app.stream::<Bytes, String>("lines")
-//!         .flat_map_values(|line| words(line))
-//!         .group_by(|_, word| word.clone())
-//!         .count("counts")
-//!         .to_stream()
-//!         .to("words");
-//!     app.run(Config::new("localhost:9092"))
-//! }
-//! ```
+#![doc = include_str!("../README.md")]
 //!
 //! [`Streams`] is the DSL, and [`Topology`] with [`Processor`] is the Processor API. Keys and
 //! values bring their [`Serde`]. Each process of an application runs one [`Instance`].

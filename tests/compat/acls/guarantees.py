@@ -1,4 +1,4 @@
-"""What docs/security/README.md and authorization.md guarantee, whatever Kafka does."""
+"""What the pages of docs/security guarantee, whatever Kafka does."""
 
 import base64
 import errno

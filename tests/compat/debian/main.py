@@ -30,6 +30,17 @@ def expect_records(machine: Machine) -> None:
     expect("the records", machine.sh(f"{consume} 2>/dev/null | sort").split(), ["1", "2", "3"])
 
 
+def expect_manual(machine: Machine) -> None:
+    """The links between the user's pages resolve. The package has neither the sources nor `internals`."""
+    manual = (machine.root / "usr/share/doc/klamm/docs").resolve()
+    expect("the first page", (manual / "install/debian.md").is_file(), True)
+    for page in manual.rglob("*.md"):
+        for link in re.findall(r"\]\(([^):#\s]+)[)#]", page.read_text()):
+            target = (page.parent / link).resolve()
+            if target.is_relative_to(manual) and not target.is_relative_to(manual / "internals"):
+                expect(f"{link} in {page.name}", target.exists(), True)
+
+
 def installation_starts_nothing(machine: Machine) -> None:
     machine.sh("dpkg --install /opt/first.deb")
     expect("the unit", (machine.unit("ActiveState"), machine.unit("UnitFileState")), ("inactive", "disabled"))
@@ -38,6 +49,7 @@ def installation_starts_nothing(machine: Machine) -> None:
     expect("systemd's warnings", machine.sh("systemd-analyze verify klamm.service"), "")
     machine.sh("systemd-analyze security --offline=true --threshold=20 /lib/systemd/system/klamm.service")
     machine.sh("man --where klamm klamm-topics")
+    expect_manual(machine)
 
 
 def a_started_unit_is_ready(machine: Machine) -> None:

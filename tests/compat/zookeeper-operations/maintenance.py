@@ -1,4 +1,4 @@
-"""The procedures of docs/zookeeper/README.md."""
+"""The procedures of docs/zookeeper/operate.md."""
 
 import shutil
 from pathlib import Path

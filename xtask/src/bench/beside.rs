@@ -64,6 +64,7 @@ mod tests {
                 results.add(Measurement {
                     scenario: "produce".to_owned(),
                     date: "2026-01-31".to_owned(),
+                    commit: String::new(),
                     server: server.to_owned(),
                     round,
                     measure: "cpu_s_per_gb".to_owned(),

@@ -33,6 +33,14 @@ pub(super) fn date() -> Result<String> {
     first_line(Command::new("date").args(["-u", "+%F"]))
 }
 
+/// The commit of the tree, with `-dirty` if a tracked file outside `docs` has changed.
+pub(super) fn commit(root: &Path) -> Result<String> {
+    let git = |words: &[&str]| first_line(Command::new("git").current_dir(root).args(words));
+    let commit = git(&["rev-parse", "--short=8", "HEAD"])?;
+    let change = git(&["diff", "--name-only", "HEAD", "--", ".", ":!docs"])?;
+    Ok(if change.is_empty() { commit } else { format!("{commit}-dirty") })
+}
+
 /// Part of the available memory that is touched, as a divisor.
 const TOUCHED_SHARE: usize = 4;
 const PAGE_BYTES: usize = 4096;

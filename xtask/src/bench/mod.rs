@@ -43,7 +43,7 @@ use crate::workspace;
 use load::Load;
 use machine::Ticks;
 use options::{Chosen, Options, Size};
-use results::{Measurement, Results};
+use results::{Measurement, NO_COMMIT, Results};
 use scripts::{CONNECT, CONSOLE, ZOOKEEPER};
 use servers::Server;
 
@@ -75,13 +75,14 @@ pub(crate) fn run(root: &Path, arguments: &[String]) -> Result<()> {
     };
     if options.writes_page {
         results.write(&root.join(RESULTS))?;
-        return page::write(&results, &root.join("docs"));
+        // The file rounds the values, and the pages must match the file.
+        return page::write(&Results::read(&root.join(RESULTS))?, root);
     }
     println!("\n{}", page::text(&results)?);
     if options.size != options::FULL {
         println!("These figures are of --quick: fewer records and less time than the page says.");
     }
-    page::write(&results, &root.join(SCRATCH).join("page"))
+    Ok(())
 }
 
 /// One kind of measurement that shares the start of a server with others of its kind.
@@ -127,15 +128,21 @@ struct Bench<'a> {
 struct Record {
     results: Results,
     date: String,
+    commit: String,
     /// When the previous figures were kept.
     ticks: Ticks,
 }
 
 impl Record {
-    fn new(root: &Path) -> Result<Self> {
+    fn new(root: &Path, options: &Options) -> Result<Self> {
         Ok(Self {
             results: Results::new(machine::facts(root)?),
             date: machine::date()?,
+            commit: match options.program {
+                Some(_) => NO_COMMIT.to_owned(),
+                // A source archive has no commit.
+                None => machine::commit(root).unwrap_or_else(|_| NO_COMMIT.to_owned()),
+            },
             ticks: Ticks::now(),
         })
     }
@@ -150,6 +157,7 @@ impl Record {
             self.results.add(Measurement {
                 scenario: scenario.to_owned(),
                 date: self.date.clone(),
+                commit: self.commit.clone(),
                 server: server.to_owned(),
                 round,
                 measure: measure.to_owned(),
@@ -163,7 +171,7 @@ fn measure(root: &Path, options: &Options) -> Result<Results> {
     let chosen = &options.chosen;
     let scratch = root.join(SCRATCH);
     fs::create_dir_all(&scratch).context("create target/bench")?;
-    let mut record = Record::new(root)?;
+    let mut record = Record::new(root, options)?;
     if *chosen == Chosen::Build {
         record.keep("build", "klamm", 1, lifecycle::build(root, &scratch)?);
         return Ok(record.results);

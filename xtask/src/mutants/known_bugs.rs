@@ -256,7 +256,7 @@ mod tests {
 
     #[test]
     fn the_page_explains_each_bug_and_says_what_finds_it() {
-        let page = workspace::root().unwrap().join("docs/internals/simulation.md");
+        let page = workspace::root().unwrap().join("docs/internals/known-bugs.md");
         let page = fs::read_to_string(page).unwrap();
         for bug in KNOWN_BUGS {
             let start = format!("| `{}` | ", bug.name);

@@ -26,6 +26,7 @@ use super::groups::routed;
 use super::partitions::{self, to_leaders};
 use super::retry::Attempt;
 use super::{Admin, Outcomes};
+use crate::reader::{Position, has_diverged};
 use crate::record::by_topic;
 use crate::{Error, OffsetAndMetadata, Result, TopicPartition};
 
@@ -131,9 +132,10 @@ impl Admin {
             for topic in response.decode()?.topics {
                 for result in topic.partitions {
                     let partition = partitions::listed(&topic.topic, result.partition)?;
-                    let has_diverged = positions.get(&partition).is_some_and(|it| {
-                        Some(result.leader_epoch) < it.leader_epoch && result.end_offset > it.offset
-                    });
+                    let found =
+                        Position { offset: result.end_offset, leader_epoch: result.leader_epoch };
+                    let has_diverged =
+                        positions.get(&partition).is_some_and(|it| has_diverged(it.into(), found));
                     let end = Some(result.end_offset).filter(|offset| *offset >= 0);
                     let end = end.map(|offset| if has_diverged { 0 } else { offset });
                     outcomes.insert(partition, Error::check(result.error_code, None).map(|()| end));

@@ -18,6 +18,9 @@ use protocol::generated::list_partition_reassignments_response::{
     OngoingPartitionReassignment, OngoingTopicReassignment,
 };
 use protocol::generated::offset_fetch_response::{OffsetFetchResponse, OffsetFetchResponseGroup};
+use protocol::generated::offset_for_leader_epoch_response::{
+    EpochEndOffset, OffsetForLeaderEpochResponse, OffsetForLeaderTopicResult,
+};
 use protocol::generated::write_txn_markers_response::{
     WritableTxnMarkerPartitionResult, WritableTxnMarkerResult, WritableTxnMarkerTopicResult,
 };
@@ -32,7 +35,7 @@ use tokio::time::Instant;
 
 use super::*;
 use crate::mock_node::{self, MockCluster, Reaction};
-use crate::{ErrorKind, TopicPartition};
+use crate::{ErrorKind, OffsetAndMetadata, TopicPartition};
 
 async fn admin(react: impl FnMut(&RequestBody<'_>) -> Reaction + Send + 'static) -> Admin {
     Admin::new(&mock_node::cluster(react).await).unwrap()
@@ -456,4 +459,20 @@ async fn the_offsets_of_many_groups_take_few_requests_and_fail_separately() {
     let outcomes = admin.list_offsets_of_groups(&ids).await;
     assert_eq!(outcomes.values().filter(|outcome| outcome.is_ok()).count(), 998);
     assert_eq!(*request_count.lock().unwrap(), 3);
+}
+
+#[tokio::test(start_paused = true)]
+async fn an_epoch_ends_at_0_if_the_log_has_an_older_one_at_the_position() {
+    let admin = admin(|_| {
+        let end = EpochEndOffset { leader_epoch: 1, end_offset: 100, ..Default::default() };
+        let topics = vec![OffsetForLeaderTopicResult { topic: "t".into(), partitions: vec![end] }];
+        let response = OffsetForLeaderEpochResponse { throttle_time_ms: 0, topics };
+        Reaction::Answer(ResponseBody::OffsetForLeaderEpoch(response))
+    });
+    let (admin, partition) = (admin.await, TopicPartition::new("t", 0));
+    for (epoch, offset, end) in [(1, 50, 100), (2, 100, 100), (2, 50, 0)] {
+        let next = OffsetAndMetadata { offset, leader_epoch: Some(epoch), metadata: String::new() };
+        let ends = admin.epoch_end_offsets(&[(partition.clone(), next)].into()).await;
+        assert_eq!(ends[&partition], Ok(Some(end)));
+    }
 }

@@ -35,7 +35,7 @@ use messages::{Kind, Request, Response, Topics};
 use requests::Sender;
 
 pub(crate) use messages::{Lookup, Position, Start};
-pub(crate) use partition_state::Rules;
+pub(crate) use partition_state::{Rules, has_diverged};
 pub(crate) use positions::Positions;
 
 /// The properties of fetching. Names and defaults are those of Kafka's consumer.

@@ -323,6 +323,6 @@ impl PartitionState {
 }
 
 /// Whether the log has a record of an older epoch at the position, by the `end` of that epoch.
-const fn has_diverged(position: Position, end: Position) -> bool {
+pub(crate) const fn has_diverged(position: Position, end: Position) -> bool {
     end.leader_epoch < position.leader_epoch && end.offset > position.offset
 }

@@ -1,5 +1,6 @@
-//! The interfaces of Kafka Connect plugins in Rust: connectors, tasks, converters, transforms and
-//! predicates, with their [`data`] model and their [`config`] definitions.
+//! The interfaces of Kafka Connect plugins, with their [`data`] model and [`config`] definitions.
+//!
+#![doc = include_str!("../README.md")]
 //!
 //! Not the job of this crate: running plugins. A worker runs those in its [`Plugins`].
 

@@ -8,7 +8,7 @@
 //! ```
 //!
 //! Messages, streams and exit codes are those of ZooKeeper 3.9.5, because scripts read them;
-//! `docs/zookeeper/README.md` lists the differences.
+//! `docs/zookeeper/differences.md#shell` lists the differences.
 
 #![forbid(unsafe_code)]
 
