@@ -130,6 +130,12 @@ impl Positions {
     pub(crate) fn set_topic_id(&mut self, partition: &TopicPartition, topic_id: Uuid) {
         if let Some(state) = self.partitions.get_mut(partition) {
             state.topic_id = topic_id;
+            // The position may be newer than the metadata, so refresh before comparing them.
+            if !topic_id.is_zero()
+                && self.topics.get(&partition.topic).is_some_and(|it| it.id != topic_id)
+            {
+                self.topics.remove(&partition.topic);
+            }
         }
     }
 

@@ -506,14 +506,20 @@ fn the_error_of_one_partition_precedes_the_backlog_of_another_and_has_its_positi
 }
 
 #[test]
-fn a_stored_position_of_a_former_topic_is_reset() {
-    for (topic_id, kind) in [(OLD, Kind::Fetch), (NEW, Kind::ListOffsets)] {
+fn a_stored_position_is_reset_only_if_fresh_metadata_names_another_topic() {
+    for (stored, current) in [(OLD, OLD), (NEW, OLD), (NEW, NEW)] {
         let mut scene = Scene::reading();
         scene.positions.seek(&partition(0), Start::At(Position::at(7)), scene.now);
-        scene.positions.set_topic_id(&partition(0), topic_id);
+        scene.positions.set_topic_id(&partition(0), stored);
+        if stored != OLD {
+            assert!(scene.positions.requests(scene.now).is_empty());
+            assert!(scene.topics_request().is_some());
+            scene.know(topic(current, &[(0, 1, 3)]));
+        }
+        let kind = if stored == current { Kind::Fetch } else { Kind::ListOffsets };
         assert_eq!(scene.request().kind, kind);
-        assert_eq!(scene.positions.topic_id(&partition(0)), Some(OLD));
-        assert_eq!(scene.positions.reset_count, u64::from(topic_id == NEW));
+        assert_eq!(scene.positions.topic_id(&partition(0)), Some(current));
+        assert_eq!(scene.positions.reset_count, u64::from(stored != current));
     }
 }
 

@@ -35,9 +35,22 @@ pub(super) fn take_stamp(
     stamp.verify(cluster_id, partition, next.offset)
 }
 
+/// Whether a stamp is known to name a former topic. A broker that lags may not report the topic.
+pub(super) fn is_former(stamped: Option<Uuid>, current: Option<Uuid>) -> bool {
+    stamped.zip(current).is_some_and(|(stamped, current)| !current.is_zero() && current != stamped)
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn an_offset_is_kept_unless_the_broker_reports_another_topic_id() {
+        let [id, other] = [1, 2].map(|id| Some(Uuid::from_u128(id)));
+        let verdicts = [id, None, Some(Uuid::ZERO), other].map(|current| is_former(id, current));
+        assert_eq!(verdicts, [false, false, false, true]);
+        assert!(!is_former(None, other));
+    }
 
     #[test]
     fn a_task_gets_its_own_metadata_from_a_valid_a_void_and_a_missing_stamp() {

@@ -19,7 +19,7 @@ use connect_api::{Error, ErrorKind, Result, TopicPartition};
 use tokio::sync::mpsc;
 use tokio::time::{Instant, sleep, timeout};
 
-use super::commit_metadata::{add_stamp, take_stamp};
+use super::commit_metadata::{add_stamp, is_former, take_stamp};
 use super::dead_letters::DeadLetters;
 use super::ledger::{Ledger, Position};
 use super::services::{CommitRequest, Services};
@@ -188,7 +188,7 @@ impl Member {
         Ok(())
     }
 
-    /// Omits the stamps if they exceed the broker's limit.
+    /// Omits each stamp that exceeds the broker's limit.
     async fn commit_stamped(&mut self, offsets: &Commits) -> client::Result<()> {
         let (metadata, mut stamped) = (self.cluster.metadata(), offsets.clone());
         for (partition, next) in &mut stamped {
@@ -196,17 +196,21 @@ impl Member {
                 add_stamp(metadata.cluster_id().unwrap_or(""), partition, next, topic_id);
             }
         }
-        match self.consumer.commit(&stamped).await {
-            Err(error) if error.code() == Some(ErrorCode::OFFSET_METADATA_TOO_LARGE) => {
+        if !is_too_large(self.consumer.commit(&stamped).await)? {
+            return Ok(());
+        }
+        for (partition, next) in stamped {
+            let plain = Commits::from([(partition.clone(), offsets[&partition].clone())]);
+            if is_too_large(self.consumer.commit(&[(partition, next)].into()).await)? {
                 if !std::mem::replace(&mut self.has_warned_of_stamps, true) {
                     let reason = "offset.metadata.max.bytes leaves no room for the topic id, so an \
                                   offset of a deleted topic may be applied to its successor";
                     self.context.warn("commit offsets", &reason);
                 }
-                self.consumer.commit(offsets).await
+                self.consumer.commit(&plain).await?;
             }
-            result => result,
         }
+        Ok(())
     }
 
     /// Also refreshes the metadata of the topics that have an offset.
@@ -223,13 +227,12 @@ impl Member {
         Ok(stamped.collect())
     }
 
-    /// The committed offsets, except those of deleted topics.
+    /// The committed offsets, except those of former topics.
     async fn committed(&mut self, partitions: &BTreeSet<TopicPartition>) -> Result<Commits> {
         let mut stamped = self.fetch_offsets(partitions).await?;
         let metadata = self.cluster.metadata();
         stamped.retain(|partition, (_, topic_id)| {
-            let current = metadata.topic(&partition.topic);
-            topic_id.is_none_or(|id| current.is_some_and(|it| it.id.is_zero() || it.id == id))
+            !is_former(*topic_id, metadata.topic(&partition.topic).map(|it| it.id))
         });
         Ok(stamped.into_iter().map(|(partition, (next, _))| (partition, next)).collect())
     }
@@ -269,6 +272,14 @@ impl Member {
                 None => {}
             }
         }
+    }
+}
+
+/// Whether the broker has rejected a commit for the size of its metadata. Other errors remain.
+fn is_too_large(committed: client::Result<()>) -> client::Result<bool> {
+    match committed {
+        Err(error) if error.code() == Some(ErrorCode::OFFSET_METADATA_TOO_LARGE) => Ok(true),
+        committed => committed.map(|()| false),
     }
 }
 

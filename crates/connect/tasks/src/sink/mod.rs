@@ -368,7 +368,9 @@ impl Sink {
 /// A position that does not fit its log stays a failure: once the log has grown, a restart would
 /// accept the position and skip records.
 fn consume_error(connector: &str, error: client::Error) -> Error {
-    if error.kind() != client::ErrorKind::IllegalState || error.partition().is_none() {
+    let is_misfit =
+        matches!(error.kind(), client::ErrorKind::IllegalState | client::ErrorKind::NoOffset);
+    if !is_misfit || error.partition().is_none() {
         return kafka_error("consume")(error);
     }
     Error::permanent(format!(

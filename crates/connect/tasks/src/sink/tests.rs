@@ -186,4 +186,6 @@ fn a_position_that_does_not_fit_its_log_fails_the_task_permanently() {
     assert!(!consume_error("copy", error.clone()).is_permanent());
     let error = consume_error("copy", error.at(&partition(0), Some(100)));
     assert!(error.is_permanent() && error.message.contains("klamm connectors stop copy"));
+    let error = client::Error::new(client::ErrorKind::NoOffset, "Undefined offset.");
+    assert!(consume_error("copy", error.at(&partition(0), None)).is_permanent());
 }
