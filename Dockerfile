@@ -1,18 +1,25 @@
 # The image of Klamm: docker build --tag klamm .
 # See docs/install/containers.md.
 
+FROM docker.io/library/rust:1.95-bookworm AS manifests
+COPY . /source
+RUN /source/packaging/image/stub-sources /source /manifests
+
 FROM docker.io/library/rust:1.95-bookworm AS build
 RUN apt-get update \
  && apt-get install -y --no-install-recommends busybox ca-certificates libgssapi-krb5-2 netcat-openbsd tzdata
 WORKDIR /source
+# The dependencies. The stubs are cleaned, because Cargo trusts modification times and would reuse them.
+COPY --from=manifests /manifests .
+RUN cargo build --locked --release --package klamm && cargo clean --release --workspace
+# Only the crates, so that a change of the manual or the packaging does not compile them again.
+COPY crates crates
+RUN cargo build --locked --release --package klamm
 COPY . .
-# No cache for target: Cargo trusts modification times, and would reuse the code of a newer checkout.
-RUN --mount=type=cache,target=/usr/local/cargo/registry \
-    cargo build --locked --release --package klamm \
- && cargo xtask dist licenses \
+RUN cargo xtask dist licenses \
  && packaging/image/assemble-root target/release/klamm /image target/dist/THIRD-PARTY-LICENSES
 
-# packaging/image/build runs this stage with a directory in place of the first.
+# packaging/image/build runs this stage with a directory in place of `build`.
 FROM scratch
 COPY --from=build /image /
 LABEL org.opencontainers.image.title="Klamm" \
