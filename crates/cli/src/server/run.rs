@@ -30,6 +30,9 @@ use crate::process::background::{self, Launch, Starter};
 use crate::process::presence::{PROCESS_NAME, Presence};
 use crate::process::{console_url, running};
 
+const UNOPTIMIZED: &str = "this build is unoptimized and many times slower than a release build, \
+    which `cargo install --locked --path crates/cli` installs";
+
 /// A node without a vote is ready after this time, and its log has the reason.
 const VOTE_TIMEOUT: Duration = Duration::from_secs(30);
 const VOTE_INTERVAL: Duration = Duration::from_millis(50);
@@ -136,6 +139,9 @@ impl Running<'_> {
         self.presence.publish_condition(conditions.next().await);
         self.presence.publish_ready(&node, &config);
         (self.on_ready)(&config);
+        if cfg!(debug_assertions) {
+            tracing::info!("{UNOPTIMIZED}");
+        }
         let line = ready_line(&node, &config, is_new);
         // The output may be closed or full; the node runs without it, as it does without its log.
         let _ = running::print_ready(getpid(), &format!("{line}\n"), out);

@@ -26,6 +26,8 @@ fn the_configuration_to_start_from_starts_a_node_without_a_warning() {
     let node = Node::start_as(command);
     let warned = node.printed.iter().any(|line| line.contains(" WARN "));
     assert!(!warned, "{:?}", node.printed);
+    let is_unoptimized = node.printed.iter().any(|line| line.contains("build is unoptimized"));
+    assert_eq!(is_unoptimized, cfg!(debug_assertions));
 }
 
 #[test]

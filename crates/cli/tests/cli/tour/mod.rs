@@ -2,7 +2,7 @@
 //! is typed, and the output has to be the one on the page. A failure names page and line.
 //!
 //! Differences from a reader's machine:
-//! - `cargo run --release --` and `klamm` are the program under test. If the environment variable
+//! - `cargo run --` and `klamm` are the program under test. If the environment variable
 //!   `KLAMM_TOUR_TOOLS` names a program, `klamm TOOL` is that program with the argument
 //!   `kafka-TOOL`: the pages are checked with Apache Kafka's own tools. Nodes are always Klamm's.
 //! - Nodes and clusters share one range of free ports, so they collide as on the default ports. The
@@ -83,6 +83,8 @@ fn the_tools_of_the_tour_have_kafkas_names_too() {
     for step in steps_of(TOUR) {
         if let Action::Command(words) = step.action
             && !is_node(&words)
+            && words[0] == "klamm"
+            && !["cluster", "storage"].contains(&words[1].as_str())
         {
             let link = format!("kafka-{}.sh", words[1]);
             assert_eq!(directory.linked(&link, "--version").succeeded(), "4.4.0\n");
@@ -121,7 +123,7 @@ struct Running {
 
 const CLIENTS_ADDRESS: &str = "127.0.0.1:9092";
 const CONTROLLER_ADDRESS: &str = "127.0.0.1:9093";
-const NODES: [&str; 2] = ["cargo run --release -- server start", "klamm server start"];
+const NODES: [&str; 2] = ["cargo run -- server start", "klamm server start"];
 const PROGRAM: &str = env!("CARGO_BIN_EXE_klamm");
 const PRAISE: &str = "The consumer rebalance protocol (KIP-848) is production-ready!";
 
