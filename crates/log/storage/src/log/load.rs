@@ -214,7 +214,7 @@ impl Loader<'_> {
         let is_flushed = |next| options.clean_stop || next <= options.recovery_point;
         match next {
             Some(next) if is_flushed(next) => {
-                let damage = self.load_flushed(&segment, loaded, options.clean_stop).await?;
+                let damage = self.load_flushed(&segment, next, loaded, options.clean_stop).await?;
                 loaded.note_damage(&segment, damage);
                 loaded.note_gap(&segment, next, listing).await?;
                 loaded.check_transactions(&segment, next);
@@ -223,7 +223,8 @@ impl Loader<'_> {
                 return Ok(());
             }
             None if options.clean_stop => {
-                let walked = segment.load_tail(settings, Some(options.recovery_point)).await?;
+                let end = options.recovery_point;
+                let walked = segment.load_tail(settings, end, Some(end)).await?;
                 // A file that was cut off since needs a recovery nevertheless.
                 if !walked.is_torn || walked.next_offset >= options.recovery_point {
                     loaded.log_end_offset = match loaded.note_damage(&segment, walked.damage) {
@@ -274,6 +275,7 @@ impl Loader<'_> {
     async fn load_flushed(
         &self,
         segment: &Arc<Segment>,
+        next: Offset,
         loaded: &mut Loaded,
         clean_stop: bool,
     ) -> Result<Option<Damage>, DiskError> {
@@ -283,7 +285,7 @@ impl Loader<'_> {
         }
         let walked = match clean_stop {
             true => segment.rebuild_indexes(settings).await?,
-            false => segment.load_tail(settings, None).await?,
+            false => segment.load_tail(settings, next, None).await?,
         };
         self.seal(segment, loaded).await?;
         Ok(walked.damage)

@@ -238,7 +238,7 @@ impl Log {
     ) -> Result<Option<Start>, LogError> {
         let first = floor_index(&snapshot.segments, offset).unwrap_or(0);
         for (index, segment) in snapshot.segments.iter().enumerate().skip(first) {
-            let located = segment.locate_or_verify(offset, snapshot.log_end.end_of(segment)).await;
+            let located = segment.locate(offset, snapshot.log_end.end_of(segment)).await;
             let located = located.map_err(|error| self.read_failed(segment, error))?;
             if let Some(batch) = located {
                 let next = snapshot.segments.get(index + 1);

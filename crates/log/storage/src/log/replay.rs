@@ -92,7 +92,7 @@ impl Loader<'_> {
             }
         }
         replay.producers.advance_to(end);
-        replay.recall_batches(load.segments).await?;
+        replay.recall_batches(load.segments, end).await?;
         Ok(replay)
     }
 }
@@ -122,7 +122,7 @@ impl ProducersLoad<'_> {
         // Retention deletes records of open transactions too.
         let Some(index) = floor_index(self.segments, offset) else { return Ok(false) };
         let segment = &self.segments[index];
-        match segment.locate_or_verify(offset, segment.size()).await {
+        match segment.locate(offset, segment.size()).await {
             Ok(batch) => Ok(batch.is_none_or(|batch| batch.base_offset() > offset)),
             Err(ScanError::Corrupt { .. }) => Ok(false),
             Err(ScanError::Disk(error)) => Err(error),
@@ -132,7 +132,11 @@ impl ProducersLoad<'_> {
 
 impl Replay {
     /// Has the last batches of producers recognised that their snapshot does not tell.
-    async fn recall_batches(&mut self, segments: &[Arc<Segment>]) -> Result<(), DiskError> {
+    async fn recall_batches(
+        &mut self,
+        segments: &[Arc<Segment>],
+        mut end: Offset,
+    ) -> Result<(), DiskError> {
         if self.producers.producers().len() == 0 {
             return Ok(());
         }
@@ -145,7 +149,8 @@ impl Replay {
             }
             let start = segment.indexed_start(progress.size.saturating_sub(left)).await?;
             let mut recalled = Vec::new();
-            let mut scan = segment.scan_headers(start, progress.size);
+            // A start does this for every partition, and a batch that ends the segment hides none.
+            let mut scan = segment.scan_headers(start, progress.size).ending_at(end);
             while let Some(batch) = scan.next_sound().await?.batch {
                 if !batch.header.attributes.is_control() {
                     let seen_ms = batch.header.max_timestamp_ms;
@@ -154,6 +159,7 @@ impl Replay {
             }
             recalled.iter().rev().for_each(|batch| self.producers.recall(batch));
             left = left.saturating_sub(progress.size - start);
+            end = segment.base_offset();
         }
         Ok(())
     }
@@ -199,7 +205,7 @@ impl Replay {
             Err(ScanError::Corrupt { .. }) => 0,
             Err(error) => return Err(error),
         };
-        let mut scan = segment.scan_headers(first, size).with_last_checked(true);
+        let mut scan = segment.scan_headers(first, size);
         while let Some(batch) = scan.next_sound().await?.batch {
             if batch.last_offset() < start || !batch.header.has_producer_id() {
                 continue;

@@ -164,7 +164,7 @@ impl Log {
 
     /// The log end after a truncation to `offset`, which is in the segment `last`.
     async fn locate_cut(&self, last: &Arc<Segment>, offset: Offset) -> Result<LogEnd, LogError> {
-        let located = last.locate_or_verify(offset, last.size()).await;
+        let located = last.locate(offset, last.size()).await;
         let segment = last.base_offset();
         // No repair helps where the logs have diverged, so the corrupt bytes are truncated too.
         if let Err(ScanError::Corrupt { position, .. }) = located {

@@ -1,14 +1,15 @@
 //! Steps over bytes that are no batch, to the sound ones behind them.
 //!
-//! A batch whose header is damaged does not say where the next one begins, or says it wrongly. Its
-//! length is believed if a sound batch or the end lies there, unless its checksum proves it
-//! shorter. Otherwise the next batch is looked for byte by byte, and must match its checksum.
+//! A batch whose header is damaged does not say where the next one begins, or says it wrongly. If
+//! its checksum proves it shorter than its length, it ends there. Otherwise its length is believed
+//! if a sound batch or the end lies there. Failing that, the next batch is looked for byte by byte,
+//! and must match its checksum.
 //!
 //! Not the job of this module: batches that are damaged behind their header. A walk over headers
 //! passes them.
 
 use protocol::ids::Offset;
-use protocol::records::{BatchError, BatchHeader};
+use protocol::records::{BatchError, BatchHeader, StoredChecksum};
 
 use super::BatchFault;
 use super::offset_index::relative_offset;
@@ -17,6 +18,9 @@ use crate::disk::DiskError;
 
 /// So many bytes are searched at once.
 const SEARCHED_BYTES: usize = 64 * 1024;
+
+/// The size of the smallest batch: a message of magic 0 without key and value.
+const SMALLEST_BYTES: usize = 26;
 
 /// The first damaged bytes that a walk has come to, and what is wrong with them.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -93,10 +97,14 @@ impl Scan {
         let damaged = self.position;
         // A gap after damaged bytes says nothing about the next batch.
         self.flushed_end = None;
+        if let Some(end) = self.checksummed_end(damaged).await? {
+            self.position = end;
+            return Ok(());
+        }
         if let Some(end) = self.announced_end(damaged).await?
             && (end == self.end || self.is_sound_at(end).await?)
         {
-            self.position = self.checksummed_end(damaged, end).await?.unwrap_or(end);
+            self.position = end;
             return Ok(());
         }
         let mut position = damaged + 1;
@@ -104,10 +112,7 @@ impl Scan {
             let size = SEARCHED_BYTES.min((self.end - position) as usize);
             let (next_offset, base_offset) = (self.next_offset, self.base_offset);
             let bytes = self.read(position, size).await?;
-            let is_header = |at: &usize| {
-                let header = BatchHeader::decode_stored(&bytes[*at..], next_offset.0);
-                header.is_ok_and(|header| may_follow(&header, next_offset, base_offset))
-            };
+            let is_header = |at: &usize| may_follow(&bytes[*at..], next_offset, base_offset);
             // The length in a header is not zero; a preallocated file has very many zeros.
             let zeros = bytes.iter().take_while(|byte| **byte == 0).count();
             let first = zeros.saturating_sub(BatchHeader::LENGTH_OVERHEAD - 1);
@@ -150,31 +155,43 @@ impl Scan {
         Ok(self.check(&BatchAt { position, header }).await?.is_err())
     }
 
-    /// The end of the batch at `position` if only its length is damaged, and has grown to `limit`:
-    /// the first header that continues its offsets, if the bytes before it have its checksum.
-    async fn checksummed_end(
+    /// The end of the batch at `position` if only its length is damaged, and has grown: the first
+    /// header that may follow and has the batch's checksum before it, or the end of the walk. A
+    /// batch in a record's value does not count, because the checksum covers that value too.
+    pub(super) async fn checksummed_end(
         &mut self,
         position: u64,
-        limit: u64,
     ) -> Result<Option<u64>, DiskError> {
-        let header = match self.batch_at(position).await {
-            Ok(batch) => batch.header,
-            Err(ScanError::Corrupt { .. }) => return Ok(None),
-            Err(ScanError::Disk(error)) => return Err(error),
+        let (next_offset, base_offset, end) = (self.next_offset, self.base_offset, self.end);
+        let bytes = self.read(position, BatchHeader::SIZE.min((end - position) as usize)).await?;
+        let header = BatchHeader::decode_stored(bytes, next_offset.0);
+        let (Ok(header), Some(first)) = (header, bytes.get(..SMALLEST_BYTES)) else {
+            return Ok(None);
         };
-        let next_offset = header.next_offset().to_be_bytes();
-        let mut start = position + BatchHeader::SIZE as u64;
-        while start + (BatchHeader::SIZE as u64) < limit {
-            let bytes = self.read(start, SEARCHED_BYTES.min((limit - start) as usize)).await?;
-            if let Some(at) = bytes.windows(next_offset.len()).position(|it| it == next_offset) {
-                let end = start + at as u64;
-                let batch_length = (end - position) as i32 - BatchHeader::LENGTH_OVERHEAD as i32;
-                let batch = BatchAt { position, header: BatchHeader { batch_length, ..header } };
-                return Ok(self.check(&batch).await?.is_ok().then_some(end));
+        let mut checksum = StoredChecksum::new(first);
+        let announced_end = position + header.size() as u64;
+        let limit = announced_end.min(end);
+        let mut start = position + SMALLEST_BYTES as u64;
+        while start < limit {
+            let size = SEARCHED_BYTES.min((limit - start) as usize);
+            // A header may begin in these bytes and end behind them.
+            let with_header = (size + BatchHeader::SIZE).min((end - start) as usize);
+            let bytes = self.read(start, with_header).await?;
+            if bytes.len() < size {
+                return Ok(None);
             }
-            start += (SEARCHED_BYTES - next_offset.len()) as u64;
+            let mut added = 0;
+            for at in (0..size).filter(|at| may_follow(&bytes[*at..], next_offset, base_offset)) {
+                checksum.update(&bytes[added..at]);
+                added = at;
+                if checksum.check(&header).is_ok() {
+                    return Ok(Some(start + at as u64));
+                }
+            }
+            checksum.update(&bytes[added..size]);
+            start += size as u64;
         }
-        Ok(None)
+        Ok((announced_end > end && checksum.check(&header).is_ok()).then_some(end))
     }
 
     /// Where the batch at `position` ends by its length, if that lies within the bounds.
@@ -190,8 +207,9 @@ impl Scan {
     }
 }
 
-/// Whether offsets are such as may come next in the segment.
-fn may_follow(header: &BatchHeader, next_offset: Offset, base_offset: Offset) -> bool {
+/// Whether `bytes` begin with a header whose offsets may come next in the segment.
+fn may_follow(bytes: &[u8], next_offset: Offset, base_offset: Offset) -> bool {
+    let Ok(header) = BatchHeader::decode_stored(bytes, next_offset.0) else { return false };
     let last_offset = Offset(header.last_offset());
     header.base_offset >= next_offset.0
         && last_offset.0 >= header.base_offset

@@ -8,7 +8,7 @@ use protocol::ids::Offset;
 use super::damage::{Damage, Sound};
 use super::offset_index::OffsetEntry;
 use super::progress::{LargestTimestamp, Progress};
-use super::scan::ScanError;
+use super::scan::{Scan, ScanError};
 use super::time_index::TimeEntry;
 use super::{IndexSettings, Segment, unless_full};
 use crate::disk::DiskError;
@@ -63,7 +63,8 @@ impl Segment {
         next: Offset,
     ) -> Result<Option<Range<Offset>>, DiskError> {
         let start = self.offset_index.last().map_or(0, |entry| entry.position());
-        let mut scan = self.scan_headers(start, self.size());
+        // A start asks this of every segment, and no batch lies beyond `next`.
+        let mut scan = self.scan_headers(start, self.size()).ending_at(next);
         let mut end = self.base_offset;
         loop {
             match scan.next().await {
@@ -76,15 +77,19 @@ impl Segment {
     }
 
     /// Notes the batches behind the last index entry of a segment that is whole. Damaged bytes stay
-    /// where they are. `flushed_end` verifies the base offset of the last batch.
+    /// where they are. No batch lies beyond `end_offset`; `flushed_end` verifies the base offset of
+    /// the last one.
     pub(crate) async fn load_tail(
         &self,
         settings: IndexSettings,
+        end_offset: Offset,
         flushed_end: Option<Offset>,
     ) -> Result<Walked, DiskError> {
         let end = self.size();
         let start = self.rewind(Offset(i64::MAX)).await?;
-        let walked = self.note_batches(start, end, flushed_end, settings).await?;
+        // A start does this for every partition, and a batch that ends the segment hides none.
+        let scan = self.scan_headers(start, end).ending_at(end_offset);
+        let walked = self.note_batches(scan.with_flushed_end(flushed_end), settings).await?;
         self.sync_remade_indexes(start, walked.next_offset).await?;
         Ok(walked)
     }
@@ -97,19 +102,16 @@ impl Segment {
     ) -> Result<Walked, DiskError> {
         let end = self.size();
         self.rewind(self.base_offset).await?;
-        self.note_batches(0, end, None, settings).await
+        self.note_batches(self.scan_headers(0, end), settings).await
     }
 
-    /// Takes the bytes from `start`, where the segment ends for now, to `end` into the segment.
+    /// Takes the bytes of a scan, which starts where the segment ends for now, into the segment.
     async fn note_batches(
         &self,
-        start: u64,
-        end: u64,
-        flushed_end: Option<Offset>,
+        mut scan: Scan,
         settings: IndexSettings,
     ) -> Result<Walked, DiskError> {
         let mut walked = Walked { next_offset: self.base_offset, damage: None, is_torn: false };
-        let mut scan = self.scan_headers(start, end).with_flushed_end(flushed_end);
         loop {
             let Sound { batch, damage } = scan.next_sound().await?;
             if let (None, Some(damage)) = (&batch, &damage) {
@@ -122,7 +124,7 @@ impl Segment {
             walked.next_offset = batch.next_offset();
             unless_full(self.write_indexes_when_full().await)?;
         }
-        self.pass_damage(end);
+        self.pass_damage(scan.end);
         Ok(walked)
     }
 
@@ -141,7 +143,7 @@ impl Segment {
         settings: IndexSettings,
     ) -> Result<(), DiskError> {
         let start = self.rewind(end).await?;
-        self.note_batches(start, position, None, settings).await?;
+        self.note_batches(self.scan_headers(start, position), settings).await?;
         self.transactions.truncate(end).await?;
         self.unseal(settings).await?;
         self.sync_remade_indexes(start, end).await?;
@@ -180,7 +182,8 @@ impl Segment {
         let mut rewound = Progress::empty(before.created_ms);
         rewound.appended_ms = before.appended_ms;
         if let Some(kept) = kept {
-            let first = self.scan_headers(0, kept.entry.position()).next().await;
+            // A start does this for every partition, and only the header is used.
+            let first = self.scan_headers(0, kept.entry.position()).seeking_first().next().await;
             rewound.first_timestamp = match first {
                 Ok(first) => first.map(|batch| batch.header.max_timestamp_ms),
                 Err(ScanError::Disk(error)) => return Err(error),

@@ -40,7 +40,7 @@ use time_index::{TimeEntry, TimeIndex};
 pub(crate) use aborted_check::AbortedCheck;
 pub(crate) use batch_check::{BatchCheck, CheckStep, ExpectedBatches};
 pub use batch_check::{DamageFault, DamagedRange};
-pub(crate) use damage::Damage;
+pub(crate) use damage::{Damage, Sound};
 pub(crate) use index_check::IndexCheck;
 pub use index_check::IndexFault;
 pub(crate) use offset_index::relative_offset;
@@ -343,7 +343,8 @@ impl Segment {
         if progress.first_timestamp.is_some() {
             return Ok(progress.first_timestamp);
         }
-        let first = self.scan_headers(0, progress.size).next_sound().await?;
+        // Only the header is used, and appends may wait for it.
+        let first = self.scan_headers(0, progress.size).seeking_first().next_sound().await?;
         Ok(first.batch.map(|batch| batch.header.max_timestamp_ms))
     }
 

@@ -4,7 +4,8 @@
 //! one, lies within the bounds given, and that offsets ascend.
 //!
 //! A damaged length or base offset shows by the batch behind it. Unless that continues the offsets,
-//! the checksum decides.
+//! the checksum decides. Nothing follows the last batch, so its checksum must show that its length
+//! hides no others, unless the caller says why it need not.
 
 use std::ops::Range;
 use std::sync::Arc;
@@ -139,8 +140,10 @@ pub(crate) struct Scan {
     is_next_known: bool,
     /// See [`Self::with_flushed_end`].
     pub(super) flushed_end: Option<Offset>,
-    /// See [`Self::with_last_checked`].
-    checks_last: bool,
+    /// See [`Self::seeking`].
+    sought: Option<Offset>,
+    /// See [`Self::ending_at`].
+    end_offset: Option<Offset>,
     buffer: Vec<u8>,
     buffer_position: u64,
     chunk_bytes: usize,
@@ -163,7 +166,8 @@ impl Scan {
             next_offset: base_offset,
             is_next_known: range.start == 0,
             flushed_end: None,
-            checks_last: false,
+            sought: None,
+            end_offset: None,
             buffer: Vec::new(),
             buffer_position: range.start,
             chunk_bytes,
@@ -182,9 +186,21 @@ impl Scan {
         Self { flushed_end, ..self }
     }
 
-    /// Sets whether the last batch is always compared with its checksum.
-    pub(crate) fn with_last_checked(self, checks_last: bool) -> Self {
-        Self { checks_last, ..self }
+    /// Spares the checksum of a last batch that reaches `offset`, for a caller that needs no later
+    /// batch. One that ends earlier must agree with its checksum.
+    pub(crate) fn seeking(self, offset: Offset) -> Self {
+        Self { sought: Some(offset), ..self }
+    }
+
+    /// Spares the checksum of the last batch, for a caller that needs only the first header.
+    pub(crate) fn seeking_first(self) -> Self {
+        let first = self.base_offset;
+        self.seeking(first)
+    }
+
+    /// Spares the checksum of a last batch that ends at `end_offset`, which no batch may pass.
+    pub(crate) fn ending_at(self, end_offset: Offset) -> Self {
+        Self { end_offset: Some(end_offset), ..self }
     }
 
     /// Where the next batch begins, in bytes.
@@ -236,21 +252,7 @@ impl Scan {
     async fn belied(&mut self, batch: &BatchAt) -> Result<Option<BatchFault>, ScanError> {
         let position = batch.end();
         if position >= self.end {
-            let gapless_end =
-                Offset(self.next_offset.0.saturating_add(offset_count(&batch.header)));
-            let follows_gap = self.is_next_known && batch.base_offset() > self.next_offset;
-            if follows_gap && self.flushed_end == Some(gapless_end) {
-                return Ok(Some(self.wrong_offsets(batch)));
-            }
-            // Nothing follows that would show a wrong last offset; a whole batch has as many
-            // records. An end before the flushed one may be that of a length that has grown.
-            let is_early = self.flushed_end > Some(batch.next_offset());
-            if !(self.checks_last || is_early)
-                && batch.header.record_count.wrapping_sub(1) == batch.header.last_offset_delta
-            {
-                return Ok(None);
-            }
-            return Ok(self.check(batch).await?.err());
+            return Ok(self.fault_of_last(batch).await?);
         }
         let next_offset = batch.next_offset().0;
         let next = self.header_ahead(position, next_offset).await?.ok();
@@ -272,6 +274,27 @@ impl Scan {
         };
         let is_wrong = self.is_misplaced(batch, &next).await?;
         Ok(is_wrong.then(|| self.wrong_offsets(batch)))
+    }
+
+    /// Returns what is wrong with the length or the offsets of the batch that nothing follows.
+    async fn fault_of_last(&mut self, batch: &BatchAt) -> Result<Option<BatchFault>, DiskError> {
+        let gapless_end = Offset(self.next_offset.0.saturating_add(offset_count(&batch.header)));
+        let follows_gap = self.is_next_known && batch.base_offset() > self.next_offset;
+        if follows_gap && self.flushed_end == Some(gapless_end) {
+            return Ok(Some(self.wrong_offsets(batch)));
+        }
+        let (last, end) = (Some(batch.last_offset()), Some(batch.next_offset()));
+        // Nothing follows that would show a wrong last offset; a whole batch has as many records.
+        let is_whole = batch.header.record_count.wrapping_sub(1) == batch.header.last_offset_delta;
+        if !is_whole || self.flushed_end > end || self.sought > last {
+            return Ok(self.check(batch).await?.err());
+        }
+        if self.sought.is_some() || self.end_offset == end {
+            return Ok(None);
+        }
+        let Err(fault) = self.check(batch).await? else { return Ok(None) };
+        // Damage behind the header is passed, as in any other batch.
+        Ok(self.checksummed_end(batch.position).await?.map(|_| fault))
     }
 
     /// Which of two batches has the wrong base offset, which no checksum covers: `batch`, which

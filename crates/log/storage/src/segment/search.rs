@@ -42,7 +42,6 @@ impl Segment {
     /// A walk over whole batches between two positions, in bytes.
     pub(crate) fn scan_batches(&self, start: u64, end: u64) -> Scan {
         Scan::new(self.scanned_file(), self.base_offset, start..end, BATCHES_CHUNK_BYTES)
-            .with_last_checked(true)
     }
 
     /// The first batch that ends at or behind `offset`, of those before the position `end`.
@@ -54,29 +53,8 @@ impl Segment {
         offset: Offset,
         end: u64,
     ) -> Result<Option<BatchAt>, ScanError> {
-        self.search(offset, end, false).await
-    }
-
-    /// As [`Self::locate`], but before it returns none, the checksum of the last batch must show
-    /// that its length hides no others.
-    pub(crate) async fn locate_or_verify(
-        &self,
-        offset: Offset,
-        end: u64,
-    ) -> Result<Option<BatchAt>, ScanError> {
-        match self.locate(offset, end).await? {
-            None => self.search(offset, end, true).await,
-            located => Ok(located),
-        }
-    }
-
-    async fn search(
-        &self,
-        offset: Offset,
-        end: u64,
-        checks_last: bool,
-    ) -> Result<Option<BatchAt>, ScanError> {
-        let scan = |start| self.scan_headers(start, end).with_last_checked(checks_last);
+        // Every fetch comes here, and a length can hide only batches behind the one that is found.
+        let scan = |start| self.scan_headers(start, end).seeking(offset);
         let base_offset = self.base_offset;
         let is_before =
             |entry: &OffsetEntry| entry.position() > 0 && entry.last_offset(base_offset) <= offset;
@@ -197,7 +175,8 @@ impl Segment {
         if entry.position() >= end {
             return Ok(false);
         }
-        match self.scan_headers(entry.position(), end).next().await {
+        // A start asks this of every segment, and only the header is compared.
+        match self.scan_headers(entry.position(), end).seeking_first().next().await {
             Ok(Some(batch)) => Ok(entry.is_of(&batch, self.base_offset)),
             Ok(None) | Err(ScanError::Corrupt { .. }) => Ok(false),
             Err(ScanError::Disk(error)) => Err(error),

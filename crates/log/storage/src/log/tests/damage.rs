@@ -1,8 +1,11 @@
 //! Files that hold what nobody wrote: bits that flipped below the recovery point, entries and names
 //! that cannot be.
 
+use super::formats::{FORMATS, written};
+use super::repair::{check_all, path};
 use super::*;
 use crate::disk::OpenMode;
+use crate::log::verification::{Fault, VerifyOptions, verify};
 use fastrand::Rng;
 use protocol::ErrorCode;
 use protocol::records::{BatchHeader, BatchMut};
@@ -253,6 +256,153 @@ fn a_length_that_has_grown_keeps_no_batch_from_a_truncation() {
             assert!(!fixture.content(&name).ends_with(last), "{name}");
         }
     });
+}
+
+const FIRST: &str = "00000000000000000000.log";
+
+/// Makes the batch at `start` of the first segment end at `end`.
+fn grow_length(fixture: &Fixture, start: usize, end: usize) {
+    let (mut content, body) = (fixture.content(FIRST), start + BatchHeader::LENGTH_OVERHEAD);
+    content[body - 4..body].copy_from_slice(&((end - body) as i32).to_be_bytes());
+    write(fixture, FIRST, &content);
+}
+
+fn batch_of(offset: i64, producer: Option<ProducerFields>, value: &[u8]) -> Vec<u8> {
+    let mut builder = BatchBuilder::new(BatchTemplate { producer, ..BatchTemplate::new(offset) });
+    let timestamp_ms = NOW_MS + offset;
+    let record = NewRecord { timestamp_ms, key: None, value: Some(value), headers: &[] };
+    builder.append(&record).unwrap();
+    builder.finish(&mut Compressor::new()).unwrap()
+}
+
+/// The batch that a producer of its own sends for `offset`. Its value is the next offset.
+fn produced(offset: i64) -> Vec<u8> {
+    let mut batch = batch_of(offset, Some(producer(offset, 0, 0)), &(offset + 1).to_be_bytes());
+    BatchMut::parse(&mut batch).unwrap().set_base_offset(0);
+    batch
+}
+
+/// A closed log of six batches with a snapshot at offset 3 only, an empty time index and an empty
+/// leader epoch file. If `is_rolled`, an empty segment follows.
+fn six_batches(is_rolled: bool) -> Fixture {
+    let mut fixture = Fixture::new(LogConfig::default());
+    for (offset, epoch) in (0..).zip([0, 0, 0, 1, 1, 2]) {
+        fixture.leader_epoch = LeaderEpoch(epoch);
+        fixture.append(produced(offset)).unwrap();
+        if offset == 2 {
+            fixture.restart();
+        }
+    }
+    let name = "00000000000000000003.snapshot";
+    let snapshot = fixture.content(name);
+    if is_rolled {
+        run(fixture.log.roll(NOW_MS)).unwrap();
+    }
+    run(fixture.log.close(NOW_MS)).unwrap();
+    for name in fixture.names().iter().filter(|name| name.ends_with(".snapshot")) {
+        run(fixture.disk.remove_file(&path(name))).unwrap();
+    }
+    write(&fixture, name, &snapshot);
+    write(&fixture, "leader-epoch-checkpoint", &[]);
+    write(&fixture, "00000000000000000000.timeindex", &[]);
+    fixture
+}
+
+/// What a log derives from the batches of [`six_batches`], apart from that at offset 1.
+fn derived_state(fixture: &mut Fixture) -> [String; 5] {
+    let (log, end) = (&fixture.log, fixture.log.log_end_offset());
+    let records = [0, 2, 3, 4, 5].map(|offset| fixture.read(Offset(offset), 1, end));
+    let epochs = [0, 1, 2].map(|epoch| log.end_offset_for_epoch(LeaderEpoch(epoch)));
+    let times = (log.segment_starts(), run(log.offset_for_timestamp(NOW_MS + 4)).unwrap());
+    let retries = [0, 2, 3, 4, 5].map(|it| fixture.append(produced(it)).unwrap().first_offset);
+    [
+        format!("end {end}"),
+        format!("records {records:?}"),
+        format!("epochs {epochs:?}"),
+        format!("timestamps {times:?}"),
+        format!("retries {retries:?}"),
+    ]
+}
+
+#[test]
+fn a_length_that_has_grown_changes_nothing_that_is_derived_from_other_batches() {
+    for (is_rolled, is_clean) in [(false, false), (false, true), (true, false), (true, true)] {
+        let mut control = six_batches(is_rolled);
+        let size = control.content(FIRST).len() / 6;
+        control.reopen(is_clean, Offset(6)).unwrap();
+        let expected = derived_state(&mut control);
+        for count in 3..=6 {
+            let what = format!("to batch {count}, rolled {is_rolled}, clean {is_clean}");
+            let mut fixture = six_batches(is_rolled);
+            grow_length(&fixture, size, count * size);
+            fixture.reopen(is_clean, Offset(6)).unwrap();
+            assert_eq!(derived_state(&mut fixture), expected, "{what}");
+        }
+    }
+}
+
+#[test]
+fn scrubbing_and_verification_blame_only_the_batch_whose_length_has_grown() {
+    for count in 3..=6 {
+        let mut fixture = six_batches(false);
+        fixture.reopen(true, Offset(6)).unwrap();
+        run(fixture.log.close(NOW_MS)).unwrap();
+        fixture.reopen(true, Offset(6)).unwrap();
+        let size = fixture.content(FIRST).len() / 6;
+        grow_length(&fixture, size, count * size);
+        let ranges = check_all(&fixture.log).into_iter().flat_map(|damaged| damaged.ranges);
+        let offsets = Vec::from_iter(ranges.map(|it| (it.offsets.start.0, it.offsets.end.0)));
+        assert_eq!(offsets, [(1, 2)], "to batch {count}");
+        let options = VerifyOptions {
+            directory: PathBuf::from(DIRECTORY),
+            log_start_offset: Offset(0),
+            recovery_point: Offset(6),
+            clean_stop: false,
+            is_compacted: false,
+        };
+        let verified = run(verify(fixture.disk.as_ref(), &options)).unwrap().unwrap();
+        let faults = Vec::from_iter(verified.findings.iter().map(|finding| &finding.fault));
+        assert!(
+            matches!(faults[..], [Fault::Batch { first: Offset(1), last: Some(Offset(1)), .. }]),
+            "to batch {count}: {faults:?}"
+        );
+        assert_eq!(verified.batch_count, 5, "to batch {count}");
+    }
+}
+
+#[test]
+fn a_length_that_has_grown_hides_no_batch_of_any_format_or_behind_a_gap() {
+    let formats = FORMATS.map(|format| written(&[format; 3]).0);
+    let with_gaps = [0, 4, 8].map(|offset| batch_of(offset, None, &[])).concat();
+    for bytes in formats.into_iter().chain([with_gaps]) {
+        let mut fixture = Fixture::new(LogConfig { compact: true, ..LogConfig::default() });
+        run(fixture.log.append_as_follower(&bytes, LeaderEpoch(0), NOW_MS)).unwrap();
+        let expected = [4, 8].map(|offset| fixture.read(Offset(offset), 1, Offset(9)));
+        grow_length(&fixture, 0, bytes.len());
+        // Only the first batch was flushed for certain.
+        fixture.reopen(false, Offset(1)).unwrap();
+        assert_eq!(fixture.log.log_end_offset(), Offset(9));
+        assert_eq!([4, 8].map(|offset| fixture.read(Offset(offset), 1, Offset(9))), expected);
+    }
+}
+
+#[test]
+fn a_batch_in_a_value_is_not_taken_for_one_that_a_length_hides() {
+    // The real header lies across the end of the first bytes that are searched, or near it.
+    for padding in [0, 65_350, 65_400, 70_000] {
+        let value = [batch_of(1, None, b"embedded"), vec![7; padding]].concat();
+        let bytes = [batch_of(0, None, &value), batch_of(1, None, b"real")].concat();
+        for end in [bytes.len() - 9, bytes.len(), bytes.len() + 9] {
+            let mut fixture = Fixture::new(LogConfig::default());
+            run(fixture.log.append_as_follower(&bytes, LeaderEpoch(0), NOW_MS)).unwrap();
+            run(fixture.log.close(NOW_MS)).unwrap();
+            write(&fixture, "00000000000000000000.index", &[]);
+            grow_length(&fixture, 0, end);
+            fixture.reopen(true, Offset(2)).unwrap();
+            let read = fixture.read(Offset(1), 1, Offset(2)).unwrap();
+            assert!(read.ends_with(b"real\0"), "padding {padding}, end {end}");
+        }
+    }
 }
 
 #[test]

@@ -214,7 +214,7 @@ fn old_messages_expire_by_the_size_of_the_log() {
 #[test]
 fn a_length_that_has_grown_over_a_compressed_message_is_not_skipped() {
     let format = Format::Message(MessageFormat::One, Codec::Gzip);
-    let (mut fixture, _) = log_of(&[format; 4], LogConfig::default());
+    let (mut fixture, expected) = log_of(&[format; 4], LogConfig::default());
     let (end, name) = (fixture.log.log_end_offset(), format!("{:020}.log", 0));
     run(fixture.log.close(NOW_MS)).unwrap();
     let mut content = fixture.content(&name);
@@ -222,12 +222,5 @@ fn a_length_that_has_grown_over_a_compressed_message_is_not_skipped() {
     content[8..12].copy_from_slice(&length.to_be_bytes());
     write(&fixture, &name, &content);
     fixture.reopen(true, end).unwrap();
-    let request = ReadRequest {
-        fetch_offset: Offset(3),
-        size_max: 1,
-        upper_bound: end,
-        at_least_one_batch: true,
-    };
-    assert!(matches!(run(fixture.log.read(&request)), Err(LogError::Corrupt { .. })));
-    assert_eq!(contents(&fixture, Offset(6)).len(), 6);
+    assert_eq!(contents(&fixture, Offset(3)), expected[3..]);
 }

@@ -11,7 +11,9 @@ use crate::checkpoint::{self, CheckpointError, PartitionMetadata, WholeFile};
 use crate::disk::{Disk, DiskError, OpenMode};
 use crate::leader_epochs::LeaderEpochs;
 use crate::names::{LogFileKind, LogFileName};
-use crate::segment::{BATCHES_CHUNK_BYTES, BatchFault, IndexCheck, Scan, ScanError};
+use crate::segment::{
+    BATCHES_CHUNK_BYTES, BatchAt, BatchFault, Damage, IndexCheck, Scan, ScanError, Sound,
+};
 use crate::transaction_index::TransactionIndex;
 
 /// Verifies the files that were listed.
@@ -122,38 +124,50 @@ impl<'a> Walk<'a> {
         let size = file.size().await?;
         self.verified.size_bytes += size;
         let mut scan = Scan::new(file, base_offset, 0..size, BATCHES_CHUNK_BYTES);
+        let mut is_whole = true;
         loop {
-            match self.next_batch(&name, &mut scan, &mut indexes).await {
-                Ok(true) => {}
-                Ok(false) => break,
+            let Sound { batch, damage } = scan.next_sound().await?;
+            if let Some(Damage { position, fault: source }) = damage {
+                let last = batch.as_ref().map(|next| Offset(next.base_offset().0 - 1));
+                let first = self.next_offset.unwrap_or(base_offset);
+                let fault = Fault::Batch { position, first, last, source };
+                if is_last && self.is_unfinished(&fault) {
+                    self.verified.unfinished_bytes = size - position;
+                    break;
+                }
+                self.find_damage(&name, fault);
+                is_whole = false;
+            }
+            let Some(batch) = batch else { break };
+            match self.batch(&name, &mut scan, &batch, &mut indexes).await {
+                Ok(()) => {}
                 Err(ScanError::Disk(error)) => return Err(error),
+                // The file was truncated meanwhile.
                 Err(ScanError::Corrupt { position, source }) => {
-                    scan.skip_damage().await?;
-                    let next = scan.next_sound().await?.batch;
-                    let last = next.map(|next| Offset(next.base_offset().0 - 1));
-                    let first = self.next_offset.unwrap_or(base_offset);
-                    let fault = Fault::Batch { position, first, last, source };
-                    self.stop_at(&name, size - position, fault, is_last);
+                    let first = batch.base_offset();
+                    let fault = Fault::Batch { position, first, last: None, source };
+                    match is_last && self.is_unfinished(&fault) {
+                        true => self.verified.unfinished_bytes = size - position,
+                        false => self.find_damage(&name, fault),
+                    }
                     break;
                 }
             }
         }
-        self.check_indexes((base_offset, is_last), indexes, aborted);
+        self.check_indexes((base_offset, is_last), is_whole.then_some(indexes), aborted);
         Ok(())
     }
 
-    /// Verifies the next batch of a segment; returns whether there was one.
-    async fn next_batch(
+    /// Verifies the batch that `scan` has just stepped over.
+    async fn batch(
         &mut self,
         name: &str,
         scan: &mut Scan,
+        batch: &BatchAt,
         indexes: &mut IndexCheck,
-    ) -> Result<bool, ScanError> {
-        let Some(batch) = scan.next().await? else {
-            return Ok(false);
-        };
+    ) -> Result<(), ScanError> {
         self.check_snapshots(batch.base_offset()).await?;
-        let bytes = scan.bytes(&batch).await?;
+        let bytes = scan.bytes(batch).await?;
         if let Err(source) = batch.check(indexes.base_offset(), bytes) {
             let position = batch.position;
             let (first, last) = (batch.base_offset(), Some(batch.last_offset()));
@@ -163,15 +177,14 @@ impl<'a> Walk<'a> {
         self.note_gaps(&batch.header, batch.base_offset());
         self.producers.note(&batch.header, bytes);
         self.check_epoch(&batch.header);
-        indexes.note(&batch);
+        indexes.note(batch);
         self.next_offset = Some(batch.next_offset());
         self.verified.batch_count += 1;
-        Ok(true)
+        Ok(())
     }
 
-    /// Notes that the rest of a segment, `size` bytes, cannot be read: the last append is not whole
-    /// yet, or it is damaged.
-    fn stop_at(&mut self, name: &str, size: u64, fault: Fault, is_last: bool) {
+    /// Whether a fault in the last segment may be an append that is not whole yet.
+    fn is_unfinished(&self, fault: &Fault) -> bool {
         let is_unfinished = matches!(
             fault,
             Fault::Batch {
@@ -182,10 +195,11 @@ impl<'a> Walk<'a> {
             }
         );
         let is_sure = self.next_offset.is_none_or(|next| next < self.sure_below);
-        if is_last && is_unfinished && !is_sure {
-            self.verified.unfinished_bytes = size;
-            return;
-        }
+        is_unfinished && !is_sure
+    }
+
+    /// Notes bytes that are no batch, and that hide which offset comes next.
+    fn find_damage(&mut self, name: &str, fault: Fault) {
         self.find(name, fault);
         self.next_offset = None;
         self.producers.forget();
@@ -238,12 +252,12 @@ impl<'a> Walk<'a> {
     fn check_indexes(
         &mut self,
         (base_offset, is_last): (Offset, bool),
-        indexes: IndexCheck,
+        indexes: Option<IndexCheck>,
         aborted: Result<TransactionIndex, Fault>,
     ) {
         let end = self.next_offset;
         // Of a segment that is damaged the rest of the entries cannot be compared.
-        if let Some(end) = end {
+        if let (Some(end), Some(indexes)) = (end, indexes) {
             let is_finished = match is_last {
                 true => self.options.clean_stop,
                 false => end <= self.sure_below,
