@@ -171,11 +171,11 @@ impl StoredChecksum {
         self.0.update(bytes);
     }
 
-    /// Compares the checksum with that of the header, once all bytes were added.
+    /// Compares the checksum of the bytes added so far with that of the header.
     ///
     /// # Errors
     /// When they differ.
-    pub fn check(self, header: &BatchHeader) -> Result<(), BatchError> {
+    pub fn check(&self, header: &BatchHeader) -> Result<(), BatchError> {
         check_crc(header, self.0.finalize() as u32)
     }
 }
