@@ -83,6 +83,7 @@ impl Loader<'_> {
         let mut base_offsets = listing.base_offsets.iter().copied().peekable();
         while let Some(base_offset) = base_offsets.next() {
             let segment = self.open_segment(base_offset, listing, &mut loaded, options).await?;
+            segment.tolerate_bad_sectors(!loaded.cut);
             while let Some(next) = base_offsets.peek().copied()
                 && listing.empty.contains(&next)
                 && segment.has_batch_at(next).await?
@@ -95,7 +96,6 @@ impl Loader<'_> {
             if loaded.cut {
                 loaded.dropped.insert(0, segment);
             } else {
-                segment.tolerate_bad_sectors(true);
                 self.load_segment((segment, next), listing, &mut loaded, options).await?;
             }
         }

@@ -19,6 +19,10 @@ use crate::disk::DiskError;
 /// So many bytes are searched at once.
 const SEARCHED_BYTES: usize = 64 * 1024;
 
+/// The search for the end of a batch by its checksum stops so far behind the first header that may
+/// follow it. If more than the length is damaged, the checksum never matches.
+const CHECKSUMMED_BYTES_MAX: u64 = 4 << 20;
+
 /// The size of the smallest batch: a message of magic 0 without key and value.
 const SMALLEST_BYTES: usize = 26;
 
@@ -170,7 +174,7 @@ impl Scan {
         };
         let mut checksum = StoredChecksum::new(first);
         let announced_end = position + header.size() as u64;
-        let limit = announced_end.min(end);
+        let mut limit = announced_end.min(end);
         let mut start = position + SMALLEST_BYTES as u64;
         while start < limit {
             let size = SEARCHED_BYTES.min((limit - start) as usize);
@@ -187,6 +191,7 @@ impl Scan {
                 if checksum.check(&header).is_ok() {
                     return Ok(Some(start + at as u64));
                 }
+                limit = limit.min(start + CHECKSUMMED_BYTES_MAX);
             }
             checksum.update(&bytes[added..size]);
             start += size as u64;

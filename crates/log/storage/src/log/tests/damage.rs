@@ -308,7 +308,7 @@ fn six_batches(is_rolled: bool) -> Fixture {
     fixture
 }
 
-/// What a log derives from the batches of [`six_batches`], apart from that at offset 1.
+/// The state that a log derives from the batches of [`six_batches`], apart from that at offset 1.
 fn derived_state(fixture: &mut Fixture) -> [String; 5] {
     let (log, end) = (&fixture.log, fixture.log.log_end_offset());
     let records = [0, 2, 3, 4, 5].map(|offset| fixture.read(Offset(offset), 1, end));
@@ -825,4 +825,22 @@ fn indexes_that_were_removed_are_made_again_with_all_that_they_told() {
         }
     });
     assert_eq!(fixture.log.aborted_transactions(Offset(0), end), expected);
+}
+
+#[test]
+fn the_search_for_a_checksum_that_never_matches_does_not_read_the_whole_segment() {
+    let reads = [8, 16].map(|mebibytes| {
+        let mut bytes = [batch_of(0, None, b"damaged"), batch_of(1, None, b"sound")].concat();
+        let mut fixture = Fixture::new(LogConfig::default());
+        bytes.extend((2..2 + mebibytes).flat_map(|it| batch_of(it, None, &vec![0xff; 1 << 20])));
+        run(fixture.log.append_as_follower(&bytes, LeaderEpoch(0), NOW_MS)).unwrap();
+        run(fixture.log.close(NOW_MS)).unwrap();
+        grow_length(&fixture, 0, bytes.len() + 9);
+        fixture.disk.flip_bit(&path(FIRST), 65, 0).unwrap();
+        fixture.reopen(true, Offset(2 + mebibytes)).unwrap();
+        let before = fixture.disk.counters().reads;
+        assert!(fixture.read(Offset(1), 1, Offset(2 + mebibytes)).unwrap().ends_with(b"sound\0"));
+        fixture.disk.counters().reads - before
+    });
+    assert_eq!(reads[0], reads[1]);
 }

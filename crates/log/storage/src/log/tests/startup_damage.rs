@@ -39,8 +39,12 @@ fn with_four_sectors() -> Fixture {
 
 #[test]
 fn a_log_opens_with_a_bad_sector_in_flushed_records() {
-    for (sector, is_clean) in (0..4).flat_map(|sector| [(sector, true), (sector, false)]) {
+    let cases = |sector| [(sector, true, false), (sector, false, false), (sector, true, true)];
+    for (sector, is_clean, is_rolled) in (0..4).flat_map(cases) {
         let mut fixture = with_four_sectors();
+        if is_rolled {
+            run(fixture.log.roll(NOW_MS)).unwrap();
+        }
         let (intact, end) = (fixture.read_from(Offset::ZERO, 1000), fixture.log.log_end_offset());
         run(fixture.log.close(NOW_MS)).unwrap();
         fixture.disk.break_sector(&batches(&fixture)[0].0, sector * 4096).unwrap();
