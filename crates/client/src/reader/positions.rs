@@ -58,6 +58,8 @@ pub(crate) struct Positions {
 #[derive(Debug, Default)]
 struct MetadataState {
     is_in_flight: bool,
+    /// Whether the response in flight may be older than the topic id of a position.
+    is_superseded: bool,
     /// Whether an error of a partition suggests that a leader has changed.
     is_stale: bool,
     received_at: Option<Instant>,
@@ -132,9 +134,10 @@ impl Positions {
             state.topic_id = topic_id;
             // The position may be newer than the metadata, so refresh before comparing them.
             if !topic_id.is_zero()
-                && self.topics.get(&partition.topic).is_some_and(|it| it.id != topic_id)
+                && self.topics.get(&partition.topic).is_none_or(|it| it.id != topic_id)
             {
                 self.topics.remove(&partition.topic);
+                self.metadata.is_superseded = self.metadata.is_in_flight;
             }
         }
     }
@@ -253,6 +256,11 @@ impl Positions {
 
     /// Applies the outcome of a metadata request.
     pub(super) fn on_topics(&mut self, response: Result<Topics>, now: Instant) {
+        if std::mem::take(&mut self.metadata.is_superseded) {
+            (self.metadata.is_in_flight, self.metadata.is_stale) = (false, true);
+            self.has_changed = true;
+            return;
+        }
         let mut is_complete = response.is_ok();
         let mut topics = BTreeMap::new();
         for (name, topic) in self.or_empty(response) {

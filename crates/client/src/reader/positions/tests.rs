@@ -524,6 +524,19 @@ fn a_stored_position_is_reset_only_if_fresh_metadata_names_another_topic() {
 }
 
 #[test]
+fn metadata_that_was_requested_before_a_seek_resets_no_position() {
+    let mut scene = Scene::reading();
+    scene.now += Duration::from_secs(3600);
+    assert!(scene.topics_request().is_some());
+    scene.positions.seek(&partition(0), Start::At(Position::at(7)), scene.now);
+    scene.positions.set_topic_id(&partition(0), NEW);
+    scene.know(topic(OLD, &[(0, 1, 3)]));
+    assert!(scene.topics_request().is_some());
+    scene.know(topic(NEW, &[(0, 1, 3)]));
+    assert_eq!((scene.request().kind, scene.positions.reset_count), (Kind::Fetch, 0));
+}
+
+#[test]
 fn a_position_of_an_epoch_that_the_partition_never_reaches_is_an_error() {
     let mut scene = Scene::reading();
     let position = Position { offset: 7, leader_epoch: 9 };

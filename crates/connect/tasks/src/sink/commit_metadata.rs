@@ -9,6 +9,7 @@
 
 use client::consumer::TopicStamp;
 use client::{OffsetAndMetadata, TopicPartition, Uuid};
+use connect_api::sink::Commits;
 
 const PREFIX: &str = "klamm.topic:";
 
@@ -35,6 +36,16 @@ pub(super) fn take_stamp(
     stamp.verify(cluster_id, partition, next.offset)
 }
 
+/// Replaces the longest stamped metadata with the task's `own`. Returns false if no stamp is left.
+pub(super) fn omit_longest_stamps(stamped: &mut Commits, own: &Commits) -> bool {
+    let with_stamp = stamped.iter().filter(|(partition, next)| own[*partition] != **next);
+    let Some(longest) = with_stamp.map(|(_, next)| next.metadata.len()).max() else { return false };
+    for (partition, next) in stamped.iter_mut().filter(|(_, next)| next.metadata.len() == longest) {
+        next.clone_from(&own[partition]);
+    }
+    true
+}
+
 /// Whether a stamp is known to name a former topic. A broker that lags may not report the topic.
 pub(super) fn is_former(stamped: Option<Uuid>, current: Option<Uuid>) -> bool {
     stamped.zip(current).is_some_and(|(stamped, current)| !current.is_zero() && current != stamped)
@@ -43,6 +54,20 @@ pub(super) fn is_former(stamped: Option<Uuid>, current: Option<Uuid>) -> bool {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn stamps_are_omitted_from_the_longest_metadata_first() {
+        let commits = |texts: [&str; 3]| -> Commits {
+            let next = |text: &str| OffsetAndMetadata { metadata: text.to_owned(), ..5.into() };
+            (0..).map(|index| TopicPartition::new("t", index)).zip(texts.map(next)).collect()
+        };
+        let (own, mut stamped) = (commits(["", "a", "b"]), commits(["s:", "s:a", "s:b"]));
+        for expected in [["s:", "a", "b"], ["", "a", "b"]] {
+            assert!(omit_longest_stamps(&mut stamped, &own));
+            assert_eq!(stamped, commits(expected));
+        }
+        assert!(!omit_longest_stamps(&mut stamped, &own));
+    }
 
     #[test]
     fn an_offset_is_kept_unless_the_broker_reports_another_topic_id() {

@@ -19,7 +19,7 @@ use connect_api::{Error, ErrorKind, Result, TopicPartition};
 use tokio::sync::mpsc;
 use tokio::time::{Instant, sleep, timeout};
 
-use super::commit_metadata::{add_stamp, is_former, take_stamp};
+use super::commit_metadata::{add_stamp, is_former, omit_longest_stamps, take_stamp};
 use super::dead_letters::DeadLetters;
 use super::ledger::{Ledger, Position};
 use super::services::{CommitRequest, Services};
@@ -188,7 +188,7 @@ impl Member {
         Ok(())
     }
 
-    /// Omits each stamp that exceeds the broker's limit.
+    /// Omits the stamps of the longest metadata for as long as the broker finds it too large.
     async fn commit_stamped(&mut self, offsets: &Commits) -> client::Result<()> {
         let (metadata, mut stamped) = (self.cluster.metadata(), offsets.clone());
         for (partition, next) in &mut stamped {
@@ -196,21 +196,20 @@ impl Member {
                 add_stamp(metadata.cluster_id().unwrap_or(""), partition, next, topic_id);
             }
         }
-        if !is_too_large(self.consumer.commit(&stamped).await)? {
-            return Ok(());
-        }
-        for (partition, next) in stamped {
-            let plain = Commits::from([(partition.clone(), offsets[&partition].clone())]);
-            if is_too_large(self.consumer.commit(&[(partition, next)].into()).await)? {
-                if !std::mem::replace(&mut self.has_warned_of_stamps, true) {
-                    let reason = "offset.metadata.max.bytes leaves no room for the topic id, so an \
-                                  offset of a deleted topic may be applied to its successor";
-                    self.context.warn("commit offsets", &reason);
-                }
-                self.consumer.commit(&plain).await?;
+        loop {
+            let result = self.consumer.commit(&stamped).await;
+            let code = result.as_ref().err().and_then(client::Error::code);
+            if code != Some(ErrorCode::OFFSET_METADATA_TOO_LARGE)
+                || !omit_longest_stamps(&mut stamped, offsets)
+            {
+                return result;
+            }
+            if !std::mem::replace(&mut self.has_warned_of_stamps, true) {
+                let reason = "offset.metadata.max.bytes leaves no room for the topic id, so an \
+                              offset of a deleted topic may be applied to its successor";
+                self.context.warn("commit offsets", &reason);
             }
         }
-        Ok(())
     }
 
     /// Also refreshes the metadata of the topics that have an offset.
@@ -272,14 +271,6 @@ impl Member {
                 None => {}
             }
         }
-    }
-}
-
-/// Whether the broker has rejected a commit for the size of its metadata. Other errors remain.
-fn is_too_large(committed: client::Result<()>) -> client::Result<bool> {
-    match committed {
-        Err(error) if error.code() == Some(ErrorCode::OFFSET_METADATA_TOO_LARGE) => Ok(true),
-        committed => committed.map(|()| false),
     }
 }
 
