@@ -143,15 +143,17 @@ pub(super) const TARGETS: &[Target] = &[
         |it| kill(it, "java_ms"),
     ),
     ("the same with franz-go", |it| kill(it, "franz_go_ms")),
-    ("each node is restarted in turn: no record waits longer than 300 ms", |it| {
-        worst(it, "failover-restart", "java_ms", RESTART_MS_MAX)
-    }),
-    ("a leader hangs: no record waits longer than 3 s", |it| {
+    (
+        "each node is restarted in turn: no record of the Java client waits longer than 300 ms",
+        |it| worst(it, "failover-restart", "java_ms", RESTART_MS_MAX),
+    ),
+    ("a leader hangs: no record of the Java client waits longer than 3 s", |it| {
         worst(it, "failover-suspend", "java_ms", SILENT_MS_MAX)
     }),
-    ("the node with the active controller hangs: no record waits longer than 5 s", |it| {
-        worst(it, "failover-suspend-active", "java_ms", SILENT_ACTIVE_MS_MAX)
-    }),
+    (
+        "the node with the active controller hangs: no record of the Java client waits longer than 5 s",
+        |it| worst(it, "failover-suspend-active", "java_ms", SILENT_ACTIVE_MS_MAX),
+    ),
     ("another controller is active within 1 s beside 10,000 partitions", |it| {
         at_most(it, "failover-partitions", "created_ms", CONTROLLER_MS_MAX)
     }),
