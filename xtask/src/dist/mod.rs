@@ -61,7 +61,7 @@ pub(crate) fn run(root: &Path, arguments: &[String]) -> Result<()> {
 }
 
 impl Dist<'_> {
-    /// The binary of `--program`, or else a release build. It is not stripped.
+    /// The binary of `--program`, or else a release build.
     fn program(&self) -> Result<PathBuf> {
         match &self.given_program {
             Some(program) => Ok(program.clone()),
