@@ -183,6 +183,7 @@ const LAYERS: &[Layer] = &[
             "connect-postgres-sink",
             "connect-postgres-source",
             "connect-s3",
+            "streams",
             "console",
             "zookeeper",
             "zookeeper-shell",

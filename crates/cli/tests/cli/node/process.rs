@@ -2,10 +2,11 @@
 
 use std::fs;
 use std::io::{BufRead, BufReader};
+use std::iter::repeat_with;
 use std::net::{SocketAddr, TcpStream};
 use std::process::{Child, Command, ExitStatus, Stdio};
 use std::sync::mpsc::{Receiver, RecvTimeoutError, channel};
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use rustix::process::{Pid, Signal, kill_process};
 
@@ -113,6 +114,12 @@ impl Node {
         stream.set_read_timeout(Some(TIMEOUT)).unwrap();
         stream
     }
+}
+
+/// Repeats an attempt until it has a result.
+pub(crate) fn eventually<T>(mut attempt: impl FnMut() -> Option<T>) -> T {
+    let deadline = Instant::now() + TIMEOUT;
+    repeat_with(&mut attempt).take_while(|_| Instant::now() < deadline).flatten().next().unwrap()
 }
 
 /// Starts a node that does not come up: it ends with 1 and this complaint.

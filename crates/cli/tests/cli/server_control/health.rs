@@ -3,24 +3,16 @@
 
 use std::fs;
 use std::io::{BufRead, BufReader};
-use std::iter::repeat_with;
 use std::net::TcpListener;
 use std::process::Stdio;
-use std::time::Instant;
 
 use serde_json::{Value, json};
 
 use super::clusters::{free_ports, klamm};
 use super::stage::{Stage, ran};
 use crate::cluster::start_broker;
-use crate::node::process::{Node, TIMEOUT};
+use crate::node::process::{Node, eventually};
 use crate::program::{TestDirectory, objects};
-
-/// Repeats an attempt until it has a result.
-fn eventually<T>(mut attempt: impl FnMut() -> Option<T>) -> T {
-    let deadline = Instant::now() + TIMEOUT;
-    repeat_with(&mut attempt).take_while(|_| Instant::now() < deadline).flatten().next().unwrap()
-}
 
 /// The names of the findings, except notes and those about the disk of the test machine.
 fn checks(report: &Value) -> Vec<&str> {

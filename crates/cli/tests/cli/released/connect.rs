@@ -1,0 +1,34 @@
+//! The offsets of file sources and sinks, whose input has grown since their workers stopped.
+
+use super::unpack_all;
+use crate::node::process::{TIMEOUT, eventually};
+
+#[test]
+fn workers_resume_without_repeating_or_skipping_a_line() {
+    for copy in unpack_all("connect") {
+        let node = copy.start_node();
+        let server = node.address;
+        let _workers = [
+            "connect-standalone standalone.properties standalone-source.properties \
+             standalone-sink.properties",
+            "connect-distributed distributed.properties",
+        ]
+        .map(|start| copy.spawn(&format!("{start} --override bootstrap.servers={server}")));
+        for mode in ["standalone", "distributed"] {
+            // The consumer waits for the source, so that the file is polled only briefly.
+            let consume = format!(
+                "console-consumer --bootstrap-server {server} --topic {mode} --from-beginning \
+                 --max-messages {} --timeout-ms {}",
+                copy.recorded.lines().count(),
+                TIMEOUT.as_millis()
+            );
+            let consumed = copy.directory.klamm(&consume).out.lines().count();
+            assert_eq!(consumed, copy.recorded.lines().count(), "{}: {mode}", copy.release);
+            let copied = eventually(|| {
+                let copied = copy.directory.read(&format!("{mode}.out"));
+                (copied.len() >= copy.recorded.len()).then_some(copied)
+            });
+            assert_eq!(copied, copy.recorded, "{}: {mode}", copy.release);
+        }
+    }
+}

@@ -1,0 +1,26 @@
+//! The snapshot and the log of a ZooKeeper server.
+
+use std::fs::File;
+
+use super::unpack_all;
+use crate::program::Ran;
+use crate::server_control::clusters::free_ports;
+
+#[test]
+fn znodes_keep_their_data_acls_and_sequence_numbers() {
+    for copy in unpack_all("zookeeper") {
+        let port = free_ports();
+        let _server = copy.spawn(&format!("zookeeper start zoo.cfg --override clientPort={port}"));
+        let mut shell =
+            copy.command(&format!("zookeeper shell --waitforconnection --server 127.0.0.1:{port}"));
+        shell.env("TZ", "UTC").stdin(File::open(copy.directory.path("commands")).unwrap());
+        let ran = Ran::from(shell.output().unwrap());
+        assert_eq!(ran.code, Some(0), "{}: {ran:?}", copy.release);
+        assert_eq!(responses(&ran.out), responses(&copy.recorded), "{}", copy.release);
+    }
+}
+
+/// The lines behind the first, which has the server's port.
+fn responses(output: &str) -> Vec<&str> {
+    output.lines().skip(1).collect()
+}
