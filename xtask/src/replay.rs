@@ -20,7 +20,7 @@ const TARGET: &str = "target/replay";
 /// When it does not build, a promise is broken, or the runs differ.
 pub(crate) fn run(root: &Path, arguments: &[String]) -> Result<()> {
     let mut build = workspace::cargo(root);
-    build.args(["build", "--package", "sim", "--target-dir", TARGET]);
+    build.args(["build", "--profile=test", "--package", "sim", "--target-dir", TARGET]);
     workspace::run(build.env("RUSTFLAGS", "--cfg tokio_unstable"))?;
     let is_streams = arguments.first().is_some_and(|first| first == "--streams");
     let once = || {

@@ -8,7 +8,8 @@ use std::sync::atomic::{AtomicBool, Ordering};
 
 use anyhow::{Context, Result, ensure};
 
-const BUILD_WITH_TESTS: [&str; 5] = ["build", "--quiet", "--workspace", "--tests", "--bins"];
+const BUILD_WITH_TESTS: [&str; 6] =
+    ["build", "--quiet", "--profile=test", "--workspace", "--tests", "--bins"];
 
 /// The folder of the workspace. Taken from Cargo at run time, not at compile time, so that two
 /// checkouts that share a target folder do not check each other.
