@@ -150,10 +150,9 @@ pub(super) const TARGETS: &[Target] = &[
     ("a leader hangs: no record of the Java client waits longer than 3 s", |it| {
         worst(it, "failover-suspend", "java_ms", SILENT_MS_MAX)
     }),
-    (
-        "the node with the active controller hangs: no record of the Java client waits longer than 5 s",
-        |it| worst(it, "failover-suspend-active", "java_ms", SILENT_ACTIVE_MS_MAX),
-    ),
+    ("the active controller hangs: no record of the Java client waits longer than 5 s", |it| {
+        worst(it, "failover-suspend-active", "java_ms", SILENT_ACTIVE_MS_MAX)
+    }),
     ("another controller is active within 1 s beside 10,000 partitions", |it| {
         at_most(it, "failover-partitions", "created_ms", CONTROLLER_MS_MAX)
     }),

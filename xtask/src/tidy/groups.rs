@@ -26,6 +26,8 @@ const GROUPS: &[(&str, &[&str])] = &[
             "node",
             "zookeeper",
             "client",
+            // Only in the tests of released data.
+            "streams",
             "connect",
             "operations",
             "console",

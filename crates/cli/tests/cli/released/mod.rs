@@ -16,7 +16,7 @@ use crate::program::{TestDirectory, remove_variables};
 struct Unpacked {
     release: String,
     directory: TestDirectory,
-    /// What the release itself has read from the set.
+    /// The output that the release itself has read from the set.
     recorded: String,
 }
 
