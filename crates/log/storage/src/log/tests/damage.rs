@@ -835,7 +835,8 @@ fn the_search_for_a_checksum_that_never_matches_does_not_read_the_whole_segment(
         bytes.extend((2..2 + mebibytes).flat_map(|it| batch_of(it, None, &vec![0xff; 1 << 20])));
         run(fixture.log.append_as_follower(&bytes, LeaderEpoch(0), NOW_MS)).unwrap();
         run(fixture.log.close(NOW_MS)).unwrap();
-        grow_length(&fixture, 0, bytes.len() + 9);
+        // The length grows by 1 GiB, and a record changes.
+        fixture.disk.flip_bit(&path(FIRST), 8, 6).unwrap();
         fixture.disk.flip_bit(&path(FIRST), 65, 0).unwrap();
         fixture.reopen(true, Offset(2 + mebibytes)).unwrap();
         let before = fixture.disk.counters().reads;
