@@ -59,6 +59,10 @@ const PROGRESS: Duration = Duration::from_secs(20);
 const QUIET: Duration = Duration::from_secs(8);
 const STOPPED_WITHIN: Duration = Duration::from_secs(60);
 
+/// A repair, which can also follow a power loss, rolls a segment of one replica. The replicas would
+/// differ once that segment is compacted.
+const NO_COMPACTION: &str = "log.cleaner.enable=false\n";
+
 /// A run.
 struct Cluster {
     layout: Layout,
@@ -69,7 +73,7 @@ struct Cluster {
 
 /// Runs a seed with this number of faults.
 pub fn run_cluster(seed: u64, steps: u32) -> Outcome {
-    run(seed, "", async |cluster| cluster.live(steps).await)
+    run(seed, NO_COMPACTION, async |cluster| cluster.live(steps).await)
 }
 
 /// Runs a seed without faults, with a constant round trip of 100 to 400 ms.
@@ -79,9 +83,7 @@ pub fn run_cluster_with_latency(seed: u64) -> Outcome {
 
 /// Runs a seed in which volumes decay, hang and are replaced, in this number of phases.
 pub fn run_cluster_with_failing_disks(seed: u64, steps: u32) -> Outcome {
-    // A repair rolls a segment, and the replicas would differ once it is compacted.
-    let properties = "log.cleaner.enable=false\n";
-    run(seed, properties, async |cluster| cluster.live_with_failing_disks(steps).await)
+    run(seed, NO_COMPACTION, async |cluster| cluster.live_with_failing_disks(steps).await)
 }
 
 fn run(
