@@ -20,7 +20,7 @@ use crate::error::{Error, ErrorKind, Result, Severity};
 use crate::join::join_all;
 use crate::properties::PropertyError;
 
-pub(super) const METADATA_VERSION: i16 = 13;
+pub(crate) const METADATA_VERSION: i16 = 13;
 const DESCRIBE_CLUSTER_VERSION: i16 = 2;
 const FIND_COORDINATOR_VERSION: i16 = 6;
 /// The first version of FindCoordinator with a list of keys.
@@ -47,7 +47,7 @@ pub enum CoordinatorKind {
 
 /// The topics of a refresh.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum Scope {
+pub(crate) enum Scope {
     Named,
     /// Named topics, which the broker may create.
     Creating,
@@ -240,7 +240,7 @@ impl RefreshQueue {
     }
 }
 
-pub(super) fn metadata_request(scope: Scope, names: &BTreeSet<String>) -> MetadataRequest<'_> {
+pub(crate) fn metadata_request(scope: Scope, names: &BTreeSet<String>) -> MetadataRequest<'_> {
     let topics = names.iter().map(|name| MetadataRequestTopic {
         name: Some(name.into()),
         ..MetadataRequestTopic::default()

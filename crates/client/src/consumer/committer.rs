@@ -140,17 +140,29 @@ impl Committer {
 
     /// Fetches committed offsets within `default.api.timeout.ms`.
     pub(super) async fn committed(&self, partitions: &Partitions) -> Result<Offsets> {
-        let Shared { coordinator, api_timeout, .. } = &*self.shared;
+        self.fetch(|| self.shared.coordinator.committed(partitions)).await
+    }
+
+    pub(super) async fn committed_with_ids(
+        &self,
+        partitions: &Partitions,
+    ) -> Result<(Offsets, TopicIds)> {
+        self.fetch(|| self.shared.coordinator.committed_with_ids(partitions)).await
+    }
+
+    /// Retries an attempt to fetch offsets until `default.api.timeout.ms` has passed.
+    async fn fetch<T, F: Future<Output = Result<T>>>(&self, attempt: impl Fn() -> F) -> Result<T> {
+        let api_timeout = self.shared.api_timeout;
         let fetching = async {
             loop {
-                match coordinator.committed(partitions).await {
+                match attempt().await {
                     Err(error) if error.is_retriable() => sleep(RETRY_BACKOFF).await,
                     outcome => return outcome,
                 }
             }
         };
-        timeout(*api_timeout, fetching).await.unwrap_or_else(|_| {
-            Err(timed_out(*api_timeout, "the last committed offsets could be determined"))
+        timeout(api_timeout, fetching).await.unwrap_or_else(|_| {
+            Err(timed_out(api_timeout, "the last committed offsets could be determined"))
         })
     }
 

@@ -38,7 +38,9 @@ use tokio::time::{Instant, Interval, MissedTickBehavior, interval};
 
 use crate::cluster::Cluster;
 use crate::error::{Error, ErrorKind, Result};
-use crate::group::{MemberSettings, Offsets, Partitions, RebalanceProtocol, Subscription};
+use crate::group::{
+    MemberSettings, Offsets, Partitions, RebalanceProtocol, Subscription, TopicIds,
+};
 use crate::metrics::Metric;
 use crate::properties::Properties;
 use crate::reader::Reader;
@@ -106,7 +108,7 @@ pub struct Consumer {
     /// The subscription, if the client matches topic names.
     pattern: Option<TopicPattern>,
     /// The request for the committed offsets of new partitions, if one is in flight.
-    initializing: JoinSet<Result<Offsets>>,
+    initializing: JoinSet<Result<(Offsets, TopicIds)>>,
     /// Whether partitions may be waiting for that request.
     needs_initializing: bool,
     /// The reused and otherwise empty buffer of `recv`.
@@ -357,16 +359,12 @@ impl Consumer {
 
     fn set_assignment(&mut self, partitions: &Partitions) {
         self.reader.positions.assign(partitions, Instant::now());
-        self.restart_initializing();
+        // The response of an earlier request may lack partitions, or be out of date.
+        self.initializing = JoinSet::new();
+        self.needs_initializing = true;
         if let Some(group) = &self.group {
             group.set_owned(partitions);
         }
-    }
-
-    /// The response of an earlier request may lack partitions, or be out of date.
-    fn restart_initializing(&mut self) {
-        self.initializing = JoinSet::new();
-        self.needs_initializing = true;
     }
 }
 

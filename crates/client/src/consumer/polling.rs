@@ -15,7 +15,7 @@ use tokio::time::Instant;
 
 use super::Consumer;
 use crate::error::Result;
-use crate::group::Offsets;
+use crate::group::{Offsets, TopicIds};
 use crate::record::ConsumerRecord;
 
 /// The interval at which metrics are sampled for the telemetry.
@@ -127,20 +127,18 @@ impl Consumer {
             match self.group.as_ref().filter(|_| !partitions.is_empty()) {
                 Some(group) => {
                     let committer = group.committer.clone();
-                    self.initializing.spawn(async move { committer.committed(&partitions).await });
+                    self.initializing
+                        .spawn(async move { committer.committed_with_ids(&partitions).await });
                 }
-                None => self.reader.positions.initialize(&Offsets::new()),
+                None => self.reader.positions.initialize(&Offsets::new(), &TopicIds::new()),
             }
         }
         if let Some(committed) = poll_task(&mut self.initializing, context) {
-            let committed = committed.inspect_err(|_| self.needs_initializing = true)?;
-            self.reader.positions.initialize(&committed);
+            let (committed, topic_ids) =
+                committed.inspect_err(|_| self.needs_initializing = true)?;
+            self.reader.positions.initialize(&committed, &topic_ids);
         }
         let polled = self.reader.poll_records(context, count, records, now);
-        if std::mem::take(&mut self.reader.positions.needs_initializing) {
-            self.restart_initializing();
-            context.waker().wake_by_ref();
-        }
         if let Some(store) = self.group.as_ref().and_then(|it| it.offset_store.as_ref()) {
             let positions = &self.reader.positions;
             store.follow_resets(

@@ -534,10 +534,7 @@ async fn a_committed_offset_is_kept_if_the_first_metadata_is_stale() {
     let builder = Consumer::builder(&mock.connect_to(STALE).await).group_id("group");
     let mut consumer = builder.enable_auto_commit(false).build().unwrap();
     consumer.assign([partition()]).unwrap();
-    let stale = Read::Fetch(FORMER_TOPIC_ID, 7);
-    assert_eq!(poll_until(&mut consumer, reads.recv()).await, Some(stale));
-    mock.network.crash(ip(STALE));
-    assert_eq!(read_after(&mut consumer, &mut reads, stale).await, Read::Fetch(TOPIC_ID, 7));
+    assert_eq!(poll_until(&mut consumer, reads.recv()).await, Some(Read::Fetch(TOPIC_ID, 7)));
     assert_eq!(consumer.metrics().fetches.reset_count, 0);
 }
 

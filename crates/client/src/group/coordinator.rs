@@ -78,7 +78,17 @@ impl Coordinator {
         version_max: i16,
         timeout: Duration,
     ) -> Result<Response<R>> {
-        let connection = self.connection().await?;
+        self.send_on(&self.connection().await?, request, version_max, timeout).await
+    }
+
+    /// Sends a request on a connection to the coordinator, which may have moved since.
+    pub(super) async fn send_on<'a, R: Request<'a>>(
+        &self,
+        connection: &Connection,
+        request: &R,
+        version_max: i16,
+        timeout: Duration,
+    ) -> Result<Response<R>> {
         let response = connection.send_with_timeout(request, version_max, timeout).await;
         response.inspect_err(|error| self.forget(error))
     }

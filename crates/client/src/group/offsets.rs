@@ -3,6 +3,7 @@
 //! Not the job of this module: retries, and the order of commits.
 
 use std::collections::BTreeMap;
+use std::time::Duration;
 
 use protocol::generated::offset_commit_request::{
     OffsetCommitRequestPartition, OffsetCommitRequestTopic,
@@ -13,6 +14,7 @@ use protocol::{ApiKey, ErrorCode, Uuid};
 
 use super::assignor::Partitions;
 use super::coordinator::Coordinator;
+use crate::cluster::{Connection, METADATA_VERSION, Scope, metadata_request};
 use crate::error::Result;
 use crate::record::{GroupMetadata, OffsetAndMetadata, TopicPartition};
 use crate::record::{by_topic, index};
@@ -39,7 +41,33 @@ impl Coordinator {
     /// transaction is a retriable error at every isolation level, because the previous owner of the
     /// partition may be about to commit it (KIP-447).
     pub(crate) async fn committed(&self, partitions: &Partitions) -> Result<Offsets> {
-        let version = self.connection().await?.version(ApiKey::OffsetFetch, OFFSET_FETCH)?;
+        self.committed_on(&self.connection().await?, partitions).await
+    }
+
+    /// Also fetches the ids of the topics that the offsets belong to, as far as they are known.
+    /// They come from the same broker, because another one may report the id of a deleted topic.
+    /// They are fetched first, so an offset of a deleted topic never gets the id of its successor.
+    pub(crate) async fn committed_with_ids(
+        &self,
+        partitions: &Partitions,
+    ) -> Result<(Offsets, TopicIds)> {
+        let connection = self.connection().await?;
+        let names = partitions.iter().map(|partition| partition.topic.clone()).collect();
+        let request = metadata_request(Scope::Named, &names);
+        let response =
+            self.send_on(&connection, &request, METADATA_VERSION, Duration::ZERO).await?;
+        let topics = response.decode()?.topics.into_iter();
+        let known = topics.filter(|topic| !topic.topic_id.is_zero());
+        let ids = known.filter_map(|it| Some((it.name?.into_owned(), it.topic_id))).collect();
+        Ok((self.committed_on(&connection, partitions).await?, ids))
+    }
+
+    async fn committed_on(
+        &self,
+        connection: &Connection,
+        partitions: &Partitions,
+    ) -> Result<Offsets> {
+        let version = connection.version(ApiKey::OffsetFetch, OFFSET_FETCH)?;
         let topics = by_topic(partitions, index, |name, partition_indexes| {
             OffsetFetchRequestTopic { name: name.into(), partition_indexes }
         });
@@ -49,7 +77,7 @@ impl Coordinator {
             require_stable: version == OFFSET_FETCH,
             ..OffsetFetchRequest::default()
         };
-        let response = self.send(&request, version).await?;
+        let response = self.send_on(connection, &request, version, Duration::ZERO).await?;
         let response = response.decode()?;
         self.check(response.error_code, None)?;
         let mut committed = Offsets::new();

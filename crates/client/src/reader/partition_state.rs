@@ -46,9 +46,6 @@ pub(super) struct PartitionState {
     pub(super) reset: Option<Lookup>,
     /// The topic that the position belongs to; zero while it is unknown.
     pub(super) topic_id: Uuid,
-    /// Whether the partition started at a committed offset, and no fetch has succeeded since. Such
-    /// an offset names no topic id, so `topic_id` may come from a stale broker.
-    pub(super) is_at_committed: bool,
     /// The leader epoch in which the position was last validated, or -1.
     leader_epoch: i32,
     /// The id of the request in flight.
@@ -81,15 +78,6 @@ pub(super) enum Stage {
     Started(Start),
 }
 
-/// The effect of a topic id on a position.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum Followed {
-    Kept,
-    Reset,
-    /// The partition waits for its committed offset again.
-    Uninitialized,
-}
-
 impl PartitionState {
     pub(super) const fn new(stage: Stage, reset: Option<Lookup>, now: Instant) -> Self {
         Self {
@@ -97,7 +85,6 @@ impl PartitionState {
             is_paused: false,
             reset,
             topic_id: Uuid::ZERO,
-            is_at_committed: false,
             leader_epoch: -1,
             request: None,
             due: now,
@@ -143,30 +130,23 @@ impl PartitionState {
     }
 
     /// Resets the position if the topic was deleted and created again, which voids its offsets.
-    /// A committed offset may belong to either topic, so it is fetched again: the coordinator
-    /// removes the offsets of a deleted topic.
+    /// Returns whether it was.
     pub(super) fn follow(
         &mut self,
         partition: &TopicPartition,
         topic_id: Uuid,
         now: Instant,
-    ) -> Followed {
+    ) -> bool {
         if topic_id.is_zero() || topic_id == self.topic_id || self.stage == Stage::Uninitialized {
-            return Followed::Kept;
+            return false;
         }
-        let followed = if self.topic_id.is_zero() {
-            Followed::Kept
-        } else if self.is_at_committed {
-            warn!("The topic of partition {partition} was recreated, fetching its offset again");
-            self.restart(Stage::Uninitialized, now);
-            Followed::Uninitialized
-        } else {
+        let is_recreated = !self.topic_id.is_zero();
+        if is_recreated {
             warn!("The topic of partition {partition} was deleted and recreated, resetting offset");
             self.restart(self.reset_stage(), now);
-            Followed::Reset
-        };
+        }
         self.topic_id = topic_id;
-        followed
+        is_recreated
     }
 
     /// The node to fetch from.
@@ -213,7 +193,6 @@ impl PartitionState {
         now: Instant,
     ) -> bool {
         self.failure_count = 0;
-        self.is_at_committed = false;
         self.leader_epoch = part.leader_epoch;
         if let Some(node) = chunk.preferred_node {
             self.preferred = Some((node, now + PREFERENCE_AGE_MAX));

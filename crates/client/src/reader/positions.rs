@@ -29,13 +29,17 @@ use super::messages::{
     ExpectedIds, Kind, Lookup, Position, Request, RequestPart, Response, ResponsePart, Start,
     Topic, Topics,
 };
-use super::partition_state::{Followed, PartitionState, Rules, Stage};
+use super::partition_state::{PartitionState, Rules, Stage};
 use crate::error::{Error, ErrorKind, Result};
-use crate::record::{ConsumerRecord, OffsetAndMetadata, TopicPartition};
+use crate::group::{Offsets, TopicIds};
+use crate::record::{ConsumerRecord, TopicPartition};
 use crate::topics::topic_error;
 
 /// The number of responses of one node that may be buffered.
 const BUFFERED_RESPONSES_MAX: usize = 2;
+
+/// No topic has this id, because it is not a random UUID.
+const NO_TOPIC_ID: Uuid = Uuid::from_bytes([0xff; 16]);
 
 /// The assigned partitions.
 #[derive(Debug)]
@@ -56,8 +60,6 @@ pub(crate) struct Positions {
     failure: Option<Error>,
     /// See [`FetchMetrics::reset_count`](super::FetchMetrics::reset_count).
     pub(crate) reset_count: u64,
-    /// Set when a started partition needs [`Self::initialize`] again. The consumer clears it.
-    pub(crate) needs_initializing: bool,
 }
 
 #[derive(Debug, Default)]
@@ -86,7 +88,6 @@ impl Positions {
             has_changed: false,
             failure: None,
             reset_count: 0,
-            needs_initializing: false,
         }
     }
 
@@ -111,7 +112,13 @@ impl Positions {
     }
 
     /// Starts all uninitialized partitions at their committed offsets, or by the reset policy.
-    pub(crate) fn initialize(&mut self, committed: &BTreeMap<TopicPartition, OffsetAndMetadata>) {
+    /// The offsets belong to the topics with these ids.
+    pub(crate) fn initialize(&mut self, committed: &Offsets, topic_ids: &TopicIds) {
+        for partition in self.uninitialized().iter().filter(|it| committed.contains_key(it)) {
+            if let Some(&topic_id) = topic_ids.get(&*partition.topic) {
+                self.set_topic_id(partition, topic_id);
+            }
+        }
         for (partition, state) in &mut self.partitions {
             if state.stage == Stage::Uninitialized {
                 let start = committed.get(partition).map(|next| {
@@ -119,9 +126,6 @@ impl Positions {
                     tracing::info!("Starting partition {partition} at committed offset {offset}");
                     Start::At(next.into())
                 });
-                state.is_at_committed = start.is_some();
-                // With a topic id, the partition had an offset, which was of a deleted topic.
-                self.reset_count += u64::from(start.is_none() && !state.topic_id.is_zero());
                 state.stage = start.map_or_else(|| state.reset_stage(), Stage::Started);
             }
         }
@@ -175,9 +179,21 @@ impl Positions {
     }
 
     /// The ids of the topics that the positions belong to, as far as they are known.
-    pub(crate) fn topic_ids(&self) -> BTreeMap<String, Uuid> {
+    pub(crate) fn topic_ids(&self) -> TopicIds {
         let known = self.partitions.iter().filter(|(_, state)| !state.topic_id.is_zero());
         known.map(|(partition, state)| (partition.topic.clone(), state.topic_id)).collect()
+    }
+
+    /// The topic ids for a commit of the positions. If those in a topic have different ids, some
+    /// belong to a deleted topic. Its id is then [`NO_TOPIC_ID`], so the coordinator rejects them.
+    pub(crate) fn commit_topic_ids(&self) -> TopicIds {
+        let mut ids = self.topic_ids();
+        for (partition, state) in self.partitions.iter().filter(|(_, it)| !it.topic_id.is_zero()) {
+            if let Some(id) = ids.get_mut(&partition.topic).filter(|id| **id != state.topic_id) {
+                *id = NO_TOPIC_ID;
+            }
+        }
+        ids
     }
 
     pub(crate) fn topic_id(&self, partition: &TopicPartition) -> Option<Uuid> {
@@ -297,9 +313,8 @@ impl Positions {
                 continue;
             };
             // Before any more records are taken, so that they belong to the reported topic id.
-            let followed = state.follow(partition, topics[&partition.topic].id, now);
-            self.reset_count += u64::from(followed == Followed::Reset);
-            self.needs_initializing |= followed == Followed::Uninitialized;
+            self.reset_count +=
+                u64::from(state.follow(partition, topics[&partition.topic].id, now));
             is_complete &= leader.is_some();
             if leader != self.topics.get(&partition.topic).and_then(leader_in) {
                 state.due = now;
@@ -327,9 +342,7 @@ impl Positions {
             let Some(topic) = self.topics.get(&partition.topic) else {
                 continue;
             };
-            let followed = state.follow(partition, topic.id, now);
-            self.reset_count += u64::from(followed == Followed::Reset);
-            self.needs_initializing |= followed == Followed::Uninitialized;
+            self.reset_count += u64::from(state.follow(partition, topic.id, now));
             let is_due = state.request.is_none() && state.due <= now;
             let (Some(&leader), true) = (topic.leaders.get(&partition.partition), is_due) else {
                 continue;

@@ -81,7 +81,7 @@ impl Scene {
         };
         let partitions = (0..count).map(partition).collect();
         scene.positions.assign(&partitions, scene.now);
-        scene.positions.initialize(&BTreeMap::new());
+        scene.positions.initialize(&BTreeMap::new(), &BTreeMap::new());
         assert_eq!(scene.topics_request(), Some(expected_ids(&[Uuid::ZERO])));
         let leaders: Vec<_> = (0..count).map(|index| (index, 1, 3)).collect();
         scene.know(topic(OLD, &leaders));
@@ -233,7 +233,8 @@ fn a_seek_takes_precedence_over_the_committed_offset() {
     scene.positions.assign(&[1, 2].map(partition).into(), scene.now);
     scene.positions.seek(&partition(1), Start::At(Position::at(3)), scene.now);
     assert_eq!(scene.positions.uninitialized(), [partition(2)].into());
-    scene.positions.initialize(&[1, 2].map(|index| (partition(index), 7.into())).into());
+    let committed = [1, 2].map(|index| (partition(index), 7.into())).into();
+    scene.positions.initialize(&committed, &BTreeMap::new());
     let offset = |index| scene.positions.position(&partition(index)).map(|it| it.offset);
     assert_eq!([0, 1, 2].map(offset), [None, Some(3), Some(7)]);
 }
@@ -528,29 +529,17 @@ fn a_stored_position_is_reset_only_if_fresh_metadata_names_another_topic() {
 }
 
 #[test]
-fn a_committed_offset_is_fetched_again_if_the_topic_id_changes_before_the_first_fetch() {
-    let committed = BTreeMap::from([(partition(0), OffsetAndMetadata::new(7))]);
-    let started = || {
-        let mut scene = Scene::new(Some(Lookup::End), 1);
-        scene.positions.partitions.get_mut(&partition(0)).unwrap().stage = Stage::Uninitialized;
-        scene.positions.initialize(&committed);
-        scene
-    };
-    let (kept, reset) = (Start::At(Position::at(7)), Start::Lookup(Lookup::End));
-    for (again, start, reset_count) in [(committed.clone(), kept, 0), (BTreeMap::new(), reset, 1)] {
-        let mut scene = started();
-        scene.know(topic(NEW, &[(0, 1, 0)]));
-        assert!(scene.positions.needs_initializing);
-        scene.positions.initialize(&again);
-        let part = scene.request().parts.remove(0);
-        assert_eq!((part.topic_id, part.start), (NEW, start));
-        assert_eq!(scene.positions.reset_count, reset_count);
-    }
-    let mut scene = started();
-    let fetch = scene.request();
-    scene.respond(fetch, records(Vec::new()));
-    scene.know(topic(NEW, &[(0, 1, 0)]));
-    assert_eq!(scene.request().parts[0].start, reset);
+fn positions_with_different_topic_ids_are_committed_under_neither() {
+    let mut scene = Scene::new(Some(Lookup::End), 2);
+    scene.positions.partitions.get_mut(&partition(1)).unwrap().stage = Stage::Uninitialized;
+    let ids = |id| TopicIds::from([(partition(0).topic, id)]);
+    scene.positions.set_topic_id(&partition(0), OLD);
+    scene.positions.initialize(&[(partition(1), 7.into())].into(), &ids(NEW));
+    assert_eq!(scene.positions.commit_topic_ids(), ids(NO_TOPIC_ID));
+    scene.know(topic(NEW, &[(0, 1, 0), (1, 1, 0)]));
+    assert_eq!(scene.positions.commit_topic_ids(), ids(NEW));
+    assert_eq!(scene.positions.position(&partition(0)), None);
+    assert_eq!(scene.positions.position(&partition(1)), Some(Position::at(7)));
 }
 
 #[test]
