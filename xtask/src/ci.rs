@@ -1,9 +1,11 @@
 //! All checks that have to pass before a merge, except for the comparison with Apache Kafka.
 
+mod api;
 mod lint;
 mod macos;
 
 use std::path::Path;
+use std::process::Command;
 
 use anyhow::{Context, Result};
 
@@ -17,6 +19,7 @@ const STAGES: &[Stage] = &[
     Stage { name: "generated code", work: |root| codegen::run(root, &["--check".to_owned()]) },
     Stage { name: "generated pages", work: compat_page::check },
     Stage { name: "Python, Go, JavaScript", work: lint::run },
+    Stage { name: "workflows", work: check_workflows },
     Stage { name: "dependencies", work: check_dependencies },
     Stage { name: "packages", work: check_packages },
     Stage { name: "lints", work: check_lints },
@@ -25,11 +28,14 @@ const STAGES: &[Stage] = &[
     Stage { name: "fuzz targets", work: check_fuzz_targets },
 ];
 
-/// Added by `--full`: each compiles most of the workspace again.
+/// Added by `--full`: each compiles most of the workspace again. `.ci/checks.txt` schedules them.
 const LONG_STAGES: &[Stage] = &[
     Stage { name: "macOS target", work: macos::check_target },
     Stage { name: "portable side", work: macos::test_portable_side },
+    Stage { name: "library API", work: api::check },
 ];
+
+const ACTIONLINT: &str = "github.com/rhysd/actionlint/cmd/actionlint@v1.7.12";
 
 /// Runs all stages up to the first that fails.
 pub(crate) fn run(root: &Path) -> Result<()> {
@@ -41,7 +47,7 @@ pub(crate) fn run_full(root: &Path) -> Result<()> {
     stages::run(root, &[STAGES, LONG_STAGES].concat())
 }
 
-/// Runs the stages of these names, long or not.
+/// Runs the stages of these names, long or not. A hyphen may replace a space.
 pub(crate) fn run_only(root: &Path, names: &[String]) -> Result<()> {
     stages::run(root, &named(names)?)
 }
@@ -58,7 +64,7 @@ fn named(names: &[String]) -> Result<Vec<Stage>> {
     let all = [STAGES, LONG_STAGES].concat();
     let known: Vec<_> = all.iter().map(|stage| stage.name).collect();
     let find = |name: &String| {
-        let stage = all.iter().find(|stage| stage.name == name).copied();
+        let stage = all.iter().find(|stage| stage.name == name.replace('-', " ")).copied();
         stage.with_context(|| format!("find stage {name:?} among {known:?}"))
     };
     names.iter().map(find).collect()
@@ -67,6 +73,12 @@ fn named(names: &[String]) -> Result<Vec<Stage>> {
 fn check_format(root: &Path) -> Result<()> {
     cargo(root, &["fmt", "--all", "--check"])?;
     cargo(root, &["fmt", "--manifest-path", "fuzz/Cargo.toml", "--check"])
+}
+
+fn check_workflows(root: &Path) -> Result<()> {
+    // Its optional linters would make the result depend on what is installed.
+    let arguments = ["run", ACTIONLINT, "-shellcheck=", "-pyflakes="];
+    workspace::run(Command::new("go").args(arguments).current_dir(root))
 }
 
 fn check_dependencies(root: &Path) -> Result<()> {

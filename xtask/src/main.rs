@@ -24,6 +24,7 @@ mod launcher;
 mod mutants;
 mod own_process;
 mod replay;
+mod rotation;
 mod stages;
 mod tidy;
 mod tool;
@@ -36,9 +37,12 @@ use anyhow::{Result, bail};
 const USAGE: &str = "usage: cargo xtask <chore>
   tidy                     check what no compiler checks: layers, fences, sizes, names, pages
   ci                       the whole gate: format, tidy, dependencies, lints, tests, documentation
-  ci --full                the same, then a check for macOS and the tests of the portable side
+  ci --full                the same, then the checks for macOS and of the libraries' API
   ci --only STAGE...       some of these stages
   ci --except STAGE...     all but some of the default stages
+  rotation [--slice N] [--list]
+                           run the checks of .ci/checks.txt that this commit gets
+  soak [--list | COMMAND]  run the checks that fit no slice, or one of them
   codegen [--check]        write the generated code from the message definitions
   docs [--check]           write the pages that are made from the tree
   dist [--program PATH] [artefact]...
@@ -95,6 +99,8 @@ fn run() -> Result<()> {
             ci::run_only(&root, names)
         }
         ("ci", [except, names @ ..]) if except == "--except" => ci::run_except(&root, names),
+        ("rotation", arguments) => rotation::run(&root, arguments),
+        ("soak", arguments) => rotation::soak(&root, arguments),
         ("codegen", rest) => codegen::run(&root, rest),
         ("docs", []) => docs::write(&root),
         ("docs", [check]) if check == "--check" => docs::check(&root),

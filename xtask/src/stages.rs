@@ -18,30 +18,40 @@ pub(crate) struct Stage {
 /// # Errors
 /// That of the first stage that fails; the later ones are not run.
 pub(crate) fn run(root: &Path, stages: &[Stage]) -> Result<()> {
+    run_named(stages.iter().map(|stage| (stage.name, || (stage.work)(root))))
+}
+
+/// As [`run`], for stages that are chosen at run time.
+pub(crate) fn run_named<'a>(
+    stages: impl IntoIterator<Item = (&'a str, impl FnOnce() -> Result<()>)>,
+) -> Result<()> {
     let mut times = Vec::new();
-    let result = run_each(root, stages, &mut times);
+    let result = run_each(stages, &mut times);
     println!("\n{}", table(&times));
     result
 }
 
-struct StageTime {
-    name: &'static str,
+struct StageTime<'a> {
+    name: &'a str,
     took: Duration,
     passed: bool,
 }
 
-fn run_each(root: &Path, stages: &[Stage], times: &mut Vec<StageTime>) -> Result<()> {
-    for stage in stages {
-        println!("=== {}", stage.name);
+fn run_each<'a>(
+    stages: impl IntoIterator<Item = (&'a str, impl FnOnce() -> Result<()>)>,
+    times: &mut Vec<StageTime<'a>>,
+) -> Result<()> {
+    for (name, work) in stages {
+        println!("=== {name}");
         let start = Instant::now();
-        let result = (stage.work)(root);
-        times.push(StageTime { name: stage.name, took: start.elapsed(), passed: result.is_ok() });
-        result.with_context(|| format!("stage `{}` failed", stage.name))?;
+        let result = work();
+        times.push(StageTime { name, took: start.elapsed(), passed: result.is_ok() });
+        result.with_context(|| format!("stage `{name}` failed"))?;
     }
     Ok(())
 }
 
-fn table(times: &[StageTime]) -> String {
+fn table(times: &[StageTime<'_>]) -> String {
     let rows = times.iter().map(|time| {
         let verdict = if time.passed { "ok" } else { "FAILED" };
         format!("{:<24} {:>8.1} s  {verdict}\n", time.name, time.took.as_secs_f64())
@@ -59,13 +69,10 @@ mod tests {
 
     #[test]
     fn the_first_failure_ends_the_run_and_is_in_the_table() {
-        let stages = [
-            Stage { name: "first", work: |_| Ok(()) },
-            Stage { name: "second", work: |_| bail!("broken") },
-            Stage { name: "third", work: |_| Ok(()) },
-        ];
+        let stages = ["first", "second", "third"]
+            .map(|name| (name, move || if name == "second" { bail!("broken") } else { Ok(()) }));
         let mut times = Vec::new();
-        let error = run_each(Path::new("."), &stages, &mut times).unwrap_err();
+        let error = run_each(stages, &mut times).unwrap_err();
         assert_eq!(format!("{error:#}"), "stage `second` failed: broken");
         let names: Vec<_> = times.iter().map(|time| (time.name, time.passed)).collect();
         assert_eq!(names, [("first", true), ("second", false)]);

@@ -8,8 +8,10 @@ use std::sync::atomic::{AtomicBool, Ordering};
 
 use anyhow::{Context, Result, ensure};
 
-const BUILD_WITH_TESTS: [&str; 6] =
-    ["build", "--quiet", "--profile=test", "--workspace", "--tests", "--bins"];
+/// Set for a process whose parent has called [`built`].
+pub(crate) const IS_BUILT: &str = "KLAMM_XTASK_IS_BUILT";
+const BUILD_WITH_TESTS: [&str; 7] =
+    ["build", "--quiet", "--profile=test", "--workspace", "--tests", "--bins", "--examples"];
 
 /// The folder of the workspace. Taken from Cargo at run time, not at compile time, so that two
 /// checkouts that share a target folder do not check each other.
@@ -38,10 +40,10 @@ pub(crate) fn cargo(folder: &Path) -> Command {
 /// # Errors
 /// When it does not build.
 pub(crate) fn built(root: &Path, package: &str) -> Result<PathBuf> {
-    static IS_BUILT: AtomicBool = AtomicBool::new(false);
-    if !IS_BUILT.load(Ordering::Relaxed) {
+    static HAS_BUILT: AtomicBool = AtomicBool::new(false);
+    if !HAS_BUILT.load(Ordering::Relaxed) && std::env::var_os(IS_BUILT).is_none() {
         run(cargo(root).args(BUILD_WITH_TESTS))?;
-        IS_BUILT.store(true, Ordering::Relaxed);
+        HAS_BUILT.store(true, Ordering::Relaxed);
     }
     Ok(target(root).join("debug").join(package))
 }
@@ -51,8 +53,7 @@ pub(crate) fn built(root: &Path, package: &str) -> Result<PathBuf> {
 /// # Errors
 /// When it does not build.
 pub(crate) fn built_example(root: &Path, name: &str) -> Result<PathBuf> {
-    run(cargo(root).args(BUILD_WITH_TESTS).args(["--example", name]))?;
-    Ok(target(root).join("debug/examples").join(name))
+    built(root, &format!("examples/{name}"))
 }
 
 /// As [`built`], optimised.

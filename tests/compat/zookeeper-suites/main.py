@@ -92,6 +92,10 @@ def run(workers: list[Worker], names: list[str], attempts: int, report: Path) ->
             pool.shutdown(wait=False, cancel_futures=True)
         counts = Counter(result.outcome for result in results).most_common()
         print(f"attempt {attempt}:", ", ".join(f"{count} {outcome}" for outcome, count in counts), flush=True)
+        for result in results:
+            if attempt > 1 and result.outcome != "failed":
+                # `.ci/run` repeats these lines in its summary.
+                print(f"retried: {report.stem} {result.name}: {result.outcome} in attempt {attempt}", flush=True)
         if not (names := [result.name for result in results if result.outcome == "failed"]):
             break
     return names

@@ -6,7 +6,7 @@ use std::process::Command;
 
 use anyhow::Result;
 
-use super::python_check;
+use super::{fetch_kafka, python_check};
 use crate::stages::Stage;
 use crate::workspace;
 
@@ -41,6 +41,7 @@ pub(super) const LONG_SCENARIOS: &[Stage] = &[
 ];
 
 fn check(root: &Path, name: &str, arguments: &[&str]) -> Result<()> {
+    fetch_kafka(root)?;
     workspace::run(python_check(root, &format!("connect-{name}"))?.args(arguments))
 }
 

@@ -36,7 +36,6 @@ pub(super) fn audit_bank(root: &Path) -> Result<()> {
 
 /// Runs instances of the word count, also in one group with Java: `tests/compat/wordcount`.
 pub(super) fn count_words(root: &Path) -> Result<()> {
-    workspace::built_example(root, "word_service")?;
     let program = workspace::built_example(root, "wordcount")?;
     workspace::run(python_check(root, "wordcount")?.arg(program))
 }

@@ -28,6 +28,7 @@ use std::process::Command;
 
 use anyhow::{Context, Result};
 
+use crate::launcher::RUN_KAFKA;
 use crate::stages::{self, Stage};
 use crate::workspace;
 
@@ -114,6 +115,7 @@ const LONG_SCENARIOS: &[Stage] = &[
     Stage { name: "takeover", work: security::takeover },
     Stage { name: "console-long", work: |root| console::check(root, &["long"]) },
     Stage { name: "console-kafka", work: |root| console::check(root, &["kafka"]) },
+    Stage { name: "release-binary", work: check_release_binary },
 ];
 
 /// Runs the scenarios of these names, or all if there is none; `--full` adds those that take long.
@@ -146,6 +148,19 @@ fn check_kafka(root: &Path) -> Result<()> {
     workspace::run(Command::new(root.join("tests/compat/kafka/check")).current_dir(root))
 }
 
+/// Downloads Kafka's jars, which would take longer than a scenario waits for a node or a tool.
+fn fetch_kafka(root: &Path) -> Result<()> {
+    let mut tool = Command::new(root.join(RUN_KAFKA));
+    workspace::output(tool.args(["kafka-storage", "random-uuid"])).map(drop)
+}
+
+/// Only the release build aborts at a panic and embeds the console's pages.
+fn check_release_binary(root: &Path) -> Result<()> {
+    let program = workspace::built_for_release(root, "klamm")?;
+    tour::take_with(root, &program)?;
+    workspace::run(python_check_of(&program, root, "console")?.arg("overview"))
+}
+
 /// Runs `tests/compat/NAME/check` with these programs of the workspace and an empty folder.
 fn run_check(root: &Path, name: &str, programs: &[&str]) -> Result<()> {
     workspace::run(&mut check(root, name, programs)?)
@@ -167,8 +182,12 @@ fn check(root: &Path, name: &str, programs: &[&str]) -> Result<Command> {
 
 /// The command that runs `tests/compat/NAME/main.py` with `klamm` and an empty folder.
 fn python_check(root: &Path, name: &str) -> Result<Command> {
+    python_check_of(&program::built(root, "klamm")?, root, name)
+}
+
+fn python_check_of(program: &Path, root: &Path, name: &str) -> Result<Command> {
     let mut check = Command::new(root.join("tests/compat/harness/run"));
-    check.arg(name).arg(program::built(root, "klamm")?).arg(scratch(root, name)?);
+    check.arg(name).arg(program).arg(scratch(root, name)?);
     Ok(check)
 }
 
@@ -186,11 +205,12 @@ fn scratch(root: &Path, name: &str) -> Result<PathBuf> {
 
 fn scenario(name: &str) -> Result<Stage> {
     let found = all().find(|scenario| scenario.name == name).copied();
-    found.with_context(|| format!("find scenario: `{name}` is not one of {}", all_names()))
+    let known = || Vec::from_iter(names()).join(", ");
+    found.with_context(|| format!("find scenario: `{name}` is not one of {}", known()))
 }
 
-fn all_names() -> String {
-    all().map(|scenario| scenario.name).collect::<Vec<_>>().join(", ")
+pub(crate) fn names() -> impl Iterator<Item = &'static str> {
+    all().map(|scenario| scenario.name)
 }
 
 fn all() -> impl Iterator<Item = &'static Stage> {

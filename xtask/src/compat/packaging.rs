@@ -12,7 +12,7 @@ use crate::{dist, workspace};
 pub(super) const SCENARIOS: &[Stage] =
     &[Stage { name: "monitoring", work: |root| check(root, "monitoring", &[]) }];
 
-/// The first three are short, but need root. `.ci/run` names them.
+/// The first three are short, but need root.
 pub(super) const LONG_SCENARIOS: &[Stage] = &[
     Stage { name: "image", work: |root| check(root, "image", &[]) },
     Stage { name: "image-variables", work: |root| check(root, "image-variables", &[]) },

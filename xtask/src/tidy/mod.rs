@@ -1,11 +1,12 @@
 //! Rules that the compiler and Clippy do not check: groups, layers and fences between crates,
 //! import cycles inside them, second implementations, sizes, headers and names of files, pages,
-//! wording, blobs, and the list of dependencies.
+//! wording, blobs, the list of dependencies, and the schedule of checks.
 //!
 //! Each rule is one function from a file, a crate or the whole list to its [`Finding`]s. The whole
 //! check also runs as a test of this crate, so `cargo test --workspace` sees it.
 
 mod checkout;
+mod checks;
 mod copies;
 mod crates;
 mod cycles;
@@ -82,6 +83,7 @@ fn findings(root: &Path) -> Result<Vec<Finding>> {
     findings.extend(crates.iter().flat_map(|each| fences::missing(each, &files)));
     findings.extend(crates.iter().flat_map(|each| cycles::import_cycles(each, &files)));
     findings.extend(dependencies::not_as_used(&crates, &files));
+    findings.extend(checks::not_scheduled(&files));
     findings.extend(checkout::differs_on_windows(root)?);
     findings.extend(pages::broken_links(&files));
     findings.extend(pages::broken_anchors(&files));

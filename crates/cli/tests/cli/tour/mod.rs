@@ -2,9 +2,10 @@
 //! is typed, and the output has to be the one on the page. A failure names page and line.
 //!
 //! Differences from a reader's machine:
-//! - `cargo run --` and `klamm` are the program under test. If the environment variable
-//!   `KLAMM_TOUR_TOOLS` names a program, `klamm TOOL` is that program with the argument
-//!   `kafka-TOOL`: the pages are checked with Apache Kafka's own tools. Nodes are always Klamm's.
+//! - `cargo run --` and `klamm` are the program under test, or the build that the environment
+//!   variable `KLAMM_TOUR_PROGRAM` names. If `KLAMM_TOUR_TOOLS` names a program, `klamm TOOL` is
+//!   that program with the argument `kafka-TOOL`: the pages are checked with Apache Kafka's own
+//!   tools. Nodes are always Klamm's.
 //! - Nodes and clusters share one range of free ports, so they collide as on the default ports. The
 //!   output shows the ports of the page.
 //! - The hint of Kafka's tools at the new group protocol (KIP-848) is left out.
@@ -242,7 +243,8 @@ impl Tour {
             command.args(first).args(rest);
             command
         };
-        let klamm = |first: &[&str], rest: &[&str]| program(OsStr::new(PROGRAM), first, rest);
+        let build = std::env::var("KLAMM_TOUR_PROGRAM").unwrap_or_else(|_| PROGRAM.to_owned());
+        let klamm = |first: &[&str], rest: &[&str]| program(OsStr::new(&build), first, rest);
         let mut command = match (&words[..], &self.tools) {
             _ if NODES.contains(&line.as_str()) => {
                 let [(clients, _), (controller, _)] = &self.addresses;
@@ -252,7 +254,7 @@ impl Tour {
             }
             (["rm", ..] | ["klamm", "storage", ..], _) => {
                 let script = format!("klamm() {{ \"$0\" \"$@\"; }}; {line}");
-                program(OsStr::new("sh"), &["-c", &script], &[PROGRAM])
+                program(OsStr::new("sh"), &["-c", &script], &[&build])
             }
             (["klamm", "cluster", "start", rest @ ..], _) => {
                 let mut command =
