@@ -5,9 +5,9 @@
 
 use std::fs;
 use std::path::{Path, PathBuf};
-use std::process::Command;
+use std::process::{Command, Stdio};
 
-use anyhow::{Context, Result};
+use anyhow::{Context, Result, ensure};
 
 use crate::workspace;
 
@@ -16,6 +16,16 @@ const RELEASE: &str = "a10b8d66";
 /// The public libraries. `klamm-client` re-exports `protocol`.
 const LIBRARIES: [&str; 5] =
     ["protocol", "klamm_client", "klamm_streams", "klamm_connect", "klamm_connect_api"];
+/// Findings that are known, up to their location.
+const ACCEPTED: [&str; 5] = [
+    // Counters that only the library constructs. The changelog names them.
+    "field FetchMetrics.reset_count ",
+    "field ProducerMetrics.failed_record_count ",
+    // Re-exported from `rest` now. The tool does not follow re-exports into other crates.
+    "function klamm_connect::path_segment,",
+    "struct klamm_connect::RestRequest,",
+    "struct klamm_connect::RestResponse,",
+];
 const RUSTDOC_FLAGS: &str = "-Z unstable-options --output-format=json --cap-lints=allow \
                              --document-private-items --document-hidden-items";
 
@@ -27,12 +37,23 @@ pub(super) fn check(root: &Path) -> Result<()> {
         let file = format!("{library}.json");
         let mut command = workspace::cargo(root);
         // Below 1.0, the version numbers would allow any change.
-        command.args(["semver-checks", "--release-type", "minor"]);
+        command.args(["semver-checks", "--release-type", "minor", "--color", "never"]);
         command.arg("--baseline-rustdoc").arg(released.join(&file));
-        workspace::run(command.arg("--current-rustdoc").arg(current.join(&file)))
-            .with_context(|| format!("compare {library}; needs cargo-semver-checks"))?;
+        command.arg("--current-rustdoc").arg(current.join(&file)).stderr(Stdio::inherit());
+        let output = command.output().context("start cargo-semver-checks")?;
+        let report = String::from_utf8_lossy(&output.stdout);
+        ensure!(output.status.success() || is_accepted(&report), "compare {library}:\n{report}");
     }
     Ok(())
+}
+
+/// Whether a report has findings, and all of them are accepted. Without any, the tool has failed.
+fn is_accepted(report: &str) -> bool {
+    let lists = report.split("Failed in:\n").skip(1);
+    let findings = lists.flat_map(|list| list.lines().map_while(|line| line.strip_prefix("  ")));
+    let findings = Vec::from_iter(findings);
+    let is_known = |finding: &&str| ACCEPTED.iter().any(|start| finding.starts_with(start));
+    !findings.is_empty() && findings.iter().all(is_known)
 }
 
 fn export_release(root: &Path, folder: &Path) -> Result<PathBuf> {
@@ -56,4 +77,17 @@ fn document(root: &Path, tree: &Path, destination: &Path) -> Result<PathBuf> {
     workspace::run(command.arg("--target-dir").arg(&target))?;
     fs::rename(target.join("doc"), destination).context("move rustdoc's JSON")?;
     Ok(destination.to_owned())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_a_report_of_known_findings_is_accepted() {
+        let known = format!("--- failure a ---\n   ref: b\n\nFailed in:\n  {}c\n\n", ACCEPTED[0]);
+        assert!(is_accepted(&known));
+        assert!(!is_accepted(&format!("{known}Failed in:\n  struct klamm_client::Consumer, d\n")));
+        assert!(!is_accepted(""));
+    }
 }

@@ -1,5 +1,7 @@
 //! The client and the TLS settings of the crate `rest`, with Connect's error type.
 
+use std::panic::{RefUnwindSafe, UnwindSafe};
+
 use connect_api::{ConfigMap, Error, Result, Secret};
 use net::tls::TlsAcceptor;
 use rest::{RestRequest, RestResponse};
@@ -8,6 +10,10 @@ use security::tls::ClientAuth;
 /// Sends requests to workers.
 #[derive(Debug, Clone)]
 pub struct RestClient(rest::RestClient);
+
+// Its only interior state is a TLS connector, which is either complete or absent.
+impl UnwindSafe for RestClient {}
+impl RefUnwindSafe for RestClient {}
 
 impl RestClient {
     /// A client that uses the `ssl.*` keys for HTTPS.
