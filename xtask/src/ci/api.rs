@@ -70,8 +70,9 @@ fn document(root: &Path, tree: &Path, destination: &Path) -> Result<PathBuf> {
     let target = root.join("target/api-build");
     let mut command = workspace::cargo(tree);
     command.args(["doc", "--quiet", "--locked", "--lib", "--no-deps"]);
-    // `protocol` has had its prefix only since the release.
-    command.args(["--package", "klamm-*", "--package", "*protocol"]);
+    // `protocol` has had its prefix only since the release. Cargo tries the patterns in order, and
+    // each must match a package that no earlier one has matched.
+    command.args(["--package", "*protocol", "--package", "klamm-*"]);
     // The JSON format is unstable, but the tool reads that of every stable compiler.
     command.env("RUSTC_BOOTSTRAP", "1").env("RUSTDOCFLAGS", RUSTDOC_FLAGS);
     workspace::run(command.arg("--target-dir").arg(&target))?;
