@@ -45,8 +45,8 @@ impl Coordinator {
     }
 
     /// Also fetches the ids of the topics that the offsets belong to, as far as they are known.
-    /// They come from the same broker, because another one may report the id of a deleted topic.
-    /// They are fetched first, so an offset of a deleted topic never gets the id of its successor.
+    /// Both requests use one connection, because a stale broker may report a deleted topic's id.
+    /// Metadata is requested first, so a recreation between them leaves the offsets the former id.
     pub(crate) async fn committed_with_ids(
         &self,
         partitions: &Partitions,
