@@ -120,7 +120,7 @@ impl Consumer {
     }
 
     pub(super) fn owned(&self) -> Owned {
-        Owned { partitions: self.assignment(), topic_ids: self.reader.positions.commit_topic_ids() }
+        Owned { partitions: self.assignment(), topic_ids: self.reader.positions.topic_ids() }
     }
 
     /// Starts an automatic commit in the background, unless the previous one is unfinished. A

@@ -251,10 +251,11 @@ impl Progress {
         offset_of: impl Fn(&TopicPartition) -> Option<i64>,
     ) {
         for (topic, partitions) in &mut self.topics {
-            let ids = self.topic_ids.get(&**topic).zip(topic_ids.get(&**topic));
-            let is_recreated = ids.is_some_and(|(former, id)| former != id);
             for (index, returned) in partitions {
-                let offset = offset_of(&TopicPartition::new(&**topic, *index));
+                let partition = TopicPartition::new(&**topic, *index);
+                let ids = self.topic_ids.get(&partition).zip(topic_ids.get(&partition));
+                let is_recreated = ids.is_some_and(|(former, id)| former != id);
+                let offset = offset_of(&partition);
                 let is_ahead = |next: &OffsetAndMetadata| offset.is_none_or(|it| it < next.offset);
                 if is_recreated {
                     returned.reset(Some(0));
@@ -353,7 +354,7 @@ mod tests {
     }
 
     fn ids(byte: u8) -> TopicIds {
-        [("t".to_owned(), Uuid::from_bytes([byte; 16]))].into()
+        [0, 1].map(|index| (TopicPartition::new("t", index), Uuid::from_bytes([byte; 16]))).into()
     }
 
     /// Offsets 5 and 9 of two partitions are pending.

@@ -19,7 +19,7 @@ use tokio::sync::{mpsc, oneshot, watch};
 use super::*;
 use crate::group::{Assignor, encode_assignment};
 use crate::mock_node::{self, CLIENT, FORMER_TOPIC_ID, MockCluster, Reaction, TOPIC_ID, ip, pass};
-use crate::record::OffsetAndMetadata;
+use crate::record::{OffsetAndMetadata, TimestampType};
 
 const POLL: Duration = Duration::from_millis(10);
 const HOUR: Duration = Duration::from_secs(3_600);
@@ -466,26 +466,27 @@ enum Read {
 /// The node that reports [`FORMER_TOPIC_ID`] for the topic of [`partition`].
 const STALE: i32 = 4;
 
-/// Three current nodes, and a stale one that is fenced. Reads get no response, and every group has
-/// committed offset 7.
+/// Reads get no response, and every group has committed offset 7.
+fn report_reads(request: &RequestBody<'_>, reads: &mpsc::UnboundedSender<Read>) -> Reaction {
+    match request {
+        RequestBody::Fetch(fetch) => {
+            for it in &fetch.topics {
+                let _ = reads.send(Read::Fetch(it.topic_id, it.partitions[0].fetch_offset));
+            }
+        }
+        RequestBody::ListOffsets(_) => _ = reads.send(Read::ListOffsets),
+        RequestBody::OffsetFetch(_) => return Reaction::Answer(committed_at(7)),
+        _ => {}
+    }
+    Reaction::Ignore
+}
+
+/// Three current nodes that [report reads](report_reads), and a stale one that is fenced.
 async fn with_stale_node() -> (MockCluster, mpsc::UnboundedReceiver<Read>) {
     let (mock, (reads, received)) = (MockCluster::new(), mpsc::unbounded_channel());
     for id in 1..STALE {
         let reads = reads.clone();
-        let react = move |request: &RequestBody<'_>| {
-            match request {
-                RequestBody::Fetch(fetch) => {
-                    for it in &fetch.topics {
-                        let _ = reads.send(Read::Fetch(it.topic_id, it.partitions[0].fetch_offset));
-                    }
-                }
-                RequestBody::ListOffsets(_) => _ = reads.send(Read::ListOffsets),
-                RequestBody::OffsetFetch(_) => return Reaction::Answer(committed_at(7)),
-                _ => {}
-            }
-            Reaction::Ignore
-        };
-        mock.add_node(id, react).await;
+        mock.add_node(id, move |request| report_reads(request, &reads)).await;
     }
     mock.add_stale_node(STALE, "topic").await;
     mock.set_listed(STALE, false);
@@ -568,4 +569,104 @@ async fn a_recreated_topic_is_followed_despite_a_fenced_node_and_one_that_is_dow
             assert_eq!(consumer.metrics().fetches.reset_count, 1);
         }
     }
+}
+
+/// A committed partition: its topic's id or else its name, and its index.
+type Committed = (Uuid, String, i32);
+
+/// A consumer whose partition 0 belongs to a deleted topic, and partition 1 to its successor. The
+/// id of the topic `other` is unknown.
+async fn with_mixed_topic_ids() -> (Consumer, mpsc::UnboundedReceiver<Committed>) {
+    let (commits, received) = mpsc::unbounded_channel();
+    let cluster = mock_node::cluster(move |request| {
+        let RequestBody::OffsetCommit(request) = request else { return Reaction::Ignore };
+        for topic in &request.topics {
+            for it in &topic.partitions {
+                commits.send((topic.topic_id, topic.name.to_string(), it.partition_index)).unwrap();
+            }
+        }
+        Reaction::Answer(ResponseBody::OffsetCommit(OffsetCommitResponse::default()))
+    });
+    let builder = Consumer::builder(&cluster.await).group_id("group").enable_auto_commit(false);
+    let mut consumer = builder.enable_auto_offset_store(false).build().unwrap();
+    let positions = [
+        (partition(), Some(FORMER_TOPIC_ID)),
+        (TopicPartition::new("topic", 1), Some(TOPIC_ID)),
+        (TopicPartition::new("other", 0), None),
+    ];
+    consumer.assign(positions.iter().map(|(partition, _)| partition.clone())).unwrap();
+    for (partition, topic_id) in positions {
+        consumer.seek_validated(&partition, &OffsetAndMetadata::new(7), topic_id).unwrap();
+    }
+    (consumer, received)
+}
+
+#[tokio::test(start_paused = true)]
+async fn each_position_is_committed_under_its_own_topic_id() {
+    let (mut consumer, mut commits) = with_mixed_topic_ids().await;
+    consumer.commit_positions().await.unwrap();
+    let expected = [(FORMER_TOPIC_ID, "", 0), (TOPIC_ID, "", 1), (Uuid::ZERO, "other", 0)];
+    for (topic_id, name, index) in expected {
+        assert_eq!(commits.try_recv(), Ok((topic_id, name.to_owned(), index)));
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_stored_offset_is_committed_under_its_own_topic_id() {
+    let (consumer, mut commits) = with_mixed_topic_ids().await;
+    let record = ConsumerRecord {
+        topic: "topic".into(),
+        partition: 0,
+        offset: 7,
+        leader_epoch: None,
+        timestamp: 0,
+        timestamp_type: TimestampType::CreateTime,
+        key: None,
+        value: None,
+        headers: Vec::new(),
+    };
+    let store = consumer.offset_store().unwrap();
+    store.add(std::slice::from_ref(&record), || consumer.reader.positions.topic_ids());
+    store.store(&record);
+    store.commit().await.unwrap();
+    assert_eq!(commits.try_recv(), Ok((FORMER_TOPIC_ID, String::new(), 0)));
+}
+
+/// The first read of a consumer whose group has committed offset 7. Its topic is unknown for the
+/// first second, or only until the offset is fetched.
+async fn first_read_of_unknown_topic(is_created_during_fetch: bool) -> Read {
+    let (mock, (reads, mut received)) = (MockCluster::new(), mpsc::unbounded_channel());
+    let (of_node, mut created_at) = (mock.clone(), Instant::now() + Duration::from_secs(1));
+    let react = move |request: &RequestBody<'_>| {
+        match (request, of_node.default_response(request)) {
+            (_, Some(ResponseBody::Metadata(mut response))) if Instant::now() < created_at => {
+                for topic in &mut response.topics {
+                    topic.error_code = ErrorCode::UNKNOWN_TOPIC_OR_PARTITION;
+                    (topic.topic_id, topic.partitions) = (Uuid::ZERO, Vec::new());
+                }
+                return Reaction::Answer(ResponseBody::Metadata(response));
+            }
+            (_, Some(response)) => return Reaction::Answer(response),
+            (RequestBody::OffsetFetch(_), _) if is_created_during_fetch => {
+                created_at = Instant::now();
+            }
+            _ => {}
+        }
+        report_reads(request, &reads)
+    };
+    mock.add_scripted_node(1, react).await;
+    let builder = Consumer::builder(&mock.connect().await).group_id("group");
+    let mut consumer = builder.enable_auto_commit(false).build().unwrap();
+    consumer.assign([partition()]).unwrap();
+    poll_until(&mut consumer, received.recv()).await.unwrap()
+}
+
+#[tokio::test(start_paused = true)]
+async fn the_offset_of_a_deleted_topic_is_not_applied_to_its_successor() {
+    assert_eq!(first_read_of_unknown_topic(false).await, Read::ListOffsets);
+}
+
+#[tokio::test(start_paused = true)]
+async fn the_offset_of_a_topic_that_was_just_created_is_kept() {
+    assert_eq!(first_read_of_unknown_topic(true).await, Read::Fetch(TOPIC_ID, 7));
 }

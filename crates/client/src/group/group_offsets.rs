@@ -46,7 +46,7 @@ impl GroupOffsets {
     }
 
     /// As [`Self::commit`], with the ids of the topics that the offsets belong to. The broker
-    /// checks them if it supports OffsetCommit version 10, and no id is missing or zero.
+    /// checks those that are not zero if it supports OffsetCommit version 10.
     ///
     /// # Errors
     /// As [`Self::commit`]. After `UNKNOWN_TOPIC_ID`, the offsets of other topics are committed.
@@ -56,6 +56,7 @@ impl GroupOffsets {
         offsets: &BTreeMap<TopicPartition, OffsetAndMetadata>,
         topic_ids: &BTreeMap<String, Uuid>,
     ) -> Result<()> {
-        self.0.commit(member, offsets, topic_ids).await
+        let ids = offsets.keys().filter_map(|it| Some((it.clone(), *topic_ids.get(&it.topic)?)));
+        self.0.commit(member, offsets, &ids.collect()).await
     }
 }

@@ -2,7 +2,7 @@
 //!
 //! Not the job of this module: retries, and the order of commits.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use protocol::generated::offset_commit_request::{
@@ -29,8 +29,9 @@ const OFFSET_FETCH: i16 = 7;
 /// Offsets by partition.
 pub(crate) type Offsets = BTreeMap<TopicPartition, OffsetAndMetadata>;
 
-/// The ids of topics, by name.
-pub(crate) type TopicIds = BTreeMap<String, Uuid>;
+/// The ids of the topics that offsets belong to. They are kept by partition, because those of one
+/// name differ until the consumer has confirmed that the topic was recreated.
+pub(crate) type TopicIds = BTreeMap<TopicPartition, Uuid>;
 
 /// The errors of a commit for a topic that was deleted.
 pub(crate) const DELETED_TOPIC: [ErrorCode; 2] =
@@ -45,21 +46,47 @@ impl Coordinator {
     }
 
     /// Also fetches the ids of the topics that the offsets belong to, as far as they are known.
-    /// Both requests use one connection, because a stale broker may report a deleted topic's id.
+    /// Offsets of a deleted topic, which the coordinator has yet to remove, are left out.
+    ///
+    /// All requests use one connection, because a stale broker may report a deleted topic's id.
     /// Metadata is requested first, so a recreation between them leaves the offsets the former id.
     pub(crate) async fn committed_with_ids(
         &self,
         partitions: &Partitions,
     ) -> Result<(Offsets, TopicIds)> {
         let connection = self.connection().await?;
-        let names = partitions.iter().map(|partition| partition.topic.clone()).collect();
+        let ids = self.existing_topics(&connection, partitions.iter()).await?;
+        let committed = self.committed_on(&connection, partitions).await?;
+        let (committed, orphaned): (Offsets, Offsets) =
+            committed.into_iter().partition(|(it, _)| ids.contains_key(&it.topic));
+        // If the topic exists by now, the offsets may be its own.
+        if !orphaned.is_empty()
+            && let Some(name) =
+                self.existing_topics(&connection, orphaned.keys()).await?.keys().next()
+        {
+            return Err(topic_error(name, ErrorCode::UNKNOWN_TOPIC_OR_PARTITION));
+        }
+        for partition in orphaned.keys() {
+            tracing::warn!("Ignoring the committed offset of {partition}: the topic was deleted");
+        }
+        let topic_ids = committed.keys().map(|it| (it.clone(), ids[&it.topic]));
+        let topic_ids = topic_ids.filter(|(_, id)| !id.is_zero()).collect();
+        Ok((committed, topic_ids))
+    }
+
+    /// The topics of these partitions that the coordinator does not report as unknown. An id is
+    /// zero if the response has none.
+    async fn existing_topics(
+        &self,
+        connection: &Connection,
+        partitions: impl Iterator<Item = &TopicPartition>,
+    ) -> Result<BTreeMap<String, Uuid>> {
+        let names: BTreeSet<_> = partitions.map(|partition| partition.topic.clone()).collect();
         let request = metadata_request(Scope::Named, &names);
-        let response =
-            self.send_on(&connection, &request, METADATA_VERSION, Duration::ZERO).await?;
+        let response = self.send_on(connection, &request, METADATA_VERSION, Duration::ZERO).await?;
         let topics = response.decode()?.topics.into_iter();
-        let known = topics.filter(|topic| !topic.topic_id.is_zero());
-        let ids = known.filter_map(|it| Some((it.name?.into_owned(), it.topic_id))).collect();
-        Ok((self.committed_on(&connection, partitions).await?, ids))
+        let existing = topics.filter(|it| it.error_code != ErrorCode::UNKNOWN_TOPIC_OR_PARTITION);
+        Ok(existing.filter_map(|it| Some((it.name?.into_owned(), it.topic_id))).collect())
     }
 
     async fn committed_on(
@@ -99,51 +126,47 @@ impl Coordinator {
         Ok(committed)
     }
 
-    /// Commits offsets as this member. If all topic ids are known and the broker supports them, the
-    /// offsets of a deleted topic cannot end up on a new topic with the same name.
+    /// Commits offsets as this member. If an offset's topic id is known and the broker supports
+    /// ids, the offset of a deleted topic cannot end up on a new topic with the same name.
     pub(crate) async fn commit(
         &self,
         member: &GroupMetadata,
         offsets: &Offsets,
         topic_ids: &TopicIds,
     ) -> Result<()> {
-        let committed = |partition: &TopicPartition| {
-            let offset = &offsets[partition];
-            OffsetCommitRequestPartition {
-                partition_index: partition.partition,
-                committed_offset: offset.offset,
-                committed_leader_epoch: offset.leader_epoch.unwrap_or(-1),
-                committed_metadata: Some(offset.metadata.clone()),
-                ..OffsetCommitRequestPartition::default()
-            }
-        };
-        let topics = by_topic(offsets.keys(), committed, |name, partitions| {
-            let topic_id = topic_ids.get(name).copied().unwrap_or_default();
-            OffsetCommitRequestTopic { name: name.into(), topic_id, partitions }
-        });
-        let request = OffsetCommitRequest {
-            group_id: self.group_id().into(),
-            generation_id_or_member_epoch: member.generation_id,
-            member_id: member.member_id.clone(),
-            group_instance_id: member.group_instance_id.clone(),
-            topics,
-            ..OffsetCommitRequest::default()
-        };
-        let has_ids = request.topics.iter().all(|topic| !topic.topic_id.is_zero());
-        let version_max = if has_ids { OFFSET_COMMIT } else { OFFSET_COMMIT_BY_NAME };
-        let response = self.send(&request, version_max).await?;
-        let response = response.decode()?;
-        let names: BTreeMap<_, _> = topic_ids.iter().map(|(name, id)| (id, &**name)).collect();
+        let connection = self.connection().await?;
+        let has_ids = connection.version(ApiKey::OffsetCommit, OFFSET_COMMIT)? == OFFSET_COMMIT;
+        let no_ids = TopicIds::new();
+        let topics = commit_topics(offsets, if has_ids { topic_ids } else { &no_ids });
+        let (by_name, by_id): (Vec<_>, _) =
+            topics.into_iter().partition(|it| it.topic_id.is_zero());
         let mut codes = Vec::new();
-        for topic in &response.topics {
-            // A response has either names or ids.
-            let name = names.get(&topic.topic_id).filter(|_| topic.name.is_empty());
-            let name = name.copied().unwrap_or(&*topic.name);
-            codes.extend(topic.partitions.iter().map(|partition| (name, partition.error_code)));
+        // A request and its response have either ids or names.
+        for (topics, version) in [(by_id, OFFSET_COMMIT), (by_name, OFFSET_COMMIT_BY_NAME)] {
+            if topics.is_empty() {
+                continue;
+            }
+            let request = OffsetCommitRequest {
+                group_id: self.group_id().into(),
+                generation_id_or_member_epoch: member.generation_id,
+                member_id: member.member_id.clone(),
+                group_instance_id: member.group_instance_id.clone(),
+                topics,
+                ..OffsetCommitRequest::default()
+            };
+            let response = self.send_on(&connection, &request, version, Duration::ZERO).await?;
+            let names =
+                BTreeMap::from_iter(request.topics.iter().map(|it| (it.topic_id, &*it.name)));
+            for topic in &response.decode()?.topics {
+                let name = names.get(&topic.topic_id).filter(|_| topic.name.is_empty());
+                let name = name.copied().unwrap_or(&topic.name);
+                let failed = topic.partitions.iter().filter(|it| it.error_code != ErrorCode::NONE);
+                codes.extend(failed.map(|it| (name.to_string(), it.error_code)));
+            }
         }
         // A deleted topic must not hide the errors of other partitions.
         codes.sort_by_key(|(_, code)| DELETED_TOPIC.contains(code));
-        codes.into_iter().try_for_each(|(name, code)| self.check_partition(name, code))
+        codes.into_iter().try_for_each(|(name, code)| self.check_partition(&name, code))
     }
 
     fn check_partition(&self, topic: &str, code: ErrorCode) -> Result<()> {
@@ -152,4 +175,25 @@ impl Coordinator {
             _ => self.check(code, None),
         }
     }
+}
+
+/// Groups offsets by topic name and id. A partition without an id takes that of its topic's others.
+fn commit_topics(offsets: &Offsets, topic_ids: &TopicIds) -> Vec<OffsetCommitRequestTopic> {
+    let by_name = BTreeMap::from_iter(topic_ids.iter().map(|(it, id)| (&it.topic, id)));
+    let mut topics = BTreeMap::<_, Vec<_>>::new();
+    for (partition, offset) in offsets {
+        let topic_id = topic_ids.get(partition).or_else(|| by_name.get(&partition.topic).copied());
+        let key = (partition.topic.as_str(), topic_id.copied().unwrap_or_default());
+        topics.entry(key).or_default().push(OffsetCommitRequestPartition {
+            partition_index: partition.partition,
+            committed_offset: offset.offset,
+            committed_leader_epoch: offset.leader_epoch.unwrap_or(-1),
+            committed_metadata: Some(offset.metadata.clone()),
+            ..OffsetCommitRequestPartition::default()
+        });
+    }
+    let topics = topics.into_iter().map(|((name, topic_id), partitions)| {
+        OffsetCommitRequestTopic { name: name.into(), topic_id, partitions }
+    });
+    topics.collect()
 }

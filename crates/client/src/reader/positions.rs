@@ -38,9 +38,6 @@ use crate::topics::topic_error;
 /// The number of responses of one node that may be buffered.
 const BUFFERED_RESPONSES_MAX: usize = 2;
 
-/// No topic has this id, because it is not a random UUID.
-const NO_TOPIC_ID: Uuid = Uuid::from_bytes([0xff; 16]);
-
 /// The assigned partitions.
 #[derive(Debug)]
 pub(crate) struct Positions {
@@ -115,7 +112,7 @@ impl Positions {
     /// The offsets belong to the topics with these ids.
     pub(crate) fn initialize(&mut self, committed: &Offsets, topic_ids: &TopicIds) {
         for partition in self.uninitialized().iter().filter(|it| committed.contains_key(it)) {
-            if let Some(&topic_id) = topic_ids.get(&*partition.topic) {
+            if let Some(&topic_id) = topic_ids.get(partition) {
                 self.set_topic_id(partition, topic_id);
             }
         }
@@ -181,19 +178,7 @@ impl Positions {
     /// The ids of the topics that the positions belong to, as far as they are known.
     pub(crate) fn topic_ids(&self) -> TopicIds {
         let known = self.partitions.iter().filter(|(_, state)| !state.topic_id.is_zero());
-        known.map(|(partition, state)| (partition.topic.clone(), state.topic_id)).collect()
-    }
-
-    /// The topic ids for a commit of the positions. If those in a topic have different ids, some
-    /// belong to a deleted topic. Its id is then [`NO_TOPIC_ID`], so the coordinator rejects them.
-    pub(crate) fn commit_topic_ids(&self) -> TopicIds {
-        let mut ids = self.topic_ids();
-        for (partition, state) in self.partitions.iter().filter(|(_, it)| !it.topic_id.is_zero()) {
-            if let Some(id) = ids.get_mut(&partition.topic).filter(|id| **id != state.topic_id) {
-                *id = NO_TOPIC_ID;
-            }
-        }
-        ids
+        known.map(|(partition, state)| (partition.clone(), state.topic_id)).collect()
     }
 
     pub(crate) fn topic_id(&self, partition: &TopicPartition) -> Option<Uuid> {

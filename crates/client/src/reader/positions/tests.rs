@@ -529,15 +529,15 @@ fn a_stored_position_is_reset_only_if_fresh_metadata_names_another_topic() {
 }
 
 #[test]
-fn positions_with_different_topic_ids_are_committed_under_neither() {
+fn a_position_keeps_its_topic_id_until_another_is_confirmed() {
     let mut scene = Scene::new(Some(Lookup::End), 2);
     scene.positions.partitions.get_mut(&partition(1)).unwrap().stage = Stage::Uninitialized;
-    let ids = |id| TopicIds::from([(partition(0).topic, id)]);
+    let ids = |first| TopicIds::from([(partition(0), first), (partition(1), NEW)]);
     scene.positions.set_topic_id(&partition(0), OLD);
     scene.positions.initialize(&[(partition(1), 7.into())].into(), &ids(NEW));
-    assert_eq!(scene.positions.commit_topic_ids(), ids(NO_TOPIC_ID));
+    assert_eq!(scene.positions.topic_ids(), ids(OLD));
     scene.know(topic(NEW, &[(0, 1, 0), (1, 1, 0)]));
-    assert_eq!(scene.positions.commit_topic_ids(), ids(NEW));
+    assert_eq!(scene.positions.topic_ids(), ids(NEW));
     assert_eq!(scene.positions.position(&partition(0)), None);
     assert_eq!(scene.positions.position(&partition(1)), Some(Position::at(7)));
 }
