@@ -17,14 +17,24 @@ const RELEASE: &str = "a10b8d66";
 const LIBRARIES: [&str; 5] =
     ["protocol", "klamm_client", "klamm_streams", "klamm_connect", "klamm_connect_api"];
 /// Findings that are known, up to their location.
-const ACCEPTED: [&str; 5] = [
-    // Counters that only the library constructs. The changelog names them.
+const ACCEPTED: [&str; 15] = [
+    // Counters that only the library constructs, and a broker's request. The changelog names them.
     "field FetchMetrics.reset_count ",
     "field ProducerMetrics.failed_record_count ",
-    // Re-exported from `rest` now. The tool does not follow re-exports into other crates.
+    "field AssignReplicasToDirsRequest.log_reports ",
+    "field AssignReplicasToDirsRequest.damage_reports ",
+    // Re-exported from `rest` or `java`. The tool does not follow re-exports into other crates.
     "function klamm_connect::path_segment,",
     "struct klamm_connect::RestRequest,",
     "struct klamm_connect::RestResponse,",
+    "mod protocol::java_number,",
+    "function protocol::java_number::double,",
+    "function protocol::java_number::float,",
+    "mod protocol::properties,",
+    "function protocol::properties::append,",
+    "function protocol::properties::parse,",
+    "function protocol::properties::parse_config,",
+    "struct protocol::properties::InvalidEscape,",
 ];
 const RUSTDOC_FLAGS: &str = "-Z unstable-options --output-format=json --cap-lints=allow \
                              --document-private-items --document-hidden-items";
