@@ -20,6 +20,9 @@ impl Consumer {
     /// owns the partitions, the commit is repeated in the next generation, before the new
     /// assignment is applied. The next owner therefore starts at these offsets.
     ///
+    /// The offsets are taken to belong to the logs that the consumer reads now. If you keep them
+    /// across polls, their topic may have been recreated meanwhile: use an [`OffsetStore`] instead.
+    ///
     /// If the future is dropped, the commit may or may not take effect. Commits stay in order.
     ///
     /// # Errors

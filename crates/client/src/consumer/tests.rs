@@ -7,11 +7,13 @@ use protocol::generated::offset_commit_response::{
     OffsetCommitResponsePartition, OffsetCommitResponseTopic,
 };
 use protocol::generated::offset_fetch_response::{
-    OffsetFetchResponsePartition, OffsetFetchResponseTopic,
+    OffsetFetchResponseGroup, OffsetFetchResponsePartition, OffsetFetchResponsePartitions,
+    OffsetFetchResponseTopic, OffsetFetchResponseTopics,
 };
 use protocol::generated::{
     ConsumerGroupHeartbeatResponse, HeartbeatResponse, JoinGroupResponse, LeaveGroupResponse,
-    OffsetCommitResponse, OffsetFetchResponse, RequestBody, ResponseBody, SyncGroupResponse,
+    OffsetCommitResponse, OffsetFetchRequest, OffsetFetchResponse, RequestBody, ResponseBody,
+    SyncGroupResponse,
 };
 use protocol::{ErrorCode, Uuid};
 use tokio::sync::{mpsc, oneshot, watch};
@@ -475,7 +477,7 @@ fn report_reads(request: &RequestBody<'_>, reads: &mpsc::UnboundedSender<Read>) 
             }
         }
         RequestBody::ListOffsets(_) => _ = reads.send(Read::ListOffsets),
-        RequestBody::OffsetFetch(_) => return Reaction::Answer(committed_at(7)),
+        RequestBody::OffsetFetch(it) => return Reaction::Answer(committed_at(7, it)),
         _ => {}
     }
     Reaction::Ignore
@@ -493,10 +495,21 @@ async fn with_stale_node() -> (MockCluster, mpsc::UnboundedReceiver<Read>) {
     (mock, received)
 }
 
-fn committed_at(committed_offset: i64) -> ResponseBody<'static> {
-    let partitions = vec![OffsetFetchResponsePartition { committed_offset, ..Default::default() }];
-    let topics = vec![OffsetFetchResponseTopic { name: "topic".into(), partitions }];
-    ResponseBody::OffsetFetch(OffsetFetchResponse { topics, ..OffsetFetchResponse::default() })
+fn committed_at(committed_offset: i64, request: &OffsetFetchRequest) -> ResponseBody<'static> {
+    let mut response = OffsetFetchResponse::default();
+    if request.groups.is_empty() {
+        let partitions =
+            vec![OffsetFetchResponsePartition { committed_offset, ..Default::default() }];
+        response.topics.push(OffsetFetchResponseTopic { name: "topic".into(), partitions });
+    } else {
+        let partitions =
+            vec![OffsetFetchResponsePartitions { committed_offset, ..Default::default() }];
+        let topic = OffsetFetchResponseTopics { topic_id: TOPIC_ID, partitions, name: "".into() };
+        response
+            .groups
+            .push(OffsetFetchResponseGroup { topics: vec![topic], ..Default::default() });
+    }
+    ResponseBody::OffsetFetch(response)
 }
 
 /// A consumer at offset 7 of the topic with this id.
@@ -632,27 +645,26 @@ async fn a_stored_offset_is_committed_under_its_own_topic_id() {
     assert_eq!(commits.try_recv(), Ok((FORMER_TOPIC_ID, String::new(), 0)));
 }
 
-/// The first read of a consumer whose group has committed offset 7. Its topic is unknown for the
-/// first second, or only until the offset is fetched.
-async fn first_read_of_unknown_topic(is_created_during_fetch: bool) -> Read {
+#[tokio::test(start_paused = true)]
+async fn an_offset_without_a_topic_id_is_rejected_while_its_topic_has_two() {
+    let (mut consumer, mut commits) = with_mixed_topic_ids().await;
+    let offsets = [(TopicPartition::new("topic", 2), OffsetAndMetadata::new(7))].into();
+    let error = consumer.commit(&offsets).await.unwrap_err();
+    assert_eq!(error.code(), Some(ErrorCode::UNKNOWN_TOPIC_ID));
+    assert!(commits.try_recv().is_err());
+}
+
+/// The first read of a consumer whose group has committed offset 7. `edit` may change responses.
+async fn first_read(mut edit: impl FnMut(&mut ResponseBody<'static>) + Send + 'static) -> Read {
     let (mock, (reads, mut received)) = (MockCluster::new(), mpsc::unbounded_channel());
-    let (of_node, mut created_at) = (mock.clone(), Instant::now() + Duration::from_secs(1));
+    let of_node = mock.clone();
     let react = move |request: &RequestBody<'_>| {
-        match (request, of_node.default_response(request)) {
-            (_, Some(ResponseBody::Metadata(mut response))) if Instant::now() < created_at => {
-                for topic in &mut response.topics {
-                    topic.error_code = ErrorCode::UNKNOWN_TOPIC_OR_PARTITION;
-                    (topic.topic_id, topic.partitions) = (Uuid::ZERO, Vec::new());
-                }
-                return Reaction::Answer(ResponseBody::Metadata(response));
-            }
-            (_, Some(response)) => return Reaction::Answer(response),
-            (RequestBody::OffsetFetch(_), _) if is_created_during_fetch => {
-                created_at = Instant::now();
-            }
-            _ => {}
+        let default = of_node.default_response(request);
+        let mut reaction = default.map_or_else(|| report_reads(request, &reads), Reaction::Answer);
+        if let Reaction::Answer(response) = &mut reaction {
+            edit(response);
         }
-        report_reads(request, &reads)
+        reaction
     };
     mock.add_scripted_node(1, react).await;
     let builder = Consumer::builder(&mock.connect().await).group_id("group");
@@ -661,12 +673,55 @@ async fn first_read_of_unknown_topic(is_created_during_fetch: bool) -> Read {
     poll_until(&mut consumer, received.recv()).await.unwrap()
 }
 
+/// Makes a Metadata response report its topics as unknown.
+fn delete_topics(response: &mut ResponseBody<'_>) {
+    let ResponseBody::Metadata(response) = response else { return };
+    for topic in &mut response.topics {
+        topic.error_code = ErrorCode::UNKNOWN_TOPIC_OR_PARTITION;
+        (topic.topic_id, topic.partitions) = (Uuid::ZERO, Vec::new());
+    }
+}
+
 #[tokio::test(start_paused = true)]
 async fn the_offset_of_a_deleted_topic_is_not_applied_to_its_successor() {
-    assert_eq!(first_read_of_unknown_topic(false).await, Read::ListOffsets);
+    let created_at = Instant::now() + Duration::from_secs(1);
+    let read = first_read(move |response| {
+        if Instant::now() < created_at {
+            delete_topics(response);
+        }
+    });
+    assert_eq!(read.await, Read::ListOffsets);
+}
+
+#[tokio::test(start_paused = true)]
+async fn an_offset_that_has_outlived_its_topic_is_not_fetched() {
+    let read = first_read(|response| {
+        // Kafka leaves it out only if the request has topic ids.
+        if let ResponseBody::OffsetFetch(response) = response {
+            response.groups.iter_mut().for_each(|group| group.topics.clear());
+        }
+    });
+    assert_eq!(read.await, Read::ListOffsets);
 }
 
 #[tokio::test(start_paused = true)]
 async fn the_offset_of_a_topic_that_was_just_created_is_kept() {
-    assert_eq!(first_read_of_unknown_topic(true).await, Read::Fetch(TOPIC_ID, 7));
+    let mut is_created = false;
+    let read = first_read(move |response| {
+        is_created |= matches!(response, ResponseBody::OffsetFetch(_));
+        if !is_created {
+            delete_topics(response);
+        }
+    });
+    assert_eq!(read.await, Read::Fetch(TOPIC_ID, 7));
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_topic_that_the_metadata_omits_keeps_its_offset() {
+    let listed_at = Instant::now() + Duration::from_secs(1);
+    let read = first_read(move |response| match response {
+        ResponseBody::Metadata(response) if Instant::now() < listed_at => response.topics.clear(),
+        _ => {}
+    });
+    assert_eq!(read.await, Read::Fetch(TOPIC_ID, 7));
 }

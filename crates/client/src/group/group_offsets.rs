@@ -45,7 +45,7 @@ impl GroupOffsets {
         self.0.commit(member, offsets, &TopicIds::new()).await
     }
 
-    /// As [`Self::commit`], with the ids of the topics that the offsets belong to. The broker
+    /// As [`Self::commit`], with the id of the topic that each offset belongs to. The broker
     /// checks those that are not zero if it supports OffsetCommit version 10.
     ///
     /// # Errors
@@ -54,9 +54,8 @@ impl GroupOffsets {
         &self,
         member: &GroupMetadata,
         offsets: &BTreeMap<TopicPartition, OffsetAndMetadata>,
-        topic_ids: &BTreeMap<String, Uuid>,
+        topic_ids: &BTreeMap<TopicPartition, Uuid>,
     ) -> Result<()> {
-        let ids = offsets.keys().filter_map(|it| Some((it.clone(), *topic_ids.get(&it.topic)?)));
-        self.0.commit(member, offsets, &ids.collect()).await
+        self.0.commit(member, offsets, topic_ids).await
     }
 }

@@ -8,14 +8,16 @@ use std::time::Duration;
 use protocol::generated::offset_commit_request::{
     OffsetCommitRequestPartition, OffsetCommitRequestTopic,
 };
-use protocol::generated::offset_fetch_request::OffsetFetchRequestTopic;
+use protocol::generated::offset_fetch_request::{
+    OffsetFetchRequestGroup, OffsetFetchRequestTopic, OffsetFetchRequestTopics,
+};
 use protocol::generated::{OffsetCommitRequest, OffsetFetchRequest};
 use protocol::{ApiKey, ErrorCode, Uuid};
 
 use super::assignor::Partitions;
 use super::coordinator::Coordinator;
 use crate::cluster::{Connection, METADATA_VERSION, Scope, metadata_request};
-use crate::error::Result;
+use crate::error::{Error, Result};
 use crate::record::{GroupMetadata, OffsetAndMetadata, TopicPartition};
 use crate::record::{by_topic, index};
 use crate::topics::topic_error;
@@ -23,8 +25,9 @@ use crate::topics::topic_error;
 /// The first version with topic ids, and the last one with names.
 const OFFSET_COMMIT: i16 = 10;
 const OFFSET_COMMIT_BY_NAME: i16 = 9;
-/// The first version with `require_stable`. Later versions fetch several groups at once.
-const OFFSET_FETCH: i16 = 7;
+/// The first version with topic ids, and the first one with `require_stable`.
+const OFFSET_FETCH: i16 = 10;
+const OFFSET_FETCH_BY_NAME: i16 = 7;
 
 /// Offsets by partition.
 pub(crate) type Offsets = BTreeMap<TopicPartition, OffsetAndMetadata>;
@@ -42,7 +45,7 @@ impl Coordinator {
     /// transaction is a retriable error at every isolation level, because the previous owner of the
     /// partition may be about to commit it (KIP-447).
     pub(crate) async fn committed(&self, partitions: &Partitions) -> Result<Offsets> {
-        self.committed_on(&self.connection().await?, partitions).await
+        self.committed_by_name(&self.connection().await?, partitions).await
     }
 
     /// Also fetches the ids of the topics that the offsets belong to, as far as they are known.
@@ -56,21 +59,24 @@ impl Coordinator {
     ) -> Result<(Offsets, TopicIds)> {
         let connection = self.connection().await?;
         let ids = self.existing_topics(&connection, partitions.iter()).await?;
-        let committed = self.committed_on(&connection, partitions).await?;
-        let (committed, orphaned): (Offsets, Offsets) =
-            committed.into_iter().partition(|(it, _)| ids.contains_key(&it.topic));
+        let topic_ids = partitions.iter().filter_map(|it| Some((it.clone(), *ids.get(&it.topic)?)));
+        let topic_ids: TopicIds = topic_ids.filter(|(_, id)| !id.is_zero()).collect();
+        let has_ids = connection.version(ApiKey::OffsetFetch, OFFSET_FETCH)? == OFFSET_FETCH;
+        let (by_id, by_name) =
+            partitions.iter().cloned().partition(|it| has_ids && topic_ids.contains_key(it));
+        let named = self.committed_by_name(&connection, &by_name).await?;
+        let (mut committed, orphaned): (Offsets, Offsets) =
+            named.into_iter().partition(|(it, _)| ids.contains_key(&it.topic));
         // If the topic exists by now, the offsets may be its own.
         if !orphaned.is_empty()
-            && let Some(name) =
-                self.existing_topics(&connection, orphaned.keys()).await?.keys().next()
+            && !self.existing_topics(&connection, orphaned.keys()).await?.is_empty()
         {
-            return Err(topic_error(name, ErrorCode::UNKNOWN_TOPIC_OR_PARTITION));
+            return Err(Error::broker(ErrorCode::UNKNOWN_TOPIC_OR_PARTITION, None));
         }
         for partition in orphaned.keys() {
             tracing::warn!("Ignoring the committed offset of {partition}: the topic was deleted");
         }
-        let topic_ids = committed.keys().map(|it| (it.clone(), ids[&it.topic]));
-        let topic_ids = topic_ids.filter(|(_, id)| !id.is_zero()).collect();
+        committed.extend(self.committed_by_id(&connection, &by_id, &ids).await?);
         Ok((committed, topic_ids))
     }
 
@@ -84,43 +90,88 @@ impl Coordinator {
         let names: BTreeSet<_> = partitions.map(|partition| partition.topic.clone()).collect();
         let request = metadata_request(Scope::Named, &names);
         let response = self.send_on(connection, &request, METADATA_VERSION, Duration::ZERO).await?;
-        let topics = response.decode()?.topics.into_iter();
-        let existing = topics.filter(|it| it.error_code != ErrorCode::UNKNOWN_TOPIC_OR_PARTITION);
-        Ok(existing.filter_map(|it| Some((it.name?.into_owned(), it.topic_id))).collect())
+        let mut ids = BTreeMap::from_iter(names.iter().map(|name| (name.clone(), Uuid::ZERO)));
+        for topic in response.decode()?.topics {
+            let name = topic.name.unwrap_or_default().into_owned();
+            match topic.error_code {
+                ErrorCode::UNKNOWN_TOPIC_OR_PARTITION => ids.remove(&name),
+                _ => ids.insert(name, topic.topic_id),
+            };
+        }
+        Ok(ids)
     }
 
-    async fn committed_on(
+    async fn committed_by_name(
         &self,
         connection: &Connection,
         partitions: &Partitions,
     ) -> Result<Offsets> {
-        let version = connection.version(ApiKey::OffsetFetch, OFFSET_FETCH)?;
+        let mut committed = Offsets::new();
+        if partitions.is_empty() {
+            return Ok(committed);
+        }
+        let version = connection.version(ApiKey::OffsetFetch, OFFSET_FETCH_BY_NAME)?;
         let topics = by_topic(partitions, index, |name, partition_indexes| {
             OffsetFetchRequestTopic { name: name.into(), partition_indexes }
         });
         let request = OffsetFetchRequest {
             group_id: self.group_id().into(),
             topics: Some(topics),
-            require_stable: version == OFFSET_FETCH,
+            require_stable: version == OFFSET_FETCH_BY_NAME,
             ..OffsetFetchRequest::default()
         };
         let response = self.send_on(connection, &request, version, Duration::ZERO).await?;
         let response = response.decode()?;
         self.check(response.error_code, None)?;
-        let mut committed = Offsets::new();
         for topic in &response.topics {
-            for partition in &topic.partitions {
-                self.check_partition(&topic.name, partition.error_code)?;
-                if partition.committed_offset < 0 {
-                    continue;
+            for it in &topic.partitions {
+                self.check_partition(&topic.name, it.error_code)?;
+                let partition = TopicPartition::new(&*topic.name, it.partition_index);
+                let next =
+                    fetched(it.committed_offset, it.committed_leader_epoch, it.metadata.as_deref());
+                committed.extend(next.map(|next| (partition, next)));
+            }
+        }
+        Ok(committed)
+    }
+
+    /// By id, Kafka leaves out the offsets that it has failed to delete with their topic.
+    async fn committed_by_id(
+        &self,
+        connection: &Connection,
+        partitions: &Partitions,
+        ids: &BTreeMap<String, Uuid>,
+    ) -> Result<Offsets> {
+        let mut committed = Offsets::new();
+        if partitions.is_empty() {
+            return Ok(committed);
+        }
+        let topics = by_topic(partitions, index, |name, partition_indexes| {
+            OffsetFetchRequestTopics { name: name.into(), topic_id: ids[name], partition_indexes }
+        });
+        let group = OffsetFetchRequestGroup {
+            group_id: self.group_id().into(),
+            topics: Some(topics),
+            ..OffsetFetchRequestGroup::default()
+        };
+        let request =
+            OffsetFetchRequest { groups: vec![group], require_stable: true, ..Default::default() };
+        let response = self.send_on(connection, &request, OFFSET_FETCH, Duration::ZERO).await?;
+        let names = BTreeMap::from_iter(ids.iter().map(|(name, id)| (id, name.as_str())));
+        for group in &response.decode()?.groups {
+            self.check(group.error_code, None)?;
+            for topic in &group.topics {
+                let name = names.get(&topic.topic_id).copied().unwrap_or_default();
+                for it in &topic.partitions {
+                    self.check_partition(name, it.error_code)?;
+                    let partition = TopicPartition::new(name, it.partition_index);
+                    let next = fetched(
+                        it.committed_offset,
+                        it.committed_leader_epoch,
+                        it.metadata.as_deref(),
+                    );
+                    committed.extend(next.map(|next| (partition, next)));
                 }
-                let offset = OffsetAndMetadata {
-                    offset: partition.committed_offset,
-                    leader_epoch: Some(partition.committed_leader_epoch).filter(|it| *it >= 0),
-                    metadata: partition.metadata.as_deref().unwrap_or_default().to_owned(),
-                };
-                let partition = TopicPartition::new(&*topic.name, partition.partition_index);
-                committed.insert(partition, offset);
             }
         }
         Ok(committed)
@@ -137,7 +188,7 @@ impl Coordinator {
         let connection = self.connection().await?;
         let has_ids = connection.version(ApiKey::OffsetCommit, OFFSET_COMMIT)? == OFFSET_COMMIT;
         let no_ids = TopicIds::new();
-        let topics = commit_topics(offsets, if has_ids { topic_ids } else { &no_ids });
+        let topics = commit_topics(offsets, if has_ids { topic_ids } else { &no_ids })?;
         let (by_name, by_id): (Vec<_>, _) =
             topics.into_iter().partition(|it| it.topic_id.is_zero());
         let mut codes = Vec::new();
@@ -177,13 +228,29 @@ impl Coordinator {
     }
 }
 
-/// Groups offsets by topic name and id. A partition without an id takes that of its topic's others.
-fn commit_topics(offsets: &Offsets, topic_ids: &TopicIds) -> Vec<OffsetCommitRequestTopic> {
-    let by_name = BTreeMap::from_iter(topic_ids.iter().map(|(it, id)| (&it.topic, id)));
+/// The committed offset in a response, if there is one.
+fn fetched(offset: i64, leader_epoch: i32, metadata: Option<&str>) -> Option<OffsetAndMetadata> {
+    (offset >= 0).then(|| OffsetAndMetadata {
+        offset,
+        leader_epoch: Some(leader_epoch).filter(|it| *it >= 0),
+        metadata: metadata.unwrap_or_default().to_owned(),
+    })
+}
+
+/// Groups offsets by topic name and id. A partition without an id takes that of its topic's other
+/// partitions. If theirs differ, the offset may belong to the deleted topic, which is an error.
+fn commit_topics(offsets: &Offsets, topic_ids: &TopicIds) -> Result<Vec<OffsetCommitRequestTopic>> {
+    let mut common_ids = BTreeMap::new();
+    for (partition, &id) in topic_ids {
+        common_ids.entry(&partition.topic).or_insert(Some(id)).take_if(|common| *common != id);
+    }
     let mut topics = BTreeMap::<_, Vec<_>>::new();
     for (partition, offset) in offsets {
-        let topic_id = topic_ids.get(partition).or_else(|| by_name.get(&partition.topic).copied());
-        let key = (partition.topic.as_str(), topic_id.copied().unwrap_or_default());
+        let common_id = common_ids.get(&partition.topic).copied().unwrap_or(Some(Uuid::ZERO));
+        let Some(topic_id) = topic_ids.get(partition).copied().or(common_id) else {
+            return Err(Error::broker(ErrorCode::UNKNOWN_TOPIC_ID, None));
+        };
+        let key = (partition.topic.as_str(), topic_id);
         topics.entry(key).or_default().push(OffsetCommitRequestPartition {
             partition_index: partition.partition,
             committed_offset: offset.offset,
@@ -195,5 +262,5 @@ fn commit_topics(offsets: &Offsets, topic_ids: &TopicIds) -> Vec<OffsetCommitReq
     let topics = topics.into_iter().map(|((name, topic_id), partitions)| {
         OffsetCommitRequestTopic { name: name.into(), topic_id, partitions }
     });
-    topics.collect()
+    Ok(topics.collect())
 }

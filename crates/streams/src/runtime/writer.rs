@@ -293,7 +293,7 @@ async fn commit_offsets(
     if !is_unknown_topic(code) && code != Some(ErrorCode::UNKNOWN_TOPIC_ID) {
         return committed;
     }
-    let expected = Vec::from_iter(topic_ids.iter().map(|(name, id)| (name.as_str(), *id)));
+    let expected = Vec::from_iter(topic_ids.iter().map(|(it, id)| (it.topic.as_str(), *id)));
     let metadata = shared.cluster.refresh_confirmed(&expected).await?;
     metadata.check_confirmed()?;
     unless_deleted(committed, offsets, &topic_ids, |TopicPartition { topic, partition }| {
@@ -305,11 +305,11 @@ async fn commit_offsets(
 fn unless_deleted(
     committed: client::Result<()>,
     offsets: &Offsets,
-    topic_ids: &BTreeMap<String, Uuid>,
+    topic_ids: &BTreeMap<TopicPartition, Uuid>,
     current_id: impl Fn(&TopicPartition) -> Option<Uuid>,
 ) -> client::Result<()> {
     let exists = |partition: &TopicPartition| {
-        let id = topic_ids[&partition.topic];
+        let id = topic_ids[partition];
         current_id(partition).is_some_and(|current| id.is_zero() || id == current)
     };
     let Some(deleted) = offsets.keys().find(|it| !exists(it)) else { return committed };
@@ -317,18 +317,10 @@ fn unless_deleted(
     Ok(())
 }
 
-/// The id of each topic. It is zero unless all offsets agree, since tasks learn of a recreated
-/// topic one by one. Their stamps then keep the former offsets from being used.
-fn topic_ids(cluster_id: &str, offsets: &Offsets) -> BTreeMap<String, Uuid> {
-    let mut topic_ids = BTreeMap::new();
-    for (partition, next) in offsets {
-        let id = stamped_topic_id(cluster_id, partition, next).unwrap_or_default();
-        let common = topic_ids.entry(partition.topic.clone()).or_insert(id);
-        if *common != id {
-            *common = Uuid::ZERO;
-        }
-    }
-    topic_ids
+/// The topic id of each offset, or zero. Tasks learn of a recreated topic one by one.
+fn topic_ids(cluster_id: &str, offsets: &Offsets) -> BTreeMap<TopicPartition, Uuid> {
+    let ids = offsets.iter().map(|(it, next)| (it.clone(), stamped_topic_id(cluster_id, it, next)));
+    ids.map(|(partition, id)| (partition, id.unwrap_or_default())).collect()
 }
 
 #[cfg(test)]
@@ -349,5 +341,18 @@ mod tests {
             [Some(id), Some(Uuid::from_u128(2)), None].map(is_retried),
             [true, false, false]
         );
+    }
+
+    #[test]
+    fn the_offset_of_a_task_that_lags_behind_a_recreation_is_not_retried() {
+        let [former, current] = [1, 2].map(Uuid::from_u128);
+        let offsets = Offsets::from([(0, former), (1, current)].map(|(index, id)| {
+            let partition = TopicPartition::new("t", index);
+            (partition.clone(), stamped_offset(&partition, 5, id))
+        }));
+        let ids = topic_ids("east", &offsets);
+        assert_eq!(Vec::from_iter(ids.values().copied()), [former, current]);
+        let unknown = Err(client::Error::broker(ErrorCode::UNKNOWN_TOPIC_ID, None));
+        assert!(unless_deleted(unknown, &offsets, &ids, |_| Some(current)).is_ok());
     }
 }
