@@ -26,7 +26,16 @@ count() { # ISOLATION-LEVEL
 
 has_open_records() { (($(count read_uncommitted) > 5)); }
 
+# 0.2.0 has neither SASL nor ACLs.
+is_secured() { "$program" acls --help >/dev/null 2>&1; }
+
 enter cluster
+users_protocol=PLAINTEXT
+credentials=()
+if is_secured; then
+    users_protocol=SASL_PLAINTEXT
+    credentials=(--add-scram 'SCRAM-SHA-512=[name=bob,password=bob-secret]')
+fi
 address=127.0.0.1:11011
 sasl_address=127.0.0.1:11021
 for id in 1 2 3; do
@@ -35,14 +44,9 @@ process.roles=broker,controller
 node.id=$id
 log.dirs=data-$id
 listeners=PLAINTEXT://127.0.0.1:1101$id,USERS://127.0.0.1:1102$id,CONTROLLER://127.0.0.1:1100$id
-listener.security.protocol.map=PLAINTEXT:PLAINTEXT,USERS:SASL_PLAINTEXT,CONTROLLER:PLAINTEXT
+listener.security.protocol.map=PLAINTEXT:PLAINTEXT,USERS:$users_protocol,CONTROLLER:PLAINTEXT
 controller.listener.names=CONTROLLER
 controller.quorum.voters=1@127.0.0.1:11001,2@127.0.0.1:11002,3@127.0.0.1:11003
-sasl.enabled.mechanisms=SCRAM-SHA-256,SCRAM-SHA-512
-listener.name.users.scram-sha-256.sasl.jaas.config=org.apache.kafka.common.security.scram.ScramLoginModule required;
-listener.name.users.scram-sha-512.sasl.jaas.config=org.apache.kafka.common.security.scram.ScramLoginModule required;
-authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer
-super.users=User:ANONYMOUS
 default.replication.factor=3
 min.insync.replicas=2
 offsets.topic.num.partitions=1
@@ -52,8 +56,14 @@ log.retention.ms=-1
 offsets.retention.minutes=2147483647
 group.initial.rebalance.delay.ms=0
 END
-    "$program" storage format --config "$id.properties" --cluster-id "$cluster_id" \
-        --add-scram 'SCRAM-SHA-512=[name=bob,password=bob-secret]' >>log
+    ! is_secured || cat >>"$id.properties" <<END
+sasl.enabled.mechanisms=SCRAM-SHA-256,SCRAM-SHA-512
+listener.name.users.scram-sha-256.sasl.jaas.config=org.apache.kafka.common.security.scram.ScramLoginModule required;
+listener.name.users.scram-sha-512.sasl.jaas.config=org.apache.kafka.common.security.scram.ScramLoginModule required;
+authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer
+super.users=User:ANONYMOUS
+END
+    "$program" storage format --config "$id.properties" --cluster-id "$cluster_id" "${credentials[@]}" >>log
 done
 for user in alice:256 bob:512; do
     cat >"${user%:*}.properties" <<END
@@ -79,9 +89,11 @@ klamm transactions forceTerminateTransaction --transactionalId aborted >>log
 (transact last 3 -1)
 
 klamm configs --alter --entity-type users --entity-name alice --add-config 'SCRAM-SHA-256=[password=alice-secret]' >>log
-klamm acls --add --allow-principal User:alice --operation Read --topic repl --resource-pattern-type prefixed >>log
-klamm acls --add --allow-principal User:bob --allow-host 127.0.0.1 --operation All --topic '*' >>log
-klamm acls --add --deny-principal User:bob --operation All --topic replicated >>log
+if is_secured; then
+    klamm acls --add --allow-principal User:alice --operation Read --topic repl --resource-pattern-type prefixed >>log
+    klamm acls --add --allow-principal User:bob --allow-host 127.0.0.1 --operation All --topic '*' >>log
+    klamm acls --add --deny-principal User:bob --operation All --topic replicated >>log
+fi
 uncommitted=$(count read_uncommitted)
 end TERM "${nodes[@]}"
 pack cluster data-? ./*.properties
@@ -94,8 +106,9 @@ ask \
     "console-consumer $tool --topic transactions --isolation-level read_committed $read 8" \
     "console-consumer $tool --topic transactions --isolation-level read_uncommitted $read $uncommitted" \
     "consumer-groups $tool --describe --group readers" \
-    "configs $tool --describe --entity-type users" \
+    "configs $tool --describe --entity-type users" >"$folder/cluster.txt"
+! is_secured || ask \
     "acls $tool --list" \
     "topics --bootstrap-server SASL_ADDRESS --command-config alice.properties --list" \
-    "topics --bootstrap-server SASL_ADDRESS --command-config bob.properties --list" >"$folder/cluster.txt"
+    "topics --bootstrap-server SASL_ADDRESS --command-config bob.properties --list" >>"$folder/cluster.txt"
 end KILL "${nodes[@]}"
