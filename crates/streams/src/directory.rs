@@ -56,14 +56,19 @@ pub(crate) trait Directory: Send + Sync {
 
     /// Makes all commits so far survive a crash.
     fn sync(&self) -> Result<()>;
+
+    /// Syncs, and releases the directory to the next instance. Views of stores and background
+    /// tasks may outlive a shutdown, so this must not wait for the last reference.
+    fn close(&self) -> Result<()> {
+        self.sync()
+    }
 }
 
 pub(crate) struct StateDirectory {
     process_id: u128,
     age: Option<Duration>,
     database: Arc<Database>,
-    /// Declared last, so that it is released after the database is closed.
-    _lock: File,
+    lock: File,
 }
 
 impl StateDirectory {
@@ -97,7 +102,7 @@ impl StateDirectory {
         }
         let age = age(&path.join(STORES));
         let database = Database::open(&path.join(STORES), memory_bytes)?;
-        Ok(Self { process_id, age, database, _lock: lock })
+        Ok(Self { process_id, age, database, lock })
     }
 }
 
@@ -124,6 +129,20 @@ impl Directory for StateDirectory {
 
     fn sync(&self) -> Result<()> {
         self.database.sync()
+    }
+
+    fn close(&self) -> Result<()> {
+        let closed = self.database.close();
+        let failure =
+            |error| Error::new(ErrorKind::Store, format!("unlock state directory: {error}"));
+        closed.and(self.lock.unlock().map_err(failure))
+    }
+}
+
+impl Drop for StateDirectory {
+    fn drop(&mut self) {
+        // Engines may keep the database alive, but it must not write without the lock.
+        let _ = self.database.close();
     }
 }
 
@@ -281,6 +300,15 @@ mod tests {
         assert!(error.ends_with("give each instance its own state.dir"), "{error}");
         drop(first);
         open(&scratch).unwrap();
+    }
+
+    #[test]
+    fn an_engine_that_outlives_its_directory_writes_no_file() {
+        let scratch = TempDir::new().unwrap();
+        let mut engine = open(&scratch).unwrap().engine(TASK, "counts").unwrap();
+        engine.commit([(b"key".to_vec(), entry())].into_iter().collect(), b"position").unwrap();
+        drop(engine);
+        assert!(open(&scratch).unwrap().stored_tasks().unwrap().is_empty());
     }
 
     #[test]

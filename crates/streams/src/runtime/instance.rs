@@ -234,12 +234,9 @@ async fn supervise(shared: Arc<Shared>, starting: Rebalancing) {
     }
     background.shutdown().await;
     let state = Arc::clone(&shared.local_state);
-    if let Err(error) = shared.executor.run(move || state.directory.sync()).await {
+    if let Err(error) = shared.executor.run(move || state.directory.close()).await {
         status.fail(error);
     }
-    // The handle has the last reference then, so that dropping it unlocks the state directory.
-    let status = Arc::clone(status);
-    drop(shared);
     status.set_stopped();
 }
 
@@ -293,5 +290,33 @@ async fn clean_up_periodically(shared: Arc<Shared>) -> Result<()> {
             let (state, now) = (Arc::clone(&shared.local_state), Instant::now());
             shared.executor.run(move || state.remove_unused(delay, now)).await?;
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use tempfile::TempDir;
+    use tokio::net::TcpListener;
+
+    use super::*;
+    use crate::Consumed;
+
+    #[tokio::test]
+    async fn a_shutdown_releases_the_state_directory_despite_remaining_references() {
+        let silent_broker = TcpListener::bind("127.0.0.1:0").await.unwrap();
+        let address = silent_broker.local_addr().unwrap().to_string();
+        let scratch = TempDir::new().unwrap();
+        let path = scratch.path().to_owned();
+        let app = Streams::new("app");
+        let _table = app.global_table_with::<String, i64>("prices", Consumed::new(), "prices");
+        let open = move |_: &Settings, id: &str| StateDirectory::open(&path, id, 1 << 20);
+        let connect = |_| async { Cluster::builder(&address).build() };
+        let started =
+            app.build().start_with(Config::new(&address), Blocking::Threads, open, connect);
+        let instance = started.await.unwrap();
+        // As a background task that has yet to end.
+        let _state = Arc::clone(&instance.shared.local_state);
+        instance.close().await.unwrap();
+        assert!(StateDirectory::open(scratch.path(), "app", 1 << 20).is_ok());
     }
 }

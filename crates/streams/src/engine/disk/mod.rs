@@ -22,7 +22,7 @@ mod tree;
 
 use std::collections::BTreeMap;
 use std::path::Path;
-use std::sync::{Arc, MutexGuard};
+use std::sync::{Arc, Mutex, MutexGuard};
 use std::thread::{Builder, JoinHandle};
 
 use protocol::sync::lock;
@@ -34,10 +34,10 @@ use super::{Backpressure, Direction, Engine, Entry, KeyRange, Writes};
 use crate::error::{Error, ErrorKind, Result};
 use crate::record::TaskId;
 
-/// The persistent stores of all tasks. Dropping it flushes them and stops its threads.
+/// The persistent stores of all tasks. Dropping it closes it.
 pub(crate) struct Database {
     stores: Arc<Stores>,
-    threads: Vec<JoinHandle<()>>,
+    threads: Mutex<Vec<JoinHandle<()>>>,
 }
 
 struct DiskEngine {
@@ -51,7 +51,7 @@ impl Database {
     /// Opens or creates the database in a folder that the caller has locked.
     pub(crate) fn open(path: &Path, memory_bytes: usize) -> Result<Arc<Self>> {
         let stores = Arc::new(Stores::open(path, memory_bytes)?);
-        let mut database = Self { stores, threads: Vec::new() };
+        let database = Self { stores, threads: Mutex::default() };
         database.spawn("store-flush", Stores::run_flushes)?;
         database.spawn("store-compact", Stores::run_compactions)?;
         Ok(Arc::new(database))
@@ -79,21 +79,27 @@ impl Database {
         self.stores.flush()
     }
 
-    fn spawn(&mut self, name: &str, run: fn(&Stores)) -> Result<()> {
+    /// Syncs, and stops the threads. Open engines write no file afterwards.
+    pub(crate) fn close(&self) -> Result<()> {
+        let synced = self.sync();
+        self.stores.close();
+        lock(&self.threads).drain(..).for_each(|thread| drop(thread.join()));
+        synced
+    }
+
+    fn spawn(&self, name: &str, run: fn(&Stores)) -> Result<()> {
         let stores = Arc::clone(&self.stores);
         let thread = Builder::new().name(name.to_owned()).spawn(move || run(&stores));
         let failure = |error| Error::new(ErrorKind::Store, format!("start thread {name}: {error}"));
-        self.threads.push(thread.map_err(failure)?);
+        lock(&self.threads).push(thread.map_err(failure)?);
         Ok(())
     }
 }
 
 impl Drop for Database {
     fn drop(&mut self) {
-        // A clean shutdown has reported the error of its own sync.
-        let _ = self.sync();
-        self.stores.close();
-        self.threads.drain(..).for_each(|thread| drop(thread.join()));
+        // A clean shutdown has reported the error of its own call.
+        let _ = self.close();
     }
 }
 

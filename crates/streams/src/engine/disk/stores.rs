@@ -4,6 +4,7 @@
 //! - A flush writes the buffers of all stores and the catalog as one atomic run.
 //! - Rows are dropped only if a catalog on disk says that they are dead.
 //! - After a failure nothing more is flushed: a later catalog would cover the lost writes.
+//! - Nothing is flushed after a close either, because another instance may have the files.
 //! - Locks are taken in this order: `flushing`, `list`, a store, `status`.
 
 use std::collections::BTreeMap;
@@ -18,7 +19,7 @@ use super::catalog::{self, Catalog};
 use super::schedule::{BURST_PAUSE, FLUSH_INTERVAL, RUNS_MAX, should_compact};
 use super::store::{StoreData, write_rows};
 use super::tree::Tree;
-use crate::error::{Error, Result, catch_panic};
+use crate::error::{Error, ErrorKind, Result, catch_panic};
 use crate::record::TaskId;
 
 /// Smaller runs cost more fsyncs than they save memory, and larger runs take long to sort.
@@ -144,7 +145,7 @@ impl Stores {
             return Ok(());
         }
         drop(status);
-        self.wait_while(Duration::MAX, |_| self.tree.run_count() >= RUNS_MAX).check()?;
+        self.wait_while(Duration::MAX, |_| self.tree.run_count() >= RUNS_MAX).check_open()?;
         let written = catch_panic(|| self.write_run());
         self.update(|status| status.flushed_at = Some(Instant::now()));
         written.inspect_err(|error| self.fail(error.clone()))
@@ -180,10 +181,11 @@ impl Stores {
         }
     }
 
-    /// Ends both threads, and abandons a compaction that is running.
+    /// Ends both threads, abandons a running compaction, and waits for a running flush.
     pub(super) fn close(&self) {
         self.update(|status| status.is_closed = true);
         self.tree.stop_compactions();
+        drop(lock(&self.flushing));
     }
 
     fn write_run(&self) -> Result<()> {
@@ -244,5 +246,12 @@ impl Status {
 
     fn check(&self) -> Result<()> {
         self.failure.clone().map_or(Ok(()), Err)
+    }
+
+    fn check_open(&self) -> Result<()> {
+        if self.is_closed {
+            return Err(Error::new(ErrorKind::StoreUnavailable, "flush stores: they are closed"));
+        }
+        self.check()
     }
 }

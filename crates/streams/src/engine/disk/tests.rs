@@ -54,7 +54,7 @@ fn after_kill(scratch: &TempDir) -> (Option<Vec<u8>>, Vec<i64>) {
 /// Without its threads, a database changes its files only when the test calls it.
 fn open_without_threads(scratch: &TempDir) -> (Arc<Database>, Box<dyn Engine>) {
     let stores = Arc::new(Stores::open(&scratch.path().join("stores"), 64 << 20).unwrap());
-    let database = Arc::new(Database { stores, threads: Vec::new() });
+    let database = Arc::new(Database { stores, threads: Mutex::default() });
     let engine = database.engine(TASK, "counts").unwrap();
     (database, engine)
 }
