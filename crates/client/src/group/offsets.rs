@@ -45,7 +45,7 @@ impl Coordinator {
     /// transaction is a retriable error at every isolation level, because the previous owner of the
     /// partition may be about to commit it (KIP-447).
     pub(crate) async fn committed(&self, partitions: &Partitions) -> Result<Offsets> {
-        self.committed_by_name(&self.connection().await?, partitions).await
+        Ok(self.committed_with_ids(partitions).await?.0)
     }
 
     /// Also fetches the ids of the topics that the offsets belong to, as far as they are known.
