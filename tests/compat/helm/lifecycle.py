@@ -105,6 +105,9 @@ def reinstallation(release: Release) -> None:
 
     def refuses(message: str, values: dict[str, object]) -> None:
         expect_failure(message, release.upgrade, SINGLE_NODE | values)
+        # The last pod may be milliseconds old, and without a handler its process 1 would ignore SIGTERM.
+        for pod in release.pods.values():
+            pod.container.kill()
         release.delete(release.pods.values())
 
     refuses("check podSecurityContext.fsGroup", {"podSecurityContext": {"fsGroup": None}})

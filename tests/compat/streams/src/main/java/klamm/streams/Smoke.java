@@ -16,6 +16,7 @@ import org.apache.kafka.streams.tests.SmokeTestDriver;
 public final class Smoke {
     private static final int KEYS = 10;
     private static final int RECORDS_PER_KEY = 500;
+    private static final int VERIFY_ATTEMPTS = 5;
     private static final Duration INPUT_DURATION = Duration.ofSeconds(90);
 
     private Smoke() {}
@@ -37,6 +38,13 @@ public final class Smoke {
         Map<String, Set<Integer>> input =
                 SmokeTestDriver.generate(bootstrap, KEYS, RECORDS_PER_KEY, INPUT_DURATION);
         System.out.println("INPUT-WRITTEN");
-        SmokeTestDriver.verify(bootstrap, input, RECORDS_PER_KEY, isExactlyOnce);
+        // The driver lists the end offsets before the last stable offsets, and fails if a client
+        // commits in between. It has not read any result by then.
+        for (int attempt = 0; attempt < VERIFY_ATTEMPTS; attempt++) {
+            var verified = SmokeTestDriver.verify(bootstrap, input, RECORDS_PER_KEY, isExactlyOnce);
+            if (!verified.result().contains("is larger than topic endOffset")) {
+                return;
+            }
+        }
     }
 }
