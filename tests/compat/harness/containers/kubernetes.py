@@ -16,6 +16,7 @@ from .engine import Engine
 from .pod import Object, Pod
 
 SECONDS_MAX = 120
+POD_UPDATE_SECONDS_MAX = 40
 
 
 class Namespace:
@@ -41,7 +42,9 @@ class Namespace:
         self._write_files(f"secret-{name}", data)
 
     def wait_for_rollout(self) -> None:
-        until("all pods are updated and ready", self.reconcile, SECONDS_MAX, poll_seconds=0.1)
+        # A rolling update replaces one pod at a time.
+        seconds_max = max(SECONDS_MAX, POD_UPDATE_SECONDS_MAX * len(self.pods))
+        until("all pods are updated and ready", self.reconcile, seconds_max, poll_seconds=0.1)
 
     def reconcile(self) -> bool:
         """Probes the pods and takes the next step for each StatefulSet. Returns whether the rollout is complete."""
