@@ -24,7 +24,7 @@ use std::io;
 use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::Duration;
-use tokio::task::AbortHandle;
+use tokio::task::JoinHandle;
 use tokio_util::sync::CancellationToken;
 
 const CONNECTION_COUNT_MAX: usize = 16;
@@ -61,11 +61,11 @@ pub trait Monitored: Send + Sync {
     }
 }
 
-/// The endpoint at work. Dropping it closes it.
+/// A running endpoint. Dropping it closes it in the background.
 #[derive(Debug)]
 pub struct MetricsEndpoint {
     local_address: SocketAddr,
-    task: AbortHandle,
+    task: JoinHandle<()>,
 }
 
 struct Routes(Arc<dyn Monitored>);
@@ -85,11 +85,17 @@ impl MetricsEndpoint {
         let (service, stopping) = (Box::new(Routes(server)), CancellationToken::new());
         let server = Server { service, options: OPTIONS, tls: None, stopping };
         let serving = server.run(acceptor, Connections::new(CONNECTION_COUNT_MAX, 0));
-        Ok(Self { local_address, task: tokio::spawn(serving).abort_handle() })
+        Ok(Self { local_address, task: tokio::spawn(serving) })
     }
 
     pub const fn local_address(&self) -> SocketAddr {
         self.local_address
+    }
+
+    /// Closes the endpoint, and waits until its port can be bound again.
+    pub async fn close(mut self) {
+        self.task.abort();
+        let _ = (&mut self.task).await;
     }
 }
 

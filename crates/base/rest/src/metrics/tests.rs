@@ -233,3 +233,11 @@ async fn a_dropped_endpoint_is_closed_with_its_connections() {
     assert_eq!(begin.elapsed(), Duration::ZERO);
     assert!(transport.connect(&address).await.is_err());
 }
+
+#[tokio::test(start_paused = true)]
+async fn the_port_of_a_closed_endpoint_is_free_immediately() {
+    let Node { transport, endpoint, .. } = start().await;
+    let address = endpoint.local_address().into();
+    endpoint.close().await;
+    assert!(transport.listen(&address).await.is_ok());
+}

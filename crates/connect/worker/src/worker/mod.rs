@@ -59,7 +59,7 @@ pub struct Worker {
     server: RestServer,
     startup: watch::Sender<Startup>,
     host: Option<Arc<RoutingHost>>,
-    _metrics: Option<MetricsEndpoint>,
+    metrics: Option<MetricsEndpoint>,
 }
 
 /// Kafka's file connectors, converters, transforms and predicates, and the `additional` plugins.
@@ -84,7 +84,7 @@ impl Worker {
             RestClient::new(connect_tasks::listener_settings(config.originals(), "listeners"));
         let worker = Self {
             server: RestServer::start(&transport, &config, &api, client.clone()).await?,
-            _metrics: metrics::serve(&transport, &config, startup.subscribe()).await?,
+            metrics: metrics::serve(&transport, &config, startup.subscribe()).await?,
             config,
             uses_local_defaults,
             plugins,
@@ -136,6 +136,9 @@ impl Worker {
             host.shutdown().await;
         }
         self.server.stop().await;
+        if let Some(metrics) = self.metrics {
+            metrics.close().await;
+        }
         info!("Kafka Connect stopped");
     }
 
