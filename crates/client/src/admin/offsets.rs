@@ -1,13 +1,10 @@
 //! Offsets: those of partitions, and those that groups have committed.
 
-use std::borrow::Cow;
 use std::collections::BTreeMap;
 
 use protocol::generated::delete_records_request::{DeleteRecordsPartition, DeleteRecordsTopic};
 use protocol::generated::list_offsets_request::{ListOffsetsPartition, ListOffsetsTopic};
-use protocol::generated::offset_commit_request::{
-    OffsetCommitRequestPartition, OffsetCommitRequestTopic,
-};
+use protocol::generated::offset_commit_request::OffsetCommitRequestTopic;
 use protocol::generated::offset_delete_request::{
     OffsetDeleteRequestPartition, OffsetDeleteRequestTopic,
 };
@@ -26,6 +23,7 @@ use super::groups::routed;
 use super::partitions::{self, to_leaders};
 use super::retry::Attempt;
 use super::{Admin, Outcomes};
+use crate::group::{commit_of, fetched};
 use crate::reader::{Position, has_diverged};
 use crate::record::by_topic;
 use crate::{Error, OffsetAndMetadata, Result, TopicPartition};
@@ -323,8 +321,9 @@ async fn fetch_offsets(attempt: &Attempt, group_id: &str) -> Result<Committed> {
     let mut offsets = Committed::new();
     for topic in response.topics {
         for it in topic.partitions {
-            if it.error_code == ErrorCode::NONE && it.committed_offset >= 0 {
-                let offset = committed(it.committed_offset, it.committed_leader_epoch, it.metadata);
+            let offset =
+                fetched(it.committed_offset, it.committed_leader_epoch, it.metadata.as_deref());
+            if let (ErrorCode::NONE, Some(offset)) = (it.error_code, offset) {
                 offsets.insert(partitions::listed(&topic.name, it.partition_index)?, offset);
             }
         }
@@ -356,9 +355,9 @@ async fn fetch_offsets_of_groups(
         let mut offsets = Committed::new();
         for topic in group.topics {
             for it in topic.partitions {
-                if it.error_code == ErrorCode::NONE && it.committed_offset >= 0 {
-                    let offset =
-                        committed(it.committed_offset, it.committed_leader_epoch, it.metadata);
+                let offset =
+                    fetched(it.committed_offset, it.committed_leader_epoch, it.metadata.as_deref());
+                if let (ErrorCode::NONE, Some(offset)) = (it.error_code, offset) {
                     offsets.insert(partitions::listed(&topic.name, it.partition_index)?, offset);
                 }
             }
@@ -367,21 +366,6 @@ async fn fetch_offsets_of_groups(
         outcomes.insert(group.group_id.into_owned(), outcome);
     }
     Ok(outcomes)
-}
-
-fn committed(offset: i64, epoch: i32, metadata: Option<Cow<'_, str>>) -> OffsetAndMetadata {
-    let metadata = metadata.unwrap_or_default().into_owned();
-    OffsetAndMetadata { offset, leader_epoch: (epoch >= 0).then_some(epoch), metadata }
-}
-
-fn commit_of(partition_index: i32, offset: &OffsetAndMetadata) -> OffsetCommitRequestPartition {
-    OffsetCommitRequestPartition {
-        partition_index,
-        committed_offset: offset.offset,
-        committed_leader_epoch: offset.leader_epoch.unwrap_or(-1),
-        committed_metadata: Some(offset.metadata.clone()),
-        ..Default::default()
-    }
 }
 
 fn to_coordinator<'a>(

@@ -229,12 +229,30 @@ impl Coordinator {
 }
 
 /// The committed offset in a response, if there is one.
-fn fetched(offset: i64, leader_epoch: i32, metadata: Option<&str>) -> Option<OffsetAndMetadata> {
+pub(crate) fn fetched(
+    offset: i64,
+    leader_epoch: i32,
+    metadata: Option<&str>,
+) -> Option<OffsetAndMetadata> {
     (offset >= 0).then(|| OffsetAndMetadata {
         offset,
         leader_epoch: Some(leader_epoch).filter(|it| *it >= 0),
         metadata: metadata.unwrap_or_default().to_owned(),
     })
+}
+
+/// The entry of a commit request for this offset.
+pub(crate) fn commit_of(
+    partition_index: i32,
+    offset: &OffsetAndMetadata,
+) -> OffsetCommitRequestPartition {
+    OffsetCommitRequestPartition {
+        partition_index,
+        committed_offset: offset.offset,
+        committed_leader_epoch: offset.leader_epoch.unwrap_or(-1),
+        committed_metadata: Some(offset.metadata.clone()),
+        ..OffsetCommitRequestPartition::default()
+    }
 }
 
 /// Groups offsets by topic name and id. A partition without an id takes that of its topic's other
@@ -251,13 +269,7 @@ fn commit_topics(offsets: &Offsets, topic_ids: &TopicIds) -> Result<Vec<OffsetCo
             return Err(Error::broker(ErrorCode::UNKNOWN_TOPIC_ID, None));
         };
         let key = (partition.topic.as_str(), topic_id);
-        topics.entry(key).or_default().push(OffsetCommitRequestPartition {
-            partition_index: partition.partition,
-            committed_offset: offset.offset,
-            committed_leader_epoch: offset.leader_epoch.unwrap_or(-1),
-            committed_metadata: Some(offset.metadata.clone()),
-            ..OffsetCommitRequestPartition::default()
-        });
+        topics.entry(key).or_default().push(commit_of(partition.partition, offset));
     }
     let topics = topics.into_iter().map(|((name, topic_id), partitions)| {
         OffsetCommitRequestTopic { name: name.into(), topic_id, partitions }
