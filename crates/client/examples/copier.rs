@@ -56,8 +56,7 @@ async fn copy(
     for ConsumerRecord { key, value, headers, .. } in records {
         producer.send(Record { key, value, headers, ..Record::new("output", "") }).await?;
     }
-    let group = consumer.group_metadata().expect("the consumer has a group id");
-    producer.send_offsets_to_transaction(&consumer.positions(), &group).await?;
+    producer.send_positions_to_transaction(consumer).await?;
     producer.commit_transaction().await
 }
 

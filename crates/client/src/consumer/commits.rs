@@ -10,7 +10,7 @@ use tokio::time::Instant;
 use super::committer::Owned;
 use super::{Consumer, OffsetStore};
 use crate::error::{Error, ErrorKind, Result};
-use crate::group::{Offsets, Partitions};
+use crate::group::{Offsets, Partitions, TopicIds};
 use crate::record::{GroupMetadata, OffsetAndMetadata, TopicPartition};
 
 impl Consumer {
@@ -123,7 +123,11 @@ impl Consumer {
     }
 
     pub(super) fn owned(&self) -> Owned {
-        Owned { partitions: self.assignment(), topic_ids: self.reader.positions.topic_ids() }
+        Owned { partitions: self.assignment(), topic_ids: self.topic_ids() }
+    }
+
+    pub(crate) fn topic_ids(&self) -> TopicIds {
+        self.reader.positions.topic_ids()
     }
 
     /// Starts an automatic commit in the background, unless the previous one is unfinished. A

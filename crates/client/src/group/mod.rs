@@ -29,7 +29,9 @@ pub use subscription::{ConsumerAssignment, ConsumerSubscription};
 
 pub(crate) use consumer_member::{ConsumerMember, RebalanceProtocol};
 pub(crate) use coordinator::{Coordinator, RETRY_BACKOFF};
-pub(crate) use offsets::{DELETED_TOPIC, Offsets, TopicIds, commit_of, fetched};
+pub(crate) use offsets::{
+    DELETED_TOPIC, Offsets, TopicIds, commit_of, commit_topics, fetched, reported_ids,
+};
 pub(crate) use session::{MemberSettings, Standing};
 #[cfg(test)]
 pub(crate) use subscription::encode_assignment;

@@ -11,7 +11,7 @@ use protocol::generated::offset_commit_request::{
 use protocol::generated::offset_fetch_request::{
     OffsetFetchRequestGroup, OffsetFetchRequestTopic, OffsetFetchRequestTopics,
 };
-use protocol::generated::{OffsetCommitRequest, OffsetFetchRequest};
+use protocol::generated::{MetadataResponse, OffsetCommitRequest, OffsetFetchRequest};
 use protocol::{ApiKey, ErrorCode, Uuid};
 
 use super::assignor::Partitions;
@@ -80,8 +80,7 @@ impl Coordinator {
         Ok((committed, topic_ids))
     }
 
-    /// The topics of these partitions that the coordinator does not report as unknown. An id is
-    /// zero if the response has none.
+    /// The coordinator's [`reported_ids`] for the topics of these partitions.
     async fn existing_topics(
         &self,
         connection: &Connection,
@@ -90,15 +89,7 @@ impl Coordinator {
         let names: BTreeSet<_> = partitions.map(|partition| partition.topic.clone()).collect();
         let request = metadata_request(Scope::Named, &names);
         let response = self.send_on(connection, &request, METADATA_VERSION, Duration::ZERO).await?;
-        let mut ids = BTreeMap::from_iter(names.iter().map(|name| (name.clone(), Uuid::ZERO)));
-        for topic in response.decode()?.topics {
-            let name = topic.name.unwrap_or_default().into_owned();
-            match topic.error_code {
-                ErrorCode::UNKNOWN_TOPIC_OR_PARTITION => ids.remove(&name),
-                _ => ids.insert(name, topic.topic_id),
-            };
-        }
-        Ok(ids)
+        Ok(reported_ids(&names, response.decode()?))
     }
 
     async fn committed_by_name(
@@ -228,6 +219,23 @@ impl Coordinator {
     }
 }
 
+/// The requested topics that a response does not report as unknown. An id is zero if the response
+/// has none.
+pub(crate) fn reported_ids(
+    names: &BTreeSet<String>,
+    response: MetadataResponse<'_>,
+) -> BTreeMap<String, Uuid> {
+    let mut ids = BTreeMap::from_iter(names.iter().map(|name| (name.clone(), Uuid::ZERO)));
+    for topic in response.topics {
+        let name = topic.name.unwrap_or_default().into_owned();
+        match topic.error_code {
+            ErrorCode::UNKNOWN_TOPIC_OR_PARTITION => ids.remove(&name),
+            _ => ids.insert(name, topic.topic_id),
+        };
+    }
+    ids
+}
+
 /// The committed offset in a response, if there is one.
 pub(crate) fn fetched(
     offset: i64,
@@ -257,7 +265,10 @@ pub(crate) fn commit_of(
 
 /// Groups offsets by topic name and id. A partition without an id takes that of its topic's other
 /// partitions. If theirs differ, the offset may belong to the deleted topic, which is an error.
-fn commit_topics(offsets: &Offsets, topic_ids: &TopicIds) -> Result<Vec<OffsetCommitRequestTopic>> {
+pub(crate) fn commit_topics(
+    offsets: &Offsets,
+    topic_ids: &TopicIds,
+) -> Result<Vec<OffsetCommitRequestTopic>> {
     let mut common_ids = BTreeMap::new();
     for (partition, &id) in topic_ids {
         common_ids.entry(&partition.topic).or_insert(Some(id)).take_if(|common| *common != id);

@@ -6,6 +6,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use protocol::generated::add_partitions_to_txn_request::AddPartitionsToTxnTopic;
+use protocol::generated::offset_commit_request::OffsetCommitRequestTopic;
 use protocol::generated::txn_offset_commit_request::{
     TxnOffsetCommitRequestPartition, TxnOffsetCommitRequestTopic,
 };
@@ -13,12 +14,16 @@ use protocol::generated::{
     AddOffsetsToTxnRequest, AddPartitionsToTxnRequest, EndTxnRequest, InitProducerIdRequest,
     TxnOffsetCommitRequest,
 };
-use protocol::{ApiKey, ErrorCode};
+use protocol::{ApiKey, ErrorCode, Uuid};
 
 use super::batches::ProducerEpoch;
 use super::failure;
 use super::transaction::{Offsets, Request, Response, Step, Version};
-use crate::cluster::{Connection, CoordinatorKind, Node, Purpose};
+use crate::cluster::{
+    Connection, CoordinatorKind, METADATA_VERSION, Node, Purpose, Scope, metadata_request,
+};
+use crate::consumer::TopicStamp;
+use crate::group::{commit_topics, reported_ids};
 use crate::{Cluster, Error, ErrorKind, Result, TopicPartition};
 
 const INIT_PRODUCER_ID: i16 = 5;
@@ -27,6 +32,8 @@ const INIT_PRODUCER_ID_WITH_EPOCH: i16 = 3;
 /// Later versions are for brokers.
 const ADD_PARTITIONS: i16 = 3;
 const ADD_OFFSETS: i16 = 4;
+/// The first version of TxnOffsetCommit with topic ids (KIP-1319). Needs transaction version 2.
+const COMMIT_BY_ID: i16 = 6;
 
 const NO_PRODUCER: ProducerEpoch = ProducerEpoch { id: -1, epoch: -1 };
 
@@ -93,12 +100,7 @@ impl Coordinators {
         connection: &Connection,
         request: &Request,
     ) -> Result<Option<ProducerEpoch>> {
-        let producer = request.producer.unwrap_or(NO_PRODUCER);
-        // Version 5 of TxnOffsetCommit and EndTxn selects transaction version 2.
-        let version_max = match request.version {
-            Version::One => 4,
-            Version::Two => 5,
-        };
+        let (producer, version) = (request.producer.unwrap_or(NO_PRODUCER), request.version);
         match &request.step {
             Step::InitProducerId => {
                 let (id, timeout_ms) = (&self.transactional_id, self.transaction_timeout_ms);
@@ -120,7 +122,7 @@ impl Coordinators {
                 Error::check(response.decode()?.error_code, None)?;
             }
             Step::CommitOffsets(offsets) => {
-                self.commit_offsets(connection, version_max, producer, offsets).await?;
+                self.commit_offsets(connection, version, producer, offsets).await?;
             }
             Step::End { is_commit } => {
                 let request = EndTxnRequest {
@@ -129,7 +131,7 @@ impl Coordinators {
                     producer_epoch: producer.epoch,
                     committed: *is_commit,
                 };
-                let response = connection.send(&request, version_max).await?.decode()?;
+                let response = connection.send(&request, api_version(version)).await?.decode()?;
                 Error::check(response.error_code, None)?;
                 return Ok(valid(response.producer_id, response.producer_epoch));
             }
@@ -169,27 +171,15 @@ impl Coordinators {
     async fn commit_offsets(
         &self,
         connection: &Connection,
-        version_max: i16,
+        version: Version,
         producer: ProducerEpoch,
-        Offsets { offsets, group }: &Offsets,
+        Offsets { offsets, group, topic_ids }: &Offsets,
     ) -> Result<()> {
-        let mut topics = Vec::<TxnOffsetCommitRequestTopic<'_>>::new();
-        for (TopicPartition { topic, partition }, offset) in offsets {
-            let partition = TxnOffsetCommitRequestPartition {
-                partition_index: *partition,
-                committed_offset: offset.offset,
-                committed_leader_epoch: offset.leader_epoch.unwrap_or(-1),
-                committed_metadata: Some(offset.metadata.as_str().into()),
-            };
-            match topics.last_mut().filter(|last| last.name == topic.as_str()) {
-                Some(last) => last.partitions.push(partition),
-                None => topics.push(TxnOffsetCommitRequestTopic {
-                    name: topic.as_str().into(),
-                    partitions: vec![partition],
-                    ..TxnOffsetCommitRequestTopic::default()
-                }),
-            }
-        }
+        let topics = commit_topics(offsets, topic_ids)?;
+        let names = BTreeMap::from_iter(topics.iter().map(|it| (it.topic_id, it.name.as_str())));
+        let is_by_id = version == Version::Two
+            && !names.contains_key(&Uuid::ZERO)
+            && connection.version(ApiKey::TxnOffsetCommit, COMMIT_BY_ID)? == COMMIT_BY_ID;
         let request = TxnOffsetCommitRequest {
             transactional_id: self.transactional_id.as_str().into(),
             group_id: group.group_id.as_str().into(),
@@ -198,16 +188,63 @@ impl Coordinators {
             generation_id_or_member_epoch: group.generation_id,
             member_id: group.member_id.as_str().into(),
             group_instance_id: group.group_instance_id.as_deref().map(Into::into),
-            topics,
+            topics: topics.iter().map(in_transaction).collect(),
         };
+        let version_max = if is_by_id { COMMIT_BY_ID } else { api_version(version) };
         let response = connection.send(&request, version_max).await?;
         let response = response.decode()?;
         let codes = response.topics.iter().flat_map(|topic| {
-            topic.partitions.iter().map(|it| ((&*topic.name, it.partition_index), it.error_code))
+            let name = names.get(&topic.topic_id).filter(|_| is_by_id);
+            let name = name.copied().unwrap_or(&topic.name);
+            topic.partitions.iter().map(move |it| ((name, it.partition_index), it.error_code))
         });
         let requested = offsets.keys().map(|it| (it.topic.as_str(), it.partition));
-        check_partitions(requested, &codes.collect())
+        check_partitions(requested, &codes.collect())?;
+        if is_by_id || topic_ids.is_empty() {
+            return Ok(());
+        }
+        check_topic_ids(connection, &topics).await
     }
+}
+
+/// The version of TxnOffsetCommit and EndTxn that selects a transaction version.
+const fn api_version(version: Version) -> i16 {
+    match version {
+        Version::One => 4,
+        Version::Two => 5,
+    }
+}
+
+fn in_transaction(topic: &OffsetCommitRequestTopic) -> TxnOffsetCommitRequestTopic<'_> {
+    let partitions = topic.partitions.iter().map(|it| TxnOffsetCommitRequestPartition {
+        partition_index: it.partition_index,
+        committed_offset: it.committed_offset,
+        committed_leader_epoch: it.committed_leader_epoch,
+        committed_metadata: it.committed_metadata.as_deref().map(Into::into),
+    });
+    TxnOffsetCommitRequestTopic {
+        name: topic.name.as_str().into(),
+        topic_id: topic.topic_id,
+        partitions: partitions.collect(),
+    }
+}
+
+/// Checks that offsets which were sent by name have reached the topics with these ids: the
+/// coordinator must still report the ids afterwards. A later deletion removes the pending offsets.
+async fn check_topic_ids(
+    coordinator: &Connection,
+    topics: &[OffsetCommitRequestTopic],
+) -> Result<()> {
+    let names: BTreeSet<_> = topics.iter().map(|it| it.name.clone()).collect();
+    let response =
+        coordinator.send(&metadata_request(Scope::Named, &names), METADATA_VERSION).await?;
+    let current = reported_ids(&names, response.decode()?);
+    let is_deleted = |topic: &&OffsetCommitRequestTopic| {
+        let expected = Some(topic.topic_id).filter(|id| !id.is_zero());
+        current.get(&topic.name).is_none_or(|id| TopicStamp::is_former(expected, Some(*id)))
+    };
+    let deleted = topics.iter().find(is_deleted);
+    deleted.map_or(Ok(()), |it| Err(failure::of_topic(&it.name, ErrorCode::UNKNOWN_TOPIC_ID, None)))
 }
 
 /// Requests a producer id without a transactional id, from any broker.

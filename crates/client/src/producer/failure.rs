@@ -21,6 +21,9 @@ pub(super) fn of_request(error: Error, node: i32) -> Error {
 pub(super) fn of_topic(topic: &str, code: ErrorCode, message: Option<&str>) -> Error {
     match code {
         ErrorCode::TOPIC_AUTHORIZATION_FAILED => topics::topic_error(topic, code),
+        ErrorCode::UNKNOWN_TOPIC_ID if message.is_none() => {
+            Error::broker(code, Some(&format!("The broker does not know the id of topic {topic}.")))
+        }
         _ => of_idempotence(Error::broker(code, message)),
     }
 }

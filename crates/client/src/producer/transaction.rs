@@ -26,6 +26,7 @@ use tokio::time::Instant;
 
 use super::batches::ProducerEpoch;
 use crate::backoff::RetryBackoff;
+use crate::group::{DELETED_TOPIC, TopicIds};
 use crate::{Error, ErrorKind, GroupMetadata, OffsetAndMetadata, Result, Severity, TopicPartition};
 
 /// The first backoff while the markers of the previous transaction are being written.
@@ -62,6 +63,8 @@ pub(super) enum Step {
 pub(super) struct Offsets {
     pub(super) offsets: BTreeMap<TopicPartition, OffsetAndMetadata>,
     pub(super) group: GroupMetadata,
+    /// Empty if the application has passed bare offsets.
+    pub(super) topic_ids: TopicIds,
 }
 
 /// A successful response.
@@ -245,6 +248,9 @@ impl Transaction {
         }
         self.current.unconfirmed = None;
         match response {
+            Err(error) if is_deleted_input(&step, &error) => {
+                _ = self.fail(error, Severity::Abortable)
+            }
             Err(error) if error.is_retriable() => return self.retry(step, &error, now),
             Err(error) => self.handle_error(&step, error),
             Ok(response) => self.handle_success(step, response),
@@ -455,6 +461,13 @@ impl Transaction {
         };
         Error::new(ErrorKind::IllegalState, format!("Cannot {operation}: {reason}."))
     }
+}
+
+/// Whether offsets were rejected because the topic that they were read from is gone. Bare offsets
+/// are retried instead, as in Kafka's producer: their topic may be about to be created.
+fn is_deleted_input(step: &Step, error: &Error) -> bool {
+    matches!(step, Step::CommitOffsets(offsets) if !offsets.topic_ids.is_empty())
+        && error.code().is_some_and(|code| DELETED_TOPIC.contains(&code))
 }
 
 /// Whether the producer can continue after an abort, given a coordinator's permanent error.

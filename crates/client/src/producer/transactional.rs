@@ -11,7 +11,8 @@ use tokio::time::timeout_at;
 use super::Producer;
 use super::pipeline::Pipeline;
 use super::transaction::Offsets;
-use crate::{Error, ErrorKind, GroupMetadata, OffsetAndMetadata, Result, TopicPartition};
+use crate::group::{MemberSettings, TopicIds};
+use crate::{Consumer, Error, ErrorKind, GroupMetadata, OffsetAndMetadata, Result, TopicPartition};
 
 impl Producer {
     /// Obtains the epoch for `transactional.id`. This completes or aborts a transaction that an
@@ -56,9 +57,24 @@ impl Producer {
         self.shared.lock().pipeline.transaction()?.begin()
     }
 
+    /// Adds a consumer's [positions](Consumer::positions) to the transaction. Unlike bare offsets,
+    /// positions in a deleted topic are never committed to a new topic with the same name.
+    ///
+    /// # Errors
+    /// As [`send_offsets_to_transaction`](Self::send_offsets_to_transaction), which also has the
+    /// same cancel safety. Abortable if a topic was deleted. Fatal without `group.id`.
+    pub async fn send_positions_to_transaction(&self, consumer: &Consumer) -> Result<()> {
+        let group = consumer.group_metadata().ok_or_else(MemberSettings::missing_group_id)?;
+        let (offsets, topic_ids) = (consumer.positions(), consumer.topic_ids());
+        self.send_offsets(Offsets { offsets, group, topic_ids }).await
+    }
+
     /// Adds a consumer's offsets to the transaction, so that they are committed if and only if the
     /// transaction is. Each offset is that of the next record to consume. With `group`, the group
     /// coordinator rejects the offsets of a member that has lost its partitions.
+    ///
+    /// Topics are identified by name. If one may be recreated, use
+    /// [`send_positions_to_transaction`](Self::send_positions_to_transaction).
     ///
     /// ```no_run
     /// # use klamm_client::{GroupMetadata, Producer, Result, TopicPartition};
@@ -80,7 +96,12 @@ impl Producer {
         offsets: &BTreeMap<TopicPartition, OffsetAndMetadata>,
         group: &GroupMetadata,
     ) -> Result<()> {
-        let mut unsent = Some(Offsets { offsets: offsets.clone(), group: group.clone() });
+        let (offsets, group) = (offsets.clone(), group.clone());
+        self.send_offsets(Offsets { offsets, group, topic_ids: TopicIds::new() }).await
+    }
+
+    async fn send_offsets(&self, offsets: Offsets) -> Result<()> {
+        let mut unsent = Some(offsets);
         let poll = |pipeline: &mut Pipeline| {
             let transaction = pipeline.transaction()?;
             if let Some(offsets) = unsent.take() {

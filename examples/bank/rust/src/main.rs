@@ -44,8 +44,7 @@ async fn main() -> Result<(), Box<dyn Error>> {
                 producer.send(Record::new("bank-bookings", format!("{number} {booking}"))).await?;
             }
         }
-        let group = consumer.group_metadata().ok_or("the consumer has no group")?;
-        producer.send_offsets_to_transaction(&consumer.positions(), &group).await?;
+        producer.send_positions_to_transaction(&consumer).await?;
         producer.commit_transaction().await?;
         println!("rust: booked {}", transfers.len());
     }

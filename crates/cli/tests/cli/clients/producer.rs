@@ -1,8 +1,9 @@
 //! The producer's transactions against a node, with both transaction versions.
 
-use client::{ErrorCode, ErrorKind, GroupMetadata, Producer, Record, TopicPartition};
+use client::consumer::OffsetReset;
+use client::{Consumer, ErrorCode, ErrorKind, GroupMetadata, Producer, Record, TopicPartition};
 
-use super::{cluster, run};
+use super::{admin, cluster, create_topic, produce, read, run};
 use crate::node::process::Node;
 use crate::program::TestDirectory;
 
@@ -130,5 +131,47 @@ fn a_new_producer_fences_the_old_one_and_aborts_its_transaction() {
             new.commit_transaction().await.unwrap();
         });
         assert_eq!(stage.committed(1), ["successor"]);
+    }
+}
+
+#[test]
+fn a_transaction_commits_no_position_of_a_deleted_topic_to_its_successor() {
+    // Version 1 sends topic names, and version 2 ids.
+    for (version, is_sent_first) in [(1, false), (2, false), (1, true), (2, true)] {
+        let stage = Stage::new(&format!("client-recreated-{is_sent_first}"), version);
+        let address = stage.node.address;
+        run(async {
+            let (admin, cluster) = (admin(address).await, cluster(address).await);
+            let consumer = Consumer::builder(&cluster).group_id("group").enable_auto_commit(false);
+            let mut consumer = consumer.auto_offset_reset(OffsetReset::Earliest).build().unwrap();
+            let partition = TopicPartition::new("topic", 0);
+            consumer.assign([partition.clone()]).unwrap();
+            produce(address, &[], "topic", &[("key", "old"); 3]).await;
+            read(&mut consumer, 3).await;
+            let producer = stage.producer().await;
+
+            producer.begin_transaction().unwrap();
+            if is_sent_first {
+                producer.send_positions_to_transaction(&consumer).await.unwrap();
+            }
+            assert_eq!(admin.delete_topics(&["topic"]).await["topic"], Ok(()));
+            create_topic(address, "topic", 1).await;
+            produce(address, &[], "topic", &[("key", "new")]).await;
+            if is_sent_first {
+                producer.commit_transaction().await.unwrap();
+            } else {
+                let error = producer.send_positions_to_transaction(&consumer).await.unwrap_err();
+                assert!(error.is_abortable() && error.message().contains("topic topic"), "{error}");
+                producer.abort_transaction().await.unwrap();
+            }
+            let partitions = consumer.assignment();
+            assert!(consumer.committed(&partitions).await.unwrap().is_empty());
+
+            read(&mut consumer, 1).await;
+            producer.begin_transaction().unwrap();
+            producer.send_positions_to_transaction(&consumer).await.unwrap();
+            producer.commit_transaction().await.unwrap();
+            assert_eq!(consumer.committed(&partitions).await.unwrap()[&partition].offset, 1);
+        });
     }
 }

@@ -232,7 +232,7 @@ impl World {
         if choice < 3 && core.check_send().is_ok() {
             let offset = i64::from(self.next_number());
             let offsets = [(TopicPartition::new("input", 0), offset.into())].into();
-            let offsets = Offsets { offsets, group: group() };
+            let offsets = Offsets { topic_ids: Default::default(), offsets, group: group() };
             return self.pipeline.transaction().unwrap().add_offsets(offsets).unwrap();
         }
         let is_commit = *transaction.is_committing.get_or_insert(choice < 7);

@@ -58,7 +58,9 @@ impl Scene {
 
     fn add_offsets(&mut self) {
         let offsets = [(TopicPartition::new("input", 0), 5.into())].into();
-        self.core.add_offsets(Offsets { offsets, group: group() }).unwrap();
+        self.core
+            .add_offsets(Offsets { offsets, group: group(), topic_ids: TopicIds::new() })
+            .unwrap();
     }
 
     /// Commits or aborts, and returns the requests including a subsequent epoch bump.
@@ -145,7 +147,14 @@ fn an_upgrade_takes_effect_with_a_new_epoch_after_the_transaction() {
 fn an_empty_transaction_sends_nothing() {
     for version in [Version::One, Version::Two] {
         let mut scene = Scene::new(version);
-        scene.core.add_offsets(Offsets { offsets: BTreeMap::new(), group: group() }).unwrap();
+        scene
+            .core
+            .add_offsets(Offsets {
+                offsets: BTreeMap::new(),
+                group: group(),
+                topic_ids: TopicIds::new(),
+            })
+            .unwrap();
         assert!(scene.end(true).is_empty());
         scene.core.begin().unwrap();
         assert!(scene.end(false).is_empty());
@@ -283,4 +292,20 @@ fn nothing_works_before_initialization() {
     assert_eq!(core.begin().unwrap_err().message(), expected);
     assert!(core.check_send().is_err());
     assert!(core.next_request(false, Instant::now()).is_none());
+}
+
+#[test]
+fn an_unknown_topic_is_retried_only_for_bare_offsets() {
+    let unknown = ErrorCode::UNKNOWN_TOPIC_OR_PARTITION;
+    let mut scene = Scene::new(Version::Two);
+    scene.add_offsets();
+    scene.fail(code(unknown));
+    assert_eq!(scene.succeed().len(), 1);
+
+    let partition = TopicPartition::new("input", 0);
+    let topic_ids = [(partition.clone(), protocol::Uuid::from_u128(1))].into();
+    let offsets = [(partition, 5.into())].into();
+    scene.core.add_offsets(Offsets { offsets, group: group(), topic_ids }).unwrap();
+    scene.fail(code(unknown));
+    assert_eq!(scene.error_of_end(true), (ErrorKind::Broker(unknown), Severity::Abortable));
 }
