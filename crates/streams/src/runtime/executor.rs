@@ -3,10 +3,9 @@
 //! At most `num.stream.threads` jobs run at a time. A job that is slow stops counting towards this
 //! limit, so that it does not delay other tasks.
 
-use std::sync::Arc;
 use std::time::Duration;
 
-use tokio::sync::Semaphore;
+use tokio::sync::{Semaphore, watch};
 use tokio::time::timeout;
 
 use crate::blocking::Blocking;
@@ -17,13 +16,13 @@ const SLOW_JOB: Duration = Duration::from_millis(100);
 pub(super) struct Executor {
     permits: Semaphore,
     pub(super) blocking: Blocking,
-    /// Each slow job holds a reference.
-    slow_jobs: Arc<()>,
+    /// Each running job holds a receiver.
+    jobs: watch::Sender<()>,
 }
 
 impl Executor {
     pub(super) fn new(thread_count: usize, blocking: Blocking) -> Self {
-        Self { permits: Semaphore::new(thread_count), blocking, slow_jobs: Arc::default() }
+        Self { permits: Semaphore::new(thread_count), blocking, jobs: watch::Sender::new(()) }
     }
 
     /// If this future is dropped, the job may still run. A panic of the job is an error.
@@ -41,13 +40,16 @@ impl Executor {
         watchdog: impl Future<Output = Error>,
     ) -> Result<T> {
         let permit = self.permits.acquire().await;
-        let mut running = self.blocking.spawn(job);
+        let registration = self.jobs.subscribe();
+        let mut running = self.blocking.spawn(move || {
+            let _registration = registration;
+            job()
+        });
         let finished = timeout(SLOW_JOB, &mut running).await;
         drop(permit);
         let result = match finished {
             Ok(result) => result,
             Err(_) => {
-                let _slow = Arc::clone(&self.slow_jobs);
                 tokio::select! {
                     biased;
                     result = running => result,
@@ -58,8 +60,9 @@ impl Executor {
         result.map_err(Error::processing)?
     }
 
-    pub(super) fn has_slow_job(&self) -> bool {
-        Arc::strong_count(&self.slow_jobs) > 1
+    /// Waits until no job is running, including those whose future was dropped.
+    pub(super) async fn idle(&self) {
+        self.jobs.closed().await;
     }
 }
 

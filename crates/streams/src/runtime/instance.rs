@@ -7,7 +7,7 @@ use client::{Admin, Cluster, Properties};
 use security::log_line::OneLine;
 use tokio::signal::unix::{SignalKind, signal};
 use tokio::task::JoinSet;
-use tokio::time::{Instant, sleep};
+use tokio::time::{Instant, sleep, timeout_at};
 
 use super::executor::Executor;
 use super::fault::retry;
@@ -18,7 +18,7 @@ use super::purge::Purgeable;
 use super::router::Router;
 use super::shared::Shared;
 use super::status::{Rebalancing, State, Status};
-use super::thread::Thread;
+use super::thread::{CLOSE_TIMEOUT, Thread};
 use crate::blocking::Blocking;
 use crate::config::{Config, Settings, unread_security_warnings};
 use crate::directory::{Directory, StateDirectory};
@@ -30,6 +30,9 @@ use crate::topology::{Plan, Topology};
 
 /// The shortest interval of periodic work, for settings of zero.
 const PERIOD_MIN: Duration = Duration::from_millis(100);
+
+/// The time in which a processor returns once nothing takes its results.
+const RELEASE_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// A running instance of an application. Instances with the same application id share its tasks.
 ///
@@ -150,6 +153,7 @@ impl Topology {
 
 impl Instance {
     /// Commits, closes the stores and leaves the group. It waits at most 20 seconds for brokers.
+    /// If the last commit fails, it logs a warning, and the next owner resumes at the previous one.
     ///
     /// # Errors
     /// If the instance has failed, or a processor is still running after 15 seconds.
@@ -227,12 +231,18 @@ async fn supervise(shared: Arc<Shared>, starting: Rebalancing) {
         () = status.stopping() => {}
         Err(error) = serve(&shared, &mut threads, &mut background, starting) => status.fail(error),
     }
+    let deadline = Instant::now() + CLOSE_TIMEOUT;
     while let Some(ended) = threads.join_next().await {
         if let Err(panic) = ended {
             status.fail(Error::processing(panic));
         }
     }
     background.shutdown().await;
+    // Jobs outlive a global task, and a task that was closed without a commit.
+    let deadline = deadline.max(Instant::now() + RELEASE_TIMEOUT);
+    if status.result().is_ok() && timeout_at(deadline, shared.executor.idle()).await.is_err() {
+        status.fail(Error::processing("close: a processor has not returned"));
+    }
     let state = Arc::clone(&shared.local_state);
     if let Err(error) = shared.executor.run(move || state.directory.close()).await {
         status.fail(error);
@@ -295,25 +305,49 @@ async fn clean_up_periodically(shared: Arc<Shared>) -> Result<()> {
 
 #[cfg(test)]
 mod tests {
+    use std::mem;
+    use std::sync::{Mutex, mpsc};
+
+    use protocol::sync::lock;
     use tempfile::TempDir;
     use tokio::net::TcpListener;
 
     use super::*;
     use crate::Consumed;
 
-    #[tokio::test]
-    async fn a_shutdown_releases_the_state_directory_despite_remaining_references() {
+    /// An instance whose broker never responds.
+    async fn start(scratch: &TempDir, blocking: Blocking) -> (Instance, TcpListener) {
         let silent_broker = TcpListener::bind("127.0.0.1:0").await.unwrap();
         let address = silent_broker.local_addr().unwrap().to_string();
-        let scratch = TempDir::new().unwrap();
         let path = scratch.path().to_owned();
         let app = Streams::new("app");
         let _table = app.global_table_with::<String, i64>("prices", Consumed::new(), "prices");
         let open = move |_: &Settings, id: &str| StateDirectory::open(&path, id, 1 << 20);
         let connect = |_| async { Cluster::builder(&address).build() };
-        let started =
-            app.build().start_with(Config::new(&address), Blocking::Threads, open, connect);
-        let instance = started.await.unwrap();
+        let started = app.build().start_with(Config::new(&address), blocking, open, connect);
+        (started.await.unwrap(), silent_broker)
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn close_succeeds_only_once_abandoned_jobs_have_returned() {
+        for (duration, is_in_time) in [(CLOSE_TIMEOUT / 2, true), (CLOSE_TIMEOUT * 2, false)] {
+            let (scratch, next_duration) = (TempDir::new().unwrap(), Arc::new(Mutex::default()));
+            let of_executor = Arc::clone(&next_duration);
+            let blocking = Blocking::Inline(Arc::new(move || mem::take(&mut *lock(&of_executor))));
+            let (instance, _broker) = start(&scratch, blocking).await;
+            *lock(&next_duration) = duration;
+            let (sender, returned) = mpsc::channel();
+            let job = instance.shared.executor.run(move || Ok(sender.send(())));
+            timeout_at(Instant::now(), job).await.unwrap_err();
+            assert_eq!(instance.close().await.is_ok(), is_in_time);
+            assert_eq!(returned.try_recv().is_ok(), is_in_time);
+        }
+    }
+
+    #[tokio::test]
+    async fn a_shutdown_releases_the_state_directory_despite_remaining_references() {
+        let scratch = TempDir::new().unwrap();
+        let (instance, _broker) = start(&scratch, Blocking::Threads).await;
         // As a background task that has yet to end.
         let _state = Arc::clone(&instance.shared.local_state);
         instance.close().await.unwrap();

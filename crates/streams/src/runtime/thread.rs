@@ -16,7 +16,7 @@ use client::{Consumer, GroupMetadata, TopicPartition};
 use protocol::sync::lock;
 use tokio::sync::{OwnedMutexGuard, mpsc, oneshot};
 use tokio::task::{JoinHandle, JoinSet};
-use tokio::time::{Instant, sleep, sleep_until, timeout};
+use tokio::time::{Instant, sleep_until, timeout};
 
 use super::active::{self, Close, Connections};
 use super::fault::Fault;
@@ -33,10 +33,7 @@ use crate::restore::Mode;
 
 /// The longest wait for the last commits at a shutdown. Leaving the group takes up to 5 s more, and
 /// the stores must then be flushed within Kubernetes' default grace period of 30 s.
-const CLOSE_TIMEOUT: Duration = Duration::from_secs(15);
-
-/// The time in which a processor returns once nothing takes its results.
-const RELEASE_TIMEOUT: Duration = Duration::from_secs(1);
+pub(super) const CLOSE_TIMEOUT: Duration = Duration::from_secs(15);
 
 /// The batches of output that may wait for the writer.
 const WRITE_QUEUE_LEN: usize = 16;
@@ -145,12 +142,6 @@ impl Thread {
             tracing::warn!("Closing without a last commit after {CLOSE_TIMEOUT:?}");
             // Releases the processors that only wait for the writer.
             self.workers.shutdown().await;
-            if self.shared.executor.has_slow_job() {
-                sleep(RELEASE_TIMEOUT).await;
-            }
-            if self.shared.executor.has_slow_job() {
-                status.fail(Error::processing("close: a processor has not returned"));
-            }
         }
         self.member.leave().await;
     }
