@@ -11,7 +11,8 @@ use tokio::time::Instant;
 
 use super::batches::{self, Appended, Batches, Completed, Entry, Leader, Mode, Rules};
 use super::transaction::{self, Transaction};
-use crate::{Error, ErrorKind, Result, Severity, TopicPartition};
+use crate::cluster::Metadata;
+use crate::{Error, ErrorCode, ErrorKind, Result, Severity, TopicPartition};
 
 #[derive(Debug)]
 pub(super) struct Pipeline {
@@ -128,6 +129,18 @@ impl Pipeline {
     ) -> Vec<Completed> {
         let failed = self.batches.fail_waiting(error, is_affected, now);
         self.note(failed)
+    }
+
+    /// Fails the batches of partitions that a recreated topic lacks. Later records with their keys
+    /// go to other partitions, and would overtake them if the topic grew again.
+    pub(super) fn fail_removed(&mut self, metadata: &Metadata, now: Instant) -> Vec<Completed> {
+        // Without an id, the metadata may only lag behind an increase of partitions.
+        let is_removed = |it: &TopicPartition| {
+            let topic = metadata.topic(&it.topic).filter(|topic| !topic.id.is_zero());
+            topic.is_some_and(|topic| topic.partition(it.partition).is_none())
+        };
+        let message = Some("The topic was recreated with fewer partitions.");
+        self.fail_waiting(&Error::broker(ErrorCode::UNKNOWN_TOPIC_ID, message), is_removed, now)
     }
 
     /// Rejects further records.

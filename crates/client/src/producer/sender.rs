@@ -109,8 +109,10 @@ impl Sender {
         let shared = Arc::clone(&self.shared);
         let mut state = shared.lock();
         let metadata = shared.cluster.metadata();
+        let mut removed = Vec::new();
         if !Arc::ptr_eq(&metadata, &self.metadata) {
             state.update_topics(&metadata);
+            removed = state.pipeline.fail_removed(&metadata, now);
             self.metadata = metadata;
         }
         let leader_of = |it: &TopicPartition| match self.metadata.leader(&it.topic, it.partition) {
@@ -118,7 +120,8 @@ impl Sender {
             Some(node) if self.nodes.is_ready(node) => Leader::Ready(node),
             Some(_) => Leader::NotReady,
         };
-        let due = state.pipeline.poll(now, shared.buffer.is_exhausted(), leader_of);
+        let mut due = state.pipeline.poll(now, shared.buffer.is_exhausted(), leader_of);
+        due.completed.append(&mut removed);
         let transaction_version = state.pipeline.transaction.as_ref().map(Transaction::version);
         let age_max = shared.settings.metadata_age_max;
         if self.aged_at + age_max <= now {

@@ -127,3 +127,20 @@ fn everything_is_there_again_after_a_restart() {
         consumer.close().await.unwrap();
     });
 }
+
+#[test]
+fn a_record_fails_if_its_topic_was_recreated_without_its_partition() {
+    let directory = TestDirectory::new("client-fewer-partitions", "unused");
+    let node = Node::start(&directory, &[]);
+    run(async {
+        create_topic(node.address, "topic", 2).await;
+        let producer = Producer::builder(&cluster(node.address).await).build().unwrap();
+        let send = |index| producer.send_and_wait(Record::new("topic", "a").with_partition(index));
+        send(1).await.unwrap();
+        assert_eq!(admin(node.address).await.delete_topics(&["topic"]).await["topic"], Ok(()));
+        create_topic(node.address, "topic", 1).await;
+        let error = send(1).await.unwrap_err();
+        assert!(error.message().contains("fewer partitions"), "{error}");
+        assert_eq!(send(0).await.unwrap().offset, 0);
+    });
+}
