@@ -316,6 +316,30 @@ fn no_record_of_a_truncated_input_is_skipped() {
     });
 }
 
+/// The topic is recreated after the task has fetched its offset, and before it reads a record.
+#[test]
+fn an_offset_without_a_stamp_is_not_applied_to_a_recreated_input() {
+    check(&["in", "out"], async |testbed| {
+        let (admin, mut host) = (testbed.admin()?, testbed.host(1, &[], || copy("in")));
+        send(&testbed, "in", &["a", "b"]).await?;
+        let offsets = [(TopicPartition::new("in", 0), 2.into())].into();
+        admin
+            .alter_consumer_group_offsets("app", &offsets)
+            .await
+            .into_values()
+            .try_for_each(|it| it)?;
+        host.start().await?;
+        host.stall_until(Instant::now() + 20 * SECOND);
+        sleep(10 * SECOND).await;
+        admin.delete_topics(&["in"]).await.into_values().try_for_each(|it| it.map(drop))?;
+        testbed.create_topics(&[NewTopic::new("in", 1, 3)]).await?;
+        send(&testbed, "in", &["1", "2", "3"]).await?;
+        sleep(20 * SECOND).await;
+        assert_eq!(output(&testbed).await?, ["1", "2", "3"]);
+        host.stop().await
+    });
+}
+
 /// The input is paused, so that only a periodic metadata request reveals the new topic. The task
 /// waits for a record of `other`, and then processes the first three records of the deleted topic.
 #[test]

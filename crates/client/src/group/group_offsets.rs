@@ -33,6 +33,19 @@ impl GroupOffsets {
         self.0.committed(partitions).await
     }
 
+    /// As [`Self::committed`], with the id of each partition's topic if the broker reports it.
+    /// Pass the id to [`Consumer::seek_validated`](crate::Consumer::seek_validated), because the
+    /// topic may be recreated before the first fetch.
+    ///
+    /// # Errors
+    /// As [`Self::committed`].
+    pub async fn committed_with_ids(
+        &self,
+        partitions: &Partitions,
+    ) -> Result<(BTreeMap<TopicPartition, OffsetAndMetadata>, BTreeMap<TopicPartition, Uuid>)> {
+        self.0.committed_with_ids(partitions).await
+    }
+
     /// Commits offsets as a member of the group.
     ///
     /// # Errors

@@ -13,19 +13,18 @@ use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use client::consumer::OffsetReset;
-use client::group::GroupOffsets;
 use client::{ErrorCode, TopicPartition};
 use protocol::sync::lock;
 use tokio::sync::{mpsc, oneshot};
 use tokio::time::{Instant, sleep};
 
-use super::fault::retry;
 use super::feeder::{Feed, Feeder, Fetches, Start};
 use super::held::HeldOutput;
 use super::horizons;
 use super::local_state::{Lease, Role};
 use super::memory::MemoryShare;
 use super::meters::{Counted, ThreadMeters};
+use super::offset_fetcher::{Committed, OffsetFetcher};
 use super::pacing::{CHECKPOINTS_IN_FLIGHT_MAX, Load, Pacing, Step};
 use super::sender::{ChangelogOffsets, output_bytes};
 use super::shared::Shared;
@@ -51,7 +50,7 @@ const IDLE_MAX: Duration = Duration::from_secs(10);
 pub(super) struct Connections {
     pub(super) feeder: Feeder,
     pub(super) writes: mpsc::Sender<Write>,
-    pub(super) group_offsets: Arc<GroupOffsets>,
+    pub(super) offsets: OffsetFetcher,
     pub(super) meters: Arc<ThreadMeters>,
     /// Restarts all tasks of the thread from their last commit.
     pub(super) restart: mpsc::Sender<client::Error>,
@@ -117,7 +116,7 @@ pub(super) async fn run(
     let committed = tokio::select! {
         biased;
         _ = &mut close => return Ok(()),
-        committed = retry(|| connections.group_offsets.committed(&inputs)) => committed?,
+        committed = connections.offsets.fetch(&inputs) => committed?,
     };
     let mut restoration = shared.restorer.restore(id, lease.stores.clone(), Mode::Active);
     let restored = tokio::select! {
@@ -161,11 +160,11 @@ impl Active {
         lease: &Lease,
         id: TaskId,
         inputs: &BTreeSet<TopicPartition>,
-        committed: &Offsets,
+        committed @ (offsets, _): &Committed,
     ) -> Result<Self> {
         let start = TaskStart {
             id,
-            inputs: inputs.iter().map(|it| (it.clone(), committed.get(it).cloned())).collect(),
+            inputs: inputs.iter().map(|it| (it.clone(), offsets.get(it).cloned())).collect(),
             stores: lease.stores.clone(),
             global_stores: shared.local_state.global_stores.clone(),
         };
@@ -427,11 +426,18 @@ async fn oldest_commit(in_flight: &mut VecDeque<InFlight>) -> Result<InFlight, E
     Ok(in_flight.pop_front().expect("it was awaited"))
 }
 
-fn start_of(shared: &Shared, id: TaskId, partition: &TopicPartition, offsets: &Offsets) -> Start {
+fn start_of(
+    shared: &Shared,
+    id: TaskId,
+    partition: &TopicPartition,
+    (offsets, topic_ids): &Committed,
+) -> Start {
     let (committed, cluster_id) = (offsets.get(partition), &shared.settings.task.cluster_id);
+    let stamped = committed.and_then(|next| stamped_topic_id(cluster_id, partition, next));
     Start {
         committed: committed.cloned(),
-        topic_id: committed.and_then(|next| stamped_topic_id(cluster_id, partition, next)),
+        // Java instances and tools commit no stamp.
+        topic_id: stamped.or(topic_ids.get(partition).copied()),
         reset: offset_reset(shared, id, partition),
     }
 }

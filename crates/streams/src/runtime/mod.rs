@@ -26,6 +26,7 @@ mod instance;
 mod local_state;
 mod memory;
 mod meters;
+mod offset_fetcher;
 mod pacing;
 mod purge;
 mod queries;

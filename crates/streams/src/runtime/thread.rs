@@ -23,6 +23,7 @@ use super::fault::Fault;
 use super::feeder::Feeder;
 use super::local_state::Role;
 use super::meters::{ThreadMeters, ThreadState};
+use super::offset_fetcher::OffsetFetcher;
 use super::shared::Shared;
 use super::status::Rebalancing;
 use super::writer::{Membership, Writer};
@@ -295,7 +296,8 @@ impl Thread {
         self.workers.spawn(async move {
             causes.recv().await.map_or(Ok(()), |cause| Err(Fault::Recoverable(cause)))
         });
-        let connections = Connections { feeder, writes, group_offsets, meters, restart };
+        let offsets = OffsetFetcher::start(group_offsets);
+        let connections = Connections { feeder, writes, offsets, meters, restart };
         Ok(self.connections.insert(connections).clone())
     }
 
