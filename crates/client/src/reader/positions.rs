@@ -61,8 +61,8 @@ pub(crate) struct Positions {
 
 #[derive(Debug, Default)]
 struct MetadataState {
-    is_in_flight: bool,
-    /// Whether the request in flight may lack the topic id of a position.
+    in_flight: Option<ExpectedIds>,
+    /// Whether the request in flight lacks the topic id of a position.
     is_superseded: bool,
     /// Whether an error of a partition suggests that a leader has changed.
     is_stale: bool,
@@ -147,7 +147,10 @@ impl Positions {
                 && self.topics.get(&partition.topic).is_none_or(|it| it.id != topic_id)
             {
                 self.topics.remove(&partition.topic);
-                self.metadata.is_superseded = self.metadata.is_in_flight;
+                let (metadata, expected) =
+                    (&mut self.metadata, (partition.topic.clone(), topic_id));
+                metadata.is_superseded |=
+                    metadata.in_flight.as_ref().is_some_and(|ids| !ids.contains(&expected));
             }
         }
     }
@@ -246,7 +249,7 @@ impl Positions {
     /// The topics of a metadata request, if one is due.
     pub(super) fn topics_request(&mut self, now: Instant) -> Option<ExpectedIds> {
         let metadata = &mut self.metadata;
-        if metadata.is_in_flight || metadata.due.is_some_and(|due| due > now) {
+        if metadata.in_flight.is_some() || metadata.due.is_some_and(|due| due > now) {
             return None;
         }
         metadata.due = None;
@@ -259,7 +262,6 @@ impl Positions {
         if self.partitions.is_empty() || is_complete && !is_old && !metadata.is_stale {
             return None;
         }
-        (metadata.is_in_flight, metadata.is_stale) = (true, false);
         let mut expected = ExpectedIds::new();
         for (partition, state) in &self.partitions {
             expected.insert((partition.topic.clone(), state.topic_id));
@@ -267,13 +269,14 @@ impl Positions {
             let known = self.topics.get(&partition.topic);
             expected.extend(known.map(|topic| (partition.topic.clone(), topic.id)));
         }
+        (metadata.in_flight, metadata.is_stale) = (Some(expected.clone()), false);
         Some(expected)
     }
 
     /// Applies the outcome of a metadata request.
     pub(super) fn on_topics(&mut self, response: Result<Topics>, now: Instant) {
         if std::mem::take(&mut self.metadata.is_superseded) {
-            (self.metadata.is_in_flight, self.metadata.is_stale) = (false, true);
+            (self.metadata.in_flight, self.metadata.is_stale) = (None, true);
             self.has_changed = true;
             return;
         }
@@ -307,7 +310,7 @@ impl Positions {
         }
         self.topics.append(&mut topics);
         let metadata = &mut self.metadata;
-        (metadata.is_in_flight, metadata.received_at) = (false, Some(now));
+        (metadata.in_flight, metadata.received_at) = (None, Some(now));
         if is_complete {
             metadata.failure_count = 0;
         } else {

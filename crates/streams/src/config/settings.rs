@@ -116,6 +116,7 @@ impl Settings {
     /// The properties of the group member of a thread. Java numbers threads from 1.
     pub(crate) fn member_properties(&self, thread_number: usize) -> Properties {
         let mut member = self.consumer_properties();
+        member.set("group.id", &self.group.application_id);
         if let Some(id) = self.clients.main_consumer.get("group.instance.id") {
             member.set("group.instance.id", format!("{id}-{thread_number}"));
         }
@@ -123,11 +124,12 @@ impl Settings {
     }
 
     /// The properties of a consumer of input topics, whose partitions are assigned manually.
+    /// It has no group, because the tasks have fetched their committed offsets already.
     pub(crate) fn consumer_properties(&self) -> Properties {
         let pairs = self.clients.main_consumer.iter();
-        let mut consumer: Properties =
-            pairs.filter(|(name, _)| *name != "group.instance.id").collect();
-        consumer.set("group.id", &self.group.application_id);
+        let mut consumer: Properties = pairs
+            .filter(|(name, _)| !matches!(name.as_str(), "group.id" | "group.instance.id"))
+            .collect();
         consumer.set("enable.auto.commit", "false");
         consumer
     }

@@ -26,7 +26,8 @@ fn the_defaults_are_those_of_java() {
     assert_eq!(settings.cluster_properties().get("bootstrap.servers"), Some("broker:9092"));
     assert_eq!(settings.producer_properties(None).get("linger.ms"), Some("100"));
     let consumer = settings.consumer_properties();
-    assert_eq!(consumer.get("group.id"), Some("app"));
+    assert_eq!(consumer.get("group.id"), None);
+    assert_eq!(settings.member_properties(1).get("group.id"), Some("app"));
     assert_eq!(consumer.get("enable.auto.commit"), Some("false"));
     assert_eq!(consumer.get("isolation.level"), None);
     assert_eq!(settings.restore_properties().get("group.id"), None);

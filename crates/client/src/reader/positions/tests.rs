@@ -573,6 +573,18 @@ fn metadata_that_was_requested_before_a_seek_resets_no_position() {
 }
 
 #[test]
+fn a_seek_keeps_a_metadata_request_that_has_its_topic_id() {
+    let mut scene = Scene::new(None, 2);
+    for index in 0..2 {
+        scene.positions.seek(&partition(index), Start::At(Position::at(7)), scene.now);
+        scene.positions.set_topic_id(&partition(index), NEW);
+        assert_eq!(scene.topics_request().is_some(), index == 0);
+    }
+    scene.know(topic(NEW, &[(0, 1, 3), (1, 1, 3)]));
+    assert_eq!(scene.request().kind, Kind::Fetch);
+}
+
+#[test]
 fn a_position_of_an_epoch_that_the_partition_never_reaches_is_an_error() {
     let mut scene = Scene::reading();
     let position = Position { offset: 7, leader_epoch: 9 };
