@@ -58,6 +58,15 @@ pub(crate) fn run_beside<T>(work: impl Future<Output = Result<T>>) -> Result<T> 
     runtime.context("start runtime")?.block_on(work)
 }
 
+/// Creates a consumer that warns on standard error when it loses a position.
+pub(crate) fn consumer(
+    cluster: &Cluster,
+    properties: &Properties,
+) -> client::Result<client::Consumer> {
+    terminal::logging::install_warnings(&["klamm_client::reader", "klamm_client::group::offsets"]);
+    client::Consumer::new(cluster, properties)
+}
+
 /// Reads the properties of a file, if one is named, and adds those given as `name=value`.
 /// References to providers (`config.providers`) are resolved.
 ///

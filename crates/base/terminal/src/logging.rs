@@ -62,6 +62,14 @@ pub fn install(
     subscriber(filter, lines, io::stdout).try_init().map_err(|error| anyhow!("begin log: {error}"))
 }
 
+/// Logs the warnings of these targets to standard error, unless the process has a log already.
+pub fn install_warnings(targets: &[&str]) {
+    let filter = Targets::new().with_targets(targets.iter().map(|target| (*target, Level::WARN)));
+    let lines =
+        Lines { is_json: false, audit_logger: None, shows_colours: shows_colours(&io::stderr()) };
+    let _ = subscriber(filter, lines, io::stderr).try_init();
+}
+
 /// The levels for this value of [`VARIABLE`].
 ///
 /// # Errors

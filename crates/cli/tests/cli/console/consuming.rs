@@ -32,6 +32,18 @@ fn a_partition_is_read_from_where_one_likes() {
 }
 
 #[test]
+fn a_lost_position_is_a_warning() {
+    let stage = Stage::start("console-reset");
+    stage.create_topic("topic", 1);
+    stage.produce("topic", "", "a\n").succeeded();
+    let arguments = "--topic topic --partition 0 --offset 9 --max-messages 1 \
+                     --command-property auto.offset.reset=earliest";
+    let ran = stage.consumer(arguments).ended();
+    assert_eq!(ran.out, "a\n");
+    assert!(ran.errors.contains("resetting offset"), "{ran:?}");
+}
+
+#[test]
 fn a_record_that_cannot_be_shown_ends_it_or_is_passed_over() {
     let stage = Stage::start("console-unshown");
     stage.create_topic("topic", 1);

@@ -48,7 +48,7 @@ impl Records {
         if let Source::Topic(topic) | Source::Partition { topic, .. } = &source {
             cluster::warn_if_topic_is_missing(cluster, topic).await;
         }
-        let mut consumer = Consumer::new(cluster, properties)?;
+        let mut consumer = cluster::consumer(cluster, properties)?;
         let subscribed = match source {
             Source::Topic(topic) => consumer.subscribe([topic]),
             Source::Partition { topic, partition, start } => {

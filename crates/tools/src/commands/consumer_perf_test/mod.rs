@@ -73,7 +73,7 @@ async fn consume(plan: &Plan, properties: &Properties, out: &mut dyn Output) -> 
     };
     let start_ms = system::wall_ms();
     let rebalances = Rebalances::new(start_ms);
-    let mut consumer = Consumer::new(&cluster, properties)?;
+    let mut consumer = cluster::consumer(&cluster, properties)?;
     consumer.set_rebalance_listener(rebalances.clone())?;
     cluster::warn_of_unknown(properties);
     consumer.subscribe(topics(&cluster, &plan.topics).await?)?;

@@ -56,7 +56,7 @@ async fn measure(plan: &Plan, mut properties: Properties, out: &mut dyn Output) 
         create(&plan.topic, &cluster, out).await?;
     }
     let producer = producing::non_transactional(&cluster, &properties)?;
-    let mut consumer = Consumer::new(&cluster, &properties)?;
+    let mut consumer = cluster::consumer(&cluster, &properties)?;
     cluster::warn_of_unknown(&properties);
     let count = producer.partition_count(&plan.topic).await?;
     consumer.assign((0..count).map(|index| TopicPartition::new(&plan.topic, index)))?;

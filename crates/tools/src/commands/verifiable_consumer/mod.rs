@@ -52,7 +52,7 @@ async fn consume(plan: &Plan, properties: &Properties) -> Result<ExitCode> {
     let mut shutdown = Shutdown::new(plan.close_timeout)?;
     print(&events::plain("startup_complete"))?;
     if let Some(cluster) = shutdown.until_signal(connect(plan, properties)).await? {
-        let mut consumer = Consumer::new(&cluster?, properties)?;
+        let mut consumer = cluster::consumer(&cluster?, properties)?;
         cluster::warn_of_unknown(properties);
         let outcome = read(plan, &mut consumer, &mut shutdown).await;
         let closed = shutdown.finish(consumer.close()).await?;
