@@ -178,6 +178,42 @@ def recreated_topic(stage: Stage) -> None:
     stage.expect_rows(query, "1234567")
 
 
+def follow_advice(stage: Stage, connector: str) -> None:
+    """Waits until a task fails for a recreated topic, and runs the commands of its error."""
+    worker = stage.worker
+    stage.expect_failure(connector, "deleted and recreated")
+    trace = worker.status(connector)["tasks"][0]["trace"]
+    worker.stop_connector(connector)
+    ((offsets, arguments),) = re.findall(r"`echo '(.*?)' \| klamm (.*?) NAME`", trace)
+    command = [stage.klamm, *arguments.split(), "--url", worker.url, connector]
+    subprocess.run(command, input=offsets, text=True, check=True, stdout=subprocess.DEVNULL)
+    worker.call("PUT", connector_path(connector, "/resume"))
+
+
+def altered_offsets_of_a_topic_that_returns_with_fewer_partitions(stage: Stage) -> None:
+    worker, query = stage.worker, "SELECT string_agg(id::text, '' ORDER BY id) FROM shrunk"
+    stage.produce("shrunk", [keyed(n, a=1) for n in range(3)], partitions=3)
+    stage.jdbc_sink("shrunk", EXACTLY_ONCE)
+    expect("the offsets", lambda: stage.committed("shrunk"), 3)
+    worker.stop_connector("shrunk")
+    worker.call("PATCH", connector_path("shrunk", "/offsets"), {"offsets": worker.offsets("shrunk")})
+    stage.cluster.tool("topics", "--delete", "--topic", "shrunk")
+    stage.produce("shrunk", [keyed(n, a=1) for n in range(3, 7)], partitions=2)
+    worker.call("PUT", connector_path("shrunk", "/resume"))
+    follow_advice(stage, "shrunk")
+    stage.expect_rows(query, "0123456")
+    assert stage.db.sql("SELECT count(next_offset) FROM klamm_connect_offsets WHERE connector = 'shrunk'") == "2"
+
+
+def idle_offset_of_an_earlier_release_gets_its_topic_id(stage: Stage) -> None:
+    stage.db.sql("""CREATE TABLE idle_offsets (connector text, topic text, partition int, next_offset bigint,
+        epoch bigint NOT NULL, PRIMARY KEY (connector, topic, partition));
+        INSERT INTO idle_offsets VALUES ('idle', 'idle', 0, 1, 1)""")
+    stage.produce("idle", [keyed(0, a=1)])
+    stage.jdbc_sink("idle", EXACTLY_ONCE | {"klamm.offsets.table": "idle_offsets"})
+    stage.expect_rows("SELECT count(topic_id) FROM idle_offsets WHERE identified_offset = 1", "1")
+
+
 def one_of_two_topics_is_recreated(stage: Stage) -> None:
     """A full reset reaches the partition that the group has forgotten. The advised command spares the other topic."""
     worker, query = stage.worker, "SELECT string_agg(id::text, '' ORDER BY id) FROM merged"
@@ -198,13 +234,7 @@ def one_of_two_topics_is_recreated(stage: Stage) -> None:
     stage.expect_rows(query, "00123")
     recreate(range(4, 7))
     worker.call("PUT", connector_path("merged", "/resume"))
-    stage.expect_failure("merged", "deleted and recreated")
-    trace = worker.status("merged")["tasks"][0]["trace"]
-    worker.stop_connector("merged")
-    ((offsets, arguments),) = re.findall(r"`echo '(.*?)' \| klamm (.*?) NAME`", trace)
-    command = [stage.klamm, *arguments.split(), "--url", worker.url, "merged"]
-    subprocess.run(command, input=offsets, text=True, check=True, stdout=subprocess.DEVNULL)
-    worker.call("PUT", connector_path("merged", "/resume"))
+    follow_advice(stage, "merged")
     stage.produce("healthy", [keyed(7, a=1)])
     stage.expect_rows(query, "001234567")
 
@@ -263,6 +293,8 @@ CHECKS = [
     stored_offsets_are_altered_and_reset,
     recreated_topic,
     one_of_two_topics_is_recreated,
+    altered_offsets_of_a_topic_that_returns_with_fewer_partitions,
+    idle_offset_of_an_earlier_release_gets_its_topic_id,
     differences_are_named,
     logins_and_certificates,
     unsupported_jdbc_input,

@@ -16,6 +16,9 @@ pub type Offsets = BTreeMap<TopicPartition, i64>;
 /// Offsets as the consumer group stores them.
 pub type Commits = BTreeMap<TopicPartition, OffsetAndMetadata>;
 
+/// The current topic id of each partition that exists. It is zero if the brokers report none.
+pub type TopicIds = BTreeMap<TopicPartition, Uuid>;
+
 /// The log that an offset belongs to. After a topic was recreated or truncated, the same offset
 /// names another record.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
@@ -44,6 +47,17 @@ pub trait SinkConnector: Connector {
         _offsets: &BTreeMap<TopicPartition, Option<i64>>,
     ) -> Result<bool> {
         Ok(false)
+    }
+
+    /// As [`Self::alter_offsets`], which it calls by default, for a sink that stores a topic id
+    /// with each offset.
+    async fn alter_identified_offsets(
+        &self,
+        config: &ConfigMap,
+        offsets: &BTreeMap<TopicPartition, Option<i64>>,
+        _topic_ids: &TopicIds,
+    ) -> Result<bool> {
+        self.alter_offsets(config, offsets).await
     }
 
     /// Resets all offsets that the sink stores itself. `offsets` has only the partitions of the
@@ -148,6 +162,15 @@ pub trait SinkContext: Send + Sync {
     /// # Errors
     /// A retriable error if the coordinator is unavailable.
     async fn committed(&self, partitions: &[TopicPartition]) -> Result<Commits>;
+
+    /// Fetches the topic ids of any partitions. Like [`Self::commit`], it completes only during a
+    /// call.
+    ///
+    /// # Errors
+    /// A retriable error if the brokers are unavailable.
+    async fn topic_ids(&self, partitions: &[TopicPartition]) -> Result<TopicIds> {
+        Ok(partitions.iter().map(|partition| (partition.clone(), Uuid::ZERO)).collect())
+    }
 
     /// The worker's rules for a file that the connector's configuration names.
     fn file_access(&self) -> FileAccess {

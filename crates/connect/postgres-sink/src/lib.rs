@@ -15,7 +15,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use connect_api::config::KeyError;
-use connect_api::sink::{SinkConnector, SinkContext, SinkTask};
+use connect_api::sink::{SinkConnector, SinkContext, SinkTask, TopicIds};
 use connect_api::{ConfigMap, Connector, Factory, Plugin, Result, TopicPartition, async_trait};
 
 use config::SinkConfig;
@@ -73,9 +73,18 @@ impl SinkConnector for PostgresSink {
         config: &ConfigMap,
         offsets: &BTreeMap<TopicPartition, Option<i64>>,
     ) -> Result<bool> {
+        self.alter_identified_offsets(config, offsets, &TopicIds::new()).await
+    }
+
+    async fn alter_identified_offsets(
+        &self,
+        config: &ConfigMap,
+        offsets: &BTreeMap<TopicPartition, Option<i64>>,
+        topic_ids: &TopicIds,
+    ) -> Result<bool> {
         let config = SinkConfig::parse(config)?;
         if let Some(mut stored) = StoredOffsets::new(&config) {
-            stored.alter(&Session::connect(&config.target).await?, offsets).await?;
+            stored.alter(&Session::connect(&config.target).await?, offsets, topic_ids).await?;
         }
         Ok(true)
     }

@@ -6,11 +6,30 @@ use std::time::Duration;
 use client::admin::NewTopic;
 use client::exception::Exception;
 use client::{Admin, Cluster, ErrorCode, Properties};
-use connect_api::{Error, Result};
+use connect_api::sink::TopicIds;
+use connect_api::{Error, Result, TopicPartition};
 use tokio::time::Instant;
 
 /// The backoff before a failed call to Kafka is repeated.
 pub(crate) const RETRY_BACKOFF: Duration = Duration::from_millis(250);
+
+/// Fetches the topic ids of those partitions that exist.
+pub(crate) async fn topic_ids(
+    cluster: &Cluster,
+    partitions: &[TopicPartition],
+) -> client::Result<TopicIds> {
+    let names = Vec::from_iter(partitions.iter().map(|it| it.topic.as_str()));
+    let (metadata, mut ids) = (cluster.refresh(&names).await?, TopicIds::new());
+    for partition @ TopicPartition { topic: name, partition: index } in partitions {
+        match metadata.topic_error(name) {
+            None | Some(ErrorCode::UNKNOWN_TOPIC_OR_PARTITION) => {}
+            Some(code) => return Err(client::Error::broker(code, None)),
+        }
+        let topic = metadata.topic(name).filter(|topic| topic.partition(*index).is_some());
+        ids.extend(topic.map(|topic| (partition.clone(), topic.id)));
+    }
+    Ok(ids)
+}
 
 /// A cluster that connects on first use, on the current runtime, and logs unreachable nodes.
 pub fn connect(properties: &Properties) -> Result<Cluster> {

@@ -4,12 +4,12 @@
 //! - A transaction first locks and reads the offsets of its partitions. It thereby waits for a
 //!   commit whose response was lost, and skips what that commit has written.
 //! - Opening a partition or altering its offset changes its epoch, which fences the former task.
-//! - An offset is stored with the identity of its log. Earlier releases and operators change only
-//!   the offset, so the identity counts only while `identified_offset` equals it.
+//! - An offset is stored with the identity of its log. Earlier releases change only the offset,
+//!   so the identity counts only while `identified_offset` equals it.
 
 use std::collections::BTreeMap;
 
-use connect_api::sink::{LogIdentity, Offsets, SinkContext, SinkRecord};
+use connect_api::sink::{LogIdentity, Offsets, SinkContext, SinkRecord, TopicIds};
 use connect_api::{Error, Result, TopicPartition};
 use connect_postgres::quote_literal;
 use tokio_postgres::SimpleQueryRow;
@@ -22,6 +22,8 @@ use crate::config::SinkConfig;
 const POSITION: &str = "topic, partition, coalesce(next_offset, -1), epoch";
 const IDENTITY: &str = ", CASE WHEN identified_offset = next_offset THEN topic_id END, \
     CASE WHEN identified_offset = next_offset THEN leader_epoch END";
+/// Stores the identity of a row of [`values`].
+const IDENTIFY: &str = ", topic_id = v.i, leader_epoch = v.e, identified_offset = v.o";
 
 /// The columns that the table of an earlier release lacks.
 const IDENTITY_COLUMNS: [&str; 3] =
@@ -29,12 +31,16 @@ const IDENTITY_COLUMNS: [&str; 3] =
 
 const LOCK_NOT_AVAILABLE: &str = "55P03";
 
+/// New offsets; `None` resets one.
+type Changes = BTreeMap<TopicPartition, Option<i64>>;
+type Positions = BTreeMap<TopicPartition, Position>;
+
 pub(crate) struct StoredOffsets {
     table: String,
     /// The connector's name as a constant.
     connector: String,
     /// The positions as of the last acknowledged commit.
-    known: BTreeMap<TopicPartition, Position>,
+    known: Positions,
     /// Whether the table has [`IDENTITY_COLUMNS`].
     has_identity: bool,
 }
@@ -70,9 +76,16 @@ impl StoredOffsets {
         &mut self,
         session: &Session,
         partitions: &[TopicPartition],
+        context: &dyn SinkContext,
     ) -> Result<Offsets> {
         let unknown = partitions.iter().map(|partition| (partition.clone(), None)).collect();
-        let positions = self.fence(session, &unknown, "stored").await?;
+        let mut positions = self.fence(session, &unknown, "stored").await?;
+        let unidentified = positions.iter().filter(|(_, it)| it.is_unidentified());
+        let unidentified = Vec::from_iter(unidentified.map(|(partition, _)| partition.clone()));
+        if !unidentified.is_empty() {
+            let topic_ids = context.topic_ids(&unidentified).await?;
+            self.identify(session, &mut positions, &topic_ids).await?;
+        }
         self.known.extend(positions.clone());
         let offsets = positions.into_iter().map(|(partition, it)| (partition, it.next_offset));
         Ok(offsets.filter(|(_, offset)| *offset >= 0).collect())
@@ -98,9 +111,38 @@ impl StoredOffsets {
     pub(crate) async fn alter(
         &mut self,
         session: &Session,
-        offsets: &BTreeMap<TopicPartition, Option<i64>>,
+        offsets: &Changes,
+        topic_ids: &TopicIds,
     ) -> Result<()> {
-        self.fence(session, offsets, "excluded").await.map(drop)
+        let mut positions = self.fence(session, offsets, "excluded").await?;
+        self.identify(session, &mut positions, topic_ids).await
+    }
+
+    /// Stores the current topic id with offsets that have none. The next record would store it too
+    /// late, if it is the first of a recreated topic.
+    async fn identify(
+        &self,
+        session: &Session,
+        positions: &mut Positions,
+        topic_ids: &TopicIds,
+    ) -> Result<()> {
+        let Self { table, connector, has_identity: true, .. } = self else { return Ok(()) };
+        let mut rows = Vec::new();
+        for (partition, position) in positions.iter_mut().filter(|(_, it)| it.is_unidentified()) {
+            if let Some(id) = topic_ids.get(partition).filter(|id| !id.is_zero()) {
+                position.log.topic_id = Some(*id);
+                rows.push((partition, Some(position.next_offset), position.log));
+            }
+        }
+        if !rows.is_empty() {
+            let statement = format!(
+                "UPDATE {table} SET next_offset = v.o{IDENTIFY} FROM {} \
+                 WHERE (connector, topic, partition, next_offset) = ({connector}, v.t, v.p, v.o)",
+                values(rows.into_iter())
+            );
+            session.transact(&statement).await.map_err(|error| error.context("store offsets"))?;
+        }
+        Ok(())
     }
 
     /// Resets every row of the connector.
@@ -112,17 +154,22 @@ impl StoredOffsets {
         let query = format!("SELECT {POSITION} FROM {table} WHERE connector = {connector}");
         let stored = parse_positions(&session.transact(&query).await?)?;
         let offsets = stored.into_keys().map(|partition| (partition, None)).collect();
-        self.alter(session, &offsets).await
+        self.alter(session, &offsets, &TopicIds::new()).await
     }
 
     /// Begins a transaction that stores the ends of `ranges`. Returns the former offsets of the
     /// partitions whose records are written already, in whole or in part.
-    pub(super) async fn begin(&self, session: &Session, ranges: &Ranges) -> Result<Offsets> {
+    pub(super) async fn begin(
+        &self,
+        session: &Session,
+        ranges: &Ranges,
+        context: &dyn SinkContext,
+    ) -> Result<Offsets> {
         let Self { table, connector, .. } = self;
         let values =
             values(ranges.0.iter().map(|(partition, it)| (partition, Some(it.end), it.log)));
         let (identity, identify) = match self.has_identity {
-            true => (IDENTITY, ", topic_id = v.i, leader_epoch = v.e, identified_offset = v.o"),
+            true => (IDENTITY, IDENTIFY),
             false => ("", ""),
         };
         let condition = format!("(connector, topic, partition) = ({connector}, v.t, v.p)");
@@ -138,8 +185,17 @@ impl StoredOffsets {
         let (stored, mut written) = (parse_positions(&rows)?, Offsets::new());
         for (partition, range) in &ranges.0 {
             let (known, stored) = (self.known.get(partition), stored.get(partition));
-            let offset = resume_offset(partition, known, stored, *range)
-                .map_err(|it| Error { message: format!("write {partition}: {it}"), ..it })?;
+            let offset = match resume_offset(known, stored, *range) {
+                Ok(offset) => offset,
+                Err(error) => {
+                    let mut message = format!("write {partition}: {error}");
+                    if error.is_permanent() {
+                        let changes = self.recovery(session, partition, *range, context).await?;
+                        message = format!("{message}; {}", how_to_continue(&changes));
+                    }
+                    return Err(Error { message, ..error });
+                }
+            };
             if offset > range.start {
                 written.insert(partition.clone(), offset);
             }
@@ -147,13 +203,33 @@ impl StoredOffsets {
         Ok(written)
     }
 
+    /// Rolls the transaction back, and returns the [`recovery_offsets`] for a replaced log.
+    async fn recovery(
+        &self,
+        session: &Session,
+        partition: &TopicPartition,
+        range: Range,
+        context: &dyn SinkContext,
+    ) -> Result<Changes> {
+        let Self { table, connector, has_identity, .. } = self;
+        let identity = if *has_identity { IDENTITY } else { "" };
+        let query = format!(
+            "SELECT {POSITION}{identity} FROM {table} WHERE (connector, topic) = ({connector}, {})",
+            quote_literal(&partition.topic)
+        );
+        session.run("ROLLBACK").await?;
+        let stored = parse_positions(&session.transact(&query).await?)?;
+        let existing = context.topic_ids(&Vec::from_iter(stored.keys().cloned())).await?;
+        Ok(recovery_offsets(partition, range, &stored, &existing))
+    }
+
     /// Starts new epochs. An existing row gets the offset of `winner`: `stored` or `excluded`.
     async fn fence(
         &mut self,
         session: &Session,
-        offsets: &BTreeMap<TopicPartition, Option<i64>>,
+        offsets: &Changes,
         winner: &str,
-    ) -> Result<BTreeMap<TopicPartition, Position>> {
+    ) -> Result<Positions> {
         if offsets.is_empty() {
             return Ok(BTreeMap::new());
         }
@@ -216,6 +292,16 @@ async fn prepare_table(session: &Session, table: &str) -> Result<bool> {
     }
 }
 
+impl Position {
+    const fn is_unidentified(&self) -> bool {
+        self.next_offset >= 0 && self.log.topic_id.is_none()
+    }
+
+    fn is_of_other_topic(&self, log: LogIdentity) -> bool {
+        self.log.topic_id.zip(log.topic_id).is_some_and(|(stored, id)| stored != id)
+    }
+}
+
 impl Ranges {
     pub(super) fn of(records: &[SinkRecord], context: &dyn SinkContext) -> Self {
         let mut ranges = BTreeMap::new();
@@ -237,12 +323,7 @@ pub(super) fn partition_of(record: &SinkRecord) -> TopicPartition {
 }
 
 /// The first offset of `range` to write.
-fn resume_offset(
-    partition: &TopicPartition,
-    known: Option<&Position>,
-    stored: Option<&Position>,
-    range: Range,
-) -> Result<i64> {
+fn resume_offset(known: Option<&Position>, stored: Option<&Position>, range: Range) -> Result<i64> {
     let Some((known, stored)) = known.zip(stored).filter(|(it, stored)| it.epoch == stored.epoch)
     else {
         return Err(Error::failed(
@@ -256,7 +337,7 @@ fn resume_offset(
                 "the database has lost commits; a restart of the task repeats them",
             ));
         }
-        offset if stored.log.topic_id.zip(log.topic_id).is_some_and(|(old, new)| old != new) => {
+        offset if stored.is_of_other_topic(log) => {
             format!("the stored offset {offset} belongs to a topic that was deleted and recreated")
         }
         offset if start < offset => format!(
@@ -265,17 +346,42 @@ fn resume_offset(
         ),
         _ => return Ok(stored.next_offset.max(start)),
     };
-    Err(Error::permanent(format!("{loss}; {}", how_to_continue(partition))))
+    Err(Error::permanent(loss))
 }
 
-fn how_to_continue(TopicPartition { topic, partition }: &TopicPartition) -> String {
-    let partition = format!(r#"{{"kafka_topic":"{topic}","kafka_partition":{partition}}}"#);
-    let offsets = format!(r#"{{"offsets":[{{"partition":{partition},"offset":null}}]}}"#);
+/// The offsets that write each record of a replaced log once. `stored` has the partitions of its
+/// topic, of which some may have been written from the new topic already.
+fn recovery_offsets(
+    failed: &TopicPartition,
+    range: Range,
+    stored: &Positions,
+    existing: &TopicIds,
+) -> Changes {
+    let mut changes = Changes::new();
+    for (partition, position) in stored {
+        if position.is_of_other_topic(range.log) {
+            changes.insert(partition.clone(), existing.contains_key(partition).then_some(0));
+        } else if partition == failed {
+            // Without both ids, the topic may have been recreated instead of truncated.
+            let is_truncated = position.log.topic_id.and(range.log.topic_id).is_some();
+            changes.insert(partition.clone(), Some(if is_truncated { range.start } else { 0 }));
+        }
+    }
+    changes
+}
+
+fn how_to_continue(changes: &Changes) -> String {
+    let entries = changes.iter().map(|(TopicPartition { topic, partition }, offset)| {
+        let partition = format!(r#"{{"kafka_topic":"{topic}","kafka_partition":{partition}}}"#);
+        let offset = offset.map_or("null".to_owned(), |it| format!(r#"{{"kafka_offset":{it}}}"#));
+        format!(r#"{{"partition":{partition},"offset":{offset}}}"#)
+    });
+    let offsets = format!(r#"{{"offsets":[{}]}}"#, Vec::from_iter(entries).join(","));
     format!(
-        "to read this partition from its start, run `klamm connectors stop NAME`, `echo \
+        "to write the records of the new log, run `klamm connectors stop NAME`, `echo \
          '{offsets}' | klamm connectors offsets --alter /dev/stdin NAME` and `klamm connectors \
-         resume NAME`. List every partition of a recreated topic there. `klamm connectors offsets \
-         --reset NAME` instead writes the records of all topics again"
+         resume NAME`. `klamm connectors offsets --reset NAME` instead writes the records of all \
+         topics again"
     )
 }
 
@@ -293,7 +399,7 @@ fn values<'a>(
     format!("(VALUES {}) v(t,p,o,i,e)", rows.collect::<Vec<_>>().join(","))
 }
 
-fn parse_positions(rows: &[SimpleQueryRow]) -> Result<BTreeMap<TopicPartition, Position>> {
+fn parse_positions(rows: &[SimpleQueryRow]) -> Result<Positions> {
     let parse = |row| {
         let partition = TopicPartition { topic: cell(row, 0)?, partition: cell(row, 1)? };
         let log = LogIdentity { topic_id: cell(row, 4).ok(), leader_epoch: cell(row, 5).ok() };
@@ -315,7 +421,7 @@ mod tests {
         let known = Position { next_offset: 10, epoch: 1, log: log('a') };
         let range = Range { start, end: 30, log: log(topic_id) };
         let stored = Position { next_offset, epoch, ..known };
-        resume_offset(&TopicPartition::new("t", 3), Some(&known), Some(&stored), range)
+        resume_offset(Some(&known), Some(&stored), range)
     }
 
     #[test]
@@ -328,9 +434,25 @@ mod tests {
 
     #[test]
     fn a_replaced_log_fails_the_task_until_its_offsets_are_changed() {
-        let entry = r#"[{"partition":{"kafka_topic":"t","kafka_partition":3},"offset":null}]"#;
         for error in [resume(10, 1, 9, 'a'), resume(10, 1, 10, 'b')].map(Result::unwrap_err) {
-            assert!(error.is_permanent() && error.message.contains(entry), "{error}");
+            assert!(error.is_permanent(), "{error}");
         }
+    }
+
+    #[test]
+    fn recovery_changes_only_the_offsets_of_the_replaced_log() {
+        let partition = |index| TopicPartition::new("t", index);
+        let existing = (0..3).map(|index| (partition(index), Default::default())).collect();
+        let recover = |topic_ids: &str| {
+            let stored =
+                topic_ids.chars().map(|id| Position { next_offset: 10, epoch: 1, log: log(id) });
+            let stored = (0..).map(partition).zip(stored).collect();
+            let range = Range { start: 7, end: 30, log: log('b') };
+            let changes = recovery_offsets(&partition(0), range, &stored, &existing);
+            Vec::from_iter(changes.into_iter().map(|(it, offset)| (it.partition, offset)))
+        };
+        assert_eq!(recover("abaa"), [(0, Some(0)), (2, Some(0)), (3, None)]);
+        assert_eq!(recover("bb"), [(0, Some(7))]);
+        assert_eq!(recover("?b"), [(0, Some(0))]);
     }
 }

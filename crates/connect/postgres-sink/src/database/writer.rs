@@ -50,7 +50,7 @@ impl Writer {
     pub(crate) async fn open(&mut self, partitions: &[TopicPartition]) -> Result<Offsets> {
         let Some(stored) = &mut self.offsets else { return Ok(Offsets::new()) };
         let (session, catalog) = reconnect(self.connected.take(), &self.config).await?;
-        let offsets = stored.open(&session, partitions).await?;
+        let offsets = stored.open(&session, partitions, &*self.context).await?;
         self.connected = Some((session, catalog));
         Ok(offsets)
     }
@@ -114,7 +114,8 @@ impl Writer {
             ));
         }
         if let Some(offsets) = &self.offsets {
-            let written = offsets.begin(session, &Ranges::of(records, &*self.context)).await?;
+            let context = &*self.context;
+            let written = offsets.begin(session, &Ranges::of(records, context), context).await?;
             let is_new = |record: &SinkRecord| {
                 written.is_empty()
                     || written.get(&partition_of(record)) <= Some(&record.origin.offset)

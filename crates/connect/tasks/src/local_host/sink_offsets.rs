@@ -4,14 +4,14 @@ use std::collections::BTreeMap;
 use std::str::FromStr;
 
 use client::{Admin, ErrorCode, OffsetAndMetadata};
-use connect_api::sink::SinkConnector;
+use connect_api::sink::{SinkConnector, TopicIds};
 use connect_api::{Error, Result, TopicPartition};
 use serde_json::value::{RawValue, to_raw_value};
 use serde_json::{Value as Json, json};
 
 use crate::connector::ConfiguredConnector;
 use crate::host::ConnectorOffset;
-use crate::kafka::kafka_error;
+use crate::kafka::{kafka_error, topic_ids};
 
 type Changes = BTreeMap<TopicPartition, Option<i64>>;
 
@@ -39,23 +39,21 @@ pub(super) async fn modify(
     requested: Option<Vec<ConnectorOffset>>,
 ) -> Result<bool> {
     let group = Group::new(connector)?;
-    let changes: Changes = match &requested {
-        Some(requested) => requested.iter().map(parse).collect::<Result<_>>()?,
-        None => group.offsets().await?.into_keys().map(|partition| (partition, None)).collect(),
-    };
-    let is_applied = match requested {
-        Some(_) => sink.alter_offsets(connector.config(), &changes).await?,
-        None => sink.reset_offsets(connector.config(), &changes).await?,
-    };
-    let (verb, outcomes) = match requested {
-        Some(_) => ("alter", group.alter(changes).await),
-        None => (
-            "reset",
-            group.admin.delete_consumer_groups(&[&group.id]).await.into_values().collect(),
-        ),
-    };
+    let verb = if requested.is_some() { "alter" } else { "reset" };
     let action =
         format!("Failed to {verb} consumer group offsets for connector {}", connector.name);
+    let (is_applied, outcomes) = if let Some(requested) = requested {
+        let mut changes: Changes = requested.iter().map(parse).collect::<Result<_>>()?;
+        let ids = group.topic_ids(&changes).await.map_err(kafka_error(&action))?;
+        let is_applied = sink.alter_identified_offsets(connector.config(), &changes, &ids).await?;
+        // Only the connector can have an offset of a partition that no longer exists.
+        changes.retain(|partition, _| !is_applied || ids.contains_key(partition));
+        (is_applied, group.alter(changes).await)
+    } else {
+        let changes = group.offsets().await?.into_keys().map(|it| (it, None)).collect();
+        let is_applied = sink.reset_offsets(connector.config(), &changes).await?;
+        (is_applied, group.admin.delete_consumer_groups(&[&group.id]).await.into_values().collect())
+    };
     for error in outcomes.into_iter().filter_map(client::Result::err) {
         match error.code() {
             Some(ErrorCode::GROUP_ID_NOT_FOUND) => {}
@@ -85,6 +83,15 @@ impl Group {
     async fn offsets(&self) -> Result<BTreeMap<TopicPartition, OffsetAndMetadata>> {
         let listed = self.admin.list_consumer_group_offsets(&self.id).await;
         listed.map_err(kafka_error(format!("list offsets of group {}", self.id)))
+    }
+
+    /// Rejects an offset of an unknown partition, before the connector has stored it.
+    async fn topic_ids(&self, changes: &Changes) -> client::Result<TopicIds> {
+        let ids = topic_ids(self.admin.cluster(), &Vec::from_iter(changes.keys().cloned())).await?;
+        if changes.iter().any(|(it, offset)| offset.is_some() && !ids.contains_key(it)) {
+            return Err(client::Error::broker(ErrorCode::UNKNOWN_TOPIC_OR_PARTITION, None));
+        }
+        Ok(ids)
     }
 
     async fn alter(&self, changes: Changes) -> Vec<client::Result<()>> {

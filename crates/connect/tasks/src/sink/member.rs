@@ -24,7 +24,7 @@ use super::commit_metadata::{add_stamp, omit_longest_stamps, take_stamp};
 use super::dead_letters::DeadLetters;
 use super::ledger::{Ledger, Position};
 use super::services::{CommitRequest, Services};
-use crate::kafka::{RETRY_BACKOFF, kafka_error};
+use crate::kafka::{RETRY_BACKOFF, kafka_error, topic_ids};
 use crate::metrics::Measure;
 use crate::task::{Backoff, ErrorHandler, TaskContext};
 
@@ -278,6 +278,10 @@ impl Member {
                 }
                 Some(CommitRequest::Fetch(partitions, result)) => {
                     let _ = result.send(self.committed(&partitions).await);
+                }
+                Some(CommitRequest::TopicIds(partitions, result)) => {
+                    let ids = topic_ids(&self.cluster, &partitions).await;
+                    let _ = result.send(ids.map_err(kafka_error("fetch topic ids")));
                 }
                 None => {}
             }

@@ -8,7 +8,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, OnceLock};
 
 use client::ConsumerRecord;
-use connect_api::sink::{Commits, LogIdentity, SinkContext, SinkRecord};
+use connect_api::sink::{Commits, LogIdentity, SinkContext, SinkRecord, TopicIds};
 use connect_api::{Error, FileAccess, Origin, Result, TopicPartition, async_trait};
 use protocol::sync::lock;
 use tokio::sync::{mpsc, oneshot};
@@ -19,6 +19,7 @@ use crate::task::{ErrorHandler, Failure, Stage};
 pub(super) enum CommitRequest {
     Store(Commits, oneshot::Sender<Result<()>>),
     Fetch(BTreeSet<TopicPartition>, oneshot::Sender<Result<Commits>>),
+    TopicIds(Vec<TopicPartition>, oneshot::Sender<Result<TopicIds>>),
 }
 
 pub(super) struct Services {
@@ -122,6 +123,10 @@ impl SinkContext for Services {
     async fn committed(&self, partitions: &[TopicPartition]) -> Result<Commits> {
         let partitions = partitions.iter().cloned().collect();
         self.call(|result| CommitRequest::Fetch(partitions, result)).await
+    }
+
+    async fn topic_ids(&self, partitions: &[TopicPartition]) -> Result<TopicIds> {
+        self.call(|result| CommitRequest::TopicIds(partitions.to_vec(), result)).await
     }
 }
 
