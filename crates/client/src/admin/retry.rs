@@ -1,15 +1,16 @@
 //! The retry loop of all calls. Each round resolves the routes of the pending items, sends one
 //! request to each node concurrently, and keeps the items whose failure is retriable.
 //!
-//! The loop knows items by their indexes only, so that it is compiled once.
+//! The loop knows items by their indexes only, so that it is compiled once. The free functions
+//! are compiled once for each type of outcome, instead of once for each call.
 //!
 //! Invariant: every item gets exactly one outcome, whatever the responses list.
 
 use std::collections::BTreeMap;
-use std::pin::Pin;
 use std::sync::{Mutex, PoisonError};
 use std::time::Duration;
 
+use net::BoxFuture;
 use protocol::ErrorCode;
 use protocol::api_key::Request;
 use protocol::sync::lock;
@@ -34,7 +35,7 @@ pub(super) struct Attempt {
 
 /// Sends the items with these indexes, and returns their results in the same order.
 type Sender<'a> = dyn Fn(Attempt, Vec<usize>) -> Sending<'a> + Sync + 'a;
-type Sending<'a> = Pin<Box<dyn Future<Output = Result<Vec<Result<()>>>> + Send + 'a>>;
+type Sending<'a> = BoxFuture<'a, Result<Vec<Result<()>>>>;
 
 /// A call in progress.
 struct Run<'a> {
@@ -77,31 +78,18 @@ impl Admin {
         F: Future<Output = Result<Outcomes<K, V>>> + Send,
     {
         let (keys, routes): (Vec<K>, Vec<Route>) = items.into_iter().unzip();
-        let values = Mutex::new(BTreeMap::new());
+        let values = Mutex::new(Outcomes::new());
         let results = {
             let (keys, values, send) = (&keys, &values, &send);
             let send_indexes = move |attempt, indexes: Vec<usize>| -> Sending<'_> {
-                let sent =
-                    send(attempt, indexes.iter().map(|index| keys[*index].clone()).collect());
-                Box::pin(async move {
-                    let mut outcomes = sent.await?;
-                    let mut values = lock(values);
-                    let results = indexes.into_iter().map(|index| {
-                        let value = outcomes.remove(&keys[index]).ok_or_else(missing_item)??;
-                        values.insert(index, value);
-                        Ok(())
-                    });
-                    Ok(results.collect())
-                })
+                let sent = send(attempt, select(keys, &indexes));
+                Box::pin(
+                    async move { Ok(keep_values(select(keys, &indexes), sent.await?, values)) },
+                )
             };
-            let deadline = Instant::now() + self.timeout.min(TIMEOUT_MAX);
-            Run { admin: self, call, routes: &routes, send: &send_indexes, deadline }.run().await
+            self.run(call, &routes, &send_indexes).await
         };
-        let mut values = values.into_inner().unwrap_or_else(PoisonError::into_inner);
-        let outcomes = results.into_iter().enumerate().map(|(index, result)| {
-            result.and_then(|()| values.remove(&index).ok_or_else(missing_item))
-        });
-        keys.into_iter().zip(outcomes).collect()
+        with_errors(values, keys, results)
     }
 
     /// Runs a call that consists of one request.
@@ -111,11 +99,28 @@ impl Admin {
         route: Route,
         send: impl Fn(Attempt) -> F + Sync,
     ) -> Result<V> {
-        let outcomes = self.call_each(call, BTreeMap::from([((), route)]), |attempt, _| {
+        let value = &Mutex::new(None);
+        let send_item = |attempt, _| -> Sending<'_> {
             let sent = send(attempt);
-            async move { Ok(Outcomes::from([((), Ok(sent.await?))])) }
-        });
-        outcomes.await.remove(&()).ok_or_else(missing_item)?
+            Box::pin(async move {
+                let received = sent.await?;
+                *lock(value) = Some(received);
+                Ok(vec![Ok(())])
+            })
+        };
+        self.run(call, &[route], &send_item).await.pop().transpose()?;
+        lock(value).take().ok_or_else(missing_item)
+    }
+
+    /// Boxed, because each crate that awaits an `async fn` compiles it again.
+    fn run<'a>(
+        &'a self,
+        call: Call,
+        routes: &'a [Route],
+        send: &'a Sender<'a>,
+    ) -> BoxFuture<'a, Vec<Result<()>>> {
+        let deadline = Instant::now() + self.timeout.min(TIMEOUT_MAX);
+        Box::pin(Run { admin: self, call, routes, send, deadline }.run())
     }
 
     /// Runs a call on each of these nodes.
@@ -125,8 +130,7 @@ impl Admin {
         ids: &[i32],
         send: impl Fn(Attempt, i32) -> F + Sync,
     ) -> Outcomes<i32, V> {
-        let items = ids.iter().map(|id| (*id, Route::Node(*id))).collect();
-        let outcomes = self.call_each(call, items, |attempt, ids| {
+        let outcomes = self.call_each(call, to_nodes(ids), |attempt, ids| {
             let id = ids.first().copied().unwrap_or_default();
             let sent = send(attempt, id);
             async move { Ok(Outcomes::from([(id, Ok(sent.await?))])) }
@@ -243,6 +247,41 @@ impl Run<'_> {
             None => cluster.any_connection().await,
         }
     }
+}
+
+fn to_nodes(ids: &[i32]) -> BTreeMap<i32, Route> {
+    ids.iter().map(|id| (*id, Route::Node(*id))).collect()
+}
+
+fn select<K: Clone>(keys: &[K], indexes: &[usize]) -> Vec<K> {
+    indexes.iter().map(|index| keys[*index].clone()).collect()
+}
+
+/// Moves the values of a response to `values`, and returns the results of the requested keys.
+fn keep_values<K: Ord, V>(
+    keys: Vec<K>,
+    mut response: Outcomes<K, V>,
+    values: &Mutex<Outcomes<K, V>>,
+) -> Vec<Result<()>> {
+    let mut values = lock(values);
+    let results = keys.into_iter().map(|key| {
+        let value = response.remove(&key).ok_or_else(missing_item)??;
+        values.insert(key, Ok(value));
+        Ok(())
+    });
+    results.collect()
+}
+
+/// Adds the errors of the keys that have failed.
+fn with_errors<K: Ord, V>(
+    values: Mutex<Outcomes<K, V>>,
+    keys: Vec<K>,
+    results: Vec<Result<()>>,
+) -> Outcomes<K, V> {
+    let mut outcomes = values.into_inner().unwrap_or_else(PoisonError::into_inner);
+    outcomes
+        .extend(keys.into_iter().zip(results).filter_map(|(key, it)| Some((key, Err(it.err()?)))));
+    outcomes
 }
 
 /// The error for an item that a response leaves out.
