@@ -57,15 +57,22 @@ pub struct RequestConnection {
     task: AbortHandle,
 }
 
+/// An encoded request. The code that sends it is compiled once, instead of once for each API.
+pub struct RequestFrame {
+    pub(crate) key: ApiKey,
+    version: i16,
+    correlation_id: i32,
+    bytes: Vec<u8>,
+}
+
 /// A request that has its place in the order of the connection, and waits for its response.
 #[derive(Debug)]
-pub struct PendingResponse<R> {
+pub struct PendingResponse {
     frame: oneshot::Receiver<Vec<u8>>,
     key: ApiKey,
     version: i16,
     timeout: Sleep,
     failure: Failure,
-    request: PhantomData<fn() -> R>,
 }
 
 /// The error that ended a connection, if any.
@@ -74,7 +81,7 @@ struct Failure(Arc<OnceLock<RequestError>>);
 
 /// The bytes of an answer to a request of type `R`, from which it is decoded.
 #[derive(Debug)]
-pub struct ResponseBytes<R> {
+pub struct ResponseBytes<R = ()> {
     frame: Vec<u8>,
     body_position: usize,
     version: i16,
@@ -203,28 +210,28 @@ impl RequestConnection {
         request: &R,
         timeout: Duration,
     ) -> Result<ResponseBytes<R>, RequestError> {
-        self.enqueue(version, request, timeout).await?.response().await
+        let frame = self.frame(version, request)?;
+        self.enqueue(frame, timeout).await?.response().await.map(ResponseBytes::typed)
     }
 
     /// Queues a request behind all earlier ones. The timeout includes the wait for its response.
     ///
     /// # Errors
-    /// When the request cannot be written or queued.
-    pub async fn enqueue<'a, R: Request<'a>>(
+    /// When the request cannot be queued.
+    pub(crate) async fn enqueue(
         &self,
-        version: i16,
-        request: &R,
+        request: RequestFrame,
         timeout: Duration,
-    ) -> Result<PendingResponse<R>, RequestError> {
-        let (correlation_id, frame) = self.frame(version, request)?;
+    ) -> Result<PendingResponse, RequestError> {
+        let RequestFrame { key, version, correlation_id, bytes } = request;
         let mut timeout = self.timers.sleep(timeout);
         let frame = tokio::select! {
             biased;
-            queued = self.enqueue_frame(correlation_id, frame) => queued?,
-            () = &mut timeout => return Err(RequestError::TimedOut(R::KEY)),
+            queued = self.enqueue_frame(correlation_id, bytes) => queued?,
+            () = &mut timeout => return Err(RequestError::TimedOut(key)),
         };
         let failure = self.failure.clone();
-        Ok(PendingResponse { frame, key: R::KEY, version, timeout, failure, request: PhantomData })
+        Ok(PendingResponse { frame, key, version, timeout, failure })
     }
 
     async fn enqueue_frame(
@@ -250,7 +257,7 @@ impl RequestConnection {
         version: i16,
         request: &R,
     ) -> Result<(), RequestError> {
-        let (_, frame) = self.frame(version, request)?;
+        let frame = self.frame(version, request)?.bytes;
         let (done, written) = oneshot::channel();
         let completion = Completion::Written(done);
         let queued = self.outgoing.send(Outgoing { frame, completion }).await;
@@ -278,11 +285,12 @@ impl RequestConnection {
         self.progress.notified().await;
     }
 
-    fn frame<'a, R: Request<'a>>(
+    /// Encodes a request for this connection.
+    pub(crate) fn frame<'a, R: Request<'a>>(
         &self,
         version: i16,
         request: &R,
-    ) -> Result<(i32, Vec<u8>), EncodeError> {
+    ) -> Result<RequestFrame, EncodeError> {
         let correlation_id = self.next_correlation_id.fetch_add(1, Ordering::Relaxed);
         let header = RequestHeader {
             request_api_key: R::KEY.id(),
@@ -300,17 +308,17 @@ impl RequestConnection {
         let following = writer.size() - 4;
         let fits = i32::try_from(following).map_err(|_| EncodeError::TooLong(following))?;
         writer.patch_i32(0, fits);
-        Ok((correlation_id, writer.into_parts().0))
+        Ok(RequestFrame { key: R::KEY, version, correlation_id, bytes: writer.into_parts().0 })
     }
 }
 
-impl<R> PendingResponse<R> {
+impl PendingResponse {
     /// Waits for the response.
     ///
     /// # Errors
     /// When none arrives in time.
-    pub async fn response(self) -> Result<ResponseBytes<R>, RequestError> {
-        let Self { key, version, request, .. } = self;
+    pub async fn response(self) -> Result<ResponseBytes, RequestError> {
+        let Self { key, version, .. } = self;
         let frame = tokio::select! {
             biased;
             frame = self.frame => frame.map_err(|_| self.failure.error())?,
@@ -319,7 +327,7 @@ impl<R> PendingResponse<R> {
         let mut reader = Reader::new(&frame);
         ResponseHeader::decode(&mut reader, key.response_header_version(version))?;
         let body_position = frame.len() - reader.remaining();
-        Ok(ResponseBytes { frame, body_position, version, request })
+        Ok(ResponseBytes { frame, body_position, version, request: PhantomData })
     }
 }
 
@@ -355,6 +363,14 @@ impl AttemptError for RequestError {
 impl Drop for RequestConnection {
     fn drop(&mut self) {
         self.close();
+    }
+}
+
+impl ResponseBytes {
+    /// Names the type of the request.
+    pub(crate) fn typed<R>(self) -> ResponseBytes<R> {
+        let (frame, body_position, version) = self.into_parts();
+        ResponseBytes { frame, body_position, version, request: PhantomData }
     }
 }
 

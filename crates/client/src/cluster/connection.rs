@@ -13,6 +13,7 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use net::peer::{InFlight, PeerConnection};
+use net::request_connection::RequestFrame;
 use net::transport::Address;
 use protocol::ApiKey;
 use protocol::api_key::Request;
@@ -57,7 +58,13 @@ struct InUse(Arc<Open>);
 /// A request whose order on the connection is fixed. Dropping it retires the connection.
 #[must_use]
 pub struct PendingResponse<R> {
-    in_flight: InFlight<R>,
+    queued: Queued,
+    request: PhantomData<fn() -> R>,
+}
+
+/// A [`PendingResponse`] of any API.
+struct Queued {
+    in_flight: InFlight,
     in_use: InUse,
 }
 
@@ -124,7 +131,7 @@ impl Connection {
         request: &R,
         version_max: i16,
     ) -> Result<Response<R>> {
-        self.send_with_timeout(request, version_max, Duration::ZERO).await
+        self.exchange(self.frame(request, version_max)?, Duration::ZERO).await.map(Response::new)
     }
 
     /// As [`Self::send`], with the longer of `timeout` and `request.timeout.ms`.
@@ -137,7 +144,7 @@ impl Connection {
         version_max: i16,
         timeout: Duration,
     ) -> Result<Response<R>> {
-        self.enqueue_with_timeout(request, version_max, timeout).await?.response().await
+        self.exchange(self.frame(request, version_max)?, timeout).await.map(Response::new)
     }
 
     /// Queues a request behind all earlier ones, without waiting for the response.
@@ -149,7 +156,8 @@ impl Connection {
         request: &R,
         version_max: i16,
     ) -> Result<PendingResponse<R>> {
-        self.enqueue_with_timeout(request, version_max, Duration::ZERO).await
+        let queued = self.enqueue_frame(self.frame(request, version_max)?, Duration::ZERO).await?;
+        Ok(PendingResponse { queued, request: PhantomData })
     }
 
     /// Sends a request that has no response (Produce with `acks=0`), and waits until it is written.
@@ -204,18 +212,21 @@ impl Connection {
         }
     }
 
-    async fn enqueue_with_timeout<'a, R: Request<'a>>(
-        &self,
-        request: &R,
-        version_max: i16,
-        timeout: Duration,
-    ) -> Result<PendingResponse<R>> {
-        let version = self.version(R::KEY, version_max)?;
+    fn frame<'a, R: Request<'a>>(&self, request: &R, version_max: i16) -> Result<RequestFrame> {
+        let frame = self.0.peer.frame(self.version(R::KEY, version_max)?, request);
+        frame.map_err(|error| failure::at(self.address(), error))
+    }
+
+    async fn exchange(&self, frame: RequestFrame, timeout: Duration) -> Result<(Bytes, i16)> {
+        self.enqueue_frame(frame, timeout).await?.response().await
+    }
+
+    async fn enqueue_frame(&self, frame: RequestFrame, timeout: Duration) -> Result<Queued> {
         let in_use = self.begin_request().await;
         let timeout = timeout.min(TIMEOUT_MAX).max(self.0.request_timeout);
-        let queued = self.0.peer.enqueue(version, request, timeout).await;
+        let queued = self.0.peer.enqueue(frame, timeout).await;
         let in_flight = queued.map_err(|error| failure::at(self.address(), error))?;
-        Ok(PendingResponse { in_flight, in_use })
+        Ok(Queued { in_flight, in_use })
     }
 
     async fn begin_request(&self) -> InUse {
@@ -256,16 +267,26 @@ impl<R> PendingResponse<R> {
     /// # Errors
     /// When there is none. The request may have been executed.
     pub async fn response(self) -> Result<Response<R>> {
+        self.queued.response().await.map(Response::new)
+    }
+}
+
+impl Queued {
+    /// The body and the version of the response.
+    async fn response(self) -> Result<(Bytes, i16)> {
         let Self { in_flight, in_use } = self;
         let response = in_flight.response().await;
         let response = response.map_err(|error| failure::at(&in_use.0.address, error))?;
         let (frame, body_position, version) = response.into_parts();
-        let bytes = Bytes::from(frame).slice(body_position..);
-        Ok(Response { bytes, version, request: PhantomData })
+        Ok((Bytes::from(frame).slice(body_position..), version))
     }
 }
 
 impl<R> Response<R> {
+    fn new((bytes, version): (Bytes, i16)) -> Self {
+        Self { bytes, version, request: PhantomData }
+    }
+
     /// Decodes the response, which borrows from [`Self::bytes`].
     ///
     /// # Errors

@@ -14,7 +14,8 @@ use crate::framing::FrameError;
 use crate::nonce::nonce;
 use crate::oauth::FetchError;
 use crate::request_connection::{
-    PendingResponse, RequestConnection, RequestConnectionOptions, RequestError, ResponseBytes,
+    PendingResponse, RequestConnection, RequestConnectionOptions, RequestError, RequestFrame,
+    ResponseBytes,
 };
 use crate::transport::Address;
 use protocol::api_key::Request;
@@ -73,8 +74,8 @@ struct Session {
 
 /// A queued request. Dropping it before its response retires the connection.
 #[derive(Debug)]
-pub struct InFlight<R> {
-    pending: PendingResponse<R>,
+pub struct InFlight {
+    pending: PendingResponse,
     guard: RetireOnDrop,
 }
 
@@ -189,24 +190,36 @@ impl PeerConnection {
         request: &R,
         timeout: Duration,
     ) -> Result<ResponseBytes<R>, PeerError> {
-        self.enqueue(version, request, timeout).await?.response().await
+        let frame = self.frame(version, request)?;
+        self.enqueue(frame, timeout).await?.response().await.map(ResponseBytes::typed)
+    }
+
+    /// Encodes a request for [`Self::enqueue`].
+    ///
+    /// # Errors
+    /// When the version cannot express the request.
+    pub fn frame<'a, R: Request<'a>>(
+        &self,
+        version: i16,
+        request: &R,
+    ) -> Result<RequestFrame, PeerError> {
+        Ok(self.connection.frame(version, request).map_err(RequestError::from)?)
     }
 
     /// Queues a request behind all earlier ones.
     ///
     /// # Errors
     /// When it cannot be queued within `timeout`, or re-authentication fails.
-    pub async fn enqueue<'a, R: Request<'a>>(
+    pub async fn enqueue(
         self: &Arc<Self>,
-        version: i16,
-        request: &R,
+        request: RequestFrame,
         timeout: Duration,
-    ) -> Result<InFlight<R>, PeerError> {
+    ) -> Result<InFlight, PeerError> {
         let guard = RetireOnDrop(Some(Arc::clone(self)));
         let deadline = Instant::now() + timeout;
-        let _session = self.session(R::KEY, deadline).await?;
+        let _session = self.session(request.key, deadline).await?;
         let timeout = deadline.saturating_duration_since(Instant::now());
-        Ok(InFlight { pending: self.connection.enqueue(version, request, timeout).await?, guard })
+        Ok(InFlight { pending: self.connection.enqueue(request, timeout).await?, guard })
     }
 
     /// Sends a request that has no response, such as a Produce with `acks=0`, and waits until it
@@ -393,12 +406,12 @@ async fn request_versions(
     connection.send(0, &ApiVersionsRequest::default(), timeout).await
 }
 
-impl<R> InFlight<R> {
+impl InFlight {
     /// Waits for the response.
     ///
     /// # Errors
     /// When none arrives in time. The request may have been carried out.
-    pub async fn response(self) -> Result<ResponseBytes<R>, PeerError> {
+    pub async fn response(self) -> Result<ResponseBytes, PeerError> {
         let response = self.pending.response().await?;
         self.guard.disarm();
         Ok(response)
