@@ -30,6 +30,9 @@ def power_cut_without_a_broker(drill):
     elect_unclean(nodes)
     drill.progress()
     replace_failed_node(nodes, VICTIM)
+    # After an unclean election, the stale node also saves a tail that was never acknowledged.
+    wait_for_full_isr(nodes)
+    delete_saved_records(nodes)
 
 
 def restored_volume(drill):
@@ -81,8 +84,7 @@ def replay(drill):
     drill.commits.clear()
     drill.idle_groups.popitem()
     nodes.start_in_order([INTACT])
-    for topic in (TOPIC, "__consumer_offsets"):
-        nodes.wait_for_isr(topic, IDS)
+    wait_for_full_isr(nodes)
     nodes.until("health reports the saved records", lambda: has_finding(nodes, "truncated-records"))
     for log in TOPIC_LOGS:
         saved = nodes.partition_dir(INTACT, log).glob("truncated-committed.*")
@@ -92,6 +94,15 @@ def replay(drill):
     replayed = [each for each in drill.read() if each.value in values]
     compare("the replayed records", without_offsets(replayed), without_offsets(lost))
     drill.records += replayed
+    delete_saved_records(nodes)
+
+
+def wait_for_full_isr(nodes):
+    for topic in (TOPIC, "__consumer_offsets"):
+        nodes.wait_for_isr(topic, IDS)
+
+
+def delete_saved_records(nodes):
     for node in IDS:
         for directory in list(nodes.data_dir(node).glob("*/truncated-committed.*")):
             shutil.rmtree(directory)
