@@ -43,13 +43,32 @@ impl Cluster {
         self.confirm(refreshed, expected).await
     }
 
+    /// As [`Self::refresh_confirmed`], but confirms every id, for a caller that expects none.
+    ///
+    /// # Errors
+    /// When no node responds.
+    pub async fn refresh_agreed(&self, topics: &[&str]) -> Result<Arc<Metadata>> {
+        let expected = Vec::from_iter(topics.iter().map(|name| (*name, Uuid::ZERO)));
+        let refreshed = self.refresh(topics).await?;
+        self.confirm_topics(refreshed, &expected, topics.iter().copied().collect()).await
+    }
+
     /// As [`Self::refresh_confirmed`], given the result of a refresh of these topics.
     pub(crate) async fn confirm(
         &self,
         refreshed: Arc<Metadata>,
         expected: &[(&str, Uuid)],
     ) -> Result<Arc<Metadata>> {
-        let mut unexpected = unexpected_topics(&refreshed, expected);
+        let unexpected = unexpected_topics(&refreshed, expected);
+        self.confirm_topics(refreshed, expected, unexpected).await
+    }
+
+    async fn confirm_topics<'a>(
+        &self,
+        refreshed: Arc<Metadata>,
+        expected: &[(&'a str, Uuid)],
+        mut unexpected: BTreeSet<&'a str>,
+    ) -> Result<Arc<Metadata>> {
         if unexpected.is_empty() {
             return Ok(refreshed);
         }

@@ -5,6 +5,7 @@
 //! - A batch is sent only to a partition that its transaction includes.
 //! - Once a transaction cannot commit, no further batch of it is sent or retried.
 
+use std::collections::BTreeSet;
 use std::task::Poll;
 
 use tokio::time::Instant;
@@ -133,12 +134,13 @@ impl Pipeline {
 
     /// Fails the batches of partitions that a recreated topic lacks. Later records with their keys
     /// go to other partitions, and would overtake them if the topic grew again.
-    pub(super) fn fail_removed(&mut self, metadata: &Metadata, now: Instant) -> Vec<Completed> {
-        // Without an id, the metadata may only lag behind an increase of partitions.
-        let is_removed = |it: &TopicPartition| {
-            let topic = metadata.topic(&it.topic).filter(|topic| !topic.id.is_zero());
-            topic.is_some_and(|topic| topic.partition(it.partition).is_none())
-        };
+    pub(super) fn fail_removed(
+        &mut self,
+        topics: &BTreeSet<String>,
+        confirmed: &Metadata,
+        now: Instant,
+    ) -> Vec<Completed> {
+        let is_removed = |it: &TopicPartition| topics.contains(&it.topic) && lacks(confirmed, it);
         let message = Some("The topic was recreated with fewer partitions.");
         self.fail_waiting(&Error::broker(ErrorCode::UNKNOWN_TOPIC_ID, message), is_removed, now)
     }
@@ -183,6 +185,13 @@ impl Pipeline {
         }
         completed
     }
+}
+
+/// Whether the topic exists without this partition, which takes a new topic id. Without ids, the
+/// metadata may only lag behind an increase of partitions.
+pub(super) fn lacks(metadata: &Metadata, partition: &TopicPartition) -> bool {
+    let topic = metadata.topic(&partition.topic).filter(|topic| !topic.id.is_zero());
+    topic.is_some_and(|topic| topic.partition(partition.partition).is_none())
 }
 
 fn closed() -> Error {

@@ -19,6 +19,7 @@ use tokio::time::{Instant, sleep_until};
 use super::batches::{Leader, ProducerEpoch, Request, Response};
 use super::coordinators::{Coordinators, idempotent_producer_id};
 use super::nodes::{Connected, Nodes, connect};
+use super::pipeline::lacks;
 use super::produce::Outgoing;
 use super::shared::Shared;
 use super::transaction::{self, Transaction};
@@ -40,6 +41,8 @@ pub(super) struct Sender {
     metadata: Arc<Metadata>,
     /// The topics for the next refresh.
     stale_topics: BTreeSet<String>,
+    /// The topics that lack the partition of a batch. The next refresh confirms their ids.
+    shrunk_topics: BTreeSet<String>,
     /// When the next refresh may begin; none while a refresh is in flight.
     refresh_at: Option<Instant>,
     /// When `metadata.max.age.ms` last elapsed.
@@ -51,7 +54,7 @@ enum Done {
     Connection(i32, Connected),
     ProducerId(Result<ProducerEpoch>),
     Coordinator(Box<Coordinators>, Result<transaction::Response>),
-    Metadata { began_at: Instant },
+    Metadata { began_at: Instant, shrunk: BTreeSet<String>, confirmed: Option<Arc<Metadata>> },
 }
 
 impl Sender {
@@ -70,6 +73,7 @@ impl Sender {
             tasks: JoinSet::new(),
             metadata: cluster.metadata(),
             stale_topics: BTreeSet::new(),
+            shrunk_topics: BTreeSet::new(),
             refresh_at: Some(Instant::now()),
             aged_at: Instant::now(),
             shared,
@@ -109,19 +113,19 @@ impl Sender {
         let shared = Arc::clone(&self.shared);
         let mut state = shared.lock();
         let metadata = shared.cluster.metadata();
-        let mut removed = Vec::new();
         if !Arc::ptr_eq(&metadata, &self.metadata) {
             state.update_topics(&metadata);
-            removed = state.pipeline.fail_removed(&metadata, now);
             self.metadata = metadata;
         }
         let leader_of = |it: &TopicPartition| match self.metadata.leader(&it.topic, it.partition) {
-            None => Leader::Unknown,
+            None => {
+                self.shrunk_topics.extend(lacks(&self.metadata, it).then(|| it.topic.clone()));
+                Leader::Unknown
+            }
             Some(node) if self.nodes.is_ready(node) => Leader::Ready(node),
             Some(_) => Leader::NotReady,
         };
-        let mut due = state.pipeline.poll(now, shared.buffer.is_exhausted(), leader_of);
-        due.completed.append(&mut removed);
+        let due = state.pipeline.poll(now, shared.buffer.is_exhausted(), leader_of);
         let transaction_version = state.pipeline.transaction.as_ref().map(Transaction::version);
         let age_max = shared.settings.metadata_age_max;
         if self.aged_at + age_max <= now {
@@ -184,10 +188,14 @@ impl Sender {
         }
         self.refresh_at = None;
         let (cluster, topics) = (self.shared.cluster.clone(), mem::take(&mut self.stale_topics));
+        let shrunk = mem::take(&mut self.shrunk_topics);
         self.tasks.spawn(async move {
             let names: Vec<_> = topics.iter().map(String::as_str).collect();
             let _ = cluster.refresh_creating(&names).await;
-            Done::Metadata { began_at: now }
+            let names: Vec<_> = shrunk.iter().map(String::as_str).collect();
+            let confirmed =
+                if names.is_empty() { None } else { cluster.refresh_agreed(&names).await.ok() };
+            Done::Metadata { began_at: now, shrunk, confirmed }
         });
         None
     }
@@ -195,7 +203,13 @@ impl Sender {
     fn handle(&mut self, done: Done) {
         let now = Instant::now();
         match done {
-            Done::Metadata { began_at } => self.refresh_at = Some(began_at + REFRESH_INTERVAL),
+            Done::Metadata { began_at, shrunk, confirmed } => {
+                self.refresh_at = Some(began_at + REFRESH_INTERVAL);
+                if let Some(confirmed) = confirmed {
+                    let failed = self.shared.lock().pipeline.fail_removed(&shrunk, &confirmed, now);
+                    self.shared.report(&failed);
+                }
+            }
             Done::ProducerId(response) => {
                 let failed = self.shared.lock().pipeline.batches.handle_producer_id(response, now);
                 self.shared.report(&failed);

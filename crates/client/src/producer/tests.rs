@@ -324,6 +324,32 @@ async fn an_idle_producer_refreshes_the_partitions_before_it_places_a_record() {
     assert!(cluster.metadata().fetched_at("topic").unwrap().elapsed() < age_max);
 }
 
+#[tokio::test(start_paused = true)]
+async fn a_stale_broker_that_reports_fewer_partitions_fails_no_record() {
+    let (mock, is_stale) = (MockCluster::new(), Arc::new(Mutex::new(false)));
+    let (of_node, is_node_stale) = (mock.clone(), Arc::clone(&is_stale));
+    let react = move |request: &RequestBody<'_>| match of_node.default_response(request) {
+        Some(ResponseBody::Metadata(mut response)) if *is_node_stale.lock().unwrap() => {
+            for topic in &mut response.topics {
+                topic.topic_id = mock_node::FORMER_TOPIC_ID;
+                topic.partitions.truncate(1);
+            }
+            Reaction::Answer(ResponseBody::Metadata(response))
+        }
+        _ => Reaction::Default,
+    };
+    mock.add_node(1, accept).await;
+    mock.add_scripted_node(2, react).await;
+    let cluster = mock.connect_to(2).await;
+    let producer = producer_of(&cluster, &[("linger.ms", "1000")]);
+    let delivery = producer.send(record(1).with_partition(1)).await.unwrap();
+    *is_stale.lock().unwrap() = true;
+    assert_eq!(cluster.refresh(&["topic"]).await.unwrap().leader("topic", 1), None);
+    mock_node::pass(Duration::from_secs(10)).await;
+    *is_stale.lock().unwrap() = false;
+    delivery.await.unwrap();
+}
+
 #[test]
 fn the_guide_contains_the_example_that_is_compiled() {
     let guide = include_str!("../../../../docs/client/README.md");
