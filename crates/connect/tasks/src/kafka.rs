@@ -13,13 +13,14 @@ use tokio::time::Instant;
 /// The backoff before a failed call to Kafka is repeated.
 pub(crate) const RETRY_BACKOFF: Duration = Duration::from_millis(250);
 
-/// Fetches the topic ids of those partitions that exist.
+/// Fetches the confirmed topic ids of those partitions that exist.
 pub(crate) async fn topic_ids(
     cluster: &Cluster,
     partitions: &[TopicPartition],
 ) -> client::Result<TopicIds> {
     let names = Vec::from_iter(partitions.iter().map(|it| it.topic.as_str()));
-    let (metadata, mut ids) = (cluster.refresh(&names).await?, TopicIds::new());
+    let (metadata, mut ids) = (cluster.refresh_agreed(&names).await?, TopicIds::new());
+    metadata.check_confirmed()?;
     for partition @ TopicPartition { topic: name, partition: index } in partitions {
         match metadata.topic_error(name) {
             None | Some(ErrorCode::UNKNOWN_TOPIC_OR_PARTITION) => {}

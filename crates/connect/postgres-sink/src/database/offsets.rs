@@ -29,6 +29,10 @@ const IDENTIFY: &str = ", topic_id = v.i, leader_epoch = v.e, identified_offset 
 const IDENTITY_COLUMNS: [&str; 3] =
     ["topic_id text", "leader_epoch int", "identified_offset bigint"];
 
+const UNKNOWN_CAUSE: &str = ". The stored offset does not show the cause, so edit the offsets \
+    first: if the topic was recreated, add its other partitions that have an offset of the deleted \
+    topic. If it was truncated, replace 0 with the offset of the truncation, or rows repeat";
+
 const LOCK_NOT_AVAILABLE: &str = "55P03";
 
 /// New offsets; `None` resets one.
@@ -192,6 +196,9 @@ impl StoredOffsets {
                     if error.is_permanent() {
                         let changes = self.recovery(session, partition, *range, context).await?;
                         message = format!("{message}; {}", how_to_continue(&changes));
+                        if stored.is_some_and(|it| !it.is_comparable(range.log)) {
+                            message.push_str(UNKNOWN_CAUSE);
+                        }
                     }
                     return Err(Error { message, ..error });
                 }
@@ -297,6 +304,13 @@ impl Position {
         self.next_offset >= 0 && self.log.topic_id.is_none()
     }
 
+    /// Whether the position shows how its log was replaced by `log`. Without a leader epoch, which
+    /// only a record provides, an equal id may have been stored after the recreation.
+    fn is_comparable(&self, log: LogIdentity) -> bool {
+        let has_ids = self.log.topic_id.and(log.topic_id).is_some();
+        self.is_of_other_topic(log) || (has_ids && self.log.leader_epoch.is_some())
+    }
+
     fn is_of_other_topic(&self, log: LogIdentity) -> bool {
         self.log.topic_id.zip(log.topic_id).is_some_and(|(stored, id)| stored != id)
     }
@@ -362,8 +376,7 @@ fn recovery_offsets(
         if position.is_of_other_topic(range.log) {
             changes.insert(partition.clone(), existing.contains_key(partition).then_some(0));
         } else if partition == failed {
-            // Without both ids, the topic may have been recreated instead of truncated.
-            let is_truncated = position.log.topic_id.and(range.log.topic_id).is_some();
+            let is_truncated = position.is_comparable(range.log);
             changes.insert(partition.clone(), Some(if is_truncated { range.start } else { 0 }));
         }
     }
@@ -414,7 +427,7 @@ mod tests {
 
     fn log(topic_id: char) -> LogIdentity {
         let topic_id = format!("{topic_id}AAAAAAAAAAAAAAAAAAAAA").parse().ok();
-        LogIdentity { topic_id, leader_epoch: None }
+        LogIdentity { topic_id, leader_epoch: Some(0) }
     }
 
     fn resume(next_offset: i64, epoch: i64, start: i64, topic_id: char) -> Result<i64> {
@@ -454,5 +467,11 @@ mod tests {
         assert_eq!(recover("abaa"), [(0, Some(0)), (2, Some(0)), (3, None)]);
         assert_eq!(recover("bb"), [(0, Some(7))]);
         assert_eq!(recover("?b"), [(0, Some(0))]);
+        let altered = Position {
+            next_offset: 10,
+            epoch: 1,
+            log: LogIdentity { leader_epoch: None, ..log('a') },
+        };
+        assert_eq!(['a', 'b'].map(|id| altered.is_comparable(log(id))), [false, true]);
     }
 }
