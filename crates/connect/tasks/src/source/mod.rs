@@ -6,6 +6,7 @@
 //! - Any other task also commits when it fails, so that a restart repeats as little as possible.
 
 mod boundary;
+mod keys;
 mod latest;
 mod topics;
 mod writer;

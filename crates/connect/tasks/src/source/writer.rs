@@ -11,19 +11,17 @@ use std::task::{Context, Poll, Waker, ready};
 use client::producer::Delivery;
 use client::{ErrorCode, Producer};
 use connect_api::source::{SourceOffset, SourceRecord};
-use connect_api::{Bytes, Record, Result};
+use connect_api::{Record, Result};
 use futures_util::FutureExt;
 use tokio::time::Instant;
 
+use super::keys::{Key, Keys};
 use super::latest::LatestOffsets;
 use super::topics::Topics;
 use crate::kafka::kafka_error;
 use crate::metrics::Measure;
 use crate::offsets::json;
 use crate::task::{ErrorHandler, Pipeline, Progress, Retries, Stage, TaskContext};
-
-/// The number of bytes of a key that an error shows.
-const KEY_SHOWN_MAX: usize = 200;
 
 pub(super) struct Writer {
     pub(super) producer: Producer,
@@ -45,6 +43,7 @@ pub(super) struct Writer {
     /// The next records of this batch, if they were converted early to find their topics.
     converted: VecDeque<Result<Option<client::Record>>>,
     in_flight: VecDeque<InFlight>,
+    keys: Keys,
 }
 
 struct InFlight {
@@ -58,7 +57,7 @@ struct InFlight {
 struct Destination {
     topic: Arc<str>,
     /// Only for a record without a source offset.
-    key: Option<Bytes>,
+    key: Option<Key>,
 }
 
 impl Writer {
@@ -78,6 +77,7 @@ impl Writer {
             batch_time_ms: 0,
             converted: VecDeque::new(),
             in_flight: VecDeque::new(),
+            keys: Keys::default(),
         })
     }
 
@@ -112,7 +112,8 @@ impl Writer {
                 self.last_topic = Some(Arc::clone(&topic));
             }
             record.timestamp.get_or_insert(self.batch_time_ms);
-            let key = record.key.as_ref().filter(|_| offset.is_none()).cloned();
+            let key =
+                record.key.as_ref().filter(|_| offset.is_none()).map(|key| self.keys.push(key));
             let destination = Destination { topic, key };
             match self.producer.send(record).await {
                 Ok(sent) => delivery = Some((sent, destination)),
@@ -120,6 +121,7 @@ impl Writer {
                     // In a transaction, the cause may be the failure of an earlier record.
                     self.collect()?;
                     self.reject(error, &destination, offset.as_ref())?;
+                    destination.key.iter().for_each(|key| self.keys.pop(key));
                 }
             }
         }
@@ -202,7 +204,11 @@ impl Writer {
                 // The task fails, and its last commit must stop before this record.
                 skipped.inspect_err(|_| self.in_flight.clear())?;
             }
-            if let Some(offset) = self.in_flight.pop_front().and_then(|record| record.offset) {
+            let InFlight { delivery, offset } = self.in_flight.pop_front().expect("it was polled");
+            if let Some(key) = delivery.and_then(|(_, destination)| destination.key) {
+                self.keys.release(&key);
+            }
+            if let Some(offset) = offset {
                 self.acknowledged.advance(offset)?;
                 self.has_advanced = self.has_written;
             }
@@ -234,7 +240,7 @@ impl Writer {
         Destination { topic, key }: &Destination,
         offset: Option<&SourceOffset>,
     ) -> Result<()> {
-        let location = location(offset, key.as_deref());
+        let location = location(offset, key.as_ref().map(|key| self.keys.text(key)));
         if !self.is_skippable(&error) {
             return Err(kafka_error(format!("send {location} to topic '{topic}'"))(error));
         }
@@ -243,13 +249,10 @@ impl Writer {
     }
 }
 
-fn location(offset: Option<&SourceOffset>, key: Option<&[u8]>) -> String {
+fn location(offset: Option<&SourceOffset>, key: Option<String>) -> String {
     let Some(SourceOffset { partition, offset }) = offset else {
         let Some(key) = key else { return "a record without a source offset".into() };
-        // The end of a long key, because its schema comes first.
-        let (omitted, shown) = key.split_at(key.len().saturating_sub(KEY_SHOWN_MAX));
-        let shown = String::from_utf8_lossy(shown).replace(char::is_control, "\u{fffd}");
-        return format!("the record with key {}{shown}", if omitted.is_empty() { "" } else { "…" });
+        return format!("the record with key {key}");
     };
     let [partition, offset] = [partition, offset].map(|map| json::encode(map).unwrap_or_default());
     format!("the record with source partition {partition} and offset {offset}")
