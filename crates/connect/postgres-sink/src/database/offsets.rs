@@ -29,7 +29,7 @@ const IDENTIFY: &str = ", topic_id = v.i, leader_epoch = v.e, identified_offset 
 const IDENTITY_COLUMNS: [&str; 3] =
     ["topic_id text", "leader_epoch int", "identified_offset bigint"];
 
-const UNKNOWN_CAUSE: &str = ". The stored offset does not show the cause, so edit the offsets \
+const INEXACT_ADVICE: &str = ". The exact offsets are unknown, so edit the command \
     first: if the topic was recreated, add its other partitions that have an offset of the deleted \
     topic. If it was truncated, replace 0 with the offset of the truncation, or rows repeat";
 
@@ -194,10 +194,15 @@ impl StoredOffsets {
                 Err(error) => {
                     let mut message = format!("write {partition}: {error}");
                     if error.is_permanent() {
-                        let changes = self.recovery(session, partition, *range, context).await?;
+                        // The task must stay failed even if the lookup fails.
+                        let changes = self.recovery(session, partition, *range, context).await;
+                        let is_exact =
+                            changes.is_ok() && stored.is_some_and(|it| it.is_comparable(range.log));
+                        let changes =
+                            changes.unwrap_or_else(|_| [(partition.clone(), Some(0))].into());
                         message = format!("{message}; {}", how_to_continue(&changes));
-                        if stored.is_some_and(|it| !it.is_comparable(range.log)) {
-                            message.push_str(UNKNOWN_CAUSE);
+                        if !is_exact {
+                            message.push_str(INEXACT_ADVICE);
                         }
                     }
                     return Err(Error { message, ..error });
