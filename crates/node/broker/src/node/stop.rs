@@ -108,8 +108,8 @@ async fn quorum_lost(quorum: &Quorum, lifecycle: &BrokerLifecycle) {
 /// Lets pipelined Produce requests complete. The broker will not learn the outcome of those that
 /// the leadership change interrupts, and a producer without idempotence would duplicate them all.
 async fn end_pipelining(broker: &Broker) {
-    protocol::mutant!(shutdowns_interrupt_pipelines { return });
     broker.is_stopping.store(true, Ordering::Relaxed);
+    protocol::mutant!(shutdowns_interrupt_pipelines { return });
     let partitions = broker.partitions.all().into_iter();
     let pending: Vec<_> = partitions.filter_map(|it| Some((it.backlog_end()?, it))).collect();
     let completed = async {
