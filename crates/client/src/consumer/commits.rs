@@ -114,7 +114,7 @@ impl Consumer {
         self.group.as_ref().map(|group| group.committer.group_metadata())
     }
 
-    pub(super) fn committable_positions(&self) -> Offsets {
+    pub(crate) fn committable_positions(&self) -> Offsets {
         let mut positions = self.positions();
         if let Some(store) = self.group.as_ref().and_then(|group| group.offset_store.as_ref()) {
             store.limit(&mut positions);

@@ -59,13 +59,14 @@ impl Producer {
 
     /// Adds a consumer's [positions](Consumer::positions) to the transaction. Unlike bare offsets,
     /// positions in a deleted topic are never committed to a new topic with the same name.
+    /// As with [`Consumer::commit_positions`], they stop before the first pending record.
     ///
     /// # Errors
     /// As [`send_offsets_to_transaction`](Self::send_offsets_to_transaction), which also has the
     /// same cancel safety. Abortable if a topic was deleted. Fatal without `group.id`.
     pub async fn send_positions_to_transaction(&self, consumer: &Consumer) -> Result<()> {
         let group = consumer.group_metadata().ok_or_else(MemberSettings::missing_group_id)?;
-        let (offsets, topic_ids) = (consumer.positions(), consumer.topic_ids());
+        let (offsets, topic_ids) = (consumer.committable_positions(), consumer.topic_ids());
         self.send_offsets(Offsets { offsets, group, topic_ids }).await
     }
 

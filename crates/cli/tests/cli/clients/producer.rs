@@ -175,3 +175,25 @@ fn a_transaction_commits_no_position_of_a_deleted_topic_to_its_successor() {
         });
     }
 }
+
+#[test]
+fn a_transaction_commits_no_position_past_a_pending_record() {
+    let stage = Stage::new("client-pending", 2);
+    run(async {
+        let cluster = cluster(stage.node.address).await;
+        let consumer = Consumer::builder(&cluster).group_id("group").enable_auto_commit(false);
+        let consumer = consumer.enable_auto_offset_store(false);
+        let mut consumer = consumer.auto_offset_reset(OffsetReset::Earliest).build().unwrap();
+        let partition = TopicPartition::new("topic", 0);
+        consumer.assign([partition.clone()]).unwrap();
+        produce(stage.node.address, &[], "topic", &[("key", "value"); 3]).await;
+        let records = read(&mut consumer, 3).await;
+        consumer.offset_store().unwrap().store(&records[0]);
+        let producer = stage.producer().await;
+        producer.begin_transaction().unwrap();
+        producer.send_positions_to_transaction(&consumer).await.unwrap();
+        producer.commit_transaction().await.unwrap();
+        let partitions = consumer.assignment();
+        assert_eq!(consumer.committed(&partitions).await.unwrap()[&partition].offset, 1);
+    });
+}
