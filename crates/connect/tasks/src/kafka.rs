@@ -24,7 +24,7 @@ pub(crate) async fn topic_ids(
     for partition @ TopicPartition { topic: name, partition: index } in partitions {
         match metadata.topic_error(name) {
             None | Some(ErrorCode::UNKNOWN_TOPIC_OR_PARTITION) => {}
-            Some(code) => return Err(client::Error::broker(code, None)),
+            Some(code) => return Err(client::topics::topic_error(name, code)),
         }
         let topic = metadata.topic(name).filter(|topic| topic.partition(*index).is_some());
         ids.extend(topic.map(|topic| (partition.clone(), topic.id)));

@@ -86,7 +86,7 @@ impl StoredOffsets {
         let mut positions = self.fence(session, &unknown, "stored").await?;
         let unidentified = positions.iter().filter(|(_, it)| it.is_unidentified());
         let unidentified = Vec::from_iter(unidentified.map(|(partition, _)| partition.clone()));
-        if !unidentified.is_empty() {
+        if self.has_identity && !unidentified.is_empty() {
             let topic_ids = context.topic_ids(&unidentified).await?;
             self.identify(session, &mut positions, &topic_ids).await?;
         }
@@ -194,16 +194,10 @@ impl StoredOffsets {
                 Err(error) => {
                     let mut message = format!("write {partition}: {error}");
                     if error.is_permanent() {
-                        // The task must stay failed even if the lookup fails.
                         let changes = self.recovery(session, partition, *range, context).await;
-                        let is_exact =
-                            changes.is_ok() && stored.is_some_and(|it| it.is_comparable(range.log));
-                        let changes =
-                            changes.unwrap_or_else(|_| [(partition.clone(), Some(0))].into());
-                        message = format!("{message}; {}", how_to_continue(&changes));
-                        if !is_exact {
-                            message.push_str(INEXACT_ADVICE);
-                        }
+                        let is_comparable = stored.is_some_and(|it| it.is_comparable(range.log));
+                        message =
+                            format!("{message}; {}", advice(partition, changes, is_comparable));
                     }
                     return Err(Error { message, ..error });
                 }
@@ -388,6 +382,12 @@ fn recovery_offsets(
     changes
 }
 
+/// A failed lookup only makes the advice inexact, because the task must stay failed.
+fn advice(failed: &TopicPartition, changes: Result<Changes>, is_comparable: bool) -> String {
+    let caveat = if changes.is_ok() && is_comparable { "" } else { INEXACT_ADVICE };
+    how_to_continue(&changes.unwrap_or_else(|_| [(failed.clone(), Some(0))].into())) + caveat
+}
+
 fn how_to_continue(changes: &Changes) -> String {
     let entries = changes.iter().map(|(TopicPartition { topic, partition }, offset)| {
         let partition = format!(r#"{{"kafka_topic":"{topic}","kafka_partition":{partition}}}"#);
@@ -454,6 +454,23 @@ mod tests {
     fn a_replaced_log_fails_the_task_until_its_offsets_are_changed() {
         for error in [resume(10, 1, 9, 'a'), resume(10, 1, 10, 'b')].map(Result::unwrap_err) {
             assert!(error.is_permanent(), "{error}");
+        }
+    }
+
+    #[test]
+    fn the_advice_says_when_its_offsets_are_inexact() {
+        let partition = TopicPartition::new("t", 3);
+        let found = Ok([(partition.clone(), Some(7))].into());
+        for (changes, is_comparable, offset, is_inexact) in [
+            (found.clone(), true, 7, false),
+            (found, false, 7, true),
+            (Err(Error::retriable("no broker")), true, 0, true),
+        ] {
+            let text = advice(&partition, changes, is_comparable);
+            let key = r#"{"kafka_topic":"t","kafka_partition":3}"#;
+            let entry = format!(r#"[{{"partition":{key},"offset":{{"kafka_offset":{offset}}}}}]"#);
+            assert!(text.contains(&entry), "{text}");
+            assert_eq!(text.ends_with(INEXACT_ADVICE), is_inexact);
         }
     }
 
