@@ -61,7 +61,7 @@ pub use format::{FormatError, NodeIdentity, create_directory, format, read_meta_
 pub use inventory::Inventory;
 pub use load::{DirectoryReport, LoadError, LoadedLog, LogConfigs, ReplicatedEpochs};
 pub use moves::{MoveError, Orphan};
-pub use partition::{PartitionLog, TopicIdPartition};
+pub use partition::{PartitionLog, PlacedLog, TopicIdPartition};
 pub use room::room_bytes;
 pub use survey::Survey;
 pub use upkeep::Upkeep;
@@ -143,6 +143,11 @@ impl LogDirectories {
         self.table().all()
     }
 
+    /// A consistent snapshot of all logs, future ones included: a move has finished or it has not.
+    pub fn placed_logs(&self) -> Vec<PlacedLog> {
+        self.table().placed_logs()
+    }
+
     /// The directories in the order of the configuration, those included that do not work.
     pub fn directories(&self) -> &[Arc<LogDirectory>] {
         &self.directories
@@ -159,12 +164,10 @@ impl LogDirectories {
         space.map_or(0, |space| space.usable_bytes)
     }
 
-    /// All logs that lie in a directory, copies on their way into it among them.
+    /// All logs in a directory, future ones included.
     fn logs_in(&self, directory: &Arc<LogDirectory>) -> Vec<Arc<PartitionLog>> {
-        let mut logs = self.partitions();
-        logs.extend(self.copies());
-        logs.retain(|log| Arc::ptr_eq(&log.directory(), directory));
-        logs
+        let logs = self.placed_logs().into_iter();
+        logs.filter(|it| Arc::ptr_eq(&it.directory, directory)).map(|it| it.log).collect()
     }
 
     fn directory_count(&self) -> NonZeroUsize {

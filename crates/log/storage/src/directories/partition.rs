@@ -108,6 +108,17 @@ impl PartitionLog {
     }
 }
 
+/// A log, and the directory that it was in when it was listed.
+#[derive(Debug)]
+pub struct PlacedLog {
+    /// The log.
+    pub log: Arc<PartitionLog>,
+    /// Its directory. [`PartitionLog::directory`] differs if a move has finished since.
+    pub directory: Arc<LogDirectory>,
+    /// Whether it is the copy of a partition that is being moved.
+    pub is_future: bool,
+}
+
 /// All partitions, by name and by identity.
 #[derive(Debug, Default)]
 pub(super) struct Table {
@@ -233,5 +244,13 @@ impl Table {
     pub(super) fn all(&self) -> Vec<Arc<PartitionLog>> {
         let all = self.by_name.values().chain(&self.namesakes);
         all.cloned().collect()
+    }
+
+    /// All partitions, then all copies.
+    pub(super) fn placed_logs(&self) -> Vec<PlacedLog> {
+        let current = self.all().into_iter().map(|log| (log, false));
+        let logs = current.chain(self.copies().into_iter().map(|log| (log, true)));
+        logs.map(|(log, is_future)| PlacedLog { directory: log.directory(), log, is_future })
+            .collect()
     }
 }

@@ -23,12 +23,9 @@ use protocol::generated::{DescribeLogDirsRequest, DescribeLogDirsResponse};
 use protocol::topic::TopicPartition;
 use std::collections::BTreeMap;
 use std::sync::Arc;
-use storage::directories::{LogDirectory, PartitionLog};
+use storage::directories::{LogDirectory, PartitionLog, PlacedLog};
 
 const NO_LAG: i64 = -1;
-
-/// The partitions that are asked about; none for all.
-type Asked<'a> = Option<SeenPartitions<'a>>;
 
 pub(super) async fn handle(broker: Arc<Broker>, call: Call) -> Result<Handled, Unanswerable> {
     let request: DescribeLogDirsRequest<'_> = call.decode()?;
@@ -40,17 +37,22 @@ pub(super) async fn handle(broker: Arc<Broker>, call: Call) -> Result<Handled, U
             results: Vec::new(),
         });
     }
-    let asked: Asked<'_> = request.topics.as_ref().map(|topics| {
-        let mut named = SeenPartitions::default();
-        for topic in topics {
-            named.of(&topic.topic).extend(&topic.partitions);
-        }
-        named
-    });
     let logs = broker.partitions.logs();
+    // One snapshot for all directories, because a move can finish between two of them.
+    let mut placed = logs.placed_logs();
+    if let Some(topics) = &request.topics {
+        let mut requested = SeenPartitions::default();
+        for topic in topics {
+            requested.of(&topic.topic).extend(&topic.partitions);
+        }
+        placed.retain(|it| {
+            let TopicPartition { topic, partition } = it.log.topic_partition();
+            requested.contains(topic.as_str(), *partition)
+        });
+    }
     let mut results = Vec::with_capacity(logs.directories().len());
     for directory in logs.directories() {
-        results.push(describe(&broker, directory, &asked).await);
+        results.push(describe(&broker, directory, &placed).await);
     }
     call.answer(&DescribeLogDirsResponse { throttle_time_ms, error_code: ErrorCode::NONE, results })
 }
@@ -58,7 +60,7 @@ pub(super) async fn handle(broker: Arc<Broker>, call: Call) -> Result<Handled, U
 async fn describe(
     broker: &Broker,
     directory: &Arc<LogDirectory>,
-    asked: &Asked<'_>,
+    logs: &[PlacedLog],
 ) -> DescribeLogDirsResult<'static> {
     // Without a working directory there is only the configured path.
     let path = std::path::absolute(directory.path());
@@ -78,7 +80,7 @@ async fn describe(
     let bytes = |count: u64| i64::try_from(count).unwrap_or(i64::MAX);
     DescribeLogDirsResult {
         error_code: ErrorCode::NONE,
-        topics: topics_in(broker, directory, asked),
+        topics: topics_in(broker, directory, logs),
         total_bytes: bytes(space.total_bytes),
         usable_bytes: bytes(space.usable_bytes),
         is_cordoned: directory.is_cordoned(),
@@ -89,27 +91,18 @@ async fn describe(
 fn topics_in(
     broker: &Broker,
     directory: &Arc<LogDirectory>,
-    asked: &Asked<'_>,
+    logs: &[PlacedLog],
 ) -> Vec<DescribeLogDirsTopic<'static>> {
     let mut topics: BTreeMap<String, Vec<DescribeLogDirsPartition>> = BTreeMap::new();
-    let is_asked = |partition: &TopicPartition| {
-        let (topic, index) = (partition.topic.as_str(), partition.partition);
-        asked.as_ref().is_none_or(|asked| asked.contains(topic, index))
-    };
-    let logs = broker.partitions.logs();
-    let current = logs.partitions().into_iter().map(|log| (log, false));
-    let copies = logs.copies().into_iter().map(|copy| (copy, true));
-    for (log, is_future_key) in current.chain(copies) {
+    let logs = logs.iter().filter(|it| Arc::ptr_eq(&it.directory, directory));
+    for PlacedLog { log, is_future, .. } in logs {
         let name = log.topic_partition();
-        if Arc::ptr_eq(&log.directory(), directory) && is_asked(name) {
-            let partitions = topics.entry(name.topic.to_string()).or_default();
-            partitions.push(DescribeLogDirsPartition {
-                partition_index: name.partition,
-                partition_size: i64::try_from(log.log().size_bytes()).unwrap_or(i64::MAX),
-                offset_lag: lag(broker, &log, is_future_key),
-                is_future_key,
-            });
-        }
+        topics.entry(name.topic.to_string()).or_default().push(DescribeLogDirsPartition {
+            partition_index: name.partition,
+            partition_size: i64::try_from(log.log().size_bytes()).unwrap_or(i64::MAX),
+            offset_lag: lag(broker, log, *is_future),
+            is_future_key: *is_future,
+        });
     }
     let topics = topics.into_iter().map(|(name, partitions)| {
         let name = name.into();

@@ -2,8 +2,8 @@
 
 use super::*;
 use crate::testing::control_plane::pass;
-use protocol::generated::ProduceRequest;
 use protocol::generated::produce_request::{PartitionProduceData, TopicProduceData};
+use protocol::generated::{DescribeLogDirsRequest, ProduceRequest};
 use protocol::wire::Records;
 use tokio::task::JoinSet;
 
@@ -93,5 +93,36 @@ async fn a_node_with_a_stalled_directory_leads_what_is_new_and_takes_its_leave()
     assert_eq!(leave.await, Ok(Ok(())));
     drop(lifecycle);
     disk.resume();
+    node.stop().await;
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_replica_that_moves_during_describe_log_dirs_is_listed_once() {
+    let disk = formatted_disk_with(&["/data", "/other", "/third"]).await;
+    let node = start(&disk, &["log.dirs=/data,/other,/third"]).await.unwrap();
+    assert_eq!(create_topic(&node, "t", 1).await, ErrorCode::NONE);
+    leaders(&node, "t").await;
+    let move_to = async |path: &str| {
+        let partitions = &broker(&node).partitions;
+        let partition = &partitions.all()[0];
+        partitions.alter_log_directory(partition.topic_partition(), path).await.unwrap();
+        pass(Duration::from_secs(1)).await;
+        assert!(partition.log().directory().starts_with(path));
+    };
+    move_to("/data").await;
+
+    // The request waits between the source and the destination.
+    disk.stall_below(Path::new("/other"));
+    let connection = connect(&node, &node.listeners()[0].address.into()).await;
+    let request = DescribeLogDirsRequest { topics: None };
+    let (response, ()) =
+        tokio::join!(connection.send(4, &request, Duration::from_secs(30)), async {
+            pass(Duration::from_millis(100)).await;
+            move_to("/third").await;
+            disk.resume();
+        });
+    let response = response.unwrap();
+    let results = response.decode().unwrap().results;
+    assert_eq!(results.iter().map(|it| it.topics.len()).collect::<Vec<_>>(), [1, 0, 0]);
     node.stop().await;
 }
