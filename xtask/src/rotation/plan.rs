@@ -10,7 +10,7 @@ use std::path::Path;
 use super::table::{Check, SLICES_MAX, Schedule};
 
 /// The part of the 45 minutes of `.ci/run` that the build, the tests and the linters leave.
-pub(crate) const SECONDS_MAX: u32 = 1200;
+pub(crate) const SECONDS_MAX: u32 = 1500;
 
 #[derive(Debug)]
 pub(super) struct Plan<'a> {

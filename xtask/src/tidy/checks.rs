@@ -1,5 +1,5 @@
-//! Every check has a row in `.ci/checks.txt`, so none is left to rot, and every slice fits the
-//! time budget.
+//! Every check has a row in `.ci/checks.txt`, so none is left to rot, and every slice leaves time
+//! for any one check that a change selects.
 
 use std::path::Path;
 
@@ -23,7 +23,10 @@ fn commands(files: &[TrackedFile]) -> Vec<String> {
     let fuzz_targets = files
         .iter()
         .filter_map(|file| file.path.strip_prefix("fuzz/fuzz_targets/")?.strip_suffix(".rs"));
-    let mut commands = Vec::from(["chaos", "ci --only", "mutants", "replay"].map(str::to_owned));
+    let mut commands = Vec::from(["chaos", "mutants", "replay"].map(str::to_owned));
+    commands.extend(["cut", "disks", "network", "secure"].map(|mode| format!("chaos --{mode}")));
+    let stages = ["library-API", "macOS-target", "portable-side"];
+    commands.extend(stages.map(|stage| format!("ci --only {stage}")));
     commands.extend(compat::names().map(|name| format!("compat {name}")));
     commands.extend(fuzz_targets.map(|target| format!("fuzz {target}")));
     commands
@@ -34,6 +37,9 @@ fn violations(checks: &[Check<'_>], commands: &[String], files: &[TrackedFile]) 
         let rest = check.command.strip_prefix(command);
         rest.is_some_and(|rest| rest.is_empty() || rest.starts_with(' '))
     };
+    let selectable = checks.iter().filter(|check| !check.folders.is_empty());
+    let reserve = selectable.map(|check| check.seconds).max().unwrap_or_default();
+    let seconds_max = SECONDS_MAX.saturating_sub(reserve);
     let mut messages = Vec::new();
     for command in commands {
         if !checks.iter().any(|check| runs(check, command)) {
@@ -50,9 +56,9 @@ fn violations(checks: &[Check<'_>], commands: &[String], files: &[TrackedFile]) 
             }
         }
         if let Schedule::Slice(slice) = check.schedule
-            && plan::mandatory_seconds(checks, slice) > SECONDS_MAX
+            && plan::mandatory_seconds(checks, slice) > seconds_max
         {
-            messages.push(format!("slice {slice} takes more than {SECONDS_MAX} s"));
+            messages.push(format!("slice {slice} takes more than {seconds_max} s"));
         }
     }
     messages.dedup();
@@ -85,5 +91,12 @@ mod tests {
     fn a_slice_beyond_the_budget_is_found() {
         let text = format!("[always]\ncompat a | 1\n[slice 3]\ncompat a | {SECONDS_MAX}");
         assert_eq!(found(&text), [format!("slice 3 takes more than {SECONDS_MAX} s")]);
+    }
+
+    #[test]
+    fn a_slice_without_time_for_a_changed_folder_is_found() {
+        let seconds = SECONDS_MAX - 1;
+        let text = format!("[slice 1]\ncompat a | 2\n[soak]\ncompat a | {seconds} | | crates/a");
+        assert_eq!(found(&text), ["slice 1 takes more than 1 s"]);
     }
 }
