@@ -16,8 +16,11 @@ use tokio::sync::watch;
 use tokio::task::{AbortHandle, JoinSet};
 use tokio::time::{Instant, sleep, sleep_until};
 
-/// Lets each connection of a burst send its request before the next one can replace it.
-const GRACE_PERIOD: Duration = Duration::from_millis(50);
+/// Lets each connection of a burst send its request, also over a slow link, before the next one can
+/// replace it.
+const GRACE_PERIOD: Duration = Duration::from_millis(400);
+/// The interval at which a new connection looks for one to replace.
+const POLL_INTERVAL: Duration = Duration::from_millis(50);
 
 /// The tasks that serve connections. Dropping this closes them.
 #[derive(Debug)]
@@ -36,8 +39,7 @@ struct Open {
     task: AbortHandle,
 }
 
-/// Tells [`Connections`] when a connection is in use. A connection that waits for its client, for
-/// a handshake, a request or the reading of a response, counts as idle.
+/// Tells [`Connections`] when a connection is in use. It is idle unless a [`Busy`] exists.
 #[derive(Debug, Clone)]
 pub struct Activity(watch::Sender<Usage>);
 
@@ -67,7 +69,7 @@ impl Connections {
             tokio::select! {
                 biased;
                 () = self.closed() => {}
-                () = sleep(GRACE_PERIOD) => {}
+                () = sleep(POLL_INTERVAL) => {}
             }
         }
         let address = connection.peer.ip().to_canonical();
@@ -171,8 +173,8 @@ mod tests {
 
     #[test]
     fn the_address_with_the_most_idle_connections_loses_its_oldest() {
-        assert_eq!(choose(&[(1, Some(900)), (2, Some(100)), (2, Some(200))]), Some(2));
-        assert_eq!(choose(&[(1, Some(100)), (1, None), (2, Some(200))]), Some(2));
+        assert_eq!(choose(&[(1, Some(900)), (2, Some(500)), (2, Some(600))]), Some(2));
+        assert_eq!(choose(&[(1, Some(500)), (1, None), (2, Some(600))]), Some(2));
     }
 
     #[test]

@@ -168,6 +168,8 @@ impl ServerOptions {
             .timer(TokioTimer::new())
             .header_read_timeout(self.head_timeout)
             .max_buf_size(self.buffer_bytes_max)
+            // Otherwise a body is copied to a buffer, which the connection keeps.
+            .writev(true)
             .keep_alive(self.single_response_timeout.is_none())
             .auto_date_header(self.single_response_timeout.is_none())
             .half_close(self.allows_half_close)

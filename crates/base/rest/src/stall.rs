@@ -46,6 +46,14 @@ impl<W: AsyncWrite + Unpin> AsyncWrite for StallTimeout<W> {
         self.get_mut().poll(context, |writer, context| writer.poll_write(context, bytes))
     }
 
+    fn poll_write_vectored(
+        self: Pin<&mut Self>,
+        context: &mut Context<'_>,
+        slices: &[io::IoSlice<'_>],
+    ) -> Poll<io::Result<usize>> {
+        self.get_mut().poll(context, |writer, context| writer.poll_write_vectored(context, slices))
+    }
+
     fn poll_flush(self: Pin<&mut Self>, context: &mut Context<'_>) -> Poll<io::Result<()>> {
         self.get_mut().poll(context, W::poll_flush)
     }

@@ -5,7 +5,8 @@
 //! none.
 //!
 //! Invariants:
-//! - At most 16 connections are served. At that limit, a new one replaces an idle one.
+//! - At most 16 requests are served at a time. Probes do not wait for them.
+//! - At most 64 connections are open. At that limit, a new one replaces an idle one.
 //! - A connection has 10 seconds to send a request, 30 to take its answer and one to close.
 //! - At most 8 KiB of a request are kept.
 
@@ -24,10 +25,12 @@ use std::io;
 use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::Duration;
+use tokio::sync::Semaphore;
 use tokio::task::JoinHandle;
 use tokio_util::sync::CancellationToken;
 
-const CONNECTION_COUNT_MAX: usize = 16;
+const CONNECTION_COUNT_MAX: usize = 64;
+const REQUEST_COUNT_MAX: usize = 16;
 const READ_TIME: Duration = Duration::from_secs(10);
 const WRITE_TIME: Duration = Duration::from_secs(30);
 const LINGER_TIME: Duration = Duration::from_secs(1);
@@ -68,7 +71,11 @@ pub struct MetricsEndpoint {
     task: JoinHandle<()>,
 }
 
-struct Routes(Arc<dyn Monitored>);
+struct Routes {
+    server: Arc<dyn Monitored>,
+    /// Bounds the memory of responses that are not sent yet.
+    requests: Arc<Semaphore>,
+}
 
 impl MetricsEndpoint {
     /// Starts to accept at `address`.
@@ -82,7 +89,8 @@ impl MetricsEndpoint {
     ) -> io::Result<Self> {
         let acceptor = transport.listen(address).await?;
         let local_address = acceptor.local_address();
-        let (service, stopping) = (Box::new(Routes(server)), CancellationToken::new());
+        let routes = Routes { server, requests: Arc::new(Semaphore::new(REQUEST_COUNT_MAX)) };
+        let (service, stopping) = (Box::new(routes), CancellationToken::new());
         let server = Server { service, options: OPTIONS, tls: None, stopping };
         let serving = server.run(acceptor, Connections::new(CONNECTION_COUNT_MAX, 0));
         Ok(Self { local_address, task: tokio::spawn(serving) })
@@ -114,8 +122,12 @@ impl Service for Routes {
     ) -> BoxFuture<'a, hyper::Response<Body>> {
         let (head, _) = request.into_parts();
         Box::pin(async move {
-            let _busy = activity.busy();
-            self.route(&head.method, &head.uri).await.into_http(activity.clone())
+            let busy = activity.busy();
+            let permit = match head.uri.path() {
+                "/health" | "/ready" => None,
+                _ => Arc::clone(&self.requests).acquire_owned().await.ok(),
+            };
+            self.route(&head.method, &head.uri).await.into_http((busy, permit))
         })
     }
 
@@ -132,16 +144,16 @@ impl Routes {
             _ if !matches!(*method, Method::GET | Method::HEAD) => {
                 Response::plain(StatusCode::METHOD_NOT_ALLOWED)
             }
-            "/metrics" => match self.0.metrics_for_query(query) {
+            "/metrics" => match self.server.metrics_for_query(query) {
                 Some(metrics) => Response::new(StatusCode::OK, CONTENT_TYPE, metrics.await),
                 None => Response::plain(StatusCode::BAD_REQUEST),
             },
             "/health" => Response::plain(StatusCode::OK),
-            "/ready" => match self.0.unready_reason() {
+            "/ready" => match self.server.unready_reason() {
                 None => Response::plain(StatusCode::OK),
                 Some(unready_reason) => Response::unavailable(&unready_reason),
             },
-            path => self.0.respond(path, query).await,
+            path => self.server.respond(path, query).await,
         }
     }
 }

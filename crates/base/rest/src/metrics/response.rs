@@ -1,16 +1,10 @@
 //! The responses of the metrics endpoint.
 
-use crate::connections::Activity;
-use futures_util::stream;
-use http_body_util::StreamBody;
+use http_body_util::Full;
 use hyper::StatusCode;
-use hyper::body::{Bytes, Frame};
+use hyper::body::Bytes;
 use hyper::header::{ALLOW, CONNECTION, CONTENT_LENGTH, CONTENT_TYPE, HeaderValue};
-use net::http::Body;
-use std::{io, iter};
-
-/// A client that reads this much of a response has made progress.
-const CHUNK_BYTES: usize = 16 << 10;
+use net::http::{Body, boxed};
 
 /// A response, after which the connection is closed.
 #[derive(Debug)]
@@ -36,14 +30,11 @@ impl Response {
         Self { body: format!("{reason}\n"), ..Self::plain(StatusCode::SERVICE_UNAVAILABLE) }
     }
 
-    pub(super) fn into_http(self, activity: Activity) -> hyper::Response<Body> {
-        let (length, mut unsent) = (self.body.len(), Bytes::from(self.body));
-        let chunks = iter::from_fn(move || {
-            activity.touch();
-            let chunk = unsent.split_to(unsent.len().min(CHUNK_BYTES));
-            (!chunk.is_empty()).then(|| Ok::<_, io::Error>(Frame::data(chunk)))
-        });
-        let mut response = hyper::Response::new(Body::new(StreamBody::new(stream::iter(chunks))));
+    /// `guard` is dropped when the last byte is written.
+    pub(super) fn into_http(self, guard: impl Send + 'static) -> hyper::Response<Body> {
+        let length = self.body.len();
+        let body = Bytes::from_owner(UnsentBody { text: self.body, _guard: guard });
+        let mut response = hyper::Response::new(boxed(Full::new(body)));
         *response.status_mut() = self.status;
         let headers = response.headers_mut();
         headers.insert(CONTENT_TYPE, HeaderValue::from_static(self.content_type));
@@ -53,5 +44,16 @@ impl Response {
         }
         headers.insert(CONNECTION, HeaderValue::from_static("close"));
         response
+    }
+}
+
+struct UnsentBody<G> {
+    text: String,
+    _guard: G,
+}
+
+impl<G> AsRef<[u8]> for UnsentBody<G> {
+    fn as_ref(&self) -> &[u8] {
+        self.text.as_bytes()
     }
 }

@@ -217,6 +217,46 @@ async fn a_burst_beyond_the_limit_is_served_completely() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn a_burst_with_delayed_requests_is_served_completely() {
+    let node = start().await;
+    let mut burst = Vec::new();
+    for _ in 0..=CONNECTION_COUNT_MAX {
+        burst.push(node.connect().await);
+    }
+    node.timers.sleep(Duration::from_millis(300)).await;
+    for mut connection in burst {
+        connection.writer.write_all(b"GET /health HTTP/1.1\r\n\r\n").await.unwrap();
+        assert!(answer(&mut connection).await.starts_with("HTTP/1.1 200 "));
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_slow_scrape_is_not_replaced() {
+    let node = start_with(MemoryFaults { window_bytes: 16, ..MemoryFaults::default() }).await;
+    let mut scrape = node.connect().await;
+    scrape.writer.write_all(b"GET /metrics HTTP/1.1\r\n\r\n").await.unwrap();
+    let mut silent = Vec::new();
+    for _ in 0..2 * CONNECTION_COUNT_MAX {
+        silent.push(node.connect().await);
+    }
+    node.timers.sleep(5 * SECOND).await;
+    assert!(answer(&mut scrape).await.ends_with(&node.server.metrics().await));
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_probe_does_not_wait_for_stalled_scrapes() {
+    let node = start_with(MemoryFaults { window_bytes: 64, ..MemoryFaults::default() }).await;
+    let mut stalled = Vec::new();
+    for _ in 0..2 * REQUEST_COUNT_MAX {
+        let mut connection = node.connect().await;
+        connection.writer.write_all(b"GET /metrics HTTP/1.1\r\n\r\n").await.unwrap();
+        stalled.push(connection);
+    }
+    let health = node.check_status(b"GET /health HTTP/1.1\r\n\r\n", "200 OK");
+    tokio::time::timeout(SECOND, health).await.unwrap();
+}
+
+#[tokio::test(start_paused = true)]
 async fn a_dropped_endpoint_is_closed_with_its_connections() {
     let Node { transport, endpoint, timers, .. } = start().await;
     let address = endpoint.local_address().into();
