@@ -1,18 +1,21 @@
-//! The operators and the store that time windows and sliding windows have in common.
+//! The operators, the processor and the store that time windows and sliding windows have in common.
 
 use std::sync::Arc;
 
+use super::closing::Closing;
 use super::{
-    Add, EmitStrategy, Initial, WindowedStream, Writers, aggregating, reducing, retention_ms,
-    sliding, time,
+    Add, EmitStrategy, Initial, Pending, WindowedStream, Writers, aggregating, reducing,
+    retention_ms,
 };
+use crate::dsl::change::Change;
 use crate::dsl::graph::Cursor;
 use crate::dsl::grouped_stream::{AGGREGATE, REDUCE};
 use crate::dsl::materialized::Materialized;
-use crate::dsl::stored::{Emitter, Stored};
+use crate::dsl::stored::{Changes, Emitter, Stored};
 use crate::dsl::table::Table;
-use crate::error::BoxError;
-use crate::processor::NodeFactory;
+use crate::error::{BoxError, Result};
+use crate::processor::{NodeFactory, Processor, node_factory};
+use crate::record::Record;
 use crate::serdes::Serde;
 use crate::state::WindowStore;
 use crate::windows::{SlidingWindows, TimeWindows, Windowed};
@@ -130,17 +133,17 @@ impl Shape {
         prefix: &str,
     ) -> Stored<Windowed<K>, A> {
         let (size_ms, _) = self.size_and_grace_ms();
-        let (mistake, retention_ms_min) = match self {
-            Self::Time(windows) => (windows.mistake(), windows.retention_ms_min()),
-            Self::Sliding(windows) => {
+        let mistake = match self {
+            Self::Time(windows) => windows.mistake(),
+            Self::Sliding(_) => {
                 let mistake = "the size of a sliding window must be at least 1 ms";
-                ((size_ms == 0).then(|| mistake.to_owned()), windows.retention_ms_min())
+                (size_ms == 0).then(|| mistake.to_owned())
             }
         };
         if let Some(mistake) = mistake {
             cursor.reject(mistake);
         }
-        let retention_ms = retention_ms(options, cursor, retention_ms_min);
+        let retention_ms = retention_ms(options, cursor, self.retention_ms_min());
         let define = |name: &str| WindowStore::<K, A>::define(name, retention_ms, size_ms, false);
         Stored::new(options.store(cursor, prefix, define), |store, windowed: &Windowed<K>| {
             store.get_timestamped(&windowed.key, windowed.window.start)
@@ -160,9 +163,27 @@ impl Shape {
         initial: Initial<A>,
         add: Add<K, V, A>,
     ) -> NodeFactory {
+        let (size_ms, grace_ms) = self.size_and_grace_ms();
+        // Only a sliding window includes its end.
+        let span_ms = if matches!(self, Self::Sliding(_)) { size_ms } else { size_ms - 1 };
+        node_factory(move || Aggregation {
+            emitter: emitter.clone(),
+            writers,
+            closing: emitter.emits_on_close.then(|| Closing::new(grace_ms, span_ms)),
+            shape: self,
+            initial: Arc::clone(&initial),
+            add: Arc::clone(&add),
+            observed_time: -1,
+            pending: Vec::new(),
+        })
+    }
+
+    fn retention_ms_min(self) -> i64 {
+        let (size_ms, grace_ms) = self.size_and_grace_ms();
         match self {
-            Self::Time(windows) => time::processor(emitter, writers, windows, initial, add),
-            Self::Sliding(windows) => sliding::processor(emitter, writers, windows, initial, add),
+            Self::Time(_) => size_ms.saturating_add(grace_ms),
+            // A new window starts from a window that began up to twice the size earlier.
+            Self::Sliding(_) => size_ms.saturating_mul(2).saturating_add(grace_ms),
         }
     }
 
@@ -170,5 +191,55 @@ impl Shape {
         let (Self::Time(TimeWindows { size_ms, grace_ms, .. })
         | Self::Sliding(SlidingWindows { size_ms, grace_ms })) = self;
         (size_ms, grace_ms)
+    }
+}
+
+pub(super) struct Aggregation<K, V, A> {
+    pub(super) emitter: Emitter,
+    writers: Writers,
+    closing: Option<Closing>,
+    shape: Shape,
+    pub(super) initial: Initial<A>,
+    pub(super) add: Add<K, V, A>,
+    pub(super) observed_time: i64,
+    /// Kept for its capacity.
+    pub(super) pending: Vec<Pending<A>>,
+}
+
+impl<K: Serde, V: Serde, A: Serde> Processor<K, V> for Aggregation<K, V, A> {
+    type Key = Windowed<K>;
+    type Value = Change<A>;
+
+    fn init(&mut self, context: &mut Changes<Self::Key, A>) -> Result<()> {
+        let store: WindowStore<K, A> = context.store(&self.emitter.store)?;
+        self.observed_time = match &mut self.closing {
+            Some(closing) => closing.resume(&store.access.store, context),
+            None => self.writers.resume_time(&store.access.store, self.shape.retention_ms_min()),
+        };
+        Ok(())
+    }
+
+    fn process(&mut self, record: Record<K, V>, context: &mut Changes<Self::Key, A>) -> Result<()> {
+        match self.shape {
+            Shape::Time(windows) => self.update_time_windows(windows, &record, context),
+            Shape::Sliding(windows) => self.update_sliding_windows(windows, &record, context),
+        }
+    }
+
+    fn flush(&mut self, context: &mut Changes<Self::Key, A>) -> Result<()> {
+        let store: WindowStore<K, A> = context.store(&self.emitter.store)?;
+        self.emitter.flush(&store.access.store, |key| store.decode_key(key), context)
+    }
+}
+
+impl<K: Serde, V, A: Serde> Aggregation<K, V, A> {
+    pub(super) fn emit_closed(
+        &mut self,
+        store: &WindowStore<K, A>,
+        context: &mut Changes<Windowed<K>, A>,
+    ) -> Result<()> {
+        let Some(closing) = &mut self.closing else { return Ok(()) };
+        let complete = |key: &[u8], timestamp| Ok((store.decode_key(key)?, timestamp));
+        closing.emit(&store.access.store, self.observed_time, complete, context)
     }
 }

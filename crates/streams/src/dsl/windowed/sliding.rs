@@ -8,55 +8,22 @@
 //!   neighboring window that has the same other records.
 //! - Windows are updated in Java's order. An aggregate has the highest timestamp of its records.
 
-use std::sync::Arc;
-
-use super::closing::Closing;
-use super::{Add, Initial, Pending, Writers, apply_pending, drop_late};
+use super::fixed::Aggregation;
+use super::{Pending, apply_pending, drop_late};
 use crate::dsl::change::{Change, non_null};
-use crate::dsl::stored::{Changes, Emitter};
+use crate::dsl::stored::Changes;
 use crate::engine::Direction;
 use crate::error::Result;
-use crate::processor::{DropReason, NodeFactory, Processor, node_factory};
+use crate::processor::DropReason;
 use crate::record::Record;
 use crate::serdes::Serde;
 use crate::state::{Timestamped, WindowStore};
 use crate::windows::{SlidingWindows, Window, Windowed};
 
-impl SlidingWindows {
-    /// A new window starts from a window that began up to twice the size earlier.
-    pub(super) fn retention_ms_min(self) -> i64 {
-        self.size_ms.saturating_mul(2).saturating_add(self.grace_ms)
-    }
-}
-
-pub(super) fn processor<K: Serde, V: Serde, A: Serde>(
-    emitter: Emitter,
-    writers: Writers,
-    windows: SlidingWindows,
-    initial: Initial<A>,
-    add: Add<K, V, A>,
-) -> NodeFactory {
-    node_factory(move || {
-        let (emitter, initial, add) = (emitter.clone(), Arc::clone(&initial), Arc::clone(&add));
-        let closing =
-            emitter.emits_on_close.then(|| Closing::new(windows.grace_ms, windows.size_ms));
-        Aggregation { emitter, writers, closing, windows, initial, add, observed_time: -1 }
-    })
-}
-
-struct Aggregation<K, V, A> {
-    emitter: Emitter,
-    writers: Writers,
-    closing: Option<Closing>,
-    windows: SlidingWindows,
-    initial: Initial<A>,
-    add: Add<K, V, A>,
-    observed_time: i64,
-}
-
 /// The addition of one record to its windows.
 struct Update<'a, 'context, K, V, A> {
     aggregation: &'a Aggregation<K, V, A>,
+    windows: SlidingWindows,
     record: &'a Record<K, V>,
     /// Includes the record.
     observed_time: i64,
@@ -67,20 +34,13 @@ struct Update<'a, 'context, K, V, A> {
     pending: Vec<Pending<A>>,
 }
 
-impl<K: Serde, V: Serde, A: Serde> Processor<K, V> for Aggregation<K, V, A> {
-    type Key = Windowed<K>;
-    type Value = Change<A>;
-
-    fn init(&mut self, context: &mut Changes<Self::Key, A>) -> Result<()> {
-        let store: WindowStore<K, A> = context.store(&self.emitter.store)?;
-        self.observed_time = match &mut self.closing {
-            Some(closing) => closing.resume(&store.access.store, context),
-            None => self.writers.resume_time(&store.access.store, self.windows.retention_ms_min()),
-        };
-        Ok(())
-    }
-
-    fn process(&mut self, record: Record<K, V>, context: &mut Changes<Self::Key, A>) -> Result<()> {
+impl<K: Serde, V: Serde, A: Serde> Aggregation<K, V, A> {
+    pub(super) fn update_sliding_windows(
+        &mut self,
+        windows: SlidingWindows,
+        record: &Record<K, V>,
+        context: &mut Changes<Windowed<K>, A>,
+    ) -> Result<()> {
         if record.key.is_null() || record.value.is_null() {
             let is_key = record.key.is_null();
             let reason = if is_key { DropReason::NullKey } else { DropReason::NullValue };
@@ -91,35 +51,29 @@ impl<K: Serde, V: Serde, A: Serde> Processor<K, V> for Aggregation<K, V, A> {
         let store = context.store(&self.emitter.store)?;
         let mut update = Update {
             aggregation: self,
-            record: &record,
+            windows,
+            record,
             observed_time,
             store,
             context,
             starts: Vec::new(),
             pending: Vec::new(),
         };
-        if update.drops(self.windows.window(record.timestamp)) {
+        if update.drops(windows.window(record.timestamp)) {
             return Ok(());
         }
-        let is_early = record.timestamp < self.windows.size_ms;
+        let is_early = record.timestamp < windows.size_ms;
         if is_early { update.add_early_record() } else { update.add_record() }?;
         let Update { store, mut pending, .. } = update;
         self.observed_time = observed_time;
-        apply_pending(&mut pending, &record, (&store, &self.emitter), context)?;
-        let Some(closing) = self.closing.as_mut().filter(|_| !is_early) else { return Ok(()) };
-        let complete = |key: &[u8], timestamp| Ok((store.decode_key(key)?, timestamp));
-        closing.emit(&store.access.store, self.observed_time, complete, context)
-    }
-
-    fn flush(&mut self, context: &mut Changes<Self::Key, A>) -> Result<()> {
-        let store: WindowStore<K, A> = context.store(&self.emitter.store)?;
-        self.emitter.flush(&store.access.store, |key| store.decode_key(key), context)
+        apply_pending(&mut pending, record, (&store, &self.emitter), context)?;
+        if is_early { Ok(()) } else { self.emit_closed(&store, context) }
     }
 }
 
 impl<K: Serde, V: Serde, A: Serde> Update<'_, '_, K, V, A> {
     fn add_record(&mut self) -> Result<()> {
-        let (time, size_ms) = (self.record.timestamp, self.aggregation.windows.size_ms);
+        let (time, size_ms) = (self.record.timestamp, self.windows.size_ms);
         let left_start = time - size_ms;
         let starts = (left_start - size_ms).max(0)..=time.saturating_add(1);
         // The latest windows that contain the record, and that end before it.
@@ -200,8 +154,8 @@ impl<K: Serde, V: Serde, A: Serde> Update<'_, '_, K, V, A> {
 
     /// Adds the record to the window with this start, aggregate and timestamp, unless it is closed.
     fn add_to(&mut self, start: i64, old: Option<A>, old_timestamp: i64) -> Result<()> {
-        let Aggregation { emitter, windows, add, .. } = self.aggregation;
-        if self.drops(windows.window(start)) {
+        let Aggregation { emitter, add, .. } = self.aggregation;
+        if self.drops(self.windows.window(start)) {
             return Ok(());
         }
         let sent_old = emitter.sends_old_values.then(|| old.clone()).flatten();
@@ -212,14 +166,14 @@ impl<K: Serde, V: Serde, A: Serde> Update<'_, '_, K, V, A> {
     fn write(&mut self, start: i64, new: A, old: Option<A>, timestamp: i64) -> Result<()> {
         let write = self.store.prepare(&self.record.key, &new, start, timestamp)?;
         let change = Change::new(non_null(new), old.and_then(non_null));
-        let window = self.aggregation.windows.window(start);
+        let window = self.windows.window(start);
         self.pending.push(Pending { write, window, change, timestamp });
         Ok(())
     }
 
     /// Whether the window has closed. If so, the record is counted as late.
     fn drops(&mut self, window: Window) -> bool {
-        let (windows, observed_time) = (self.aggregation.windows, self.observed_time);
+        let (windows, observed_time) = (self.windows, self.observed_time);
         let is_closed = window.end < observed_time - windows.grace_ms;
         if is_closed {
             drop_late(self.context, self.record.timestamp, window, observed_time);
