@@ -9,6 +9,7 @@ use std::time::Duration;
 
 use super::time_heap::TimeHeap;
 use crate::error::{Error, Result};
+use crate::windows::millis;
 
 /// The time that a schedule follows.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -58,7 +59,7 @@ impl Schedules {
         start_ms: Option<i64>,
         now_ms: i64,
     ) -> Result<Schedule> {
-        let interval_ms = i64::try_from(interval.as_millis()).unwrap_or(i64::MAX);
+        let interval_ms = millis(interval);
         if interval_ms < 1 {
             return Err(Error::processing("the interval of a schedule must be at least 1 ms"));
         }

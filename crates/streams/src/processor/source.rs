@@ -8,7 +8,7 @@ use client::consumer::OffsetReset;
 use super::graph::Graph;
 use crate::error::{Error, ErrorKind, Result, catch_panic};
 use crate::record::Record;
-use crate::serdes::{Serde, decode};
+use crate::serdes::{Serde, decode_record};
 
 /// The options of a source.
 #[derive(Clone)]
@@ -108,14 +108,7 @@ struct TypedSource<K, V> {
 
 impl<K: Serde, V: Serde> Source for TypedSource<K, V> {
     fn decode(&mut self, record: &ConsumerRecord) -> Result<()> {
-        self.next = Some(catch_panic(|| {
-            Ok(Record {
-                key: decode(record.key.as_deref(), "key")?,
-                value: decode(record.value.as_deref(), "value")?,
-                timestamp: record.timestamp,
-                headers: record.headers.clone().into(),
-            })
-        })?);
+        self.next = Some(catch_panic(|| decode_record(record))?);
         Ok(())
     }
 

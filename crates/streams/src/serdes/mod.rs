@@ -7,8 +7,10 @@ mod finite;
 mod json;
 mod primitives;
 
+use client::ConsumerRecord;
+
 use crate::error::{BoxError, Error, ErrorKind, Result};
-use crate::record::Data;
+use crate::record::{Data, Record};
 
 pub use json::Json;
 pub use primitives::Bytes;
@@ -145,6 +147,16 @@ pub(crate) fn encode_stored<T: Serde>(value: &T) -> Result<Option<Vec<u8>>> {
 pub(crate) fn encode_into<T: Serde>(value: &T, out: &mut Vec<u8>) -> Result<()> {
     value.serialize(out).map_err(|cause| {
         Error::new(ErrorKind::Serialization, format!("serialize {}: {cause}", type_name::<T>()))
+    })
+}
+
+/// Decodes a record of a topic.
+pub(crate) fn decode_record<K: Serde, V: Serde>(record: &ConsumerRecord) -> Result<Record<K, V>> {
+    Ok(Record {
+        key: decode(record.key.as_deref(), "key")?,
+        value: decode(record.value.as_deref(), "value")?,
+        timestamp: record.timestamp,
+        headers: record.headers.clone().into(),
     })
 }
 

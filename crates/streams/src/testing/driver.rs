@@ -13,6 +13,7 @@ use crate::error::{Error, ErrorKind, Result};
 use crate::serdes::Serde;
 use crate::state::{StoreAccess, StoreView};
 use crate::topology::Topology;
+use crate::windows::millis;
 
 /// Runs a topology on topics in memory, with a virtual wall clock.
 ///
@@ -60,7 +61,7 @@ impl TestDriver {
     /// # Errors
     /// If the application fails.
     pub fn advance_wall_clock(&self, duration: Duration) -> Result<()> {
-        let duration_ms = i64::try_from(duration.as_millis()).unwrap_or(i64::MAX);
+        let duration_ms = millis(duration);
         self.application.borrow_mut().advance_wall_clock(duration_ms)
     }
 

@@ -9,7 +9,7 @@ use bytes::Bytes;
 use super::application::Application;
 use crate::error::Result;
 use crate::record::Record;
-use crate::serdes::{Serde, decode, encode};
+use crate::serdes::{Serde, decode_record, encode};
 
 /// Writes to an input topic of a [`TestDriver`](super::TestDriver).
 ///
@@ -73,14 +73,6 @@ impl<K: Serde, V: Serde> TestOutput<K, V> {
     /// As [`Self::read`], with timestamps and headers.
     pub fn read_records(&self) -> Result<Vec<Record<K, V>>> {
         let mut application = self.application.borrow_mut();
-        let records = application.environment.log.read_output(&self.topic).iter().map(|record| {
-            Ok(Record {
-                key: decode(record.key.as_deref(), "key")?,
-                value: decode(record.value.as_deref(), "value")?,
-                timestamp: record.timestamp,
-                headers: record.headers.clone().into(),
-            })
-        });
-        records.collect()
+        application.environment.log.read_output(&self.topic).iter().map(decode_record).collect()
     }
 }
