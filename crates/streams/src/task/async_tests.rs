@@ -4,39 +4,24 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::Duration;
 
-use client::{ConsumerRecord, TimestampType, TopicPartition};
+use client::{ConsumerRecord, TopicPartition};
 use tokio::sync::Barrier;
 
-use super::{Fetched, Progress, Task, TaskSettings, TaskStart};
-use crate::engine::MemoryEngine;
+use super::tests::{record, start_app};
+use super::{Fetched, Progress, Task};
 use crate::processor::Output;
-use crate::record::TaskId;
-use crate::state::Store;
-use crate::topology::Plan;
 use crate::{Context, Processor, Punctuation, PunctuationType, Record, Result, Stream, Streams};
 
 /// A task without a cache. Each input has values, which are also their timestamps.
 fn start(app: &Streams, inputs: &[(&str, &[i64])]) -> Task {
-    let plan = Plan::new(app.build()).unwrap();
-    let open = |spec| Store::open(spec, Box::<MemoryEngine>::default(), false).unwrap();
-    let start = TaskStart {
-        id: TaskId::new(0, 0),
-        inputs: inputs.iter().map(|(topic, _)| (TopicPartition::new(*topic, 0), None)).collect(),
-        stores: plan.subtopologies[0].stores.iter().map(open).collect(),
-        global_stores: Vec::new(),
-    };
-    let mut task = Task::start(&plan, &TaskSettings::default(), start, 0).unwrap();
+    let topics = Vec::from_iter(inputs.iter().map(|(topic, _)| *topic));
+    let (mut task, _) = start_app(app, &topics, None);
     for (topic, values) in inputs {
         let records = (0..).zip(*values).map(|(offset, value)| ConsumerRecord {
-            topic: (*topic).into(),
-            partition: 0,
             offset,
-            leader_epoch: None,
-            timestamp: *value,
-            timestamp_type: TimestampType::CreateTime,
             key: Some("k".into()),
             value: Some(value.to_be_bytes().to_vec().into()),
-            headers: Vec::new(),
+            ..record(topic, *value)
         });
         let fetched = Fetched { records: records.collect(), lag: Some(0), ..Fetched::default() };
         task.add(&TopicPartition::new(*topic, 0), fetched);

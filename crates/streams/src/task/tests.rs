@@ -38,13 +38,17 @@ fn start(max_idle_ms: i64) -> (Task, Store) {
     (Task::start(&plan, &settings, start, 0).unwrap(), store)
 }
 
-/// The first task of an application that reads the topic `left`.
-fn start_app(app: &crate::Streams, committed: Option<OffsetAndMetadata>) -> (Task, Plan) {
+/// The first task of an application that reads these topics.
+pub(super) fn start_app(
+    app: &crate::Streams,
+    topics: &[&str],
+    committed: Option<&OffsetAndMetadata>,
+) -> (Task, Plan) {
     let plan = Plan::new(app.build()).unwrap();
     let open = |spec| Store::open(spec, Box::<MemoryEngine>::default(), false).unwrap();
     let start = TaskStart {
         id: TaskId::new(0, 0),
-        inputs: [(partition("left"), committed)].into(),
+        inputs: topics.iter().map(|topic| (partition(topic), committed.cloned())).collect(),
         stores: plan.subtopologies[0].stores.iter().map(open).collect(),
         global_stores: Vec::new(),
     };
@@ -140,7 +144,7 @@ async fn a_table_entry_without_a_group_key_or_value_is_counted_and_logged() {
     let app = crate::Streams::new("app");
     let select = |key: &i64, _: &i64| ((*key != 1).then_some(0_i64), (*key != 2).then_some(0_i64));
     app.table::<i64, i64>("left").group_by(select).count("counts");
-    let (mut task, _) = start_app(&app, None);
+    let (mut task, _) = start_app(&app, &["left"], None);
     attach_metrics(&mut task, &scope);
     for number in [1, 1, 2, 3] {
         add_number(&mut task, number);
@@ -158,7 +162,7 @@ fn commit_metadata_that_is_neither_readable_nor_empty_is_counted_and_logged() {
     app.stream::<i64, i64>("left").to("out");
     let starts = ["AgAAAAAAAAEC", "", "by hand"].map(|text| {
         let committed = OffsetAndMetadata { metadata: text.into(), ..OffsetAndMetadata::new(7) };
-        let (task, _) = start_app(&app, Some(committed));
+        let (task, _) = start_app(&app, &["left"], Some(&committed));
         (task.stream_time(), task.time_reset_count())
     });
     assert_eq!(starts, [(258, 0), (-1, 0), (-1, 1)]);
@@ -309,7 +313,7 @@ fn a_store_is_not_logged_while_a_suppression_holds_its_result() {
     let suppressed = crate::Suppressed::until_time_limit(limit, crate::BufferConfig::unbounded());
     let keyed = app.stream::<i64, Option<i64>>("left").group_by_key();
     keyed.count("counts").suppress(suppressed.with_name("held")).to_stream().to("out");
-    let (mut task, plan) = start_app(&app, None);
+    let (mut task, plan) = start_app(&app, &["left"], None);
     add_number(&mut task, 1);
     task.process(1, 0).unwrap();
     assert_eq!(task.take_output().len(), 0);

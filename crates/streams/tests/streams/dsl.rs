@@ -5,6 +5,8 @@ use klamm_streams::{
     Bytes, Consumed, Materialized, Produced, Repartitioned, Stream, Streams, Table,
 };
 
+use crate::script::pairs;
+
 fn words(line: &str) -> Vec<String> {
     line.split_whitespace().map(str::to_owned).collect()
 }
@@ -20,10 +22,6 @@ fn word_count() -> Streams {
     app
 }
 
-fn owned<V: Clone>(pairs: &[(&str, V)]) -> Vec<(String, V)> {
-    pairs.iter().map(|(key, value)| ((*key).to_owned(), value.clone())).collect()
-}
-
 fn check_mistake(define: impl FnOnce(&Streams), expected: &str) {
     let app = Streams::new("app");
     define(&app);
@@ -36,7 +34,7 @@ fn word_count_forwards_every_update_if_each_record_is_committed() {
     let driver = TestDriver::new(&word_count()).unwrap();
     driver.input::<Bytes, String>("lines").pipe("", "a b a").unwrap();
     let counts = driver.output::<String, i64>("words").read().unwrap();
-    assert_eq!(counts, owned(&[("a", 1), ("b", 1), ("a", 2)]));
+    assert_eq!(counts, pairs([("a", 1), ("b", 1), ("a", 2)]));
 }
 
 #[test]
@@ -46,7 +44,7 @@ fn cache_logs_and_forwards_the_last_update_of_each_key() {
     driver.commit().unwrap();
     for topic in ["words", "wordcount-counts-changelog"] {
         let counts = driver.output::<String, i64>(topic).read().unwrap();
-        assert_eq!(counts, owned(&[("b", 1), ("a", 2)]));
+        assert_eq!(counts, pairs([("b", 1), ("a", 2)]));
     }
 }
 
@@ -59,11 +57,11 @@ fn cache_forwards_the_old_value_of_the_previous_flush() {
     let (input, output) = (driver.input::<String, String>("homes"), driver.output("out"));
     input.pipe("ann", "oslo").unwrap();
     driver.commit().unwrap();
-    assert_eq!(output.read().unwrap(), owned(&[("oslo", 1_i64)]));
+    assert_eq!(output.read().unwrap(), pairs([("oslo", 1_i64)]));
     input.pipe("ann", "bern").unwrap();
     input.pipe("ann", "rome").unwrap();
     driver.commit().unwrap();
-    assert_eq!(output.read().unwrap(), owned(&[("oslo", 0), ("rome", 1)]));
+    assert_eq!(output.read().unwrap(), pairs([("oslo", 0), ("rome", 1)]));
 }
 
 #[test]
@@ -76,7 +74,7 @@ fn deletions_from_a_table_reach_a_sink_as_null() {
         driver.input::<String, Option<i64>>("in").pipe("a", value).unwrap();
     }
     let updates = driver.output::<String, Option<i64>>("out").read().unwrap();
-    assert_eq!(updates, owned(&[("a", Some(1)), ("a", None), ("a", Some(2)), ("a", None)]));
+    assert_eq!(updates, [Some(1), None, Some(2), None].map(|it| ("a".to_owned(), it)));
 }
 
 #[test]

@@ -3,13 +3,14 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use client::{ConsumerRecord, TimestampType};
+use client::ConsumerRecord;
 use proptest::prelude::*;
 
 use crate::engine::MemoryEngine;
 use crate::error::Result;
 use crate::record::Origin;
 use crate::state::{SessionStore, Store, StoreAccess, StoreBuilder, StoreView, WindowStore};
+use crate::task::tests::record;
 use crate::topology::Topology;
 use crate::windows::{SessionWindowed, Window};
 
@@ -27,15 +28,11 @@ fn open<S: StoreView>(builder: &StoreBuilder<S>) -> (Store, S) {
 
 fn changelog(store: &Store) -> Vec<ConsumerRecord> {
     let records = store.take_log().into_iter().map(|logged| ConsumerRecord {
-        topic: "changelog".into(),
-        partition: 0,
-        offset: 0,
-        leader_epoch: None,
         timestamp: logged.timestamp.unwrap(),
-        timestamp_type: TimestampType::CreateTime,
         key: Some(logged.key),
         value: logged.value,
         headers: logged.headers,
+        ..record("changelog", 0)
     });
     records.collect()
 }
