@@ -4,7 +4,6 @@
 //! Invariant: an ACL that this version cannot represent is an error, so no list is ever incomplete.
 
 use std::borrow::Cow;
-use std::collections::BTreeMap;
 
 use protocol::generated::create_acls_request::AclCreation;
 use protocol::generated::delete_acls_request::DeleteAclsFilter;
@@ -14,7 +13,7 @@ use security::acl::{
     ANY_CODE, AclBinding, AclFilter, Operation, PatternType, Permission, ResourceType,
 };
 
-use super::call::{Call, Route};
+use super::call::Call;
 use super::retry::Attempt;
 use super::{Admin, Outcomes};
 use crate::{Error, ErrorKind, Result};
@@ -51,7 +50,8 @@ impl Admin {
             Ok(acls.iter().cloned().zip(outcomes).collect())
         };
         let call = Call::change("createAcls").served_by_controllers();
-        self.call_each(call, self.acl_routes(acls), send).await
+        let items = self.broker_or_active_controller().for_all(acls.iter().cloned());
+        self.call_each(call, items, send).await
     }
 
     /// The ACLs that a filter selects, sorted by resource pattern.
@@ -119,11 +119,8 @@ impl Admin {
             Ok(filters.iter().cloned().zip(response.filter_results.iter().map(deleted)).collect())
         };
         let call = Call::change("deleteAcls").served_by_controllers();
-        self.call_each(call, self.acl_routes(filters), send).await
-    }
-
-    fn acl_routes<K: Clone + Ord>(&self, items: &[K]) -> BTreeMap<K, Route> {
-        items.iter().map(|item| (item.clone(), self.broker_or_active_controller())).collect()
+        let items = self.broker_or_active_controller().for_all(filters.iter().cloned());
+        self.call_each(call, items, send).await
     }
 }
 

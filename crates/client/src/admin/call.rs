@@ -2,6 +2,8 @@
 //!
 //! Not the job of this module: I/O and time.
 
+use std::collections::BTreeMap;
+
 use protocol::ErrorCode;
 
 use crate::{CoordinatorKind, Error, ErrorKind, TopicPartition};
@@ -54,6 +56,11 @@ pub(super) struct Failure {
 }
 
 impl Route {
+    /// The items of a call that all have this destination.
+    pub(super) fn for_all<K: Ord>(&self, keys: impl IntoIterator<Item = K>) -> BTreeMap<K, Self> {
+        keys.into_iter().map(|key| (key, self.clone())).collect()
+    }
+
     pub(super) fn coordinator_key(&self) -> Option<(CoordinatorKind, &str)> {
         match self {
             Self::GroupCoordinator(id) => Some((CoordinatorKind::Group, id)),

@@ -106,7 +106,7 @@ impl Admin {
             }));
             Ok(outcomes)
         };
-        let items = levels.keys().map(|name| (name.clone(), Route::Controller)).collect();
+        let items = Route::Controller.for_all(levels.keys().cloned());
         self.call_each(Call::change("updateFeatures").served_by_controllers(), items, send).await
     }
 }

@@ -242,7 +242,8 @@ impl Admin {
             Ok(outcomes)
         };
         let call = Call::change("offsetCommit(api=FIND_COORDINATOR)");
-        self.call_each(call, to_coordinator(group_id, offsets.keys()), send).await
+        let items = Route::GroupCoordinator(group_id.to_owned()).for_all(offsets.keys().cloned());
+        self.call_each(call, items, send).await
     }
 
     /// Deletes committed offsets of topics that the group does not subscribe to.
@@ -272,7 +273,9 @@ impl Admin {
             Ok(outcomes)
         };
         let call = Call::change("offsetDelete(api=FIND_COORDINATOR)");
-        self.call_each(call, to_coordinator(group_id, partitions), send).await
+        let items =
+            Route::GroupCoordinator(group_id.to_owned()).for_all(partitions.iter().cloned());
+        self.call_each(call, items, send).await
     }
 }
 
@@ -366,12 +369,4 @@ async fn fetch_offsets_of_groups(
         outcomes.insert(group.group_id.into_owned(), outcome);
     }
     Ok(outcomes)
-}
-
-fn to_coordinator<'a>(
-    group_id: &str,
-    partitions: impl IntoIterator<Item = &'a TopicPartition>,
-) -> BTreeMap<TopicPartition, Route> {
-    let route = Route::GroupCoordinator(group_id.to_owned());
-    partitions.into_iter().map(|partition| (partition.clone(), route.clone())).collect()
 }

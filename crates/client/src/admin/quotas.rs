@@ -97,7 +97,7 @@ impl Admin {
             });
             Ok(outcomes.collect())
         };
-        let items = changes.keys().map(|entity| (entity.clone(), Route::Controller)).collect();
+        let items = Route::Controller.for_all(changes.keys().cloned());
         self.call_each(Call::change("alterClientQuotas"), items, send).await
     }
 }

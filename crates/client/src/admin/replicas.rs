@@ -197,7 +197,7 @@ impl Admin {
             }
             Ok(outcomes)
         };
-        let items = targets.keys().map(|it| (it.clone(), Route::Controller)).collect();
+        let items = Route::Controller.for_all(targets.keys().cloned());
         let call = Call::change("alterPartitionReassignments").served_by_controllers();
         self.call_each(call, items, send).await
     }

@@ -2,7 +2,6 @@
 //!
 //! Invariant: passwords are salted here, so that no broker sees them.
 
-use std::collections::BTreeMap;
 use std::num::NonZeroU32;
 
 use protocol::generated::alter_user_scram_credentials_request::{
@@ -146,8 +145,7 @@ impl Admin {
             });
             Ok(outcomes.collect())
         };
-        let items: BTreeMap<_, _> =
-            changes.iter().map(|change| (change.user.clone(), Route::Controller)).collect();
+        let items = Route::Controller.for_all(changes.iter().map(|change| change.user.clone()));
         self.call_each(Call::change("alterUserScramCredentials"), items, send).await
     }
 }

@@ -165,7 +165,7 @@ impl Admin {
             });
             Ok(outcomes.collect())
         };
-        let items = routed(topics.keys(), &Route::Controller);
+        let items = Route::Controller.for_all(topics.keys().cloned());
         self.call_each(Call::change("createTopics"), items, send).await
     }
 
@@ -190,7 +190,8 @@ impl Admin {
             });
             Ok(outcomes.collect())
         };
-        self.call_each(Call::change("deleteTopics"), routed(names, &Route::Controller), send).await
+        let items = Route::Controller.for_all(names.iter().map(|name| name.as_ref().to_owned()));
+        self.call_each(Call::change("deleteTopics"), items, send).await
     }
 
     /// Adds partitions to topics.
@@ -211,7 +212,7 @@ impl Admin {
             });
             Ok(outcomes.collect())
         };
-        let items = routed(topics.keys(), &Route::Controller);
+        let items = Route::Controller.for_all(topics.keys().cloned());
         self.call_each(Call::change("createPartitions"), items, send).await
     }
 
@@ -255,7 +256,8 @@ impl Admin {
             }
             Ok(topics)
         };
-        self.call_each(Call::idempotent("describeTopics"), routed(names, &Route::Any), send).await
+        let items = Route::Any.for_all(names.iter().map(|name| name.as_ref().to_owned()));
+        self.call_each(Call::idempotent("describeTopics"), items, send).await
     }
 
     /// For brokers without DescribeTopicPartitions.
@@ -275,13 +277,6 @@ impl Admin {
         });
         Ok(outcomes.collect())
     }
-}
-
-fn routed(
-    names: impl IntoIterator<Item = impl AsRef<str>>,
-    route: &Route,
-) -> BTreeMap<String, Route> {
-    names.into_iter().map(|name| (name.as_ref().to_owned(), route.clone())).collect()
 }
 
 /// Follows the cursor through these topics, whose names are sorted.
