@@ -2,11 +2,10 @@
 
 use std::collections::BTreeMap;
 
+use protocol::topic::TopicName;
+
 use super::call::Route;
 use crate::{Error, ErrorKind, Result, TopicPartition};
-
-/// The longest name that a topic can have.
-const TOPIC_LENGTH_MAX: usize = 249;
 
 /// The items of a call that goes to the leaders of these partitions.
 pub(super) fn to_leaders<'a>(
@@ -18,7 +17,7 @@ pub(super) fn to_leaders<'a>(
 /// A partition in a response. Each one copies the name, so a long name would multiply the size of
 /// the response.
 pub(super) fn listed(topic: &str, index: i32) -> Result<TopicPartition> {
-    if topic.len() > TOPIC_LENGTH_MAX {
+    if topic.len() > TopicName::SIZE_MAX {
         let message = format!("The response names a topic of {} bytes.", topic.len());
         return Err(Error::new(ErrorKind::Malformed, message));
     }

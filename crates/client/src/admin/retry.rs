@@ -19,6 +19,7 @@ use tokio::time::{Instant, sleep_until, timeout_at};
 use super::call::{Call, Failure, Route};
 use super::{Admin, Outcomes};
 use crate::probe::join_all;
+use crate::record::milliseconds;
 use crate::{Connection, Error, ErrorKind, Node, Purpose, Response, Result};
 
 /// A longer timeout could overflow the clock.
@@ -228,7 +229,7 @@ impl Run<'_> {
         let connection = connected.map_err(|error| Failure { error, is_sent: false })?;
         let left = self.deadline.saturating_duration_since(Instant::now());
         let timeout = left.min(self.admin.cluster.request_timeout());
-        let timeout_ms = i32::try_from(timeout.as_millis()).unwrap_or(i32::MAX).max(1);
+        let timeout_ms = milliseconds(timeout).max(1);
         let attempt = Attempt { connection, node: node.cloned(), timeout_ms };
         let response = timeout_at(self.deadline, (self.send)(attempt, indexes.to_vec())).await;
         let response = response.unwrap_or_else(|_| Err(self.call.timed_out()));

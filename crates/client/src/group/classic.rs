@@ -23,8 +23,9 @@ use tokio::time::{Instant, sleep, sleep_until};
 
 use super::coordinator::{Coordinator, RETRY_BACKOFF};
 use super::group_protocol::{Assignment, Confirmation, GroupProtocol, MemberSubscription};
-use super::session::{MemberContext, MemberEvent, Signal, finish_before_stop, milliseconds};
+use super::session::{MemberContext, MemberEvent, Signal, finish_before_stop};
 use crate::error::{Error, Result};
+use crate::record::milliseconds;
 
 const JOIN_GROUP: i16 = 9;
 const SYNC_GROUP: i16 = 5;

@@ -22,11 +22,11 @@ use tokio::time::sleep;
 
 use super::assignor::Partitions;
 use super::coordinator::RETRY_BACKOFF;
-use super::session::{MemberContext, MemberEvent, Signal, finish_before_stop, milliseconds};
+use super::session::{MemberContext, MemberEvent, Signal, finish_before_stop};
 use super::subscription::Subscription;
 use crate::cluster::Metadata;
 use crate::error::{Error, ErrorKind, Result};
-use crate::record::TopicPartition;
+use crate::record::{TopicPartition, milliseconds};
 
 /// The first version with regular expressions, and the newest one.
 const CONSUMER_GROUP_HEARTBEAT: i16 = 1;

@@ -256,8 +256,3 @@ pub(super) async fn finish_before_stop<T>(
     let _ = timeout(IN_FLIGHT_TIMEOUT, request).await;
     None
 }
-
-/// A duration in the unit of requests.
-pub(super) fn milliseconds(duration: Duration) -> i32 {
-    i32::try_from(duration.as_millis()).unwrap_or(i32::MAX)
-}

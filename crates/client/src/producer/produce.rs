@@ -21,6 +21,7 @@ use super::settings::Settings;
 use super::shared::{Shared, State};
 use super::transaction::Version;
 use crate::cluster::{Connection, Metadata, Node};
+use crate::record::milliseconds;
 use crate::{Cluster, Result, TopicPartition};
 
 /// Later versions identify topics by id.
@@ -109,7 +110,7 @@ impl Outgoing {
         ProduceRequest {
             transactional_id: transactional_id.as_deref().map(Into::into),
             acks: *acks,
-            timeout_ms: i32::try_from(request_timeout.as_millis()).unwrap_or(i32::MAX),
+            timeout_ms: milliseconds(*request_timeout),
             topic_data: topics,
         }
     }

@@ -31,8 +31,6 @@ use crate::record::{ConsumerRecord, Header, TimestampType};
 pub(super) const SEEK_PAST: &str =
     "If needed, please seek past the record to continue consumption.";
 
-/// The bytes before those that the length of a batch or message counts.
-const LENGTH_OVERHEAD: usize = 12;
 /// The position of the format in a batch or message.
 const MAGIC_POSITION: usize = 16;
 /// The size of a record without key, value and headers.
@@ -233,7 +231,7 @@ impl Fetched {
         bytes: &Bytes,
         decompressor: &mut Decompressor,
     ) -> Result<OpenBatch, LegacyError> {
-        let (offset, message) = bytes.split_at(LENGTH_OVERHEAD);
+        let (offset, message) = bytes.split_at(BatchHeader::LENGTH_OVERHEAD);
         let offset = offset.first_chunk().copied().map_or(0, i64::from_be_bytes);
         let message = LegacyMessage::new(offset, message)?;
         if !message.is_valid() {
@@ -344,10 +342,10 @@ pub(super) fn unreadable(message: String) -> Error {
 
 /// The size of the first batch or message, or none if it is truncated.
 fn whole_size(bytes: &[u8]) -> Option<usize> {
-    let length = bytes.get(8..LENGTH_OVERHEAD)?.first_chunk().copied()?;
+    let length = bytes.get(8..BatchHeader::LENGTH_OVERHEAD)?.first_chunk().copied()?;
     // An invalid length yields a batch that fails to parse.
     let length = usize::try_from(i32::from_be_bytes(length)).unwrap_or_default();
-    let size = length.saturating_add(LENGTH_OVERHEAD).max(MAGIC_POSITION + 1);
+    let size = length.saturating_add(BatchHeader::LENGTH_OVERHEAD).max(MAGIC_POSITION + 1);
     (size <= bytes.len()).then_some(size)
 }
 

@@ -23,7 +23,7 @@ use super::messages::{
 };
 use crate::cluster::{self, Cluster, Purpose};
 use crate::error::{ErrorKind, Result};
-use crate::record::TopicPartition;
+use crate::record::{TopicPartition, milliseconds};
 
 /// The newest versions that are useful for a consumer.
 const LIST_OFFSETS: i16 = 10;
@@ -207,10 +207,6 @@ fn insert(
     if response.len() < requested.len() {
         response.insert(TopicPartition::new(topic, index), part);
     }
-}
-
-fn milliseconds(duration: Duration) -> i32 {
-    i32::try_from(duration.as_millis()).unwrap_or(i32::MAX)
 }
 
 /// Groups consecutive partitions by topic.
