@@ -216,22 +216,27 @@ impl From<i64> for OffsetAndMetadata {
 }
 
 #[cfg(test)]
-mod tests {
+pub(crate) mod tests {
     use super::*;
 
-    #[test]
-    fn the_offset_to_commit_follows_the_record_and_has_its_leader_epoch() {
-        let record = ConsumerRecord {
-            topic: "orders".into(),
-            partition: 2,
-            offset: 7,
-            leader_epoch: Some(3),
-            timestamp: -1,
-            timestamp_type: TimestampType::None,
+    /// A record without a key, a value and a leader epoch.
+    pub(crate) fn empty_record(topic: &str, partition: i32, offset: i64) -> ConsumerRecord {
+        ConsumerRecord {
+            topic: topic.into(),
+            partition,
+            offset,
+            leader_epoch: None,
+            timestamp: 0,
+            timestamp_type: TimestampType::CreateTime,
             key: None,
             value: None,
             headers: Vec::new(),
-        };
+        }
+    }
+
+    #[test]
+    fn the_offset_to_commit_follows_the_record_and_has_its_leader_epoch() {
+        let record = ConsumerRecord { leader_epoch: Some(3), ..empty_record("orders", 2, 7) };
         assert_eq!(record.topic_partition(), TopicPartition::new("orders", 2));
         assert_eq!(record.next_offset(), OffsetAndMetadata { leader_epoch: Some(3), ..8.into() });
     }

@@ -337,20 +337,10 @@ mod tests {
     use protocol::Uuid;
 
     use super::*;
-    use crate::record::TimestampType;
+    use crate::record::tests::empty_record;
 
     fn record(partition: i32, offset: i64, timestamp: i64) -> ConsumerRecord {
-        ConsumerRecord {
-            topic: "t".into(),
-            partition,
-            offset,
-            leader_epoch: Some(0),
-            timestamp,
-            timestamp_type: TimestampType::CreateTime,
-            key: None,
-            value: None,
-            headers: Vec::new(),
-        }
+        ConsumerRecord { leader_epoch: Some(0), timestamp, ..empty_record("t", partition, offset) }
     }
 
     fn ids(byte: u8) -> TopicIds {

@@ -21,7 +21,8 @@ use tokio::sync::{mpsc, oneshot, watch};
 use super::*;
 use crate::group::{Assignor, encode_assignment};
 use crate::mock_node::{self, CLIENT, FORMER_TOPIC_ID, MockCluster, Reaction, TOPIC_ID, ip, pass};
-use crate::record::{OffsetAndMetadata, TimestampType};
+use crate::record::OffsetAndMetadata;
+use crate::record::tests::empty_record;
 
 const POLL: Duration = Duration::from_millis(10);
 const HOUR: Duration = Duration::from_secs(3_600);
@@ -627,17 +628,7 @@ async fn each_position_is_committed_under_its_own_topic_id() {
 #[tokio::test(start_paused = true)]
 async fn a_stored_offset_is_committed_under_its_own_topic_id() {
     let (consumer, mut commits) = with_mixed_topic_ids().await;
-    let record = ConsumerRecord {
-        topic: "topic".into(),
-        partition: 0,
-        offset: 7,
-        leader_epoch: None,
-        timestamp: 0,
-        timestamp_type: TimestampType::CreateTime,
-        key: None,
-        value: None,
-        headers: Vec::new(),
-    };
+    let record = empty_record("topic", 0, 7);
     let store = consumer.offset_store().unwrap();
     store.add(std::slice::from_ref(&record), || consumer.reader.positions.topic_ids());
     store.store(&record);

@@ -362,4 +362,4 @@ const fn type_of(timestamp_type: records::TimestampType) -> TimestampType {
 }
 
 #[cfg(test)]
-mod tests;
+pub(super) mod tests;

@@ -9,7 +9,7 @@ use protocol::records::{
 use super::*;
 use crate::exception::Exception;
 
-fn batch(template: BatchTemplate, values: &[&str]) -> Vec<u8> {
+pub(crate) fn batch(template: BatchTemplate, values: &[&str]) -> Vec<u8> {
     let mut builder = BatchBuilder::new(template);
     for value in values {
         let record = NewRecord {

@@ -2,13 +2,13 @@
 
 use std::time::Duration;
 
-use protocol::compression::Compressor;
-use protocol::records::{BatchBuilder, BatchTemplate, NewRecord};
+use protocol::records::BatchTemplate;
 
 use super::*;
 use crate::backoff::RetryBackoff;
 use crate::exception::Exception;
 use crate::reader::fetch::Chunk;
+use crate::reader::fetched::tests::batch as batch_of;
 use crate::reader::messages::{Leader, Lookup};
 
 const UNDEFINED: &str = "Undefined offset with no reset policy for partitions: [t-0]";
@@ -43,16 +43,8 @@ fn expected_ids(ids: &[Uuid]) -> ExpectedIds {
 
 /// A batch with these values.
 fn batch(base_offset: i64, leader_epoch: i32, values: &[&str]) -> Vec<u8> {
-    let mut builder = BatchBuilder::new(BatchTemplate {
-        partition_leader_epoch: leader_epoch,
-        ..BatchTemplate::new(base_offset)
-    });
-    for value in values {
-        let record =
-            NewRecord { timestamp_ms: 5, key: None, value: Some(value.as_bytes()), headers: &[] };
-        builder.append(&record).unwrap();
-    }
-    builder.finish(&mut Compressor::new()).unwrap()
+    let template = BatchTemplate::new(base_offset);
+    batch_of(BatchTemplate { partition_leader_epoch: leader_epoch, ..template }, values)
 }
 
 fn records(bytes: Vec<u8>) -> Result<ResponsePart, ErrorCode> {
@@ -91,8 +83,7 @@ impl Scene {
     /// One partition that is read from offset 10 on, after a record of epoch 3.
     fn reading() -> Self {
         let mut scene = Self::new(Some(Lookup::Beginning), 1);
-        let request = scene.request();
-        scene.respond(request, offset(10, 3));
+        scene.respond_to_next(offset(10, 3));
         scene
     }
 
@@ -116,6 +107,16 @@ impl Scene {
         let partition = request.parts[0].partition.clone();
         let response = Response::from([(partition, part)]);
         self.positions.on_response(request, Ok(response), self.now);
+    }
+
+    /// Responds to the only request that is due.
+    fn respond_to_next(&mut self, part: Result<ResponsePart, ErrorCode>) {
+        let request = self.request();
+        self.respond(request, part);
+    }
+
+    fn seek(&mut self, index: i32, offset: i64) {
+        self.positions.seek(&partition(index), Start::At(Position::at(offset)), self.now);
     }
 
     fn take(&mut self, count: usize) -> Result<Vec<(i64, String)>> {
@@ -161,10 +162,8 @@ fn records_are_taken_in_portions_and_the_next_are_fetched_meanwhile() {
 #[test]
 fn a_failed_prefetch_is_repeated_after_the_buffered_records() {
     let mut scene = Scene::reading();
-    let fetch = scene.request();
-    scene.respond(fetch, records(batch(10, 3, &["a", "b"])));
-    let prefetch = scene.request();
-    scene.respond(prefetch, Err(ErrorCode::OFFSET_OUT_OF_RANGE));
+    scene.respond_to_next(records(batch(10, 3, &["a", "b"])));
+    scene.respond_to_next(Err(ErrorCode::OFFSET_OUT_OF_RANGE));
     assert_eq!(scene.positions.requests(scene.now), []);
     assert_eq!(scene.take(9).unwrap().len(), 2);
     assert_eq!(scene.request().parts[0].start, Start::At(Position { offset: 12, leader_epoch: 3 }));
@@ -173,8 +172,7 @@ fn a_failed_prefetch_is_repeated_after_the_buffered_records() {
 #[test]
 fn a_new_leader_is_checked_for_truncation_after_the_buffered_records() {
     let mut scene = Scene::reading();
-    let fetch = scene.request();
-    scene.respond(fetch, records(batch(10, 3, &["a"])));
+    scene.respond_to_next(records(batch(10, 3, &["a"])));
     scene.know(topic(OLD, &[(0, 2, 4)]));
     assert_eq!(scene.positions.requests(scene.now), []);
     assert_eq!(scene.take(9).unwrap().len(), 1);
@@ -185,7 +183,7 @@ fn a_new_leader_is_checked_for_truncation_after_the_buffered_records() {
 fn an_idle_partition_is_not_fetched_alone_while_another_has_a_full_buffer() {
     let mut scene = Scene::new(None, 2);
     for index in 0..2 {
-        scene.positions.seek(&partition(index), Start::At(Position::at(0)), scene.now);
+        scene.seek(index, 0);
     }
     for offset in 0..2 {
         let fetch = scene.request();
@@ -216,7 +214,7 @@ fn a_paused_partition_keeps_its_records_and_its_position_until_it_is_resumed() {
 fn a_fetch_that_omits_the_backlog_of_a_paused_partition_is_marked() {
     let mut scene = Scene::new(None, 2);
     for index in [0, 1] {
-        scene.positions.seek(&partition(index), Start::At(Position::at(10)), scene.now);
+        scene.seek(index, 10);
     }
     let fetch = scene.request();
     assert!(!fetch.omits_backlog);
@@ -231,7 +229,7 @@ fn a_fetch_that_omits_the_backlog_of_a_paused_partition_is_marked() {
 fn a_seek_takes_precedence_over_the_committed_offset() {
     let mut scene = Scene::new(None, 1);
     scene.positions.assign(&[1, 2].map(partition).into(), scene.now);
-    scene.positions.seek(&partition(1), Start::At(Position::at(3)), scene.now);
+    scene.seek(1, 3);
     assert_eq!(scene.positions.uninitialized(), [partition(2)].into());
     let committed = [1, 2].map(|index| (partition(index), 7.into())).into();
     scene.positions.initialize(&committed, &BTreeMap::new());
@@ -244,8 +242,7 @@ fn a_corrupt_batch_discards_the_prefetched_records() {
     let mut scene = Scene::reading();
     let mut corrupt = batch(10, 3, &["a"]);
     *corrupt.last_mut().unwrap() ^= 1;
-    let fetch = scene.request();
-    scene.respond(fetch, records(corrupt));
+    scene.respond_to_next(records(corrupt));
     let prefetch = scene.request();
     assert!(scene.take(9).is_err());
     scene.respond(prefetch, records(batch(11, 3, &["b"])));
@@ -257,8 +254,7 @@ fn a_corrupt_batch_discards_the_prefetched_records() {
 #[test]
 fn a_topic_that_was_created_again_is_read_by_the_reset_rule() {
     let mut scene = Scene::reading();
-    let fetch = scene.request();
-    scene.respond(fetch, Err(ErrorCode::UNKNOWN_TOPIC_ID));
+    scene.respond_to_next(Err(ErrorCode::UNKNOWN_TOPIC_ID));
     assert!(scene.topics_request().is_some());
     // Deleted, and not there again yet.
     scene.know(Topics::from([("t".to_owned(), Err(ErrorCode::UNKNOWN_TOPIC_OR_PARTITION))]));
@@ -289,8 +285,7 @@ fn retriable_errors_refresh_the_metadata_and_back_off() {
         let mut scene = Scene::reading();
         let begun = scene.now;
         for pause in [100, 200, 400, 800, 1_000, 1_000] {
-            let fetch = scene.request();
-            scene.respond(fetch, Err(code));
+            scene.respond_to_next(Err(code));
             assert!(scene.topics_request().is_some(), "{code}");
             scene.know(topic(OLD, &[(0, 1, 3)]));
             let before = scene.now;
@@ -325,8 +320,7 @@ fn a_truncated_log_is_read_from_where_it_differs() {
         scene.positions.on_response(fetch, Err(Error::new(ErrorKind::Network, "")), scene.now);
         assert!(scene.topics_request().is_some());
         scene.know(topic(OLD, &[(0, 2, 4)]));
-        let check = scene.request();
-        scene.respond(check, end);
+        scene.respond_to_next(end);
         scene
     };
     let reset = Some(Lookup::End);
@@ -352,8 +346,7 @@ fn a_position_of_a_later_epoch_than_the_leaders_is_kept_until_the_metadata_catch
     let position = Start::At(Position { offset: 500, leader_epoch: 4 });
     let state = scene.positions.partitions.get_mut(&partition(0)).unwrap();
     state.restart(Stage::Started(position), scene.now);
-    let check = scene.request();
-    scene.respond(check, offset(-1, -1));
+    scene.respond_to_next(offset(-1, -1));
     assert!(scene.topics_request().is_some());
     scene.know(topic(OLD, &[(0, 2, 4)]));
     let check = scene.request();
@@ -363,14 +356,12 @@ fn a_position_of_a_later_epoch_than_the_leaders_is_kept_until_the_metadata_catch
 #[test]
 fn an_offset_that_is_gone_is_replaced_by_the_reset_rule_or_an_error() {
     let mut scene = Scene::reading();
-    let fetch = scene.request();
-    scene.respond(fetch, Err(ErrorCode::OFFSET_OUT_OF_RANGE));
+    scene.respond_to_next(Err(ErrorCode::OFFSET_OUT_OF_RANGE));
     assert_eq!(scene.request().parts[0].start, Start::Lookup(Lookup::Beginning));
     assert_eq!(scene.positions.reset_count, 1);
     let mut scene = Scene::reading();
     scene.positions.set_reset(&partition(0), None);
-    let fetch = scene.request();
-    scene.respond(fetch, Err(ErrorCode::OFFSET_OUT_OF_RANGE));
+    scene.respond_to_next(Err(ErrorCode::OFFSET_OUT_OF_RANGE));
     assert!(scene.take(1).is_err());
     // It is not given up.
     scene.sleep();
@@ -405,7 +396,7 @@ fn a_time_after_the_last_record_is_the_end() {
 fn a_response_from_before_a_seek_is_ignored() {
     let mut scene = Scene::reading();
     let fetch = scene.request();
-    scene.positions.seek(&partition(0), Start::At(Position::at(50)), scene.now);
+    scene.seek(0, 50);
     // The node is busy with the old fetch.
     assert_eq!(scene.positions.requests(scene.now), []);
     scene.respond(fetch, records(batch(10, 3, &["old"])));
@@ -441,8 +432,7 @@ fn a_follower_is_read_while_it_responds() {
     let mut scene = Scene::reading();
     let prefer =
         |node| Ok(ResponsePart::Records(Chunk { preferred_node: Some(node), ..Chunk::default() }));
-    let fetch = scene.request();
-    scene.respond(fetch, prefer(5));
+    scene.respond_to_next(prefer(5));
     let fetch = scene.request();
     assert_eq!(fetch.node, 5);
     // It lags behind: that is no reason for a reset.
@@ -459,8 +449,7 @@ fn a_partition_that_may_not_be_read_is_an_error_and_the_others_continue() {
         [(partition(0), Err(ErrorCode::TOPIC_AUTHORIZATION_FAILED)), (partition(1), offset(0, 0))];
     scene.positions.on_response(find, Ok(response.into()), scene.now);
     assert!(scene.take(1).is_err());
-    let fetch = scene.request();
-    scene.respond(fetch, records(batch(0, 0, &["a"])));
+    scene.respond_to_next(records(batch(0, 0, &["a"])));
     assert_eq!(scene.take(1).unwrap().len(), 1);
 }
 
@@ -475,8 +464,7 @@ fn the_error_of_a_denied_topic_has_a_partition_and_its_offset() {
 #[test]
 fn a_position_within_a_batch_has_the_epoch_of_that_batch() {
     let mut scene = Scene::reading();
-    let fetch = scene.request();
-    scene.respond(fetch, records(batch(10, 5, &["a", "b"])));
+    scene.respond_to_next(records(batch(10, 5, &["a", "b"])));
     assert_eq!(scene.take(1).unwrap(), [(10, "a".to_owned())]);
     let expected = Position { offset: 11, leader_epoch: 5 };
     assert_eq!(scene.position(), Some(expected));
@@ -485,8 +473,7 @@ fn a_position_within_a_batch_has_the_epoch_of_that_batch() {
 #[test]
 fn a_record_that_the_node_finds_damaged_is_an_error_that_says_where_it_is() {
     let mut scene = Scene::reading();
-    let fetch = scene.request();
-    scene.respond(fetch, Err(ErrorCode::CORRUPT_MESSAGE));
+    scene.respond_to_next(Err(ErrorCode::CORRUPT_MESSAGE));
     let exception = Exception::from(&scene.take(1).unwrap_err());
     assert_eq!(
         exception.with_class(),
@@ -500,7 +487,7 @@ fn a_record_that_the_node_finds_damaged_is_an_error_that_says_where_it_is() {
 fn the_error_of_one_partition_precedes_the_backlog_of_another_and_has_its_position() {
     let mut scene = Scene::new(None, 2);
     for index in 0..2 {
-        scene.positions.seek(&partition(index), Start::At(Position::at(7)), scene.now);
+        scene.seek(index, 7);
     }
     let (request, backlog) = (scene.request(), records(batch(7, 3, &["a"])));
     let response = [(partition(0), backlog), (partition(1), Err(ErrorCode::OFFSET_OUT_OF_RANGE))];
@@ -514,7 +501,7 @@ fn the_error_of_one_partition_precedes_the_backlog_of_another_and_has_its_positi
 fn a_stored_position_is_reset_only_if_fresh_metadata_names_another_topic() {
     for (stored, current) in [(OLD, OLD), (NEW, OLD), (NEW, NEW)] {
         let mut scene = Scene::reading();
-        scene.positions.seek(&partition(0), Start::At(Position::at(7)), scene.now);
+        scene.seek(0, 7);
         scene.positions.set_topic_id(&partition(0), stored);
         if stored != OLD {
             assert!(scene.positions.requests(scene.now).is_empty());
@@ -550,7 +537,7 @@ fn a_metadata_request_has_the_ids_that_positions_have_or_may_take() {
     scene.know(topic(OLD, &[(0, 1, 3), (1, 1, 3)]));
     scene.now += Duration::from_secs(3600);
     for index in 0..2 {
-        scene.positions.seek(&partition(index), Start::At(Position::at(7)), scene.now);
+        scene.seek(index, 7);
     }
     assert_eq!(scene.topics_request(), Some(expected_ids(&[Uuid::ZERO, OLD])));
     scene.positions.set_topic_id(&partition(0), OLD);
@@ -564,7 +551,7 @@ fn metadata_that_was_requested_before_a_seek_resets_no_position() {
     let mut scene = Scene::reading();
     scene.now += Duration::from_secs(3600);
     assert!(scene.topics_request().is_some());
-    scene.positions.seek(&partition(0), Start::At(Position::at(7)), scene.now);
+    scene.seek(0, 7);
     scene.positions.set_topic_id(&partition(0), NEW);
     scene.know(topic(OLD, &[(0, 1, 3)]));
     assert!(scene.topics_request().is_some());
@@ -576,7 +563,7 @@ fn metadata_that_was_requested_before_a_seek_resets_no_position() {
 fn a_seek_keeps_a_metadata_request_that_has_its_topic_id() {
     let mut scene = Scene::new(None, 2);
     for index in 0..2 {
-        scene.positions.seek(&partition(index), Start::At(Position::at(7)), scene.now);
+        scene.seek(index, 7);
         scene.positions.set_topic_id(&partition(index), NEW);
         assert_eq!(scene.topics_request().is_some(), index == 0);
     }
@@ -590,8 +577,7 @@ fn a_position_of_an_epoch_that_the_partition_never_reaches_is_an_error() {
     let position = Position { offset: 7, leader_epoch: 9 };
     scene.positions.seek(&partition(0), Start::At(position), scene.now);
     for is_error in [false, true] {
-        let request = scene.request();
-        scene.respond(request, offset(-1, -1));
+        scene.respond_to_next(offset(-1, -1));
         assert_eq!(scene.take(1).is_err(), is_error);
         scene.now += Duration::from_secs(60);
     }
