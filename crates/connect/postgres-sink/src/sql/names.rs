@@ -7,7 +7,7 @@ use connect_api::{Error, Result};
 use connect_postgres::quote_identifier;
 
 /// The server truncates longer names, so two topics could share a table unnoticed.
-const NAME_BYTES_MAX: usize = 63;
+pub(super) const NAME_BYTES_MAX: usize = 63;
 
 pub(crate) struct Names {
     pub(crate) folds_case: bool,

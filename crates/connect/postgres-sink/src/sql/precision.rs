@@ -6,13 +6,13 @@
 use connect_api::data::BigDecimal;
 
 use super::interval;
+use super::names::NAME_BYTES_MAX;
 use super::types::FieldType;
 
 /// The digits of a time or timestamp without a declared precision.
 const TIME_DIGITS: i32 = 6;
 /// The length header that the modifier of a `numeric` or `varchar` includes.
 const MODIFIER_OFFSET: i32 = 4;
-const NAME_BYTES_MAX: usize = 63;
 
 /// The part of a value that a column keeps.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]

@@ -9,6 +9,7 @@ use connect_api::{Factory, Plugin};
 use java::Pattern;
 
 use crate::catalog::CONVERTER_KEYS;
+use crate::worker_config::positive_or_default;
 
 const STRING: ConfigType = ConfigType::String;
 const COMMON: &str = "Common";
@@ -41,7 +42,7 @@ pub(super) fn of_condition() -> [ConfigKey; 2] {
 pub(super) fn of_topic_group(default: impl Fn(&str) -> Option<String>) -> Vec<ConfigKey> {
     let patterns = |name, doc| ConfigKey::new(name, List, doc).default("").validator(are_patterns);
     let count = |name, kind, doc| {
-        let key = ConfigKey::new(name, kind, doc).validator(is_count);
+        let key = ConfigKey::new(name, kind, doc).validator(positive_or_default);
         match default(name) {
             Some(text) => key.default(text),
             None => key.required(),
@@ -162,13 +163,6 @@ fn is_name(value: &ConfigValue) -> Result<(), String> {
         Err(format!(
             "String may not contain control sequences but had the following ASCII chars: {codes}"
         ))
-    }
-}
-
-fn is_count(value: &ConfigValue) -> Result<(), String> {
-    match value {
-        ConfigValue::Integer(-1 | 1..) => Ok(()),
-        _ => Err("Value must be positive, or -1 to use the broker's default".to_owned()),
     }
 }
 

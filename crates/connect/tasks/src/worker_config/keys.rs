@@ -131,37 +131,22 @@ fn tasks_keys() -> Vec<ConfigKey> {
 }
 
 fn storage_keys() -> Vec<ConfigKey> {
+    let replicas = |name: &'static str, documentation| {
+        ConfigKey::new(name, Type::Short, documentation).default("3").validator(positive_or_default)
+    };
     vec![
         ConfigKey::new("config.storage.topic", Type::String, "Topic of configurations."),
-        ConfigKey::new(
-            "config.storage.replication.factor",
-            Type::Short,
-            "Replicas of the config topic.",
-        )
-        .default("3")
-        .validator(positive_or_default),
+        replicas("config.storage.replication.factor", "Replicas of the config topic."),
         ConfigKey::new("status.storage.topic", Type::String, "Topic of statuses."),
         ConfigKey::new("status.storage.partitions", Type::Int, "Partitions of the status topic.")
             .default("5")
             .validator(positive_or_default),
-        ConfigKey::new(
-            "status.storage.replication.factor",
-            Type::Short,
-            "Replicas of the status topic.",
-        )
-        .default("3")
-        .validator(positive_or_default),
+        replicas("status.storage.replication.factor", "Replicas of the status topic."),
         ConfigKey::new("offset.storage.topic", Type::String, "Topic of source offsets."),
         ConfigKey::new("offset.storage.partitions", Type::Int, "Partitions of an offsets topic.")
             .default("25")
             .validator(positive_or_default),
-        ConfigKey::new(
-            "offset.storage.replication.factor",
-            Type::Short,
-            "Replicas of an offsets topic.",
-        )
-        .default("3")
-        .validator(positive_or_default),
+        replicas("offset.storage.replication.factor", "Replicas of an offsets topic."),
         ConfigKey::new(
             "offset.storage.file.filename",
             Type::String,
@@ -313,7 +298,7 @@ fn not_empty(value: &ConfigValue) -> Result<(), String> {
     }
 }
 
-fn positive_or_default(value: &ConfigValue) -> Result<(), String> {
+pub(crate) fn positive_or_default(value: &ConfigValue) -> Result<(), String> {
     match value {
         ConfigValue::Integer(-1 | 1..) => Ok(()),
         _ => Err("Value must be positive, or -1 to use the broker's default".into()),

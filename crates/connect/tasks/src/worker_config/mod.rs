@@ -17,6 +17,8 @@ use connect_api::config::{KeyError, ParsedConfig};
 use connect_api::{ConfigMap, Error, Result};
 use providers::Providers;
 
+pub(crate) use keys::positive_or_default;
+
 /// The place where a worker stores its state.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum WorkerMode {

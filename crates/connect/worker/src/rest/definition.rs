@@ -97,7 +97,7 @@ impl ConnectorDefinition {
 
 impl CreateRequest {
     pub(super) fn definition(&self) -> Result<ConnectorDefinition> {
-        let name = self.name.as_deref().unwrap_or_default().trim_matches(|it| it <= ' ');
+        let name = java::trim(self.name.as_deref().unwrap_or_default());
         let initial_state = self.initial_state.as_deref().map(parse_state).transpose()?;
         let config = self.config.named_config(name)?;
         Ok(ConnectorDefinition { name: name.to_owned(), config, initial_state })
