@@ -1,5 +1,6 @@
 //! The fields that the JSON output of several tools has in common.
 
+use client::TopicPartition;
 use client::exception::Exception;
 use serde_json::Value;
 use terminal::json_line::Object;
@@ -11,6 +12,9 @@ pub(crate) trait JsonFields {
     /// Begins an event with the present time, as Kafka's verifiable clients print them.
     fn event(name: &str) -> Self;
 
+    /// Begins an object with the topic and the index of a partition.
+    fn of_partition(partition: &TopicPartition) -> Self;
+
     /// Adds the result of an operation: an exception, or none for success.
     fn with_outcome(self, exception: Option<&Exception>) -> Self;
 
@@ -21,6 +25,10 @@ pub(crate) trait JsonFields {
 impl JsonFields for Object {
     fn event(name: &str) -> Self {
         Self::new().with("timestamp", system::wall_ms()).with("name", name)
+    }
+
+    fn of_partition(partition: &TopicPartition) -> Self {
+        Self::new().with("topic", partition.topic.as_str()).with("partition", partition.partition)
     }
 
     fn with_outcome(self, exception: Option<&Exception>) -> Self {

@@ -5,6 +5,7 @@
 
 use anyhow::{Result, bail};
 use client::Properties;
+use client::consumer::SeekTo;
 use terminal::arguments::Values;
 
 use super::formatter::Formatter;
@@ -45,16 +46,8 @@ pub(super) enum Source {
     Partition {
         topic: String,
         partition: i32,
-        start: Start,
+        start: SeekTo,
     },
-}
-
-/// The first position in a partition.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum Start {
-    Earliest,
-    Latest,
-    Offset(i64),
 }
 
 /// Reads the arguments behind `program`. `random` makes a name for the group if none is given.
@@ -123,18 +116,18 @@ fn source(values: &Values) -> Result<Source, String> {
             return Err(both.to_owned());
         }
         Some(offset) => start(offset)?,
-        None if is_from_beginning => Start::Earliest,
-        None => Start::Latest,
+        None if is_from_beginning => SeekTo::Beginning,
+        None => SeekTo::End,
     };
     Ok(Source::Partition { topic, partition, start })
 }
 
-fn start(offset: &str) -> Result<Start, String> {
+fn start(offset: &str) -> Result<SeekTo, String> {
     match offset.to_ascii_lowercase().as_str() {
-        "earliest" => Ok(Start::Earliest),
-        "latest" => Ok(Start::Latest),
+        "earliest" => Ok(SeekTo::Beginning),
+        "latest" => Ok(SeekTo::End),
         number => match number.parse() {
-            Ok(number @ 0..) => Ok(Start::Offset(number)),
+            Ok(number @ 0..) => Ok(SeekTo::Offset(number)),
             _ => Err(format!(
                 "The provided offset value '{offset}' is incorrect. Valid values are 'earliest', \
                  'latest', or a non-negative long."

@@ -17,7 +17,7 @@ use java::LenientPattern;
 use tokio::task::yield_now;
 use tokio::time::{Instant, sleep};
 
-use super::arguments::{Source, Start};
+use super::arguments::Source;
 use crate::{cluster, topic_pattern};
 
 /// The backoff after a retriable failure.
@@ -53,11 +53,6 @@ impl Records {
             Source::Topic(topic) => consumer.subscribe([topic]),
             Source::Partition { topic, partition, start } => {
                 let partition = TopicPartition::new(topic, partition);
-                let start = match start {
-                    Start::Earliest => SeekTo::Beginning,
-                    Start::Latest => SeekTo::End,
-                    Start::Offset(offset) => SeekTo::Offset(offset),
-                };
                 consumer.assign([partition.clone()]).and_then(|()| consumer.seek(&partition, start))
             }
             // As in Kafka's tool, the client matches whole names in both group protocols.

@@ -1,6 +1,7 @@
 //! `--describe --state`: a group in one row.
 
 use client::admin::ConsumerGroupDescription;
+use client::{Address, Node};
 use terminal::json_line::Object;
 use terminal::output::{Cell, Column, Layout, Table, Width};
 
@@ -10,7 +11,7 @@ use super::states::state_cell;
 #[derive(Debug)]
 pub(super) struct Summary {
     group: String,
-    coordinator: Coordinator,
+    coordinator: Node,
     strategy: Option<String>,
     state: String,
     /// The epochs of the group and of its target assignment.
@@ -18,21 +19,11 @@ pub(super) struct Summary {
     member_count: usize,
 }
 
-/// The broker that coordinates the group.
-#[derive(Debug)]
-struct Coordinator {
-    id: i32,
-    host: String,
-    port: u16,
-}
-
 impl Summary {
     pub(super) fn of(group: &ConsumerGroupDescription) -> Self {
-        let client::Node { id, address, .. } = &group.coordinator;
-        let coordinator = Coordinator { id: *id, host: address.host.clone(), port: address.port };
         Self {
             group: group.group_id.clone(),
-            coordinator,
+            coordinator: group.coordinator.clone(),
             strategy: Some(group.assignor.clone()).filter(|name| !name.is_empty()),
             state: group.state.clone(),
             epochs: [group.group_epoch, group.assignment_epoch],
@@ -42,7 +33,7 @@ impl Summary {
 
     /// The group as a table of one row.
     pub(super) fn table(&self, is_verbose: bool) -> Table {
-        let Coordinator { id, host, port } = &self.coordinator;
+        let Node { id, address: Address { host, port }, .. } = &self.coordinator;
         let json = Object::new().with("id", *id).with("host", host.as_str()).with("port", *port);
         let coordinator = Cell::of_json(json.finish(), format!("{host}:{port}  ({id})"));
         let [epoch, target_epoch] = self.epochs;
@@ -78,7 +69,7 @@ mod tests {
     fn summary() -> Summary {
         Summary {
             group: "g-consumer".to_owned(),
-            coordinator: Coordinator { id: 1, host: "127.0.0.1".to_owned(), port: 29092 },
+            coordinator: Node { id: 1, address: Address::new("127.0.0.1", 29092), rack: None },
             strategy: Some("uniform".to_owned()),
             state: "Stable".to_owned(),
             epochs: [Some(2); 2],

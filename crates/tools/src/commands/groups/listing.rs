@@ -4,15 +4,6 @@ use client::admin::{GroupListing, GroupType};
 
 use terminal::output::{Cell, Column, Layout, Table, Width};
 
-/// A group in the list.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub(super) struct Group {
-    id: String,
-    /// None if the broker does not send the type, or an unknown one.
-    group_type: Option<GroupType>,
-    protocol: String,
-}
-
 /// The filter that the arguments describe.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(super) enum Filter {
@@ -22,35 +13,29 @@ pub(super) enum Filter {
     Consumers,
 }
 
-impl From<GroupListing> for Group {
-    fn from(group: GroupListing) -> Self {
-        Self { id: group.group_id, group_type: group.group_type, protocol: group.protocol_type }
-    }
-}
-
 impl Filter {
-    pub(super) fn allows(&self, group: &Group) -> bool {
+    pub(super) fn allows(&self, group: &GroupListing) -> bool {
         match self {
             Self::Consumers => {
-                matches!(&*group.protocol, "" | "consumer")
+                matches!(&*group.protocol_type, "" | "consumer")
                     || group.group_type == Some(GroupType::Consumer)
             }
             Self::Of(group_type, protocol) => {
                 group_type.is_none_or(|wanted| group.group_type == Some(wanted))
-                    && protocol.as_ref().is_none_or(|wanted| group.protocol == *wanted)
+                    && protocol.as_ref().is_none_or(|wanted| group.protocol_type == *wanted)
             }
         }
     }
 }
 
 /// A row for each group. All columns are as wide as the longest value.
-pub(super) fn table(groups: &[Group]) -> Table {
+pub(super) fn table(groups: &[GroupListing]) -> Table {
     let rows = groups.iter().map(|group| {
         let group_type = group.group_type.map(GroupType::name);
         vec![
-            Cell::of(&*group.id),
+            Cell::of(&*group.group_id),
             Cell::with_text(group_type, group_type.unwrap_or_default()),
-            Cell::of(&*group.protocol),
+            Cell::of(&*group.protocol_type),
         ]
     });
     let rows: Vec<_> = rows.collect();
@@ -71,8 +56,9 @@ pub(super) fn table(groups: &[Group]) -> Table {
 mod tests {
     use super::*;
 
-    fn group(id: &str, group_type: GroupType, protocol: &str) -> Group {
-        Group { id: id.to_owned(), group_type: Some(group_type), protocol: protocol.to_owned() }
+    fn group(id: &str, group_type: GroupType, protocol: &str) -> GroupListing {
+        let (group_id, protocol_type) = (id.to_owned(), protocol.to_owned());
+        GroupListing { group_id, group_type: Some(group_type), protocol_type, state: None }
     }
 
     #[test]

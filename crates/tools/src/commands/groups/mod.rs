@@ -8,7 +8,7 @@ mod listing;
 use std::process::ExitCode;
 
 use anyhow::Result;
-use client::admin::GroupType;
+use client::admin::{GroupListing, GroupType};
 use client::exception::Exception;
 use terminal::arguments::jopt::{Parsed, Tool};
 use terminal::arguments::{KAFKA_VERSION, OptionSpec, UsageError, Values};
@@ -18,7 +18,7 @@ use terminal::output::Output;
 use crate::cluster::{self, Bootstrap, FirstCall, TOOL_TIMEOUT};
 use crate::single_value::SingleValue;
 
-use listing::{Filter, Group};
+use listing::Filter;
 
 pub const TOOL: Tool = Tool {
     about: "Lists groups of all types.",
@@ -103,14 +103,13 @@ fn filter(parsed: &Parsed) -> Result<Filter, Exception> {
     })
 }
 
-fn list(parsed: &Parsed) -> Result<Vec<Group>> {
+fn list(parsed: &Parsed) -> Result<Vec<GroupListing>> {
     let servers = parsed.single("bootstrap-server")?.unwrap_or_default();
     let properties = cluster::properties(parsed.single("command-config")?, std::iter::empty())?;
     cluster::run(async {
         let first = FirstCall { name: "listGroups", timeout: Some(TOOL_TIMEOUT) };
         let admin = cluster::admin(Bootstrap::Brokers(servers), &properties, first).await?;
-        let groups = admin.with_timeout(TOOL_TIMEOUT).list_groups(&[], &[]).await?;
-        Ok(groups.into_iter().map(Group::from).collect())
+        Ok(admin.with_timeout(TOOL_TIMEOUT).list_groups(&[], &[]).await?)
     })
 }
 

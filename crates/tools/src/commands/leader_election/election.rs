@@ -1,60 +1,48 @@
 //! The results of elections, as text and as JSON.
 
 use std::collections::BTreeMap;
-use std::fmt;
 
 use client::TopicPartition;
+use client::admin::ElectionType;
 use client::exception::Exception;
 use terminal::json_line::Object;
 
 use crate::json_fields::JsonFields;
 
-/// The kind of election.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum Kind {
-    /// Elects the first replica, if it is in sync.
-    Preferred,
-    /// Elects any replica if there is no leader. Records that it lacks are lost.
-    Unclean,
-}
-
 /// Whether the election was needed, or the reason why it failed.
 pub(super) type Outcome = Result<bool, Exception>;
 
-impl Kind {
-    /// The kind of this name, in any case.
-    pub(super) fn parse(name: &str) -> Option<Self> {
-        let mut all = [Self::Preferred, Self::Unclean].into_iter();
-        all.find(|kind| kind.to_string().eq_ignore_ascii_case(name))
-    }
+/// The election type with this name, in any case.
+pub(super) fn parse_type(name: &str) -> Option<ElectionType> {
+    let mut all = [ElectionType::Preferred, ElectionType::Unclean].into_iter();
+    all.find(|kind| type_name(*kind).eq_ignore_ascii_case(name))
 }
 
-impl fmt::Display for Kind {
-    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
-        formatter.write_str(match self {
-            Self::Preferred => "PREFERRED",
-            Self::Unclean => "UNCLEAN",
-        })
+const fn type_name(kind: ElectionType) -> &'static str {
+    match kind {
+        ElectionType::Preferred => "PREFERRED",
+        ElectionType::Unclean => "UNCLEAN",
     }
 }
 
 /// An object for each partition.
 pub(super) fn objects(
-    kind: Kind,
+    kind: ElectionType,
     outcomes: &BTreeMap<TopicPartition, Outcome>,
 ) -> impl Iterator<Item = Object> {
     outcomes.iter().map(move |(TopicPartition { topic, partition: id }, outcome)| {
         Object::new()
             .with("topic", topic.as_str())
             .with("partition", *id)
-            .with("electionType", kind.to_string())
+            .with("electionType", type_name(kind))
             .with("isElected", *outcome == Ok(true))
             .with_outcome(outcome.as_ref().err())
     })
 }
 
 /// The text of Kafka's tool.
-pub(super) fn report(kind: Kind, outcomes: &BTreeMap<TopicPartition, Outcome>) -> String {
+pub(super) fn report(kind: ElectionType, outcomes: &BTreeMap<TopicPartition, Outcome>) -> String {
+    let kind = type_name(kind);
     let ended = |wanted: Outcome| {
         let same = outcomes.iter().filter(|(_, outcome)| **outcome == wanted);
         let names: Vec<String> = same.map(|(partition, _)| partition.to_string()).collect();
@@ -103,8 +91,9 @@ Valid replica already elected for partitions a-0, b-0
 Error completing leader election (PREFERRED) for partition: c-0: \
 org.apache.kafka.common.errors.UnknownTopicOrPartitionException: No such topic as c
 ";
-        assert_eq!(report(Kind::Preferred, &outcomes), expected);
-        let objects: Vec<_> = objects(Kind::Unclean, &outcomes).map(Object::finish).collect();
+        assert_eq!(report(ElectionType::Preferred, &outcomes), expected);
+        let objects: Vec<_> =
+            objects(ElectionType::Unclean, &outcomes).map(Object::finish).collect();
         let expected = r#"{"topic":"a","partition":1,"electionType":"UNCLEAN","isElected":true,"#
             .to_owned()
             + r#""error":null,"exception":null}"#;
@@ -114,6 +103,6 @@ org.apache.kafka.common.errors.UnknownTopicOrPartitionException: No such topic a
             + r#""error":"No such topic as c","exception":"#
             + r#""org.apache.kafka.common.errors.UnknownTopicOrPartitionException"}"#;
         assert_eq!(objects[3], expected);
-        assert_eq!(report(Kind::Unclean, &BTreeMap::new()), "");
+        assert_eq!(report(ElectionType::Unclean, &BTreeMap::new()), "");
     }
 }

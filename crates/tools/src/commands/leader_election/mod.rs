@@ -22,7 +22,7 @@ use crate::cluster::{self, Bootstrap, FirstCall, TOOL_TIMEOUT};
 use crate::json_file;
 use crate::single_value::SingleValue;
 
-use election::{Kind, Outcome};
+use election::Outcome;
 pub use options::TOOL;
 
 /// Runs the tool.
@@ -129,14 +129,10 @@ fn parse(text: &str) -> Result<BTreeSet<TopicPartition>> {
 
 async fn outcomes(
     admin: &Admin,
-    kind: Kind,
+    kind: ElectionType,
     partitions: Option<BTreeSet<TopicPartition>>,
 ) -> Result<BTreeMap<TopicPartition, Outcome>> {
     let named = partitions.map(Vec::from_iter);
-    let kind = match kind {
-        Kind::Preferred => ElectionType::Preferred,
-        Kind::Unclean => ElectionType::Unclean,
-    };
     let elected = admin.elect_leaders(kind, named.as_deref()).await?.into_iter();
     Ok(elected.map(|(partition, it)| (partition, it.map_err(Exception::from))).collect())
 }

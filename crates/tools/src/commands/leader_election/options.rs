@@ -1,11 +1,12 @@
 //! The options of the tool, and the checks which of them exclude each other.
 
 use anyhow::{Result, bail};
+use client::admin::ElectionType;
 use client::exception::Exception;
 use terminal::arguments::jopt::{Parsed, Tool};
 use terminal::arguments::{OptionSpec, Values};
 
-use super::election::Kind;
+use super::election::parse_type;
 use crate::single_value::SingleValue;
 
 pub const TOOL: Tool = Tool {
@@ -52,7 +53,7 @@ pub(super) fn clash(values: &Values) -> Option<String> {
 ///
 /// # Errors
 /// When they do not, in the words of Kafka's tool.
-pub(super) fn check(parsed: &Parsed) -> Result<Kind> {
+pub(super) fn check(parsed: &Parsed) -> Result<ElectionType> {
     let has = |option: &str| parsed.values.has(option);
     let required = ["bootstrap-server", "election-type"];
     let missing: Vec<&str> = required.into_iter().filter(|option| !has(option)).collect();
@@ -69,7 +70,7 @@ pub(super) fn check(parsed: &Parsed) -> Result<Kind> {
         _ => {}
     }
     let name = parsed.single("election-type")?.unwrap_or_default();
-    let kind = Kind::parse(name).ok_or_else(|| Exception {
+    let kind = parse_type(name).ok_or_else(|| Exception {
         class: "joptsimple.OptionArgumentConversionException",
         message: format!("Cannot parse argument '{name}' of option election-type"),
     })?;
@@ -82,7 +83,7 @@ mod tests {
 
     use super::*;
 
-    fn checked(line: &str) -> Result<Kind, String> {
+    fn checked(line: &str) -> Result<ElectionType, String> {
         let arguments: Vec<String> = line.split_whitespace().map(str::to_owned).collect();
         let parsed = parse(TOOL.options, &arguments)?;
         check(&parsed).map_err(|error| error.to_string())
@@ -92,8 +93,8 @@ mod tests {
     fn an_election_has_a_kind_and_partitions() {
         let preferred = "--bootstrap-server x:1 --election-type preferred";
         let checked = |line: &str| checked(&format!("{preferred} {line}"));
-        assert_eq!(checked("--all-topic-partitions"), Ok(Kind::Preferred));
-        assert_eq!(checked("--topic t --partition 1"), Ok(Kind::Preferred));
+        assert_eq!(checked("--all-topic-partitions"), Ok(ElectionType::Preferred));
+        assert_eq!(checked("--topic t --partition 1"), Ok(ElectionType::Preferred));
         let partition = "Missing required option(s): partition";
         assert_eq!(checked("--topic t"), Err(partition.to_owned()));
         let scopes = "One and only one of the following options is required: topic, \

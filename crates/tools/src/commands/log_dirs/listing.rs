@@ -4,6 +4,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use client::TopicPartition;
+use client::admin::{LogDirDescription, ReplicaInfo};
 use client::exception::Exception;
 use terminal::json_line::{Object, array};
 
@@ -12,80 +13,44 @@ use crate::json_fields::JsonFields;
 /// The directories of each broker, by path.
 pub(super) type Brokers = BTreeMap<i32, BTreeMap<String, Directory>>;
 
-/// A log directory.
-#[derive(Debug, PartialEq, Eq)]
-pub(super) struct Directory {
-    /// The reason why it could not be described.
-    pub(super) error: Option<Exception>,
-    pub(super) replicas: Vec<Replica>,
-    /// The size of its file system, if the broker reports it.
-    pub(super) total_bytes: Option<i64>,
-    pub(super) usable_bytes: Option<i64>,
+/// A log directory, or the reason why it could not be described.
+pub(super) type Directory = Result<LogDirDescription, Exception>;
+
+/// The directory as in Kafka's tool, where the error is the class of the exception.
+fn directory_json(directory: &Directory, path: &str, topics: &BTreeSet<String>) -> String {
+    let replicas = replicas_of(directory, topics).map(|(partition, replica)| {
+        with_state(Object::new().with("partition", partition.to_string()), replica).finish()
+    });
+    let object = Object::new().with_json("partitions", &array(replicas));
+    let error = directory.as_ref().err().map(Exception::qualified_class);
+    object.with("error", error).with("logDir", path).finish()
 }
 
-/// The log of a partition in a directory.
-#[derive(Debug, PartialEq, Eq)]
-pub(super) struct Replica {
-    pub(super) partition: TopicPartition,
-    pub(super) size_bytes: i64,
-    pub(super) offset_lag: i64,
-    /// Whether it is a copy that will replace the log in another directory.
-    pub(super) is_future: bool,
+fn object(directory: &Directory, broker: i32, path: &str, topics: &BTreeSet<String>) -> Object {
+    let replicas = replicas_of(directory, topics)
+        .map(|(partition, replica)| with_state(Object::of_partition(partition), replica).finish());
+    Object::new()
+        .with("broker", broker)
+        .with("logDir", path)
+        .with_json("partitions", &array(replicas))
+        .with_outcome(directory.as_ref().err())
 }
 
-impl Directory {
-    pub(super) fn of_failure(why: Exception) -> Self {
-        Self { error: Some(why), ..Self::of(std::iter::empty()) }
-    }
-
-    pub(super) fn of(replicas: impl Iterator<Item = Replica>) -> Self {
-        let mut replicas: Vec<Replica> = replicas.collect();
-        replicas.sort_unstable_by(|one, other| one.partition.cmp(&other.partition));
-        Self { error: None, replicas, total_bytes: None, usable_bytes: None }
-    }
-
-    /// The directory as in Kafka's tool, where the error is the class of the exception.
-    fn json(&self, path: &str, topics: &BTreeSet<String>) -> String {
-        let replicas = array(self.replicas_of(topics).map(Replica::json));
-        let object = Object::new().with_json("partitions", &replicas);
-        let error = self.error.as_ref().map(Exception::qualified_class);
-        object.with("error", error).with("logDir", path).finish()
-    }
-
-    fn object(&self, broker: i32, path: &str, topics: &BTreeSet<String>) -> Object {
-        let replicas = self.replicas_of(topics).map(|replica| {
-            let TopicPartition { topic, partition: id } = &replica.partition;
-            let object = Object::new().with("topic", topic.as_str());
-            replica.with_state(object.with("partition", *id)).finish()
-        });
-        Object::new()
-            .with("broker", broker)
-            .with("logDir", path)
-            .with_json("partitions", &array(replicas))
-            .with_outcome(self.error.as_ref())
-    }
-
-    /// The replicas of these topics, or all if there are none.
-    pub(super) fn replicas_of(&self, topics: &BTreeSet<String>) -> impl Iterator<Item = &Replica> {
-        let is_meant = move |topic: &String| topics.is_empty() || topics.contains(topic);
-        let replicas = self.replicas.iter();
-        replicas.filter(move |replica| is_meant(&replica.partition.topic))
-    }
+/// The replicas of these topics, or all if there are none.
+pub(super) fn replicas_of<'a>(
+    directory: &'a Directory,
+    topics: &BTreeSet<String>,
+) -> impl Iterator<Item = (&'a TopicPartition, &'a ReplicaInfo)> {
+    let replicas = directory.iter().flat_map(|directory| &directory.replicas);
+    replicas.filter(move |(partition, _)| topics.is_empty() || topics.contains(&partition.topic))
 }
 
-impl Replica {
-    fn json(&self) -> String {
-        let object = Object::new().with("partition", self.partition.to_string());
-        self.with_state(object).finish()
-    }
-
-    /// Adds all fields but the partition.
-    fn with_state(&self, object: Object) -> Object {
-        object
-            .with("size", self.size_bytes)
-            .with("offsetLag", self.offset_lag)
-            .with("isFuture", self.is_future)
-    }
+/// Adds all fields but the partition.
+fn with_state(object: Object, replica: &ReplicaInfo) -> Object {
+    object
+        .with("size", replica.size_bytes)
+        .with("offsetLag", replica.offset_lag)
+        .with("isFuture", replica.is_future)
 }
 
 /// An object for each directory, with these topics, or all if there are none.
@@ -95,7 +60,7 @@ pub(super) fn objects(
 ) -> impl Iterator<Item = Object> {
     brokers.iter().flat_map(move |(broker, directories)| {
         let directories = directories.iter();
-        directories.map(move |(path, directory)| directory.object(*broker, path, topics))
+        directories.map(move |(path, directory)| object(directory, *broker, path, topics))
     })
 }
 
@@ -103,7 +68,8 @@ pub(super) fn objects(
 pub(super) fn json(brokers: &Brokers, topics: &BTreeSet<String>) -> String {
     let brokers = brokers.iter().map(|(id, directories)| {
         let directories = directories.iter();
-        let directories = directories.map(|(path, directory)| directory.json(path, topics));
+        let directories =
+            directories.map(|(path, directory)| directory_json(directory, path, topics));
         let broker = Object::new().with("broker", *id);
         broker.with_json("logDirs", &array(directories)).finish()
     });
@@ -115,21 +81,12 @@ pub(super) fn json(brokers: &Brokers, topics: &BTreeSet<String>) -> String {
 mod tests {
     use super::*;
 
-    fn replica(topic: &str, id: i32) -> Replica {
-        Replica {
-            partition: TopicPartition::new(topic, id),
-            size_bytes: 68,
-            offset_lag: 0,
-            is_future: false,
-        }
-    }
-
     fn brokers() -> Brokers {
-        let full = Directory::of([replica("b", 0), replica("a", 1)].into_iter());
-        let lost = Directory::of_failure(Exception {
-            class: "org.apache.Gone",
-            message: "Lost.".to_owned(),
-        });
+        let replica = ReplicaInfo { size_bytes: 68, offset_lag: 0, is_future: false };
+        let partitions = [TopicPartition::new("b", 0), TopicPartition::new("a", 1)];
+        let replicas = partitions.map(|partition| (partition, replica)).into();
+        let full = Ok(LogDirDescription { replicas, total_bytes: None, usable_bytes: None });
+        let lost = Err(Exception { class: "org.apache.Gone", message: "Lost.".to_owned() });
         let directories = [("/d1".to_owned(), full), ("/d\"2".to_owned(), lost)];
         BTreeMap::from([(1, BTreeMap::from(directories)), (2, BTreeMap::new())])
     }

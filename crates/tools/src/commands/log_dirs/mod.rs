@@ -18,7 +18,7 @@ use terminal::output::Output;
 use crate::cluster::{self, Bootstrap, FirstCall};
 use crate::single_value::SingleValue;
 
-use listing::{Brokers, Directory, Replica};
+use listing::Brokers;
 
 pub const TOOL: Tool = Tool {
     about: "Shows the log directories of brokers and the sizes of their replicas: as a table at a \
@@ -125,25 +125,8 @@ async fn describe(admin: &Admin, ids: &BTreeSet<i32>) -> Result<Brokers> {
     let answers = admin.describe_log_dirs(&Vec::from_iter(ids.iter().copied()), None).await;
     let mut brokers = BTreeMap::new();
     for (id, directories) in answers {
-        let directories = directories?.into_iter().map(|(path, directory)| {
-            let directory = match directory {
-                Err(error) => Directory::of_failure(Exception::from(&error)),
-                Ok(found) => {
-                    let (total_bytes, usable_bytes) = (found.total_bytes, found.usable_bytes);
-                    let directory =
-                        Directory::of(found.replicas.into_iter().map(|(partition, replica)| {
-                            Replica {
-                                partition,
-                                size_bytes: replica.size_bytes,
-                                offset_lag: replica.offset_lag,
-                                is_future: replica.is_future,
-                            }
-                        }));
-                    Directory { total_bytes, usable_bytes, ..directory }
-                }
-            };
-            (path, directory)
-        });
+        let directories =
+            directories?.into_iter().map(|(path, it)| (path, it.map_err(Exception::from)));
         brokers.insert(id, directories.collect());
     }
     Ok(brokers)

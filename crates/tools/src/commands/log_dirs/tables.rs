@@ -7,29 +7,31 @@ use terminal::Style;
 use terminal::measures::bytes;
 use terminal::output::{Cell, Column, Layout, Table};
 
-use super::listing::Brokers;
+use super::listing::{Brokers, replicas_of};
 
 /// The tables for these topics, or for all if there are none.
 pub(super) fn of(brokers: &Brokers, topics: &BTreeSet<String>) -> Vec<Table> {
     let (mut directories, mut replicas) = (Vec::new(), Vec::new());
     for (broker, by_path) in brokers {
         for (path, directory) in by_path {
-            let is_offline = directory.error.is_some();
-            let sizes = directory.replicas_of(topics).map(|replica| replica.size_bytes);
+            let is_offline = directory.is_err();
+            let sizes = replicas_of(directory, topics).map(|(_, replica)| replica.size_bytes);
             directories.push(vec![
                 Cell::of(*broker),
                 Cell::of(path.as_str()),
                 Cell::of(if is_offline { "offline" } else { "online" })
                     .mark(Style::Failure, is_offline),
-                Cell::of(directory.replicas_of(topics).count()),
+                Cell::of(replicas_of(directory, topics).count()),
                 size(Some(sizes.fold(0, i64::saturating_add)).filter(|_| !is_offline)),
-                size(directory.usable_bytes),
-                size(directory.total_bytes),
+                size(directory.as_ref().ok().and_then(|it| it.usable_bytes)),
+                size(directory.as_ref().ok().and_then(|it| it.total_bytes)),
             ]);
-            for replica in directory.replicas_of(topics).filter(|_| !topics.is_empty()) {
+            for (partition, replica) in
+                replicas_of(directory, topics).filter(|_| !topics.is_empty())
+            {
                 let future = if replica.is_future { " (future)" } else { "" };
                 replicas.push(vec![
-                    Cell::of(replica.partition.to_string() + future),
+                    Cell::of(partition.to_string() + future),
                     Cell::of(*broker),
                     Cell::of(path.as_str()),
                     size(Some(replica.size_bytes)),
@@ -59,22 +61,18 @@ fn table(layout: Layout, headings: &[&'static str], rows: Vec<Vec<Cell>>) -> Tab
 #[cfg(test)]
 mod tests {
     use client::TopicPartition;
+    use client::admin::{LogDirDescription, ReplicaInfo};
     use client::exception::Exception;
 
-    use super::super::listing::{Directory, Replica};
     use super::*;
 
     #[test]
     fn directories_have_sums_and_named_topics_have_replicas() {
-        let replicas = ["a", "b"].map(|topic| Replica {
-            partition: TopicPartition::new(topic, 0),
-            size_bytes: 1024,
-            offset_lag: 0,
-            is_future: false,
-        });
+        let replica = ReplicaInfo { size_bytes: 1024, offset_lag: 0, is_future: false };
+        let replicas = ["a", "b"].map(|topic| (TopicPartition::new(topic, 0), replica)).into();
         let online =
-            Directory { usable_bytes: Some(1 << 30), ..Directory::of(replicas.into_iter()) };
-        let offline = Directory::of_failure(Exception::illegal_argument("lost"));
+            Ok(LogDirDescription { replicas, total_bytes: None, usable_bytes: Some(1 << 30) });
+        let offline = Err(Exception::illegal_argument("lost"));
         let brokers = [(1, [("/a".to_owned(), online), ("/b".to_owned(), offline)].into())].into();
         let lines = |topics: &[&str]| {
             let topics = topics.iter().map(|&topic| topic.to_owned()).collect();

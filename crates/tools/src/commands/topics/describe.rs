@@ -5,9 +5,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use anyhow::Result;
-use client::admin::{
-    self, ConfigEntry, ConfigResource, ConfigSource, PartitionDescription, TopicDescription,
-};
+use client::admin::{self, ConfigEntry, ConfigResource, PartitionDescription, TopicDescription};
 use client::exception::Exception;
 use client::{Admin, TopicPartition};
 use protocol::Uuid;
@@ -16,7 +14,7 @@ use terminal::arguments::jopt::Parsed;
 use terminal::output::Output;
 
 use super::Selection;
-use super::described_topic::{Config, Filter, Partition, Reassignment, Topic};
+use super::described_topic::{Filter, Partition, Topic};
 use crate::cluster::is_quorum_missing;
 use crate::single_value::SingleValue;
 
@@ -141,17 +139,7 @@ fn assemble(
         let key = TopicPartition::new(topic.name.clone(), partition.index);
         assemble_partition(partition, reassignments.get(&key))
     });
-    let configs = configs.into_iter().map(|entry| Config {
-        name: entry.name,
-        value: entry.value,
-        is_default: entry.source == ConfigSource::Default,
-    });
-    Topic {
-        partitions: partitions.collect(),
-        configs: configs.collect(),
-        name: topic.name,
-        id: topic.id,
-    }
+    Topic { partitions: partitions.collect(), configs, name: topic.name, id: topic.id }
 }
 
 fn assemble_partition(
@@ -165,11 +153,7 @@ fn assemble_partition(
         isr: partition.isr,
         eligible_leader_replicas: partition.eligible_leader_replicas,
         last_known_eligible: partition.last_known_elr,
-        reassignment: reassignment.map(|each| Reassignment {
-            replicas: each.replicas.clone(),
-            adding: each.adding.clone(),
-            removing: each.removing.clone(),
-        }),
+        reassignment: reassignment.cloned(),
     }
 }
 

@@ -9,6 +9,7 @@ mod tests;
 use std::collections::BTreeSet;
 
 use anyhow::{Context, Result};
+use client::admin::{ConfigEntry, ConfigSource, Reassignment};
 use protocol::Uuid;
 
 /// The filter of a description. Without a filter for partitions, topics are shown too.
@@ -34,16 +35,7 @@ pub(super) struct Topic {
     /// In the order of their indexes.
     pub(super) partitions: Vec<Partition>,
     /// In the order of the response.
-    pub(super) configs: Vec<Config>,
-}
-
-/// A configuration of a topic.
-#[derive(Debug, Clone)]
-pub(super) struct Config {
-    pub(super) name: String,
-    pub(super) value: Option<String>,
-    /// Whether it is set neither for the topic nor for brokers.
-    pub(super) is_default: bool,
+    pub(super) configs: Vec<ConfigEntry>,
 }
 
 /// A partition; brokers are given by id.
@@ -59,14 +51,6 @@ pub(super) struct Partition {
     pub(super) last_known_eligible: Option<Vec<i32>>,
     /// The present reassignment.
     pub(super) reassignment: Option<Reassignment>,
-}
-
-/// A change of replicas that has not ended.
-#[derive(Debug, Clone)]
-pub(super) struct Reassignment {
-    pub(super) replicas: Vec<i32>,
-    pub(super) adding: Vec<i32>,
-    pub(super) removing: Vec<i32>,
 }
 
 /// The part of a topic that a filter selects.
@@ -95,7 +79,7 @@ impl Topic {
         live_brokers: &BTreeSet<i32>,
     ) -> Result<Excerpt<'_>> {
         let is_for_partitions = filter.is_for_partitions();
-        let is_overridden = self.configs.iter().any(|config| !config.is_default);
+        let is_overridden = self.set_configs().next().is_some();
         let mut partitions = Vec::new();
         for partition in self.partitions.iter().filter(|_| !filter.overridden_topics) {
             if !is_for_partitions || self.passes(partition, filter, live_brokers)? {
@@ -110,8 +94,8 @@ impl Topic {
     }
 
     /// The configurations that are set for the topic or for brokers.
-    fn set_configs(&self) -> impl Iterator<Item = &Config> {
-        self.configs.iter().filter(|config| !config.is_default)
+    fn set_configs(&self) -> impl Iterator<Item = &ConfigEntry> {
+        self.configs.iter().filter(|config| config.source != ConfigSource::Default)
     }
 
     fn replication_factor(&self) -> usize {
@@ -153,7 +137,7 @@ impl Partition {
     /// The intended number of replicas. Those that a reassignment adds do not count before it ends.
     fn replication_factor(&self) -> usize {
         match &self.reassignment {
-            Some(change) if change.concerns(&self.replicas) => {
+            Some(change) if concerns(change, &self.replicas) => {
                 change.replicas.len().saturating_sub(change.adding.len())
             }
             _ => self.replicas.len(),
@@ -161,9 +145,6 @@ impl Partition {
     }
 }
 
-impl Reassignment {
-    fn concerns(&self, replicas: &[i32]) -> bool {
-        let mut replicas = replicas.iter();
-        replicas.any(|id| self.adding.contains(id) || self.removing.contains(id))
-    }
+fn concerns(change: &Reassignment, replicas: &[i32]) -> bool {
+    replicas.iter().any(|id| change.adding.contains(id) || change.removing.contains(id))
 }

@@ -21,10 +21,10 @@ fn records_come_from_a_topic_a_partition_or_what_a_pattern_matches() {
     let partition = |start| Source::Partition { topic: "t".to_owned(), partition: 2, start };
     check("--topic t", Source::Topic("t".to_owned()));
     check("--include a.*", Source::Included("a.*".to_owned()));
-    check("--topic t --partition 2", partition(Start::Latest));
-    check("--topic t --partition 2 --offset EARLIEST", partition(Start::Earliest));
-    check("--topic t --partition 2 --offset 7", partition(Start::Offset(7)));
-    check("--topic t --partition 2 --from-beginning", partition(Start::Earliest));
+    check("--topic t --partition 2", partition(SeekTo::End));
+    check("--topic t --partition 2 --offset EARLIEST", partition(SeekTo::Beginning));
+    check("--topic t --partition 2 --offset 7", partition(SeekTo::Offset(7)));
+    check("--topic t --partition 2 --from-beginning", partition(SeekTo::Beginning));
 }
 
 #[test]

@@ -18,8 +18,10 @@ fn partition(index: i32, isr: &[i32]) -> Partition {
     }
 }
 
-fn config(name: &str, value: &str, is_default: bool) -> Config {
-    Config { name: name.to_owned(), value: Some(value.to_owned()), is_default }
+fn config(name: &str, value: &str, is_default: bool) -> ConfigEntry {
+    let source = if is_default { ConfigSource::Default } else { ConfigSource::DynamicTopic };
+    let (name, value) = (name.to_owned(), Some(value.to_owned()));
+    ConfigEntry { name, value, is_sensitive: false, source, synonyms: Vec::new() }
 }
 
 fn topic(partitions: Vec<Partition>) -> Topic {
@@ -123,7 +125,7 @@ fn topics_with_overrides_come_without_partitions() {
     let overridden = Filter { overridden_topics: true, ..Filter::default() };
     let mut topic = topic(vec![partition(0, &[1])]);
     assert_eq!(shown(&topic, overridden).lines().count(), 1);
-    topic.configs.retain(|config| config.is_default);
+    topic.configs.retain(|config| config.source == ConfigSource::Default);
     assert_eq!(shown(&topic, overridden), "");
 }
 
