@@ -94,9 +94,7 @@ fn with_values_of_providers(mut values: BTreeMap<String, String>) -> Result<Prop
     resolve(&mut values, &system::variables())?;
     // Clients have no such properties.
     values.retain(|name, _| !name.starts_with("config.providers"));
-    let mut properties = Properties::new();
-    properties.extend(values);
-    Ok(properties)
+    Ok(Properties::from_iter(values))
 }
 
 /// Reads a properties file.

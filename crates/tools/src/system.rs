@@ -5,6 +5,7 @@
 //! (`cluster`).
 
 use std::hash::{BuildHasher, RandomState};
+use std::io;
 use std::num::NonZeroUsize;
 use std::sync::Arc;
 
@@ -39,7 +40,7 @@ impl Random {
         Uuid::from_random_bytes(number.to_be_bytes())
     }
 
-    fn number() -> u64 {
+    pub(crate) fn number() -> u64 {
         RandomState::new().hash_one(0)
     }
 }
@@ -60,4 +61,9 @@ pub fn variables() -> Vec<(String, String)> {
     let texts =
         all.filter_map(|(name, value)| Some((name.into_string().ok()?, value.into_string().ok()?)));
     texts.collect()
+}
+
+/// Whether the error is an I/O error of this kind.
+pub fn is_io_error(error: &anyhow::Error, kind: io::ErrorKind) -> bool {
+    error.downcast_ref::<io::Error>().is_some_and(|error| error.kind() == kind)
 }

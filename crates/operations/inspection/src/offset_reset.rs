@@ -8,6 +8,7 @@ use anyhow::{Result, bail};
 use client::TopicPartition;
 use client::admin::OffsetSpec;
 use client::exception::Exception;
+use terminal::measures::join;
 
 use crate::failure::execution_failure;
 use crate::groups::ClusterGroups;
@@ -95,8 +96,7 @@ pub async fn check_partitions(
         leaders.extend(of_topic.map(|(id, leader)| (TopicPartition::new(&name, id), leader)));
     }
     let listed = |is_listed: &dyn Fn(&TopicPartition) -> bool| {
-        let listed = partitions.iter().filter(|partition| is_listed(partition));
-        listed.map(ToString::to_string).collect::<Vec<_>>().join(",")
+        join(partitions.iter().filter(|partition| is_listed(partition)))
     };
     let missing = listed(&|partition| !leaders.contains_key(partition));
     if !missing.is_empty() {

@@ -10,6 +10,7 @@ use protocol::generated::metadata::{
     AccessControlEntryRecord, DelegationTokenRecord, RegisterControllerRecord,
 };
 use security::Secret;
+use tools::java_text::optional;
 
 pub(super) fn broker(registration: &BrokerRegistration) -> String {
     let endpoints = registration.endpoints.iter();
@@ -118,11 +119,6 @@ pub(super) fn delegation_token(token: &DelegationTokenRecord) -> String {
         token.max_timestamp,
         token.expiration_timestamp,
     )
-}
-
-/// The notation of Java's `Optional`.
-pub(super) fn optional(value: Option<impl Display>) -> String {
-    value.map_or_else(|| "Optional.empty".to_owned(), |value| format!("Optional[{value}]"))
 }
 
 /// Name, host, port and security protocol of each, in the order of the names.

@@ -18,6 +18,7 @@ use quorum::METADATA_DIRECTORY;
 use raft::{Snapshot, SnapshotFileKind, SnapshotFileName, read_batches};
 use storage::names::{LogFileKind, LogFileName, LogFileStage};
 use tools::cluster;
+use tools::system::is_io_error;
 
 /// The number of attempts when files disappear while they are read.
 const ATTEMPTS_MAX: usize = 10;
@@ -54,7 +55,11 @@ pub(crate) fn of_directory(path: &Path, contradictions: Contradictions) -> Resul
     loop {
         match of_log(directory, contradictions) {
             // A node has taken a snapshot and removed what it contains.
-            Err(error) if is_not_found(&error) && attempt < ATTEMPTS_MAX => attempt += 1,
+            Err(error)
+                if is_io_error(&error, io::ErrorKind::NotFound) && attempt < ATTEMPTS_MAX =>
+            {
+                attempt += 1
+            }
             outcome => return outcome,
         }
     }
@@ -136,9 +141,4 @@ fn replay(
         }
     }
     Ok(())
-}
-
-fn is_not_found(error: &anyhow::Error) -> bool {
-    let error = error.downcast_ref::<io::Error>();
-    error.is_some_and(|error| error.kind() == io::ErrorKind::NotFound)
 }

@@ -10,11 +10,10 @@ use metadata::image::{
     ConfigResource, MetadataImage, Provenance, QuotaEntity, ResourceKind, ScramMechanism,
     TopicImage,
 };
-use tools::java_text::calendar;
-use tools::java_text::numbers;
+use tools::java_text::{calendar, numbers, optional};
 
 use super::node::Node;
-use super::registrations::{self, optional};
+use super::registrations;
 
 /// The root, over metadata as of some place in the log.
 pub(super) fn root(image: &MetadataImage, provenance: Option<Provenance>) -> Node {

@@ -5,6 +5,7 @@ use std::process::ExitCode;
 use anyhow::{Context, Result, ensure};
 use client::admin::AclBinding;
 use client::{Admin, Cluster};
+use inspection::failure::first_failure;
 use terminal::arguments::OptionSpec;
 use terminal::call::Call;
 use terminal::output::Output;
@@ -70,7 +71,7 @@ fn create_acls(
         .tls_key_store(folder.join(KEY_STORE), None);
     tools::cluster::run(async {
         let admin = Admin::new(&builder.connect().await?)?;
-        Ok(admin.create_acls(acls).await.into_values().collect::<client::Result<()>>()?)
+        first_failure(admin.create_acls(acls).await)
     })
 }
 

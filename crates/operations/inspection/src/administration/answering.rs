@@ -6,6 +6,7 @@ use std::collections::BTreeSet;
 use client::{Error, ErrorKind};
 use protocol::ErrorCode;
 use protocol::sync::lock;
+use terminal::measures::id_list;
 
 use super::Administration;
 use crate::SILENCE;
@@ -45,10 +46,9 @@ fn is_silence(error: &Error) -> bool {
 }
 
 fn message(silent: &BTreeSet<i32>) -> String {
-    let ids: Vec<String> = silent.iter().map(ToString::to_string).collect();
-    let ids = ids.join(", ");
+    let brokers = id_list("broker", &Vec::from_iter(silent.iter().copied()));
     match silent.len() {
-        1 => format!("broker {ids} does not respond and is left out"),
-        _ => format!("brokers {ids} do not respond and are left out"),
+        1 => format!("{brokers} does not respond and is left out"),
+        _ => format!("{brokers} do not respond and are left out"),
     }
 }

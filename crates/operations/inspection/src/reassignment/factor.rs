@@ -11,6 +11,7 @@ use std::io::Write;
 
 use anyhow::{Result, bail};
 use client::TopicPartition;
+use terminal::measures::join;
 
 use super::replicas;
 use super::spread::Spread;
@@ -41,8 +42,7 @@ pub async fn proposal(
         let brokers = with_fenced.nodes.iter().map(|broker| broker.id).collect();
         let lost = leave_out_removed(&mut current, &running, &brokers)?;
         if !lost.is_empty() {
-            let lost = lost.iter().map(ToString::to_string).collect::<Vec<_>>().join(",");
-            writeln!(out, "No broker is left that has a replica of {lost}")?;
+            writeln!(out, "No broker is left that has a replica of {}", join(&lost))?;
         }
     }
     if described.nodes.len() < count {

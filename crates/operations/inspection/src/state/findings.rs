@@ -11,7 +11,7 @@ mod tests;
 use std::collections::BTreeSet;
 
 use client::TopicPartition;
-use protocol::topic_names;
+use protocol::topic_names::{self, TRANSACTION_STATE};
 use terminal::measures::{bytes, count_of, duration, id_list};
 
 use crate::listed_offsets::some_names;
@@ -135,7 +135,7 @@ pub fn hanging_transactions(snapshot: &Snapshot) -> Result<Vec<&OpenTransaction>
     // A coordinator that is offline lists nothing, and may still complete the transaction.
     let mut partitions = snapshot.topology.partitions.iter();
     if !hanging.is_empty()
-        && partitions.any(|(it, state)| it.topic == TRANSACTION_TOPIC && state.leader.is_none())
+        && partitions.any(|(it, state)| it.topic == TRANSACTION_STATE && state.leader.is_none())
     {
         return Err("a transaction coordinator is offline");
     }
@@ -484,8 +484,6 @@ impl Findings<'_> {
         Some(format!("klamm {tool} {} {arguments}", self.connection))
     }
 }
-
-const TRANSACTION_TOPIC: &str = "__transaction_state";
 
 /// The finding for the partitions in one condition.
 struct PartitionCheck {

@@ -9,6 +9,7 @@ use client::exception::Exception;
 use serde_json::Value;
 use terminal::arguments::jopt::Parsed;
 use terminal::json_line::Object;
+use terminal::measures::join;
 
 use crate::single_value::SingleValue;
 
@@ -169,8 +170,7 @@ impl Entities {
 
     /// The types as messages list them.
     pub(super) fn type_list(&self) -> String {
-        let types: Vec<_> = self.types.iter().map(ToString::to_string).collect();
-        types.join(",")
+        join(&self.types)
     }
 
     /// Checks that brokers are numbers and that addresses can be resolved.

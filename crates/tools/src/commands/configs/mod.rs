@@ -27,6 +27,7 @@ use terminal::output::Output;
 
 use crate::cluster::{self, ADMIN_CLIENT_ID, Bootstrap, FirstCall};
 use crate::single_value::SingleValue;
+use crate::system::is_io_error;
 
 use arguments::{Action, Arguments};
 use changes::Changes;
@@ -48,7 +49,7 @@ pub fn run(call: &Call, out: &mut dyn Output) -> Result<ExitCode> {
     };
     // Messages about arguments are printed without the command line.
     let is_own = |exception: &Exception| exception.class.contains('.');
-    if error.downcast_ref().is_some_and(is_own) || is_broken_pipe(&error) {
+    if error.downcast_ref().is_some_and(is_own) || is_io_error(&error, io::ErrorKind::BrokenPipe) {
         return Err(error);
     }
     let class = match cluster::find_exception(&error) {
@@ -62,11 +63,6 @@ pub fn run(call: &Call, out: &mut dyn Output) -> Result<ExitCode> {
     );
     terminal::complain(&text, &text, Style::Failure);
     Ok(ExitCode::FAILURE)
-}
-
-fn is_broken_pipe(error: &anyhow::Error) -> bool {
-    let error = error.downcast_ref::<io::Error>();
-    error.is_some_and(|error| error.kind() == io::ErrorKind::BrokenPipe)
 }
 
 fn execute(parsed: &Parsed, out: &mut dyn Output) -> Result<()> {

@@ -8,6 +8,7 @@ use client::admin::{ConfigOp, ConfigResource, ConfigResourceType, ConfigSource};
 use client::exception::Exception;
 use inspection::administration::Administration;
 use metadata::controller::check_topic_name;
+use terminal::measures::join;
 use terminal::output::Output;
 
 use super::changes::Changes;
@@ -90,8 +91,7 @@ pub(super) async fn alter_loggers(
     let missing = deleted.chain(changes.set.keys());
     let missing: Vec<_> = missing.filter(|name| !there.contains(*name)).collect();
     if !missing.is_empty() {
-        let missing: Vec<_> = missing.into_iter().map(String::as_str).collect();
-        let message = format!("Invalid broker logger(s): {}", missing.join(","));
+        let message = format!("Invalid broker logger(s): {}", join(missing));
         return Err(Exception::illegal_argument(message).into());
     }
     alter(cluster, EntityType::BrokerLogger, broker, changes).await

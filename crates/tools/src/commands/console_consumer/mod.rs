@@ -16,8 +16,6 @@ mod json;
 mod options;
 mod source;
 
-use std::collections::hash_map::RandomState;
-use std::hash::BuildHasher;
 use std::io::{self, ErrorKind, Write};
 use std::process::ExitCode;
 use std::time::Duration;
@@ -34,6 +32,7 @@ use self::arguments::{Arguments, Request};
 use self::formatter::Formatter;
 use self::source::Records;
 use crate::cluster;
+use crate::system::Random;
 
 pub use options::TOOL;
 
@@ -45,7 +44,7 @@ const TEXT_BYTES_MAX: usize = 1 << 20;
 /// # Errors
 /// When the arguments are none, or the consumer cannot be made.
 pub fn run(call: &Call, out: &mut dyn Output) -> Result<ExitCode> {
-    let random = RandomState::new().hash_one(0) as u32;
+    let random = Random::number() as u32;
     let arguments = match arguments::read(&call.program, &call.arguments, random)? {
         Request::Version => {
             writeln!(out, "{KAFKA_VERSION}")?;

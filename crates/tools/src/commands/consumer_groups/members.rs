@@ -8,6 +8,8 @@ use serde_json::Value;
 use terminal::json_line::{Object, array};
 use terminal::output::{Cell, Column, Layout, MISSING, Table, Width};
 
+use crate::json_fields::JsonFields;
+
 /// A member of a group.
 #[derive(Debug)]
 pub(super) struct Member {
@@ -102,10 +104,7 @@ impl Member {
 
 /// Partitions as objects, and as `topic:0,1;other:3`.
 fn assignment_cell(partitions: &Option<BTreeSet<TopicPartition>>) -> Cell {
-    let objects = partitions.iter().flatten().map(|TopicPartition { topic, partition: id }| {
-        let object = Object::new().with("topic", topic.as_str());
-        object.with("partition", *id).finish()
-    });
+    let objects = partitions.iter().flatten().map(|it| Object::of_partition(it).finish());
     let json = match partitions {
         Some(_) => array(objects),
         None => Value::Null.to_string(),

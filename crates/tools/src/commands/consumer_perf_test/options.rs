@@ -97,11 +97,7 @@ pub(super) fn check(values: &Values) -> Result<(), String> {
             return Err(format!("{what} [{one}], [{other}]"));
         }
     }
-    if values.has("consumer.config") && values.has("command-config") {
-        let message = "Option \"[consumer.config]\" can't be used with option \"[command-config]\"";
-        return Err(message.to_owned());
-    }
-    Ok(())
+    values.exclude("consumer.config", &["command-config"])
 }
 
 impl Plan {

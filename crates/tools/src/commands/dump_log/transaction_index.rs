@@ -12,6 +12,7 @@ use terminal::output::Output;
 
 use super::file::DumpedFile;
 use super::slots::Slots;
+use crate::system::is_io_error;
 
 const ENTRY_SIZE: usize = 34;
 
@@ -20,7 +21,7 @@ pub(super) fn dump(file: &DumpedFile, out: &mut dyn Output) -> Result<()> {
     file.base_offset()?;
     let slots: Slots<ENTRY_SIZE> = match file.open() {
         Ok(open) => Slots::new(open),
-        Err(error) if is_missing(&error) => return Ok(()),
+        Err(error) if is_io_error(&error, ErrorKind::NotFound) => return Ok(()),
         Err(error) => return Err(error),
     };
     // As in Kafka nothing is printed unless all of it can be.
@@ -55,9 +56,4 @@ pub(super) fn dump(file: &DumpedFile, out: &mut dyn Output) -> Result<()> {
         }
     }
     Ok(())
-}
-
-fn is_missing(error: &anyhow::Error) -> bool {
-    let cause = error.downcast_ref::<std::io::Error>();
-    cause.is_some_and(|cause| cause.kind() == ErrorKind::NotFound)
 }

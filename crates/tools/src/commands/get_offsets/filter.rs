@@ -80,10 +80,7 @@ impl Rule {
                 "org.apache.kafka.tools.TerseException: Invalid rule specification: {text}"
             ),
         };
-        let (topic, partitions) = match text.split_once(':') {
-            None => (text, ""),
-            Some((topic, partitions)) => (topic, partitions),
-        };
+        let (topic, partitions) = text.split_once(':').unwrap_or((text, ""));
         let topic = if topic.is_empty() { ".*" } else { topic };
         let number = |text: &str, otherwise| match text {
             "" => Ok(otherwise),

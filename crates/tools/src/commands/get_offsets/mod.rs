@@ -20,6 +20,7 @@ use terminal::json_line::Object;
 use terminal::output::Output;
 
 use crate::cluster::{self, Bootstrap, FirstCall};
+use crate::json_fields::JsonFields;
 use crate::single_value::SingleValue;
 
 use filter::Filter;
@@ -185,10 +186,7 @@ async fn print_offsets(
             Some(Ok(None)) | None => {}
         }
     }
-    let objects = rows.iter().map(|(TopicPartition { topic, partition: id }, offset)| {
-        let object = Object::new().with("topic", topic.as_str());
-        object.with("partition", *id).with("offset", *offset)
-    });
+    let objects = rows.iter().map(|(it, offset)| Object::of_partition(it).with("offset", *offset));
     Ok(out.rows(objects, || {
         let lines = rows.iter();
         let lines = lines.map(|(it, offset)| format!("{}:{}:{offset}\n", it.topic, it.partition));

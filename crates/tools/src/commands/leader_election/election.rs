@@ -30,10 +30,8 @@ pub(super) fn objects(
     kind: ElectionType,
     outcomes: &BTreeMap<TopicPartition, Outcome>,
 ) -> impl Iterator<Item = Object> {
-    outcomes.iter().map(move |(TopicPartition { topic, partition: id }, outcome)| {
-        Object::new()
-            .with("topic", topic.as_str())
-            .with("partition", *id)
+    outcomes.iter().map(move |(partition, outcome)| {
+        Object::of_partition(partition)
             .with("electionType", type_name(kind))
             .with("isElected", *outcome == Ok(true))
             .with_outcome(outcome.as_ref().err())

@@ -13,6 +13,7 @@ use client::exception::Exception;
 use terminal::arguments::jopt::{Parsed, Tool};
 use terminal::arguments::{KAFKA_VERSION, OptionSpec};
 use terminal::call::Call;
+use terminal::measures::join;
 use terminal::output::Output;
 
 use crate::cluster::{self, Bootstrap, FirstCall};
@@ -114,11 +115,6 @@ fn choose_brokers(asked: BTreeSet<i32>, existing: BTreeSet<i32>) -> Result<BTree
         "ERROR: The given brokers do not exist from --broker-list: {missing}. Current existent \
          brokers: {existing}"
     )
-}
-
-fn join(ids: &BTreeSet<i32>) -> String {
-    let ids: Vec<String> = ids.iter().map(ToString::to_string).collect();
-    ids.join(",")
 }
 
 async fn describe(admin: &Admin, ids: &BTreeSet<i32>) -> Result<Brokers> {

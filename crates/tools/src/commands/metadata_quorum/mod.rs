@@ -105,8 +105,7 @@ pub fn run(call: &Call, out: &mut dyn Output) -> Result<ExitCode> {
     };
     let controller_id = TOOL.integer(&call.program, (subcommand, &values), "controller-id")?;
     let outcome = settings(&values).and_then(|settings| {
-        let mut properties = Properties::new();
-        properties.extend(settings.clone());
+        let properties = Properties::from_iter(settings.clone());
         let bootstrap = Bootstrap::of(&values).unwrap_or(Bootstrap::Brokers(""));
         match (subcommand, controller_id) {
             ("remove-controller", Some(id)) => {
@@ -242,8 +241,7 @@ fn change(
 
 /// The failure of a step of `remove-controller --unregister`.
 fn still_registered(step: &str, id: i32, error: &anyhow::Error) -> anyhow::Error {
-    let exception = cluster::find_exception(error);
-    let cause = exception.map_or_else(|| format!("{error:#}"), |exception| exception.message);
+    let cause = cluster::words_of(error);
     anyhow!(
         "Failed to {step} {id}: {cause}. To unregister the controller from the cluster, run \
          `kafka-cluster.sh unregister-controller --id {id}`."

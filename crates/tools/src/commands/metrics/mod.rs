@@ -20,6 +20,7 @@ use java::DateFormat;
 use terminal::arguments::jopt::{Parsed, Tool};
 use terminal::arguments::{KAFKA_VERSION, OptionSpec};
 use terminal::call::Call;
+use terminal::measures::join;
 use terminal::output::Output;
 
 use crate::cluster;
@@ -168,8 +169,7 @@ impl Query {
                 return Ok(answer);
             }
             if Instant::now() >= deadline {
-                let names: Vec<String> = missing.iter().map(ToString::to_string).collect();
-                let (ms, names) = (OBJECTS_TIME.as_millis(), names.join(","));
+                let (ms, names) = (OBJECTS_TIME.as_millis(), join(missing));
                 bail!("Could not find all requested object names after {ms} ms. Missing {names}");
             }
             std::thread::sleep(PAUSE);

@@ -9,6 +9,7 @@ use terminal::json_line::{Object, array};
 use terminal::measures::join;
 
 use super::plan::{ANY, Replica};
+use crate::json_fields::JsonFields;
 
 /// The replicas of partitions as JSON in one line, with the log directories that are known.
 pub(super) fn json(
@@ -21,10 +22,7 @@ pub(super) fn json(
             directories.get(&replica).map_or(ANY, String::as_str)
         });
         let directories: Vec<&str> = directories.collect();
-        let TopicPartition { topic, partition: id } = partition;
-        Object::new()
-            .with("topic", topic.as_str())
-            .with("partition", *id)
+        Object::of_partition(partition)
             .with("replicas", json!(replicas))
             .with("log_dirs", json!(directories))
             .finish()
@@ -37,10 +35,8 @@ pub(super) fn json(
 pub(super) fn objects(
     reassignments: &BTreeMap<TopicPartition, Reassignment>,
 ) -> impl Iterator<Item = Object> {
-    reassignments.iter().map(|(TopicPartition { topic, partition: id }, reassignment)| {
-        Object::new()
-            .with("topic", topic.as_str())
-            .with("partition", *id)
+    reassignments.iter().map(|(partition, reassignment)| {
+        Object::of_partition(partition)
             .with("replicas", json!(reassignment.replicas))
             .with("addingReplicas", json!(reassignment.adding))
             .with("removingReplicas", json!(reassignment.removing))

@@ -7,7 +7,7 @@ use std::time::Duration;
 use anyhow::{Result, anyhow};
 use client::TopicPartition;
 use inspection::administration::Administration;
-use terminal::measures::plural;
+use terminal::measures::{join, plural};
 
 use super::Terse;
 use super::directories::{begin_moves, directories_of};
@@ -41,8 +41,7 @@ pub(super) async fn run(
             let message = format!("Error cancelling partition reassignment{s} for:\n{refused}");
             return Err(anyhow!(Terse(message)));
         }
-        let names: Vec<String> = moving.keys().map(ToString::to_string).collect();
-        let (s, names) = (plural(names.len()), names.join(","));
+        let (s, names) = (plural(moving.len()), join(moving.into_keys()));
         writeln!(out, "Successfully cancelled partition reassignment{s} for: {names}")?;
     }
     cancel_moves(cluster, plan, timeout, out).await?;

@@ -11,7 +11,7 @@ use inspection::listed_offsets::some_names;
 use inspection::reassignment::{replicas, throttles};
 use terminal::arguments::jopt::Parsed;
 use terminal::json_line::Object;
-use terminal::measures::{count_of, plural};
+use terminal::measures::{count_of, join, plural};
 use terminal::output::Output;
 
 use super::directories::begin_moves;
@@ -146,7 +146,6 @@ impl Execution {
 
     async fn begin(&self, cluster: &Administration, out: &mut dyn Output) -> Result<()> {
         let s = plural(self.targets.len());
-        let names: Vec<String> = self.targets.keys().map(ToString::to_string).collect();
         let targets = self.targets.iter().map(|(partition, to)| (partition, Some(to.clone())));
         let refused = cluster.reassign(targets, self.allow_replication_factor_change).await;
         if !refused.is_empty() {
@@ -154,7 +153,7 @@ impl Execution {
             let message = format!("Error reassigning partition(s):\n{refused}");
             return Err(anyhow!(Terse(message)));
         }
-        let names = names.join(",");
+        let names = join(self.targets.keys());
         writeln!(out, "Successfully started partition reassignment{s} for {names}")?;
         if self.directories.is_empty() {
             return Ok(());

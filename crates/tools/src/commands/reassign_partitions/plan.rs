@@ -8,6 +8,7 @@ use anyhow::Result;
 use client::TopicPartition;
 use inspection::administration::Administration;
 use inspection::reassignment::throttles;
+use terminal::measures::join;
 
 use crate::json_file::{self, Field};
 
@@ -120,9 +121,7 @@ impl Plan {
             return Err(entry.error(format!("{message}: {twice}")));
         }
         let repeating = all().filter_map(|((partition, replicas), entry)| {
-            let twice = duplicates(replicas.iter().copied());
-            let twice: Vec<String> = twice.iter().map(ToString::to_string).collect();
-            let (partition, twice) = (partition.to_string(), twice.join(","));
+            let twice = join(&duplicates(replicas.iter().copied()));
             (!twice.is_empty())
                 .then(|| (format!("{partition} contains multiple entries for {twice}"), entry))
         });

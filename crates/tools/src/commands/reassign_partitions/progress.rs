@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use anyhow::Result;
 use terminal::measures::{bytes, duration};
-use terminal::output::{Cell, Column, Layout, MISSING, Output, Table};
+use terminal::output::{Cell, Column, Layout, Output, Table};
 use tokio::time::{Instant, sleep};
 
 use inspection::administration::Administration;
@@ -85,7 +85,7 @@ fn table(first: &Sample, second: &Sample, elapsed: Duration) -> Table {
             estimate.and_then(|it| it.bytes_per_second).map(|rate| bytes(rate) + "/s"),
             estimate.and_then(|it| it.seconds_left).map(duration),
         ];
-        let figures = texts.map(|text| Cell::of(text.unwrap_or_else(|| MISSING.to_owned())));
+        let figures = texts.map(Cell::of);
         let names = [Cell::of(destination.partition.to_string()), Cell::of(destination.broker)];
         names.into_iter().chain(figures).collect()
     });

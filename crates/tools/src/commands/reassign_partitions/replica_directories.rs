@@ -1,9 +1,9 @@
 //! The log directory of a replica, and the progress of its move to another one.
 
-use client::TopicPartition;
 use terminal::json_line::Object;
 
 use super::plan::Replica;
+use crate::json_fields::JsonFields;
 
 /// The states of moves in JSON.
 pub(super) const COMPLETED: &str = "COMPLETED";
@@ -53,16 +53,13 @@ impl ReplicaDirectories {
 
     /// The state of the move to `target`, as JSON.
     pub(super) fn object(&self, replica: &Replica, target: &str) -> Object {
-        let TopicPartition { topic, partition: id } = &replica.partition;
         let (current, future) = (self.current.as_deref(), self.future.as_deref());
         let status = match (current, future) {
             (Some(current), None) if current == target => COMPLETED,
             (Some(_), Some(future)) if future == target => IN_PROGRESS,
             _ => INACTIVE,
         };
-        Object::new()
-            .with("topic", topic.as_str())
-            .with("partition", *id)
+        Object::of_partition(&replica.partition)
             .with("broker", replica.broker)
             .with("status", status)
             .with("logDir", current)
@@ -73,6 +70,8 @@ impl ReplicaDirectories {
 
 #[cfg(test)]
 mod tests {
+    use client::TopicPartition;
+
     use super::*;
 
     #[test]

@@ -17,6 +17,7 @@ use super::plan::Plan;
 use super::progress;
 use super::replica_directories::{COMPLETED, IN_PROGRESS, INACTIVE};
 use super::wait::Remaining;
+use crate::json_fields::JsonFields;
 
 /// Prints the progress of each partition, and removes the limits when no partition is being moved.
 ///
@@ -91,15 +92,12 @@ fn text(statuses: &[Status<'_>]) -> String {
 
 impl Status<'_> {
     fn object(&self) -> Object {
-        let TopicPartition { topic, partition: id } = self.partition;
         let status = match () {
             () if self.is_under_way => IN_PROGRESS,
             () if self.current == self.target => COMPLETED,
             () => INACTIVE,
         };
-        Object::new()
-            .with("topic", topic.as_str())
-            .with("partition", *id)
+        Object::of_partition(self.partition)
             .with("status", status)
             .with("replicas", json!(self.current))
             .with("targetReplicas", json!(self.target))

@@ -4,6 +4,7 @@
 use std::collections::BTreeSet;
 
 use client::exception::Exception;
+use terminal::measures::join;
 
 /// The brokers of each partition, in the order of the partitions; none if the text is empty.
 ///
@@ -47,12 +48,11 @@ fn replicas(partition: &str) -> Result<Vec<i32>, Exception> {
     if twice.is_empty() {
         return Ok(replicas);
     }
-    let twice: Vec<_> = twice.iter().map(ToString::to_string).collect();
     Err(Exception {
         class: "org.apache.kafka.tools.AdminCommandFailedException",
         message: format!(
             "Partition replica lists may not contain duplicate entries: {}",
-            twice.join(",")
+            join(&twice)
         ),
     })
 }

@@ -14,6 +14,7 @@ use inspection::{collected, require_all_ids};
 use protocol::ErrorCode;
 
 use crate::cluster::{self, SILENCE};
+use crate::java_text::optional;
 
 use super::{connect, failed};
 
@@ -140,7 +141,7 @@ impl Search {
 
     /// The failure to describe the producers of so many partitions.
     fn undescribed(&self, count: usize, error: &anyhow::Error) -> anyhow::Error {
-        let broker = java_optional(self.broker_id);
+        let broker = optional(self.broker_id);
         let what = format!("Failed to describe producers for {count} partitions on broker");
         failed(format_args!("{what} {broker}"), error)
     }
@@ -232,11 +233,6 @@ async fn check_permissions(admin: &Admin) -> Result<()> {
 fn is_hanging(candidate: &Candidate, known: &BTreeMap<i64, DescribedTransaction>) -> bool {
     let transaction = known.get(&candidate.producer.id);
     transaction.is_none_or(|known| !known.partitions.contains(&candidate.partition))
-}
-
-/// As Java prints a value that may be missing.
-fn java_optional(value: Option<i32>) -> String {
-    value.map_or_else(|| "Optional.empty".to_owned(), |value| format!("Optional[{value}]"))
 }
 
 #[cfg(test)]

@@ -3,6 +3,7 @@
 use client::TopicPartition;
 use client::admin::{ActiveProducer, DescribedTransaction, ListedTransaction};
 use serde_json::{Value, json};
+use terminal::measures::join;
 use terminal::output::{Cell, Column, Layout, Table};
 
 use super::hanging::Candidate;
@@ -45,8 +46,6 @@ pub(super) fn described(id: &str, transaction: &DescribedTransaction, now_ms: i6
         ("partitions", "TopicPartitions"),
     ];
     let partitions = transaction.partitions.iter();
-    let names: Vec<_> = partitions.map(ToString::to_string).collect();
-    let partitions = transaction.partitions.iter();
     let partitions = partitions.map(|it| json!({"topic": it.topic, "partition": it.partition}));
     let row = vec![
         Cell::of(transaction.coordinator_id),
@@ -57,7 +56,7 @@ pub(super) fn described(id: &str, transaction: &DescribedTransaction, now_ms: i6
         Cell::of(transaction.timeout_ms),
         number_or_none(transaction.start_ms),
         number_or_none(transaction.start_ms.map(|start_ms| now_ms - start_ms)),
-        Cell::with_text(partitions.collect::<Value>(), names.join(",")),
+        Cell::with_text(partitions.collect::<Value>(), join(&transaction.partitions)),
     ];
     table(&columns, &["state", "durationMs", "partitions"], [row])
 }

@@ -42,7 +42,7 @@ pub(super) fn plain(name: &str) -> String {
 /// `partitions_assigned` or `partitions_revoked`.
 pub(super) fn partitions(name: &str, partitions: &Partitions) -> String {
     let partitions = partitions.iter();
-    let partitions = partitions.map(|partition| of(partition).finish());
+    let partitions = partitions.map(|partition| Object::of_partition(partition).finish());
     Object::event(name).with_json("partitions", &array(partitions)).finish()
 }
 
@@ -60,7 +60,7 @@ pub(super) fn record_data(record: &ConsumerRecord) -> String {
 /// The event for `received` records, of which those in the summary count.
 pub(super) fn records_consumed(received: usize, summary: &ByPartition<Consumed>) -> String {
     let partitions = summary.iter().map(|(partition, consumed)| {
-        of(partition)
+        Object::of_partition(partition)
             .with("count", consumed.count)
             .with("minOffset", consumed.offset_min)
             .with("maxOffset", consumed.offset_max)
@@ -74,17 +74,14 @@ pub(super) fn records_consumed(received: usize, summary: &ByPartition<Consumed>)
 
 /// The event for a commit, with the error if it has failed.
 pub(super) fn offsets_committed(offsets: &ByPartition<i64>, error: Option<&str>) -> String {
-    let offsets =
-        offsets.iter().map(|(partition, offset)| of(partition).with("offset", *offset).finish());
+    let offsets = offsets.iter().map(|(partition, offset)| {
+        Object::of_partition(partition).with("offset", *offset).finish()
+    });
     let mut event = Object::event("offsets_committed").with_json("offsets", &array(offsets));
     if let Some(error) = error {
         event = event.with("error", error);
     }
     event.with("success", error.is_none()).finish()
-}
-
-fn of(partition: &TopicPartition) -> Object {
-    Object::new().with("topic", partition.topic.as_str()).with("partition", partition.partition)
 }
 
 #[cfg(test)]

@@ -128,7 +128,7 @@ fn the_topics_of_users_are_named_before_internal_ones() {
     let degrade = |snapshot: &mut Snapshot| {
         state(snapshot, 1).leader = None;
         let offline = state(snapshot, 1).clone();
-        snapshot.topology.partitions.insert(TopicPartition::new(TRANSACTION_TOPIC, 0), offline);
+        snapshot.topology.partitions.insert(TopicPartition::new(TRANSACTION_STATE, 0), offline);
     };
     let found = check(degrade, &["offline-partitions"]);
     assert!(found[0].message.ends_with(": t-1, __transaction_state-0."), "{found:?}");
@@ -239,7 +239,7 @@ fn a_transaction_hangs_only_if_all_coordinators_deny_knowing_it() {
     with(|it| it.transactions.coordinated = Err("timeout".to_owned()), &["not-checked"]);
     let offline_coordinator = |snapshot: &mut Snapshot| {
         let state = PartitionState { leader: None, replicas: vec![1], isr: vec![] };
-        snapshot.topology.partitions.insert(TopicPartition::new(TRANSACTION_TOPIC, 0), state);
+        snapshot.topology.partitions.insert(TopicPartition::new(TRANSACTION_STATE, 0), state);
     };
     with(offline_coordinator, &["offline-partitions", "not-checked"]);
 }

@@ -6,6 +6,7 @@ use std::io;
 use serde_json::{Value, json};
 use terminal::Style;
 use terminal::json_line::{Object, array};
+use terminal::measures::join;
 use terminal::output::{Cell, Column, Layout, Output, Table, Width};
 
 use super::{Excerpt, Partition};
@@ -120,6 +121,5 @@ impl Partition {
 
 /// The ids of brokers.
 fn brokers(ids: &[i32]) -> Cell {
-    let texts: Vec<_> = ids.iter().map(ToString::to_string).collect();
-    Cell::with_text(json!(ids), texts.join(","))
+    Cell::with_text(json!(ids), join(ids))
 }
