@@ -1,7 +1,12 @@
 //! Options that may be given once, with the exceptions that jopt-simple throws for them.
 
+use std::str::FromStr;
+
+use client::Properties;
 use client::exception::Exception;
 use terminal::arguments::jopt::Parsed;
+
+use crate::cluster;
 
 /// Arguments whose values are checked when they are read.
 pub(crate) trait SingleValue {
@@ -16,14 +21,18 @@ pub(crate) trait SingleValue {
     /// # Errors
     /// When it was given several times, or is no number of 32 bits.
     fn integer(&self, long: &str) -> Result<Option<i32>, Exception> {
-        let Some(text) = self.single(long)? else {
-            return Ok(None);
-        };
-        let number = text.parse().map(Some);
-        number.map_err(|_| Exception {
-            class: "joptsimple.OptionArgumentConversionException",
-            message: format!("Cannot parse argument '{text}' of option {long}"),
-        })
+        self.number(long)
+    }
+
+    /// Like [`Self::integer`], for a number of any type.
+    fn number<T: FromStr>(&self, long: &str) -> Result<Option<T>, Exception> {
+        let parse = |text: &str| text.parse().map_err(|_| conversion_failure(text, long));
+        self.single(long)?.map(parse).transpose()
+    }
+
+    /// The properties in the file of `--command-config`, which may be given once.
+    fn command_config(&self) -> anyhow::Result<Properties> {
+        cluster::properties(self.single("command-config")?, std::iter::empty())
     }
 }
 
@@ -40,6 +49,14 @@ impl SingleValue for Parsed {
                 ),
             }),
         }
+    }
+}
+
+/// The exception for a value that does not have the type of its option.
+pub(crate) fn conversion_failure(text: &str, long: &str) -> Exception {
+    Exception {
+        class: "joptsimple.OptionArgumentConversionException",
+        message: format!("Cannot parse argument '{text}' of option {long}"),
     }
 }
 

@@ -15,10 +15,10 @@ use broker::node::Node;
 use config::BrokerConfig;
 use rustix::process::getpid;
 use sd_notify::NotifyState;
-use terminal::arguments::KAFKA_VERSION;
 use terminal::call::Call;
 use terminal::output::Output;
 use terminal::signals::{Signals, StopSignal};
+use tools::commands::{print_help, print_version};
 use tools::system;
 
 use super::START;
@@ -48,14 +48,8 @@ pub(crate) fn run(call: &Call, out: &mut dyn Output) -> Result<ExitCode> {
             let is_json = out.objects().is_some();
             return launch(call, &arguments, is_json)?.run(out);
         }
-        Parsed::Help(text) => {
-            write!(out, "{text}")?;
-            return Ok(ExitCode::SUCCESS);
-        }
-        Parsed::Version => {
-            writeln!(out, "{KAFKA_VERSION}")?;
-            return Ok(ExitCode::SUCCESS);
-        }
+        Parsed::Help(text) => return print_help(&text, out),
+        Parsed::Version => return print_version(out),
     };
     run_node(&arguments, &system::variables(), &|_| {}, out)
 }

@@ -29,3 +29,31 @@ pub mod topics;
 pub mod transactions;
 pub mod verifiable_consumer;
 pub mod verifiable_producer;
+
+use std::process::ExitCode;
+
+use anyhow::Result;
+use client::exception::Exception;
+use terminal::arguments::KAFKA_VERSION;
+use terminal::output::{Layout, Output};
+
+/// The layout of the tables in which Kafka's tools end each cell with a tab.
+const TAB_SEPARATED: Layout =
+    Layout::Headed { before: "", separator: "\t", behind_headings: "\t", behind_row: "\t" };
+
+/// Ends a command that was given `--version`.
+pub fn print_version(out: &mut dyn Output) -> Result<ExitCode> {
+    writeln!(out, "{KAFKA_VERSION}")?;
+    Ok(ExitCode::SUCCESS)
+}
+
+/// Ends a command that was given `--help`.
+pub fn print_help(text: &str, out: &mut dyn Output) -> Result<ExitCode> {
+    write!(out, "{text}")?;
+    Ok(ExitCode::SUCCESS)
+}
+
+/// Fails with an `IllegalArgumentException`.
+fn refusal<T, E: From<Exception>>(message: impl Into<String>) -> Result<T, E> {
+    Err(Exception::illegal_argument(message).into())
+}

@@ -23,6 +23,7 @@ use terminal::arguments::OptionSpec;
 use terminal::arguments::argparse::{Parsed, Subcommand};
 use terminal::call::Call;
 use terminal::output::{Output, with_buffer};
+use tools::commands::print_help;
 
 pub(crate) static TOOL: Subcommand = Subcommand {
     name: "",
@@ -58,10 +59,7 @@ pub(crate) fn run(call: &Call, out: &mut dyn Output) -> Result<ExitCode> {
     let (parsed, command) = TOOL.parse_with_words(&call.program, &call.arguments)?;
     let values = match parsed {
         Parsed::Run { values, .. } => values,
-        Parsed::Help(text) => {
-            write!(out, "{text}")?;
-            return Ok(ExitCode::SUCCESS);
-        }
+        Parsed::Help(text) => return print_help(&text, out),
     };
     if command.is_empty() {
         out.heading("Loading...")?;

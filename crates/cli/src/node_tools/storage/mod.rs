@@ -17,6 +17,7 @@ use terminal::arguments::argparse::{Parsed, Subcommand, Tool};
 use terminal::call::Call;
 use terminal::json_line::Object;
 use terminal::output::Output;
+use tools::commands::print_help;
 use tools::feature_levels::{print_defaults, print_dependencies};
 
 pub(crate) use plan::{FormatPlan, check_directory_names, listed_voters, standalone};
@@ -176,10 +177,7 @@ pub(crate) fn run(call: &Call, out: &mut dyn Output) -> Result<ExitCode> {
     static HELD: Tool = TOOL;
     let (subcommand, values) = match HELD.parse(&call.program, &call.arguments)? {
         Parsed::Run { subcommand, values } => (subcommand, values),
-        Parsed::Help(text) => {
-            write!(out, "{text}")?;
-            return Ok(ExitCode::SUCCESS);
-        }
+        Parsed::Help(text) => return print_help(&text, out),
     };
     let config = Path::new(values.last(CONFIG.long).unwrap_or_default());
     match subcommand {

@@ -18,11 +18,12 @@ use std::process::ExitCode;
 use anyhow::{Context, Result, ensure};
 use client::Admin;
 use security::acl::AclFilter;
-use terminal::arguments::{KAFKA_VERSION, UsageError};
+use terminal::arguments::UsageError;
 use terminal::call::Call;
 use terminal::output::Output;
 
 use crate::cluster::{self, Bootstrap, FirstCall};
+use crate::commands::print_version;
 use crate::single_value::SingleValue;
 
 pub use options::TOOL;
@@ -33,10 +34,9 @@ use selection::{Pattern, Selection};
 /// # Errors
 /// When the arguments are wrong; other failures are printed as Kafka's tool prints them.
 pub fn run(call: &Call, out: &mut dyn Output) -> Result<ExitCode> {
-    let parsed = options::read(&call.program, &call.arguments)?;
+    let parsed = TOOL.read_checked(&call.program, &call.arguments, options::check)?;
     if parsed.values.has("version") {
-        writeln!(out, "{KAFKA_VERSION}")?;
-        return Ok(ExitCode::SUCCESS);
+        return print_version(out);
     }
     match cluster::run(act(&Selection { program: &call.program, parsed: &parsed }, out)) {
         Ok(()) => Ok(ExitCode::SUCCESS),
@@ -66,8 +66,7 @@ async fn act(selection: &Selection<'_>, out: &mut dyn Output) -> Result<()> {
 }
 
 async fn connect(selection: &Selection<'_>, first_call: &'static str) -> Result<Admin> {
-    let file = selection.parsed.single("command-config")?;
-    let properties = cluster::properties(file, std::iter::empty())?;
+    let properties = selection.parsed.command_config()?;
     let bootstrap = Bootstrap::of(selection.values()).context("no address to connect to")?;
     cluster::admin_with_controller(bootstrap, &properties, FirstCall::new(first_call)).await
 }

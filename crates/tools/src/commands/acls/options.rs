@@ -1,7 +1,7 @@
 //! The options of the tool, and the combinations that it rejects.
 
-use terminal::arguments::jopt::{Parsed, Tool};
-use terminal::arguments::{OptionSpec, UsageError, Values};
+use terminal::arguments::jopt::Tool;
+use terminal::arguments::{OptionSpec, Values};
 
 pub const TOOL: Tool = Tool {
     about: "Adds, removes and lists ACLs, and explains what they allow. Options that name \
@@ -85,15 +85,7 @@ pub const TOOL: Tool = Tool {
 const ACTIONS: [&str; 4] = ["add", "remove", "list", "explain"];
 const ENTRY_OPTIONS: [&str; 4] = ["allow-host", "allow-principal", "deny-host", "deny-principal"];
 
-/// Reads the arguments.
-///
-/// # Errors
-/// When they are not arguments of this tool, or ask for its help.
-pub(super) fn read(program: &str, arguments: &[String]) -> Result<Parsed, UsageError> {
-    TOOL.read_checked(program, arguments, check)
-}
-
-fn check(values: &Values) -> Result<(), String> {
+pub(super) fn check(values: &Values) -> Result<(), String> {
     let has = |option: &str| values.has(option);
     let require = |holds: bool, message: &str| if holds { Ok(()) } else { Err(message.to_owned()) };
     let bootstrap = "--bootstrap-server or --bootstrap-controller must be specified";

@@ -12,7 +12,7 @@ use super::*;
 /// Reads a command line. The error is the first line of the message.
 fn select<T>(line: &str, read: impl FnOnce(&Selection<'_>) -> Result<T>) -> Result<T, String> {
     let (arguments, _) = split(&format!("--bootstrap-server a:1 {line} "));
-    let parsed = options::read("acls", &arguments).map_err(anyhow::Error::from);
+    let parsed = TOOL.read_checked("acls", &arguments, options::check).map_err(anyhow::Error::from);
     let selected = parsed.and_then(|parsed| read(&Selection { program: "acls", parsed: &parsed }));
     selected.map_err(|error| error.to_string().lines().next().unwrap().to_owned())
 }

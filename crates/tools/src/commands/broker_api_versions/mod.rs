@@ -10,13 +10,14 @@ use client::admin::NodeDescription;
 use client::{Admin, Cluster, Purpose};
 use net::transport::Address;
 use serde_json::Value;
+use terminal::arguments::OptionSpec;
 use terminal::arguments::jopt::Tool;
-use terminal::arguments::{KAFKA_VERSION, OptionSpec};
 use terminal::call::Call;
 use terminal::json_line::Object;
 use terminal::output::Output;
 
 use crate::cluster;
+use crate::commands::print_version;
 use crate::json_fields::JsonFields;
 use crate::single_value::SingleValue;
 
@@ -44,12 +45,10 @@ const REQUEST_TIMEOUT_MS: &str = "5000";
 pub fn run(call: &Call, out: &mut dyn Output) -> Result<ExitCode> {
     let parsed = TOOL.read(&call.program, &call.arguments)?;
     if parsed.values.has("version") {
-        writeln!(out, "{KAFKA_VERSION}")?;
-        return Ok(ExitCode::SUCCESS);
+        return print_version(out);
     }
     let servers = parsed.single("bootstrap-server")?.unwrap_or_default();
-    let file = parsed.single("command-config")?;
-    let mut properties = cluster::properties(file, std::iter::empty())?;
+    let mut properties = parsed.command_config()?;
     properties.set_default("client.id", CLIENT_ID);
     properties.set_default("request.timeout.ms", REQUEST_TIMEOUT_MS);
     let outcome = cluster::run(async {

@@ -12,12 +12,12 @@ use std::process::ExitCode;
 use anyhow::Result;
 use client::admin::{ConfigOp, ConfigResource, ConfigResourceType};
 use inspection::administration::Administration;
-use terminal::arguments::KAFKA_VERSION;
 use terminal::arguments::jopt::Parsed;
 use terminal::call::Call;
 use terminal::output::Output;
 
 use crate::cluster::{self, Bootstrap, FirstCall, TOOL_TIMEOUT};
+use crate::commands::print_version;
 use crate::single_value::SingleValue;
 use crate::system::Random;
 
@@ -30,10 +30,9 @@ use subscription::Subscription;
 /// # Errors
 /// When the arguments are wrong; what fails later is printed as Kafka's tool does.
 pub fn run(call: &Call, out: &mut dyn Output) -> Result<ExitCode> {
-    let parsed = options::read(&call.program, &call.arguments)?;
+    let parsed = TOOL.read_checked(&call.program, &call.arguments, options::check)?;
     if parsed.values.has("version") {
-        writeln!(out, "{KAFKA_VERSION}")?;
-        return Ok(ExitCode::SUCCESS);
+        return print_version(out);
     }
     let action = Action::of(&parsed)?;
     let outcome = act(&parsed, action, out);
@@ -42,7 +41,7 @@ pub fn run(call: &Call, out: &mut dyn Output) -> Result<ExitCode> {
 
 fn act(parsed: &Parsed, action: Action, out: &mut dyn Output) -> Result<()> {
     let servers = parsed.single("bootstrap-server")?.unwrap_or_default();
-    let properties = cluster::properties(parsed.single("command-config")?, std::iter::empty())?;
+    let properties = parsed.command_config()?;
     cluster::run(async {
         let first = FirstCall { name: action.first_call(), timeout: Some(TOOL_TIMEOUT) };
         let bootstrap = Bootstrap::Brokers(servers);

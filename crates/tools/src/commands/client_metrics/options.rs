@@ -2,10 +2,10 @@
 
 use anyhow::Result;
 use client::admin::ConfigOp;
-use client::exception::Exception;
 use terminal::arguments::jopt::{Parsed, Tool};
-use terminal::arguments::{OptionSpec, UsageError, Values};
+use terminal::arguments::{OptionSpec, Values};
 
+use crate::commands::refusal;
 use crate::single_value::SingleValue;
 
 pub const TOOL: Tool = Tool {
@@ -57,15 +57,7 @@ const ACTIONS: [&str; 4] = ["alter", "delete", "describe", "list"];
 const SETTINGS: [(&str, &str); 3] =
     [("interval", "interval.ms"), ("metrics", "metrics"), ("match", "match")];
 
-/// Reads the arguments.
-///
-/// # Errors
-/// When they are not arguments of this tool, or it has to be said how it is used.
-pub(super) fn read(program: &str, arguments: &[String]) -> Result<Parsed, UsageError> {
-    TOOL.read_checked(program, arguments, check)
-}
-
-fn check(values: &Values) -> Result<(), String> {
+pub(super) fn check(values: &Values) -> Result<(), String> {
     if ACTIONS.iter().filter(|action| values.has(action)).count() != 1 {
         let actions = "--alter, --delete, --describe or --list";
         return Err(format!("Command must include exactly one action: {actions}."));
@@ -137,17 +129,15 @@ fn changes(parsed: &Parsed) -> Result<Vec<ConfigOp>> {
     Ok(changes.collect())
 }
 
-fn refusal<T>(message: &str) -> Result<T> {
-    Err(Exception::illegal_argument(message).into())
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
 
     fn action(line: &str) -> Result<Action, String> {
         let arguments: Vec<String> = line.split(' ').map(str::to_owned).collect();
-        let parsed = read("kafka-client-metrics", &arguments).map_err(|error| error.usage)?;
+        let parsed = TOOL
+            .read_checked("kafka-client-metrics", &arguments, check)
+            .map_err(|error| error.usage)?;
         Action::of(&parsed).map_err(|error| error.to_string())
     }
 

@@ -4,13 +4,13 @@
 mod tests;
 
 use anyhow::Result;
-use client::exception::Exception;
 use terminal::arguments::UsageError;
 use terminal::arguments::jopt::Parsed;
 
 use super::changes::Changes;
 use super::entities::{Entities, EntityType};
 use super::options::TOOL;
+use crate::commands::refusal;
 
 /// An action and the entities that it is for.
 #[derive(Debug)]
@@ -129,8 +129,4 @@ fn check_alteration(parsed: &Parsed, entities: &Entities) -> Result<()> {
         );
     }
     Ok(())
-}
-
-fn refusal<T>(message: impl Into<String>) -> Result<T> {
-    Err(Exception::illegal_argument(message).into())
 }

@@ -11,6 +11,7 @@ use terminal::arguments::jopt::Parsed;
 use terminal::json_line::Object;
 use terminal::measures::join;
 
+use crate::commands::refusal;
 use crate::single_value::SingleValue;
 
 /// A type of entities.
@@ -231,10 +232,6 @@ fn check_together(types: &[EntityType]) -> Result<(), Exception> {
 fn can_be_resolved(host: &str) -> bool {
     use std::net::ToSocketAddrs;
     (host, 0).to_socket_addrs().is_ok()
-}
-
-fn refusal<T>(message: impl Into<String>) -> Result<T, Exception> {
-    Err(Exception::illegal_argument(message))
 }
 
 #[cfg(test)]

@@ -20,12 +20,12 @@ use anyhow::Result;
 use client::exception::Exception;
 use inspection::administration::Administration;
 use terminal::Style;
-use terminal::arguments::KAFKA_VERSION;
 use terminal::arguments::jopt::Parsed;
 use terminal::call::Call;
 use terminal::output::Output;
 
 use crate::cluster::{self, ADMIN_CLIENT_ID, Bootstrap, FirstCall};
+use crate::commands::print_version;
 use crate::single_value::SingleValue;
 use crate::system::is_io_error;
 
@@ -41,8 +41,7 @@ pub use options::TOOL;
 pub fn run(call: &Call, out: &mut dyn Output) -> Result<ExitCode> {
     let parsed = arguments::read(&call.program, &call.arguments)?;
     if parsed.values.has("version") {
-        writeln!(out, "{KAFKA_VERSION}")?;
-        return Ok(ExitCode::SUCCESS);
+        return print_version(out);
     }
     let Err(error) = execute(&parsed, out) else {
         return Ok(ExitCode::SUCCESS);
@@ -68,7 +67,7 @@ pub fn run(call: &Call, out: &mut dyn Output) -> Result<ExitCode> {
 fn execute(parsed: &Parsed, out: &mut dyn Output) -> Result<()> {
     let arguments = Arguments::of(parsed)?;
     let bootstrap = Bootstrap::of(&parsed.values).unwrap_or(Bootstrap::Brokers(""));
-    let mut properties = cluster::properties(parsed.single("command-config")?, std::iter::empty())?;
+    let mut properties = parsed.command_config()?;
     properties.set_default("client.id", ADMIN_CLIENT_ID);
     cluster::run(async {
         let first = FirstCall::new(arguments.first_call());

@@ -16,6 +16,7 @@ use super::changes::Changes;
 use super::credentials::is_mechanism;
 use super::entities::{Entities, EntityType};
 use crate::cluster::first_failure;
+use crate::commands::refusal;
 use crate::java_text::numbers;
 
 /// The quotas of users and clients.
@@ -63,7 +64,7 @@ pub(super) async fn alter(
     let deleted = changes.delete.iter().map(String::as_str);
     let missing: Vec<_> = deleted.filter(|name| !there.contains_key(*name)).collect();
     if !missing.is_empty() {
-        return Ok(refusal(format!("Invalid config(s): {}", missing.join(",")))?);
+        return refusal(format!("Invalid config(s): {}", missing.join(",")));
     }
     let parts = entities.types.iter().zip(&entities.names);
     let parts = parts.map(|(entity_type, name)| {
@@ -142,7 +143,7 @@ pub(super) fn check_of_addresses(changes: &Changes) -> Result<(), Exception> {
 
 async fn quotas(cluster: &Administration, entities: &Entities) -> Result<Quotas> {
     if entities.names.len() > entities.types.len() {
-        return Ok(refusal("More entity names specified than entity types")?);
+        return refusal("More entity names specified than entity types");
     }
     let mut filter = Vec::new();
     let mut names = entities.names.iter();
@@ -209,8 +210,4 @@ fn line(entity: &ClientQuotaEntity, quotas: &BTreeMap<String, f64>) -> String {
     let values = values.map(|(name, value)| format!("{name}={}", numbers::double(*value)));
     let values: Vec<_> = values.collect();
     format!("Quota configs for {} are {}", parts.join(", "), values.join(", "))
-}
-
-fn refusal<T>(message: impl Into<String>) -> Result<T, Exception> {
-    Err(Exception::illegal_argument(message))
 }

@@ -12,13 +12,6 @@ use super::formatter::Formatter;
 use super::options::TOOL;
 use crate::cluster;
 
-/// The result of reading the arguments.
-#[derive(Debug)]
-pub(super) enum Request {
-    Version,
-    Consume(Box<Arguments>),
-}
-
 #[derive(Debug)]
 pub(super) struct Arguments {
     pub(super) bootstrap_servers: String,
@@ -51,13 +44,14 @@ pub(super) enum Source {
 }
 
 /// Reads the arguments behind `program`. `random` makes a name for the group if none is given.
+/// Returns none for `--version`.
 ///
 /// # Errors
 /// When they are not arguments of this tool, or a file cannot be read.
-pub(super) fn read(program: &str, arguments: &[String], random: u32) -> Result<Request> {
+pub(super) fn read(program: &str, arguments: &[String], random: u32) -> Result<Option<Arguments>> {
     let values = TOOL.read(program, arguments)?.values;
     if values.has("version") {
-        return Ok(Request::Version);
+        return Ok(None);
     }
     let refuse = |message: String| TOOL.refusal(program, &message);
     let source = source(&values).map_err(refuse)?;
@@ -69,7 +63,7 @@ pub(super) fn read(program: &str, arguments: &[String], random: u32) -> Result<R
     let formatter = formatter.map_err(|error| refuse(format!("{error:#}")))?;
     let count = values.number::<i32>("max-messages").map_err(refuse)?;
     let timeout = values.number::<i64>("timeout-ms").map_err(refuse)?;
-    Ok(Request::Consume(Box::new(Arguments {
+    Ok(Some(Arguments {
         bootstrap_servers: values.last("bootstrap-server").unwrap_or_default().into(),
         source,
         consumer,
@@ -82,7 +76,7 @@ pub(super) fn read(program: &str, arguments: &[String], random: u32) -> Result<R
         is_error_skipped: values.has("skip-message-on-error"),
         is_systest: values.has("enable-systest-events"),
         warnings,
-    })))
+    }))
 }
 
 fn source(values: &Values) -> Result<Source, String> {

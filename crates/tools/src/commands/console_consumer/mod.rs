@@ -22,16 +22,16 @@ use std::time::Duration;
 
 use anyhow::{Context, Error, Result};
 use client::ConsumerRecord;
-use terminal::arguments::KAFKA_VERSION;
 use terminal::call::Call;
 use terminal::output::Output;
 use terminal::signals::{OnHangup, Signals, StopSignal};
 use tokio::time::Instant;
 
-use self::arguments::{Arguments, Request};
+use self::arguments::Arguments;
 use self::formatter::Formatter;
 use self::source::Records;
 use crate::cluster;
+use crate::commands::print_version;
 use crate::system::Random;
 
 pub use options::TOOL;
@@ -45,12 +45,8 @@ const TEXT_BYTES_MAX: usize = 1 << 20;
 /// When the arguments are none, or the consumer cannot be made.
 pub fn run(call: &Call, out: &mut dyn Output) -> Result<ExitCode> {
     let random = Random::number() as u32;
-    let arguments = match arguments::read(&call.program, &call.arguments, random)? {
-        Request::Version => {
-            writeln!(out, "{KAFKA_VERSION}")?;
-            return Ok(ExitCode::SUCCESS);
-        }
-        Request::Consume(arguments) => *arguments,
+    let Some(arguments) = arguments::read(&call.program, &call.arguments, random)? else {
+        return print_version(out);
     };
     for warning in &arguments.warnings {
         writeln!(out, "{warning}")?;

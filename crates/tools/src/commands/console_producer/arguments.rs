@@ -14,13 +14,6 @@ use super::line_reader::LineFormat;
 use super::options::TOOL;
 use crate::cluster;
 
-/// The result of reading the arguments.
-#[derive(Debug)]
-pub(super) enum Request {
-    Version,
-    Produce(Box<Arguments>),
-}
-
 #[derive(Debug)]
 pub(super) struct Arguments {
     pub(super) bootstrap_servers: String,
@@ -35,14 +28,14 @@ pub(super) struct Arguments {
     pub(super) warnings: Vec<String>,
 }
 
-/// Reads the arguments behind `program`.
+/// Reads the arguments behind `program`. Returns none for `--version`.
 ///
 /// # Errors
 /// When they are not arguments of this tool, or a file cannot be read.
-pub(super) fn read(program: &str, arguments: &[String]) -> Result<Request> {
+pub(super) fn read(program: &str, arguments: &[String]) -> Result<Option<Arguments>> {
     let values = TOOL.read(program, arguments)?.values;
     if values.has("version") {
-        return Ok(Request::Version);
+        return Ok(None);
     }
     let refuse = |message: String| TOOL.refusal(program, &message);
     let warnings = deprecations(&values).map_err(refuse)?;
@@ -62,7 +55,7 @@ pub(super) fn read(program: &str, arguments: &[String]) -> Result<Request> {
     let lines = LineFormat::configure(&reader)?;
     cluster::warn_of_unknown(&reader);
     let text = |long| values.last(long).unwrap_or_default().to_owned();
-    Ok(Request::Produce(Box::new(Arguments {
+    Ok(Some(Arguments {
         bootstrap_servers: text("bootstrap-server"),
         topic: text("topic"),
         is_sync: values.has("sync"),
@@ -70,7 +63,7 @@ pub(super) fn read(program: &str, arguments: &[String]) -> Result<Request> {
         lines,
         producer,
         warnings,
-    })))
+    }))
 }
 
 /// Warnings about deprecated options; an option together with its successor is refused.
@@ -172,17 +165,14 @@ mod tests {
 
     const SERVER: &str = "--bootstrap-server a:1 --topic t";
 
-    fn read_line(line: &str) -> Result<Request> {
+    fn read_line(line: &str) -> Result<Option<Arguments>> {
         let line = format!("{SERVER} {line}");
         let arguments: Vec<String> = line.split_whitespace().map(str::to_owned).collect();
         read("tool", &arguments)
     }
 
-    fn arguments(line: &str) -> Box<Arguments> {
-        match read_line(line).unwrap() {
-            Request::Produce(arguments) => arguments,
-            Request::Version => panic!("{line}"),
-        }
+    fn arguments(line: &str) -> Arguments {
+        read_line(line).unwrap().expect(line)
     }
 
     #[test]

@@ -19,17 +19,17 @@ use std::process::ExitCode;
 use std::time::Duration;
 
 use anyhow::{Context, Result};
-use terminal::arguments::KAFKA_VERSION;
 use terminal::call::Call;
 use terminal::output::Output;
 use terminal::signals::{OnHangup, Signals};
 use tokio::time::timeout;
 
-use self::arguments::{Arguments, Request};
+use self::arguments::Arguments;
 use self::input::{Lines, Next};
 use self::line_reader::LineFormat;
 use self::sending::{OnArrival, Sending};
 use crate::cluster;
+use crate::commands::print_version;
 
 pub use options::TOOL;
 
@@ -46,12 +46,8 @@ const IDLE: Duration = Duration::from_millis(2);
 /// When the arguments are none, a line cannot be read as they say, or a line could not be sent that
 /// was waited for.
 pub fn run(call: &Call, out: &mut dyn Output) -> Result<ExitCode> {
-    let arguments = match arguments::read(&call.program, &call.arguments)? {
-        Request::Version => {
-            writeln!(out, "{KAFKA_VERSION}")?;
-            return Ok(ExitCode::SUCCESS);
-        }
-        Request::Produce(arguments) => *arguments,
+    let Some(arguments) = arguments::read(&call.program, &call.arguments)? else {
+        return print_version(out);
     };
     for warning in &arguments.warnings {
         writeln!(out, "{warning}")?;

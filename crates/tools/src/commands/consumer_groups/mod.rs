@@ -27,12 +27,13 @@ use std::process::ExitCode;
 use anyhow::{Result, anyhow};
 use client::exception::Exception;
 use inspection::groups::ClusterGroups;
+use terminal::arguments::Values;
 use terminal::arguments::jopt::Parsed;
-use terminal::arguments::{KAFKA_VERSION, Values};
 use terminal::call::Call;
 use terminal::output::Output;
 
 use crate::cluster::{self, ADMIN_CLIENT_ID, Bootstrap, FirstCall};
+use crate::commands::print_version;
 use crate::single_value::SingleValue;
 
 pub(crate) use csv::read as read_plan;
@@ -46,8 +47,7 @@ pub(crate) use reset::{ago_ms, moment_ms};
 pub fn run(call: &Call, out: &mut dyn Output) -> Result<ExitCode> {
     let parsed = TOOL.read(&call.program, &call.arguments)?;
     if parsed.values.has("version") {
-        writeln!(out, "{KAFKA_VERSION}")?;
-        return Ok(ExitCode::SUCCESS);
+        return print_version(out);
     }
     let refuse = |message: &str| anyhow!(TOOL.refusal(&call.program, message));
     options::check(&parsed.values).map_err(|message| refuse(&message))?;
@@ -84,8 +84,7 @@ fn validate_regex(regex: &str, out: &mut dyn Write) -> Result<()> {
 
 fn act(parsed: &Parsed, out: &mut dyn Output) -> Result<()> {
     let servers = parsed.single("bootstrap-server")?.unwrap_or_default();
-    let file = parsed.single("command-config")?;
-    let mut properties = cluster::properties(file, std::iter::empty())?;
+    let mut properties = parsed.command_config()?;
     properties.set_default("client.id", ADMIN_CLIENT_ID);
     cluster::run(async {
         let values = &parsed.values;

@@ -17,12 +17,12 @@ use anyhow::Result;
 use client::exception::Exception;
 use client::{Cluster, Consumer, ConsumerRecord, Properties};
 use terminal::Unit;
-use terminal::arguments::KAFKA_VERSION;
 use terminal::call::Call;
 use terminal::output::Output;
 use tokio::time::Instant;
 
 use crate::cluster;
+use crate::commands::print_version;
 use crate::metrics_table;
 use crate::system;
 use crate::topic_pattern;
@@ -42,8 +42,7 @@ const POLL: Duration = Duration::from_millis(100);
 pub fn run(call: &Call, out: &mut dyn Output) -> Result<ExitCode> {
     let parsed = TOOL.read(&call.program, &call.arguments)?;
     if parsed.values.has("version") {
-        writeln!(out, "{KAFKA_VERSION}")?;
-        return Ok(ExitCode::SUCCESS);
+        return print_version(out);
     }
     let refuse = |message: String| TOOL.refusal(&call.program, &message);
     options::check(&parsed.values).map_err(refuse)?;

@@ -13,13 +13,13 @@ use anyhow::Result;
 use client::Admin;
 use client::admin::{DelegationToken, NewDelegationToken, Principal};
 use java::DateFormat;
-use terminal::arguments::KAFKA_VERSION;
 use terminal::arguments::jopt::Parsed;
 use terminal::call::Call;
 use terminal::json_line::Object;
 use terminal::output::Output;
 
 use crate::cluster::{self, Bootstrap, FirstCall};
+use crate::commands::print_version;
 use crate::single_value::SingleValue;
 
 use options::Action;
@@ -41,10 +41,9 @@ const COLUMNS: [(&str, usize); 8] = [
 /// # Errors
 /// When the arguments are wrong; later failures are printed as Kafka's tool does.
 pub fn run(call: &Call, out: &mut dyn Output) -> Result<ExitCode> {
-    let parsed = options::read(&call.program, &call.arguments)?;
+    let parsed = TOOL.read_checked(&call.program, &call.arguments, options::check)?;
     if parsed.values.has("version") {
-        writeln!(out, "{KAFKA_VERSION}")?;
-        return Ok(ExitCode::SUCCESS);
+        return print_version(out);
     }
     cluster::report_outcome(connect_and_act(&parsed, out), cluster::exception_of)
 }
@@ -52,7 +51,7 @@ pub fn run(call: &Call, out: &mut dyn Output) -> Result<ExitCode> {
 fn connect_and_act(parsed: &Parsed, out: &mut dyn Output) -> Result<()> {
     let action = Action::of(parsed)?;
     let bootstrap = Bootstrap::Brokers(parsed.single("bootstrap-server")?.unwrap_or_default());
-    let properties = cluster::properties(parsed.single("command-config")?, std::iter::empty())?;
+    let properties = parsed.command_config()?;
     cluster::run(async {
         let admin =
             cluster::admin(bootstrap, &properties, FirstCall::new(action.call_name())).await?;

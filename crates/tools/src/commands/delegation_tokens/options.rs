@@ -4,7 +4,7 @@ use anyhow::Result;
 use client::admin::{Principal, TokenHmac};
 use client::exception::Exception;
 use terminal::arguments::jopt::{Parsed, Tool};
-use terminal::arguments::{OptionSpec, UsageError, Values, missing_option};
+use terminal::arguments::{OptionSpec, Values, missing_option};
 
 use crate::single_value::SingleValue;
 
@@ -71,15 +71,7 @@ pub(super) enum Action {
     Describe { owners: Vec<Principal> },
 }
 
-/// Reads the arguments.
-///
-/// # Errors
-/// When they are not arguments of this tool, or its help is requested.
-pub(super) fn read(program: &str, arguments: &[String]) -> Result<Parsed, UsageError> {
-    TOOL.read_checked(program, arguments, check)
-}
-
-fn check(values: &Values) -> Result<(), String> {
+pub(super) fn check(values: &Values) -> Result<(), String> {
     let given: Vec<_> = ACTIONS.into_iter().filter(|(action, ..)| values.has(action)).collect();
     let [(action, required, excluded)] = given[..] else {
         let actions = "--create, --renew, --expire or --describe";
@@ -144,7 +136,9 @@ mod tests {
     fn action(line: &str) -> Result<Action, String> {
         let line = format!("--bootstrap-server x:1 --command-config c {line}");
         let arguments: Vec<String> = line.split(' ').map(str::to_owned).collect();
-        let parsed = read("kafka-delegation-tokens", &arguments).map_err(|error| error.usage)?;
+        let parsed = TOOL
+            .read_checked("kafka-delegation-tokens", &arguments, check)
+            .map_err(|error| error.usage)?;
         Action::of(&parsed).map_err(|error| error.to_string())
     }
 

@@ -11,12 +11,13 @@ use client::TopicPartition;
 use client::exception::Exception;
 use serde_json::Value;
 use terminal::Style;
+use terminal::arguments::OptionSpec;
 use terminal::arguments::jopt::{Parsed, Tool};
-use terminal::arguments::{KAFKA_VERSION, OptionSpec};
 use terminal::call::Call;
 use terminal::output::{Cell, Column, Layout, Output, Table, Width};
 
 use crate::cluster::{self, Bootstrap, FirstCall};
+use crate::commands::print_version;
 use crate::json_file;
 use crate::single_value::SingleValue;
 
@@ -47,15 +48,14 @@ type Outcome = Result<i64, Exception>;
 pub fn run(call: &Call, out: &mut dyn Output) -> Result<ExitCode> {
     let parsed = TOOL.read(&call.program, &call.arguments)?;
     if parsed.values.has("version") {
-        writeln!(out, "{KAFKA_VERSION}")?;
-        return Ok(ExitCode::SUCCESS);
+        return print_version(out);
     }
     cluster::report_outcome(delete(&parsed, out), cluster::words_of)
 }
 
 fn delete(parsed: &Parsed, out: &mut dyn Output) -> Result<()> {
     let servers = parsed.single("bootstrap-server")?.unwrap_or_default();
-    let properties = cluster::properties(parsed.single("command-config")?, std::iter::empty())?;
+    let properties = parsed.command_config()?;
     let path = parsed.single("offset-json-file")?.unwrap_or_default();
     let offsets = offsets::parse(&json_file::text(path)?)?;
     out.heading("Executing records delete operation")?;

@@ -35,11 +35,12 @@ use std::process::ExitCode;
 
 use anyhow::Result;
 
-use terminal::arguments::{KAFKA_VERSION, UsageError};
+use terminal::arguments::UsageError;
 use terminal::call::Call;
 use terminal::output::{Output, with_buffer};
 use terminal::{Progress, Unit};
 
+use crate::commands::print_version;
 pub use arguments::GRAMMAR;
 use arguments::{DumpArguments, Parsed};
 use file::DumpedFile;
@@ -52,10 +53,7 @@ use findings::Findings;
 pub fn run(call: &Call, out: &mut dyn Output) -> Result<ExitCode> {
     let arguments = match arguments::parse(&call.program, &call.arguments)? {
         Parsed::Dump(arguments) => arguments,
-        Parsed::Version => {
-            writeln!(out, "{KAFKA_VERSION}")?;
-            return Ok(ExitCode::SUCCESS);
-        }
+        Parsed::Version => return print_version(out),
         Parsed::Help(text) => return Err(UsageError::of_help(text).into()),
     };
     let progress = progress(&arguments.files);

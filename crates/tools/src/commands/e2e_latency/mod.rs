@@ -12,16 +12,16 @@ use anyhow::{Result, anyhow, bail};
 use client::admin::NewTopic;
 use client::consumer::SeekTo;
 use client::{Admin, Cluster, Consumer, ConsumerRecord, Properties, Record, TopicPartition};
-use terminal::arguments::KAFKA_VERSION;
 use terminal::call::Call;
 use terminal::json_line::Object;
 use terminal::output::Output;
 
 use crate::cluster;
+use crate::commands::print_version;
 use crate::producing;
 
+use options::Plan;
 pub use options::TOOL;
-use options::{Asked, Plan};
 
 /// The longest wait for a record.
 const POLL: Duration = Duration::from_secs(60);
@@ -34,12 +34,8 @@ const PROGRESS: usize = 1000;
 /// # Errors
 /// When the arguments are wrong; what fails later is printed as Kafka's tool does.
 pub fn run(call: &Call, out: &mut dyn Output) -> Result<ExitCode> {
-    let plan = match options::read(call, out)? {
-        Asked::Version => {
-            writeln!(out, "{KAFKA_VERSION}")?;
-            return Ok(ExitCode::SUCCESS);
-        }
-        Asked::Test(plan) => plan,
+    let Some(plan) = options::read(call, out)? else {
+        return print_version(out);
     };
     let outcome = (|| {
         let properties = cluster::properties(plan.file.as_deref(), std::iter::empty())?;

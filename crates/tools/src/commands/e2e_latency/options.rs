@@ -53,13 +53,6 @@ pub const TOOL: Tool = Tool {
 const WORDS: [&str; 6] =
     ["bootstrap-server", "topic", "num-records", "producer-acks", "record-size", "command-config"];
 
-/// The result of reading the arguments.
-#[derive(Debug)]
-pub(super) enum Asked {
-    Version,
-    Test(Plan),
-}
-
 /// The test to run.
 #[derive(Debug)]
 pub(super) struct Plan {
@@ -77,11 +70,11 @@ pub(super) struct Plan {
     header_value_bytes: Option<usize>,
 }
 
-/// Reads the arguments; a warning about their form is printed.
+/// Reads the arguments; a warning about their form is printed. Returns none for `--version`.
 ///
 /// # Errors
 /// When they are no test, in the words of Kafka's tool.
-pub(super) fn read(call: &Call, out: &mut dyn Write) -> Result<Asked> {
+pub(super) fn read(call: &Call, out: &mut dyn Write) -> Result<Option<Plan>> {
     let mut arguments = call.arguments.clone();
     if !arguments.iter().any(|argument| argument.starts_with("--")) {
         let count = arguments.len();
@@ -103,7 +96,7 @@ pub(super) fn read(call: &Call, out: &mut dyn Write) -> Result<Asked> {
     }
     let parsed = TOOL.read(&call.program, &arguments)?;
     if parsed.values.has("version") {
-        return Ok(Asked::Version);
+        return Ok(None);
     }
     let text = |option| -> Result<String, Exception> {
         let text = parsed.single(option)?;
@@ -130,7 +123,7 @@ pub(super) fn read(call: &Call, out: &mut dyn Write) -> Result<Asked> {
         Ok(usize::try_from(number)?)
     };
     let header_rule = "non-negative integer or -1 for null header value";
-    Ok(Asked::Test(Plan {
+    Ok(Some(Plan {
         servers: text("bootstrap-server")?,
         topic: text("topic")?,
         record_count: usize::try_from(number("num-records", 1, "positive integer")?)?,

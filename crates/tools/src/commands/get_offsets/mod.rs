@@ -13,13 +13,14 @@ use client::exception::Exception;
 use client::{Admin, Topic, TopicPartition};
 use inspection::listed_offsets;
 use protocol::address::split_host_port;
+use terminal::arguments::OptionSpec;
 use terminal::arguments::jopt::{Parsed, Tool, parse};
-use terminal::arguments::{KAFKA_VERSION, OptionSpec};
 use terminal::call::Call;
 use terminal::json_line::Object;
 use terminal::output::Output;
 
 use crate::cluster::{self, Bootstrap, FirstCall};
+use crate::commands::print_version;
 use crate::json_fields::JsonFields;
 use crate::single_value::SingleValue;
 
@@ -71,8 +72,7 @@ pub fn run(call: &Call, out: &mut dyn Output) -> Result<ExitCode> {
         Ok(_) => {
             let parsed = TOOL.read(&call.program, &call.arguments)?;
             if parsed.values.has("version") {
-                writeln!(out, "{KAFKA_VERSION}")?;
-                return Ok(ExitCode::SUCCESS);
+                return print_version(out);
             }
             check_addresses(call, &parsed)?;
             print(&parsed, out)
@@ -101,8 +101,7 @@ fn print(parsed: &Parsed, out: &mut dyn Output) -> Result<()> {
     let spec = offset_spec(parsed.single("time")?.unwrap_or("latest"))?;
     let exclude_internal = parsed.values.has("exclude-internal-topics");
     let servers = parsed.single("bootstrap-server")?.unwrap_or_default();
-    let file = parsed.single("command-config")?;
-    let mut properties = cluster::properties(file, std::iter::empty())?;
+    let mut properties = parsed.command_config()?;
     properties.set("client.id", CLIENT_ID);
     cluster::run(async {
         let first = FirstCall::new("listTopics");

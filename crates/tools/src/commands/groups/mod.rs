@@ -11,11 +11,12 @@ use anyhow::Result;
 use client::admin::{GroupListing, GroupType};
 use client::exception::Exception;
 use terminal::arguments::jopt::{Parsed, Tool};
-use terminal::arguments::{KAFKA_VERSION, OptionSpec, UsageError, Values};
+use terminal::arguments::{OptionSpec, UsageError, Values};
 use terminal::call::Call;
 use terminal::output::Output;
 
 use crate::cluster::{self, Bootstrap, FirstCall, TOOL_TIMEOUT};
+use crate::commands::print_version;
 use crate::single_value::SingleValue;
 
 use listing::Filter;
@@ -51,8 +52,7 @@ pub const TOOL: Tool = Tool {
 pub fn run(call: &Call, out: &mut dyn Output) -> Result<ExitCode> {
     let parsed = read(call)?;
     if parsed.values.has("version") {
-        writeln!(out, "{KAFKA_VERSION}")?;
-        return Ok(ExitCode::SUCCESS);
+        return print_version(out);
     }
     let filter = filter(&parsed)?;
     let listed = list(&parsed).and_then(|groups| {
@@ -105,7 +105,7 @@ fn filter(parsed: &Parsed) -> Result<Filter, Exception> {
 
 fn list(parsed: &Parsed) -> Result<Vec<GroupListing>> {
     let servers = parsed.single("bootstrap-server")?.unwrap_or_default();
-    let properties = cluster::properties(parsed.single("command-config")?, std::iter::empty())?;
+    let properties = parsed.command_config()?;
     cluster::run(async {
         let first = FirstCall { name: "listGroups", timeout: Some(TOOL_TIMEOUT) };
         let admin = cluster::admin(Bootstrap::Brokers(servers), &properties, first).await?;

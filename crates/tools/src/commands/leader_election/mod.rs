@@ -13,12 +13,12 @@ use anyhow::{Error, Result, anyhow, bail};
 use client::admin::ElectionType;
 use client::exception::Exception;
 use client::{Admin, TopicPartition};
-use terminal::arguments::KAFKA_VERSION;
 use terminal::arguments::jopt::Parsed;
 use terminal::call::Call;
 use terminal::output::Output;
 
 use crate::cluster::{self, Bootstrap, FirstCall, TOOL_TIMEOUT};
+use crate::commands::print_version;
 use crate::json_file;
 use crate::single_value::SingleValue;
 
@@ -32,8 +32,7 @@ pub use options::TOOL;
 pub fn run(call: &Call, out: &mut dyn Output) -> Result<ExitCode> {
     let parsed = TOOL.read(&call.program, &call.arguments)?;
     if parsed.values.has("version") {
-        writeln!(out, "{KAFKA_VERSION}")?;
-        return Ok(ExitCode::SUCCESS);
+        return print_version(out);
     }
     if let Some(message) = options::clash(&parsed.values) {
         return Err(TOOL.refusal(&call.program, &message).into());

@@ -2,12 +2,11 @@
 
 use anyhow::{Result, bail};
 use client::admin::ElectionType;
-use client::exception::Exception;
 use terminal::arguments::jopt::{Parsed, Tool};
 use terminal::arguments::{OptionSpec, Values};
 
 use super::election::parse_type;
-use crate::single_value::SingleValue;
+use crate::single_value::{SingleValue, conversion_failure};
 
 pub const TOOL: Tool = Tool {
     about: "Starts a preferred or an unclean leader election.",
@@ -70,11 +69,7 @@ pub(super) fn check(parsed: &Parsed) -> Result<ElectionType> {
         _ => {}
     }
     let name = parsed.single("election-type")?.unwrap_or_default();
-    let kind = parse_type(name).ok_or_else(|| Exception {
-        class: "joptsimple.OptionArgumentConversionException",
-        message: format!("Cannot parse argument '{name}' of option election-type"),
-    })?;
-    Ok(kind)
+    Ok(parse_type(name).ok_or_else(|| conversion_failure(name, "election-type"))?)
 }
 
 #[cfg(test)]

@@ -10,13 +10,14 @@ use std::process::ExitCode;
 use anyhow::{Result, anyhow, bail};
 use client::Admin;
 use client::exception::Exception;
+use terminal::arguments::OptionSpec;
 use terminal::arguments::jopt::{Parsed, Tool};
-use terminal::arguments::{KAFKA_VERSION, OptionSpec};
 use terminal::call::Call;
 use terminal::measures::join;
 use terminal::output::Output;
 
 use crate::cluster::{self, Bootstrap, FirstCall};
+use crate::commands::print_version;
 use crate::single_value::SingleValue;
 
 use listing::Brokers;
@@ -52,15 +53,14 @@ const CLIENT_ID: &str = "log-dirs-tool";
 pub fn run(call: &Call, out: &mut dyn Output) -> Result<ExitCode> {
     let parsed = TOOL.read(&call.program, &call.arguments)?;
     if parsed.values.has("version") {
-        writeln!(out, "{KAFKA_VERSION}")?;
-        return Ok(ExitCode::SUCCESS);
+        return print_version(out);
     }
     cluster::report_outcome(print(&parsed, out), cluster::message_of)
 }
 
 fn print(parsed: &Parsed, out: &mut dyn Output) -> Result<()> {
     let servers = parsed.single("bootstrap-server")?.unwrap_or_default();
-    let mut properties = cluster::properties(parsed.single("command-config")?, std::iter::empty())?;
+    let mut properties = parsed.command_config()?;
     properties.set_default("client.id", CLIENT_ID);
     let topics = elements(parsed.single("topic-list")?).map(str::to_owned);
     let topics: BTreeSet<String> = topics.collect();

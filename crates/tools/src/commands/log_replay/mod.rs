@@ -148,7 +148,7 @@ async fn produce(
 /// The properties of `--command-config`. The default size limits admit the largest saved record.
 fn producer_properties(parsed: &Parsed, segments: &SavedSegments) -> Result<Properties> {
     const REQUEST_BYTES_MIN: usize = 32 << 20;
-    let mut properties = cluster::properties(parsed.single("command-config")?, std::iter::empty())?;
+    let mut properties = parsed.command_config()?;
     let size = REQUEST_BYTES_MIN.max(2 * segments.record_bytes_max());
     for name in ["max.request.size", "buffer.memory"] {
         properties.set_default(name, size.to_string());

@@ -28,6 +28,7 @@ use terminal::output::Output;
 use terminal::{Progress, Unit};
 use tokio::runtime;
 
+use crate::commands::print_help;
 use crate::node_files::{configuration, directories};
 use crate::system;
 use crate::topic_pattern::TopicPattern;
@@ -72,10 +73,7 @@ pub static TOOL: Subcommand = Subcommand {
 pub fn run(call: &Call, out: &mut dyn Output) -> Result<ExitCode> {
     let values = match TOOL.parse(&call.program, &call.arguments)? {
         Parsed::Run { values, .. } => values,
-        Parsed::Help(text) => {
-            write!(out, "{text}")?;
-            return Ok(ExitCode::SUCCESS);
-        }
+        Parsed::Help(text) => return print_help(&text, out),
     };
     let refuse = |message: String| anyhow!(TOOL.refusal(&call.program, &message));
     let threads = values.convert::<NonZeroUsize>("threads", "Integer");

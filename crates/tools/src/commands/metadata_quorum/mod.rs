@@ -17,6 +17,7 @@ use terminal::call::Call;
 use terminal::output::Output;
 
 use crate::cluster::{self, Bootstrap, FirstCall};
+use crate::commands::print_help;
 use crate::system;
 
 use controller::Controller;
@@ -98,10 +99,7 @@ const DRY_RUN: OptionSpec = OptionSpec::flag("dry-run", "Print the change withou
 pub fn run(call: &Call, out: &mut dyn Output) -> Result<ExitCode> {
     let (subcommand, values) = match TOOL.parse(&call.program, &call.arguments)? {
         Parsed::Run { subcommand, values } => (subcommand, values),
-        Parsed::Help(text) => {
-            write!(out, "{text}")?;
-            return Ok(ExitCode::SUCCESS);
-        }
+        Parsed::Help(text) => return print_help(&text, out),
     };
     let controller_id = TOOL.integer(&call.program, (subcommand, &values), "controller-id")?;
     let outcome = settings(&values).and_then(|settings| {

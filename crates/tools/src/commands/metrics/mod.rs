@@ -17,13 +17,14 @@ use std::time::{Duration, Instant};
 
 use anyhow::{Result, bail};
 use java::DateFormat;
+use terminal::arguments::OptionSpec;
 use terminal::arguments::jopt::{Parsed, Tool};
-use terminal::arguments::{KAFKA_VERSION, OptionSpec};
 use terminal::call::Call;
 use terminal::measures::join;
 use terminal::output::Output;
 
 use crate::cluster;
+use crate::commands::print_version;
 use crate::single_value::SingleValue;
 use crate::system;
 
@@ -88,8 +89,7 @@ const PAUSE: Duration = Duration::from_millis(100);
 pub fn run(call: &Call, out: &mut dyn Output) -> Result<ExitCode> {
     let parsed = TOOL.read(&call.program, &call.arguments)?;
     if parsed.values.has("version") {
-        writeln!(out, "{KAFKA_VERSION}")?;
-        return Ok(ExitCode::SUCCESS);
+        return print_version(out);
     }
     cluster::report_outcome(print(&parsed, out), cluster::words_of)
 }

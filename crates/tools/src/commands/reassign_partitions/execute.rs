@@ -16,7 +16,8 @@ use terminal::output::Output;
 
 use super::directories::begin_moves;
 use super::plan::{Plan, Replica};
-use super::{Terse, assignment, directories, options, timeout, wait};
+use super::{Terse, assignment, directories, timeout, wait};
+use crate::single_value::SingleValue;
 
 /// The moves to start, and their limits.
 #[derive(Debug)]
@@ -50,7 +51,7 @@ impl Execution {
     /// When an argument is no number.
     pub(super) fn without_plan(parsed: &Parsed) -> Result<Self> {
         let rate = |option| {
-            let rate = options::number(parsed, option)?;
+            let rate = parsed.number::<i64>(option)?;
             Ok::<_, anyhow::Error>(rate.filter(|rate| *rate >= 0))
         };
         let is_fixed = parsed.values.has("disallow-replication-factor-change");

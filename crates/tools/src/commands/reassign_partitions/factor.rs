@@ -8,7 +8,7 @@ use terminal::arguments::jopt::Parsed;
 use terminal::output::Output;
 
 use super::execute::Execution;
-use super::options;
+use crate::single_value::SingleValue;
 
 /// The target replication factor.
 #[derive(Debug)]
@@ -23,7 +23,7 @@ impl Factor {
     /// # Errors
     /// When an argument is no number, or none that partitions can have.
     pub(super) fn of(parsed: &Parsed) -> Result<Self> {
-        let count = options::number(parsed, "replication-factor")?;
+        let count = parsed.number::<i64>("replication-factor")?;
         let count = count.and_then(|count| usize::try_from(count).ok()).filter(|count| *count > 0);
         let Some(count) = count else {
             bail!("--replication-factor takes a number from 1 up");

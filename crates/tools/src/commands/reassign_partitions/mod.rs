@@ -31,12 +31,12 @@ use anyhow::{Result, ensure};
 use inspection::administration::Administration;
 use inspection::reassignment::throttles;
 use inspection::{Destination, Transfer};
-use terminal::arguments::KAFKA_VERSION;
 use terminal::arguments::jopt::Parsed;
 use terminal::call::Call;
 use terminal::output::Output;
 
 use crate::cluster::{self, Bootstrap, FirstCall};
+use crate::commands::print_version;
 use crate::json_file;
 use crate::single_value::SingleValue;
 
@@ -69,8 +69,7 @@ impl std::error::Error for Terse {}
 pub fn run(call: &Call, out: &mut dyn Output) -> Result<ExitCode> {
     let (parsed, action) = options::read(&call.program, &call.arguments)?;
     let Some(action) = action else {
-        writeln!(out, "{KAFKA_VERSION}")?;
-        return Ok(ExitCode::SUCCESS);
+        return print_version(out);
     };
     let Err(error) = act(&parsed, action, out) else {
         return Ok(ExitCode::SUCCESS);
@@ -89,7 +88,7 @@ pub fn run(call: &Call, out: &mut dyn Output) -> Result<ExitCode> {
 
 fn act(parsed: &Parsed, action: Action, out: &mut dyn Output) -> Result<()> {
     let task = Task::of(action, parsed)?;
-    let mut properties = cluster::properties(parsed.single("command-config")?, std::iter::empty())?;
+    let mut properties = parsed.command_config()?;
     properties.set_default("client.id", CLIENT_ID);
     let bootstrap = Bootstrap::of(&parsed.values).unwrap_or(Bootstrap::Brokers(""));
     let keeps_throttles = parsed.values.has("preserve-throttles");
@@ -187,7 +186,7 @@ impl Task {
 
 /// The longest wait until a move starts.
 fn timeout(parsed: &Parsed) -> Result<Duration> {
-    let timeout_ms = options::number(parsed, "timeout")?.unwrap_or(10_000);
+    let timeout_ms = parsed.number::<i64>("timeout")?.unwrap_or(10_000);
     let timeout_ms = u64::try_from(timeout_ms).unwrap_or(0);
     Ok(Duration::from_millis(timeout_ms))
 }

@@ -1,11 +1,7 @@
 //! The options of the tool, and the checks which of them exclude each other.
 
-use anyhow::Result;
-use client::exception::Exception;
 use terminal::arguments::jopt::{Parsed, Tool};
 use terminal::arguments::{OptionSpec, UsageError, missing_option};
-
-use crate::single_value::SingleValue;
 
 pub const TOOL: Tool = Tool {
     about: "Moves partitions between brokers and log directories, drains brokers, and changes \
@@ -181,19 +177,6 @@ pub(super) fn read(
         Ok(action) => Ok((parsed, Some(action))),
         Err(message) => Err(TOOL.refusal(program, &message)),
     }
-}
-
-/// The value of an option that is a number of 64 bits; none if it was not given.
-///
-/// # Errors
-/// When it is no number, or was given several times.
-pub(super) fn number(parsed: &Parsed, option: &str) -> Result<Option<i64>> {
-    parsed.single(option)?;
-    let number = parsed.values.number(option);
-    Ok(number.map_err(|message| Exception {
-        class: "joptsimple.OptionArgumentConversionException",
-        message,
-    })?)
 }
 
 /// The action, if the options can be combined.

@@ -14,11 +14,11 @@ use std::collections::BTreeSet;
 use std::process::ExitCode;
 
 use anyhow::Result;
-use terminal::arguments::KAFKA_VERSION;
 use terminal::call::Call;
 use terminal::output::Output;
 
 use crate::cluster::{self, ADMIN_CLIENT_ID, Bootstrap, FirstCall};
+use crate::commands::print_version;
 
 use options::Options;
 pub use options::TOOL;
@@ -30,8 +30,7 @@ pub use options::TOOL;
 pub fn run(call: &Call, out: &mut dyn Output) -> Result<ExitCode> {
     let parsed = TOOL.read(&call.program, &call.arguments)?;
     if parsed.values.has("version") {
-        writeln!(out, "{KAFKA_VERSION}")?;
-        return Ok(ExitCode::SUCCESS);
+        return print_version(out);
     }
     let options = Options::read(&parsed);
     let options = options.map_err(|message| TOOL.refusal(&call.program, &message))?;

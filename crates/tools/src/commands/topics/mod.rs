@@ -19,13 +19,13 @@ use client::Properties;
 use client::Topic;
 use client::exception::Exception;
 use protocol::Uuid;
-use terminal::arguments::KAFKA_VERSION;
 use terminal::arguments::jopt::Parsed;
 use terminal::call::Call;
 use terminal::json_line::Object;
 use terminal::output::Output;
 
 use crate::cluster::{self, ADMIN_CLIENT_ID, Bootstrap, FirstCall};
+use crate::commands::print_version;
 use crate::single_value::SingleValue;
 use crate::topic_pattern::TopicPattern;
 
@@ -60,8 +60,7 @@ struct Selection {
 pub fn run(call: &Call, out: &mut dyn Output) -> Result<ExitCode> {
     let parsed = options::read(&call.program, &call.arguments)?;
     if parsed.values.has("version") {
-        writeln!(out, "{KAFKA_VERSION}")?;
-        return Ok(ExitCode::SUCCESS);
+        return print_version(out);
     }
     if parsed.values.has("delete-config") {
         cluster::warn(format_args!("delete-config has no effect"));
@@ -76,7 +75,7 @@ pub fn run(call: &Call, out: &mut dyn Output) -> Result<ExitCode> {
         )?;
     }
     let bootstrap_servers = parsed.single("bootstrap-server")?.unwrap_or_default();
-    let mut properties = cluster::properties(parsed.single("command-config")?, std::iter::empty())?;
+    let mut properties = parsed.command_config()?;
     properties.set_default("client.id", ADMIN_CLIENT_ID);
     let outcome = execute(&parsed, bootstrap_servers, &properties, out);
     cluster::print_outcome(outcome, "topic", out)

@@ -22,6 +22,7 @@ use terminal::call::Call;
 use terminal::output::Output;
 
 use crate::cluster::{self, Bootstrap, FirstCall};
+use crate::commands::print_help;
 use crate::system;
 
 use abort::Abort;
@@ -46,10 +47,7 @@ enum Action {
 pub fn run(call: &Call, out: &mut dyn Output) -> Result<ExitCode> {
     let (subcommand, values) = match TOOL.parse(&call.program, &call.arguments)? {
         Parsed::Run { subcommand, values } => (subcommand, values),
-        Parsed::Help(text) => {
-            write!(out, "{text}")?;
-            return Ok(ExitCode::SUCCESS);
-        }
+        Parsed::Help(text) => return print_help(&text, out),
     };
     let action = Action::read(&call.program, subcommand, &values)?;
     let outcome = action.and_then(|action| {

@@ -4,9 +4,10 @@ use client::TopicPartition;
 use client::admin::{ActiveProducer, DescribedTransaction, ListedTransaction};
 use serde_json::{Value, json};
 use terminal::measures::join;
-use terminal::output::{Cell, Column, Layout, Table};
+use terminal::output::{Cell, Column, Table};
 
 use super::hanging::Candidate;
+use crate::commands::TAB_SEPARATED;
 
 const MINUTE_MS: i64 = 60_000;
 
@@ -131,16 +132,7 @@ fn table(
         is_essential: essential.contains(json),
         ..Column::fitted(json, heading)
     });
-    Table {
-        layout: Layout::Headed {
-            before: "",
-            separator: "\t",
-            behind_headings: "\t",
-            behind_row: "\t",
-        },
-        columns: columns.collect(),
-        rows: rows.into_iter().collect(),
-    }
+    Table { layout: TAB_SEPARATED, columns: columns.collect(), rows: rows.into_iter().collect() }
 }
 
 #[cfg(test)]

@@ -23,6 +23,7 @@ use terminal::words::quote;
 use tokio::time::{sleep, timeout};
 
 use crate::cluster::{self, ADMIN_CLIENT_ID, SILENCE, local};
+use crate::commands::print_help;
 use crate::java_text::calendar::Moment;
 use crate::system;
 
@@ -90,10 +91,7 @@ pub fn run(
 ) -> Result<ExitCode> {
     let values = match TOOL.parse(&call.program, &call.arguments)? {
         Parsed::Run { values, .. } => values,
-        Parsed::Help(text) => {
-            write!(out, "{text}")?;
-            return Ok(ExitCode::SUCCESS);
-        }
+        Parsed::Help(text) => return print_help(&text, out),
     };
     let number = |option: &str, least: u32| {
         let number = values.last(option).map(|text| {

@@ -2,17 +2,14 @@
 
 use super::*;
 
-fn read_line(line: &str) -> Result<Request> {
+fn read_line(line: &str) -> Result<Option<Arguments>> {
     let line = format!("--bootstrap-server a:1 {line}");
     let arguments: Vec<String> = line.split_whitespace().map(str::to_owned).collect();
     read("tool", &arguments, 1_234_567)
 }
 
-fn arguments(line: &str) -> Box<Arguments> {
-    match read_line(line).unwrap() {
-        Request::Consume(arguments) => arguments,
-        Request::Version => panic!("{line}"),
-    }
+fn arguments(line: &str) -> Arguments {
+    read_line(line).unwrap().expect(line)
 }
 
 #[test]

@@ -3,9 +3,10 @@
 use anyhow::{Result, bail};
 use serde_json::Value;
 use terminal::Style;
-use terminal::output::{Cell, Column, Layout, Table};
+use terminal::output::{Cell, Column, Table};
 
 use super::{Quorum, Replica};
+use crate::commands::TAB_SEPARATED;
 
 impl Quorum {
     /// A row for each replica. With the time it is now, the text says how long ago they fetched.
@@ -24,12 +25,7 @@ impl Quorum {
             ..Column::fitted(json, heading)
         };
         Ok(Table {
-            layout: Layout::Headed {
-                before: "",
-                separator: "\t",
-                behind_headings: "\t",
-                behind_row: "\t",
-            },
+            layout: TAB_SEPARATED,
             columns: vec![
                 column("id", "NodeId"),
                 Column { has_ids: true, ..column("directoryId", "DirectoryId") },
