@@ -24,6 +24,7 @@ pub mod metadata_quorum;
 pub mod metrics;
 pub mod producer_perf_test;
 pub mod reassign_partitions;
+mod reset_options;
 pub mod streams_application_reset;
 pub mod topics;
 pub mod transactions;

@@ -22,7 +22,7 @@ use tools::feature_levels::{print_defaults, print_dependencies};
 
 pub(crate) use plan::{FormatPlan, check_directory_names, listed_voters, standalone};
 
-pub(crate) const TOOL: Tool = Tool {
+pub(crate) static TOOL: Tool = Tool {
     about: "Formats and inspects the log directories of a node.",
     before: Subcommand::NONE,
     subcommands: &[
@@ -66,13 +66,7 @@ pub(crate) const TOOL: Tool = Tool {
                     is_required: false,
                     help: "Skip directories that are already formatted, instead of failing.",
                 },
-                OptionSpec {
-                    long: "release-version",
-                    short: Some('r'),
-                    value: Some("RELEASE_VERSION"),
-                    is_required: false,
-                    help: RELEASE_VERSION_HELP,
-                },
+                RELEASE_VERSION,
                 OptionSpec {
                     long: "feature",
                     short: Some('f'),
@@ -127,13 +121,7 @@ pub(crate) const TOOL: Tool = Tool {
         Subcommand {
             name: "version-mapping",
             about: "Print the default feature levels of a release.",
-            options: &[OptionSpec {
-                long: "release-version",
-                short: Some('r'),
-                value: Some("RELEASE_VERSION"),
-                is_required: false,
-                help: RELEASE_VERSION_HELP,
-            }],
+            options: &[RELEASE_VERSION],
             exclusive: &[],
         },
         Subcommand {
@@ -165,17 +153,22 @@ const CONFIG: OptionSpec = OptionSpec {
     help: "The node's configuration file.",
 };
 
-const RELEASE_VERSION_HELP: &str = "The release whose features count, from 3.3-IV3 to 4.4-IV2; \
-                                    4.3-IV0 if it is not given. Nodes of Apache Kafka have to be \
-                                    of that release or later.";
+const RELEASE_VERSION: OptionSpec = OptionSpec {
+    long: "release-version",
+    short: Some('r'),
+    value: Some("RELEASE_VERSION"),
+    is_required: false,
+    help: "The release whose features count, from 3.3-IV3 to 4.4-IV2; \
+           4.3-IV0 if it is not given. Nodes of Apache Kafka have to be \
+           of that release or later.",
+};
 
 /// Runs the tool.
 ///
 /// # Errors
 /// When the arguments are wrong or the directories are not as they should be.
 pub(crate) fn run(call: &Call, out: &mut dyn Output) -> Result<ExitCode> {
-    static HELD: Tool = TOOL;
-    let (subcommand, values) = match HELD.parse(&call.program, &call.arguments)? {
+    let (subcommand, values) = match TOOL.parse(&call.program, &call.arguments)? {
         Parsed::Run { subcommand, values } => (subcommand, values),
         Parsed::Help(text) => return print_help(&text, out),
     };

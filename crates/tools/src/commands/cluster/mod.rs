@@ -98,14 +98,8 @@ const CONTROLLER: OptionSpec = OptionSpec { short: Some('C'), ..OptionSpec::BOOT
 const CONNECTION: &[&str] = &[SERVER.long, CONTROLLER.long];
 const CONFIG: OptionSpec =
     OptionSpec::optional("config", "CONFIG", "Deprecated: use --command-config.");
-const COMMAND_CONFIG: OptionSpec = OptionSpec {
-    short: Some('c'),
-    ..OptionSpec::optional(
-        "command-config",
-        "COMMAND_CONFIG",
-        "A properties file for the admin client.",
-    )
-};
+const COMMAND_CONFIG: OptionSpec =
+    OptionSpec { short: Some('c'), value: Some("COMMAND_CONFIG"), ..OptionSpec::COMMAND_CONFIG };
 
 /// Runs the tool.
 ///

@@ -18,7 +18,7 @@ pub const TOOL: Tool = Tool {
             "The controllers to connect to, instead of brokers. They describe broker \
              configurations, and alter others too.",
         ),
-        OptionSpec::optional("command-config", "FILE", "A properties file for the admin client."),
+        OptionSpec::COMMAND_CONFIG,
         OptionSpec::flag("describe", "Show the configuration of an entity."),
         OptionSpec::flag("alter", "Change the configuration of an entity."),
         OptionSpec::flag("all", "With --describe: include inherited and default values."),

@@ -8,6 +8,7 @@ use terminal::Style;
 use terminal::arguments::jopt::{Parsed, Tool};
 use terminal::arguments::{OptionSpec, Values, missing_option};
 
+use crate::commands::reset_options;
 use crate::single_value::SingleValue;
 
 pub const TOOL: Tool = Tool {
@@ -20,11 +21,7 @@ pub const TOOL: Tool = Tool {
             "HOST:PORT,...",
             "The brokers to connect to. Required, except with --validate-regex.",
         ),
-        OptionSpec::optional(
-            "by-duration",
-            "DURATION",
-            "Reset offsets to this long ago, such as P1DT2H3M4S.",
-        ),
+        reset_options::BY_DURATION,
         OptionSpec::COMMAND_CONFIG,
         OptionSpec::flag("delete", "Delete groups and their committed offsets."),
         OptionSpec::flag("delete-offsets", "Delete the offsets of one group for some topics."),
@@ -32,7 +29,7 @@ pub const TOOL: Tool = Tool {
         OptionSpec::flag("dry-run", "With --reset-offsets: only show the new offsets."),
         OptionSpec::flag("execute", "With --reset-offsets: commit the new offsets."),
         OptionSpec::flag("export", "With --reset-offsets: print the new offsets as CSV."),
-        OptionSpec::optional("from-file", "FILE", "Reset offsets to those in a CSV file."),
+        reset_options::FROM_FILE,
         OptionSpec::optional("group", "GROUP", "The group id. Can be repeated."),
         OptionSpec::HELP,
         OptionSpec::flag("history", "Show the causes of the last rebalances. Needs Klamm brokers."),
@@ -40,11 +37,7 @@ pub const TOOL: Tool = Tool {
         OptionSpec::flag("members", "With --describe: show the members."),
         OptionSpec::flag("offsets", "With --describe: show offsets and lag."),
         OptionSpec::flag("reset-offsets", "Reset the offsets of groups without active members."),
-        OptionSpec::optional(
-            "shift-by",
-            "COUNT",
-            "Shift offsets by this number, which may be negative.",
-        ),
+        reset_options::SHIFT_BY,
         OptionSpec::optional(
             "state",
             "[STATE,...]",
@@ -56,14 +49,10 @@ pub const TOOL: Tool = Tool {
             "to-current",
             "Keep the committed offsets; partitions without one get the latest.",
         ),
-        OptionSpec::optional(
-            "to-datetime",
-            "DATETIME",
-            "Reset offsets to this time, such as 2026-11-20T18:30:00.000.",
-        ),
-        OptionSpec::flag("to-earliest", "Reset offsets to the earliest offset."),
-        OptionSpec::flag("to-latest", "Reset offsets to the latest offset."),
-        OptionSpec::optional("to-offset", "OFFSET", "Reset offsets to this offset."),
+        reset_options::TO_DATETIME,
+        reset_options::TO_EARLIEST,
+        reset_options::TO_LATEST,
+        reset_options::TO_OFFSET,
         OptionSpec::optional(
             "topic",
             "TOPIC",

@@ -9,11 +9,7 @@ pub static TOOL: Tool = Tool {
         options: &[
             OptionSpec::BOOTSTRAP_SERVER_OR.not_required(),
             OptionSpec::BOOTSTRAP_CONTROLLER.not_required(),
-            OptionSpec::optional(
-                "command-config",
-                "COMMAND_CONFIG",
-                "A properties file for the admin client.",
-            ),
+            OptionSpec { value: Some("COMMAND_CONFIG"), ..OptionSpec::COMMAND_CONFIG },
         ],
         exclusive: &["bootstrap-server", "bootstrap-controller"],
         ..Subcommand::NONE

@@ -31,7 +31,7 @@ pub const TOOL: Tool = Tool {
     about: "Produces the records that a broker saved when it truncated its log. Records of \
             transactions are produced only if their commit marker was saved too.",
     options: &[
-        OptionSpec::optional("bootstrap-server", "HOST:PORT,...", "The brokers to connect to."),
+        OptionSpec::BOOTSTRAP_SERVER.not_required(),
         OptionSpec::optional("command-config", "FILE", "A properties file for the producer."),
         OptionSpec::required(
             "directory",

@@ -20,7 +20,7 @@ pub static TOOL: Subcommand = Subcommand {
     about: "Measures producer throughput and latency. Uses transactions if --transactional-id, \
             --transaction-duration-ms or the property transactional.id is set.",
     options: &[
-        OptionSpec::optional("bootstrap-server", "HOST:PORT,...", "The brokers to connect to."),
+        OptionSpec::BOOTSTRAP_SERVER.not_required(),
         OptionSpec::required("topic", "TOPIC", "The topic to write to."),
         OptionSpec::required("num-records", "COUNT", "The number of records to send."),
         OptionSpec::optional(

@@ -4,6 +4,7 @@ use terminal::arguments::OptionSpec;
 use terminal::arguments::jopt::{Parsed, Tool};
 
 use crate::commands::consumer_groups::{ago_ms, moment_ms};
+use crate::commands::reset_options;
 use crate::single_value::SingleValue;
 
 pub const TOOL: Tool = Tool {
@@ -19,11 +20,7 @@ pub const TOOL: Tool = Tool {
             "HOST:PORT,...",
             "The brokers to connect to. Default: localhost:9092.",
         ),
-        OptionSpec::optional(
-            "by-duration",
-            "DURATION",
-            "Reset offsets to this long ago, such as P1DT2H3M4S.",
-        ),
+        reset_options::BY_DURATION,
         OptionSpec::COMMAND_CONFIG,
         OptionSpec::optional("config-file", "FILE", "Deprecated: use --command-config."),
         OptionSpec::flag("dry-run", "Only show the actions."),
@@ -31,7 +28,7 @@ pub const TOOL: Tool = Tool {
             "force",
             "Remove the members of the group: stopped instances whose sessions have not expired.",
         ),
-        OptionSpec::optional("from-file", "FILE", "Reset offsets to those in a CSV file."),
+        reset_options::FROM_FILE,
         OptionSpec::HELP,
         OptionSpec::optional(
             "input-topics",
@@ -49,19 +46,11 @@ pub const TOOL: Tool = Tool {
             "Delete only these of the internal topics that --dry-run lists. That list can include \
              topics of an application whose id starts with this id and a hyphen.",
         ),
-        OptionSpec::optional(
-            "shift-by",
-            "COUNT",
-            "Shift offsets by this number, which may be negative.",
-        ),
-        OptionSpec::optional(
-            "to-datetime",
-            "DATETIME",
-            "Reset offsets to this time, such as 2026-11-20T18:30:00.000.",
-        ),
-        OptionSpec::flag("to-earliest", "Reset offsets to the earliest offset."),
-        OptionSpec::flag("to-latest", "Reset offsets to the latest offset."),
-        OptionSpec::optional("to-offset", "OFFSET", "Reset offsets to this offset."),
+        reset_options::SHIFT_BY,
+        reset_options::TO_DATETIME,
+        reset_options::TO_EARLIEST,
+        reset_options::TO_LATEST,
+        reset_options::TO_OFFSET,
         OptionSpec::VERSION,
     ],
 };

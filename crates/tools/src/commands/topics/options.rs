@@ -24,7 +24,7 @@ const OPTIONS: &[OptionSpec] = &[
         "HOST:PORT,...",
         "The brokers to connect to. Required.",
     ),
-    OptionSpec::optional("command-config", "FILE", "A properties file for the admin client."),
+    OptionSpec::COMMAND_CONFIG,
     OptionSpec::flag("create", "Create a topic."),
     OptionSpec::flag("list", "Print the names of topics."),
     OptionSpec::flag("describe", "Show topics and their partitions."),
