@@ -6,6 +6,7 @@
 
 mod place;
 
+use std::collections::BTreeSet;
 use std::fmt;
 
 use anyhow::{Result, anyhow};
@@ -68,6 +69,24 @@ pub(crate) fn report_place(error: &anyhow::Error) {
     if let Some(FieldError { place, .. }) = error.downcast_ref() {
         complain(&format!("The error is at {place}."), "", Style::Failure);
     }
+}
+
+/// Checks that no two entries name the same partition.
+///
+/// # Errors
+/// At the first repetition, with `message` for the sorted names of all repeated partitions.
+pub(crate) fn check_unique_partitions(
+    entries: &[Field<'_>],
+    message: fn(&[String]) -> String,
+) -> Result<()> {
+    let (mut seen, mut repeated, mut first) = (BTreeSet::new(), BTreeSet::new(), None);
+    for entry in entries {
+        if let Some(partition) = seen.replace(entry.partition()?) {
+            repeated.insert(partition.to_string());
+            first.get_or_insert(entry);
+        }
+    }
+    first.map_or(Ok(()), |entry| Err(entry.error(message(&Vec::from_iter(repeated)))))
 }
 
 impl Document<'_> {

@@ -5,4 +5,4 @@ mod table;
 
 pub use initial::{InitialLevels, release};
 pub(crate) use table::Dependencies;
-pub use table::{Unknown, print_defaults, print_dependencies};
+pub use table::{print_defaults, print_dependencies};

@@ -5,7 +5,7 @@
 
 use std::io;
 
-use anyhow::{Result, anyhow, bail};
+use anyhow::{Context, Result, bail};
 use metadata::features::{
     ELIGIBLE_LEADER_REPLICAS_VERSION, Feature, GROUP_VERSION, KRAFT_VERSION, METADATA_VERSION,
     MetadataVersion, SHARE_VERSION, STREAMS_VERSION, TRANSACTION_VERSION,
@@ -60,24 +60,10 @@ pub fn print_dependencies<'a>(
         let Ok(level) = level.parse::<i16>() else {
             bail!("Invalid version format: {level} for feature {name}");
         };
-        let found = Dependencies::of(name, level).map_err(|unknown| match unknown {
-            Unknown::MetadataVersion => anyhow!("Unknown metadata.version {level}"),
-            Unknown::Feature => anyhow!("Unknown feature: {name}"),
-            Unknown::Level => {
-                anyhow!("Feature level {level} is not supported for feature {name}")
-            }
-        })?;
-        found.print(out)?;
+        let unknown = || format!("Feature level {level} is not supported for feature {name}");
+        Dependencies::of(name, level)?.with_context(unknown)?.print(out)?;
     }
     Ok(())
-}
-
-/// The reason why a level of a feature cannot be looked up.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Unknown {
-    MetadataVersion,
-    Feature,
-    Level,
 }
 
 /// The dependencies of a level of a feature.
@@ -89,22 +75,24 @@ pub(crate) struct Dependencies<'a> {
 }
 
 impl<'a> Dependencies<'a> {
-    /// Looks them up.
+    /// Looks up a level; none if the feature does not have it.
     ///
     /// # Errors
-    /// When there is no such feature, or no such level of it.
-    pub(crate) fn of(feature: &'a str, level: i16) -> Result<Self, Unknown> {
+    /// When the feature or the metadata version is unknown.
+    pub(crate) fn of(feature: &'a str, level: i16) -> Result<Option<Self>> {
         let needed = if feature == METADATA_VERSION {
-            MetadataVersion::from_level(level).ok_or(Unknown::MetadataVersion)?;
+            MetadataVersion::from_level(level)
+                .with_context(|| format!("Unknown metadata.version {level}"))?;
             None
         } else {
-            let known = Feature::named(feature).ok_or(Unknown::Feature)?;
+            let known =
+                Feature::named(feature).with_context(|| format!("Unknown feature: {feature}"))?;
             if !(0..=known.level_max()).contains(&level) {
-                return Err(Unknown::Level);
+                return Ok(None);
             }
             known.needed_metadata_version(level)
         };
-        Ok(Self { feature, level, needed })
+        Ok(Some(Self { feature, level, needed }))
     }
 
     /// Prints them.

@@ -3,7 +3,6 @@
 //! Messages are those of Apache Kafka's tool, but for values of the wrong kind.
 
 use std::collections::BTreeMap;
-use std::collections::btree_map::Entry;
 
 use anyhow::{Result, bail};
 use client::TopicPartition;
@@ -21,25 +20,13 @@ pub(super) fn parse(text: &str) -> Result<BTreeMap<TopicPartition, i64>> {
         bail!("Missing partitions field");
     }
     let mut offsets = BTreeMap::new();
-    let mut duplicates = Vec::new();
-    let mut first_duplicate = None;
-    for entry in file.objects("partitions")? {
-        let (partition, offset) = (entry.partition()?, entry.field("offset")?.long()?);
-        match offsets.entry(partition) {
-            Entry::Vacant(place) => drop(place.insert(offset)),
-            Entry::Occupied(place) => {
-                duplicates.push(place.key().to_string());
-                first_duplicate.get_or_insert(entry);
-            }
-        }
+    let entries = file.objects("partitions")?;
+    for entry in &entries {
+        offsets.insert(entry.partition()?, entry.field("offset")?.long()?);
     }
-    if let Some(entry) = first_duplicate {
-        duplicates.sort_unstable();
-        duplicates.dedup();
-        let duplicates = duplicates.join(",");
-        let message = format!("Offset json file contains duplicate topic partitions: {duplicates}");
-        return Err(entry.error(message));
-    }
+    json_file::check_unique_partitions(&entries, |names| {
+        format!("Offset json file contains duplicate topic partitions: {}", names.join(","))
+    })?;
     Ok(offsets)
 }
 

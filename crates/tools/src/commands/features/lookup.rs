@@ -1,10 +1,10 @@
 //! The dependencies of feature levels, which no cluster is asked for.
 
-use anyhow::{Result, anyhow};
+use anyhow::{Context, Result};
 use terminal::output::Output;
 
 use super::update::name_and_level;
-use crate::feature_levels::{Dependencies, Unknown};
+use crate::feature_levels::Dependencies;
 
 /// Prints the dependencies of levels, given as `feature=level`.
 pub(super) fn print_dependencies<'a>(
@@ -13,12 +13,8 @@ pub(super) fn print_dependencies<'a>(
 ) -> Result<()> {
     for given in given {
         let (name, level) = name_and_level(given)?;
-        let found = Dependencies::of(name, level).map_err(|unknown| match unknown {
-            Unknown::MetadataVersion => anyhow!("Unknown metadata.version {level}"),
-            Unknown::Feature => anyhow!("Unknown feature: {name}"),
-            Unknown::Level => anyhow!("No feature:{name} with feature level {level}"),
-        })?;
-        found.print(out)?;
+        let unknown = || format!("No feature:{name} with feature level {level}");
+        Dependencies::of(name, level)?.with_context(unknown)?.print(out)?;
     }
     Ok(())
 }

@@ -106,24 +106,11 @@ fn parse(text: &str) -> Result<BTreeSet<TopicPartition>> {
     if file.get("partitions").is_none() {
         bail!("Replica election data is missing \"partitions\" field");
     }
-    let mut partitions = BTreeSet::new();
-    let mut duplicates = BTreeSet::new();
-    let mut first_duplicate = None;
-    for entry in file.objects("partitions")? {
-        let partition = entry.partition()?;
-        let text = partition.to_string();
-        if !partitions.insert(partition) {
-            duplicates.insert(text);
-            first_duplicate.get_or_insert(entry);
-        }
-    }
-    if let Some(entry) = first_duplicate {
-        let duplicates = duplicates.into_iter().collect::<Vec<_>>().join(", ");
-        let message =
-            format!("Replica election data contains duplicate partitions: [{duplicates}]");
-        return Err(entry.error(message));
-    }
-    Ok(partitions)
+    let entries = file.objects("partitions")?;
+    json_file::check_unique_partitions(&entries, |names| {
+        format!("Replica election data contains duplicate partitions: [{}]", names.join(", "))
+    })?;
+    entries.iter().map(json_file::Field::partition).collect()
 }
 
 async fn outcomes(

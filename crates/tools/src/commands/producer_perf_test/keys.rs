@@ -2,26 +2,23 @@
 
 use super::payloads::Random;
 
-/// The kind of keys.
-#[derive(Debug)]
+/// `--key-distribution`, with the number of keys.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Keys {
     None,
     /// Each number below this in turn.
     Range(u32),
     /// Random numbers below this.
-    Random {
-        count: u32,
-        random: Random,
-    },
+    Random(u32),
 }
 
 impl Keys {
     /// The key of record `index`.
-    pub(super) fn next(&mut self, index: u64) -> Option<Vec<u8>> {
+    pub(super) fn key(self, index: u64, random: &mut Random) -> Option<Vec<u8>> {
         let number = match self {
             Self::None => return None,
-            Self::Range(count) => index % u64::from(*count),
-            Self::Random { count, random } => random.number() % u64::from(*count),
+            Self::Range(count) => index % u64::from(count),
+            Self::Random(count) => random.number() % u64::from(count),
         };
         Some(number.to_string().into_bytes())
     }
@@ -33,14 +30,15 @@ mod tests {
 
     #[test]
     fn keys_come_in_turn_or_at_random() {
-        let keys = |mut keys: Keys| -> Vec<Option<String>> {
-            let keys = (0..100).map(|index| keys.next(index));
+        let keys = |keys: Keys, seed| -> Vec<Option<String>> {
+            let mut random = Random::of_seed(seed);
+            let keys = (0..100).map(|index| keys.key(index, &mut random));
             keys.map(|key| key.map(|key| String::from_utf8(key).unwrap())).collect()
         };
-        assert!(keys(Keys::None).iter().all(Option::is_none));
+        assert!(keys(Keys::None, 0).iter().all(Option::is_none));
         let in_turn: Vec<_> = (0..100).map(|index| Some((index % 3).to_string())).collect();
-        assert_eq!(keys(Keys::Range(3)), in_turn);
-        let random = |seed| keys(Keys::Random { count: 3, random: Random::of_seed(seed) });
+        assert_eq!(keys(Keys::Range(3), 0), in_turn);
+        let random = |seed| keys(Keys::Random(3), seed);
         assert!(in_turn[..3].iter().all(|key| random(0).contains(key)));
         assert!(random(0).iter().all(|key| in_turn[..3].contains(key)));
         assert_eq!(random(0), random(0));

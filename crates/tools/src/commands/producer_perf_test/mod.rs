@@ -199,7 +199,8 @@ async fn send_all(
     let mut throttle = Throttle::new(plan.throughput, system::wall_ms());
     let mut transaction_start_ms = None;
     let topic = Arc::<str>::from(plan.topic.as_str());
-    let mut keys = plan.keys.keys(plan.seed);
+    // The keys are in another random order than the payloads.
+    let mut random = payloads::Random::of_seed(!plan.seed);
     for index in 0..plan.record_count {
         if *is_transactional && transaction_start_ms.is_none() {
             producer.begin_transaction()?;
@@ -215,7 +216,7 @@ async fn send_all(
         }
         let mut record =
             Record::new(Arc::clone(&topic), payloads.next(index)).with_timestamp(now_ms);
-        if let Some(key) = keys.next(index) {
+        if let Some(key) = plan.keys.key(index, &mut random) {
             record = record.with_key(key);
         }
         // Records are only queued here. [`Arrivals`] counts them and reports failures.

@@ -88,16 +88,8 @@ pub(super) struct Plan {
     pub(super) with_metrics: bool,
     pub(super) with_transactions: bool,
     pub(super) transaction_ms: i64,
-    pub(super) keys: KeyDistribution,
+    pub(super) keys: Keys,
     pub(super) seed: u64,
-}
-
-/// `--key-distribution`, with the number of keys.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum KeyDistribution {
-    None,
-    Range(u32),
-    Random(u32),
 }
 
 impl Plan {
@@ -138,7 +130,7 @@ impl Plan {
         if reporting_interval_ms <= 0 {
             return Err("--reporting-interval should be greater than zero.".to_owned());
         }
-        let keys = KeyDistribution::of(values)?;
+        let keys = Keys::of(values)?;
         let seed = long(values, "random-seed")?.unwrap_or_default().cast_unsigned();
         Ok(Self {
             topic: values.last("topic").unwrap_or_default().to_owned(),
@@ -156,7 +148,7 @@ impl Plan {
     }
 }
 
-impl KeyDistribution {
+impl Keys {
     fn of(values: &Values) -> Result<Self, String> {
         let range = values.convert::<i32>("record-key-range", "Integer")?;
         if range.is_some_and(|range| range <= 0) {
@@ -178,15 +170,6 @@ impl KeyDistribution {
                 "argument --key-distribution: invalid choice: '{other}' (choose from \
                  {{none,range,random}})"
             )),
-        }
-    }
-
-    /// The keys, in another random order than the payloads.
-    pub(super) fn keys(self, seed: u64) -> Keys {
-        match self {
-            Self::None => Keys::None,
-            Self::Range(count) => Keys::Range(count),
-            Self::Random(count) => Keys::Random { count, random: Random::of_seed(!seed) },
         }
     }
 }

@@ -114,12 +114,9 @@ impl Plan {
         if let Some((_, entry)) = all().find(|((_, replicas), _)| replicas.is_empty()) {
             return Err(entry.field("replicas")?.error("Partition replica list cannot be empty"));
         }
-        let mut seen = BTreeSet::new();
-        if let Some((_, entry)) = all().find(|((partition, _), _)| !seen.insert(partition)) {
-            let twice = duplicates(all().map(|((it, _), _)| it.to_string())).join(",");
-            let message = "Partition reassignment contains duplicate topic partitions";
-            return Err(entry.error(format!("{message}: {twice}")));
-        }
+        json_file::check_unique_partitions(entries, |names| {
+            format!("Partition reassignment contains duplicate topic partitions: {}", join(names))
+        })?;
         let repeating = all().filter_map(|((partition, replicas), entry)| {
             let twice = join(&duplicates(replicas.iter().copied()));
             (!twice.is_empty())
