@@ -16,6 +16,8 @@ pub mod node_files;
 mod producing;
 mod single_value;
 pub mod system;
+#[cfg(test)]
+mod testing;
 pub mod text_file;
 mod throttle;
 mod topic_pattern;

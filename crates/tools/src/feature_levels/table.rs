@@ -132,14 +132,7 @@ mod tests {
     use terminal::output::json_of;
 
     use super::*;
-
-    fn printed(print: impl FnOnce(&mut dyn Output) -> Result<()>) -> String {
-        let mut out = Vec::new();
-        match print(&mut out) {
-            Ok(()) => String::from_utf8(out).unwrap(),
-            Err(error) => error.to_string(),
-        }
-    }
+    use crate::testing::printed;
 
     #[test]
     fn a_release_is_printed_as_it_was_given_with_all_features() {

@@ -80,8 +80,8 @@ impl Coordinated {
 
 #[cfg(test)]
 mod tests {
-    use super::super::test_record;
     use super::*;
+    use crate::testing::test_record;
 
     fn printed(name: &str, key: &[u8], value: Option<&[u8]>) -> Result<String> {
         let value = value.map(|value| value.to_vec().into());

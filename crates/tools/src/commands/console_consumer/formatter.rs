@@ -272,8 +272,8 @@ impl Line<'_> {
 
 #[cfg(test)]
 mod tests {
-    use super::super::test_record;
     use super::*;
+    use crate::testing::test_record;
 
     fn record() -> ConsumerRecord {
         let mut record = test_record(2, 7);
@@ -285,8 +285,7 @@ mod tests {
     }
 
     fn printed(pairs: &[(&str, &str)], record: &ConsumerRecord) -> Result<String> {
-        let mut properties = Properties::new();
-        properties.extend(pairs.iter().copied());
+        let properties = Properties::from_iter(pairs.iter().copied());
         let formatter = Formatter::configure(Formatter::DEFAULT, &properties)?;
         let mut out = b"before|".to_vec();
         let written = formatter.write(record, &mut out);

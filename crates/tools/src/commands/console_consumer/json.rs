@@ -55,8 +55,8 @@ fn with_field(
 
 #[cfg(test)]
 mod tests {
-    use super::super::test_record;
     use super::*;
+    use crate::testing::test_record;
 
     #[test]
     fn a_record_is_an_object_with_all_there_is_of_it() {

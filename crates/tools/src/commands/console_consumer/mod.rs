@@ -234,27 +234,12 @@ impl Printing<'_> {
     }
 }
 
-/// An empty record of the topic `t`.
-#[cfg(test)]
-fn test_record(partition: i32, offset: i64) -> ConsumerRecord {
-    ConsumerRecord {
-        topic: "t".into(),
-        partition,
-        offset,
-        leader_epoch: None,
-        timestamp: -1,
-        timestamp_type: client::TimestampType::CreateTime,
-        key: None,
-        value: None,
-        headers: Vec::new(),
-    }
-}
-
 #[cfg(test)]
 mod tests {
     use client::Properties;
 
     use super::*;
+    use crate::testing::test_record;
 
     /// An output that fails after this many bytes.
     struct Pipe {
@@ -295,8 +280,7 @@ mod tests {
         values: &[&str],
     ) -> (String, usize, u64, bool) {
         let mut out = Pipe { taken: Vec::new(), bytes_max };
-        let mut given = Properties::new();
-        given.extend(properties.iter().copied());
+        let given = Properties::from_iter(properties.iter().copied());
         let mut printing = Printing {
             formatter: Formatter::configure(Formatter::DEFAULT, &given).unwrap(),
             is_error_skipped,

@@ -162,13 +162,13 @@ const LINE_READER: &str = "org.apache.kafka.tools.LineMessageReader";
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::testing::words;
 
     const SERVER: &str = "--bootstrap-server a:1 --topic t";
 
     fn read_line(line: &str) -> Result<Option<Arguments>> {
         let line = format!("{SERVER} {line}");
-        let arguments: Vec<String> = line.split_whitespace().map(str::to_owned).collect();
-        read("tool", &arguments)
+        read("tool", &words(&line))
     }
 
     fn arguments(line: &str) -> Arguments {

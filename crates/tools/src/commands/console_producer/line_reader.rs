@@ -190,9 +190,7 @@ mod tests {
     use super::*;
 
     fn format(pairs: &[(&str, &str)]) -> Result<LineFormat> {
-        let mut properties = Properties::new();
-        properties.extend(pairs.iter().copied());
-        LineFormat::configure(&properties)
+        LineFormat::configure(&Properties::from_iter(pairs.iter().copied()))
     }
 
     /// The text `headers | key | value`, or the error.

@@ -217,11 +217,11 @@ mod tests {
     use terminal::arguments::jopt::parse;
 
     use super::*;
+    use crate::testing::words;
 
     fn checked(line: &str) -> Result<(), String> {
         let line = format!("--bootstrap-server x:1 {line}");
-        let arguments: Vec<String> = line.split_whitespace().map(str::to_owned).collect();
-        check(&parse(TOOL.options, &arguments)?.values)
+        check(&parse(TOOL.options, &words(&line))?.values)
     }
 
     #[test]

@@ -181,11 +181,11 @@ mod tests {
     use terminal::arguments::jopt::parse;
 
     use super::*;
+    use crate::testing::words;
 
     fn parsed(line: &str) -> Parsed {
         let line = format!("--bootstrap-server x:1 {line}");
-        let arguments: Vec<String> = line.split_whitespace().map(str::to_owned).collect();
-        parse(TOOL.options, &arguments).unwrap()
+        parse(TOOL.options, &words(&line)).unwrap()
     }
 
     #[test]

@@ -215,10 +215,10 @@ fn single<'a>(parsed: &'a jopt::Parsed, option: &str) -> Result<Option<&'a str>,
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::testing::words;
 
     fn parse_line(line: &str) -> Result<Parsed, UsageError> {
-        let arguments: Vec<String> = line.split_whitespace().map(str::to_owned).collect();
-        parse("tool", &arguments)
+        parse("tool", &words(line))
     }
 
     fn dump(line: &str) -> DumpArguments {

@@ -22,18 +22,13 @@ pub(super) fn print_dependencies<'a>(
 #[cfg(test)]
 mod tests {
     use super::*;
-
-    fn printed(given: &str) -> String {
-        let mut out = Vec::new();
-        match print_dependencies(given.split(' '), &mut out) {
-            Ok(()) => String::from_utf8(out).unwrap(),
-            Err(error) => error.to_string(),
-        }
-    }
+    use crate::testing::printed;
 
     #[test]
     fn a_level_needs_a_metadata_version_or_nothing_or_is_not_known() {
-        let check = |given, expected: &str| assert_eq!(printed(given), expected);
+        let check = |given: &str, expected: &str| {
+            assert_eq!(printed(|out| print_dependencies(given.split(' '), out)), expected);
+        };
         check(
             "eligible.leader.replicas.version=1 transaction.version=2",
             "eligible.leader.replicas.version=1 requires:\n    metadata.version=23 (4.0-IV1)\n\

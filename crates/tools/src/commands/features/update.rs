@@ -187,10 +187,10 @@ mod tests {
 
     use super::*;
     use crate::commands::features::options::TOOL;
+    use crate::testing::words;
 
     fn parse(line: &str) -> Result<Update, String> {
-        let arguments: Vec<String> = line.split_whitespace().map(str::to_owned).collect();
-        let Ok(Parsed::Run { subcommand, values }) = TOOL.parse("tool", &arguments) else {
+        let Ok(Parsed::Run { subcommand, values }) = TOOL.parse("tool", &words(line)) else {
             panic!("{line}");
         };
         let update = Update::parse(subcommand, &values, &mut Vec::new());

@@ -77,10 +77,10 @@ mod tests {
     use terminal::arguments::jopt::parse;
 
     use super::*;
+    use crate::testing::words;
 
     fn checked(line: &str) -> Result<ElectionType, String> {
-        let arguments: Vec<String> = line.split_whitespace().map(str::to_owned).collect();
-        let parsed = parse(TOOL.options, &arguments)?;
+        let parsed = parse(TOOL.options, &words(line))?;
         check(&parsed).map_err(|error| error.to_string())
     }
 

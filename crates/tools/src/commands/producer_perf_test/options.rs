@@ -271,16 +271,12 @@ fn long(values: &Values, option: &str) -> Result<Option<i64>, String> {
 
 #[cfg(test)]
 mod tests {
-    use terminal::arguments::argparse::Parsed;
 
     use super::*;
+    use crate::testing::values_of;
 
     fn plan(line: &str) -> Result<Plan, String> {
-        let arguments: Vec<String> = line.split_whitespace().map(str::to_owned).collect();
-        match TOOL.parse("tool", &arguments) {
-            Ok(Parsed::Run { values, .. }) => Plan::of(&values),
-            other => panic!("{line}: {other:?}"),
-        }
+        Plan::of(&values_of(&TOOL, line))
     }
 
     const BASE: &str = "--topic t --throughput -1 --bootstrap-server x:1";

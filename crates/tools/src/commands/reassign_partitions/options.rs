@@ -222,10 +222,10 @@ mod tests {
     use terminal::arguments::jopt::parse;
 
     use super::*;
+    use crate::testing::words;
 
     fn checked(line: &str) -> Result<Action, String> {
-        let arguments: Vec<String> = line.split_whitespace().map(str::to_owned).collect();
-        action(&parse(TOOL.options, &arguments)?)
+        action(&parse(TOOL.options, &words(line))?)
     }
 
     #[test]

@@ -192,10 +192,10 @@ fn exclusive_pair(values: &Values) -> Option<String> {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::testing::words;
 
     fn refused(line: &str) -> String {
-        let arguments: Vec<String> = line.split_whitespace().map(str::to_owned).collect();
-        match read("kafka-topics", &arguments) {
+        match read("kafka-topics", &words(line)) {
             Ok(_) => String::new(),
             Err(error) => error.usage,
         }

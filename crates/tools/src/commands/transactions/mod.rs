@@ -216,11 +216,11 @@ mod tests {
     use client::exception::Exception;
 
     use super::*;
+    use crate::testing::words;
 
     fn read(line: &str) -> Result<Action, String> {
         let line = format!("--bootstrap-server a:1 {line}");
-        let arguments: Vec<String> = line.split_whitespace().map(str::to_owned).collect();
-        let parsed = TOOL.parse("tool", &arguments).map_err(|error| error.message)?;
+        let parsed = TOOL.parse("tool", &words(&line)).map_err(|error| error.message)?;
         let Parsed::Run { subcommand, values } = parsed else {
             panic!("{line}: {parsed:?}");
         };

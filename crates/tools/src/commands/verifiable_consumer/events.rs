@@ -87,6 +87,7 @@ pub(super) fn offsets_committed(offsets: &ByPartition<i64>, error: Option<&str>)
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::testing::test_record;
 
     /// Checks the text behind the time.
     fn check(event: &str, expected: &str) {
@@ -95,17 +96,7 @@ mod tests {
     }
 
     fn record(partition: i32, offset: i64) -> ConsumerRecord {
-        ConsumerRecord {
-            topic: "t".into(),
-            partition,
-            offset,
-            leader_epoch: None,
-            timestamp: -1,
-            timestamp_type: client::TimestampType::CreateTime,
-            key: None,
-            value: Some("v".into()),
-            headers: Vec::new(),
-        }
+        ConsumerRecord { value: Some("v".into()), ..test_record(partition, offset) }
     }
 
     #[test]

@@ -142,16 +142,13 @@ pub(super) fn properties(values: &Values, plan: &Plan) -> Result<Properties> {
 
 #[cfg(test)]
 mod tests {
-    use terminal::arguments::argparse::Parsed;
 
     use super::*;
+    use crate::testing::values_of;
 
     fn prepared(line: &str) -> (Plan, Properties) {
         let line = format!("--topic t --group-id g --bootstrap-server x:1 {line}");
-        let arguments: Vec<String> = line.split_whitespace().map(str::to_owned).collect();
-        let Ok(Parsed::Run { values, .. }) = TOOL.parse("tool", &arguments) else {
-            panic!("{line}");
-        };
+        let values = values_of(&TOOL, &line);
         let plan = Plan::of(&values).unwrap();
         let properties = properties(&values, &plan).unwrap();
         (plan, properties)

@@ -120,17 +120,13 @@ pub(super) fn properties(values: &Values) -> Result<Properties> {
 
 #[cfg(test)]
 mod tests {
-    use terminal::arguments::argparse::Parsed;
 
     use super::*;
+    use crate::testing::values_of;
 
     fn plan(line: &str) -> Result<Plan, String> {
         let line = format!("--topic t --bootstrap-server x:1 {line}");
-        let arguments: Vec<String> = line.split_whitespace().map(str::to_owned).collect();
-        match TOOL.parse("tool", &arguments) {
-            Ok(Parsed::Run { values, .. }) => Plan::of(&values),
-            other => panic!("{line}: {other:?}"),
-        }
+        Plan::of(&values_of(&TOOL, &line))
     }
 
     #[test]

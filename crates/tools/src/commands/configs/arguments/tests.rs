@@ -2,11 +2,11 @@
 
 use super::*;
 use crate::commands::configs::entities::EntityType;
+use crate::testing::words;
 
 /// The first line that Kafka's tool would print; empty if the arguments are accepted.
 fn refused(line: &str) -> String {
-    let arguments: Vec<String> = line.split_whitespace().map(str::to_owned).collect();
-    match read("kafka-configs", &arguments) {
+    match read("kafka-configs", &words(line)) {
         Err(error) => error.usage,
         Ok(parsed) => match Arguments::of(&parsed) {
             Err(error) => error.to_string(),
@@ -17,8 +17,7 @@ fn refused(line: &str) -> String {
 
 fn arguments(line: &str) -> Arguments {
     let arguments = format!("--bootstrap-server b:1 {line}");
-    let arguments: Vec<String> = arguments.split_whitespace().map(str::to_owned).collect();
-    Arguments::of(&read("kafka-configs", &arguments).unwrap()).unwrap()
+    Arguments::of(&read("kafka-configs", &words(&arguments)).unwrap()).unwrap()
 }
 
 fn check(line: &str, message: &str) {

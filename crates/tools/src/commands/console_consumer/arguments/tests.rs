@@ -1,11 +1,11 @@
 //! Combinations of arguments that are accepted, and those that are refused.
 
 use super::*;
+use crate::testing::words;
 
 fn read_line(line: &str) -> Result<Option<Arguments>> {
     let line = format!("--bootstrap-server a:1 {line}");
-    let arguments: Vec<String> = line.split_whitespace().map(str::to_owned).collect();
-    read("tool", &arguments, 1_234_567)
+    read("tool", &words(&line), 1_234_567)
 }
 
 fn arguments(line: &str) -> Arguments {

@@ -1,0 +1,44 @@
+//! Helpers for the tests of several tools.
+
+use anyhow::Result;
+use client::ConsumerRecord;
+use terminal::arguments::Values;
+use terminal::arguments::argparse::{Parsed, Subcommand};
+use terminal::output::Output;
+
+/// The arguments in a line without quotes.
+pub(crate) fn words(line: &str) -> Vec<String> {
+    line.split_whitespace().map(str::to_owned).collect()
+}
+
+/// The options in a line that the tool accepts.
+pub(crate) fn values_of(tool: &'static Subcommand, line: &str) -> Values {
+    match tool.parse("tool", &words(line)) {
+        Ok(Parsed::Run { values, .. }) => values,
+        other => panic!("{line}: {other:?}"),
+    }
+}
+
+/// The output, or the message of the error.
+pub(crate) fn printed(print: impl FnOnce(&mut dyn Output) -> Result<()>) -> String {
+    let mut out = Vec::new();
+    match print(&mut out) {
+        Ok(()) => String::from_utf8(out).unwrap(),
+        Err(error) => error.to_string(),
+    }
+}
+
+/// An empty record of the topic `t`.
+pub(crate) fn test_record(partition: i32, offset: i64) -> ConsumerRecord {
+    ConsumerRecord {
+        topic: "t".into(),
+        partition,
+        offset,
+        leader_epoch: None,
+        timestamp: -1,
+        timestamp_type: client::TimestampType::CreateTime,
+        key: None,
+        value: None,
+        headers: Vec::new(),
+    }
+}
