@@ -44,16 +44,12 @@ pub(crate) struct Invocation {
     pub(crate) log_file: Option<PathBuf>,
 }
 
-/// All nodes of this scope, by node id.
+/// All processes with this name in the scope of this process, by node id.
 ///
 /// # Errors
 /// When the processes cannot be listed.
-pub(crate) fn find(scope: &str) -> Result<Vec<RunningNode>> {
-    find_named(PROCESS_NAME, scope)
-}
-
-/// Like [`find`], for the processes with this name.
-pub(crate) fn find_named(process_name: &str, scope: &str) -> Result<Vec<RunningNode>> {
+pub(crate) fn find(process_name: &str) -> Result<Vec<RunningNode>> {
+    let scope = presence::scope(&system::variables());
     let mut found = Vec::new();
     for pid in platform::candidates()? {
         let node = RunningNode::named(process_name, pid);
@@ -67,8 +63,7 @@ pub(crate) fn find_named(process_name: &str, scope: &str) -> Result<Vec<RunningN
 /// The URL of a worker of this machine and user that uses the same local cluster as `servers`.
 pub(crate) fn local_worker(servers: &str) -> Option<String> {
     let cluster_id = local::cluster_id(servers)?;
-    let scope = presence::scope(&system::variables());
-    let workers = find_named(WORKER_PROCESS_NAME, &scope).ok()?;
+    let workers = find(WORKER_PROCESS_NAME).ok()?;
     let mut serving = workers.iter().filter_map(|worker| worker.statement.serving.as_ref());
     let listener = serving.find(|it| it.cluster_id == cluster_id)?.listeners.first()?;
     Some(format!("{}://{}", listener.name, listener.address))

@@ -4,17 +4,15 @@ use std::path::{Path, absolute};
 
 use anyhow::{Context, Result};
 use net::transport::Address;
-use tools::system;
 
-use super::presence::{self, ZOOKEEPER_PROCESS_NAME, ZOOKEEPER_TLS_LISTENER};
+use super::presence::{ZOOKEEPER_PROCESS_NAME, ZOOKEEPER_TLS_LISTENER};
 use super::running::{self, RunningNode};
 
 pub(crate) struct RunningZooKeeper(RunningNode);
 
 impl RunningZooKeeper {
     pub(crate) fn find() -> Result<Vec<Self>> {
-        let scope = presence::scope(&system::variables());
-        Ok(running::find_named(ZOOKEEPER_PROCESS_NAME, &scope)?.into_iter().map(Self).collect())
+        Ok(running::find(ZOOKEEPER_PROCESS_NAME)?.into_iter().map(Self).collect())
     }
 
     /// Sends SIGTERM, and waits for the exit.

@@ -16,10 +16,9 @@ use broker::node::Node;
 use config::BrokerConfig;
 use security::SecurityProtocol;
 use terminal::arguments::{OptionSpec, Values};
-use tools::system;
 
 use crate::process::background::{Launch, STARTER, Started};
-use crate::process::presence::{self, CONSOLE_PROCESS_NAME, advertised_listeners};
+use crate::process::presence::{CONSOLE_PROCESS_NAME, advertised_listeners};
 use crate::process::{console_url, running};
 
 pub(super) const CONSOLE: OptionSpec =
@@ -72,8 +71,7 @@ pub(super) fn start_for_cluster(
 
 /// Stops the console of the test cluster in `directory`; returns whether there was one.
 pub(super) fn stop_for_cluster(directory: &Path) -> Result<bool> {
-    let scope = presence::scope(&system::variables());
-    let mut consoles = running::find_named(CONSOLE_PROCESS_NAME, &scope)?;
+    let mut consoles = running::find(CONSOLE_PROCESS_NAME)?;
     consoles.retain(|console| console.working_directory().is_ok_and(|it| it == directory));
     for console in &consoles {
         console.ask_to_stop().and_then(|()| console.wait(None)).context("stop console")?;

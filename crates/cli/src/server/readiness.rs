@@ -1,9 +1,8 @@
 //! The readiness of the nodes and Connect workers that this user runs, for health checks.
 
 use anyhow::{Result, ensure};
-use tools::system;
 
-use crate::process::presence::{self, PROCESS_NAME, WORKER_PROCESS_NAME};
+use crate::process::presence::{PROCESS_NAME, WORKER_PROCESS_NAME};
 use crate::process::running;
 use crate::process::statement::Phase;
 
@@ -12,10 +11,9 @@ use crate::process::statement::Phase;
 /// # Errors
 /// When one of them is not ready.
 pub(crate) fn require_all_ready() -> Result<usize> {
-    let scope = presence::scope(&system::variables());
     let mut count = 0;
     for (kind, name) in [("node", PROCESS_NAME), ("worker", WORKER_PROCESS_NAME)] {
-        for process in running::find_named(name, &scope)? {
+        for process in running::find(name)? {
             let phase = process.statement.phase;
             ensure!(phase == Phase::Ready, "the {kind} is {phase}");
             count += 1;

@@ -5,10 +5,9 @@ use std::path::{Path, PathBuf};
 
 use anyhow::{Context, Result, bail};
 use terminal::arguments::Values;
-use tools::system;
 
 use crate::process::control::{CONFIG, DATA, NODE_ID, PROCESS_ROLE};
-use crate::process::presence;
+use crate::process::presence::PROCESS_NAME;
 use crate::process::running::{self, RunningNode};
 use crate::process::statement::{NodeStatement, Statement};
 
@@ -47,8 +46,7 @@ impl Selection {
     /// # Errors
     /// When it cannot be seen what runs.
     pub(super) fn find(&self) -> Result<Vec<RunningNode>> {
-        let scope = presence::scope(&system::variables());
-        let mut nodes = running::find(&scope)?;
+        let mut nodes = running::find(PROCESS_NAME)?;
         nodes.retain(|node| self.means(&node.statement));
         Ok(nodes)
     }

@@ -144,7 +144,7 @@ fn run_as_script(arguments: &[String], out: &mut dyn Output) -> Result<ExitCode>
         "" => Signal::TERM,
         name => signal(name).with_context(|| format!("send signal `{name}`: there is none"))?,
     };
-    let nodes = running::find(&presence::scope(&variables))?;
+    let nodes = running::find(presence::PROCESS_NAME)?;
     if nodes.is_empty() {
         writeln!(out, "No kafka server to stop")?;
         return Ok(ExitCode::FAILURE);

@@ -7,10 +7,9 @@ use terminal::arguments::OptionSpec;
 use terminal::call::Call;
 use terminal::json_line::Object;
 use terminal::output::Output;
-use tools::system;
 
 use crate::process::Control;
-use crate::process::presence::{self, WORKER_PROCESS_NAME};
+use crate::process::presence::WORKER_PROCESS_NAME;
 use crate::process::running::{self, RunningNode};
 
 pub(crate) const CONTROL: Control = Control {
@@ -25,8 +24,7 @@ pub(crate) fn run(call: &Call, out: &mut dyn Output) -> Result<ExitCode> {
         return Ok(ExitCode::SUCCESS);
     };
     let pid_of = |worker: &RunningNode| worker.pid.as_raw_pid().to_string();
-    let scope = presence::scope(&system::variables());
-    let mut workers = running::find_named(WORKER_PROCESS_NAME, &scope)?;
+    let mut workers = running::find(WORKER_PROCESS_NAME)?;
     for pid in &pids {
         ensure!(workers.iter().any(|it| pid_of(it) == *pid), "no worker has the process id {pid}");
     }

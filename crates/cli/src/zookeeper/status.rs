@@ -14,7 +14,6 @@ use terminal::call::Call;
 use terminal::json_line::Object;
 use terminal::output::Output;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
-use tokio::runtime::Builder;
 use tokio::time::timeout;
 use zookeeper::Config;
 
@@ -93,9 +92,8 @@ impl ClientPort {
 
     /// The fields of `srvr`, which include `Mode`.
     pub(super) fn query(&self, configuration: &Configuration) -> Result<BTreeMap<String, String>> {
-        let runtime =
-            Builder::new_current_thread().enable_all().build().context("start runtime")?;
-        let response = runtime.block_on(async { timeout(TIMEOUT, self.send(configuration)).await });
+        let response =
+            tools::cluster::run(async { Ok(timeout(TIMEOUT, self.send(configuration)).await) })?;
         let response = response.ok().context("no response in time")??;
         let fields = response.lines().filter_map(|line| line.split_once(": "));
         let fields = BTreeMap::from_iter(fields.map(|it| (it.0.to_owned(), it.1.to_owned())));

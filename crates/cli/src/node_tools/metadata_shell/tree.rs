@@ -35,9 +35,8 @@ fn local() -> Vec<(String, Node)> {
 }
 
 fn parts(image: &MetadataImage, provenance: Option<Provenance>) -> Vec<(String, Node)> {
-    type Children = fn(&MetadataImage) -> Vec<(String, Node)>;
     let directories: [(&str, Children); 9] = [
-        ("acls", |image| by_id(image, access_control_entries)),
+        ("acls", |image| vec![directory("byId", image, access_control_entries)]),
         ("clientQuotas", client_quotas),
         ("cluster", cluster),
         ("configs", configs),
@@ -50,20 +49,19 @@ fn parts(image: &MetadataImage, provenance: Option<Provenance>) -> Vec<(String, 
         ("scram", scram),
         ("topics", topics),
     ];
-    let directories = directories.into_iter().map(|(name, children)| {
-        let image = image.clone();
-        entry(name, Node::directory(move || children(&image)))
-    });
+    let directories =
+        directories.into_iter().map(|(name, children)| directory(name, image, children));
     let provenance = entry("provenance", Node::file(provenance_text(provenance)));
     directories.chain([provenance]).collect()
 }
 
-fn by_id(
-    image: &MetadataImage,
-    children: fn(&MetadataImage) -> Vec<(String, Node)>,
-) -> Vec<(String, Node)> {
+/// Lists the entries of a directory.
+type Children = fn(&MetadataImage) -> Vec<(String, Node)>;
+
+/// A directory whose entries are read from the image when it is listed.
+fn directory(name: &str, image: &MetadataImage, children: Children) -> (String, Node) {
     let image = image.clone();
-    vec![entry("byId", Node::directory(move || children(&image)))]
+    entry(name, Node::directory(move || children(&image)))
 }
 
 fn access_control_entries(image: &MetadataImage) -> Vec<(String, Node)> {
@@ -107,32 +105,16 @@ fn quota_name(entity: &QuotaEntity) -> String {
 }
 
 fn cluster(image: &MetadataImage) -> Vec<(String, Node)> {
-    let brokers = image.clone();
-    let controllers = image.clone();
-    vec![
-        entry(
-            "brokers",
-            Node::directory(move || {
-                let brokers = brokers.cluster().brokers();
-                let brokers = brokers.map(|broker| {
-                    let text = registrations::broker(broker);
-                    (broker.id.to_string(), Node::file(text))
-                });
-                brokers.collect()
-            }),
-        ),
-        entry(
-            "controllers",
-            Node::directory(move || {
-                let controllers = controllers.cluster().controllers();
-                let controllers = controllers.map(|controller| {
-                    let text = registrations::controller(controller);
-                    (controller.controller_id.to_string(), Node::file(text))
-                });
-                controllers.collect()
-            }),
-        ),
-    ]
+    let brokers = directory("brokers", image, |image| {
+        let all = image.cluster().brokers();
+        all.map(|it| (it.id.to_string(), Node::file(registrations::broker(it)))).collect()
+    });
+    let controllers = directory("controllers", image, |image| {
+        let all = image.cluster().controllers();
+        all.map(|it| (it.controller_id.to_string(), Node::file(registrations::controller(it))))
+            .collect()
+    });
+    vec![brokers, controllers]
 }
 
 fn configs(image: &MetadataImage) -> Vec<(String, Node)> {
@@ -202,19 +184,13 @@ fn scram(image: &MetadataImage) -> Vec<(String, Node)> {
 }
 
 fn topics(image: &MetadataImage) -> Vec<(String, Node)> {
-    let by_name = image.clone();
-    let mut topics = by_id(image, |image| {
-        let topics = image.topics().iter();
-        let topics = topics.map(|each| (each.id.to_string(), topic(each)));
-        topics.collect()
+    let by_id = directory("byId", image, |image| {
+        image.topics().iter().map(|each| (each.id.to_string(), topic(each))).collect()
     });
-    let by_name = Node::directory(move || {
-        let topics = by_name.topics().iter();
-        let topics = topics.map(|each| (each.name.to_string(), topic(each)));
-        topics.collect()
+    let by_name = directory("byName", image, |image| {
+        image.topics().iter().map(|each| (each.name.to_string(), topic(each))).collect()
     });
-    topics.push(entry("byName", by_name));
-    topics
+    vec![by_id, by_name]
 }
 
 fn topic(image: &Arc<TopicImage>) -> Node {
