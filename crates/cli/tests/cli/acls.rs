@@ -1,13 +1,12 @@
 //! `klamm acls` against a node with an authorizer. `tests/compat/acls` compares it with Kafka's.
 
 use std::fs::File;
-use std::process::Command;
 
 use serde_json::json;
 
 use crate::cluster::Cluster;
 use crate::node::process::Node;
-use crate::program::{Ran, TestDirectory, remove_variables};
+use crate::program::{Ran, TestDirectory};
 
 const TOOL: &str = "acls";
 const PATTERN: &str = "ResourcePattern(resourceType=TOPIC, name=t, patternType=LITERAL)";
@@ -33,9 +32,8 @@ fn await_output(cluster: &Cluster, arguments: &str, is_expected: impl Fn(&str) -
 
 fn remove_with_answer(cluster: &Cluster, answer: &str) -> Ran {
     cluster.directory.write("answer", answer);
-    let mut command = Command::new(env!("CARGO_BIN_EXE_klamm"));
-    remove_variables(&mut command);
-    command.arg(TOOL).args(cluster.with_address(&format!("--remove {READING}")).split(' '));
+    let arguments = cluster.with_address(&format!("--remove {READING}"));
+    let mut command = cluster.directory.command(&format!("{TOOL} {arguments}"));
     command.stdin(File::open(cluster.directory.path("answer")).unwrap()).output().unwrap().into()
 }
 

@@ -1,9 +1,7 @@
 //! A node, and the tools that talk to it.
 
-use std::process::Command;
-
 use crate::node::process::Node;
-use crate::program::{Ran, TestDirectory, remove_variables};
+use crate::program::{Ran, TestDirectory};
 
 pub(crate) struct Cluster {
     pub(crate) directory: TestDirectory,
@@ -12,10 +10,13 @@ pub(crate) struct Cluster {
 
 /// Starts the node of a file.
 pub(crate) fn start_node(directory: &TestDirectory, file: &str) -> Node {
-    let mut command = Command::new(env!("CARGO_BIN_EXE_klamm"));
-    remove_variables(&mut command);
-    command.args(["server", "start", file]).current_dir(directory.path(""));
-    Node::start_as(command)
+    Node::start_as(directory.command(&format!("server start {file}")))
+}
+
+pub(crate) fn tool(directory: &TestDirectory, node: &Node, tool: &str, arguments: &str) -> String {
+    let ran = directory.klamm(&format!("{tool} --bootstrap-server {} {arguments}", node.address));
+    assert_eq!(ran.code, Some(0), "{ran:?}");
+    ran.out
 }
 
 /// Starts another broker in the cluster of a node that has its data in `klamm-data`.

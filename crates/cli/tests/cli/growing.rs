@@ -2,17 +2,11 @@
 
 use std::fs;
 
-use crate::cluster::{start_broker, start_node};
+use crate::cluster::{start_broker, start_node, tool};
 use crate::node::process::Node;
 use crate::program::TestDirectory;
 
 const PARTITION_COUNT: usize = 3;
-
-fn tool(directory: &TestDirectory, node: &Node, tool: &str, arguments: &str) -> String {
-    let ran = directory.klamm(&format!("{tool} --bootstrap-server {} {arguments}", node.address));
-    assert_eq!(ran.code, Some(0), "{ran:?}");
-    ran.out
-}
 
 /// The batches of a partition in the data directory of a node.
 fn records(directory: &TestDirectory, data: &str, partition: usize) -> Vec<u8> {

@@ -1,8 +1,10 @@
 //! The program in a directory of its own.
 
 use std::fs;
+use std::io::{BufRead, BufReader, Read};
 use std::path::{Path, PathBuf};
-use std::process::{Command, Output};
+use std::process::{Child, Command, Output};
+use std::sync::mpsc::{Receiver, channel};
 
 use serde_json::Value;
 use tempfile::TempDir;
@@ -52,24 +54,34 @@ impl TestDirectory {
 
     /// Runs the program with these arguments, split at spaces.
     pub(crate) fn klamm(&self, arguments: &str) -> Ran {
-        self.run(Path::new(env!("CARGO_BIN_EXE_klamm")), arguments)
+        self.command(arguments).output().unwrap().into()
+    }
+
+    /// The command that [`Self::klamm`] runs.
+    pub(crate) fn command(&self, arguments: &str) -> Command {
+        self.command_of(Path::new(env!("CARGO_BIN_EXE_klamm")), arguments)
     }
 
     /// Runs the program by a link with this name.
     pub(crate) fn linked(&self, name: &str, arguments: &str) -> Ran {
+        self.command_of(&self.link(name), arguments).output().unwrap().into()
+    }
+
+    /// A link to the program with this name.
+    pub(crate) fn link(&self, name: &str) -> PathBuf {
         let link = self.path(name);
         if !link.exists() {
             std::os::unix::fs::symlink(env!("CARGO_BIN_EXE_klamm"), &link).unwrap();
         }
-        self.run(&link, arguments)
+        link
     }
 
-    fn run(&self, program: &Path, arguments: &str) -> Ran {
+    fn command_of(&self, program: &Path, arguments: &str) -> Command {
         let mut command = Command::new(program);
         command.current_dir(&self.folder);
         command.args(arguments.split_whitespace());
         remove_variables(&mut command);
-        command.output().unwrap().into()
+        command
     }
 }
 
@@ -122,4 +134,27 @@ pub(crate) fn objects(lines: &str) -> Vec<Value> {
         object
     });
     objects.collect()
+}
+
+/// A child process that is killed when it is dropped.
+pub(crate) struct OwnProcess(pub(crate) Child);
+
+impl Drop for OwnProcess {
+    fn drop(&mut self) {
+        let _ = self.0.kill();
+        let _ = self.0.wait();
+    }
+}
+
+/// The lines of an output, which a thread reads.
+pub(crate) fn lines(output: impl Read + Send + 'static) -> Receiver<String> {
+    let (sender, lines) = channel();
+    std::thread::spawn(move || {
+        for line in BufReader::new(output).lines().map_while(Result::ok) {
+            if sender.send(line).is_err() {
+                return;
+            }
+        }
+    });
+    lines
 }

@@ -10,26 +10,17 @@ use client::group::Partitions;
 use tokio::sync::{Notify, oneshot};
 use tokio::task::JoinHandle;
 
-use super::{AT_ONCE, POLL, admin, create_topic, produce, read, run, subscribed, subscribed_as};
-use crate::node::process::Node;
-use crate::program::TestDirectory;
+use super::{POLL, admin, produce, read, subscribed, subscribed_as, with_topic};
 
 #[test]
 fn members_share_a_topic_more_of_them_idle_and_those_left_take_over() {
-    let directory = TestDirectory::new("client-groups", "unused");
-    let node = Node::start(&directory, AT_ONCE);
-    run(async {
-        create_topic(node.address, "topic", 3).await;
+    with_topic("client-groups", 3, async |address| {
         let changed = Arc::new(Notify::new());
-        let mut members = vec![
-            Member::join(node.address, &changed).await,
-            Member::join(node.address, &changed).await,
-        ];
+        let mut members =
+            vec![Member::join(address, &changed).await, Member::join(address, &changed).await];
         await_shares(&members, &changed, &[1, 2]).await;
-        members.extend([
-            Member::join(node.address, &changed).await,
-            Member::join(node.address, &changed).await,
-        ]);
+        members
+            .extend([Member::join(address, &changed).await, Member::join(address, &changed).await]);
         await_shares(&members, &changed, &[0, 1, 1, 1]).await;
         for _ in 0..3 {
             members.remove(0).leave().await;
@@ -40,16 +31,13 @@ fn members_share_a_topic_more_of_them_idle_and_those_left_take_over() {
 
 #[test]
 fn whoever_takes_over_goes_on_behind_what_was_committed() {
-    let directory = TestDirectory::new("client-resume", "unused");
-    let node = Node::start(&directory, AT_ONCE);
-    run(async {
-        create_topic(node.address, "topic", 1).await;
-        produce(node.address, &[], "topic", &[("a", "1"), ("a", "2")]).await;
-        let mut first = subscribed(node.address).await;
+    with_topic("client-resume", 1, async |address| {
+        produce(address, &[], "topic", &[("a", "1"), ("a", "2")]).await;
+        let mut first = subscribed(address).await;
         assert_eq!(read(&mut first, 2).await.len(), 2);
         first.close().await.unwrap();
-        produce(node.address, &[], "topic", &[("a", "3")]).await;
-        let mut second = subscribed(node.address).await;
+        produce(address, &[], "topic", &[("a", "3")]).await;
+        let mut second = subscribed(address).await;
         let records = read(&mut second, 1).await;
         let offsets = records.iter().map(|record| record.offset);
         assert_eq!(offsets.collect::<Vec<_>>(), [2]);
@@ -69,18 +57,13 @@ impl RebalanceListener for Draining {
 
 #[test]
 fn no_commit_passes_a_record_that_is_still_being_processed() {
-    let directory = TestDirectory::new("client-offset-store", "unused");
-    let node = Node::start(&directory, AT_ONCE);
-    run(async {
-        create_topic(node.address, "topic", 1).await;
-        produce(node.address, &[], "topic", &[("a", "1"); 5]).await;
-        assert!(
-            subscribed_as(node.address, &[("group.id", "other")]).await.offset_store().is_err()
-        );
+    with_topic("client-offset-store", 1, async |address| {
+        produce(address, &[], "topic", &[("a", "1"); 5]).await;
+        assert!(subscribed_as(address, &[("group.id", "other")]).await.offset_store().is_err());
         let settings = [("enable.auto.offset.store", "false")];
-        let mut consumer = subscribed_as(node.address, &settings).await;
+        let mut consumer = subscribed_as(address, &settings).await;
         let (records, offsets) = (read(&mut consumer, 5).await, consumer.offset_store().unwrap());
-        let (admin, partition) = (admin(node.address).await, records[0].topic_partition());
+        let (admin, partition) = (admin(address).await, records[0].topic_partition());
         let committed =
             async || admin.list_consumer_group_offsets("group").await.unwrap()[&partition].offset;
         for (index, expected) in [(1, 0), (0, 2), (4, 2)] {
@@ -98,7 +81,7 @@ fn no_commit_passes_a_record_that_is_still_being_processed() {
         // The partition is revoked, so its next owner repeats the record.
         offsets.store(&records[3]);
         offsets.commit().await.unwrap();
-        let mut next = subscribed_as(node.address, &settings).await;
+        let mut next = subscribed_as(address, &settings).await;
         let (records, offsets) = (read(&mut next, 2).await, next.offset_store().unwrap());
         assert_eq!(records[0].offset, 3);
         let assignment = next.assignment();
@@ -117,16 +100,12 @@ fn no_commit_passes_a_record_that_is_still_being_processed() {
 
 #[test]
 fn a_rejected_commit_of_an_offset_store_is_an_error_and_is_repeated() {
-    let directory = TestDirectory::new("client-offset-store-rejected", "unused");
-    let node = Node::start(&directory, AT_ONCE);
-    run(async {
-        create_topic(node.address, "topic", 1).await;
-        produce(node.address, &[], "topic", &[("a", "1")]).await;
-        let mut member = subscribed_as(node.address, &[("enable.auto.commit", "false")]).await;
+    with_topic("client-offset-store-rejected", 1, async |address| {
+        produce(address, &[], "topic", &[("a", "1")]).await;
+        let mut member = subscribed_as(address, &[("enable.auto.commit", "false")]).await;
         let partition = read(&mut member, 1).await[0].topic_partition();
         // The coordinator rejects commits from outside while the group has a member.
-        let mut outsider =
-            subscribed_as(node.address, &[("enable.auto.offset.store", "false")]).await;
+        let mut outsider = subscribed_as(address, &[("enable.auto.offset.store", "false")]).await;
         outsider.unsubscribe().await.unwrap();
         outsider.assign([partition.clone()]).unwrap();
         let (records, offsets) = (read(&mut outsider, 1).await, outsider.offset_store().unwrap());
@@ -134,7 +113,7 @@ fn a_rejected_commit_of_an_offset_store_is_an_error_and_is_repeated() {
         assert!(offsets.commit().await.is_err());
         member.close().await.unwrap();
         offsets.commit().await.unwrap();
-        let committed = admin(node.address).await.list_consumer_group_offsets("group").await;
+        let committed = admin(address).await.list_consumer_group_offsets("group").await;
         assert_eq!(committed.unwrap()[&partition].offset, 1);
     });
 }
@@ -142,18 +121,15 @@ fn a_rejected_commit_of_an_offset_store_is_an_error_and_is_repeated() {
 /// Its old assignment is still in force, so that it does not divide the partitions.
 #[test]
 fn a_static_member_that_comes_back_gets_the_partitions_that_were_added_meanwhile() {
-    let directory = TestDirectory::new("client-static", "unused");
-    let node = Node::start(&directory, AT_ONCE);
-    run(async {
-        create_topic(node.address, "topic", 1).await;
+    with_topic("client-static", 1, async |address| {
         for partition_count in [1, 3] {
             if partition_count > 1 {
                 let added = [NewPartitions::increase_to("topic", partition_count)];
-                let outcomes = admin(node.address).await.create_partitions(&added).await;
+                let outcomes = admin(address).await.create_partitions(&added).await;
                 assert_eq!(outcomes["topic"], Ok(()));
             }
             let settings = [("group.instance.id", "one")];
-            let mut consumer = subscribed_as(node.address, &settings).await;
+            let mut consumer = subscribed_as(address, &settings).await;
             while consumer.assignment().len() < partition_count as usize {
                 consumer.poll(POLL).await.unwrap();
             }

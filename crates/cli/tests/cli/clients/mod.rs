@@ -13,7 +13,8 @@ use std::time::Duration;
 use client::admin::NewTopic;
 use client::{Admin, Cluster, Consumer, ConsumerRecord, Producer, Properties, Record};
 
-use crate::node::process::TIMEOUT;
+use crate::node::process::{Node, TIMEOUT};
+use crate::program::TestDirectory;
 
 /// Longest wait of one poll; a test goes on as soon as there is something.
 const POLL: Duration = Duration::from_millis(200);
@@ -28,10 +29,18 @@ fn run<T>(work: impl Future<Output = T>) -> T {
     runtime.unwrap().block_on(in_time).unwrap()
 }
 
+/// Runs a test against a new node that has the topic `topic`.
+fn with_topic(name: &str, partition_count: i32, test: impl AsyncFnOnce(SocketAddr)) {
+    let directory = TestDirectory::new(name, "unused");
+    let node = Node::start(&directory, AT_ONCE);
+    run(async {
+        create_topic(node.address, "topic", partition_count).await;
+        test(node.address).await;
+    });
+}
+
 fn properties(pairs: &[(&str, &str)]) -> Properties {
-    let mut properties = Properties::new();
-    properties.extend(pairs.iter().copied());
-    properties
+    pairs.iter().copied().collect()
 }
 
 async fn cluster(address: SocketAddr) -> Cluster {

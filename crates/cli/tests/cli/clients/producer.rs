@@ -25,10 +25,7 @@ impl Stage {
     }
 
     fn klamm(&self, tool: &str, arguments: &str) -> String {
-        let command = format!("{tool} --bootstrap-server {} {arguments}", self.node.address);
-        let ran = self.directory.klamm(&command);
-        assert_eq!(ran.code, Some(0), "{ran:?}");
-        ran.out
+        crate::cluster::tool(&self.directory, &self.node, tool, arguments)
     }
 
     /// The first values that a consumer with `read_committed` receives.

@@ -5,26 +5,25 @@ use std::collections::BTreeMap;
 use client::admin::OffsetSpec;
 use client::{Header, Producer, Record, TopicPartition};
 
-use super::{AT_ONCE, admin, cluster, create_topic, produce, read, run, subscribed, text};
+use super::{
+    AT_ONCE, admin, cluster, create_topic, produce, read, run, subscribed, text, with_topic,
+};
 use crate::node::process::Node;
 use crate::program::TestDirectory;
 
 #[test]
 fn records_come_back_whatever_acks_and_codec_they_were_sent_with() {
-    let directory = TestDirectory::new("client-records", "unused");
-    let node = Node::start(&directory, AT_ONCE);
-    run(async {
-        create_topic(node.address, "topic", 1).await;
+    with_topic("client-records", 1, async |address| {
         let mut expected = Vec::new();
         for acks in ["0", "1", "all"] {
             for codec in ["none", "gzip", "snappy", "lz4", "zstd"] {
                 let settings = [("acks", acks), ("compression.type", codec)];
                 let value = format!("{acks} {codec} {}", "x".repeat(1_000));
-                produce(node.address, &settings, "topic", &[("key", &value)]).await;
+                produce(address, &settings, "topic", &[("key", &value)]).await;
                 expected.push(value);
             }
         }
-        let mut consumer = subscribed(node.address).await;
+        let mut consumer = subscribed(address).await;
         let records = read(&mut consumer, expected.len()).await;
         let values = records.iter().map(|record| text(record.value.as_deref()));
         assert_eq!(values.collect::<Vec<_>>(), expected);
@@ -35,14 +34,11 @@ fn records_come_back_whatever_acks_and_codec_they_were_sent_with() {
 
 #[test]
 fn a_key_keeps_its_partition_and_its_order_and_headers_keep_theirs() {
-    let directory = TestDirectory::new("client-keys", "unused");
-    let node = Node::start(&directory, AT_ONCE);
-    run(async {
-        create_topic(node.address, "topic", 3).await;
+    with_topic("client-keys", 3, async |address| {
         let keys: Vec<String> = (0..60).map(|number| format!("key-{}", number % 12)).collect();
         let values: Vec<String> = (0..60).map(|number| number.to_string()).collect();
         let records: Vec<_> = keys.iter().zip(&values).map(|(k, v)| (&**k, &**v)).collect();
-        let places = produce(node.address, &[], "topic", &records).await;
+        let places = produce(address, &[], "topic", &records).await;
         let mut partitions = BTreeMap::new();
         for ((key, _), (partition, _)) in records.iter().zip(&places) {
             assert_eq!(partitions.entry(*key).or_insert(*partition), partition);
@@ -54,10 +50,10 @@ fn a_key_keeps_its_partition_and_its_order_and_headers_keep_theirs() {
         let with_headers = Record::new("topic", "value").with_key("key-0").with_header("a", "1");
         let mut with_headers = with_headers.with_header("b", "2").with_header("a", "3");
         with_headers.headers.push(Header { key: "n".to_owned(), value: None });
-        let producer = Producer::builder(&cluster(node.address).await).build().unwrap();
+        let producer = Producer::builder(&cluster(address).await).build().unwrap();
         producer.send_and_wait(with_headers).await.unwrap();
 
-        let mut consumer = subscribed(node.address).await;
+        let mut consumer = subscribed(address).await;
         let mut read = read(&mut consumer, 61).await;
         let directory = read.iter().position(|record| !record.headers.is_empty()).unwrap();
         let headers = read.remove(directory).headers;

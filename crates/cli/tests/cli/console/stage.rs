@@ -1,16 +1,15 @@
 //! A node, and tools that talk to it while somebody types.
 
-use std::io::{BufRead, BufReader, Read, Write};
-use std::process::{Child, Command, Stdio};
-use std::sync::mpsc::{Receiver, channel};
-use std::thread;
+use std::io::Write;
+use std::process::{Command, Stdio};
+use std::sync::mpsc::Receiver;
 
 use protocol::ErrorCode;
 use rustix::process::{Pid, Signal, kill_process};
 
 use crate::node::client::Client;
 use crate::node::process::{Node, TIMEOUT};
-use crate::program::{Ran, TestDirectory};
+use crate::program::{OwnProcess, Ran, TestDirectory, lines};
 
 /// A node whose groups do not wait for further members at first.
 pub(super) struct Stage {
@@ -20,7 +19,7 @@ pub(super) struct Stage {
 
 /// A tool that runs; killed when dropped.
 pub(super) struct Tool {
-    child: Child,
+    child: OwnProcess,
     lines: Receiver<String>,
     errors: Receiver<String>,
 }
@@ -58,9 +57,7 @@ impl Stage {
     }
 
     pub(super) fn tool(&self, arguments: &str) -> Tool {
-        let mut command = Command::new(env!("CARGO_BIN_EXE_klamm"));
-        command.current_dir(self.directory.path(""));
-        command.args(arguments.split_whitespace());
+        let mut command = self.directory.command(arguments);
         let server = self.node.address.to_string();
         Tool::start(command.args(["--bootstrap-server", &server]))
     }
@@ -73,12 +70,12 @@ impl Tool {
         Self {
             lines: lines(child.stdout.take().unwrap()),
             errors: lines(child.stderr.take().unwrap()),
-            child,
+            child: OwnProcess(child),
         }
     }
 
     pub(super) fn type_in(&mut self, text: &str) {
-        let input = self.child.stdin.as_mut().unwrap();
+        let input = self.child.0.stdin.as_mut().unwrap();
         input.write_all(text.as_bytes()).unwrap();
         input.flush().unwrap();
     }
@@ -99,12 +96,12 @@ impl Tool {
     }
 
     pub(super) fn signal(&self, signal: Signal) {
-        kill_process(Pid::from_child(&self.child), signal).unwrap();
+        kill_process(Pid::from_child(&self.child.0), signal).unwrap();
     }
 
     /// Waits for its end, without further input; what it did that nobody has looked at.
     pub(super) fn ended(mut self) -> Ran {
-        drop(self.child.stdin.take());
+        drop(self.child.0.stdin.take());
         self.rest()
     }
 
@@ -117,28 +114,9 @@ impl Tool {
     fn rest(&mut self) -> Ran {
         let out = rest(&self.lines);
         let errors = rest(&self.errors);
-        let code = self.child.wait().unwrap().code();
+        let code = self.child.0.wait().unwrap().code();
         Ran { code, out, errors }
     }
-}
-
-impl Drop for Tool {
-    fn drop(&mut self) {
-        let _ = self.child.kill();
-        let _ = self.child.wait();
-    }
-}
-
-fn lines(output: impl Read + Send + 'static) -> Receiver<String> {
-    let (sender, lines) = channel();
-    thread::spawn(move || {
-        for line in BufReader::new(output).lines().map_while(Result::ok) {
-            if sender.send(line).is_err() {
-                return;
-            }
-        }
-    });
-    lines
 }
 
 /// All lines to the end of the output.

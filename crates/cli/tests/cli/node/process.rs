@@ -1,16 +1,15 @@
 //! A node as a process: started on free ports, stopped, killed, measured.
 
 use std::fs;
-use std::io::{BufRead, BufReader};
 use std::iter::repeat_with;
 use std::net::{SocketAddr, TcpStream};
-use std::process::{Child, Command, ExitStatus, Stdio};
-use std::sync::mpsc::{Receiver, RecvTimeoutError, channel};
+use std::process::{Command, ExitStatus, Stdio};
+use std::sync::mpsc::{Receiver, RecvTimeoutError};
 use std::time::{Duration, Instant};
 
 use rustix::process::{Pid, Signal, kill_process};
 
-use crate::program::TestDirectory;
+use crate::program::{OwnProcess, TestDirectory, lines};
 
 /// Timeout of everything here; only a test that fails waits so long.
 pub(crate) const TIMEOUT: Duration = Duration::from_secs(60);
@@ -20,7 +19,7 @@ pub(crate) const FREE_PORTS: &str = "listeners=PLAINTEXT://127.0.0.1:0,CONTROLLE
 
 /// A node that is ready; killed when dropped.
 pub(crate) struct Node {
-    child: Child,
+    child: OwnProcess,
     lines: Receiver<String>,
     /// Lines that it printed before it was ready.
     pub(crate) printed: Vec<String>,
@@ -39,15 +38,7 @@ impl Node {
     /// Starts one by this command.
     pub(crate) fn start_as(mut command: Command) -> Self {
         let mut child = command.stdout(Stdio::piped()).spawn().unwrap();
-        let out = BufReader::new(child.stdout.take().unwrap());
-        let (sender, lines) = channel();
-        std::thread::spawn(move || {
-            for line in out.lines().map_while(Result::ok) {
-                if sender.send(line).is_err() {
-                    return;
-                }
-            }
-        });
+        let lines = lines(child.stdout.take().unwrap());
         let mut printed = Vec::new();
         let ready = loop {
             let line = lines.recv_timeout(TIMEOUT).unwrap();
@@ -63,7 +54,7 @@ impl Node {
                 true => listener(&ready, "CONTROLLER"),
                 false => listener(&ready, "PLAINTEXT"),
             },
-            child,
+            child: OwnProcess(child),
             lines,
             printed,
         }
@@ -71,12 +62,12 @@ impl Node {
 
     /// The number of its process.
     pub(crate) fn pid(&self) -> u32 {
-        self.child.id()
+        self.child.0.id()
     }
 
     /// Asks it to stop and waits for its end.
     pub(crate) fn stop(self) -> ExitStatus {
-        let pid = Pid::from_child(&self.child);
+        let pid = Pid::from_child(&self.child.0);
         kill_process(pid, Signal::TERM).unwrap();
         self.wait()
     }
@@ -90,18 +81,18 @@ impl Node {
             }
         };
         assert_eq!(ended, RecvTimeoutError::Disconnected);
-        self.child.wait().unwrap()
+        self.child.0.wait().unwrap()
     }
 
     /// Ends it at once, by SIGKILL.
     pub(crate) fn kill(mut self) {
-        self.child.kill().unwrap();
-        self.child.wait().unwrap();
+        self.child.0.kill().unwrap();
+        self.child.0.wait().unwrap();
     }
 
     /// A number of `/proc/PID/status` about its memory, in bytes.
     pub(crate) fn memory_bytes(&self, name: &str) -> usize {
-        let path = format!("/proc/{}/status", self.child.id());
+        let path = format!("/proc/{}/status", self.child.0.id());
         let status = fs::read_to_string(path).unwrap();
         let line = status.lines().find_map(|line| line.strip_prefix(name)?.strip_prefix(':'));
         let kib = line.unwrap().split_whitespace().next().unwrap();
@@ -140,13 +131,6 @@ pub(crate) fn port_taken(address: SocketAddr) -> String {
         std::process::id(),
         address.port() + 100
     )
-}
-
-impl Drop for Node {
-    fn drop(&mut self) {
-        let _ = self.child.kill();
-        let _ = self.child.wait();
-    }
 }
 
 /// The address of this listener, from the line that says that the node is ready.

@@ -7,10 +7,10 @@ mod zookeeper;
 
 use std::fs;
 use std::path::{Path, PathBuf};
-use std::process::{Child, Command, Stdio};
+use std::process::{Command, Stdio};
 
 use crate::node::process::Node;
-use crate::program::{TestDirectory, remove_variables};
+use crate::program::{OwnProcess, TestDirectory};
 
 /// A temporary copy of one set of one release.
 struct Unpacked {
@@ -19,9 +19,6 @@ struct Unpacked {
     /// The output that the release itself has read from the set.
     recorded: String,
 }
-
-/// A server that is killed when dropped.
-struct Background(Child);
 
 /// Copies of this set, from each release that has it.
 fn unpack_all(set: &str) -> Vec<Unpacked> {
@@ -49,26 +46,11 @@ impl Unpacked {
         Self { release, directory, recorded }
     }
 
-    /// The program in this copy, with these arguments, split at spaces.
-    fn command(&self, arguments: &str) -> Command {
-        let mut command = Command::new(env!("CARGO_BIN_EXE_klamm"));
-        remove_variables(&mut command);
-        command.args(arguments.split_whitespace()).current_dir(self.directory.path(""));
-        command
-    }
-
     fn start_node(&self) -> Node {
-        Node::start_as(self.command("server start server.properties"))
+        Node::start_as(self.directory.command("server start server.properties"))
     }
 
-    fn spawn(&self, arguments: &str) -> Background {
-        Background(self.command(arguments).stdout(Stdio::null()).spawn().unwrap())
-    }
-}
-
-impl Drop for Background {
-    fn drop(&mut self) {
-        let _ = self.0.kill();
-        let _ = self.0.wait();
+    fn spawn(&self, arguments: &str) -> OwnProcess {
+        OwnProcess(self.directory.command(arguments).stdout(Stdio::null()).spawn().unwrap())
     }
 }

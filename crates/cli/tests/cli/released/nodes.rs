@@ -37,7 +37,7 @@ fn open_cluster(copy: &Unpacked) {
     let port = free_ports();
     let voters = NODE_IDS.map(|id| format!("{id}@127.0.0.1:{}", port - id)).join(",");
     let commands = NODE_IDS.map(|id| {
-        copy.command(&format!(
+        copy.directory.command(&format!(
             "server start {id}.properties --override controller.quorum.voters={voters} --override \
              listeners=PLAINTEXT://127.0.0.1:0,USERS://127.0.0.1:{},CONTROLLER://127.0.0.1:{}",
             port + id,

@@ -11,8 +11,9 @@ fn znodes_keep_their_data_acls_and_sequence_numbers() {
     for copy in unpack_all("zookeeper") {
         let port = free_ports();
         let _server = copy.spawn(&format!("zookeeper start zoo.cfg --override clientPort={port}"));
-        let mut shell =
-            copy.command(&format!("zookeeper shell --waitforconnection --server 127.0.0.1:{port}"));
+        let mut shell = copy
+            .directory
+            .command(&format!("zookeeper shell --waitforconnection --server 127.0.0.1:{port}"));
         shell.env("TZ", "UTC").stdin(File::open(copy.directory.path("commands")).unwrap());
         let ran = Ran::from(shell.output().unwrap());
         assert_eq!(ran.code, Some(0), "{}: {ran:?}", copy.release);

@@ -26,11 +26,7 @@ impl Stage {
 
     /// A command here; `name` is what the program is called by.
     pub(crate) fn command(&self, name: &str, arguments: &[&str]) -> Command {
-        let link = self.directory.path(name);
-        if !link.exists() {
-            std::os::unix::fs::symlink(env!("CARGO_BIN_EXE_klamm"), &link).unwrap();
-        }
-        let mut command = Command::new(link);
+        let mut command = Command::new(self.directory.link(name));
         command.current_dir(self.directory.path("")).args(arguments);
         self.enter(&mut command);
         command

@@ -2,19 +2,19 @@
 //!
 //! The program does not run at a real terminal, so a producer prints no prompt (`>`).
 
-use std::io::{BufRead, BufReader, PipeReader, Write, pipe};
-use std::process::{Child, ChildStdin, Command, ExitStatus, Stdio};
-use std::sync::mpsc::{Receiver, RecvTimeoutError, channel};
-use std::thread;
+use std::io::{Write, pipe};
+use std::process::{ChildStdin, Command, ExitStatus, Stdio};
+use std::sync::mpsc::{Receiver, RecvTimeoutError};
 use std::time::Instant;
 
 use rustix::process::{Pid, Signal, kill_process};
 
 use crate::node::process::TIMEOUT;
+use crate::program::{OwnProcess, lines};
 
 /// A program that runs; killed when dropped.
 pub(super) struct Terminal {
-    child: Child,
+    child: OwnProcess,
     input: Option<ChildStdin>,
     lines: Receiver<String>,
     /// Output that was not taken yet.
@@ -26,7 +26,12 @@ impl Terminal {
         let (reader, writer) = pipe().unwrap();
         command.stderr(writer.try_clone().unwrap()).stdout(writer);
         let mut child = command.stdin(Stdio::piped()).spawn().unwrap();
-        Self { input: child.stdin.take(), child, lines: lines(reader), printed: Vec::new() }
+        Self {
+            input: child.stdin.take(),
+            child: OwnProcess(child),
+            lines: lines(reader),
+            printed: Vec::new(),
+        }
     }
 
     pub(super) fn type_line(&mut self, line: &str) {
@@ -40,7 +45,7 @@ impl Terminal {
     }
 
     pub(super) fn interrupt(&self) {
-        let _ = kill_process(Pid::from_child(&self.child), Signal::INT);
+        let _ = kill_process(Pid::from_child(&self.child.0), Signal::INT);
     }
 
     /// Waits until `is_expected` holds for the output since the last call, and returns that output,
@@ -70,31 +75,12 @@ impl Terminal {
                 Ok(line) => self.printed.push(line),
                 Err(RecvTimeoutError::Disconnected) => break,
                 Err(RecvTimeoutError::Timeout) => {
-                    let _ = self.child.kill();
+                    let _ = self.child.0.kill();
                     break;
                 }
             }
         }
-        let status = self.child.wait().unwrap();
+        let status = self.child.0.wait().unwrap();
         (status, std::mem::take(&mut self.printed))
     }
-}
-
-impl Drop for Terminal {
-    fn drop(&mut self) {
-        let _ = self.child.kill();
-        let _ = self.child.wait();
-    }
-}
-
-fn lines(reader: PipeReader) -> Receiver<String> {
-    let (sender, lines) = channel();
-    thread::spawn(move || {
-        for line in BufReader::new(reader).lines().map_while(Result::ok) {
-            if sender.send(line).is_err() {
-                return;
-            }
-        }
-    });
-    lines
 }

@@ -14,10 +14,6 @@ use connect_tasks::host::{Host, MetricValue, OffsetStore, Run, RunEvent, Supervi
 use connect_tasks::{LocalHost, WorkerConfig, WorkerMode, open_offset_store};
 use tokio::sync::mpsc;
 
-use super::{AT_ONCE, create_topic, run};
-use crate::node::process::Node;
-use crate::program::TestDirectory;
-
 /// A host with the connector `scripted`.
 struct Worker {
     host: LocalHost,
@@ -26,16 +22,6 @@ struct Worker {
 }
 
 struct Failures(mpsc::UnboundedSender<Error>);
-
-/// Runs a test against a node that has the topic `topic`.
-fn with_node(name: &str, test: impl AsyncFnOnce(SocketAddr)) {
-    let directory = TestDirectory::new(name, "unused");
-    let node = Node::start(&directory, AT_ONCE);
-    run(async {
-        create_topic(node.address, "topic", 1).await;
-        test(node.address).await;
-    });
-}
 
 fn plugin(class: &'static str, factory: Factory) -> Plugin {
     Plugin { class, version: "1", config_def: ConfigDef::default, factory, is_isolated: false }

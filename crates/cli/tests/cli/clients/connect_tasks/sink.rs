@@ -11,8 +11,8 @@ use connect_api::{ConfigMap, Connector, Error, Factory, Result, TopicPartition, 
 use connect_tasks::host::{Host, StopReason};
 use tokio::sync::{mpsc, oneshot};
 
-use super::{Worker, plugin, task, with_node};
-use crate::clients::{admin, produce, read, subscribed_as};
+use super::{Worker, plugin, task};
+use crate::clients::{admin, produce, read, subscribed_as, with_topic};
 
 const DEAD_LETTERS: [(&str, &str); 3] = [
     ("errors.tolerance", "all"),
@@ -35,7 +35,7 @@ struct ScriptedTask(mpsc::UnboundedSender<Put>, Arc<dyn SinkContext>);
 
 #[test]
 fn a_redelivered_record_has_one_dead_letter_which_precedes_its_commit() {
-    with_node("connect-sink-redelivery", async |address| {
+    with_topic("connect-sink-redelivery", 1, async |address| {
         let (worker, mut puts) = started(address, &DEAD_LETTERS).await;
         let (admin, dead) = (admin(address).await, [TopicPartition::new("dead", 0)]);
         for result in [Err(Error::retriable("later")), Ok(())] {
@@ -58,7 +58,7 @@ fn a_redelivered_record_has_one_dead_letter_which_precedes_its_commit() {
 
 #[test]
 fn the_batches_before_a_rejected_dead_letter_are_committed() {
-    with_node("connect-sink-rejected", async |address| {
+    with_topic("connect-sink-rejected", 1, async |address| {
         let settings =
             [("producer.max.request.size", "1"), ("offset.flush.interval.ms", "3600000")];
         let (worker, mut puts) = started(address, &[&DEAD_LETTERS[..], &settings].concat()).await;
@@ -73,7 +73,7 @@ fn the_batches_before_a_rejected_dead_letter_are_committed() {
 
 #[test]
 fn a_task_stays_in_its_group_and_reads_no_more_while_put_waits() {
-    with_node("connect-sink-waits", async |address| {
+    with_topic("connect-sink-waits", 1, async |address| {
         let (worker, mut puts) =
             started(address, &[("consumer.max.poll.interval.ms", "2000")]).await;
         let put = puts.recv().await.unwrap();
@@ -91,7 +91,7 @@ fn a_task_stays_in_its_group_and_reads_no_more_while_put_waits() {
 
 #[test]
 fn undelivered_records_of_a_revoked_partition_are_read_again() {
-    with_node("connect-sink-revoked", async |address| {
+    with_topic("connect-sink-revoked", 1, async |address| {
         let (_worker, mut puts) = started(address, &[]).await;
         puts.recv().await.unwrap().respond(|| Err(Error::retriable("later")));
         // The range assignor gives the partition to the first member in alphabetical order.
@@ -114,7 +114,7 @@ fn undelivered_records_of_a_revoked_partition_are_read_again() {
 
 #[test]
 fn a_task_that_blocks_its_thread_is_abandoned_and_does_nothing_more() {
-    with_node("connect-sink-blocked", async |address| {
+    with_topic("connect-sink-blocked", 1, async |address| {
         let (worker, mut puts) =
             started(address, &[("task.shutdown.graceful.timeout.ms", "0")]).await;
         let (blocked, is_blocked) = oneshot::channel();
@@ -137,7 +137,7 @@ fn a_task_that_blocks_its_thread_is_abandoned_and_does_nothing_more() {
 
 #[test]
 fn an_offset_that_was_committed_for_a_former_topic_skips_no_record() {
-    with_node("connect-sink-stamp", async |address| {
+    with_topic("connect-sink-stamp", 1, async |address| {
         let (admin, partitions) = (admin(address).await, [TopicPartition::new("topic", 0)]);
         let metadata = admin.cluster().refresh(&["topic"]).await.unwrap();
         let stamp = |id: Uuid, offset: i64| {

@@ -13,8 +13,8 @@ use connect_api::{
 use connect_tasks::host::{Host, StopReason};
 use tokio::sync::{mpsc, oneshot};
 
-use super::{Worker, plugin, task, with_node};
-use crate::clients::{cluster, read, subscribed_as, text};
+use super::{Worker, plugin, task};
+use crate::clients::{cluster, read, subscribed_as, text, with_topic};
 
 const EXACTLY_ONCE: (&str, &str) = ("exactly.once.source.support", "enabled");
 const REORDERED_KEY: &str = r#"["scripted",{"b":2,"a":1}]"#;
@@ -35,7 +35,7 @@ struct Flaky(bool);
 
 #[test]
 fn an_offset_keeps_its_key_whatever_the_order_of_the_fields() {
-    with_node("connect-source-key", async |address| {
+    with_topic("connect-source-key", 1, async |address| {
         let (worker, mut polls) = worker(address, &[]).await;
         worker.store.write(vec![(REORDERED_KEY.into(), Some(r#"{"n":1}"#.into()))]).await.unwrap();
         worker.start(0).await;
@@ -51,7 +51,7 @@ fn an_offset_keeps_its_key_whatever_the_order_of_the_fields() {
 
 #[test]
 fn retriable_errors_are_retried_and_a_lost_task_commits_nothing() {
-    with_node("connect-source-retries", async |address| {
+    with_topic("connect-source-retries", 1, async |address| {
         let settings = [
             ("offset.flush.interval.ms", "9223372036854775807"),
             ("errors.retry.timeout", "-1"),
@@ -74,7 +74,7 @@ fn retriable_errors_are_retried_and_a_lost_task_commits_nothing() {
 
 #[test]
 fn only_the_transactions_that_the_connector_commits_are_visible() {
-    with_node("connect-source-boundary", async |address| {
+    with_topic("connect-source-boundary", 1, async |address| {
         let (worker, mut polls) =
             worker(address, &[EXACTLY_ONCE, ("transaction.boundary", "connector")]).await;
         worker.start(0).await;
@@ -92,7 +92,7 @@ fn only_the_transactions_that_the_connector_commits_are_visible() {
 
 #[test]
 fn a_fenced_task_fails_even_if_it_tolerates_errors() {
-    with_node("connect-source-fenced", async |address| {
+    with_topic("connect-source-fenced", 1, async |address| {
         let (worker, mut polls) =
             worker(address, &[EXACTLY_ONCE, ("errors.tolerance", "all")]).await;
         let mut failure = worker.start(1).await;
@@ -109,7 +109,7 @@ fn a_fenced_task_fails_even_if_it_tolerates_errors() {
 
 #[test]
 fn reading_offsets_waits_for_an_open_transaction_before_them() {
-    with_node("connect-source-open", async |address| {
+    with_topic("connect-source-open", 1, async |address| {
         let (worker, _) = worker(address, &[EXACTLY_ONCE]).await;
         let other =
             Producer::builder(&cluster(address).await).transactional_id("other").build().unwrap();
