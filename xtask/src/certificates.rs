@@ -11,13 +11,12 @@ pub(crate) fn ca(root: &Path) -> String {
 
 /// Lines of `server.properties` with a node's key store, which has an RSA key, and its trust store.
 pub(crate) fn node_properties(root: &Path) -> String {
-    format!(
-        "ssl.keystore.type=PEM
-ssl.keystore.location={}
-ssl.truststore.type=PEM
-ssl.truststore.location={}
-",
-        root.join(FOLDER).join("node.pem").display(),
-        ca(root)
-    )
+    let key_store = root.join(FOLDER).join("node.pem");
+    format!("ssl.keystore.type=PEM\nssl.keystore.location={}\n", key_store.display())
+        + &trust_properties(root)
+}
+
+/// The properties with which a node or a client trusts the authority.
+pub(crate) fn trust_properties(root: &Path) -> String {
+    format!("ssl.truststore.type=PEM\nssl.truststore.location={}\n", ca(root))
 }

@@ -109,6 +109,14 @@ pub(crate) fn empty_folder(root: &Path, name: &str) -> Result<PathBuf> {
     Ok(folder)
 }
 
+/// The paths in a folder, sorted by name.
+pub(crate) fn sorted_entries(folder: &Path) -> Result<Vec<PathBuf>> {
+    let paths = fs::read_dir(folder).and_then(|entries| entries.map(|it| Ok(it?.path())).collect());
+    let mut paths: Vec<PathBuf> = paths.with_context(|| format!("list {}", folder.display()))?;
+    paths.sort();
+    Ok(paths)
+}
+
 fn target(root: &Path) -> PathBuf {
     let target = std::env::var_os("CARGO_TARGET_DIR");
     target.map_or_else(|| root.join("target"), Into::into)

@@ -103,7 +103,7 @@ impl Client {
     /// When it takes too long, or says that something has failed.
     pub(super) fn finish(mut self, within: Duration) -> Result<()> {
         let name = self.name.clone();
-        self.input.write_all(b"stop\n").with_context(|| format!("tell client {name}"))?;
+        self.stop_writing()?;
         let deadline = Instant::now() + within;
         let status = loop {
             if let Some(status) = self.process.try_wait()? {

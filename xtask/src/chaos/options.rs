@@ -10,7 +10,7 @@ const REPLICAS: usize = 3;
 /// The clients, which are folders of `tests/chaos`.
 const CLIENTS: [&str; 3] = ["java", "librdkafka", "franz-go"];
 
-#[derive(Clone, PartialEq, Eq, Debug)]
+#[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub(super) struct Options {
     /// Runs the case of the cut way between two brokers, and no other faults.
     pub(super) is_cut: bool,
@@ -40,20 +40,7 @@ impl Options {
     /// # Errors
     /// When a word is unknown or a value is not of its kind.
     pub(super) fn parse(arguments: &[String]) -> Result<Self> {
-        let mut options = Self {
-            is_cut: false,
-            is_network: false,
-            has_disk_faults: false,
-            is_secure: false,
-            faults: FAULTS,
-            seed: None,
-            clients: Vec::new(),
-            program: None,
-            is_kept: false,
-            replicas: REPLICAS,
-            idle_partitions: 0,
-            only: String::new(),
-        };
+        let mut options = Self { faults: FAULTS, replicas: REPLICAS, ..Self::default() };
         let mut words = arguments.iter();
         while let Some(word) = words.next() {
             let mut value = || words.next().with_context(|| format!("{word} needs a value"));

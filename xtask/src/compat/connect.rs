@@ -2,13 +2,11 @@
 //! programs in `tests/compat/connect-*`.
 
 use std::path::Path;
-use std::process::Command;
 
 use anyhow::Result;
 
-use super::{fetch_kafka, python_check};
+use super::{check_example, fetch_kafka, run_checker, run_python};
 use crate::stages::Stage;
-use crate::workspace;
 
 pub(super) const SCENARIOS: &[Stage] = &[
     Stage { name: "connect-rest", work: |root| check(root, "rest", &[]) },
@@ -42,18 +40,14 @@ pub(super) const LONG_SCENARIOS: &[Stage] = &[
 
 fn check(root: &Path, name: &str, arguments: &[&str]) -> Result<()> {
     fetch_kafka(root)?;
-    workspace::run(python_check(root, &format!("connect-{name}"))?.args(arguments))
+    run_python(root, &format!("connect-{name}"), arguments)
 }
 
 /// New records in every run; `cargo test` replays a recording. Needs JDK 21.
 fn compare_plugins(root: &Path) -> Result<()> {
-    let checker = workspace::built_example(root, "plugin_checker")?;
-    let script = root.join("tests/compat/connect-plugins/main.py");
-    let options = ["--count", "40000"];
-    workspace::run(Command::new("python3").arg("-B").arg(script).arg(checker).args(options))
+    run_checker(root, "connect-plugins", "plugin_checker", &["--count", "40000"])
 }
 
 fn run_own_worker(root: &Path) -> Result<()> {
-    let program = workspace::built_example(root, "clock")?;
-    workspace::run(python_check(root, "connect-own-worker")?.arg(program))
+    check_example(root, "connect-own-worker", "clock", &[])
 }

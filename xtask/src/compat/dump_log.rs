@@ -7,17 +7,13 @@ use std::process::Command;
 
 use anyhow::Result;
 
-use super::{program, scratch};
+use super::{check, scratch};
 use crate::workspace;
 
 /// Compares the output of both tools.
 pub(super) fn compare(root: &Path) -> Result<()> {
     let logs = logs(root)?;
-    let scratch = scratch(root, "dump-log")?;
-    let program = program::built(root, "klamm")?;
-    let mut check = Command::new(root.join("tests/compat/dump-log/check"));
-    check.arg(program).arg(scratch);
-    workspace::run(check.arg(logs))
+    workspace::run(check(root, "dump-log", &["klamm"])?.arg(logs))
 }
 
 /// Logs that Apache Kafka has written, for another scenario or now.

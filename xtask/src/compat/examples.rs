@@ -8,7 +8,7 @@ use std::process::Command;
 use anyhow::{Context, Result};
 
 use super::node::{Node, Server};
-use super::{program, python_check, scratch};
+use super::{check_example, program, scratch};
 use crate::workspace;
 
 const FOLDER: &str = "tests/compat/examples";
@@ -36,8 +36,7 @@ pub(super) fn audit_bank(root: &Path) -> Result<()> {
 
 /// Runs instances of the word count, also in one group with Java: `tests/compat/wordcount`.
 pub(super) fn count_words(root: &Path) -> Result<()> {
-    let program = workspace::built_example(root, "wordcount")?;
-    workspace::run(python_check(root, "wordcount")?.arg(program))
+    check_example(root, "wordcount", "wordcount", &[])
 }
 
 /// Checks an example in these variants, or in all if there is none.

@@ -6,7 +6,7 @@ use std::path::Path;
 
 use anyhow::Result;
 
-use super::python_check;
+use super::{check_example, python_check};
 use crate::workspace;
 
 /// Kills in a short run, and in a long one.
@@ -78,12 +78,6 @@ pub(super) fn copier(root: &Path) -> Result<()> {
 /// Three client libraries at their defaults, where Klamm deliberately differs from Apache Kafka.
 pub(super) fn departures(root: &Path) -> Result<()> {
     workspace::run(python_check(root, "departures")?.args(["klamm", "kafka"]))
-}
-
-/// Runs `tests/compat/NAME/main.py` with an example program of the workspace.
-fn check_example(root: &Path, name: &str, example: &str, arguments: &[&str]) -> Result<()> {
-    let program = workspace::built_example(root, example)?;
-    workspace::run(python_check(root, name)?.arg(program).args(arguments))
 }
 
 fn on_one_and_three(root: &Path, name: &str) -> Result<()> {

@@ -81,9 +81,7 @@ fn files_below(folder: &Path) -> Result<Files> {
     let mut files = Files::new();
     let mut pending = vec![folder.to_path_buf()];
     while let Some(next) = pending.pop() {
-        let entries = fs::read_dir(&next).with_context(|| format!("list {}", next.display()))?;
-        for entry in entries {
-            let path = entry.with_context(|| format!("list {}", next.display()))?.path();
+        for path in workspace::sorted_entries(&next)? {
             if path.is_dir() {
                 pending.push(path);
                 continue;

@@ -5,7 +5,6 @@
 mod clients;
 mod compaction;
 mod connect;
-mod console;
 mod directories;
 mod dump_log;
 mod examples;
@@ -52,7 +51,7 @@ const SCENARIOS: &[Stage] = &[
     Stage { name: "example-logs", work: examples::rotate_logs },
     Stage { name: "clients", work: clients::compare },
     Stage { name: "transactions", work: transactions::copy },
-    Stage { name: "recovery", work: |root| workspace::run(&mut python_check(root, "recovery")?) },
+    Stage { name: "recovery", work: |root| run_python(root, "recovery", &[]) },
     Stage { name: "connect", work: frameworks::connect },
     Stage { name: "streams", work: frameworks::streams },
     Stage { name: "streams-random", work: random_topologies::compare },
@@ -64,7 +63,8 @@ const SCENARIOS: &[Stage] = &[
     Stage { name: "tls", work: security::tls },
     Stage { name: "acls", work: security::acls },
     Stage { name: "securing", work: security::securing },
-    Stage { name: "console", work: |root| console::check(root, &[]) },
+    // The web console in a browser; see `tests/compat/console`.
+    Stage { name: "console", work: |root| run_python(root, "console", &[]) },
 ];
 
 const DEFAULT_GROUPS: [&[Stage]; 4] =
@@ -103,18 +103,15 @@ const LONG_SCENARIOS: &[Stage] = &[
     Stage { name: "members", work: frameworks::members },
     Stage { name: "copier", work: frameworks::copier },
     Stage { name: "departures", work: frameworks::departures },
-    Stage {
-        name: "recovery-long",
-        work: |root| workspace::run(python_check(root, "recovery")?.arg("long")),
-    },
+    Stage { name: "recovery-long", work: |root| run_python(root, "recovery", &["long"]) },
     Stage { name: "sasl-long", work: security::sasl_long },
     Stage { name: "mixed-tls", work: security::mixed_tls },
     Stage { name: "acls-long", work: security::acls_long },
     Stage { name: "least-privilege", work: frameworks::least_privilege },
     Stage { name: "securing-long", work: security::securing_long },
     Stage { name: "takeover", work: security::takeover },
-    Stage { name: "console-long", work: |root| console::check(root, &["long"]) },
-    Stage { name: "console-kafka", work: |root| console::check(root, &["kafka"]) },
+    Stage { name: "console-long", work: |root| run_python(root, "console", &["long"]) },
+    Stage { name: "console-kafka", work: |root| run_python(root, "console", &["kafka"]) },
     Stage { name: "release-binary", work: check_release_binary },
 ];
 
@@ -178,6 +175,24 @@ fn check(root: &Path, name: &str, programs: &[&str]) -> Result<Command> {
     }
     check.arg(scratch(root, name)?);
     Ok(check)
+}
+
+/// Runs `tests/compat/NAME/main.py` with further arguments.
+fn run_python(root: &Path, name: &str, arguments: &[&str]) -> Result<()> {
+    workspace::run(python_check(root, name)?.args(arguments))
+}
+
+/// Runs `tests/compat/NAME/main.py` with an example program of the workspace.
+fn check_example(root: &Path, name: &str, example: &str, arguments: &[&str]) -> Result<()> {
+    let program = workspace::built_example(root, example)?;
+    workspace::run(python_check(root, name)?.arg(program).args(arguments))
+}
+
+/// Runs `tests/compat/NAME/main.py` without a node, on an example program that checks its cases.
+fn run_checker(root: &Path, name: &str, example: &str, options: &[&str]) -> Result<()> {
+    let checker = workspace::built_example(root, example)?;
+    let script = root.join("tests/compat").join(name).join("main.py");
+    workspace::run(Command::new("python3").arg("-B").arg(script).arg(checker).args(options))
 }
 
 /// The command that runs `tests/compat/NAME/main.py` with `klamm` and an empty folder.

@@ -5,22 +5,25 @@ use std::path::Path;
 
 use anyhow::Result;
 
-use super::{program, python_check};
+use super::{program, python_check, run_python};
 use crate::stages::Stage;
 use crate::{dist, workspace};
 
 pub(super) const SCENARIOS: &[Stage] =
-    &[Stage { name: "monitoring", work: |root| check(root, "monitoring", &[]) }];
+    &[Stage { name: "monitoring", work: |root| run_python(root, "monitoring", &[]) }];
 
 /// The first three are short, but need root.
 pub(super) const LONG_SCENARIOS: &[Stage] = &[
-    Stage { name: "image", work: |root| check(root, "image", &[]) },
-    Stage { name: "image-variables", work: |root| check(root, "image-variables", &[]) },
-    Stage { name: "helm", work: |root| check(root, "helm", &[]) },
-    Stage { name: "image-long", work: |root| check(root, "image", &["long"]) },
-    Stage { name: "image-variables-long", work: |root| check(root, "image-variables", &["long"]) },
-    Stage { name: "helm-long", work: |root| check(root, "helm", &["long"]) },
-    Stage { name: "monitoring-long", work: |root| check(root, "monitoring", &["long"]) },
+    Stage { name: "image", work: |root| run_python(root, "image", &[]) },
+    Stage { name: "image-variables", work: |root| run_python(root, "image-variables", &[]) },
+    Stage { name: "helm", work: |root| run_python(root, "helm", &[]) },
+    Stage { name: "image-long", work: |root| run_python(root, "image", &["long"]) },
+    Stage {
+        name: "image-variables-long",
+        work: |root| run_python(root, "image-variables", &["long"]),
+    },
+    Stage { name: "helm-long", work: |root| run_python(root, "helm", &["long"]) },
+    Stage { name: "monitoring-long", work: |root| run_python(root, "monitoring", &["long"]) },
     Stage { name: "debian", work: debian },
 ];
 
@@ -28,8 +31,4 @@ fn debian(root: &Path) -> Result<()> {
     let program = program::built(root, "klamm")?.display().to_string();
     dist::run(root, &["debian".to_owned(), "--program".to_owned(), program])?;
     workspace::run(python_check(root, "debian")?.arg(root.join("target/dist")))
-}
-
-fn check(root: &Path, name: &str, arguments: &[&str]) -> Result<()> {
-    workspace::run(python_check(root, name)?.args(arguments))
 }

@@ -5,9 +5,8 @@ use std::path::Path;
 
 use anyhow::Result;
 
-use super::python_check;
+use super::run_python;
 use crate::stages::Stage;
-use crate::workspace;
 
 pub(super) const SCENARIOS: &[Stage] = &[
     Stage { name: "zookeeper-protocol", work: |root| check(root, "protocol", &[]) },
@@ -37,5 +36,5 @@ pub(super) const LONG_SCENARIOS: &[Stage] = &[
 ];
 
 fn check(root: &Path, name: &str, arguments: &[&str]) -> Result<()> {
-    workspace::run(python_check(root, &format!("zookeeper-{name}"))?.args(arguments))
+    run_python(root, &format!("zookeeper-{name}"), arguments)
 }

@@ -9,7 +9,6 @@ use std::path::{Path, PathBuf};
 use anyhow::{Context, Result};
 use serde_json::Value;
 
-use super::sorted_entries;
 use crate::workspace;
 
 const INTRODUCTION: &str = "Klamm contains the Rust standard library (MIT OR Apache-2.0) and the \
@@ -69,7 +68,7 @@ fn texts(package: &Value) -> Result<Vec<String>> {
 
 fn license_files(folder: &Path) -> Result<Vec<PathBuf>> {
     let mut files = Vec::new();
-    for path in sorted_entries(folder)? {
+    for path in workspace::sorted_entries(folder)? {
         if path.is_dir() {
             files.extend(license_files(&path)?);
         } else if is_license_file(&path) {

@@ -111,7 +111,7 @@ fn artefact(name: &str) -> Result<&'static Artefact> {
 
 fn write_checksums(folder: &Path) -> Result<()> {
     let mut command = sha256_command();
-    for path in sorted_entries(folder)? {
+    for path in workspace::sorted_entries(folder)? {
         let size = fs::metadata(&path).with_context(|| format!("read {}", path.display()))?.len();
         println!("{size:>12} {}", path.display());
         command.args(path.file_name());
@@ -128,13 +128,6 @@ fn sha256_command() -> Command {
     let mut command = Command::new("shasum");
     command.args(["-a", "256"]);
     command
-}
-
-fn sorted_entries(folder: &Path) -> Result<Vec<PathBuf>> {
-    let paths = fs::read_dir(folder).and_then(|entries| entries.map(|it| Ok(it?.path())).collect());
-    let mut paths: Vec<PathBuf> = paths.with_context(|| format!("list {}", folder.display()))?;
-    paths.sort();
-    Ok(paths)
 }
 
 #[cfg(test)]

@@ -12,10 +12,8 @@ use std::process::Command;
 use anyhow::{Context, Result, ensure};
 
 use crate::compat::node::{Node, Server};
-use crate::workspace;
+use crate::{certificates, workspace};
 
-const CA: &str = "tests/certificates/ca.crt";
-const KEY_STORE: &str = "tests/certificates/node.pem";
 const MECHANISM: &str = "SCRAM-SHA-512";
 
 /// The super user that grants the ACLs. The broker also logs in as this user.
@@ -48,7 +46,7 @@ impl User {
         let properties = format!(
             "security.protocol=SASL_SSL\nsasl.mechanism={MECHANISM}\nsasl.jaas.config={}\n{}",
             self.jaas(),
-            trust_properties(root)
+            certificates::trust_properties(root)
         );
         let path = scratch.join(format!("{}.properties", self.name));
         fs::write(&path, properties).with_context(|| format!("write {}", path.display()))?;
@@ -59,7 +57,7 @@ impl User {
 /// The environment variables that make a client program log in to the node.
 pub(super) fn environment(root: &Path) -> [(&'static str, OsString); 3] {
     [
-        ("SASL_SSL_CA", root.join(CA).into()),
+        ("SASL_SSL_CA", certificates::ca(root).into()),
         ("SASL_SSL_USER", CLIENT.name.into()),
         ("SASL_SSL_PASSWORD", CLIENT.password.into()),
     ]
@@ -99,22 +97,15 @@ fn node_properties(root: &Path) -> String {
         "listener.security.protocol.map=SASL_SSL:SASL_SSL,CONTROLLER:SSL
 inter.broker.listener.name=SASL_SSL
 listener.name.controller.ssl.client.auth=required
-ssl.keystore.type=PEM
-ssl.keystore.location={}
 sasl.enabled.mechanisms={MECHANISM}
 sasl.mechanism.inter.broker.protocol={MECHANISM}
 listener.name.sasl_ssl.{}.sasl.jaas.config={}
 authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer
 super.users=User:{};User:CN=node,O=Klamm
 {}",
-        root.join(KEY_STORE).display(),
         MECHANISM.to_lowercase(),
         ADMIN.jaas(),
         ADMIN.name,
-        trust_properties(root)
+        certificates::node_properties(root)
     )
-}
-
-fn trust_properties(root: &Path) -> String {
-    format!("ssl.truststore.type=PEM\nssl.truststore.location={}\n", root.join(CA).display())
 }
