@@ -63,6 +63,11 @@ pub fn variables() -> Vec<(String, String)> {
     texts.collect()
 }
 
+/// The value of one of the [`variables`].
+pub fn variable<'a>(variables: &'a [(String, String)], name: &str) -> Option<&'a str> {
+    variables.iter().find(|(each, _)| each == name).map(|(_, value)| value.as_str())
+}
+
 /// Whether the error is an I/O error of this kind.
 pub fn is_io_error(error: &anyhow::Error, kind: io::ErrorKind) -> bool {
     error.downcast_ref::<io::Error>().is_some_and(|error| error.kind() == kind)

@@ -15,13 +15,9 @@ use terminal::signals::StopSignal;
 use tools::cluster::local;
 use tools::system;
 
+use crate::process::control::OVERRIDE;
 use crate::process::{self, Control, Launch, Presence, Starter, WORKER_PROCESS_NAME};
 
-const OVERRIDE: OptionSpec = OptionSpec::optional(
-    "override",
-    "PROPERTY=VALUE",
-    "Override a property of the file. Can be repeated.",
-);
 const DAEMON: OptionSpec = OptionSpec::flag(
     "daemon",
     "Run in the background, and wait until the worker has started or finds no broker. The log is \

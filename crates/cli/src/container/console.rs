@@ -3,9 +3,8 @@
 //! Invariant: secrets reach the console in private files or variables, never as arguments.
 
 use std::convert::Infallible;
-use std::fs::{self, DirBuilder};
+use std::fs;
 use std::net::TcpStream;
-use std::os::unix::fs::DirBuilderExt;
 use std::os::unix::process::CommandExt;
 use std::path::PathBuf;
 use std::process::Command;
@@ -14,6 +13,7 @@ use std::{env, io};
 use anyhow::{Context, Result};
 
 use super::plan::ConsolePlan;
+use crate::process::private_files;
 
 /// Has the `HOST:PORT` at which the health check reaches the console.
 const ADDRESS_FILE: &str = "address";
@@ -23,8 +23,7 @@ pub(super) fn exec(plan: &ConsolePlan, variables: Vec<(String, String)>) -> Resu
     let directory = directory();
     // It remains from the container's previous start. If it is another user's, the creation fails.
     let _ = fs::remove_dir_all(&directory);
-    let created = DirBuilder::new().mode(0o700).create(&directory);
-    created.with_context(|| format!("create {}", directory.display()))?;
+    private_files::create_folder(&directory)?;
     let write = |name: &str, text: &str| {
         let path = directory.join(name);
         fs::write(&path, text).with_context(|| format!("write {}", path.display())).map(|()| path)

@@ -227,8 +227,7 @@ impl Starter {
     /// # Errors
     /// When the operating system refuses a session.
     pub(crate) fn recognise(variables: &[(String, String)]) -> Result<Option<Self>> {
-        let given = variables.iter().find(|(name, _)| name == STARTER);
-        let given = given.and_then(|(_, pid)| pid.parse().ok());
+        let given = tools::system::variable(variables, STARTER).and_then(|pid| pid.parse().ok());
         if given.is_none() || given != getppid().map(|pid| pid.as_raw_pid()) {
             return Ok(None);
         }

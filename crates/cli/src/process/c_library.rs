@@ -14,7 +14,7 @@ use zookeeper::Sources;
 /// threads.
 #[expect(unsafe_code, reason = "the C library reads the environment without a lock")]
 pub(crate) fn apply_krb5_property(variables: &[(String, String)]) {
-    let value = |name: &str| variables.iter().find(|it| it.0 == name).map(|it| it.1.clone());
+    let value = |name: &str| tools::system::variable(variables, name).map(str::to_owned);
     let sources = Sources { file: None, overrides: &[], variables, read: &|path| fs::read(path) };
     let of_shell = JavaOptions::parse(&value("CLIENT_JVMFLAGS").unwrap_or_default());
     let options = [JavaOptions::of_environment(value), sources.java_options(), of_shell];

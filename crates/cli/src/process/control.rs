@@ -30,6 +30,12 @@ pub(crate) const TIMEOUT_SECONDS: OptionSpec = OptionSpec::optional(
     "Maximum time to wait for a node to stop. Default: no limit.",
 );
 
+pub(crate) const OVERRIDE: OptionSpec = OptionSpec::optional(
+    "override",
+    "PROPERTY=VALUE",
+    "Override a property of the file. Can be repeated.",
+);
+
 /// The value of an option that takes a number in `range`.
 ///
 /// # Errors

@@ -45,8 +45,7 @@ struct ByLevel(Arc<LogLevels>);
 /// # Errors
 /// When `KLAMM_LOG` is not a list of levels, or there is a log already.
 pub(crate) fn install(variables: &[(String, String)], is_json: bool) -> Result<Arc<LogLevels>> {
-    let given = variables.iter().find(|(name, _)| name == logging::VARIABLE);
-    let targets = logging::targets(given.map(|(_, value)| value.as_str()))?;
+    let targets = logging::targets(tools::system::variable(variables, logging::VARIABLE))?;
     let levels = Arc::new(LogLevels::new(&targets));
     logging::install(ByLevel(Arc::clone(&levels)), is_json, Some(AUDIT_LOGGER))?;
     Ok(levels)

@@ -169,8 +169,7 @@ impl Published {
 
 /// The scope that these environment variables say.
 pub(crate) fn scope(variables: &[(String, String)]) -> String {
-    let given = variables.iter().find(|(name, _)| name == SCOPE);
-    given.map_or_else(String::new, |(_, scope)| scope.clone())
+    system::variable(variables, SCOPE).unwrap_or_default().to_owned()
 }
 
 fn node_statement(config: &BrokerConfig) -> NodeStatement {

@@ -8,13 +8,10 @@ use terminal::output::Format;
 
 use super::START;
 use super::consoles::{self, CONSOLE, CONSOLE_PORT};
+use crate::process::control::OVERRIDE;
 
 const OPTIONS: &[OptionSpec] = &[
-    OptionSpec::optional(
-        "override",
-        "PROPERTY=VALUE",
-        "Override a property of the file. Can be repeated.",
-    ),
+    OVERRIDE,
     PORT,
     DATA,
     FORMAT_ONCE,

@@ -23,8 +23,7 @@ pub(super) fn data_directory<'a>(
 
 /// The value of an environment variable, unless it is blank.
 pub(super) fn variable<'a>(variables: &'a [(String, String)], name: &str) -> Option<&'a str> {
-    let (_, value) = variables.iter().find(|(each, _)| each == name)?;
-    Some(value.trim()).filter(|value| !value.is_empty())
+    tools::system::variable(variables, name).map(str::trim).filter(|value| !value.is_empty())
 }
 
 #[cfg(test)]

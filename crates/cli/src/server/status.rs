@@ -14,6 +14,7 @@ use terminal::call::Call;
 use terminal::measures::duration;
 use terminal::output::Output;
 use tools::java_text::calendar::Moment;
+use tools::java_text::comma_list;
 use tools::system;
 
 use super::selection::Selection;
@@ -126,11 +127,6 @@ fn faults_of(condition: &Condition) -> Vec<String> {
     ];
     let of_quorum = of_quorum.into_iter().filter(|(holds, _)| *holds);
     offline.chain(of_quorum.map(|(_, fault)| fault.to_owned())).collect()
-}
-
-fn comma_list(items: impl Iterator<Item = impl ToString>) -> String {
-    let texts: Vec<_> = items.map(|item| item.to_string()).collect();
-    texts.join(", ")
 }
 
 /// A time in milliseconds since 1970.

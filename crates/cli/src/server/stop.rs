@@ -138,9 +138,7 @@ fn run_as_script(arguments: &[String], out: &mut dyn Output) -> Result<ExitCode>
         )?;
     }
     let variables = system::variables();
-    let named = variables.iter().find(|(name, _)| name == SIGNAL);
-    let named = named.map(|(_, value)| value.as_str());
-    let signal = match named.unwrap_or_default() {
+    let signal = match system::variable(&variables, SIGNAL).unwrap_or_default() {
         "" => Signal::TERM,
         name => signal(name).with_context(|| format!("send signal `{name}`: there is none"))?,
     };

@@ -10,7 +10,6 @@ use terminal::arguments::OptionSpec;
 use terminal::call::Call;
 use terminal::json_line::Object;
 use terminal::output::Output;
-use tokio::runtime::Builder;
 use zookeeper::Exported;
 
 use super::configuration::{Configuration, OVERRIDE};
@@ -30,10 +29,9 @@ pub(crate) fn run(call: &Call, out: &mut dyn Output) -> Result<ExitCode> {
     };
     let (config, _) = Configuration::of_arguments(operands.get(1), &values)?.load()?;
     let target = absolute(&operands[0]).context("resolve DIR")?;
-    let runtime = Builder::new_current_thread().enable_all().build().context("start runtime")?;
     let disk = RealDisk::new(NonZeroUsize::MIN.saturating_add(7));
     let Exported { snapshot, zxid, znode_count, session_count } =
-        runtime.block_on(zookeeper::export(&disk, &config, &target))?;
+        tools::cluster::run(async { Ok(zookeeper::export(&disk, &config, &target).await?) })?;
     let row = Object::new().with("file", snapshot.display().to_string());
     let row = row.with("zxid", zxid.to_string()).with("znodes", znode_count as u64);
     let content = format!("{znode_count} znodes and {session_count} sessions");

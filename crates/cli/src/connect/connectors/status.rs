@@ -10,7 +10,7 @@ use serde_json::Value;
 use terminal::Style;
 use terminal::arguments::OptionSpec;
 use terminal::call::Call;
-use terminal::output::{Cell, Column, Layout, Output, Table, Width};
+use terminal::output::{Cell, Column, Layout, Output, Table};
 
 use super::session::{self, RETRY_BACKOFF, Session, connector_path, optional, options};
 use crate::process::Control;
@@ -153,8 +153,6 @@ fn state_cell(job: &Value) -> Cell {
 
 /// A table with the JSON name and the heading of each column.
 pub(super) fn table(columns: &[(&'static str, &'static str)], rows: Vec<Vec<Cell>>) -> Table {
-    let columns = columns.iter();
-    let columns =
-        columns.map(|(json, heading)| Column::new(json, heading, Width::AtLeast(heading.len())));
+    let columns = columns.iter().map(|(json, heading)| Column::fitted(json, heading));
     Table { layout: Layout::HEADED_AT_ONCE, columns: columns.collect(), rows }
 }

@@ -12,6 +12,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
+use tools::java_text::comma_list;
+
 /// The time in which brokers that start together find each other. One of them may have data.
 const SETTLE_TIME: Duration = Duration::from_secs(2);
 /// A new broker that cannot reach ZooKeeper for this long starts without it.
@@ -190,7 +192,7 @@ fn restart(situation: &Situation<'_>, id: i32) -> Decision {
     Decision::Wait(format!(
         "a majority of the brokers that hold this cluster's metadata ({}); start them with their \
          volumes, and do not let one broker depend on the health of another",
-        list(voters.iter())
+        comma_list(voters.iter())
     ))
 }
 
@@ -228,7 +230,7 @@ fn first_start(situation: &Situation<'_>, view: &View) -> Decision {
     let missing = Vec::from_iter(view.known.keys().filter(is_missing));
     // A member without an id may be any of them.
     if missing.len() > view.members.iter().filter(|it| it.id.is_none()).count() {
-        let ids = list(missing.iter());
+        let ids = comma_list(missing.iter());
         let reason = format!("the brokers {ids}, which may have the cluster's data");
         if view.known.len() > 1 && situation.timeout.is_none() {
             return Decision::Wait(format!(
@@ -311,17 +313,13 @@ pub(super) fn separate_clusters(own: &Member, view: &View) -> Option<String> {
              which cannot be merged; each keeps its data; to form one cluster, copy the records \
              that you need, keep the volumes of one cluster, stop all other brokers, and start \
              them on empty volumes",
-            list(all.iter().map(|(id, cluster)| format!("broker {id}: {cluster}")))
+            comma_list(all.iter().map(|(id, cluster)| format!("broker {id}: {cluster}")))
         )
     })
 }
 
 fn next_id(used: impl Iterator<Item = i32>) -> i32 {
     used.max().unwrap_or(0).saturating_add(1)
-}
-
-fn list(items: impl Iterator<Item = impl ToString>) -> String {
-    Vec::from_iter(items.map(|it| it.to_string())).join(", ")
 }
 
 #[cfg(test)]

@@ -1,8 +1,6 @@
 //! Brokers, controllers, partitions, access control entries and secrets in the notation of Kafka's
 //! shell: each on one line, with the names of its fields.
 
-use std::fmt::Display;
-
 use metadata::image::{
     BrokerRegistration, LeaderRecoveryState, PartitionRegistration, ScramCredential,
 };
@@ -10,7 +8,8 @@ use protocol::generated::metadata::{
     AccessControlEntryRecord, DelegationTokenRecord, RegisterControllerRecord,
 };
 use security::Secret;
-use tools::java_text::optional;
+use security::acl::{ANY_CODE, Operation, PatternType, Permission, ResourceType};
+use tools::java_text::{list, optional};
 
 pub(super) fn broker(registration: &BrokerRegistration) -> String {
     let endpoints = registration.endpoints.iter();
@@ -82,13 +81,16 @@ pub(super) fn access_control_entry(entry: &AccessControlEntryRecord) -> String {
     format!(
         "StandardAcl[resourceType={}, resourceName={}, patternType={}, principal={}, host={}, \
          operation={}, permissionType={}]",
-        name_of(&RESOURCE_TYPES, entry.resource_type),
+        name_of(entry.resource_type, ResourceType::from_code, ResourceType::constant),
         entry.resource_name,
-        name_of(&PATTERN_TYPES, entry.pattern_type),
+        match entry.pattern_type {
+            MATCH_CODE => "MATCH",
+            code => name_of(code, PatternType::from_code, PatternType::constant),
+        },
         entry.principal,
         entry.host,
-        name_of(&OPERATIONS, entry.operation),
-        name_of(&PERMISSION_TYPES, entry.permission_type),
+        name_of(entry.operation, Operation::from_code, Operation::constant),
+        name_of(entry.permission_type, Permission::from_code, Permission::constant),
     )
 }
 
@@ -148,41 +150,17 @@ fn feature_levels<'a>(features: impl Iterator<Item = (&'a str, i16, i16)>) -> St
     texts.collect::<Vec<_>>().join(", ")
 }
 
-fn list(elements: &[impl Display]) -> String {
-    let texts: Vec<String> = elements.iter().map(ToString::to_string).collect();
-    format!("[{}]", texts.join(", "))
+/// The name of Kafka's constant with this code.
+fn name_of<T>(
+    code: i8,
+    from_code: fn(i8) -> Option<T>,
+    constant: fn(T) -> &'static str,
+) -> &'static str {
+    from_code(code).map_or(if code == ANY_CODE { "ANY" } else { "UNKNOWN" }, constant)
 }
 
-fn name_of(names: &'static [&'static str], number: i8) -> &'static str {
-    let index = usize::try_from(number).unwrap_or_default();
-    names.get(index).copied().unwrap_or(names[0])
-}
+/// The pattern type of a filter for all patterns that match a name.
+const MATCH_CODE: i8 = 2;
 
 /// The names of the protocols, by number.
 const SECURITY_PROTOCOLS: [&str; 4] = ["PLAINTEXT", "SSL", "SASL_PLAINTEXT", "SASL_SSL"];
-
-const RESOURCE_TYPES: [&str; 8] =
-    ["UNKNOWN", "ANY", "TOPIC", "GROUP", "CLUSTER", "TRANSACTIONAL_ID", "DELEGATION_TOKEN", "USER"];
-
-const PATTERN_TYPES: [&str; 5] = ["UNKNOWN", "ANY", "MATCH", "LITERAL", "PREFIXED"];
-
-const OPERATIONS: [&str; 16] = [
-    "UNKNOWN",
-    "ANY",
-    "ALL",
-    "READ",
-    "WRITE",
-    "CREATE",
-    "DELETE",
-    "ALTER",
-    "DESCRIBE",
-    "CLUSTER_ACTION",
-    "DESCRIBE_CONFIGS",
-    "ALTER_CONFIGS",
-    "IDEMPOTENT_WRITE",
-    "CREATE_TOKENS",
-    "DESCRIBE_TOKENS",
-    "TWO_PHASE_COMMIT",
-];
-
-const PERMISSION_TYPES: [&str; 4] = ["UNKNOWN", "ANY", "DENY", "ALLOW"];

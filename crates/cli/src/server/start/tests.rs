@@ -46,6 +46,20 @@ async fn error_with(disk: &Arc<dyn Disk>, overrides: &[&str]) -> String {
     format!("{:#}", prepare_with(disk, overrides).await.unwrap_err())
 }
 
+async fn error_with_file(disk: &Arc<dyn Disk>, file: &Path) -> String {
+    let arguments = StartArguments { file: Some(file.to_owned()), ..StartArguments::default() };
+    let invocation = Invocation {
+        arguments: &arguments,
+        variables: &[],
+        data_directory: Path::new("/unused"),
+        mounted_file: Path::new("/nowhere/mounted.properties"),
+        working_directory: Path::new("/"),
+    };
+    let prepared =
+        prepare(&invocation, Arc::clone(disk), SYSTEM, handles(), Arc::new(NoLoggers)).await;
+    format!("{:#}", prepared.unwrap_err())
+}
+
 #[tokio::test]
 async fn without_a_file_an_empty_directory_becomes_that_of_a_new_cluster() {
     let disk = empty_disk();
@@ -137,18 +151,8 @@ async fn check_format_advice(content: &str, expected: &str) {
     let common = "node.id=1\nlog.dirs=/data\ncontroller.listener.names=CONTROLLER\n\
                   controller.quorum.bootstrap.servers=127.0.0.1:9093";
     fs::write(&file, format!("{common}{content}")).unwrap();
-    let arguments = StartArguments { file: Some(file.clone()), ..StartArguments::default() };
-    let invocation = Invocation {
-        arguments: &arguments,
-        variables: &[],
-        data_directory: Path::new("/unused"),
-        mounted_file: Path::new("/nowhere/mounted.properties"),
-        working_directory: Path::new("/"),
-    };
     let disk = empty_disk();
-    let prepared =
-        prepare(&invocation, Arc::clone(&disk), SYSTEM, handles(), Arc::new(NoLoggers)).await;
-    let error = format!("{:#}", prepared.unwrap_err());
+    let error = error_with_file(&disk, &file).await;
     let expected = expected.replace("FILE", &file.display().to_string());
     let refusal = "prepare log directories: claim log directory /data: it is not formatted";
     assert_eq!(error, format!("{refusal}; format it with {expected}"));
@@ -218,19 +222,7 @@ async fn a_configuration_that_is_refused_names_its_source() {
     let error = error_with(&disk, &["num.partitions=x"]).await;
     let expected = "read configuration: Invalid value x for configuration num.partitions: ";
     assert!(error.starts_with(expected), "{error}");
-    let arguments = StartArguments {
-        file: Some(PathBuf::from("/nowhere/server.properties")),
-        ..StartArguments::default()
-    };
-    let invocation = Invocation {
-        arguments: &arguments,
-        variables: &[],
-        data_directory: Path::new("/unused"),
-        mounted_file: Path::new("/nowhere/mounted.properties"),
-        working_directory: Path::new("/"),
-    };
-    let prepared = prepare(&invocation, disk, SYSTEM, handles(), Arc::new(NoLoggers)).await;
-    let error = format!("{:#}", prepared.unwrap_err());
+    let error = error_with_file(&disk, Path::new("/nowhere/server.properties")).await;
     assert!(error.starts_with("read configuration /nowhere/server.properties: No such"), "{error}");
 }
 

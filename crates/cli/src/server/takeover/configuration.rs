@@ -128,7 +128,7 @@ fn properties_text(values: &BTreeMap<String, String>) -> String {
 }
 
 fn check_jvm_options(environment: &[(String, String)], area: &mut Area<'_>) {
-    let lookup = |name: &str| environment.iter().find(|it| it.0 == name).map(|it| it.1.clone());
+    let lookup = |name: &str| tools::system::variable(environment, name).map(str::to_owned);
     match JavaOptions::of_environment(lookup).jaas_file() {
         Some(path) => area.ok(format_args!("the JAAS file is {}", path.display())),
         None => area.ok(format_args!("{VARIABLE} names no JAAS file (-D{JAAS_FILE})")),

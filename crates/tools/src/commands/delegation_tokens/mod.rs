@@ -20,6 +20,7 @@ use terminal::output::Output;
 
 use crate::cluster::{self, Bootstrap, FirstCall};
 use crate::commands::print_version;
+use crate::java_text::list;
 use crate::single_value::SingleValue;
 
 use options::Action;
@@ -138,18 +139,10 @@ fn object(token: &DelegationToken) -> Object {
         .with("hmac", token.hmac.to_base64())
         .with("owner", token.owner.to_string())
         .with("requester", token.requester.to_string())
-        .with("renewers", names(&token.renewers))
+        .with("renewers", Vec::from_iter(token.renewers.iter().map(Principal::to_string)))
         .with("issueTimestamp", token.issue_timestamp_ms)
         .with("expiryTimestamp", token.expiry_timestamp_ms)
         .with("maxTimestamp", token.max_timestamp_ms)
-}
-
-fn names(principals: &[Principal]) -> Vec<String> {
-    principals.iter().map(Principal::to_string).collect()
-}
-
-fn list(principals: &[Principal]) -> String {
-    format!("[{}]", names(principals).join(", "))
 }
 
 fn date(at_ms: i64) -> String {

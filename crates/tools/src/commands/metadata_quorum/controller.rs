@@ -11,6 +11,7 @@ use protocol::Uuid;
 use protocol::address::split_host_port;
 use storage::checkpoint::{self, MetaProperties};
 
+use crate::java_text::comma_list;
 use crate::system;
 
 /// The controller that is to become a voter.
@@ -46,8 +47,7 @@ impl Controller {
 impl fmt::Display for Controller {
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
         let Self { id, directory_id, endpoints } = self;
-        let endpoints: Vec<String> = endpoints.iter().map(ToString::to_string).collect();
-        let endpoints = endpoints.join(", ");
+        let endpoints = comma_list(endpoints);
         write!(formatter, "{id} with directory id {directory_id} and endpoints: {endpoints}")
     }
 }

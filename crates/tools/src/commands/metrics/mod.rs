@@ -25,6 +25,7 @@ use terminal::output::Output;
 
 use crate::cluster;
 use crate::commands::print_version;
+use crate::java_text::comma_list;
 use crate::single_value::SingleValue;
 use crate::system;
 
@@ -128,8 +129,7 @@ fn print(parsed: &Parsed, out: &mut dyn Output) -> Result<()> {
     }
     let first = query.select(&answer);
     if first.is_empty() {
-        let names: Vec<String> = query.objects.iter().map(ToString::to_string).collect();
-        let names = names.join(", ");
+        let names = comma_list(&query.objects);
         bail!("No matched attributes for the queried objects [{names}].");
     }
     out.rows([], || format.header(&first))?;
