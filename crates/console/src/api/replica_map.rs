@@ -10,11 +10,11 @@ use axum::Json;
 use axum::extract::Query;
 use inspection::quorum::QuorumState;
 use protocol::sync::lock;
+use protocol::topic_names::is_internal;
 use serde::Deserialize;
 use serde_json::{Value, json};
 
 use crate::cluster::nodes::{BrokerState, brokers};
-use crate::cluster::topics::is_internal;
 use crate::error::{ApiError, Result};
 use crate::http::Caller;
 use crate::http::list::{ListQuery, Page};

@@ -10,12 +10,11 @@ use protocol::generated::IncrementalAlterConfigsRequest;
 use protocol::generated::incremental_alter_configs_request::{
     AlterConfigsResource, AlterableConfig,
 };
-use security::Secret;
+use security::{HIDDEN, Secret};
 use serde::Deserialize;
 
 use super::plan::{Difference, Plan, Preview};
 use super::requests::{self, only, validate};
-use crate::connectors::HIDDEN;
 use crate::error::{ApiError, Result};
 use crate::http::Caller;
 use crate::identity::secret;

@@ -8,14 +8,14 @@ use std::collections::BTreeMap;
 
 use client::admin::AclOperation;
 use rest::Method;
-use security::Secret;
+use security::{HIDDEN, Secret};
 use serde::Deserialize;
 use serde_json::json;
 use terminal::words::quote;
 
 use super::configs::NewValue;
 use super::plan::{Difference, Plan, Preview};
-use crate::connectors::{Config, ConnectCluster, HIDDEN, Values};
+use crate::connectors::{Config, ConnectCluster, Values};
 use crate::error::{ApiError, Result};
 use crate::http::Caller;
 

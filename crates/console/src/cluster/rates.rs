@@ -9,9 +9,8 @@
 use std::collections::{BTreeMap, VecDeque};
 use std::time::Duration;
 
+use protocol::topic_names::is_internal;
 use serde::Serialize;
-
-use super::topics::is_internal;
 
 const CLUSTER_HISTORY_MS: i64 = 15 * 60_000;
 const TOPIC_SAMPLE_COUNT: usize = 30;

@@ -5,6 +5,7 @@
 use client::TopicPartition;
 use inspection::findings::{Condition, condition};
 use inspection::{PartitionState, Topology};
+use protocol::topic_names::is_internal;
 use serde::Serialize;
 
 use super::Details;
@@ -49,10 +50,6 @@ pub(crate) enum Health {
     UnderMinIsr,
     UnderReplicated,
     InSync,
-}
-
-pub(crate) fn is_internal(topic: &str) -> bool {
-    ["__consumer_offsets", "__transaction_state", "__share_group_state"].contains(&topic)
 }
 
 /// The names of all topics, in order.

@@ -7,11 +7,11 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use rest::{Method, path_segment};
-use security::Secret;
+use security::{HIDDEN, Secret};
 use serde::Deserialize;
 use serde_json::Value;
 
-use super::{ConnectCluster, HIDDEN, is_secret_key, without_secrets};
+use super::{ConnectCluster, is_secret_key, without_secrets};
 use crate::error::{ApiError, Result};
 
 const CLASS: &str = "connector.class";

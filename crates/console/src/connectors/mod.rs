@@ -10,6 +10,7 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use rest::{Method, RestClient, RestRequest};
+use security::HIDDEN;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 use tokio::time::timeout;
@@ -20,8 +21,6 @@ use config::contains_secret;
 
 pub(crate) use config::{Config, Values};
 
-/// The placeholder of a secret.
-pub(crate) const HIDDEN: &str = "[hidden]";
 /// To validate a configuration, a worker may connect to an external system.
 const VALIDATION_TIMEOUT: Duration = Duration::from_secs(45);
 /// Parts of the keys whose values are secrets. A URL may contain a password.

@@ -9,6 +9,7 @@ use client::{Admin, OffsetAndMetadata, TopicPartition};
 use futures_util::{StreamExt, TryStreamExt, stream};
 use inspection::{Topology, by_topic};
 use protocol::sync::lock;
+use protocol::topic_names::CONSUMER_OFFSETS;
 
 use super::descriptions::describe_groups;
 use super::positions::Positions;
@@ -20,7 +21,6 @@ use crate::lag::Lag;
 const REQUEST_GROUP_COUNT_MAX: usize = 250;
 /// The requests in flight to one coordinator, which share their round trips.
 const IN_FLIGHT_COUNT_MAX: usize = 4;
-const OFFSETS_TOPIC: &str = "__consumer_offsets";
 
 /// A group in the list.
 pub(crate) struct Group {
@@ -63,7 +63,7 @@ pub(super) async fn groups(
     let offline = topology
         .partitions
         .iter()
-        .filter(|(it, state)| it.topic == OFFSETS_TOPIC && state.leader.is_none());
+        .filter(|(it, state)| it.topic == CONSUMER_OFFSETS && state.leader.is_none());
     let hosts: BTreeSet<i32> = offline.flat_map(|(_, state)| state.replicas.clone()).collect();
     gaps.extend(hosts.into_iter().map(|id| Gap::new(id, "its groups have no coordinator")));
     groups.sort_unstable_by(|a, b| a.listing.group_id.cmp(&b.listing.group_id));

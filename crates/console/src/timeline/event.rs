@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Serialize, Serializer};
 use serde_json::json;
+use terminal::measures::count_of;
 
 /// A failover reaches the metadata in several steps, which make one event.
 const MERGE_WINDOW_MS: i64 = 3_000;
@@ -58,7 +59,7 @@ impl Change {
             Self::TopicDeleted => (Severity::Info, "topic", "deleted"),
             Self::PartitionAdded => (Severity::Info, "partition", "added"),
         };
-        (severity, format!("{count} {noun}{} {verb}", if count == 1 { "" } else { "s" }))
+        (severity, format!("{} {verb}", count_of(count, noun)))
     }
 }
 
