@@ -29,11 +29,13 @@ use std::task::{Context, Waker};
 use std::time::Duration;
 use std::{fmt, iter};
 use tokio::io::{AsyncRead, Join};
+use tokio::time::error::Elapsed;
 use tokio::time::{Instant, sleep_until, timeout};
 
 pub use hyper::Request;
 
 const HEAD_BYTES_MAX: usize = 1 << 20;
+const HEADER_COUNT_MAX: usize = 1024;
 
 /// The body of a request that is sent, or of a response that is served.
 pub type Body = UnsyncBoxBody<Bytes, io::Error>;
@@ -56,6 +58,8 @@ pub struct ClientOptions {
     pub proxy: Option<Proxy>,
     /// For each address of a host, without the DNS lookup and handshakes.
     pub connect_timeout: Duration,
+    /// For the head of a response, and then for each part of its body.
+    pub read_timeout: Option<Duration>,
     /// The time for which a connection is kept for another request. Without it, none is reused.
     pub idle_timeout: Option<Duration>,
     pub body_bytes_max: usize,
@@ -78,6 +82,7 @@ pub struct Session {
     driver: Option<Driver>,
     /// Whether the peer is a proxy that needs whole URLs.
     is_forwarded: bool,
+    read_timeout: Option<Duration>,
     body_bytes_max: usize,
 }
 
@@ -139,7 +144,14 @@ pub fn with_body(request: Builder, body: impl Into<Bytes>) -> Result<Request<Bod
 impl ClientOptions {
     /// Options without TLS, a proxy or the reuse of connections.
     pub const fn new(connect_timeout: Duration, body_bytes_max: usize) -> Self {
-        Self { tls: None, proxy: None, connect_timeout, idle_timeout: None, body_bytes_max }
+        Self {
+            tls: None,
+            proxy: None,
+            connect_timeout,
+            read_timeout: None,
+            idle_timeout: None,
+            body_bytes_max,
+        }
     }
 }
 
@@ -184,8 +196,8 @@ impl Client {
             connection = tls.connect(connection, &address.host).await.map_err(HttpError::Tls)?;
         }
         let (sender, driver) = handshake(connection).await?;
-        let body_bytes_max = self.options.body_bytes_max;
-        Ok(Session { sender, driver: Some(driver), is_forwarded, body_bytes_max })
+        let ClientOptions { read_timeout, body_bytes_max, .. } = self.options;
+        Ok(Session { sender, driver: Some(driver), is_forwarded, read_timeout, body_bytes_max })
     }
 
     async fn open(&self, address: &Address) -> io::Result<Connection> {
@@ -233,10 +245,11 @@ impl Session {
     pub async fn send(&mut self, request: Request<Body>) -> Result<Response<Bytes>, HttpError> {
         let responding = self.sender.send_request(addressed(request, self.is_forwarded)?);
         let bytes_max = self.body_bytes_max;
+        let read_timeout = self.read_timeout.unwrap_or(Duration::MAX);
         let reading = async move {
-            let (head, mut body) = responding.await?.into_parts();
+            let (head, mut body) = timeout(read_timeout, responding).await??.into_parts();
             let mut bytes = Vec::new();
-            while let Some(frame) = body.frame().await {
+            while let Some(frame) = timeout(read_timeout, body.frame()).await? {
                 let data = frame?.into_data().unwrap_or_default();
                 if bytes.len() + data.len() > bytes_max {
                     return Err(HttpError::TooLarge);
@@ -299,7 +312,10 @@ fn addressed(request: Request<Body>, is_forwarded: bool) -> Result<Request<Body>
 async fn handshake(connection: Connection) -> hyper::Result<(SendRequest<Body>, Driver)> {
     let stream = TokioIo::new(tokio::io::join(connection.reader, connection.writer));
     let mut builder = http1::Builder::new();
-    builder.title_case_headers(true).max_buf_size(HEAD_BYTES_MAX);
+    builder.title_case_headers(true).max_buf_size(HEAD_BYTES_MAX).max_headers(HEADER_COUNT_MAX);
+    builder.ignore_invalid_headers_in_responses(true);
+    // Otherwise a body is copied to a buffer, which the connection keeps.
+    builder.writev(true);
     builder.handshake(stream).await
 }
 
@@ -342,6 +358,12 @@ impl From<hyper::Error> for HttpError {
     }
 }
 
+impl From<Elapsed> for HttpError {
+    fn from(_: Elapsed) -> Self {
+        Self::Network("timed out".to_owned())
+    }
+}
+
 impl AttemptError for io::Error {
     fn connect_error(&self) -> Option<&io::Error> {
         Some(self)
@@ -360,11 +382,52 @@ mod tests {
     use crate::transport::memory::{MemoryFaults, MemoryNetwork};
     use tokio::io::{AsyncReadExt, AsyncWriteExt};
 
-    async fn respond(mut connection: Connection) -> Connection {
+    async fn read_request(connection: &mut Connection) {
         let mut request = Vec::new();
         while !request.ends_with(b"\r\n\r\n") {
             request.push(connection.reader.read_u8().await.unwrap());
         }
+    }
+
+    /// Requests from a server that sends each part of its response after one second.
+    async fn get_in_parts(parts: &[&str]) -> Result<Bytes, String> {
+        let node = MemoryNetwork::new(1, MemoryFaults::default()).node("a", [10, 0, 0, 1].into());
+        let acceptor = node.listen(&Address::new("a", 80)).await.unwrap();
+        let time = Duration::from_secs(2);
+        let options = ClientOptions { read_timeout: Some(time), ..ClientOptions::new(time, 3) };
+        let client = Client::new(Arc::new(node), options);
+        let serving = async {
+            let (mut connection, timers) = (acceptor.accept().await.unwrap(), Timers::start());
+            read_request(&mut connection).await;
+            for part in parts {
+                timers.sleep(time / 2).await;
+                connection.writer.write_all(part.as_bytes()).await.unwrap();
+            }
+            connection
+        };
+        let request = with_body(Request::get("http://a/"), "").unwrap();
+        let (_open, response) = tokio::join!(serving, client.send(request));
+        response.map(Response::into_body).map_err(|error| error.to_string())
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn the_read_timeout_limits_silence_and_not_the_transfer() {
+        let head = "HTTP/1.1 200 OK\r\nContent-Length: 3\r\n\r\n";
+        assert_eq!(get_in_parts(&[head, "a", "b", "c"]).await.unwrap(), "abc");
+        assert_eq!(get_in_parts(&[head, "a"]).await.unwrap_err(), "timed out");
+        assert_eq!(get_in_parts(&[]).await.unwrap_err(), "timed out");
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn many_and_malformed_headers_are_tolerated() {
+        for headers in ["A: b\r\n".repeat(200), "X A : b\r\n".to_owned()] {
+            let response = format!("HTTP/1.1 200 OK\r\n{headers}Content-Length: 2\r\n\r\nok");
+            assert_eq!(get_in_parts(&[&response]).await.unwrap(), "ok");
+        }
+    }
+
+    async fn respond(mut connection: Connection) -> Connection {
+        read_request(&mut connection).await;
         let response = b"HTTP/1.1 200 OK\r\nContent-Length: 2\r\n\r\nok";
         connection.writer.write_all(response).await.unwrap();
         connection

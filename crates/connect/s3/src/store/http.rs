@@ -52,6 +52,7 @@ impl Http {
                 tls: Some(tls.clone()),
                 proxy,
                 connect_timeout: CONNECT_TIMEOUT,
+                read_timeout: None,
                 idle_timeout: Some(IDLE_TIMEOUT),
                 body_bytes_max: RESPONSE_BYTES_MAX,
             };

@@ -6,15 +6,14 @@ use std::time::{Duration, Instant};
 use anyhow::{Context, Result, bail};
 use net::http::{self, Client, ClientOptions, Request};
 use net::transport::tcp::{TcpOptions, TcpTransport};
-use tokio::time::timeout;
 
 use crate::cluster;
 
 /// The longest wait for a connection.
 const CONNECT_TIME: Duration = Duration::from_secs(10);
 const PAUSE: Duration = Duration::from_millis(100);
-/// The longest wait for the response.
-const ANSWER_TIME: Duration = Duration::from_secs(30);
+/// The longest silence during a response.
+const READ_TIMEOUT: Duration = Duration::from_secs(30);
 const RESPONSE_BYTES_MAX: usize = 1 << 30;
 
 /// The address of a metrics listener: `HOST:PORT`.
@@ -56,12 +55,14 @@ impl Endpoint {
     }
 
     async fn get(&self) -> Result<String> {
-        let options = ClientOptions::new(CONNECT_TIME, RESPONSE_BYTES_MAX);
+        let options = ClientOptions {
+            read_timeout: Some(READ_TIMEOUT),
+            ..ClientOptions::new(CONNECT_TIME, RESPONSE_BYTES_MAX)
+        };
         let client = Client::new(Arc::new(TcpTransport::new(TcpOptions::default())), options);
         // The default names map to Kafka's objects, whatever `klamm.metrics.names` is.
         let request = Request::get(format!("http://{}/metrics?names=default", self.0));
-        let response = timeout(ANSWER_TIME, client.send(http::with_body(request, "")?)).await;
-        let response = response.ok().context("timed out")??;
+        let response = client.send(http::with_body(request, "")?).await?;
         if response.status().as_u16() != 200 {
             bail!("it returned `{:?} {}`", response.version(), response.status());
         }
