@@ -9,7 +9,8 @@ use anyhow::{Context, Result};
 use super::{Dist, VERSION};
 use crate::workspace::run;
 
-const CONTENT: [&str; 4] = ["LICENSE", "NOTICE", "config", "packaging/compose"];
+const CONTENT: [&str; 7] =
+    ["CHANGELOG.md", "COMPAT.md", "LICENSE", "NOTICE", "config", "docs", "packaging/compose"];
 
 pub(super) fn build(dist: &Dist<'_>) -> Result<()> {
     let name = format!("klamm-{VERSION}-{OS}-{ARCH}");
