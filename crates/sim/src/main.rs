@@ -10,8 +10,9 @@
     reason = "the reports are for the person who started it"
 )]
 
-use sim::{CoresCounters, Counters, Outcome, StreamsCounters, Violation};
-use std::ops::Range;
+use sim::{Outcome, Violation};
+use std::fmt::Display;
+use std::ops::{AddAssign, Range};
 use std::process::ExitCode;
 
 const USAGE: &str = "\
@@ -66,16 +67,10 @@ fn main() -> ExitCode {
 }
 
 fn run_nodes(seeds: Range<u64>, arguments: &Arguments) -> ExitCode {
-    let mut total = Counters::default();
-    for seed in seeds {
-        let outcome = sim::run(seed, arguments.steps);
-        println!("seed={seed} hash={:016x}{}", outcome.hash, outcome.counters);
-        total += outcome.counters;
-        if let Some(violation) = outcome.violation {
-            report(&format!("--seed {seed} --steps {}", arguments.steps), &violation);
-            return ExitCode::FAILURE;
-        }
-    }
+    let options = |seed| format!("--seed {seed} --steps {}", arguments.steps);
+    let Some(total) = run_seeds(seeds, |seed| sim::run(seed, arguments.steps), options) else {
+        return ExitCode::FAILURE;
+    };
     match arguments.count >= GATE_RUNS_MIN && arguments.steps >= STEPS {
         true => judge(&total.too_few(arguments.count)),
         false => ExitCode::SUCCESS,
@@ -88,16 +83,10 @@ fn run_clusters(
     seeds: Range<u64>,
     steps: u32,
 ) -> ExitCode {
-    let mut total = Counters::default();
-    for seed in seeds {
-        let outcome = run(seed, steps);
-        println!("seed={seed} hash={:016x}{}", outcome.hash, outcome.counters);
-        total += outcome.counters;
-        if let Some(violation) = outcome.violation {
-            report(&format!("{option} --seed {seed} --steps {steps}"), &violation);
-            return ExitCode::FAILURE;
-        }
-    }
+    let options = |seed| format!("{option} --seed {seed} --steps {steps}");
+    let Some(total) = run_seeds(seeds, |seed| run(seed, steps), options) else {
+        return ExitCode::FAILURE;
+    };
     // Clients only work in phases with faults.
     if steps == 0 || (total.acked > 0 && total.read > 0 && total.committed > 0) {
         return ExitCode::SUCCESS;
@@ -107,28 +96,19 @@ fn run_clusters(
 }
 
 fn run_with_latency(seeds: Range<u64>) -> ExitCode {
-    for seed in seeds {
-        let outcome = sim::run_cluster_with_latency(seed);
-        println!("seed={seed} hash={:016x}{}", outcome.hash, outcome.counters);
-        if let Some(violation) = outcome.violation {
-            report(&format!("--latency --seed {seed}"), &violation);
-            return ExitCode::FAILURE;
-        }
+    let options = |seed| format!("--latency --seed {seed}");
+    match run_seeds(seeds, sim::run_cluster_with_latency, options) {
+        Some(_) => ExitCode::SUCCESS,
+        None => ExitCode::FAILURE,
     }
-    ExitCode::SUCCESS
 }
 
 fn run_streams(seeds: Range<u64>, arguments: &Arguments) -> ExitCode {
-    let mut total = StreamsCounters::default();
-    for seed in seeds {
-        let outcome = sim::run_streams(seed, arguments.steps);
-        println!("seed={seed} hash={:016x}{}", outcome.hash, outcome.counters);
-        total += outcome.counters;
-        if let Some(violation) = outcome.violation {
-            report(&format!("--streams --seed {seed} --steps {}", arguments.steps), &violation);
-            return ExitCode::FAILURE;
-        }
-    }
+    let options = |seed| format!("--streams --seed {seed} --steps {}", arguments.steps);
+    let Some(total) = run_seeds(seeds, |seed| sim::run_streams(seed, arguments.steps), options)
+    else {
+        return ExitCode::FAILURE;
+    };
     match arguments.count >= GATE_RUNS_MIN && arguments.steps >= STEPS {
         true => judge(&total.too_few(arguments.count)),
         false => ExitCode::SUCCESS,
@@ -136,20 +116,34 @@ fn run_streams(seeds: Range<u64>, arguments: &Arguments) -> ExitCode {
 }
 
 fn run_cores(seeds: Range<u64>, count: u64) -> ExitCode {
-    let mut total = CoresCounters::default();
-    for seed in seeds {
-        let outcome = sim::run_cores(seed);
-        println!("seed={seed} hash={:016x}{}", outcome.hash, outcome.counters);
-        total += outcome.counters;
-        if let Some(violation) = outcome.violation {
-            report(&format!("--cores --seed {seed}"), &violation);
-            return ExitCode::FAILURE;
-        }
-    }
+    let options = |seed| format!("--cores --seed {seed}");
+    let Some(total) = run_seeds(seeds, sim::run_cores, options) else {
+        return ExitCode::FAILURE;
+    };
     match count >= GATE_RUNS_MIN {
         true => judge(&total.too_few(count)),
         false => ExitCode::SUCCESS,
     }
+}
+
+/// Prints a line for each seed and returns the sum of the counters. Returns none at the first
+/// violation, which it reports with the `options` that reproduce it.
+fn run_seeds<C: Default + Display + AddAssign>(
+    seeds: Range<u64>,
+    run: impl Fn(u64) -> Outcome<C>,
+    options: impl Fn(u64) -> String,
+) -> Option<C> {
+    let mut total = C::default();
+    for seed in seeds {
+        let outcome = run(seed);
+        println!("seed={seed} hash={:016x}{}", outcome.hash, outcome.counters);
+        total += outcome.counters;
+        if let Some(violation) = outcome.violation {
+            report(&options(seed), &violation);
+            return None;
+        }
+    }
+    Some(total)
 }
 
 /// Fails runs in which something has hardly happened.

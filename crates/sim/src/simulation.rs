@@ -11,10 +11,10 @@ use crate::world::World;
 
 /// The result of a run.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Outcome {
+pub struct Outcome<C = Counters> {
     /// A hash of all events: the same for the same seed and number of steps.
     pub hash: u64,
-    pub counters: Counters,
+    pub counters: C,
     /// The first broken promise.
     pub violation: Option<Violation>,
 }

@@ -219,12 +219,7 @@ impl Quorum {
             FetchContent::Parted(end) => LogContent::Parted(end),
             FetchContent::Snapshot(id) => LogContent::Snapshot(id),
             FetchContent::Records => {
-                let request = ReadRequest {
-                    fetch_offset: fetch.offset,
-                    size_max: fetch.size_max,
-                    upper_bound: fetchable.upper_bound,
-                    at_least_one_batch: true,
-                };
+                let request = ReadRequest::new(fetch.offset, fetchable.upper_bound, fetch.size_max);
                 match self.replica.log.read(&request).await {
                     Ok(ReadOutcome::Slice(slice)) => LogContent::Records(slice),
                     // The log start has moved past it: the next fetch is told of a snapshot.

@@ -128,12 +128,7 @@ pub(crate) async fn read(
     from: Offset,
     upper_bound: Offset,
 ) -> Result<Vec<LogBatch>, ReadLogError> {
-    let request = ReadRequest {
-        fetch_offset: from,
-        size_max: READ_SIZE,
-        upper_bound,
-        at_least_one_batch: true,
-    };
+    let request = ReadRequest::new(from, upper_bound, READ_SIZE);
     let slice = match log.read(&request).await? {
         ReadOutcome::Slice(slice) => slice,
         ReadOutcome::AtEnd => return Ok(Vec::new()),

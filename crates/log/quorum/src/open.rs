@@ -7,8 +7,8 @@ use protocol::Uuid;
 use protocol::ids::{LeaderEpoch, Offset};
 use protocol::time::Now;
 use raft::{
-    ElectionState, Endpoint, KraftVersionRange, OffsetAndEpoch, Raft, Replica, ReplicaKey,
-    RetainedSnapshot, SnapshotSchedule, SoleVoterError, Timeouts, Voter, VoterHistory, VoterSet,
+    ElectionState, Endpoint, OffsetAndEpoch, Raft, Replica, ReplicaKey, RetainedSnapshot,
+    SnapshotSchedule, SoleVoterError, Timeouts, Voter, VoterHistory, VoterSet,
 };
 use storage::checkpoint::CheckpointError;
 use storage::directory_health::DirectoryHealth;
@@ -192,11 +192,10 @@ impl Quorum {
             None => (Timeouts::DEFAULT, 0),
         };
         let raft = Raft::new(Replica {
-            local: Voter {
-                key: ReplicaKey { id: options.node_id, directory_id: options.directory_id },
-                endpoints: options.endpoints,
-                kraft_versions: KraftVersionRange::SUPPORTED,
-            },
+            local: Voter::new(
+                ReplicaKey { id: options.node_id, directory_id: options.directory_id },
+                options.endpoints,
+            ),
             election,
             last_epoch: last_epoch.max(latest.map(|id| id.epoch)),
             // Only what was committed gets into a snapshot.
@@ -335,18 +334,9 @@ async fn open_log(
     let damaged = snapshots.damaged.as_ref().map(|(id, _)| *id);
     let committed = [latest, damaged].into_iter().flatten().map(|id| id.offset).max();
     let open = OpenOptions {
-        directory,
-        config: options.config.log_config(),
-        log_start_offset: Offset::ZERO,
         recovery_point: committed.map_or(durable, |committed| committed.max(durable)),
-        high_watermark: Offset::ZERO,
-        listed: None,
-        is_cleaned: false,
-        leader_epoch: None,
         clean_stop: false,
-        is_synced: false,
-        jitter_seed: 0,
-        now_ms: now.wall_ms,
+        ..OpenOptions::new(directory, options.config.log_config(), now.wall_ms)
     };
     let log = Log::open(disk.clone(), health.clone(), open).await?;
     if let Some((id, error)) = &snapshots.damaged {

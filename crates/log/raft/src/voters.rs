@@ -141,6 +141,11 @@ impl VoterSet {
 }
 
 impl Voter {
+    /// A voter that supports the same `kraft.version` levels as this node.
+    pub const fn new(key: ReplicaKey, endpoints: Vec<Endpoint>) -> Self {
+        Self { key, endpoints, kraft_versions: KraftVersionRange::SUPPORTED }
+    }
+
     /// Whether a replica is this voter. Where the directory of the voter is not known, the id
     /// decides.
     pub fn is(&self, replica: ReplicaKey) -> bool {

@@ -106,7 +106,7 @@ fn check(
     change: &ConfigChange<'_>,
 ) -> Result<Option<LogLevel>, ApiError> {
     let ConfigChange { name, operation, .. } = *change;
-    let not_allowed = |text: String| Err(ApiError::new(ErrorCode::INVALID_REQUEST, text));
+    let not_allowed = |text: String| Err(ApiError::invalid(text));
     let invalid = |text: String| Err(ApiError::new(ErrorCode::INVALID_CONFIG, text));
     match ConfigOperation::from_code(operation) {
         Some(ConfigOperation::Set | ConfigOperation::Delete) if !known.contains_key(name) => {

@@ -40,13 +40,7 @@ pub(crate) struct ControllerNode {
 }
 
 /// The ids of a node and its cluster.
-#[derive(Debug, Clone)]
-pub struct Identity {
-    /// `node.id`.
-    pub node_id: i32,
-    /// The cluster it belongs to.
-    pub cluster_id: String,
-}
+pub(crate) type Identity = storage::directories::NodeIdentity;
 
 impl NodeContext {
     /// Whether the client may do an operation that it has requested. The result is audited.

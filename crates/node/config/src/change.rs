@@ -52,7 +52,7 @@ impl DynamicConfig {
                 }
                 None => {
                     let text = format!("Unknown operations type {}", change.operation);
-                    return Err(ApiError::new(ErrorCode::INVALID_REQUEST, text));
+                    return Err(ApiError::invalid(text));
                 }
             }
         }

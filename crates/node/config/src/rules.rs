@@ -24,7 +24,7 @@ impl ConfigRules for DynamicConfig {
         values: &BTreeMap<String, String>,
     ) -> Result<(), ApiError> {
         let name = &resource.name;
-        let not_allowed = |text: &str| Err(ApiError::new(ErrorCode::INVALID_REQUEST, text));
+        let not_allowed = |text: &str| Err(ApiError::invalid(text));
         let invalid =
             |error: ConfigError| ApiError::new(ErrorCode::INVALID_CONFIG, error.to_string());
         match resource.kind {
@@ -82,7 +82,7 @@ impl ConfigRules for DynamicConfig {
 /// Checks dynamic values of a broker, or of all if the name is empty, one by one. Whether they can
 /// be together, the broker knows that has them; it is asked first.
 fn check_broker(name: &str, values: &BTreeMap<String, String>) -> Result<(), ApiError> {
-    let not_allowed = |text: String| Err(ApiError::new(ErrorCode::INVALID_REQUEST, text));
+    let not_allowed = |text: String| Err(ApiError::invalid(text));
     let scope = if name.is_empty() { Scope::Cluster } else { Scope::Broker };
     if scope == Scope::Broker {
         match name.parse::<i32>() {

@@ -20,6 +20,7 @@ use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
 use protocol::ErrorCode;
 use protocol::ids::{LeaderEpoch, ProducerId};
+use protocol::records::TransactionResult;
 use protocol::time::Now;
 use protocol::wire::EncodeError;
 
@@ -35,7 +36,7 @@ use crate::offsets::deleted_topics::TopicCleanup;
 use crate::offsets::transactions::TransactionPart;
 use crate::record::Record;
 use crate::removed_member::RemovedMember;
-use crate::replicated::offsets::{OffsetKey, TransactionResult};
+use crate::replicated::offsets::OffsetKey;
 use crate::replicated::{ReplayError, ReplicatedState};
 use crate::response::{Completed, Effects, Response, Waiter, join_error, sync_error};
 use crate::timers::{TIMERS_AT_ONCE, Timer, Timers};
@@ -82,10 +83,20 @@ struct UncommittedTail {
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-enum Life {
+pub(crate) enum Life {
     Loading,
     Active(LeaderEpoch),
     Unloaded,
+}
+
+impl Life {
+    pub(crate) const fn check_active(self) -> Result<(), ErrorCode> {
+        match self {
+            Self::Active(_) => Ok(()),
+            Self::Loading => Err(ErrorCode::COORDINATOR_LOAD_IN_PROGRESS),
+            Self::Unloaded => Err(ErrorCode::NOT_COORDINATOR),
+        }
+    }
 }
 
 impl Coordinator {
@@ -313,11 +324,7 @@ impl Coordinator {
 
     /// The error for all requests while the coordinator is not active.
     pub(crate) const fn check_active(&self) -> Result<(), ErrorCode> {
-        match self.life {
-            Life::Active(_) => Ok(()),
-            Life::Loading => Err(ErrorCode::COORDINATOR_LOAD_IN_PROGRESS),
-            Life::Unloaded => Err(ErrorCode::NOT_COORDINATOR),
-        }
+        self.life.check_active()
     }
 
     /// The error for requests that would see what the records of a group say.

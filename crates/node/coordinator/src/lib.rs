@@ -67,7 +67,7 @@ pub use offsets::transactions::{TransactionMarker, TransactionPart};
 pub use partition::partition_for;
 pub use record::Record;
 pub use removed_member::{RemovalCause, RemovedMember};
-pub use replicated::offsets::{CommittedOffset, OffsetKey, TransactionResult};
+pub use replicated::offsets::{CommittedOffset, OffsetKey};
 pub use replicated::{ReplayError, ReplicatedState};
 pub use response::{Caller, Completed, Effects, Response, WaiterId};
 pub use topics::{Topic, Topics};

@@ -5,16 +5,13 @@
 use super::ClientParts;
 use super::auditor;
 use super::connection::ClientConnections;
-use super::member::{TOPIC, member_name};
+use super::member::{TOPIC, commit_request, member_name};
 use super::routes::{Coordinated, Receiver};
 use crate::checker::{Commit, CommitKey, Membership, PartitionId, SESSION_TIMEOUT_MS};
 use crate::random::between;
 use broker::random::Random;
 use protocol::ErrorCode;
 use protocol::generated::consumer_group_heartbeat_request::TopicPartitions;
-use protocol::generated::offset_commit_request::{
-    OffsetCommitRequestPartition, OffsetCommitRequestTopic,
-};
 use protocol::generated::{ConsumerGroupHeartbeatRequest, OffsetCommitRequest};
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -196,26 +193,13 @@ impl ConsumerMember {
     }
 
     async fn send_commit(&mut self, key: &CommitKey, commit: Commit) -> Option<ErrorCode> {
-        let (topic_id, partition_index) = key.1;
         // From version 10 on topics are identified by id.
         let version = [9, 10][self.random.below(2)];
-        let (id, instance) = (self.id.clone(), self.instance.clone());
         let request = OffsetCommitRequest {
-            group_id: key.0.clone(),
             generation_id_or_member_epoch: self.epoch,
-            member_id: id,
-            group_instance_id: instance,
-            topics: vec![OffsetCommitRequestTopic {
-                name: TOPIC.into(),
-                topic_id,
-                partitions: vec![OffsetCommitRequestPartition {
-                    partition_index,
-                    committed_offset: commit.offset,
-                    committed_metadata: Some(commit.number.to_string()),
-                    ..OffsetCommitRequestPartition::default()
-                }],
-            }],
-            ..OffsetCommitRequest::default()
+            member_id: self.id.clone(),
+            group_instance_id: self.instance.clone(),
+            ..commit_request(key, commit)
         };
         let coordinator = Receiver::Coordinator(Coordinated::Group(&key.0));
         let answer = self.connections.send(coordinator, version, &request).await?;

@@ -270,23 +270,11 @@ impl Member {
     }
 
     async fn send_commit(&mut self, key: &CommitKey, commit: Commit) -> Option<ErrorCode> {
-        let (id, instance) = (self.id.clone(), self.instance.clone());
         let request = OffsetCommitRequest {
-            group_id: key.0.as_str().into(),
             generation_id_or_member_epoch: self.generation,
-            member_id: id.as_str().into(),
-            group_instance_id: instance.as_deref().map(Into::into),
-            topics: vec![OffsetCommitRequestTopic {
-                name: TOPIC.into(),
-                partitions: vec![OffsetCommitRequestPartition {
-                    partition_index: key.1.1,
-                    committed_offset: commit.offset,
-                    committed_metadata: Some(commit.number.to_string()),
-                    ..OffsetCommitRequestPartition::default()
-                }],
-                ..OffsetCommitRequestTopic::default()
-            }],
-            ..OffsetCommitRequest::default()
+            member_id: self.id.clone(),
+            group_instance_id: self.instance.clone(),
+            ..commit_request(key, commit)
         };
         let answer = self.ask(8, &request).await?;
         let response = answer.decode().ok()?;
@@ -313,4 +301,17 @@ impl Member {
 /// The name of a member in reports.
 pub(crate) fn member_name(group: &str, number: u32) -> String {
     format!("{group} member {number}")
+}
+
+/// A request for one commit, without the fields that identify the member.
+pub(super) fn commit_request(key: &CommitKey, commit: Commit) -> OffsetCommitRequest {
+    let (topic_id, partition_index) = key.1;
+    let partitions = vec![OffsetCommitRequestPartition {
+        partition_index,
+        committed_offset: commit.offset,
+        committed_metadata: Some(commit.number.to_string()),
+        ..OffsetCommitRequestPartition::default()
+    }];
+    let topics = vec![OffsetCommitRequestTopic { name: TOPIC.into(), topic_id, partitions }];
+    OffsetCommitRequest { group_id: key.0.clone(), topics, ..OffsetCommitRequest::default() }
 }

@@ -8,7 +8,7 @@ use config::{Base, BrokerConfig, Sources};
 use metadata::controller::bootstrap_records;
 use metadata::features::{MetadataVersion, default_levels};
 use quorum::{FormatOptions, InitialVoters};
-use raft::{Endpoint, KraftVersionRange, ReplicaKey, Voter, VoterSet};
+use raft::{Endpoint, ReplicaKey, Voter, VoterSet};
 use std::net::{IpAddr, Ipv4Addr};
 use std::path::PathBuf;
 use storage::directories::NodeIdentity;
@@ -110,14 +110,10 @@ impl Layout {
     }
 
     fn voters(self, seed: u64) -> VoterSet {
-        VoterSet::new(self.controllers().map(|id| Voter {
-            key: ReplicaKey { id, directory_id: Some(directory_id(seed, id)) },
-            endpoints: vec![Endpoint {
-                name: "CONTROLLER".to_owned(),
-                host: address(id).to_string(),
-                port: CONTROLLER_PORT,
-            }],
-            kraft_versions: KraftVersionRange::SUPPORTED,
+        VoterSet::new(self.controllers().map(|id| {
+            let key = ReplicaKey { id, directory_id: Some(directory_id(seed, id)) };
+            let (name, host) = ("CONTROLLER".to_owned(), address(id).to_string());
+            Voter::new(key, vec![Endpoint { name, host, port: CONTROLLER_PORT }])
         }))
     }
 }

@@ -152,12 +152,7 @@ impl Machines {
     /// Lets the next flush of a log fail.
     pub(super) fn fail_sync(&mut self, id: i32) {
         self.machine(id).is_cache_wrong = true;
-        self.disk(id).order_fault(Fault {
-            operation: Operation::Sync,
-            path_suffix: ".log".to_owned(),
-            successes_before: 0,
-            kind: DiskErrorKind::Failed,
-        });
+        self.disk(id).order_fault(Fault::new(Operation::Sync, ".log", DiskErrorKind::Failed));
     }
 
     /// Takes back a failure that has not happened yet.

@@ -2,12 +2,10 @@
 //! which are above those of all other records.
 
 use coordinator::transactions::Producer;
-use coordinator::{Record, TransactionMarker, TransactionResult};
+use coordinator::{Record, TransactionMarker};
 use protocol::ids::Offset;
 use replica::LogView;
-use storage::producer_state::{
-    EndTransaction, ProducerBatch, ProducerBatchContent, ProducerState, TransactionOutcome,
-};
+use storage::producer_state::{EndTransaction, ProducerBatch, ProducerBatchContent, ProducerState};
 
 use super::log::Log;
 
@@ -75,12 +73,8 @@ impl Content {
             Self::Record(_, producer) => ((*producer)?, data(-1)),
             Self::Sent(sent) => (sent.producer, data(sent.sequence)),
             Self::Marker(marker) => {
-                let outcome = match marker.result {
-                    TransactionResult::Commit => TransactionOutcome::Commit,
-                    TransactionResult::Abort => TransactionOutcome::Abort,
-                };
                 let coordinator_epoch = marker.coordinator_epoch;
-                let end = EndTransaction { outcome, coordinator_epoch };
+                let end = EndTransaction { outcome: marker.result, coordinator_epoch };
                 (marker.producer, ProducerBatchContent::EndTransaction(end))
             }
         };

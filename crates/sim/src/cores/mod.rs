@@ -45,20 +45,12 @@ use std::panic::{AssertUnwindSafe, catch_unwind};
 
 pub use counters::Counters as CoresCounters;
 
-use crate::history::Violation;
 use crate::panics;
 use trace::Detail;
 use world::World;
 
-/// The result of a run.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub struct CoresOutcome {
-    /// A hash of everything that happened: the same for the same seed.
-    pub hash: u64,
-    pub counters: CoresCounters,
-    /// The first broken invariant.
-    pub violation: Option<Violation>,
-}
+/// The result of a run of the cores.
+pub type CoresOutcome = crate::Outcome<CoresCounters>;
 
 /// Runs a seed.
 pub fn run_cores(seed: u64) -> CoresOutcome {

@@ -7,18 +7,18 @@
 use std::collections::BTreeSet;
 use std::hash::{Hash, Hasher};
 
+use coordinator::WaiterId;
 use coordinator::transactions::{
     Answer, Producer, Refusal, TransactionConfig, TransactionCoordinator, TransactionEffects,
     TransactionMarkers, TransactionOperation, TransactionPartition, TransactionRequest,
 };
-use coordinator::{TransactionResult, WaiterId};
 use protocol::ErrorCode;
 use protocol::ids::{CoordinatorEpoch, LeaderEpoch, Offset, ProducerId};
+use protocol::records::TransactionResult;
 use protocol::time::Now;
 use stateright::{Model, Property};
 use storage::producer_state::{
     AppendCheck, AppendOrigin, EndTransaction, ProducerBatch, ProducerBatchContent, ProducerState,
-    TransactionOutcome,
 };
 
 const ID: &str = "x";
@@ -162,11 +162,8 @@ impl Path {
 
     fn mark(&mut self) {
         let markers = self.markers.remove(0);
-        let is_commit = markers.result == TransactionResult::Commit;
-        let outcome =
-            if is_commit { TransactionOutcome::Commit } else { TransactionOutcome::Abort };
         let coordinator_epoch = CoordinatorEpoch(markers.coordinator_epoch.0);
-        let end = EndTransaction { outcome, coordinator_epoch };
+        let end = EndTransaction { outcome: markers.result, coordinator_epoch };
         let content = ProducerBatchContent::EndTransaction(end);
         let batch = self.partition.batch(markers.producer, content);
         let transaction_version = markers.transaction_version;

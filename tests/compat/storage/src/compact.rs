@@ -66,27 +66,15 @@ pub(crate) async fn compact(directory: &Path) -> Result<()> {
 
 /// The log of a partition that was closed before, or is new.
 async fn open(directory: &Path, now_ms: i64) -> Result<Log> {
-    let options = OpenOptions {
-        directory: directory.to_owned(),
-        config: LogConfig {
-            segment_bytes: SEGMENT_BYTES,
-            index_interval_bytes: 500,
-            compact: true,
-            delete: false,
-            delete_retention_ms: DELETE_RETENTION_MS,
-            ..LogConfig::default()
-        },
-        log_start_offset: Offset::ZERO,
-        recovery_point: Offset::ZERO,
-        high_watermark: Offset::ZERO,
-        listed: None,
-        is_cleaned: false,
-        leader_epoch: None,
-        clean_stop: true,
-        is_synced: false,
-        jitter_seed: 0,
-        now_ms,
+    let config = LogConfig {
+        segment_bytes: SEGMENT_BYTES,
+        index_interval_bytes: 500,
+        compact: true,
+        delete: false,
+        delete_retention_ms: DELETE_RETENTION_MS,
+        ..LogConfig::default()
     };
+    let options = OpenOptions::new(directory.to_owned(), config, now_ms);
     Ok(Log::open(node::disk(), Default::default(), options).await?)
 }
 

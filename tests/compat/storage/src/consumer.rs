@@ -33,12 +33,7 @@ pub(crate) async fn read_all(
         Isolation::Committed => log.last_stable_offset(log_end_offset),
     };
     let mut records = Vec::new();
-    let mut request = ReadRequest {
-        fetch_offset: log.log_start_offset(),
-        size_max,
-        upper_bound,
-        at_least_one_batch: true,
-    };
+    let mut request = ReadRequest::new(log.log_start_offset(), upper_bound, size_max);
     while let Some(slice) = fetch(log, &request).await? {
         let bytes = read_slice(&slice).await?;
         let mut answer = Answer { fetch_offset: request.fetch_offset, aborted: Aborted::none() };

@@ -11,9 +11,7 @@
 use std::path::{Path, PathBuf};
 
 use protocol::Uuid;
-use raft::{
-    Endpoint, KraftVersionRange, OffsetAndEpoch, ReplicaKey, SnapshotStart, Voter, VoterSet,
-};
+use raft::{Endpoint, OffsetAndEpoch, ReplicaKey, SnapshotStart, Voter, VoterSet};
 use storage::checkpoint::CheckpointError;
 use storage::directories::{self, NodeIdentity};
 use storage::disk::{Disk, DiskError};
@@ -204,11 +202,10 @@ impl FormatOptions {
         match &self.voters {
             InitialVoters::Static => None,
             InitialVoters::Listed { voters } => Some(voters.clone()),
-            InitialVoters::Standalone { endpoints } => Some(VoterSet::new([Voter {
-                key: ReplicaKey { id: self.identity.node_id, directory_id: Some(directory_id) },
-                endpoints: endpoints.clone(),
-                kraft_versions: KraftVersionRange::SUPPORTED,
-            }])),
+            InitialVoters::Standalone { endpoints } => Some(VoterSet::new([Voter::new(
+                ReplicaKey { id: self.identity.node_id, directory_id: Some(directory_id) },
+                endpoints.clone(),
+            )])),
         }
     }
 }

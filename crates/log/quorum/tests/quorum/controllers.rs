@@ -32,10 +32,7 @@ use quorum::{
     CLUSTER_METADATA, FormatOptions, InitialVoters, LogIdentity, ObserverOptions, Quorum,
     QuorumLogConfig, QuorumOptions, Via, VoterOptions, format,
 };
-use raft::{
-    Endpoint, KraftVersionRange, ReplicaKey, SnapshotRetention, Timeouts, Voter, VoterChange,
-    VoterSet,
-};
+use raft::{Endpoint, ReplicaKey, SnapshotRetention, Timeouts, Voter, VoterChange, VoterSet};
 use storage::directories::NodeIdentity;
 use storage::disk::Disk;
 use storage::disk::simulated::{HaltingDisk, SimulatedDisk};
@@ -114,15 +111,9 @@ fn ip(id: i32) -> IpAddr {
 }
 
 fn voter(id: i32) -> Voter {
-    Voter {
-        key: ReplicaKey { id, directory_id: Some(Uuid::from_u128(u128::try_from(id).unwrap())) },
-        endpoints: vec![Endpoint {
-            name: LISTENER.to_owned(),
-            host: ip(id).to_string(),
-            port: PORT,
-        }],
-        kraft_versions: KraftVersionRange::SUPPORTED,
-    }
+    let key = ReplicaKey { id, directory_id: Some(Uuid::from_u128(u128::try_from(id).unwrap())) };
+    let endpoint = Endpoint { name: LISTENER.to_owned(), host: ip(id).to_string(), port: PORT };
+    Voter::new(key, vec![endpoint])
 }
 
 fn now(begun_at: Instant) -> Now {

@@ -4,10 +4,7 @@ use std::path::Path;
 use std::sync::Arc;
 
 use quorum::{FormatError, InitialVoters, OpenError, format, read_bootstrap};
-use raft::{
-    KraftVersionRange, OffsetAndEpoch, ReplicaKey, Snapshot, SnapshotBuilder, SnapshotStart, Voter,
-    VoterSet,
-};
+use raft::{OffsetAndEpoch, ReplicaKey, Snapshot, SnapshotBuilder, SnapshotStart, Voter, VoterSet};
 use storage::disk::simulated::SimulatedDisk;
 use storage::disk::{Disk, replace_whole};
 
@@ -228,10 +225,9 @@ fn without_voters_in_the_log_they_must_be_configured() {
 fn listed_voters_are_written_as_those_of_a_standalone_node_are() {
     const CHECKPOINT: &str =
         "/data/__cluster_metadata-0/00000000000000000000-0000000000.checkpoint";
-    let voter = |id, port| Voter {
-        key: ReplicaKey { id, directory_id: Some(node::directory_id()) },
-        endpoints: vec![node::endpoint(port)],
-        kraft_versions: KraftVersionRange::SUPPORTED,
+    let voter = |id, port| {
+        let key = ReplicaKey { id, directory_id: Some(node::directory_id()) };
+        Voter::new(key, vec![node::endpoint(port)])
     };
     let checkpoint_of = |voters| {
         let disk: Arc<dyn Disk> = Arc::new(SimulatedDisk::new(1));

@@ -8,7 +8,7 @@ use protocol::ids::{LeaderEpoch, Offset};
 use quorum::{
     CLUSTER_METADATA, FormatOptions, InitialVoters, QuorumError, QuorumLogConfig, format,
 };
-use raft::{KraftVersion, KraftVersionRange, ReplicaKey, SnapshotRetention, Voter, VoterSet};
+use raft::{KraftVersion, ReplicaKey, SnapshotRetention, Voter, VoterSet};
 use storage::disk::simulated::{Fault, Operation, SimulatedDisk, poll_once};
 use storage::disk::{Disk, DiskErrorKind};
 use tokio::task::JoinSet;
@@ -51,11 +51,10 @@ async fn voters_of_the_configuration_stand_in_the_log_when_the_version_is_raised
     let disk: Arc<dyn Disk> = Arc::new(SimulatedDisk::new(1));
     let options = FormatOptions { voters: InitialVoters::Static, ..format_options(1000) };
     format(disk.as_ref(), &options).await.unwrap();
-    let configured = VoterSet::new([Voter {
-        key: ReplicaKey { id: 1, directory_id: None },
-        endpoints: vec![endpoint(29093)],
-        kraft_versions: KraftVersionRange::SUPPORTED,
-    }]);
+    let configured = VoterSet::new([Voter::new(
+        ReplicaKey { id: 1, directory_id: None },
+        vec![endpoint(29093)],
+    )]);
     let (quorum, task) = open(&disk, QuorumLogConfig::default(), configured).await.unwrap();
     assert_eq!(quorum.describe(at(4)), None, "it leads nothing yet");
     tokio::spawn(task.run(|| at(5)));
@@ -148,12 +147,11 @@ async fn a_full_disk_holds_up_an_election_until_there_is_space() {
 async fn a_flush_that_finds_no_space_is_tried_again() {
     let (simulated, disk) = formatted().await;
     let (quorum, first) = start(&disk).await;
-    simulated.order_fault(Fault {
-        operation: Operation::Write,
-        path_suffix: "leader-epoch-checkpoint.tmp".to_owned(),
-        successes_before: 0,
-        kind: DiskErrorKind::NoSpace,
-    });
+    simulated.order_fault(Fault::new(
+        Operation::Write,
+        "leader-epoch-checkpoint.tmp",
+        DiskErrorKind::NoSpace,
+    ));
     let second = resign(&quorum, first).await;
     commit(&quorum, second, &["a"]).await;
     assert_eq!(committed(&quorum).await, ["a"]);
@@ -253,12 +251,7 @@ async fn a_snapshot_that_cannot_be_read_is_to_be_asked_for_again() {
     let (quorum, epoch) = start(&disk).await;
     let end_offset = commit(&quorum, epoch, &["a"]).await;
     let id = quorum.snapshot(end_offset, ["a"], at(6)).await.unwrap();
-    simulated.order_fault(Fault {
-        operation: Operation::Open,
-        path_suffix: ".checkpoint".to_owned(),
-        successes_before: 0,
-        kind: DiskErrorKind::NoSpace,
-    });
+    simulated.order_fault(Fault::new(Operation::Open, ".checkpoint", DiskErrorKind::NoSpace));
     for expected in [ErrorCode::BROKER_NOT_AVAILABLE, ErrorCode::NONE] {
         assert_eq!(fetch_snapshot(&quorum, epoch, CLUSTER_METADATA, id).await, expected);
     }

@@ -108,16 +108,15 @@ fn directories_of_others_and_other_paths_of_one_directory_are_left_to_the_claim(
     check(&meta(1, 500), Ok(()));
 }
 
+fn two_directories() -> FormatOptions {
+    let log_dirs =
+        vec![("/data".into(), Uuid::from_u128(500)), ("/other".into(), Uuid::from_u128(501))];
+    FormatOptions { log_dirs, ignore_formatted: true, ..format_options(1000) }
+}
+
 #[test]
 fn formatting_begins_no_metadata_log_beside_one_or_beside_partitions() {
-    let options = FormatOptions {
-        log_dirs: vec![
-            ("/data".into(), Uuid::from_u128(500)),
-            ("/other".into(), Uuid::from_u128(501)),
-        ],
-        ignore_formatted: true,
-        ..format_options(1000)
-    };
+    let options = two_directories();
     for found in [RECORDS, PARTITION] {
         let disk = disk_with(&[(&*format!("/other/{found}"), "x")]);
         let error = run(format(&disk, &options)).unwrap_err().to_string();
@@ -129,16 +128,8 @@ fn formatting_begins_no_metadata_log_beside_one_or_beside_partitions() {
 /// It copies the metadata log from the controllers.
 #[test]
 fn a_broker_that_has_lost_its_copy_of_the_metadata_log_is_formatted_beside_its_partitions() {
-    let options = FormatOptions {
-        log_dirs: vec![
-            ("/data".into(), Uuid::from_u128(500)),
-            ("/other".into(), Uuid::from_u128(501)),
-        ],
-        is_controller: false,
-        voters: InitialVoters::Static,
-        ignore_formatted: true,
-        ..format_options(1000)
-    };
+    let options =
+        FormatOptions { is_controller: false, voters: InitialVoters::Static, ..two_directories() };
     let meta = format!("version=1\nnode.id=1\ncluster.id={CLUSTER}\n");
     let disk =
         disk_with(&[("/other/meta.properties", &meta), (&format!("/other/{PARTITION}"), "x")]);
@@ -149,15 +140,7 @@ fn a_broker_that_has_lost_its_copy_of_the_metadata_log_is_formatted_beside_its_p
 
 #[test]
 fn formatting_again_allows_moving_the_metadata_log() {
-    let options = FormatOptions {
-        log_dirs: vec![
-            ("/data".into(), Uuid::from_u128(500)),
-            ("/other".into(), Uuid::from_u128(501)),
-        ],
-        voters: InitialVoters::Static,
-        ignore_formatted: true,
-        ..format_options(1000)
-    };
+    let options = FormatOptions { voters: InitialVoters::Static, ..two_directories() };
     let meta = format!("version=1\nnode.id=1\ncluster.id={CLUSTER}\n");
     let (records, partition) = (format!("/other/{RECORDS}"), format!("/other/{PARTITION}"));
     let disk = disk_with(&[("/other/meta.properties", &meta), (&records, "x"), (&partition, "x")]);

@@ -29,12 +29,11 @@ pub(crate) async fn append(
 /// Leaves no space for the log of a controller, for so many tries.
 fn fill_disk(controllers: &Controllers, id: i32, tries: usize) {
     for _ in 0..tries {
-        controllers.disk(id).order_fault(Fault {
-            operation: Operation::Write,
-            path_suffix: ".log".to_owned(),
-            successes_before: 0,
-            kind: DiskErrorKind::NoSpace,
-        });
+        controllers.disk(id).order_fault(Fault::new(
+            Operation::Write,
+            ".log",
+            DiskErrorKind::NoSpace,
+        ));
     }
 }
 
@@ -318,12 +317,7 @@ async fn a_follower_is_cleaned_when_its_disk_has_no_space_for_the_epoch() {
     let (first, epoch) = controllers.leader(None).await;
     append(&controllers, first, "a").await.unwrap();
     let follower = if first == 1 { 2 } else { 1 };
-    let fault = Fault {
-        operation: Operation::Write,
-        path_suffix: "leader-epoch-checkpoint.tmp".to_owned(),
-        successes_before: 0,
-        kind: DiskErrorKind::NoSpace,
-    };
+    let fault = Fault::new(Operation::Write, "leader-epoch-checkpoint.tmp", DiskErrorKind::NoSpace);
     (0..30).for_each(|_| controllers.disk(follower).order_fault(fault.clone()));
     controllers.quorum(first).resign().await.unwrap();
     controllers.quorum(first).lead_lost(epoch).await;

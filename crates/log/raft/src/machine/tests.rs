@@ -8,7 +8,7 @@ use super::*;
 use crate::context::LogView;
 use crate::messages::{FetchAnswer, FetchContent, Vote};
 use crate::snapshot_id::OffsetAndEpoch;
-use crate::voters::{Endpoint, KraftVersionRange, ReplicaKey};
+use crate::voters::{Endpoint, ReplicaKey};
 
 /// A log that ends at an offset, all of it durable.
 struct Ends(i64);
@@ -48,15 +48,9 @@ const fn context(log: &Ends) -> Context<'_> {
 }
 
 fn voter(id: i32, port: u16) -> Voter {
-    Voter {
-        key: ReplicaKey { id, directory_id: Some(Uuid::from_u128(id as u128)) },
-        endpoints: vec![Endpoint {
-            name: "CONTROLLER".to_owned(),
-            host: "127.0.0.1".to_owned(),
-            port,
-        }],
-        kraft_versions: KraftVersionRange::SUPPORTED,
-    }
+    let key = ReplicaKey { id, directory_id: Some(Uuid::from_u128(id as u128)) };
+    let endpoint = Endpoint { name: "CONTROLLER".to_owned(), host: "127.0.0.1".to_owned(), port };
+    Voter::new(key, vec![endpoint])
 }
 
 /// The voters of a formatted directory.

@@ -140,11 +140,11 @@ mod tests {
     use std::pin::pin;
     use std::sync::atomic::{AtomicUsize, Ordering};
     use std::sync::{Arc, Mutex};
-    use std::task::{Context, Waker};
 
     use tokio::runtime::{self, Runtime};
 
     use super::*;
+    use crate::disk::simulated::poll_once;
 
     /// Number of those that run, and its maximum so far.
     #[derive(Default)]
@@ -175,11 +175,7 @@ mod tests {
             let limit = NonZeroUsize::new(limit).unwrap();
             let work = |polls| -> Work<'_, usize> { Box::pin(take(polls, &running)) };
             let mut joined = pin!(join(limit, items.clone(), &work));
-            let mut context = Context::from_waker(Waker::noop());
-            let outputs = (0..100).find_map(|_| match joined.as_mut().poll(&mut context) {
-                Poll::Ready(outputs) => Some(outputs),
-                Poll::Pending => None,
-            });
+            let outputs = (0..100).find_map(|_| poll_once(&mut joined));
             assert_eq!(outputs.as_ref(), Some(&items));
             let most = running.most.load(Ordering::Relaxed);
             assert_eq!(most, limit.get().min(items.len()));

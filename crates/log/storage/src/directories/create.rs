@@ -429,18 +429,8 @@ impl LogDirectories {
         checkpoint::save(disk, &metadata, &PartitionMetadata { topic_id }).await?;
         directory.names.sync(disk, directory.path()).await?;
         let options = OpenOptions {
-            directory: path,
-            config: new.config.clone(),
-            log_start_offset: Offset::ZERO,
-            recovery_point: Offset::ZERO,
-            high_watermark: Offset::ZERO,
-            listed: None,
-            is_cleaned: false,
-            leader_epoch: None,
-            clean_stop: true,
-            is_synced: false,
             jitter_seed: jitter_seed(self.settings.jitter_seed, &new.topic_partition),
-            now_ms,
+            ..OpenOptions::new(path, new.config.clone(), now_ms)
         };
         Log::open(self.disk.clone(), directory.health().clone(), options).await
     }

@@ -49,7 +49,6 @@ impl SharedSync {
 
 #[cfg(test)]
 mod tests {
-    use std::task::{Context, Poll, Waker};
 
     use super::*;
     use crate::disk::DiskErrorKind;
@@ -61,17 +60,14 @@ mod tests {
         disk.stall();
         let root = Path::new("");
         let mut asking: Vec<_> = (0..4).map(|_| Box::pin(shared.sync(disk, root))).collect();
-        let mut context = Context::from_waker(Waker::noop());
         for each in &mut asking {
-            assert!(each.as_mut().poll(&mut context).is_pending());
+            assert!(poll_once(each.as_mut()).is_none());
         }
         disk.resume();
         let mut succeeded = 0;
         for each in &mut asking {
-            match each.as_mut().poll(&mut context) {
-                Poll::Ready(outcome) => succeeded += usize::from(outcome.is_ok()),
-                Poll::Pending => panic!("the disk is not stalled any more"),
-            }
+            let outcome = poll_once(each).expect("the disk is not stalled any more");
+            succeeded += usize::from(outcome.is_ok());
         }
         (succeeded, disk.counters().directory_syncs - before)
     }
@@ -87,12 +83,7 @@ mod tests {
     #[test]
     fn a_failure_is_told_to_all_who_share_it_and_not_to_those_who_come_later() {
         let (disk, shared) = (SimulatedDisk::new(1), SharedSync::default());
-        disk.order_fault(Fault {
-            operation: Operation::SyncDirectory,
-            path_suffix: String::new(),
-            successes_before: 1,
-            kind: DiskErrorKind::NoSpace,
-        });
+        disk.order_fault(Fault::new(Operation::SyncDirectory, "", DiskErrorKind::NoSpace).after(1));
         let (succeeded, _) = ask_four_times(&disk, &shared);
         assert_eq!(succeeded, 1);
         let later = poll_once(shared.sync(&disk, Path::new("")));

@@ -108,12 +108,7 @@ impl Log {
         if self.log_end_offset() < start {
             self.truncate_fully_and_start_at(start, now_ms).await?;
         }
-        let request = ReadRequest {
-            fetch_offset: self.log_end_offset(),
-            size_max,
-            upper_bound: source.log_end_offset(),
-            at_least_one_batch: true,
-        };
+        let request = ReadRequest::new(self.log_end_offset(), source.log_end_offset(), size_max);
         let mut bytes = 0;
         let read = source.try_read(&request).await;
         let read = read.map_err(|error| match error {

@@ -59,6 +59,26 @@ pub struct OpenOptions {
     pub now_ms: i64,
 }
 
+impl OpenOptions {
+    /// The options for a log that has no checkpoints and needs no recovery.
+    pub const fn new(directory: PathBuf, config: LogConfig, now_ms: i64) -> Self {
+        Self {
+            directory,
+            config,
+            log_start_offset: Offset::ZERO,
+            recovery_point: Offset::ZERO,
+            high_watermark: Offset::ZERO,
+            listed: None,
+            is_cleaned: false,
+            leader_epoch: None,
+            clean_stop: true,
+            is_synced: false,
+            jitter_seed: 0,
+            now_ms,
+        }
+    }
+}
+
 /// The result of loading the files of a log.
 struct Opened {
     state: State,

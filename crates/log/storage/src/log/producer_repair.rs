@@ -15,13 +15,14 @@ use std::pin::Pin;
 use std::sync::Arc;
 
 use protocol::ids::Offset;
+use protocol::records::TransactionResult;
 
 use super::replay::Replay;
 use super::scrub::{ScrubError, SegmentView};
 use super::writer::Writer;
 use super::{Log, LogError};
 use crate::cleaner::Pace;
-use crate::producer_state::{self, ProducerSnapshot, TransactionOutcome};
+use crate::producer_state::{self, ProducerSnapshot};
 use crate::segment::{BatchCheck, ExpectedBatches, ReadFrom, Segment};
 use crate::transaction_index::AbortedTransaction;
 
@@ -183,7 +184,7 @@ impl<'a> ProducerRepair<'a> {
                 false => &[],
             };
             let completed = self.replay.note(&batch.header, bytes);
-            let completed = completed.filter(|it| it.outcome == TransactionOutcome::Abort);
+            let completed = completed.filter(|it| it.outcome == TransactionResult::Abort);
             aborted.extend(completed.map(AbortedTransaction::from));
             self.replay.producers.advance_to(batch.next_offset());
         }

@@ -4,9 +4,7 @@ use protocol::compression::Decompressor;
 use protocol::ids::{CoordinatorEpoch, Offset, ProducerEpoch, ProducerId};
 use protocol::records::{BatchHeader, BatchView, EndTransactionMarker, TransactionResult};
 
-use crate::producer_state::{
-    EndTransaction, ProducerBatch, ProducerBatchContent, TransactionOutcome,
-};
+use crate::producer_state::{EndTransaction, ProducerBatch, ProducerBatchContent};
 use protocol::records::INFLATED_BYTES_MAX;
 
 /// The producer of a batch of records; none if it has none. Control batches need their bytes:
@@ -33,18 +31,14 @@ pub(super) fn of_batch(bytes: &[u8], seen_ms: i64) -> Option<ProducerBatch> {
     let mut decompressor = Decompressor::new();
     let record = batch.records(&mut decompressor, INFLATED_BYTES_MAX).ok()?.next()?.ok()?;
     let marker = EndTransactionMarker::decode(&record).ok()?;
-    let outcome = match marker.result {
-        TransactionResult::Commit => TransactionOutcome::Commit,
-        TransactionResult::Abort => TransactionOutcome::Abort,
-    };
     let coordinator_epoch = CoordinatorEpoch(marker.coordinator_epoch);
-    let end = EndTransaction { outcome, coordinator_epoch };
+    let end = EndTransaction { outcome: marker.result, coordinator_epoch };
     with_content(header, ProducerBatchContent::EndTransaction(end), seen_ms)
 }
 
 pub(super) fn is_abort_marker(bytes: &[u8]) -> bool {
     of_batch(bytes, 0).is_some_and(|batch| match batch.content {
-        ProducerBatchContent::EndTransaction(end) => end.outcome == TransactionOutcome::Abort,
+        ProducerBatchContent::EndTransaction(end) => end.outcome == TransactionResult::Abort,
         ProducerBatchContent::Data { .. } => false,
     })
 }

@@ -26,6 +26,13 @@ pub struct ReadRequest {
     pub at_least_one_batch: bool,
 }
 
+impl ReadRequest {
+    /// A read that returns at least one batch, even if it is larger than `size_max`.
+    pub const fn new(fetch_offset: Offset, upper_bound: Offset, size_max: usize) -> Self {
+        Self { fetch_offset, size_max, upper_bound, at_least_one_batch: true }
+    }
+}
+
 /// The result of a read.
 #[derive(Debug, Clone)]
 pub enum ReadOutcome {

@@ -6,15 +6,13 @@ use std::ops::Range;
 use std::sync::Arc;
 
 use protocol::ids::Offset;
-use protocol::records::BatchHeader;
+use protocol::records::{BatchHeader, TransactionResult};
 
 use super::producers;
 use super::recovery::{LoadError, Loader};
 use super::state::floor_index;
 use crate::disk::DiskError;
-use crate::producer_state::{
-    self, CompletedTransaction, ProducerState, RETRIES_MS_MAX, TransactionOutcome,
-};
+use crate::producer_state::{self, CompletedTransaction, ProducerState, RETRIES_MS_MAX};
 use crate::segment::{ScanError, Segment};
 use crate::transaction_index::AbortedTransaction;
 
@@ -227,7 +225,7 @@ impl Replay {
 
 /// Adds a completed transaction to the index of its segment if it was aborted.
 pub(super) fn note_completed(segment: &Segment, completed: CompletedTransaction) {
-    if completed.outcome == TransactionOutcome::Abort {
+    if completed.outcome == TransactionResult::Abort {
         segment.transactions().push(AbortedTransaction::from(completed));
     }
 }

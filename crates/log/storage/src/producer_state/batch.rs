@@ -1,6 +1,7 @@
 //! A batch and its origin, as far as the state of producers depends on them.
 
 use protocol::ids::{CoordinatorEpoch, Offset, ProducerEpoch, ProducerId};
+use protocol::records::TransactionResult;
 
 /// A batch that has a producer. The log makes it of a batch's header, and for a control batch of
 /// its first record; control batches that hold no record any more, and those that end no
@@ -44,18 +45,9 @@ pub enum ProducerBatchContent {
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct EndTransaction {
     /// Commit or abort.
-    pub outcome: TransactionOutcome,
+    pub outcome: TransactionResult,
     /// The epoch of the coordinator that decided it.
     pub coordinator_epoch: CoordinatorEpoch,
-}
-
-/// The outcome of a transaction.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum TransactionOutcome {
-    /// Its records are read.
-    Commit,
-    /// Its records are left out.
-    Abort,
 }
 
 /// The origin of an append, which decides on the checks.

@@ -41,9 +41,7 @@ use protocol::mutant;
 
 use transactions::Transactions;
 
-pub use batch::{
-    AppendOrigin, EndTransaction, ProducerBatch, ProducerBatchContent, TransactionOutcome,
-};
+pub use batch::{AppendOrigin, EndTransaction, ProducerBatch, ProducerBatchContent};
 pub use check::{AppendCheck, RefusedBatch};
 pub use entry::{ProducerEntry, WrittenBatch};
 pub(crate) use guards::TransactionGuards;

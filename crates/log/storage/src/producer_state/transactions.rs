@@ -4,8 +4,9 @@
 use std::collections::BTreeMap;
 
 use protocol::ids::{Offset, ProducerId};
+use protocol::records::TransactionResult;
 
-use super::batch::{ProducerBatch, TransactionOutcome};
+use super::batch::ProducerBatch;
 
 /// A transaction that a marker has ended.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -17,7 +18,7 @@ pub struct CompletedTransaction {
     /// The offset of the marker.
     pub last_offset: Offset,
     /// Commit or abort.
-    pub outcome: TransactionOutcome,
+    pub outcome: TransactionResult,
     /// The last stable offset once the marker is replicated: the start of the earliest transaction
     /// still open, or the offset behind the marker.
     pub last_stable_offset: Offset,
@@ -41,7 +42,7 @@ impl Transactions {
         &mut self,
         first_offset: Offset,
         marker: &ProducerBatch,
-        outcome: TransactionOutcome,
+        outcome: TransactionResult,
     ) -> CompletedTransaction {
         let last_offset = marker.base_offset;
         self.open.remove(&first_offset);

@@ -2,15 +2,14 @@
 
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
-use std::task::{Context, Waker};
 
 use protocol::Uuid;
 use storage::directories::{CreateError, MoveError};
-use storage::disk::simulated::SimulatedDisk;
+use storage::disk::simulated::{SimulatedDisk, poll_once};
 use storage::disk::{DirectoryEntry, Disk, DiskFile, DiskFuture, DiskLock, DiskSpace, OpenMode};
 
 use crate::node::{NOW_MS, Node};
-use crate::run;
+use crate::{finish, run};
 
 #[test]
 fn concurrent_creations_never_share_a_directory() {
@@ -18,7 +17,7 @@ fn concurrent_creations_never_share_a_directory() {
     let mut first = Box::pin(node.create("orders-0", 1001));
     let mut second = Box::pin(node.create("Orders-0", 1002));
     for creation in [&mut first, &mut second] {
-        assert!(creation.as_mut().poll(&mut Context::from_waker(Waker::noop())).is_pending());
+        assert!(poll_once(creation.as_mut()).is_none());
     }
     finish(first).unwrap();
     let error = finish(second).unwrap_err().to_string();
@@ -64,10 +63,6 @@ fn start(disk: impl Disk + 'static) -> Node {
     let node = finish(Node::start(&disk));
     node.logs.directories()[1].set_cordoned(true);
     node
-}
-
-fn finish<T>(future: impl Future<Output = T>) -> T {
-    tokio::runtime::Builder::new_current_thread().build().unwrap().block_on(future)
 }
 
 #[derive(Debug)]

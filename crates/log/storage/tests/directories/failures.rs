@@ -11,12 +11,8 @@ use storage::disk::simulated::{Fault, Operation, SimulatedDisk};
 use storage::disk::{Disk, DiskErrorKind};
 use storage::log::LogError;
 
-use crate::node::{NOW_MS, Node, PATHS, append, config, list, read, topic_partition, values};
+use crate::node::{NOW_MS, Node, PATHS, append, list, new_partition, read, values};
 use crate::{disk, run};
-
-fn fault(operation: Operation, path_suffix: &str, kind: DiskErrorKind) -> Fault {
-    Fault { operation, path_suffix: path_suffix.to_owned(), successes_before: 0, kind }
-}
 
 /// A node with `a-0` in the first directory, whose disk fails, and `b-0` in the second.
 async fn node_with_a_failed_directory(simulated: &SimulatedDisk, disk: &Arc<dyn Disk>) -> Node {
@@ -24,7 +20,7 @@ async fn node_with_a_failed_directory(simulated: &SimulatedDisk, disk: &Arc<dyn 
     let failing = node.create("a-0", 1001).await.unwrap();
     node.create("b-0", 1002).await.unwrap();
     append(&failing, "a").await;
-    simulated.order_fault(fault(Operation::Sync, ".log", DiskErrorKind::Failed));
+    simulated.order_fault(Fault::new(Operation::Sync, ".log", DiskErrorKind::Failed));
     let flushed = failing.log().flush(Offset(1), NOW_MS).await;
     assert!(matches!(flushed, Err(LogError::Disk(_))));
     node
@@ -50,14 +46,7 @@ fn a_failed_directory_takes_its_own_partitions_along_and_no_others() {
         assert_eq!(created.directory().path(), Path::new(PATHS[1]));
         let again = node.create("a-0", 1001).await.unwrap_err();
         assert!(matches!(again, CreateError::Offline(_)), "{again}");
-        let not_new = NewPartition {
-            topic_partition: topic_partition("d-0"),
-            topic_id: Uuid::from_u128(1004),
-            config: config(),
-            is_new: false,
-            is_incomplete: false,
-            directory: None,
-        };
+        let not_new = NewPartition { is_new: false, ..new_partition("d-0", 1004) };
         let error = node.logs.create(not_new, NOW_MS).await.unwrap_err();
         assert!(matches!(error, CreateError::PerhapsOffline { .. }), "{error}");
     });
@@ -72,7 +61,7 @@ fn a_topic_can_be_created_anew_after_the_directory_of_the_old_one_has_failed() {
             let old = node.create("a-0", 1001).await.unwrap();
             append(&old, "old").await;
             let copy = node.begin_move("a-0", 77).await;
-            simulated.order_fault(fault(Operation::Sync, ".log", DiskErrorKind::Failed));
+            simulated.order_fault(Fault::new(Operation::Sync, ".log", DiskErrorKind::Failed));
             old.log().flush(Offset(1), NOW_MS).await.unwrap_err();
             if is_deleted {
                 let deleted = node.logs.delete(&old, Uuid::from_u128(10), NOW_MS);
@@ -153,7 +142,7 @@ fn any_failure_of_closing_costs_the_mark_of_that_directory_only() {
                 let failing = node.create("a-0", 1001).await.unwrap();
                 node.create("b-0", 1002).await.unwrap();
                 append(&failing, "a").await;
-                simulated.order_fault(fault(operation, suffix, kind));
+                simulated.order_fault(Fault::new(operation, suffix, kind));
                 let reports = node.logs.close(None, &|_| None, NOW_MS).await;
                 let failed = reports.iter().map(|report| report.failure.is_some());
                 let failed: Vec<_> = failed.collect();
@@ -174,7 +163,7 @@ fn a_checkpoint_that_cannot_be_written_takes_its_directory_offline() {
         let partition = node.create("a-0", 1001).await.unwrap();
         node.create("b-0", 1002).await.unwrap();
         let suffix = "d1/recovery-point-offset-checkpoint.tmp";
-        simulated.order_fault(fault(Operation::Write, suffix, DiskErrorKind::Failed));
+        simulated.order_fault(Fault::new(Operation::Write, suffix, DiskErrorKind::Failed));
         assert_eq!(node.logs.checkpoint_recovery_points().await, 1);
         assert!(partition.directory().health().failure().is_some());
         assert!(node.logs.directories()[1].health().failure().is_none());
@@ -190,7 +179,7 @@ fn a_checkpoint_that_finds_no_space_is_written_later() {
         append(&partition, "a").await;
         partition.log().flush(Offset(1), NOW_MS).await.unwrap();
         let suffix = "d1/recovery-point-offset-checkpoint.tmp";
-        simulated.order_fault(fault(Operation::Write, suffix, DiskErrorKind::NoSpace));
+        simulated.order_fault(Fault::new(Operation::Write, suffix, DiskErrorKind::NoSpace));
         assert_eq!(node.logs.checkpoint_recovery_points().await, 0);
         assert!(partition.directory().health().failure().is_none());
         assert_eq!(node.logs.checkpoint_recovery_points().await, 1);
@@ -210,7 +199,7 @@ fn a_recovery_point_that_must_go_back_and_finds_no_space_costs_the_directory() {
         node.logs.checkpoint_recovery_points().await;
         log.truncate_to(Offset(1), NOW_MS).await.unwrap();
         let suffix = "d1/recovery-point-offset-checkpoint.tmp";
-        simulated.order_fault(fault(Operation::Write, suffix, DiskErrorKind::NoSpace));
+        simulated.order_fault(Fault::new(Operation::Write, suffix, DiskErrorKind::NoSpace));
         node.logs.checkpoint_recovery_points().await;
         assert!(partition.directory().health().failure().is_some());
     });
@@ -231,7 +220,7 @@ fn a_creation_that_fails_goes_to_the_next_directory() {
             let (simulated, disk) = disk();
             run(async {
                 let node = Node::start(&disk).await;
-                simulated.order_fault(fault(operation, suffix, kind));
+                simulated.order_fault(Fault::new(operation, suffix, kind));
                 let created = node.create("a-0", 1001).await.unwrap();
                 let context = format!("{operation:?} {suffix} {kind:?}");
                 assert_eq!(created.directory().path(), Path::new(PATHS[1]), "{context}");
@@ -262,7 +251,7 @@ fn a_deletion_that_fails_takes_the_directory_offline_and_is_done_after_the_next_
         run(async {
             let node = Node::start(&disk).await;
             let partition = node.create("a-0", 1001).await.unwrap();
-            simulated.order_fault(fault(operation, suffix, DiskErrorKind::Failed));
+            simulated.order_fault(Fault::new(operation, suffix, DiskErrorKind::Failed));
             let deleted = node.logs.delete(&partition, Uuid::from_u128(10), NOW_MS);
             let deleted = deleted.await;
             deleted.unwrap_err();

@@ -28,3 +28,8 @@ fn disk() -> (Arc<SimulatedDisk>, Arc<dyn Disk>) {
 fn run<T>(future: impl Future<Output = T>) -> T {
     poll_once(future).expect("nothing holds a lock and the disk is not stalled")
 }
+
+/// Runs a future that needs a runtime.
+fn finish<T>(future: impl Future<Output = T>) -> T {
+    tokio::runtime::Builder::new_current_thread().build().unwrap().block_on(future)
+}

@@ -144,12 +144,11 @@ fn a_destination_that_fails_in_the_midst_leaves_the_log_where_it_was() {
         let partition = node.create("t-0", 1001).await.unwrap();
         append(&partition, "a").await;
         let copy = node.begin_move("t-0", 77).await;
-        simulated.order_fault(Fault {
-            operation: Operation::Rename,
-            path_suffix: format!("t-0.{:032x}-future", 77),
-            successes_before: 0,
-            kind: DiskErrorKind::Failed,
-        });
+        simulated.order_fault(Fault::new(
+            Operation::Rename,
+            format!("t-0.{:032x}-future", 77),
+            DiskErrorKind::Failed,
+        ));
         let failed = node.logs.finish_move(&partition, &copy, &|_| None, NOW_MS).await;
         let failed = failed.unwrap_err();
         assert!(matches!(failed, MoveError::Copy { .. }), "{failed}");
@@ -174,12 +173,7 @@ fn a_copy_without_its_log_waits_for_the_directory_that_may_have_it() {
     });
     // The disk of the log does not come back.
     for (decided, is_there) in [(Orphan::Undecided, false), (Orphan::IsTheLog, true)] {
-        simulated.order_fault(Fault {
-            operation: Operation::List,
-            path_suffix: PATHS[0].to_owned(),
-            successes_before: 0,
-            kind: DiskErrorKind::Failed,
-        });
+        simulated.order_fault(Fault::new(Operation::List, PATHS[0], DiskErrorKind::Failed));
         run(async {
             let both = PATHS.map(|path| configured(Path::new(path)));
             let node = Node::load(claim(&disk, &both).await.unwrap()).await;
@@ -205,12 +199,7 @@ fn a_copy_that_the_metadata_do_not_know_is_kept_as_a_stray() {
         node.copy_all("t-0").await;
         node.close().await;
     });
-    simulated.order_fault(Fault {
-        operation: Operation::List,
-        path_suffix: PATHS[0].to_owned(),
-        successes_before: 0,
-        kind: DiskErrorKind::Failed,
-    });
+    simulated.order_fault(Fault::new(Operation::List, PATHS[0], DiskErrorKind::Failed));
     run(async {
         let both = PATHS.map(|path| configured(Path::new(path)));
         let node = Node::load(claim(&disk, &both).await.unwrap()).await;

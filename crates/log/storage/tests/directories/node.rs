@@ -53,15 +53,7 @@ impl Node {
         name: &str,
         topic_id: u128,
     ) -> Result<Arc<PartitionLog>, CreateError> {
-        let new = NewPartition {
-            topic_partition: topic_partition(name),
-            topic_id: Uuid::from_u128(topic_id),
-            config: config(),
-            is_new: true,
-            is_incomplete: false,
-            directory: None,
-        };
-        self.logs.create(new, NOW_MS).await
+        self.logs.create(new_partition(name, topic_id), NOW_MS).await
     }
 
     pub(crate) async fn close(&self) {
@@ -172,6 +164,17 @@ pub(crate) fn topic_partition(name: &str) -> TopicPartition {
     TopicPartition { topic: topic.parse().unwrap(), partition: partition.parse().unwrap() }
 }
 
+pub(crate) fn new_partition(name: &str, topic_id: u128) -> NewPartition {
+    NewPartition {
+        topic_partition: topic_partition(name),
+        topic_id: Uuid::from_u128(topic_id),
+        config: config(),
+        is_new: true,
+        is_incomplete: false,
+        directory: None,
+    }
+}
+
 /// Appends one record, and returns the log end offset.
 pub(crate) async fn append(partition: &PartitionLog, value: &str) -> Offset {
     append_in(partition, 0, BatchTemplate::new(0), value).await
@@ -228,12 +231,7 @@ pub(crate) async fn values(partition: &PartitionLog) -> Vec<String> {
     let mut values = Vec::new();
     let mut offset = log.log_start_offset();
     while offset < log.log_end_offset() {
-        let request = ReadRequest {
-            fetch_offset: offset,
-            size_max: 1,
-            upper_bound: log.log_end_offset(),
-            at_least_one_batch: true,
-        };
+        let request = ReadRequest::new(offset, log.log_end_offset(), 1);
         let ReadOutcome::Slice(slice) = log.read(&request).await.unwrap() else {
             panic!("read {offset}: the log has it");
         };

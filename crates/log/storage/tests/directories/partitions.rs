@@ -2,7 +2,6 @@
 
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
-use std::task::{Context, Waker};
 
 use protocol::ids::Offset;
 use protocol::{ErrorCode, Uuid};
@@ -10,7 +9,7 @@ use storage::config::LogConfig;
 use storage::directories::{
     CreateError, DeleteError, NewPartition, PartitionLog, TopicIdPartition,
 };
-use storage::disk::simulated::{HaltingDisk, SimulatedDisk};
+use storage::disk::simulated::{HaltingDisk, SimulatedDisk, poll_once};
 use storage::disk::{Disk, OpenMode, read_whole};
 use storage::log::{LogError, ReadRequest};
 
@@ -18,7 +17,7 @@ use crate::node::{
     DELETE_DELAY_MS, NOW_MS, Node, PATHS, append, config, list, read, topic_partition, values,
     write,
 };
-use crate::{poll_once, run};
+use crate::run;
 
 fn disk() -> Arc<dyn Disk> {
     Arc::new(SimulatedDisk::new(1))
@@ -89,10 +88,7 @@ fn partitions_are_created_side_by_side_and_none_of_them_twice() {
     let names = ["t-0", "t-0", "t-1"];
     let mut creations = names.map(|name| Box::pin(node.create(name, 1001)));
     let mut poll_all = || {
-        let polled = creations.each_mut().map(|creation| {
-            let polled = creation.as_mut().poll(&mut Context::from_waker(Waker::noop()));
-            polled.is_ready()
-        });
+        let polled = creations.each_mut().map(|creation| poll_once(creation).is_some());
         polled.into_iter().filter(|is_ready| *is_ready).count()
     };
     assert_eq!(poll_all(), 0);
@@ -236,12 +232,7 @@ fn a_deleted_partition_keeps_its_files_for_the_delay_and_harms_nobody_when_they_
         let removed = node.logs.remove_due(NOW_MS + DELETE_DELAY_MS).await;
         assert_eq!((removed.directories, removed.next_due_ms), (1, None));
         assert!(!list(disk.as_ref(), PATHS[0]).await.contains(&name));
-        let request = ReadRequest {
-            fetch_offset: Offset(0),
-            size_max: 100,
-            upper_bound: Offset(1),
-            at_least_one_batch: true,
-        };
+        let request = ReadRequest::new(Offset(0), Offset(1), 100);
         let outcome = partition.log().read(&request).await;
         assert!(matches!(outcome, Err(LogError::Disk(_))), "{outcome:?}");
         assert!(partition.directory().health().failure().is_none());

@@ -8,12 +8,8 @@ use protocol::Uuid;
 use storage::disk::{Disk, RealDisk};
 use tempfile::TempDir;
 
+use crate::finish;
 use crate::node::{DELETE_DELAY_MS, NOW_MS, Node, append, claim, configured, values};
-
-fn run<T>(future: impl Future<Output = T>) -> T {
-    let runtime = tokio::runtime::Builder::new_current_thread().build();
-    runtime.unwrap().block_on(future)
-}
 
 fn disk() -> Arc<dyn Disk> {
     Arc::new(RealDisk::new(NonZeroUsize::new(8).unwrap()))
@@ -27,7 +23,7 @@ async fn start(disk: &Arc<dyn Disk>, directory: &TempDir) -> Node {
 #[test]
 fn two_directories_live_through_restarts_and_deletions() {
     let directory = TempDir::new().unwrap();
-    run(async {
+    finish(async {
         let node = start(&disk(), &directory).await;
         for (name, id) in [("a-0", 1001), ("b-0", 1002), ("c-0", 1003)] {
             let partition = node.create(name, id).await.unwrap();
@@ -69,7 +65,7 @@ fn two_directories_live_through_restarts_and_deletions() {
 #[test]
 fn two_nodes_do_not_share_a_directory() {
     let directory = TempDir::new().unwrap();
-    run(async {
+    finish(async {
         let node = start(&disk(), &directory).await;
         let path = directory.path().join("d2");
         let refused = claim(&disk(), &[configured(&path)]).await.unwrap_err();

@@ -151,12 +151,7 @@ fn a_directory_that_fails_is_offline_and_the_others_serve() {
     for (operation, suffix) in faults {
         let (simulated, disk) = disk();
         drop(run(claim(&disk, &both())).unwrap());
-        simulated.order_fault(Fault {
-            operation,
-            path_suffix: suffix.to_owned(),
-            successes_before: 0,
-            kind: DiskErrorKind::PermissionDenied,
-        });
+        simulated.order_fault(Fault::new(operation, suffix, DiskErrorKind::PermissionDenied));
         run(async {
             let node = Node::start(&disk).await;
             let states = node.logs.directories().iter().map(|directory| directory.state());
@@ -481,12 +476,11 @@ fn a_log_that_cannot_be_opened_takes_its_directory_offline() {
         }
         node.close().await;
         drop(node);
-        simulated.order_fault(Fault {
-            operation: Operation::Open,
-            path_suffix: "a-0/00000000000000000000.log".to_owned(),
-            successes_before: 0,
-            kind: DiskErrorKind::Failed,
-        });
+        simulated.order_fault(Fault::new(
+            Operation::Open,
+            "a-0/00000000000000000000.log",
+            DiskErrorKind::Failed,
+        ));
         let node = Node::start(&disk).await;
         assert!(matches!(node.logs.directories()[0].state(), DirectoryState::Offline(_)));
         assert!(node.find("b-0").is_some());

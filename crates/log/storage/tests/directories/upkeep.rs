@@ -16,7 +16,7 @@ use storage::disk::Disk;
 use storage::disk::simulated::SimulatedDisk;
 
 use crate::node::{
-    NOW_MS, Node, append, append_record, config, read, topic_partition, values, write,
+    NOW_MS, Node, append, append_record, config, new_partition, read, values, write,
 };
 use crate::{disk, run};
 
@@ -25,14 +25,7 @@ fn at_end(partition: &PartitionLog) -> Option<Offset> {
 }
 
 async fn create(node: &Node, name: &str, topic_id: u128, config: LogConfig) -> Arc<PartitionLog> {
-    let new = NewPartition {
-        topic_partition: topic_partition(name),
-        topic_id: Uuid::from_u128(topic_id),
-        config,
-        is_new: true,
-        is_incomplete: false,
-        directory: None,
-    };
+    let new = NewPartition { config, ..new_partition(name, topic_id) };
     node.logs.create(new, NOW_MS).await.unwrap()
 }
 
@@ -276,14 +269,7 @@ fn everything_can_be_awaited_on_any_thread() {
     let (_, disk) = disk();
     let node = run(Node::start(&disk));
     let partition = run(node.create("t-0", 1001)).unwrap();
-    let new = NewPartition {
-        topic_partition: topic_partition("t-1"),
-        topic_id: Uuid::from_u128(1001),
-        config: config(),
-        is_new: true,
-        is_incomplete: false,
-        directory: None,
-    };
+    let new = new_partition("t-1", 1001);
     check_all(&node.logs, new, &partition);
     check(crate::node::claim(&disk, &[]));
     check(Node::start(&disk));

@@ -6,11 +6,10 @@ use std::sync::Arc;
 
 use storage::disk::simulated::SimulatedDisk;
 use storage::disk::{
-    Disk, DiskError, DiskErrorKind, DiskFile, OpenMode, RealDisk, read_whole, replace_whole,
-    with_suffix,
+    Disk, DiskErrorKind, DiskFile, OpenMode, RealDisk, read_whole, replace_whole, with_suffix,
 };
 
-use crate::{block_on, read, write};
+use crate::{block_on, kind, names, read, write};
 
 macro_rules! contract {
     ($($test:ident)*) => {
@@ -67,10 +66,6 @@ contract! {
     syncs_succeed
 }
 
-fn kind<T>(outcome: Result<T, DiskError>) -> Option<DiskErrorKind> {
-    outcome.err().map(|error| error.kind())
-}
-
 async fn open(disk: &dyn Disk, path: &Path, mode: OpenMode) -> Arc<dyn DiskFile> {
     disk.open(path, mode).await.unwrap()
 }
@@ -79,11 +74,6 @@ async fn read_held(file: &dyn DiskFile) -> Vec<u8> {
     let mut bytes = vec![0; file.size().await.unwrap() as usize];
     assert_eq!(file.read_at(&mut bytes, 0).await.unwrap(), bytes.len());
     bytes
-}
-
-async fn names(disk: &dyn Disk, directory: &Path) -> Vec<String> {
-    let entries = disk.list(directory).await.unwrap();
-    entries.into_iter().map(|entry| entry.name).collect()
 }
 
 async fn modes_say_whether_a_file_must_exist(disk: &dyn Disk, root: &Path) {

@@ -9,7 +9,7 @@ mod simulated;
 use std::path::Path;
 
 use storage::disk::simulated::poll_once;
-use storage::disk::{Disk, OpenMode};
+use storage::disk::{Disk, DiskError, DiskErrorKind, OpenMode};
 use tempfile::TempDir;
 
 /// A directory on the disk of the build, since the system's temporary directory may be in memory.
@@ -34,4 +34,13 @@ async fn write(disk: &dyn Disk, path: &Path, bytes: &[u8]) {
 async fn read(disk: &dyn Disk, path: &Path) -> Vec<u8> {
     let bytes = storage::disk::read_whole(disk, path, 1 << 20).await;
     bytes.unwrap().expect("a file")
+}
+
+fn kind<T>(outcome: Result<T, DiskError>) -> Option<DiskErrorKind> {
+    outcome.err().map(|error| error.kind())
+}
+
+async fn names(disk: &dyn Disk, directory: &Path) -> Vec<String> {
+    let entries = disk.list(directory).await.unwrap();
+    entries.into_iter().map(|entry| entry.name).collect()
 }

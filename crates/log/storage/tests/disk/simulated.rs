@@ -8,12 +8,12 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::task::{Context, Poll, Wake, Waker};
 
-use storage::disk::simulated::{Counters, Fault, Operation, SimulatedDisk};
+use storage::disk::simulated::{Counters, Fault, Operation, SimulatedDisk, poll_once};
 use storage::disk::{
-    Disk, DiskError, DiskErrorKind, DiskFile, DiskFuture, OpenMode, read_whole, replace_whole,
+    Disk, DiskErrorKind, DiskFile, DiskFuture, OpenMode, read_whole, replace_whole,
 };
 
-use crate::{block_on, read, write};
+use crate::{block_on, kind, names, read, write};
 
 /// Enough for every outcome to be seen that a test asks for.
 const SEEDS: u64 = 200;
@@ -37,22 +37,8 @@ async fn write_durably(disk: &SimulatedDisk, path: &Path, bytes: &[u8]) -> Arc<d
     file
 }
 
-async fn names(disk: &SimulatedDisk, directory: &str) -> Vec<String> {
-    let entries = disk.list(Path::new(directory)).await.unwrap();
-    entries.into_iter().map(|entry| entry.name).collect()
-}
-
-fn kind<T>(outcome: Result<T, DiskError>) -> Option<DiskErrorKind> {
-    outcome.err().map(|error| error.kind())
-}
-
 fn fault(operation: Operation, path_suffix: &str, successes_before: u64) -> Fault {
-    Fault {
-        operation,
-        path_suffix: path_suffix.to_owned(),
-        successes_before,
-        kind: DiskErrorKind::Failed,
-    }
+    Fault::new(operation, path_suffix, DiskErrorKind::Failed).after(successes_before)
 }
 
 /// Results of `outcome` for every seed, each once.
@@ -119,7 +105,7 @@ fn a_synced_directory_may_lose_its_name_until_its_parent_is_synced() {
         disk.create_directories(directory).await.unwrap();
         write_durably(&disk, &directory.join("0.log"), b"synced").await;
         disk.crash();
-        names(&disk, DATA).await
+        names(&disk, Path::new(DATA)).await
     });
     assert_eq!(seen, BTreeSet::from([vec![], vec!["t-0".to_owned()]]));
     let seen = outcomes(async |disk| {
@@ -142,7 +128,7 @@ fn of_unsynced_changes_of_names_the_oldest_are_kept() {
         write(&disk, Path::new("/data/c"), b"").await;
         disk.remove_file(b).await.unwrap();
         disk.crash();
-        names(&disk, DATA).await.concat()
+        names(&disk, Path::new(DATA)).await.concat()
     });
     let expected = ["a", "b", "bc", "c"].map(str::to_owned);
     assert_eq!(seen, BTreeSet::from(expected));
@@ -183,8 +169,8 @@ fn what_a_synced_directory_shows_is_not_lost_and_not_anywhere_else() {
         disk.rename(&from.join("a"), &to.join("a")).await.unwrap();
         disk.sync_directory(to).await.unwrap();
         disk.crash();
-        assert_eq!(names(&disk, "/data/to").await, ["a"]);
-        names(&disk, "/data/from").await.concat()
+        assert_eq!(names(&disk, Path::new("/data/to")).await, ["a"]);
+        names(&disk, Path::new("/data/from")).await.concat()
     });
     assert_eq!(seen, BTreeSet::from(["", "b"].map(str::to_owned)));
 }
@@ -231,7 +217,7 @@ fn a_killed_process_leaves_what_it_has_written_and_its_locks_are_free() {
         let lock = disk.lock(lock_path).await.unwrap();
         disk.stall();
         let mut stalled = pin!(file.size());
-        assert!(stalled.as_mut().poll(&mut Context::from_waker(Waker::noop())).is_pending());
+        assert!(poll_once(stalled.as_mut()).is_none());
         disk.kill();
         let failed = Some(DiskErrorKind::Failed);
         assert_eq!(kind(stalled.await), failed);
@@ -290,10 +276,7 @@ fn an_ordered_fault_strikes_once_where_and_when_it_was_ordered() {
         assert_eq!(kind(log.set_size(2).await), Some(DiskErrorKind::Failed));
         log.set_size(3).await.unwrap();
         assert_eq!(log.size().await.unwrap(), 3);
-        disk.order_fault(Fault {
-            kind: DiskErrorKind::PermissionDenied,
-            ..fault(Operation::List, "", 0)
-        });
+        disk.order_fault(Fault::new(Operation::List, "", DiskErrorKind::PermissionDenied));
         let outcome = disk.list(Path::new(DATA)).await;
         assert_eq!(kind(outcome), Some(DiskErrorKind::PermissionDenied));
         assert!(!disk.cancel_faults(), "all have happened");

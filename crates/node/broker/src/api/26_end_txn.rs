@@ -10,11 +10,11 @@ use super::transactional::{
 };
 use crate::api::{Call, Unanswerable, answer, init_producer_id, later};
 use crate::broker::Broker;
-use coordinator::TransactionResult;
 use coordinator::transactions::TransactionOperation;
 use net::server::Handled;
 use protocol::ErrorCode;
 use protocol::generated::{EndTxnRequest, EndTxnResponse};
+use protocol::records::TransactionResult;
 use std::sync::Arc;
 
 const FIRST_WITH_FENCED: i16 = 2;

@@ -27,8 +27,8 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
+use coordinator::TransactionMarker;
 use coordinator::transactions::Producer;
-use coordinator::{TransactionMarker, TransactionResult};
 use metadata::image::TopicImage;
 use net::request_context::RequestContext;
 use net::server::Handled;
@@ -40,6 +40,7 @@ use protocol::generated::write_txn_markers_response::{
 };
 use protocol::generated::{WriteTxnMarkersRequest, WriteTxnMarkersResponse};
 use protocol::ids::{CoordinatorEpoch, ProducerEpoch, ProducerId};
+use protocol::records::TransactionResult;
 use replica::Acks;
 use storage::directories::TopicIdPartition;
 use storage::log::AppendOrigin;

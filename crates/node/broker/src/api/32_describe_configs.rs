@@ -79,14 +79,14 @@ impl<'a> Limits<'a> {
         let mentions = self.mentions.entry((kind, name)).or_default();
         *mentions += 1;
         if *mentions > MENTIONS_MAX {
-            return Err(invalid("The resource is named too many times."));
+            return Err(ApiError::invalid("The resource is named too many times."));
         }
         if matches!(kind, ResourceKind::GROUP | ResourceKind::CLIENT_METRICS) {
             let resource = ConfigResource { kind, name: name.to_owned() };
             if image.configs().of(&resource).is_none() {
                 self.unconfigured_count += 1;
                 if self.unconfigured_count > UNCONFIGURED_COUNT_MAX {
-                    return Err(invalid("The request names too many resources."));
+                    return Err(ApiError::invalid("The request names too many resources."));
                 }
             }
         }
@@ -129,10 +129,12 @@ fn describe(
             }
         }
         ResourceKind::BROKER => describe_broker(node, &config, asked),
-        ResourceKind::GROUP if name.is_empty() => Err(invalid("Group name must not be empty")),
+        ResourceKind::GROUP if name.is_empty() => {
+            Err(ApiError::invalid("Group name must not be empty"))
+        }
         ResourceKind::GROUP => Ok(config.describe_group(own)),
         ResourceKind::CLIENT_METRICS if name.is_empty() => {
-            Err(invalid("Client metrics subscription name must not be empty"))
+            Err(ApiError::invalid("Client metrics subscription name must not be empty"))
         }
         ResourceKind::CLIENT_METRICS => Ok(DynamicConfig::describe_client_metrics(own)),
         ResourceKind::BROKER_LOGGER => describe_loggers(node, name),
@@ -158,10 +160,12 @@ fn describe_broker(
             }
             Ok(entries)
         }
-        Ok(_) => Err(invalid(format!(
+        Ok(_) => Err(ApiError::invalid(format!(
             "Unexpected broker id, expected {own} or empty string, but received {name}"
         ))),
-        Err(_) => Err(invalid(format!("Broker id must be an integer, but it is: {name}"))),
+        Err(_) => {
+            Err(ApiError::invalid(format!("Broker id must be an integer, but it is: {name}")))
+        }
     }
 }
 
@@ -181,7 +185,7 @@ fn finding_entry(value: String) -> ConfigEntry {
 fn describe_loggers(node: &NodeContext, name: &str) -> Result<Vec<ConfigEntry>, ApiError> {
     let own = node.identity.node_id;
     match name.parse::<i32>() {
-        _ if name.is_empty() => Err(invalid("Broker id must not be empty")),
+        _ if name.is_empty() => Err(ApiError::invalid("Broker id must not be empty")),
         Ok(id) if id == own => {
             let levels = node.environment.loggers.levels().into_iter();
             let described = levels.map(|(name, level)| ConfigEntry {
@@ -196,13 +200,13 @@ fn describe_loggers(node: &NodeContext, name: &str) -> Result<Vec<ConfigEntry>, 
             });
             Ok(described.collect())
         }
-        Ok(_) => Err(invalid(format!("Unexpected broker id, expected {own} but received {name}"))),
-        Err(_) => Err(invalid(format!("Broker id must be an integer, but it is: {name}"))),
+        Ok(_) => Err(ApiError::invalid(format!(
+            "Unexpected broker id, expected {own} but received {name}"
+        ))),
+        Err(_) => {
+            Err(ApiError::invalid(format!("Broker id must be an integer, but it is: {name}")))
+        }
     }
-}
-
-fn invalid(message: impl Into<String>) -> ApiError {
-    ApiError::new(ErrorCode::INVALID_REQUEST, message)
 }
 
 fn result<'a>(

@@ -70,10 +70,10 @@ impl<'a> Filter<'a> {
         for component in &request.components {
             let kind = &*component.entity_type;
             if kind.is_empty() {
-                return Err(invalid("Invalid empty entity type."));
+                return Err(ApiError::invalid("Invalid empty entity type."));
             }
             if components.contains_key(kind) {
-                return Err(invalid(format!(
+                return Err(ApiError::invalid(format!(
                     "Entity type {kind} cannot appear more than once in the filter."
                 )));
             }
@@ -84,7 +84,7 @@ impl<'a> Filter<'a> {
             components.insert(kind, Match::of(component)?);
         }
         if components.contains_key(QuotaEntity::IP) && components.len() > 1 {
-            return Err(invalid(
+            return Err(ApiError::invalid(
                 "Invalid entity filter component combination. IP filter component should not be \
                  used with user or clientId filter component.",
             ));
@@ -127,22 +127,18 @@ impl<'a> Match<'a> {
         let name = component.r#match.as_deref();
         let superfluous = |kind: &str| {
             let message = format!("Request specified {kind}, but also specified a match string.");
-            Err(invalid(message))
+            Err(ApiError::invalid(message))
         };
         match (component.match_type, name) {
             (EXACT, Some(name)) => Ok(Self::Exact(Some(name))),
-            (EXACT, None) => {
-                Err(invalid("Request specified MATCH_TYPE_EXACT, but set match string to null."))
-            }
+            (EXACT, None) => Err(ApiError::invalid(
+                "Request specified MATCH_TYPE_EXACT, but set match string to null.",
+            )),
             (DEFAULT, None) => Ok(Self::Exact(None)),
             (DEFAULT, Some(_)) => superfluous("MATCH_TYPE_DEFAULT"),
             (SPECIFIED, None) => Ok(Self::Any),
             (SPECIFIED, Some(_)) => superfluous("MATCH_TYPE_SPECIFIED"),
-            (unknown, _) => Err(invalid(format!("Unknown match type {unknown}"))),
+            (unknown, _) => Err(ApiError::invalid(format!("Unknown match type {unknown}"))),
         }
     }
-}
-
-fn invalid(message: impl Into<String>) -> ApiError {
-    ApiError::new(ErrorCode::INVALID_REQUEST, message)
 }

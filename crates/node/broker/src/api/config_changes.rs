@@ -77,7 +77,7 @@ async fn check_resource(
         return Ok(None);
     }
     if !is_single {
-        return Err(invalid("Each resource must appear at most once."));
+        return Err(ApiError::invalid("Each resource must appear at most once."));
     }
     check_changes(&asked.changes)?;
     match asked.kind {
@@ -86,7 +86,7 @@ async fn check_resource(
         }
         ResourceKind::BROKER => check_broker(node, call, asked, manner).await.map(|()| None),
         ResourceKind::TOPIC | ResourceKind::CLIENT_METRICS | ResourceKind::GROUP => Ok(None),
-        kind => Err(invalid(format!("Unknown resource type {}", kind.0))),
+        kind => Err(ApiError::invalid(format!("Unknown resource type {}", kind.0))),
     }
 }
 
@@ -171,7 +171,7 @@ fn assemble(
 fn check_changes(changes: &[ConfigChange<'_>]) -> Altered {
     let mut seen = BTreeSet::new();
     if !changes.iter().all(|change| seen.insert(change.name)) {
-        return Err(invalid("Error due to duplicate config keys"));
+        return Err(ApiError::invalid("Error due to duplicate config keys"));
     }
     let needs_value = |change: &&ConfigChange<'_>| {
         change.value.is_none()
@@ -183,7 +183,7 @@ fn check_changes(changes: &[ConfigChange<'_>]) -> Altered {
         return Ok(());
     }
     let missing = missing.join(", ");
-    Err(invalid(format!("Null value not supported for : {missing}")))
+    Err(ApiError::invalid(format!("Null value not supported for : {missing}")))
 }
 
 fn alter_loggers(node: &NodeContext, call: &Call, asked: &Asked<'_>, manner: Manner) -> Altered {
@@ -200,7 +200,9 @@ fn alter_loggers(node: &NodeContext, call: &Call, asked: &Asked<'_>, manner: Man
             let loggers = node.environment.loggers.as_ref();
             loggers::alter(loggers, (&call.context).into(), &asked.changes, manner.validates_only)
         }
-        Ok(id) => Err(invalid(format!("Unexpected node id. Expected {own}, but received {id}"))),
+        Ok(id) => {
+            Err(ApiError::invalid(format!("Unexpected node id. Expected {own}, but received {id}")))
+        }
         Err(_) => Err(no_id(asked.name)),
     }
 }
@@ -217,7 +219,7 @@ async fn check_broker(
         _ if name.is_empty() => Scope::Cluster,
         Ok(id) if id == own => Scope::Broker,
         Ok(_) => {
-            return Err(invalid(format!(
+            return Err(ApiError::invalid(format!(
                 "Unexpected broker id, expected {own}, but received {name}"
             )));
         }
@@ -241,19 +243,15 @@ async fn check_broker(
     };
     let named: BTreeSet<&str> = asked.changes.iter().map(|change| change.name).collect();
     let proposed = config.checked(scope, &values, |key| named.contains(key));
-    let proposed = proposed.map_err(|error| invalid(error.to_string()))?;
+    let proposed = proposed.map_err(|error| ApiError::invalid(error.to_string()))?;
     if scope == Scope::Cluster {
         return Ok(());
     }
     let names_key = |prefix: &str| named.iter().any(|key| key.starts_with(prefix));
     let checked = node.security.check(&proposed.security, names_key).await;
-    checked.map_err(|error| invalid(error.to_string()))
+    checked.map_err(|error| ApiError::invalid(error.to_string()))
 }
 
 fn no_id(name: &str) -> ApiError {
-    invalid(format!("Node id must be an integer, but it is: {name}"))
-}
-
-fn invalid(message: impl Into<String>) -> ApiError {
-    ApiError::new(ErrorCode::INVALID_REQUEST, message)
+    ApiError::invalid(format!("Node id must be an integer, but it is: {name}"))
 }

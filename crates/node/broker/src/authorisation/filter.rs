@@ -1,7 +1,6 @@
 //! Decodes the ACL filter of DescribeAcls and DeleteAcls, which have the same fields.
 
 use metadata::controller::ApiError;
-use protocol::ErrorCode;
 use protocol::generated::delete_acls_request::DeleteAclsFilter;
 use security::acl::{ANY_CODE, AclFilter, Operation, PatternFilter, Permission, ResourceType};
 
@@ -10,8 +9,8 @@ use security::acl::{ANY_CODE, AclFilter, Operation, PatternFilter, Permission, R
 /// # Errors
 /// When a code does not exist.
 pub(crate) fn decode_filter(fields: &DeleteAclsFilter<'_>) -> Result<AclFilter, ApiError> {
-    let pattern = || ApiError::new(ErrorCode::INVALID_REQUEST, "Unknown patternFilter.");
-    let entry = || ApiError::new(ErrorCode::INVALID_REQUEST, "Unknown entryFilter.");
+    let pattern = || ApiError::invalid("Unknown patternFilter.");
+    let entry = || ApiError::invalid("Unknown entryFilter.");
     Ok(AclFilter {
         resource_type: or_any(fields.resource_type_filter, ResourceType::from_code)
             .ok_or_else(pattern)?,

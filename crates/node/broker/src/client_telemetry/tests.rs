@@ -4,19 +4,17 @@ use super::otlp::{AnyValue, Data, KeyValue, Metric, MetricsData, Number, NumberD
 use super::otlp::{ResourceMetrics, ScopeMetrics, Sum, Value};
 use super::*;
 use crate::testing::environment::StoppedClock;
+use crate::testing::records::config_record;
+use crate::testing::requests::{anonymous_connection, request_context};
 use metadata::image::{MetadataImage, ResourceKind};
-use net::request_context::{
-    ClientSoftware, ConnectionContext, ConnectionId, ListenerName, Principal,
-};
+use net::request_context::{ClientSoftware, ConnectionContext, ConnectionId};
 use proptest::prelude::*;
 use prost::Message as _;
 use protocol::ApiKey;
 use protocol::compression::{Compression, Compressor};
-use protocol::generated::metadata::{ConfigRecord, MetadataRecord};
-use std::sync::Mutex;
 use std::sync::OnceLock;
 use std::time::Duration;
-use tokio::time::{Instant, advance};
+use tokio::time::advance;
 
 const ID: Uuid = Uuid::from_u128(0x1234_5678_9abc_def0);
 const INTERVAL: Duration = Duration::from_secs(1);
@@ -31,13 +29,8 @@ fn telemetry(subscriptions: &[(&str, &str, &str)]) -> ClientTelemetry {
 fn configure(telemetry: &ClientTelemetry, values: &[(&str, &str, &str)]) -> Vec<String> {
     let mut image = MetadataImage::default();
     for (resource, name, value) in values {
-        let record = ConfigRecord {
-            resource_type: ResourceKind::CLIENT_METRICS.0,
-            resource_name: (*resource).to_owned(),
-            name: (*name).to_owned(),
-            value: Some((*value).to_owned()),
-        };
-        image.replay(&MetadataRecord::Config(record)).unwrap();
+        let record = config_record(ResourceKind::CLIENT_METRICS, resource, name, value);
+        image.replay(&record).unwrap();
     }
     telemetry.apply(image.configs())
 }
@@ -48,17 +41,11 @@ fn context(connection: u64) -> RequestContext {
     RequestContext {
         connection: Arc::new(ConnectionContext {
             id: ConnectionId(connection),
-            listener: ListenerName::new("PLAINTEXT"),
-            peer: "10.0.0.7:5000".parse().unwrap(),
-            principal: Principal::anonymous(),
             software: OnceLock::from(software),
-            sent_away_at: Mutex::default(),
+            ..anonymous_connection()
         }),
-        api_key: ApiKey::PushTelemetry,
-        api_version: 0,
-        correlation_id: 1,
         client_id: Some("c1".into()),
-        received_at: Instant::now(),
+        ..request_context(ApiKey::PushTelemetry, 0)
     }
 }
 

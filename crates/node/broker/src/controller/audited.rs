@@ -173,6 +173,7 @@ impl Audit<'_> {
 mod tests {
     use super::*;
     use crate::testing::log::CapturedLog;
+    use crate::testing::records::config_record;
     use metadata::VersionedRecord;
     use protocol::generated::metadata::{
         DelegationTokenRecord, PartitionRecord, RemoveTopicRecord, TopicRecord,
@@ -246,12 +247,7 @@ mod tests {
             (ResourceKind::BROKER, "listener.name.a.plain.sasl.jaas.config", HIDDEN),
             (ResourceKind::BROKER, "of.a.plugin", HIDDEN),
         ] {
-            let record = MetadataRecord::Config(ConfigRecord {
-                resource_type: kind.0,
-                resource_name: "1".to_owned(),
-                name: name.to_owned(),
-                value: Some("5".to_owned()),
-            });
+            let record = config_record(kind, "1", name, "5");
             let lines = lines(ApiKey::AlterConfigs, &decision(vec![record]));
             assert!(lines[0].ends_with(&format!(r#":1" details="{name}={shown}""#)), "{lines:?}");
         }

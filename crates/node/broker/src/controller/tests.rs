@@ -6,49 +6,28 @@ use super::ControllerChannel;
 use super::activation::activate;
 use super::active::{Batching, WriteError};
 use crate::testing::control_plane::{
-    ControlPlane, NODE, Options, configured_topic, create, formatted_disk, in_one_process, pass,
-    topic,
+    ControlPlane, NODE, Options, configured_topic, create, formatted_disk, in_one_process, leader,
+    pass, topic,
 };
 use crate::testing::environment::directory_id;
+use crate::testing::requests::request_context;
 use metadata::VersionedRecord;
 use metadata::features::MetadataVersion;
 use metadata::image::{ConfigResource, MetadataImage, NO_LEADER};
-use net::request_context::{
-    ConnectionContext, ConnectionId, ListenerName, Principal, RequestContext,
-};
 use protocol::generated::metadata::{ConfigRecord, MetadataRecord};
 use protocol::generated::{CreateTopicsRequest, CreateTopicsResponse, EnvelopeRequest};
 use protocol::ids::Offset;
 use protocol::{ApiKey, ErrorCode};
 use quorum::QuorumLogConfig;
-use std::sync::{Arc, Mutex, OnceLock};
 use std::time::Duration;
 use storage::disk::DiskErrorKind;
 use storage::disk::simulated::{Fault, Operation, SimulatedDisk};
 use tokio::time::Instant;
 
-fn leader(image: &MetadataImage, name: &str) -> i32 {
-    image.topics().by_name(name).unwrap().partitions[&0].leader
-}
-
 /// Asks for a topic as a broker does for its client.
 async fn create_for_client(channel: &ControllerChannel) -> Result<ErrorCode, ErrorCode> {
     let version = 7;
-    let context = RequestContext {
-        connection: Arc::new(ConnectionContext {
-            id: ConnectionId(1),
-            listener: ListenerName::new("PLAINTEXT"),
-            peer: "10.0.0.7:5000".parse().unwrap(),
-            principal: Principal::anonymous(),
-            software: OnceLock::new(),
-            sent_away_at: Mutex::default(),
-        }),
-        api_key: ApiKey::CreateTopics,
-        api_version: version,
-        correlation_id: 1,
-        client_id: None,
-        received_at: Instant::now(),
-    };
+    let context = request_context(ApiKey::CreateTopics, version);
     let request =
         CreateTopicsRequest { topics: vec![topic("t", 1)], ..CreateTopicsRequest::default() };
     let answer = channel.ask_for(&context, &request, version).await?;
@@ -57,12 +36,7 @@ async fn create_for_client(channel: &ControllerChannel) -> Result<ErrorCode, Err
 }
 
 fn fail(disk: &SimulatedDisk, operation: Operation) {
-    disk.order_fault(Fault {
-        operation,
-        path_suffix: ".log".to_owned(),
-        successes_before: 0,
-        kind: DiskErrorKind::Failed,
-    });
+    disk.order_fault(Fault::new(operation, ".log", DiskErrorKind::Failed));
 }
 
 #[tokio::test(start_paused = true)]

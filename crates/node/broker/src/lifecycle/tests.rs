@@ -1,9 +1,11 @@
 //! The life of brokers beside a real controller, in virtual time.
 
 use super::ControlledShutdownError;
-use crate::testing::control_plane::{ControlPlane, NODE, Options, formatted_disk, pass, topic};
+use crate::testing::control_plane::{
+    ControlPlane, NODE, Options, formatted_disk, leader, pass, topic,
+};
 use crate::testing::environment::directory_id;
-use metadata::image::{MetadataImage, NO_LEADER};
+use metadata::image::NO_LEADER;
 use protocol::generated::create_topics_request::CreatableTopic;
 use protocol::{ErrorCode, Uuid};
 use std::time::Duration;
@@ -12,10 +14,6 @@ use storage::disk::simulated::{Fault, Operation};
 use tokio::time::Instant;
 
 const OTHER: i32 = 2;
-
-fn leader(image: &MetadataImage, name: &str) -> i32 {
-    image.topics().by_name(name).unwrap().partitions[&0].leader
-}
 
 #[tokio::test(start_paused = true)]
 async fn a_start_waits_for_no_interval() {
@@ -200,12 +198,11 @@ async fn a_leave_that_cannot_be_written_is_taken_at_once() {
     let plane = ControlPlane::start(&disk).await;
     let broker = plane.lifecycle();
     broker.become_ready().await.unwrap();
-    disk.order_fault(Fault {
-        operation: Operation::Write,
-        path_suffix: "__cluster_metadata-0/00000000000000000000.log".to_owned(),
-        successes_before: 0,
-        kind: DiskErrorKind::NoSpace,
-    });
+    disk.order_fault(Fault::new(
+        Operation::Write,
+        "__cluster_metadata-0/00000000000000000000.log",
+        DiskErrorKind::NoSpace,
+    ));
     let start = Instant::now();
     assert_eq!(broker.shut_down().await, Err(ControlledShutdownError::Refused));
     assert!(start.elapsed() < Duration::from_secs(10));

@@ -36,14 +36,7 @@ impl MetadataCredentials {
 impl ScramCredentials for MetadataCredentials {
     fn get(&self, mechanism: ScramMechanism, user: &str) -> Option<ScramCredential> {
         let published = self.metadata.current();
-        let stored =
-            published.image.scram().credential(image::ScramMechanism(mechanism.id()), user)?;
-        Some(ScramCredential {
-            salt: stored.salt.clone(),
-            stored_key: stored.stored_key.clone(),
-            server_key: stored.server_key.clone(),
-            iterations: stored.iterations,
-        })
+        published.image.scram().credential(image::ScramMechanism(mechanism.id()), user).cloned()
     }
 
     fn decoy(&self, mechanism: ScramMechanism, user: &str) -> ScramCredential {

@@ -12,7 +12,7 @@ use net::connector::Connector;
 use net::transport::Address;
 use protocol::Uuid;
 use quorum::{ObserverOptions, QuorumLogConfig, QuorumOptions, VoterOptions};
-use raft::{Endpoint, KraftVersionRange, ReplicaKey, SnapshotRetention, Timeouts, Voter, VoterSet};
+use raft::{Endpoint, ReplicaKey, SnapshotRetention, Timeouts, Voter, VoterSet};
 use std::collections::BTreeMap;
 use std::num::NonZeroUsize;
 use std::time::Duration;
@@ -109,14 +109,10 @@ pub(super) fn observer(
 pub(super) fn configured_voters(config: &BrokerConfig) -> VoterSet {
     let name = config.listeners.controller_names.first();
     let name = name.cloned().unwrap_or_default();
-    VoterSet::new(config.quorum.voters.iter().map(|voter| Voter {
-        key: ReplicaKey { id: voter.id.0, directory_id: None },
-        endpoints: vec![Endpoint {
-            name: name.clone(),
-            host: voter.address.host.clone(),
-            port: voter.address.port,
-        }],
-        kraft_versions: KraftVersionRange::SUPPORTED,
+    VoterSet::new(config.quorum.voters.iter().map(|voter| {
+        let key = ReplicaKey { id: voter.id.0, directory_id: None };
+        let (name, host) = (name.clone(), voter.address.host.clone());
+        Voter::new(key, vec![Endpoint { name, host, port: voter.address.port }])
     }))
 }
 

@@ -35,17 +35,14 @@ use crate::random::Random;
 use crate::testing::control_plane::{NODE, create, formatted_disk_with, topic};
 use crate::testing::environment::{NOON_MS, StoppedClock, environment};
 use crate::testing::records;
+use crate::testing::requests::{client_options, config_request};
 use config::{Base, Sources};
 use metadata::image::{NO_LEADER, ResourceKind};
 use net::request_connection::{RequestConnection, RequestConnectionOptions};
 use net::transport::Address;
 use protocol::ErrorCode;
-use protocol::generated::incremental_alter_configs_request::{
-    AlterConfigsResource, AlterableConfig,
-};
 use protocol::generated::{
-    ApiVersionsRequest, DeleteTopicsRequest, IncrementalAlterConfigsRequest,
-    IncrementalAlterConfigsResponse,
+    ApiVersionsRequest, DeleteTopicsRequest, IncrementalAlterConfigsResponse,
 };
 use protocol::records::BatchTemplate;
 use std::path::Path;
@@ -89,12 +86,7 @@ fn broker(node: &Node) -> &Arc<Broker> {
 }
 
 fn order(disk: &SimulatedDisk, operation: Operation, path_suffix: &str) {
-    disk.order_fault(Fault {
-        operation,
-        path_suffix: path_suffix.to_owned(),
-        successes_before: 0,
-        kind: DiskErrorKind::Failed,
-    });
+    disk.order_fault(Fault::new(operation, path_suffix, DiskErrorKind::Failed));
 }
 
 /// A batch of one record.
@@ -200,18 +192,7 @@ async fn a_listener_has_the_limit_that_is_said_of_it_and_the_others_do_not() {
 
 /// Sets a key of a broker, or of all under an empty name, and waits until that is in effect.
 async fn set(node: &Node, broker: &str, key: &str, value: Option<&str>) {
-    let request = IncrementalAlterConfigsRequest {
-        resources: vec![AlterConfigsResource {
-            resource_type: ResourceKind::BROKER.0,
-            resource_name: broker.into(),
-            configs: vec![AlterableConfig {
-                name: key.into(),
-                config_operation: i8::from(value.is_none()),
-                value: value.map(Into::into),
-            }],
-        }],
-        validate_only: false,
-    };
+    let request = config_request(ResourceKind::BROKER, broker, key, value);
     let answer = node.context.controller.ask(&request, 1).await.unwrap();
     let response: IncrementalAlterConfigsResponse<'_> = answer.decode().unwrap();
     assert_eq!(response.responses[0].error_code, ErrorCode::NONE);
@@ -252,16 +233,10 @@ async fn dynamic_values_hold_at_once_the_brokers_over_those_of_all() {
 }
 
 async fn connect(node: &Node, address: &Address) -> RequestConnection {
-    let options = RequestConnectionOptions {
-        client_id: "client".to_owned(),
-        response_bytes_max: 1 << 20,
-        in_flight_count_max: 1,
-        connect_timeout: Duration::from_secs(1),
-    };
     let environment = &node.context.environment;
     let transport = environment.transport.as_ref();
     let connection =
-        RequestConnection::open(transport, address, options, &environment.timers).await;
+        RequestConnection::open(transport, address, client_options(), &environment.timers).await;
     connection.unwrap()
 }
 

@@ -185,12 +185,7 @@ impl ReadErrors {
             Place::Lookup(fetch_offset) => {
                 let log = self.partition_log.log();
                 let upper_bound = log.log_end_offset();
-                let request = ReadRequest {
-                    fetch_offset,
-                    size_max: 0,
-                    upper_bound,
-                    at_least_one_batch: true,
-                };
+                let request = ReadRequest::new(fetch_offset, upper_bound, 0);
                 matches!(log.try_read(&request).await, Err(LogError::Unreadable { .. }))
             }
         }

@@ -3,14 +3,12 @@
 use super::*;
 use crate::telemetry::{Exposition, GaugeSource};
 use crate::testing::environment::StoppedClock;
+use crate::testing::requests::request_context;
 use config::Windows;
 use metadata::image::MetadataImage;
-use net::request_context::{ConnectionContext, ConnectionId, ListenerName};
 use protocol::ApiKey;
 use protocol::generated::metadata::client_quota_record::EntityData;
 use protocol::generated::metadata::{ClientQuotaRecord, MetadataRecord};
-use std::sync::Mutex;
-use std::sync::OnceLock;
 use tokio::time::{Instant, advance};
 
 fn quotas(limits: &[(&str, Option<&str>, &str, f64)]) -> ClientQuotas {
@@ -35,21 +33,7 @@ fn quotas(limits: &[(&str, Option<&str>, &str, f64)]) -> ClientQuotas {
 }
 
 fn context(client_id: &str) -> RequestContext {
-    RequestContext {
-        connection: Arc::new(ConnectionContext {
-            id: ConnectionId(1),
-            listener: ListenerName::new("PLAINTEXT"),
-            peer: "10.0.0.7:5000".parse().unwrap(),
-            principal: Principal::anonymous(),
-            software: OnceLock::new(),
-            sent_away_at: Mutex::default(),
-        }),
-        api_key: ApiKey::Produce,
-        api_version: 9,
-        correlation_id: 1,
-        client_id: Some(client_id.into()),
-        received_at: Instant::now(),
-    }
+    RequestContext { client_id: Some(client_id.into()), ..request_context(ApiKey::Produce, 9) }
 }
 
 const SECOND: Duration = Duration::from_secs(1);

@@ -17,12 +17,13 @@ use crate::testing::environment::{NOON_MS, StoppedClock, directory_id, environme
 use config::{AdvertisedListener, BrokerConfig};
 use metadata::controller::{SessionRules, bootstrap_records};
 use metadata::features::{MetadataVersion, default_levels};
+use metadata::image::MetadataImage;
 use protocol::generated::create_topics_request::{CreatableTopic, CreatableTopicConfig};
 use protocol::generated::{CreateTopicsRequest, CreateTopicsResponse};
 use protocol::time::Now;
 use protocol::{ErrorCode, Uuid};
 use quorum::{FormatOptions, InitialVoters, Quorum, QuorumLogConfig, QuorumOptions, format};
-use raft::{KraftVersionRange, ReplicaKey, Voter, VoterSet};
+use raft::{ReplicaKey, Voter, VoterSet};
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -102,11 +103,7 @@ pub(crate) async fn formatted_disk_with(log_dirs: &[&str]) -> Arc<SimulatedDisk>
 
 /// The voters of `controller.quorum.voters` where node 1 is the only one.
 pub(crate) fn configured_voters() -> VoterSet {
-    VoterSet::new([Voter {
-        key: ReplicaKey { id: NODE, directory_id: None },
-        endpoints: Vec::new(),
-        kraft_versions: KraftVersionRange::SUPPORTED,
-    }])
+    VoterSet::new([Voter::new(ReplicaKey { id: NODE, directory_id: None }, Vec::new())])
 }
 
 /// Formats a disk for a cluster that begins at this metadata version; the first of the log
@@ -366,4 +363,9 @@ pub(crate) fn configured_topic<'a>(
         configs: vec![CreatableTopicConfig { name: key.into(), value: Some(value.into()) }],
         ..topic(name, 1)
     }
+}
+
+/// The leader of partition 0 of a topic.
+pub(crate) fn leader(image: &MetadataImage, name: &str) -> i32 {
+    image.topics().by_name(name).unwrap().partitions[&0].leader
 }

@@ -8,6 +8,7 @@
 //!   some topics and a client.
 //! - [`transactions`] has a transaction coordinator that says what a test wants.
 //! - [`proxy`] holds requests back on their way to a node.
+//! - [`requests`] builds common requests and their contexts.
 //! - [`log`] captures log messages.
 
 pub(crate) mod acls;
@@ -20,4 +21,5 @@ pub(crate) mod node;
 pub(crate) mod partitions;
 pub(crate) mod proxy;
 pub(crate) mod records;
+pub(crate) mod requests;
 pub(crate) mod transactions;

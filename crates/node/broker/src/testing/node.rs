@@ -21,7 +21,7 @@ use crate::testing::broker::{BrokerParts, broker};
 use crate::testing::control_plane::{NODE, idle_quorum};
 use crate::testing::environment::{StoppedClock, environment};
 use crate::testing::listener::{Events, Listener};
-use crate::testing::partitions::{apply, load_logs, log_bytes, partition_parts};
+use crate::testing::partitions::{apply, load_logs, log_bytes, partition_parts, produce};
 use crate::testing::records;
 pub(crate) use crate::testing::records::topic;
 use config::{BrokerConfig, CompactionSettings, TopicConfig};
@@ -241,14 +241,7 @@ impl Node {
         origin: AppendOrigin,
         records: &mut [u8],
     ) {
-        let append = ProduceAppend {
-            acks: Acks::Leader,
-            origin,
-            produce_version: 9,
-            timeout_ms: 1_000,
-            leader_epoch: None,
-            guard: None,
-        };
+        let append = ProduceAppend { origin, ..produce(Acks::Leader) };
         let partition = self.partition(topic_id, index);
         let mut codecs = self.broker.codecs.lend();
         let appended = partition.append(records, append, &mut codecs);

@@ -2,14 +2,17 @@
 
 use crate::environment::Environment;
 use crate::metadata_cache::{MetadataCache, Published};
-use crate::partitions::{AppliedReplicas, PartitionParts, PartitionSettings, Partitions};
+use crate::partitions::{
+    AppliedReplicas, PartitionParts, PartitionSettings, Partitions, ProduceAppend,
+};
 use crate::testing::control_plane::{CLUSTER, NODE};
 use crate::testing::environment::directory_id;
 use config::BrokerConfig;
 use metadata::image::MetadataDelta;
 use protocol::generated::metadata::MetadataRecord;
-use protocol::ids::{BrokerId, Offset};
+use protocol::ids::{BrokerEpoch, BrokerId, LeaderEpoch, Offset};
 use protocol::topic::TopicName;
+use replica::{Acks, FollowerFetch};
 use std::num::NonZeroUsize;
 use std::path::Path;
 use std::sync::Arc;
@@ -19,7 +22,7 @@ use storage::directories::{
     ClaimedDirectories, ConfiguredDirectory, DirectorySettings, ExpectedNode, LogDirectories,
     NodeIdentity,
 };
-use storage::log::{Log, ReadOutcome, ReadRequest};
+use storage::log::{AppendOrigin, Log, ReadOutcome, ReadRequest};
 
 /// `replica.lag.time.max.ms`.
 pub(crate) const LAG_MS_MAX: u64 = 30_000;
@@ -101,16 +104,35 @@ pub(crate) async fn log_bytes(log: &Log) -> Vec<u8> {
 
 /// The batches from an offset on, as far as one segment has them.
 pub(crate) async fn log_bytes_from(log: &Log, fetch_offset: Offset) -> Vec<u8> {
-    let read = ReadRequest {
-        fetch_offset,
-        size_max: usize::MAX,
-        upper_bound: log.log_end_offset(),
-        at_least_one_batch: true,
-    };
+    let read = ReadRequest::new(fetch_offset, log.log_end_offset(), usize::MAX);
     let ReadOutcome::Slice(slice) = log.read(&read).await.unwrap() else {
         return Vec::new();
     };
     let mut bytes = vec![0; slice.size];
     slice.file.read_at(&mut bytes, slice.position).await.unwrap();
     bytes
+}
+
+/// The append of a client.
+pub(crate) const fn produce(acks: Acks) -> ProduceAppend {
+    ProduceAppend {
+        acks,
+        origin: AppendOrigin::Client,
+        produce_version: 9,
+        timeout_ms: 1_000,
+        leader_epoch: None,
+        guard: None,
+    }
+}
+
+/// A fetch of broker 2, which has all records below `offset`, all of epoch 0.
+pub(crate) fn follower_fetch(offset: i64) -> FollowerFetch {
+    FollowerFetch {
+        replica: BrokerId(2),
+        broker_epoch: BrokerEpoch(10),
+        current_leader_epoch: LeaderEpoch(0),
+        fetch_offset: Offset(offset),
+        last_fetched_epoch: (offset > 0).then_some(LeaderEpoch(0)),
+        log_start_offset: Offset(0),
+    }
 }

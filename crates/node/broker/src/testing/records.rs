@@ -37,14 +37,24 @@ pub(crate) fn topic(name: &str, topic_id: Uuid) -> MetadataRecord {
     MetadataRecord::Topic(TopicRecord { name, topic_id })
 }
 
-/// A key of a topic's configuration.
-pub(crate) fn topic_config(topic: &str, name: &str, value: &str) -> MetadataRecord {
+/// A key of a resource's configuration.
+pub(crate) fn config_record(
+    kind: ResourceKind,
+    resource: &str,
+    name: &str,
+    value: &str,
+) -> MetadataRecord {
     MetadataRecord::Config(ConfigRecord {
-        resource_type: ResourceKind::TOPIC.0,
-        resource_name: topic.to_owned(),
+        resource_type: kind.0,
+        resource_name: resource.to_owned(),
         name: name.to_owned(),
         value: Some(value.to_owned()),
     })
+}
+
+/// A key of a topic's configuration.
+pub(crate) fn topic_config(topic: &str, name: &str, value: &str) -> MetadataRecord {
+    config_record(ResourceKind::TOPIC, topic, name, value)
 }
 
 /// A partition with all replicas in sync, the first of which leads in epoch 0.
@@ -83,5 +93,17 @@ pub(crate) fn batch(
             NewRecord { timestamp_ms, key: None, value: Some(value.as_ref()), headers: &[] };
         builder.append(&record).unwrap();
     }
+    builder.finish(&mut Compressor::new()).unwrap()
+}
+
+/// A batch of one record with a key.
+pub(crate) fn keyed_batch(
+    template: BatchTemplate,
+    key: &[u8],
+    value: Option<&[u8]>,
+    timestamp_ms: i64,
+) -> Vec<u8> {
+    let mut builder = BatchBuilder::new(template);
+    builder.append(&NewRecord { timestamp_ms, key: Some(key), value, headers: &[] }).unwrap();
     builder.finish(&mut Compressor::new()).unwrap()
 }

@@ -6,6 +6,7 @@
 use protocol::ErrorCode;
 use protocol::generated::offset_commit_request::OffsetCommitRequest;
 use protocol::ids::CoordinatorEpoch;
+use protocol::records::TransactionResult;
 use protocol::time::Now;
 
 use crate::append::Continuation;
@@ -13,7 +14,6 @@ use crate::coordinator::Coordinator;
 use crate::group::ClassicGroup;
 use crate::group::state::GroupState;
 use crate::names::GroupId;
-use crate::replicated::offsets::TransactionResult;
 use crate::response::{Caller, Effects, Response};
 use crate::transactions::Producer;
 

@@ -19,6 +19,7 @@ use imbl::OrdMap;
 use imbl::ordmap::DiffItem;
 use protocol::generated::group::{GroupKey, GroupValue, OffsetCommitKey, OffsetCommitValue};
 use protocol::ids::ProducerId;
+use protocol::records::TransactionResult;
 use protocol::wire::{DecodeError, Reader};
 
 use crate::consumer_group::{ConsumerGroup, group_of};
@@ -104,7 +105,7 @@ impl ReplicatedState {
 
     /// Applies the marker that ends a producer's transaction: its offsets are committed, or
     /// dropped.
-    pub fn end_transaction(&mut self, producer_id: ProducerId, result: offsets::TransactionResult) {
+    pub fn end_transaction(&mut self, producer_id: ProducerId, result: TransactionResult) {
         self.offsets.end_transaction(producer_id, result);
     }
 

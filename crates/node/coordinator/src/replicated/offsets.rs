@@ -10,6 +10,7 @@ use std::collections::BTreeSet;
 use imbl::{OrdMap, OrdSet};
 use protocol::generated::group::OffsetCommitValue;
 use protocol::ids::ProducerId;
+use protocol::records::TransactionResult;
 use protocol::{Uuid, mutant};
 
 use super::unlike;
@@ -41,13 +42,6 @@ pub struct CommittedOffset {
     pub topic_id: Uuid,
     /// Counts the replayed offsets. At the end of a transaction the later record wins.
     order: u64,
-}
-
-/// The end of a transaction.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum TransactionResult {
-    Commit,
-    Abort,
 }
 
 #[derive(Debug, Clone, Default, PartialEq)]

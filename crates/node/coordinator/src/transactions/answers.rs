@@ -4,11 +4,11 @@ use std::collections::BTreeSet;
 
 use protocol::ErrorCode;
 use protocol::ids::LeaderEpoch;
+use protocol::records::TransactionResult;
 
 use super::transaction::{Producer, TransactionPartition};
 use crate::append::Append;
 use crate::names::TransactionalId;
-use crate::replicated::offsets::TransactionResult;
 use crate::response::WaiterId;
 
 /// The answer to a request: the producer as it goes on, or the reason why not.

@@ -20,6 +20,7 @@ use super::decisions::{Decision, TransactionRequest};
 use super::record::{self, TransactionReplayError};
 use super::transaction::{Producer, Transaction, TransactionPartition, TransactionState};
 use crate::append::{Append, AppendId};
+use crate::coordinator::Life;
 use crate::names::TransactionalId;
 use crate::record::Record;
 use crate::response::WaiterId;
@@ -45,13 +46,6 @@ pub struct TransactionCoordinator {
     next_sequence: u64,
     /// Collects the effects of the current call.
     effects: TransactionEffects,
-}
-
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-enum Life {
-    Loading,
-    Active(LeaderEpoch),
-    Unloaded,
 }
 
 /// A transactional id.
@@ -301,11 +295,7 @@ impl TransactionCoordinator {
 
     /// The error for all requests while the coordinator is not active.
     pub(super) const fn check_active(&self) -> Result<(), ErrorCode> {
-        match self.life {
-            Life::Active(_) => Ok(()),
-            Life::Loading => Err(ErrorCode::COORDINATOR_LOAD_IN_PROGRESS),
-            Life::Unloaded => Err(ErrorCode::NOT_COORDINATOR),
-        }
+        self.life.check_active()
     }
 
     /// Returns the records of changes for writing. Each is of an id that does not change yet.

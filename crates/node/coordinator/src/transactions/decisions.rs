@@ -5,6 +5,7 @@
 use std::collections::BTreeSet;
 
 use protocol::ids::{ProducerEpoch, ProducerId};
+use protocol::records::TransactionResult;
 use protocol::{ErrorCode, mutant};
 
 use super::answers::{Answer, Refusal};
@@ -12,7 +13,6 @@ use super::transaction::{
     FIRST_WITH_OWN_EPOCHS, Producer, Transaction, TransactionPartition, TransactionState,
 };
 use crate::names::TransactionalId;
-use crate::replicated::offsets::TransactionResult;
 
 /// A request for a transactional id. It owns its data, since it may have to wait.
 #[derive(Debug, Clone, PartialEq, Eq)]

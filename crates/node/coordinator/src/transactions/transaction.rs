@@ -5,9 +5,9 @@
 use std::collections::BTreeSet;
 
 use protocol::ids::{ProducerEpoch, ProducerId};
+use protocol::records::TransactionResult;
 
 use crate::names::TopicName;
-use crate::replicated::offsets::TransactionResult;
 
 /// A producer as its records name it.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]

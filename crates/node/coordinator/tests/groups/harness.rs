@@ -276,24 +276,10 @@ impl Harness {
         offset: i64,
         metadata: &str,
     ) -> u64 {
-        let request = OffsetCommitRequest {
-            group_id: GROUP.into(),
-            generation_id_or_member_epoch: generation,
-            member_id: member_id.into(),
-            retention_time_ms: -1,
-            topics: vec![OffsetCommitRequestTopic {
-                name: "t".into(),
-                partitions: vec![OffsetCommitRequestPartition {
-                    partition_index: 0,
-                    committed_offset: offset,
-                    committed_metadata: Some(metadata.into()),
-                    committed_leader_epoch: 0,
-                    ..OffsetCommitRequestPartition::default()
-                }],
-                ..OffsetCommitRequestTopic::default()
-            }],
-            ..OffsetCommitRequest::default()
-        };
+        let mut request = commit_request(member_id, generation, offset);
+        let partition = &mut request.topics[0].partitions[0];
+        partition.committed_metadata = Some(metadata.into());
+        partition.committed_leader_epoch = 0;
         self.ask(|coordinator, now, caller| coordinator.commit_offsets(now, caller, &request))
     }
 
@@ -305,17 +291,7 @@ impl Harness {
     }
 
     pub(crate) fn committed_offset(&self) -> i64 {
-        let request = OffsetFetchRequestGroup {
-            group_id: GROUP.into(),
-            topics: Some(vec![OffsetFetchRequestTopics {
-                name: "t".into(),
-                partition_indexes: vec![0],
-                ..OffsetFetchRequestTopics::default()
-            }]),
-            ..OffsetFetchRequestGroup::default()
-        };
-        let response = self.coordinator.fetch_offsets(&request);
-        response.topics[0].partitions[0].committed_offset
+        self.coordinator.fetch_offsets(&fetch_request()).topics[0].partitions[0].committed_offset
     }
 
     pub(crate) fn join_answer(&self, asked: u64) -> JoinGroupResponse<'static> {
@@ -361,5 +337,34 @@ impl Harness {
             state.replay(record, ProducerId::NONE).unwrap();
         }
         state
+    }
+}
+
+pub(crate) fn commit_request(member_id: &str, generation: i32, offset: i64) -> OffsetCommitRequest {
+    OffsetCommitRequest {
+        group_id: GROUP.into(),
+        generation_id_or_member_epoch: generation,
+        member_id: member_id.into(),
+        topics: vec![OffsetCommitRequestTopic {
+            name: "t".into(),
+            partitions: vec![OffsetCommitRequestPartition {
+                committed_offset: offset,
+                ..OffsetCommitRequestPartition::default()
+            }],
+            ..OffsetCommitRequestTopic::default()
+        }],
+        ..OffsetCommitRequest::default()
+    }
+}
+
+pub(crate) fn fetch_request() -> OffsetFetchRequestGroup {
+    OffsetFetchRequestGroup {
+        group_id: GROUP.into(),
+        topics: Some(vec![OffsetFetchRequestTopics {
+            name: "t".into(),
+            partition_indexes: vec![0],
+            ..OffsetFetchRequestTopics::default()
+        }]),
+        ..OffsetFetchRequestGroup::default()
     }
 }

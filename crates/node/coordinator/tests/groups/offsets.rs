@@ -1,6 +1,6 @@
 //! Offsets are committed, fetched, deleted and expire.
 
-use coordinator::{DeletedTopic, OffsetKey, Record, Response, TransactionResult};
+use coordinator::{DeletedTopic, OffsetKey, Record, Response};
 use protocol::generated::group::{GroupKey, GroupValue, OffsetCommitKey, OffsetCommitValue};
 use protocol::generated::offset_delete_request::{
     OffsetDeleteRequest, OffsetDeleteRequestPartition, OffsetDeleteRequestTopic,
@@ -9,6 +9,7 @@ use protocol::generated::offset_fetch_request::{
     OffsetFetchRequestGroup, OffsetFetchRequestTopics,
 };
 use protocol::ids::{LeaderEpoch, ProducerId};
+use protocol::records::TransactionResult;
 use protocol::wire::Writer;
 use protocol::{ErrorCode, Uuid};
 

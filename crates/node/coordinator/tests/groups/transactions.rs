@@ -5,20 +5,15 @@ use std::collections::BTreeMap;
 use coordinator::transactions::Producer;
 use coordinator::{
     Append, Caller, Coordinator, Effects, ReplicatedState, Response, TransactionMarker,
-    TransactionPart, TransactionResult, WaiterId,
+    TransactionPart, WaiterId,
 };
 use protocol::ErrorCode;
 use protocol::generated::delete_groups_request::DeleteGroupsRequest;
-use protocol::generated::offset_commit_request::{
-    OffsetCommitRequest, OffsetCommitRequestPartition, OffsetCommitRequestTopic,
-};
-use protocol::generated::offset_fetch_request::{
-    OffsetFetchRequestGroup, OffsetFetchRequestTopics,
-};
 use protocol::ids::{CoordinatorEpoch, LeaderEpoch, ProducerEpoch, ProducerId};
+use protocol::records::TransactionResult;
 use protocol::time::Now;
 
-use crate::harness::{GROUP, Harness, WALL_MS, config};
+use crate::harness::{GROUP, Harness, WALL_MS, commit_request, config, fetch_request};
 
 pub(crate) const PRODUCER: Producer = Producer { id: ProducerId(9), epoch: ProducerEpoch(2) };
 const NOW: Now = Now { monotonic_ms: 0, wall_ms: WALL_MS };
@@ -56,7 +51,7 @@ impl Log {
     }
 
     fn commit_offset(&mut self, offset: i64, producer: Option<Producer>) -> u64 {
-        let request = request("", -1, offset);
+        let request = commit_request("", -1, offset);
         self.ask(|coordinator, caller| match producer {
             Some(producer) => {
                 coordinator.commit_offsets_in_transaction(NOW, caller, producer, &request)
@@ -82,8 +77,9 @@ impl Log {
 
     /// The offset, or the error with which readers are to wait for a transaction.
     fn stable_offset(&mut self) -> Result<i64, ErrorCode> {
-        let asked =
-            self.ask(|coordinator, caller| coordinator.fetch_stable_offsets(NOW, caller, &fetch()));
+        let asked = self.ask(|coordinator, caller| {
+            coordinator.fetch_stable_offsets(NOW, caller, &fetch_request())
+        });
         let Some(Response::FetchOffsets(response)) = self.answers.get(&asked) else {
             panic!("no answer");
         };
@@ -95,7 +91,7 @@ impl Log {
     }
 
     fn offset(&self) -> i64 {
-        self.coordinator.fetch_offsets(&fetch()).topics[0].partitions[0].committed_offset
+        self.coordinator.fetch_offsets(&fetch_request()).topics[0].partitions[0].committed_offset
     }
 
     /// The state that a new coordinator would load.
@@ -115,35 +111,6 @@ impl Log {
             }
         }
         state
-    }
-}
-
-fn request(member_id: &str, generation: i32, offset: i64) -> OffsetCommitRequest {
-    OffsetCommitRequest {
-        group_id: GROUP.into(),
-        generation_id_or_member_epoch: generation,
-        member_id: member_id.into(),
-        topics: vec![OffsetCommitRequestTopic {
-            name: "t".into(),
-            partitions: vec![OffsetCommitRequestPartition {
-                committed_offset: offset,
-                ..OffsetCommitRequestPartition::default()
-            }],
-            ..OffsetCommitRequestTopic::default()
-        }],
-        ..OffsetCommitRequest::default()
-    }
-}
-
-fn fetch() -> OffsetFetchRequestGroup {
-    OffsetFetchRequestGroup {
-        group_id: GROUP.into(),
-        topics: Some(vec![OffsetFetchRequestTopics {
-            name: "t".into(),
-            partition_indexes: vec![0],
-            ..OffsetFetchRequestTopics::default()
-        }]),
-        ..OffsetFetchRequestGroup::default()
     }
 }
 
@@ -219,7 +186,7 @@ fn members_commit_in_transactions_while_the_group_rebalances() {
     for state in ["Stable", "PreparingRebalance"] {
         assert_eq!(harness.state(), state);
         for (member_id, generation, expected) in cases {
-            let request = request(member_id, generation, 7);
+            let request = commit_request(member_id, generation, 7);
             let asked = harness.ask(|coordinator, now, caller| {
                 coordinator.commit_offsets_in_transaction(now, caller, PRODUCER, &request)
             });
@@ -232,7 +199,7 @@ fn members_commit_in_transactions_while_the_group_rebalances() {
 #[test]
 fn a_generation_of_no_group_and_a_group_without_a_name_are_refused() {
     let mut harness = Harness::new();
-    let mut request = request("m", 3, 7);
+    let mut request = commit_request("m", 3, 7);
     for (api_version, expected) in [
         (5, ErrorCode::ILLEGAL_GENERATION),
         (6, ErrorCode::GROUP_ID_NOT_FOUND),

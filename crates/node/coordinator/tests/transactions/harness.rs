@@ -8,9 +8,10 @@ use coordinator::transactions::{
     TransactionEffects, TransactionMarkers, TransactionOperation, TransactionPartition,
     TransactionRequest,
 };
-use coordinator::{AppendId, Record, TransactionResult, WaiterId};
+use coordinator::{AppendId, Record, WaiterId};
 use protocol::ErrorCode;
 use protocol::ids::{LeaderEpoch, ProducerEpoch, ProducerId};
+use protocol::records::TransactionResult;
 use protocol::time::Now;
 
 pub(crate) const ID: &str = "payments";

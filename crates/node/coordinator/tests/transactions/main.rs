@@ -8,7 +8,6 @@ mod transcript;
 #[path = "../../../../../tests/transcripts/mod.rs"]
 mod transcripts;
 
-use coordinator::TransactionResult::{Abort, Commit};
 use coordinator::WaiterId;
 use coordinator::transactions::{
     AbandonedTransaction, AbortCause, Answer, Producer, Refusal, TransactionFilter,
@@ -17,6 +16,7 @@ use coordinator::transactions::{
 use harness::{Harness, ID, MAX_WAIT_MS, TIMEOUT_MS, error, producer};
 use protocol::ErrorCode;
 use protocol::ids::{LeaderEpoch, ProducerId};
+use protocol::records::TransactionResult::{Abort, Commit};
 
 const TIMEOUT: u64 = TIMEOUT_MS as u64;
 

@@ -7,13 +7,13 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::LazyLock;
 
 use coordinator::Record;
-use coordinator::TransactionResult::{self, Abort, Commit};
 use coordinator::transactions::{
     Answer, Producer, Refusal, TransactionMarkers, TransactionOperation,
 };
 use proptest::prelude::*;
 use protocol::ErrorCode;
 use protocol::ids::{ProducerEpoch, ProducerId};
+use protocol::records::TransactionResult::{self, Abort, Commit};
 
 use crate::harness::{Harness, TIMEOUT_MS, partition};
 

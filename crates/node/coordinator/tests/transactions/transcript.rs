@@ -13,9 +13,9 @@
 
 use std::collections::BTreeMap;
 
-use coordinator::TransactionResult::{Abort, Commit};
 use coordinator::transactions::{Producer, Refusal};
 use protocol::ids::ProducerEpoch;
+use protocol::records::TransactionResult::{Abort, Commit};
 
 use crate::harness::Harness;
 use crate::transcripts::transcripts;

@@ -7,7 +7,6 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use protocol::ErrorCode;
 use protocol::generated::metadata::{MetadataRecord, RemoveAccessControlEntryRecord};
 use security::acl::{AclBinding, AclFilter};
 
@@ -72,7 +71,7 @@ impl Controller<'_> {
                 reads_left = reads_left.checked_sub(1).ok_or_else(|| {
                     let message = "The filters are too broad for a single delete operation; send \
                                    fewer at a time, or name their resources.";
-                    ApiError::new(ErrorCode::INVALID_REQUEST, message)
+                    ApiError::invalid(message)
                 })?;
                 if !filter.as_ref().is_ok_and(|filter| filter.matches(acl)) {
                     continue;
@@ -84,7 +83,7 @@ impl Controller<'_> {
                         "Cannot remove more than {RECORDS_PER_REQUEST_MAX} acls in a single delete \
                          operation."
                     );
-                    return Err(ApiError::new(ErrorCode::INVALID_REQUEST, message));
+                    return Err(ApiError::invalid(message));
                 }
                 matches.push(Arc::clone(acl));
             }

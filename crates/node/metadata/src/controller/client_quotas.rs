@@ -6,7 +6,6 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::IpAddr;
 
-use protocol::ErrorCode;
 use protocol::generated::metadata::client_quota_record::EntityData;
 use protocol::generated::metadata::{ClientQuotaRecord, MetadataRecord};
 
@@ -54,7 +53,7 @@ impl Controller<'_> {
             let entity = &alteration.entity;
             let result = if results.contains_key(entity) || has_duplicate_key(alteration) {
                 let message = format!("Ignoring duplicate entity {}", display_name(entity));
-                Err(invalid(message))
+                Err(ApiError::invalid(message))
             } else {
                 records(known, alteration).map(|records| outcome.records.extend(records))
             };
@@ -105,22 +104,22 @@ fn records(
 /// The quotas that an entity of this type can have.
 fn kinds_for(entity: &QuotaEntity) -> Result<fn(&str) -> Option<QuotaKind>, ApiError> {
     if entity.0.is_empty() {
-        return Err(invalid("Invalid empty client quota entity"));
+        return Err(ApiError::invalid("Invalid empty client quota entity"));
     }
     for (kind, name) in &entity.0 {
         if ![QuotaEntity::USER, QuotaEntity::CLIENT_ID, QuotaEntity::IP].contains(&&**kind) {
             let message = format!("Unhandled client quota entity type: {kind}");
-            return Err(invalid(message));
+            return Err(ApiError::invalid(message));
         }
         if name.as_deref() == Some("") {
-            return Err(invalid(format!("Empty {kind} not supported")));
+            return Err(ApiError::invalid(format!("Empty {kind} not supported")));
         }
     }
     let Some(address) = entity.0.get(QuotaEntity::IP) else {
         return Ok(kind_for_client);
     };
     if entity.0.len() > 1 {
-        return Err(invalid(
+        return Err(ApiError::invalid(
             "Invalid quota entity combination, IP entity shouldnot be combined with User or \
              ClientId",
         ));
@@ -128,7 +127,7 @@ fn kinds_for(entity: &QuotaEntity) -> Result<fn(&str) -> Option<QuotaKind>, ApiE
     match address {
         Some(address) if address.parse::<IpAddr>().is_err() => {
             let message = format!("{address} is not a valid IP or resolvable host.");
-            Err(invalid(message))
+            Err(ApiError::invalid(message))
         }
         _ => Ok(kind_for_address),
     }
@@ -155,23 +154,23 @@ fn check_value(
     value: f64,
 ) -> Result<(), ApiError> {
     let Some(kind) = kinds(key) else {
-        return Err(invalid(format!("Invalid configuration key {key}")));
+        return Err(ApiError::invalid(format!("Invalid configuration key {key}")));
     };
     if !value.is_finite() {
-        return Err(invalid(format!("Quota {key} must be a finite number")));
+        return Err(ApiError::invalid(format!("Quota {key} must be a finite number")));
     }
     if value <= 0.0 {
-        return Err(invalid(format!("Quota {key} must be greater than 0")));
+        return Err(ApiError::invalid(format!("Quota {key} must be greater than 0")));
     }
     match kind {
         QuotaKind::Whole { type_name, max } if value > max => {
             let article = if type_name == "INT" { "an" } else { "a" };
             let message =
                 format!("Proposed value for {key} is too large for {article} {type_name}.");
-            Err(invalid(message))
+            Err(ApiError::invalid(message))
         }
         QuotaKind::Whole { .. } if (value % 1.0).abs() > 1e-6 => {
-            Err(invalid(format!("{key} cannot be a fractional value.")))
+            Err(ApiError::invalid(format!("{key} cannot be a fractional value.")))
         }
         _ => Ok(()),
     }
@@ -192,10 +191,6 @@ fn display_name(entity: &QuotaEntity) -> String {
     });
     let entries: Vec<String> = entries.collect();
     format!("ClientQuotaEntity(entries={{{}}})", entries.join(", "))
-}
-
-fn invalid(message: impl Into<String>) -> ApiError {
-    ApiError::new(ErrorCode::INVALID_REQUEST, message)
 }
 
 #[cfg(test)]

@@ -174,7 +174,7 @@ impl Controller<'_> {
         for each in resources {
             let altered = if counts[&each.resource] > 1 {
                 let message = "Each resource must appear at most once.";
-                Err(ApiError::new(ErrorCode::INVALID_REQUEST, message))
+                Err(ApiError::invalid(message))
             } else {
                 alter(each)
             };
@@ -258,7 +258,7 @@ impl Controller<'_> {
         let name = &resource.name;
         if resource.kind == ResourceKind::TOPIC && name.is_empty() {
             let message = "Default topic resources are not allowed.";
-            return Err(ApiError::new(ErrorCode::INVALID_REQUEST, message));
+            return Err(ApiError::invalid(message));
         }
         if resource.kind == ResourceKind::TOPIC {
             check_topic_name(name)?;
@@ -271,7 +271,7 @@ impl Controller<'_> {
             let id = name.parse::<i32>().ok().filter(|_| name.len() <= NODE_ID_SIZE_MAX);
             let id = id.ok_or_else(|| {
                 let message = format!("Node id must be an integer, but it is: {name}");
-                ApiError::new(ErrorCode::INVALID_REQUEST, message)
+                ApiError::invalid(message)
             })?;
             if self.image().cluster().broker(id).is_none() && id != self.settings.node_id {
                 let message = format!("No node with id {id} found.");
@@ -330,7 +330,7 @@ fn check_updates(updates: &[ConfigUpdate]) -> Result<(), ApiError> {
     names.sort_unstable();
     if names.windows(2).any(|pair| pair[0] == pair[1]) {
         let message = "Error due to duplicate config keys";
-        return Err(ApiError::new(ErrorCode::INVALID_REQUEST, message));
+        return Err(ApiError::invalid(message));
     }
     let needs_value = |update: &&ConfigUpdate| {
         update.operation != ConfigOperation::Delete && update.value.is_none()
@@ -338,7 +338,7 @@ fn check_updates(updates: &[ConfigUpdate]) -> Result<(), ApiError> {
     let missing: Vec<&str> = updates.iter().filter(needs_value).map(|each| &*each.name).collect();
     if !missing.is_empty() {
         let message = format!("Null value not supported for : {}", missing.join(","));
-        return Err(ApiError::new(ErrorCode::INVALID_REQUEST, message));
+        return Err(ApiError::invalid(message));
     }
     Ok(())
 }

@@ -40,7 +40,7 @@ impl Controller<'_> {
         for (name, mentions) in by_name {
             let created = match mentions[..] {
                 [topic] => self.more_partitions(topic, random),
-                _ => Err(ApiError::new(ErrorCode::INVALID_REQUEST, "Duplicate topic name.")),
+                _ => Err(ApiError::invalid("Duplicate topic name.")),
             };
             outcome.response.push(PartitionsResult {
                 name: name.to_owned(),

@@ -53,7 +53,7 @@ impl Controller<'_> {
         for (name, _) in counts.iter().filter(|(_, count)| **count > 1) {
             outcome.response.push(TopicResult {
                 name: (*name).to_owned(),
-                result: Err(ApiError::new(ErrorCode::INVALID_REQUEST, "Duplicate topic name.")),
+                result: Err(ApiError::invalid("Duplicate topic name.")),
             });
         }
         for topic in request.topics.iter().filter(|topic| counts[&*topic.name] == 1) {
@@ -191,7 +191,7 @@ impl Controller<'_> {
         &self,
         topic: &CreatableTopic<'_>,
     ) -> Result<Vec<PartitionRegistration>, ApiError> {
-        let refused = |message: &str| Err(ApiError::new(ErrorCode::INVALID_REQUEST, message));
+        let refused = |message: &str| Err(ApiError::invalid(message));
         if topic.replication_factor != -1 {
             return refused(
                 "A manual partition assignment was specified, but replication factor was not set \

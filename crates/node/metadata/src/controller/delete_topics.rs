@@ -72,5 +72,5 @@ fn duplicate(selector: &TopicSelector) -> ApiError {
         TopicSelector::Name(_) => "Duplicate topic name.",
         TopicSelector::Id(_) => "Duplicate topic id.",
     };
-    ApiError::new(ErrorCode::INVALID_REQUEST, message)
+    ApiError::invalid(message)
 }

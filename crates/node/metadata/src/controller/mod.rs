@@ -154,6 +154,11 @@ impl ApiError {
         Self { code, message: Some(message.into()) }
     }
 
+    /// An INVALID_REQUEST error.
+    pub fn invalid(message: impl Into<String>) -> Self {
+        Self::new(ErrorCode::INVALID_REQUEST, message)
+    }
+
     /// An error with Kafka's message of its code.
     pub fn of(code: ErrorCode) -> Self {
         Self { code, message: code.message().map(Into::into) }

@@ -93,7 +93,7 @@ impl Controller<'_> {
                 let may_resize = request.allow_replication_factor_change;
                 let altered = match counts[&partition.partition_index] {
                     1 => self.alter_reassignment(&topic.name, partition, may_resize),
-                    _ => Err(ApiError::new(ErrorCode::INVALID_REQUEST, "Duplicate partition.")),
+                    _ => Err(ApiError::invalid("Duplicate partition.")),
                 };
                 let altered = altered.map_err(|error| error.for_position(position));
                 position += 1;

@@ -84,7 +84,7 @@ impl Controller<'_> {
     pub fn unregister_controller(&self, controller_id: i32) -> Result<Outcome<()>, ApiError> {
         if controller_id == self.settings.node_id {
             let message = "Controller cannot unregister itself while it is active.";
-            return Err(ApiError::new(ErrorCode::INVALID_REQUEST, message));
+            return Err(ApiError::invalid(message));
         }
         if !self.metadata_version().has_controller_unregistration() {
             let message =

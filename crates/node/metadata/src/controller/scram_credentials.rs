@@ -8,7 +8,7 @@ use protocol::ErrorCode;
 use protocol::generated::metadata::{MetadataRecord, RemoveUserScramCredentialRecord};
 
 use super::{ApiError, Controller, Outcome, check_record_count};
-use crate::image::{ScramCredential, ScramMechanism};
+use crate::image::{ScramCredential, ScramMechanism, scram_record};
 use crate::record::VersionedRecord;
 
 /// The fewest iterations for both mechanisms (RFC 7677).
@@ -94,7 +94,9 @@ impl Controller<'_> {
             ScramAlteration::Upsert(credential) if credential.iterations > ITERATIONS_MAX => {
                 return unacceptable("Too many iterations");
             }
-            ScramAlteration::Upsert(credential) => credential.to_record(each.mechanism, &each.user),
+            ScramAlteration::Upsert(credential) => {
+                scram_record(credential, each.mechanism, &each.user)
+            }
             ScramAlteration::Delete => {
                 let known = self.image().scram().credential(each.mechanism, &each.user);
                 if known.is_none() {

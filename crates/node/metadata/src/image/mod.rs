@@ -42,6 +42,7 @@ pub use partition::{
 };
 pub use producer_ids::ProducerIdsImage;
 pub use reader::{MetadataReader, Provenance};
+pub(crate) use scram::scram_record;
 pub use scram::{ScramCredential, ScramImage, ScramMechanism};
 pub use topics::{TopicImage, TopicsImage};
 pub use unknown::UnknownRecordsImage;

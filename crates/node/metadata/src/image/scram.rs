@@ -11,23 +11,13 @@ use protocol::generated::metadata::{
     MetadataRecord, RemoveUserScramCredentialRecord, UserScramCredentialRecord,
 };
 use security::Secret;
+pub use security::sasl::scram::ScramCredential;
 
 use super::SnapshotWriter;
 
 /// A SCRAM mechanism, with its number in records and requests.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub struct ScramMechanism(pub i8);
-
-/// The server's data for checking a password.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub struct ScramCredential {
-    pub salt: Secret<Vec<u8>>,
-    /// Verifies the proof of a client.
-    pub stored_key: Secret<Vec<u8>>,
-    /// Signs the server's answer.
-    pub server_key: Secret<Vec<u8>>,
-    pub iterations: i32,
-}
 
 /// Credentials by mechanism and user.
 #[derive(Debug, Clone, Default, PartialEq)]
@@ -42,18 +32,20 @@ impl ScramMechanism {
     pub const SHA_512: Self = Self(2);
 }
 
-impl ScramCredential {
-    /// The record that assigns it to a user.
-    pub fn to_record(&self, mechanism: ScramMechanism, user: &str) -> MetadataRecord {
-        MetadataRecord::UserScramCredential(UserScramCredentialRecord {
-            name: user.to_owned(),
-            mechanism: mechanism.0,
-            salt: self.salt.reveal().clone(),
-            stored_key: self.stored_key.reveal().clone(),
-            server_key: self.server_key.reveal().clone(),
-            iterations: self.iterations,
-        })
-    }
+/// The record that assigns a credential to a user.
+pub(crate) fn scram_record(
+    credential: &ScramCredential,
+    mechanism: ScramMechanism,
+    user: &str,
+) -> MetadataRecord {
+    MetadataRecord::UserScramCredential(UserScramCredentialRecord {
+        name: user.to_owned(),
+        mechanism: mechanism.0,
+        salt: credential.salt.reveal().clone(),
+        stored_key: credential.stored_key.reveal().clone(),
+        server_key: credential.server_key.reveal().clone(),
+        iterations: credential.iterations,
+    })
 }
 
 impl ScramImage {
@@ -79,7 +71,7 @@ impl ScramImage {
             return;
         }
         for (mechanism, user, credential) in self.iter() {
-            writer.first(credential.to_record(mechanism, user));
+            writer.first(scram_record(credential, mechanism, user));
         }
     }
 

@@ -19,7 +19,6 @@ mod topology;
 
 use super::faults::Faults;
 use super::recovery;
-use crate::history::Violation;
 use client::Consumer;
 use input::Input;
 use model::{Counts, Mismatch, Model};
@@ -37,15 +36,8 @@ pub use testbed::{Testbed, run_testbed};
 const CATCH_UP: Duration = Duration::from_secs(120);
 const CHECK_INTERVAL: Duration = Duration::from_secs(1);
 
-/// The result of a run.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub struct StreamsOutcome {
-    /// A hash of the faults, the log of the instances, and the output.
-    pub hash: u64,
-    pub counters: StreamsCounters,
-    /// The first violated invariant.
-    pub violation: Option<Violation>,
-}
+/// The result of a run. Its hash covers the faults, the log of the instances, and the output.
+pub type StreamsOutcome = crate::Outcome<StreamsCounters>;
 
 struct Run<'a> {
     testbed: Testbed<'a>,

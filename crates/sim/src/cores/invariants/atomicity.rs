@@ -5,8 +5,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use coordinator::TransactionResult;
 use protocol::ids::ProducerId;
+use protocol::records::TransactionResult;
 use storage::directories::TopicIdPartition;
 
 use super::Verdict;

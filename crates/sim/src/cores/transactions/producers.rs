@@ -6,9 +6,9 @@
 
 use std::collections::VecDeque;
 
-use coordinator::TransactionResult;
 use coordinator::transactions::{Producer, TransactionOperation};
 use protocol::ids::{BrokerId, ProducerId};
+use protocol::records::TransactionResult;
 use storage::directories::TopicIdPartition;
 
 use super::{PRODUCER_COUNT, Reply, Request, TransactionMessage, TransactionalWrite, VERSION};

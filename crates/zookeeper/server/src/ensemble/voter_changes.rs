@@ -18,7 +18,7 @@ use std::time::Duration;
 use net::transport::Address;
 use protocol::ids::LeaderEpoch;
 use quorum::Quorum;
-use raft::{Endpoint, KraftVersion, KraftVersionRange, ReplicaKey, Voter, VoterChange};
+use raft::{Endpoint, KraftVersion, ReplicaKey, Voter, VoterChange};
 use tokio::sync::{Mutex, MutexGuard};
 use tokio::time::{Instant, sleep};
 use tracing::{info, warn};
@@ -88,11 +88,7 @@ pub(super) fn as_voter(id: i32, member: Option<&Member>) -> Voter {
         host: it.host.clone(),
         port: it.port,
     });
-    Voter {
-        key: ReplicaKey { id, directory_id: None },
-        endpoints: endpoints.collect(),
-        kraft_versions: KraftVersionRange::SUPPORTED,
-    }
+    Voter::new(ReplicaKey { id, directory_id: None }, endpoints.collect())
 }
 
 impl<'a> VoterChanges<'a> {

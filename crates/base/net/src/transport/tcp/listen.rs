@@ -4,13 +4,14 @@
 //! sockets that do not listen share an address if all have `SO_REUSEADDR`, so the option is off
 //! during that time.
 
-use super::{TcpTransport, into_connection, without_address};
+use super::{TcpTransport, first_that_works, into_connection};
 use crate::BoxFuture;
 use crate::platform::would_shadow_listener;
 use crate::transport::{Acceptor, Address, Binding, Connection};
+use std::future::ready;
 use std::io::{self, ErrorKind};
 use std::net::SocketAddr;
-use tokio::net::{TcpListener, TcpSocket, lookup_host};
+use tokio::net::{TcpListener, TcpSocket};
 
 #[derive(Debug)]
 pub(super) struct TcpBinding {
@@ -27,21 +28,7 @@ struct TcpAcceptor {
 
 /// Binds the first address of the host that works, or returns the last error.
 pub(super) async fn bind(transport: &TcpTransport, address: &Address) -> io::Result<TcpBinding> {
-    let hosts: &[&str] = match address.host.as_str() {
-        // All addresses of both families, or of IPv4 alone where there is no IPv6.
-        "" => &["::", "0.0.0.0"],
-        host => &[host],
-    };
-    let mut failure = None;
-    for host in hosts {
-        for candidate in lookup_host((*host, address.port)).await? {
-            match bind_exclusively(transport, candidate) {
-                Ok(binding) => return Ok(binding),
-                Err(error) => failure = Some(error),
-            }
-        }
-    }
-    Err(failure.unwrap_or_else(|| without_address(&address.host)))
+    first_that_works(address, |candidate| ready(bind_exclusively(transport, candidate))).await
 }
 
 fn bind_exclusively(transport: &TcpTransport, address: SocketAddr) -> io::Result<TcpBinding> {

@@ -4,9 +4,8 @@ use protocol::Uuid;
 use protocol::ids::Offset;
 use protocol::time::Now;
 use raft::{
-    Context, ElectionState, Endpoint, FetchPosition, KraftVersion, KraftVersionRange, LogView,
-    OffsetAndEpoch, Raft, Replica, ReplicaKey, SnapshotHeader, Timeouts, Voter, VoterHistory,
-    VoterSet,
+    Context, ElectionState, Endpoint, FetchPosition, KraftVersion, LogView, OffsetAndEpoch, Raft,
+    Replica, ReplicaKey, SnapshotHeader, Timeouts, Voter, VoterHistory, VoterSet,
 };
 
 use super::network::Request;
@@ -58,15 +57,10 @@ pub(crate) struct Parked {
 /// A voter in its first directory.
 fn voter(id: i32) -> Voter {
     let directory_id = u128::try_from(id).unwrap();
-    Voter {
-        key: ReplicaKey { id, directory_id: Some(Uuid::from_u128(directory_id)) },
-        endpoints: vec![Endpoint {
-            name: "CONTROLLER".to_owned(),
-            host: format!("node-{id}"),
-            port: 9093,
-        }],
-        kraft_versions: KraftVersionRange::SUPPORTED,
-    }
+    let key = ReplicaKey { id, directory_id: Some(Uuid::from_u128(directory_id)) };
+    let endpoint =
+        Endpoint { name: "CONTROLLER".to_owned(), host: format!("node-{id}"), port: 9093 };
+    Voter::new(key, vec![endpoint])
 }
 
 impl Life {

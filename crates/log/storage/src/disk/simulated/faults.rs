@@ -85,6 +85,17 @@ impl Faults {
 }
 
 impl Fault {
+    /// A failure of the next such operation.
+    pub fn new(operation: Operation, path_suffix: impl Into<String>, kind: DiskErrorKind) -> Self {
+        Self { operation, path_suffix: path_suffix.into(), successes_before: 0, kind }
+    }
+
+    /// Lets this number of such operations succeed first.
+    #[must_use]
+    pub fn after(self, successes_before: u64) -> Self {
+        Self { successes_before, ..self }
+    }
+
     fn matches(&self, operation: Operation, path: &Path) -> bool {
         let path = path.as_os_str().as_encoded_bytes();
         self.operation == operation && path.ends_with(self.path_suffix.as_bytes())

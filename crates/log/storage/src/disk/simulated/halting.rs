@@ -1,4 +1,5 @@
 //! A disk on which a process stops for ever at a given operation, as if its power had been cut.
+//! It can also be slow, so that operations overlap.
 //!
 //! Not the job of this module: what is on the disk then. The crash is the owner's to order, of the
 //! [`SimulatedDisk`] below.
@@ -17,32 +18,49 @@ use crate::disk::{
 #[derive(Debug)]
 pub struct HaltingDisk {
     disk: Arc<SimulatedDisk>,
-    left: Arc<AtomicU64>,
+    gate: Arc<Gate>,
 }
 
 #[derive(Debug)]
 struct HaltingFile {
     file: Arc<dyn DiskFile>,
-    left: Arc<AtomicU64>,
+    gate: Arc<Gate>,
+}
+
+/// Delays or stops the operations of a disk and its files.
+#[derive(Debug)]
+struct Gate {
+    left: AtomicU64,
+    is_slow: bool,
 }
 
 impl HaltingDisk {
     /// Does `operations` on `disk`.
     pub fn new(disk: &Arc<SimulatedDisk>, operations: u64) -> Self {
-        Self { disk: disk.clone(), left: Arc::new(AtomicU64::new(operations)) }
+        let gate = Gate { left: operations.into(), is_slow: false };
+        Self { disk: disk.clone(), gate: Arc::new(gate) }
+    }
+
+    /// Yields once before each operation on `disk`.
+    pub fn slow(disk: &Arc<SimulatedDisk>) -> Self {
+        let gate = Gate { left: u64::MAX.into(), is_slow: true };
+        Self { disk: disk.clone(), gate: Arc::new(gate) }
     }
 
     /// Does so many operations from now on.
     pub fn allow(&self, operations: u64) {
-        self.left.store(operations, Ordering::Relaxed);
+        self.gate.left.store(operations, Ordering::Relaxed);
     }
 }
 
 /// Does the operation, or never ends.
-async fn perform<T>(left: &AtomicU64, operation: DiskFuture<'_, T>) -> Result<T, DiskError> {
+async fn perform<T>(gate: &Gate, operation: DiskFuture<'_, T>) -> Result<T, DiskError> {
     let count = |left: u64| left.checked_sub(1);
-    if left.fetch_update(Ordering::Relaxed, Ordering::Relaxed, count).is_err() {
+    if gate.left.fetch_update(Ordering::Relaxed, Ordering::Relaxed, count).is_err() {
         std::future::pending::<()>().await;
+    }
+    if gate.is_slow {
+        tokio::task::yield_now().await;
     }
     operation.await
 }
@@ -50,81 +68,81 @@ async fn perform<T>(left: &AtomicU64, operation: DiskFuture<'_, T>) -> Result<T,
 impl Disk for HaltingDisk {
     fn open<'a>(&'a self, path: &'a Path, mode: OpenMode) -> DiskFuture<'a, Arc<dyn DiskFile>> {
         Box::pin(async move {
-            let file = perform(&self.left, self.disk.open(path, mode)).await?;
-            let left = self.left.clone();
-            let file: Arc<dyn DiskFile> = Arc::new(HaltingFile { file, left });
+            let file = perform(&self.gate, self.disk.open(path, mode)).await?;
+            let gate = self.gate.clone();
+            let file: Arc<dyn DiskFile> = Arc::new(HaltingFile { file, gate });
             Ok(file)
         })
     }
 
     fn list<'a>(&'a self, directory: &'a Path) -> DiskFuture<'a, Vec<DirectoryEntry>> {
-        Box::pin(perform(&self.left, self.disk.list(directory)))
+        Box::pin(perform(&self.gate, self.disk.list(directory)))
     }
 
     fn create_directories<'a>(&'a self, directory: &'a Path) -> DiskFuture<'a, ()> {
-        Box::pin(perform(&self.left, self.disk.create_directories(directory)))
+        Box::pin(perform(&self.gate, self.disk.create_directories(directory)))
     }
 
     fn rename<'a>(&'a self, from: &'a Path, to: &'a Path) -> DiskFuture<'a, ()> {
-        Box::pin(perform(&self.left, self.disk.rename(from, to)))
+        Box::pin(perform(&self.gate, self.disk.rename(from, to)))
     }
 
     fn set_read_only<'a>(&'a self, path: &'a Path) -> DiskFuture<'a, ()> {
-        Box::pin(perform(&self.left, self.disk.set_read_only(path)))
+        Box::pin(perform(&self.gate, self.disk.set_read_only(path)))
     }
 
     fn remove_file<'a>(&'a self, path: &'a Path) -> DiskFuture<'a, ()> {
-        Box::pin(perform(&self.left, self.disk.remove_file(path)))
+        Box::pin(perform(&self.gate, self.disk.remove_file(path)))
     }
 
     fn remove_directory<'a>(&'a self, directory: &'a Path) -> DiskFuture<'a, ()> {
-        Box::pin(perform(&self.left, self.disk.remove_directory(directory)))
+        Box::pin(perform(&self.gate, self.disk.remove_directory(directory)))
     }
 
     fn sync_directory<'a>(&'a self, directory: &'a Path) -> DiskFuture<'a, ()> {
-        Box::pin(perform(&self.left, self.disk.sync_directory(directory)))
+        Box::pin(perform(&self.gate, self.disk.sync_directory(directory)))
     }
 
     fn space<'a>(&'a self, directory: &'a Path) -> DiskFuture<'a, DiskSpace> {
-        Box::pin(perform(&self.left, self.disk.space(directory)))
+        Box::pin(perform(&self.gate, self.disk.space(directory)))
     }
 
     fn lock<'a>(&'a self, path: &'a Path) -> DiskFuture<'a, Box<dyn DiskLock>> {
-        Box::pin(perform(&self.left, self.disk.lock(path)))
+        Box::pin(perform(&self.gate, self.disk.lock(path)))
     }
 }
 
 impl DiskFile for HaltingFile {
     fn size(&self) -> DiskFuture<'_, u64> {
-        Box::pin(perform(&self.left, self.file.size()))
+        Box::pin(perform(&self.gate, self.file.size()))
     }
 
     fn read_at<'a>(&'a self, buffer: &'a mut [u8], position: u64) -> DiskFuture<'a, usize> {
-        Box::pin(perform(&self.left, self.file.read_at(buffer, position)))
+        Box::pin(perform(&self.gate, self.file.read_at(buffer, position)))
     }
 
     fn next_data(&self, position: u64) -> DiskFuture<'_, Option<u64>> {
-        Box::pin(perform(&self.left, self.file.next_data(position)))
+        Box::pin(perform(&self.gate, self.file.next_data(position)))
     }
 
     fn write_at<'a>(&'a self, parts: &'a [&'a [u8]], position: u64) -> DiskFuture<'a, ()> {
-        Box::pin(perform(&self.left, self.file.write_at(parts, position)))
+        Box::pin(perform(&self.gate, self.file.write_at(parts, position)))
     }
 
     fn sync(&self) -> DiskFuture<'_, ()> {
-        Box::pin(perform(&self.left, self.file.sync()))
+        Box::pin(perform(&self.gate, self.file.sync()))
     }
 
     fn set_size(&self, size: u64) -> DiskFuture<'_, ()> {
-        Box::pin(perform(&self.left, self.file.set_size(size)))
+        Box::pin(perform(&self.gate, self.file.set_size(size)))
     }
 
     fn modified_ms(&self) -> DiskFuture<'_, Option<i64>> {
-        Box::pin(perform(&self.left, self.file.modified_ms()))
+        Box::pin(perform(&self.gate, self.file.modified_ms()))
     }
 
     fn set_modified_ms(&self, time_ms: i64) -> DiskFuture<'_, ()> {
-        Box::pin(perform(&self.left, self.file.set_modified_ms(time_ms)))
+        Box::pin(perform(&self.gate, self.file.set_modified_ms(time_ms)))
     }
 
     fn system_file(&self) -> DiskFuture<'_, Option<Arc<fs::File>>> {

@@ -304,12 +304,7 @@ fn a_full_disk_refuses_appends_until_there_is_space_again() {
     let mut fixture = Fixture::new(small());
     fixture.append(Records::plain(&[NOW_MS]).build()).unwrap();
     let before = fixture.read_from(Offset(0), 1 << 20);
-    fixture.disk.order_fault(Fault {
-        operation: Operation::Write,
-        path_suffix: ".log".to_owned(),
-        successes_before: 0,
-        kind: DiskErrorKind::NoSpace,
-    });
+    fixture.disk.order_fault(Fault::new(Operation::Write, ".log", DiskErrorKind::NoSpace));
     let refused = fixture.append(Records::plain(&[NOW_MS, NOW_MS]).build()).unwrap_err();
     assert!(matches!(refused, AppendError::Log(LogError::Disk(_))), "{refused}");
     assert!(fixture.health.failure().is_none());
@@ -327,12 +322,7 @@ fn a_snapshot_of_the_producers_that_finds_no_space_is_saved_by_a_later_flush() {
     while !fixture.log.is_flush_due(NOW_MS) {
         fixture.append(Records::plain(&[NOW_MS]).build()).unwrap();
     }
-    fixture.disk.order_fault(Fault {
-        operation: Operation::Write,
-        path_suffix: ".snapshot.tmp".to_owned(),
-        successes_before: 0,
-        kind: DiskErrorKind::NoSpace,
-    });
+    fixture.disk.order_fault(Fault::new(Operation::Write, ".snapshot.tmp", DiskErrorKind::NoSpace));
     let end = fixture.log.log_end_offset();
     run(fixture.log.flush(end, NOW_MS)).unwrap();
     assert!(fixture.health.failure().is_none());
@@ -349,12 +339,7 @@ fn a_failed_write_or_sync_takes_the_directory_offline() {
     for (operation, suffix) in [(Operation::Write, ".log"), (Operation::Sync, ".index")] {
         let mut fixture = Fixture::new(small());
         fixture.append(Records::plain(&[NOW_MS]).build()).unwrap();
-        fixture.disk.order_fault(Fault {
-            operation,
-            path_suffix: suffix.to_owned(),
-            successes_before: 0,
-            kind: DiskErrorKind::Failed,
-        });
+        fixture.disk.order_fault(Fault::new(operation, suffix, DiskErrorKind::Failed));
         if operation == Operation::Write {
             fixture.append(Records::plain(&[NOW_MS]).build()).unwrap_err();
         } else {

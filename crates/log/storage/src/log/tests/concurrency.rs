@@ -1,121 +1,10 @@
 //! Operations that overlap, and operations that are given up half-way, on a disk that takes its
 //! time.
 
-use std::fs;
-
 use super::*;
-use crate::disk::{
-    DirectoryEntry, DiskError, DiskFile, DiskFuture, DiskLock, DiskSpace, OpenMode, with_suffix,
-};
+use crate::disk::simulated::HaltingDisk;
+use crate::disk::{OpenMode, with_suffix};
 use protocol::records::BatchHeader;
-
-/// A disk that waits once before everything it does.
-#[derive(Debug)]
-struct SlowDisk(Arc<SimulatedDisk>);
-
-#[derive(Debug)]
-struct SlowFile(Arc<dyn DiskFile>);
-
-/// Waits once.
-async fn pause() {
-    let mut paused = false;
-    std::future::poll_fn(|_| match std::mem::replace(&mut paused, true) {
-        true => Poll::Ready(()),
-        false => Poll::Pending,
-    })
-    .await;
-}
-
-fn slow<'a, T: 'a>(operation: DiskFuture<'a, T>) -> DiskFuture<'a, T> {
-    Box::pin(async {
-        pause().await;
-        operation.await
-    })
-}
-
-impl Disk for SlowDisk {
-    fn open<'a>(&'a self, path: &'a Path, mode: OpenMode) -> DiskFuture<'a, Arc<dyn DiskFile>> {
-        Box::pin(async move {
-            pause().await;
-            let file: Arc<dyn DiskFile> = Arc::new(SlowFile(self.0.open(path, mode).await?));
-            Ok::<_, DiskError>(file)
-        })
-    }
-
-    fn list<'a>(&'a self, directory: &'a Path) -> DiskFuture<'a, Vec<DirectoryEntry>> {
-        slow(self.0.list(directory))
-    }
-
-    fn create_directories<'a>(&'a self, directory: &'a Path) -> DiskFuture<'a, ()> {
-        slow(self.0.create_directories(directory))
-    }
-
-    fn rename<'a>(&'a self, from: &'a Path, to: &'a Path) -> DiskFuture<'a, ()> {
-        slow(self.0.rename(from, to))
-    }
-
-    fn set_read_only<'a>(&'a self, path: &'a Path) -> DiskFuture<'a, ()> {
-        slow(self.0.set_read_only(path))
-    }
-
-    fn remove_file<'a>(&'a self, path: &'a Path) -> DiskFuture<'a, ()> {
-        slow(self.0.remove_file(path))
-    }
-
-    fn remove_directory<'a>(&'a self, directory: &'a Path) -> DiskFuture<'a, ()> {
-        slow(self.0.remove_directory(directory))
-    }
-
-    fn sync_directory<'a>(&'a self, directory: &'a Path) -> DiskFuture<'a, ()> {
-        slow(self.0.sync_directory(directory))
-    }
-
-    fn space<'a>(&'a self, directory: &'a Path) -> DiskFuture<'a, DiskSpace> {
-        slow(self.0.space(directory))
-    }
-
-    fn lock<'a>(&'a self, path: &'a Path) -> DiskFuture<'a, Box<dyn DiskLock>> {
-        slow(self.0.lock(path))
-    }
-}
-
-impl DiskFile for SlowFile {
-    fn size(&self) -> DiskFuture<'_, u64> {
-        slow(self.0.size())
-    }
-
-    fn read_at<'a>(&'a self, buffer: &'a mut [u8], position: u64) -> DiskFuture<'a, usize> {
-        slow(self.0.read_at(buffer, position))
-    }
-
-    fn next_data(&self, position: u64) -> DiskFuture<'_, Option<u64>> {
-        slow(self.0.next_data(position))
-    }
-
-    fn write_at<'a>(&'a self, parts: &'a [&'a [u8]], position: u64) -> DiskFuture<'a, ()> {
-        slow(self.0.write_at(parts, position))
-    }
-
-    fn sync(&self) -> DiskFuture<'_, ()> {
-        slow(self.0.sync())
-    }
-
-    fn set_size(&self, size: u64) -> DiskFuture<'_, ()> {
-        slow(self.0.set_size(size))
-    }
-
-    fn modified_ms(&self) -> DiskFuture<'_, Option<i64>> {
-        slow(self.0.modified_ms())
-    }
-
-    fn set_modified_ms(&self, time_ms: i64) -> DiskFuture<'_, ()> {
-        slow(self.0.set_modified_ms(time_ms))
-    }
-
-    fn system_file(&self) -> DiskFuture<'_, Option<Arc<fs::File>>> {
-        slow(self.0.system_file())
-    }
-}
 
 /// A log on a slow disk with some batches, the first of them flushed.
 fn filled(seed: u64) -> Fixture {
@@ -124,7 +13,7 @@ fn filled(seed: u64) -> Fixture {
         fixture.append(Records::plain(&[NOW_MS]).build()).unwrap();
     }
     fixture.restart();
-    let disk: Arc<dyn Disk> = Arc::new(SlowDisk(fixture.disk.clone()));
+    let disk: Arc<dyn Disk> = Arc::new(HaltingDisk::slow(&fixture.disk));
     let options = OpenOptions { recovery_point: Offset(20), ..options(&fixture.config, true) };
     run(fixture.log.close(NOW_MS)).unwrap();
     fixture.log = finish(Log::open(disk, fixture.health.clone(), options)).unwrap();
@@ -134,31 +23,18 @@ fn filled(seed: u64) -> Fixture {
 /// Polls a future until it is done.
 fn finish<T>(future: impl Future<Output = T>) -> T {
     let mut future = pin!(future);
-    let mut context = Context::from_waker(Waker::noop());
     loop {
-        if let Poll::Ready(done) = future.as_mut().poll(&mut context) {
+        if let Some(done) = poll_once(&mut future) {
             return done;
         }
     }
 }
 
-/// Polls a future so many times, then gives it up; returns its outcome if it was done before.
-fn give_up<T>(future: impl Future<Output = T>, polls: usize) -> Option<T> {
+/// Polls a future at most `polls` times, then drops it. Returns its outcome if it completed.
+fn poll_up_to<T>(future: impl Future<Output = T>, polls: usize) -> Option<T> {
     let mut future = pin!(future);
-    let mut context = Context::from_waker(Waker::noop());
-    (0..polls).find_map(|_| match future.as_mut().poll(&mut context) {
-        Poll::Ready(done) => Some(done),
-        Poll::Pending => None,
-    })
+    (0..polls).find_map(|_| poll_once(&mut future))
 }
-
-const APPEND: LeaderAppend = LeaderAppend {
-    leader_epoch: LeaderEpoch(1),
-    origin: AppendOrigin::Client,
-    produce_version: 9,
-    now_ms: NOW_MS,
-    guard: None,
-};
 
 /// A batch with values of this size, by which it is known again.
 fn batch(value_bytes: usize) -> Vec<u8> {
@@ -171,12 +47,7 @@ fn sizes(log: &Log, from: i64) -> Vec<usize> {
     let (mut offset, upper_bound) = (Offset(from), log.log_end_offset());
     let mut sizes = Vec::new();
     loop {
-        let request = ReadRequest {
-            fetch_offset: offset,
-            size_max: 1,
-            upper_bound,
-            at_least_one_batch: true,
-        };
+        let request = ReadRequest::new(offset, upper_bound, 1);
         match finish(log.read(&request)).unwrap() {
             ReadOutcome::Slice(slice) => sizes.push(slice.size),
             ReadOutcome::AtEnd => return sizes,
@@ -217,7 +88,7 @@ fn given_up_append(value_bytes: usize, polls: usize) -> (Fixture, Vec<usize>, bo
     let mut codecs = Codecs::default();
     let mut bytes = first.clone();
     let append = fixture.log.append_as_leader(&mut bytes, &APPEND, &mut codecs);
-    let done = give_up(append, polls).is_some();
+    let done = poll_up_to(append, polls).is_some();
     let kept = fixture.log.log_end_offset() == Offset(21);
     assert!(kept || !done);
     let mut bytes = second.clone();
@@ -254,14 +125,10 @@ fn appends_go_on_while_a_flush_syncs() {
         finish(fixture.log.append_as_leader(&mut batch(10), &APPEND, &mut codecs)).unwrap();
         {
             let mut flush = pin!(fixture.log.flush(Offset(i64::MAX), NOW_MS));
-            let mut context = Context::from_waker(Waker::noop());
-            let mut done = false;
-            for _ in 0..polls {
-                done = done || flush.as_mut().poll(&mut context).is_ready();
-            }
+            let done = poll_up_to(&mut flush, polls as usize).is_some();
             let mut bytes = batch(20);
             let append = fixture.log.append_as_leader(&mut bytes, &APPEND, &mut codecs);
-            let appended = give_up(append, 50).is_some();
+            let appended = poll_up_to(append, 50).is_some();
             overlapped += u32::from(appended && !done && polls > 0);
             if !done {
                 finish(flush).unwrap();
@@ -278,28 +145,11 @@ fn appends_go_on_while_a_flush_syncs() {
 fn a_read_that_a_truncation_overtakes_answers_with_what_is_left() {
     for polls in 0..30 {
         let fixture = filled(polls);
-        let request = ReadRequest {
-            fetch_offset: Offset(12),
-            size_max: 1 << 20,
-            upper_bound: Offset(20),
-            at_least_one_batch: true,
-        };
+        let request = ReadRequest::new(Offset(12), Offset(20), 1 << 20);
         let mut read = pin!(fixture.log.read(&request));
-        let mut context = Context::from_waker(Waker::noop());
-        let mut done = None;
-        for _ in 0..polls {
-            if done.is_none()
-                && let Poll::Ready(outcome) = read.as_mut().poll(&mut context)
-            {
-                done = Some(outcome);
-            }
-        }
+        let done = poll_up_to(&mut read, polls as usize);
         finish(fixture.log.truncate_to(Offset(5), NOW_MS)).unwrap();
-        let outcome = match done {
-            Some(outcome) => outcome,
-            None => finish(read),
-        };
-        outcome.unwrap();
+        done.unwrap_or_else(|| finish(read)).unwrap();
         assert_eq!(fixture.log.log_end_offset(), Offset(5));
     }
 }
@@ -309,12 +159,7 @@ fn a_look_that_a_removal_overtakes_is_no_failure_of_the_disk() {
     for polls in 0..30 {
         let fixture = filled(polls as u64);
         let log = &fixture.log;
-        let request = ReadRequest {
-            fetch_offset: Offset(2),
-            size_max: 1 << 20,
-            upper_bound: Offset(20),
-            at_least_one_batch: true,
-        };
+        let request = ReadRequest::new(Offset(2), Offset(20), 1 << 20);
         let removal = async {
             log.advance_log_start(Offset(20)).await.unwrap();
             assert!(log.apply_retention(Offset(20), NOW_MS).await.unwrap() > 0);
@@ -338,8 +183,7 @@ fn a_partition_is_deleted_while_its_old_files_are_being_removed() {
     finish(log.advance_log_start(Offset(20))).unwrap();
     finish(log.apply_retention(Offset(20), NOW_MS)).unwrap();
     let mut removal = pin!(log.delete_due(i64::MAX));
-    let mut context = Context::from_waker(Waker::noop());
-    assert!(removal.as_mut().poll(&mut context).is_pending());
+    assert!(poll_once(removal.as_mut()).is_none());
     finish(log.retire(Path::new("topic-0-delete"))).unwrap();
     finish(removal).unwrap();
     assert!(fixture.health.failure().is_none());
@@ -352,23 +196,10 @@ fn overlap<T, U>(
     second: impl Future<Output = U>,
 ) -> (T, U) {
     let (mut first, mut second) = (pin!(first), pin!(second));
-    let mut context = Context::from_waker(Waker::noop());
-    let (mut of_first, mut of_second) = (None, None);
-    for round in 0.. {
-        if of_first.is_none()
-            && let Poll::Ready(done) = first.as_mut().poll(&mut context)
-        {
-            of_first = Some(done);
-        }
-        if round >= polls
-            && of_second.is_none()
-            && let Poll::Ready(done) = second.as_mut().poll(&mut context)
-        {
-            of_second = Some(done);
-        }
-        if of_first.is_some() && of_second.is_some() {
-            break;
-        }
+    let (mut of_first, mut of_second) = (poll_up_to(&mut first, polls), None);
+    while of_first.is_none() || of_second.is_none() {
+        of_first = of_first.or_else(|| poll_once(&mut first));
+        of_second = of_second.or_else(|| poll_once(&mut second));
     }
     (of_first.unwrap(), of_second.unwrap())
 }
@@ -397,23 +228,10 @@ fn a_read_beside_a_truncation_behind_it_misses_nothing() {
     for polls in 0..8 {
         for polls_of_truncation in 0..60 {
             let fixture = filled(1);
-            let request = ReadRequest {
-                fetch_offset: Offset(8),
-                size_max: 1,
-                upper_bound: Offset(20),
-                at_least_one_batch: true,
-            };
-            let mut context = Context::from_waker(Waker::noop());
+            let request = ReadRequest::new(Offset(8), Offset(20), 1);
             let mut read = pin!(fixture.log.read(&request));
-            let mut outcome = None;
-            for _ in 0..polls {
-                if outcome.is_none()
-                    && let Poll::Ready(done) = read.as_mut().poll(&mut context)
-                {
-                    outcome = Some(done);
-                }
-            }
-            give_up(fixture.log.truncate_to(Offset(10), NOW_MS), polls_of_truncation);
+            let outcome = poll_up_to(&mut read, polls);
+            poll_up_to(fixture.log.truncate_to(Offset(10), NOW_MS), polls_of_truncation);
             let outcome = outcome.unwrap_or_else(|| finish(read)).unwrap();
             let ReadOutcome::Slice(slice) = outcome else {
                 panic!("{polls}, {polls_of_truncation}: nothing was read");
@@ -431,7 +249,7 @@ fn a_log_whose_files_were_left_half_way_is_not_changed_any_more() {
     let mut refused = 0;
     for polls in 0..60 {
         let mut fixture = filled(polls as u64);
-        let given_up = give_up(fixture.log.truncate_to(Offset(5), NOW_MS), polls);
+        let given_up = poll_up_to(fixture.log.truncate_to(Offset(5), NOW_MS), polls);
         let mut codecs = Codecs::default();
         let mut bytes = batch(10);
         let appended = finish(fixture.log.append_as_leader(&mut bytes, &APPEND, &mut codecs));

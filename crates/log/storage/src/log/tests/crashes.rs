@@ -76,12 +76,7 @@ fn append(
 /// Lets the operation fail after some that succeed; returns whether the schedule got to its end.
 fn check(operation: Operation, successes_before: u64, kind: DiskErrorKind) -> bool {
     let mut fixture = Fixture::with_seed(small(), successes_before);
-    fixture.disk.order_fault(Fault {
-        operation,
-        path_suffix: String::new(),
-        successes_before,
-        kind,
-    });
+    fixture.disk.order_fault(Fault::new(operation, "", kind).after(successes_before));
     let mut progress = Progress { ends: Vec::new(), flushed: Offset(0), done: false };
     let performed = perform(&mut fixture, &mut progress);
     assert_eq!(performed.is_ok(), progress.done);
@@ -168,12 +163,9 @@ fn a_disk_that_is_full_for_a_moment_closes_no_log() {
     for operation in [Operation::Write, Operation::Rename] {
         for successes_before in 0..150 {
             let mut fixture = Fixture::new(small());
-            fixture.disk.order_fault(Fault {
-                operation,
-                path_suffix: String::new(),
-                successes_before,
-                kind: DiskErrorKind::NoSpace,
-            });
+            fixture.disk.order_fault(
+                Fault::new(operation, "", DiskErrorKind::NoSpace).after(successes_before),
+            );
             let changed = change_all(&mut fixture);
             assert!(changed == expected, "{operation:?} {successes_before}");
             insist(|| run(fixture.log.flush(Offset(51), NOW_MS)));

@@ -61,12 +61,7 @@ fn check_reads(fixture: &Fixture, written: &BTreeMap<i64, Vec<u8>>, what: &str) 
     let (start, end) = (log.log_start_offset().0, log.log_end_offset().0);
     assert!(start <= end, "{what}");
     for offset in start..=end.min(start + 200) {
-        let request = ReadRequest {
-            fetch_offset: Offset(offset),
-            size_max: 1,
-            upper_bound: Offset(end),
-            at_least_one_batch: true,
-        };
+        let request = ReadRequest::new(Offset(offset), Offset(end), 1);
         let Ok(ReadOutcome::Slice(slice)) = run(log.read(&request)) else {
             continue;
         };
@@ -625,12 +620,7 @@ fn a_damaged_length_has_no_more_read_at_once_than_usual() {
     let length = run(file.size()).unwrap() as i32 - 5000;
     run(file.write_at(&[&length.to_be_bytes()], 8)).unwrap();
     fixture.reopen(true, end).unwrap();
-    let request = ReadRequest {
-        fetch_offset: Offset(0),
-        size_max: 1,
-        upper_bound: end,
-        at_least_one_batch: true,
-    };
+    let request = ReadRequest::new(Offset(0), end, 1);
     run(fixture.log.read(&request)).unwrap_err();
     assert!(fixture.read(Offset(1), 1, end).is_some());
     let largest = fixture.disk.counters().largest_read_bytes;
@@ -649,12 +639,7 @@ fn a_damaged_header_is_told_of_where_it_is_read() {
         content[position + 16] = 7;
         write(&fixture, name, &content);
         fixture.reopen(false, end).unwrap();
-        let request = ReadRequest {
-            fetch_offset: Offset(*offset),
-            size_max: 1,
-            upper_bound: end,
-            at_least_one_batch: true,
-        };
+        let request = ReadRequest::new(Offset(*offset), end, 1);
         let error = run(fixture.log.read(&request)).unwrap_err();
         assert_eq!(error.error_code(), ErrorCode::CORRUPT_MESSAGE);
         let expected = *position as u64;

@@ -47,12 +47,7 @@ fn check(value: &[u8], count: i64, damage: impl Fn(&mut Vec<u8>), what: &str) {
         let content = fixture.content(FIRST);
         fixture.reopen(is_clean, end).unwrap();
         assert_eq!(fixture.log.log_end_offset(), end, "{what}");
-        let request = ReadRequest {
-            fetch_offset: Offset(1),
-            size_max: 1,
-            upper_bound: end,
-            at_least_one_batch: true,
-        };
+        let request = ReadRequest::new(Offset(1), end, 1);
         assert!(run(fixture.log.read(&request)).is_err(), "{what}");
         for offset in (0..count).filter(|offset| *offset != 1) {
             assert_eq!(fixture.read(Offset(offset), 1, end), Some(real(offset)), "{what}");

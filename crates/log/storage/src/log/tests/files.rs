@@ -303,8 +303,7 @@ fn appends_do_not_wait_while_retention_reads_the_disk() {
     }
     fixture.disk.stall();
     let mut retention = pin!(fixture.log.apply_retention(Offset(40), NOW_MS + 5000));
-    let mut context = Context::from_waker(Waker::noop());
-    assert!(retention.as_mut().poll(&mut context).is_pending());
+    assert!(poll_once(retention.as_mut()).is_none());
     assert!(fixture.log.writer.try_lock().is_ok());
     assert!(fixture.log.flushing.try_lock().is_ok());
     fixture.disk.resume();
@@ -543,13 +542,7 @@ fn a_log_on_the_real_disk_is_written_closed_opened_and_read() {
                 OpenOptions { directory: partition.clone(), ..options(&small(), clean_stop) };
             let log = Log::open(disk.clone(), Arc::default(), opened).await.unwrap();
             assert_eq!(log.log_end_offset(), Offset(expected));
-            let append = LeaderAppend {
-                leader_epoch: LeaderEpoch(0),
-                origin: AppendOrigin::Client,
-                produce_version: 9,
-                now_ms: NOW_MS,
-                guard: None,
-            };
+            let append = LeaderAppend { leader_epoch: LeaderEpoch(0), ..APPEND };
             let mut codecs = Codecs::default();
             for _ in 0..50 {
                 let mut batch = Records::plain(&[NOW_MS]).build();
@@ -557,12 +550,7 @@ fn a_log_on_the_real_disk_is_written_closed_opened_and_read() {
             }
             expected += 50;
             for offset in 0..expected {
-                let request = ReadRequest {
-                    fetch_offset: Offset(offset),
-                    size_max: 10,
-                    upper_bound: log.log_end_offset(),
-                    at_least_one_batch: true,
-                };
+                let request = ReadRequest::new(Offset(offset), log.log_end_offset(), 10);
                 let ReadOutcome::Slice(slice) = log.read(&request).await.unwrap() else { panic!() };
                 let mut bytes = vec![0; slice.size];
                 slice.file.read_at(&mut bytes, slice.position).await.unwrap();

@@ -19,7 +19,6 @@ use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 use std::pin::pin;
 use std::sync::Arc;
-use std::task::{Context, Poll, Waker};
 
 use protocol::compression::{Codec, Compression, Compressor};
 use protocol::ids::{LeaderEpoch, Offset};
@@ -39,6 +38,13 @@ use crate::disk::simulated::{SimulatedDisk, poll_once};
 
 const DIRECTORY: &str = "topic-0";
 const NOW_MS: i64 = 1_000_000;
+const APPEND: LeaderAppend = LeaderAppend {
+    leader_epoch: LeaderEpoch(1),
+    origin: AppendOrigin::Client,
+    produce_version: 9,
+    now_ms: NOW_MS,
+    guard: None,
+};
 
 /// A log on a simulated disk.
 struct Fixture {
@@ -82,13 +88,8 @@ impl Fixture {
         origin: AppendOrigin,
         batch: &mut [u8],
     ) -> Result<Appended, AppendError> {
-        let append = LeaderAppend {
-            leader_epoch: self.leader_epoch,
-            origin,
-            produce_version: 9,
-            now_ms: self.now_ms,
-            guard: None,
-        };
+        let append =
+            LeaderAppend { leader_epoch: self.leader_epoch, origin, now_ms: self.now_ms, ..APPEND };
         run(self.log.append_as_leader(batch, &append, &mut self.codecs))
     }
 
@@ -208,8 +209,7 @@ impl Fixture {
 
     /// One slice; none at the end.
     fn read(&self, offset: Offset, size_max: usize, upper_bound: Offset) -> Option<Vec<u8>> {
-        let request =
-            ReadRequest { fetch_offset: offset, size_max, upper_bound, at_least_one_batch: true };
+        let request = ReadRequest::new(offset, upper_bound, size_max);
         match run(self.log.read(&request)).unwrap() {
             ReadOutcome::Slice(slice) => {
                 let mut bytes = vec![0; slice.size];
@@ -246,18 +246,9 @@ fn open(
 
 fn options(config: &LogConfig, clean_stop: bool) -> OpenOptions {
     OpenOptions {
-        directory: PathBuf::from(DIRECTORY),
-        config: config.clone(),
-        log_start_offset: Offset::ZERO,
-        recovery_point: Offset::ZERO,
-        high_watermark: Offset::ZERO,
-        listed: None,
-        is_cleaned: false,
-        leader_epoch: None,
         clean_stop,
-        is_synced: false,
         jitter_seed: 7,
-        now_ms: NOW_MS,
+        ..OpenOptions::new(PathBuf::from(DIRECTORY), config.clone(), NOW_MS)
     }
 }
 

@@ -6,7 +6,7 @@ use protocol::ids::{CoordinatorEpoch, ProducerEpoch, ProducerId};
 
 use super::*;
 use crate::log::producers;
-use crate::producer_state::{ProducerState, TransactionOutcome};
+use crate::producer_state::ProducerState;
 use crate::transaction_index::AbortedTransaction;
 
 #[derive(Debug, Clone)]
@@ -341,7 +341,7 @@ impl World {
         for batch in &self.batches {
             if let Some(batch) = producers::of_batch(&batch.bytes, 0)
                 && let Some(completed) = state.update(&batch)
-                && completed.outcome == TransactionOutcome::Abort
+                && completed.outcome == TransactionResult::Abort
             {
                 aborted.push(AbortedTransaction::from(completed));
             }

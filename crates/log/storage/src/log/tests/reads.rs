@@ -156,16 +156,10 @@ fn a_slice_comes_with_its_own_aborted_transactions_and_not_with_all_that_follow(
 /// Reads about two batches from an offset on, and looks at what is aborted of them.
 fn check_aborted(fixture: &Fixture, offset: Offset) {
     let end = fixture.log.log_end_offset();
-    let request = ReadRequest {
-        size_max: 200,
-        upper_bound: end,
-        at_least_one_batch: true,
-        ..request(offset.0)
-    };
+    let request = ReadRequest::new(offset, end, 200);
     let ReadOutcome::Slice(slice) = read(fixture, request) else { panic!("{offset}") };
     let found = run(fixture.log.aborted_transactions_in(&slice, offset, end)).unwrap();
-    let mut bytes = vec![0; slice.size];
-    run(slice.file.read_at(&mut bytes, slice.position)).unwrap();
+    let bytes = run(fixture.log.read_slice(&slice)).unwrap();
     let (mut rest, mut next) = (bytes.as_slice(), offset);
     while let Ok(batch) = BatchView::parse(rest) {
         next = Offset(batch.header().next_offset());

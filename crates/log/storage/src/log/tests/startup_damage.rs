@@ -259,12 +259,7 @@ fn a_read_that_has_skipped_a_gap_fails_although_the_repair_ends_meanwhile() {
     let options =
         OpenOptions { leader_epoch: Some(LeaderEpoch(i32::MAX)), ..options(&small(), true) };
     let log = open(&fixture.disk, &fixture.health, options).unwrap();
-    let request = ReadRequest {
-        fetch_offset,
-        size_max: 1,
-        upper_bound: Offset(100),
-        at_least_one_batch: true,
-    };
+    let request = ReadRequest::new(fetch_offset, Offset(100), 1);
     let before = run(log.read(&request)).unwrap();
     repair_all(&log, &intact);
     let is_served = |read| matches!(read, ReadOutcome::Slice(it) if it.check_no_gap().is_ok());

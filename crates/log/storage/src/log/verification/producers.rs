@@ -7,13 +7,13 @@
 use std::path::Path;
 
 use protocol::ids::{Offset, ProducerId};
-use protocol::records::BatchHeader;
+use protocol::records::{BatchHeader, TransactionResult};
 
 use super::Fault;
 use crate::disk::{self, Disk, DiskError};
 use crate::log::replay::Replay;
 use crate::names::{LogFileKind, LogFileName};
-use crate::producer_state::{ProducerEntry, ProducerSnapshot, ProducerState, TransactionOutcome};
+use crate::producer_state::{ProducerEntry, ProducerSnapshot, ProducerState};
 use crate::transaction_index::{AbortedTransaction, TransactionIndex};
 
 /// Far above what a snapshot or an index of aborted transactions comes to.
@@ -56,7 +56,7 @@ impl Producers {
             return;
         };
         if let Some(completed) = replay.note(header, bytes)
-            && completed.outcome == TransactionOutcome::Abort
+            && completed.outcome == TransactionResult::Abort
         {
             self.aborted.push(AbortedTransaction::from(completed));
         }

@@ -47,7 +47,7 @@ impl GuardedLog {
     }
 
     fn end(&mut self, epoch: i16) {
-        let marker = marker(self.log.end, epoch, 1, TransactionOutcome::Abort);
+        let marker = marker(self.log.end, epoch, 1, TransactionResult::Abort);
         self.guards.on_appended(&marker);
         self.log.append(marker, TRANSACTIONS_1).unwrap();
     }

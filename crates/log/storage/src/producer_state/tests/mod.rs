@@ -4,6 +4,7 @@ mod guards;
 mod model;
 
 use protocol::ids::{CoordinatorEpoch, ProducerEpoch};
+use protocol::records::TransactionResult;
 
 use super::*;
 
@@ -90,7 +91,7 @@ fn marker(
     offset: i64,
     epoch: i16,
     coordinator_epoch: i32,
-    outcome: TransactionOutcome,
+    outcome: TransactionResult,
 ) -> ProducerBatch {
     ProducerBatch {
         content: ProducerBatchContent::EndTransaction(EndTransaction {
@@ -102,7 +103,7 @@ fn marker(
 }
 
 fn abort(offset: i64, epoch: i16, coordinator_epoch: i32) -> ProducerBatch {
-    marker(offset, epoch, coordinator_epoch, TransactionOutcome::Abort)
+    marker(offset, epoch, coordinator_epoch, TransactionResult::Abort)
 }
 
 fn of_producer(id: i64, batch: ProducerBatch) -> ProducerBatch {
@@ -213,7 +214,7 @@ fn a_transaction_holds_the_stable_offset_until_its_marker_is_replicated() {
     let completed = log.append(abort(3, 0, 5), TRANSACTIONS_1).unwrap().unwrap();
     assert_eq!(completed.first_offset, Offset(1));
     assert_eq!(completed.last_offset, Offset(3));
-    assert_eq!(completed.outcome, TransactionOutcome::Abort);
+    assert_eq!(completed.outcome, TransactionResult::Abort);
     assert_eq!(completed.last_stable_offset, Offset(4));
     log.state.on_high_watermark(Offset(3));
     assert_eq!(log.state.first_unstable_offset(), Some(Offset(1)));

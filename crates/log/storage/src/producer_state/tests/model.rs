@@ -19,7 +19,7 @@ enum Step {
         producer: i64,
         epochs_later: i16,
         coordinator_epochs_later: i32,
-        outcome: TransactionOutcome,
+        outcome: TransactionResult,
         origin: AppendOrigin,
     },
     Replicate {
@@ -50,7 +50,7 @@ fn any_step() -> impl Strategy<Value = Step> {
         1 => Just(AppendOrigin::Coordinator),
         1 => Just(AppendOrigin::Replication),
     ];
-    let outcome = prop_oneof![Just(TransactionOutcome::Commit), Just(TransactionOutcome::Abort)];
+    let outcome = prop_oneof![Just(TransactionResult::Commit), Just(TransactionResult::Abort)];
     let end_origin = prop_oneof![Just(TRANSACTIONS_1), Just(TRANSACTIONS_2)];
     prop_oneof![
         8 => (0..3_i64, epochs_later(), sequence, 1..4, any::<bool>(), origin).prop_map(

@@ -5,6 +5,7 @@ use crate::testing::control_plane::NODE;
 use crate::testing::node::{
     COMPACTED, Node, STAMPED, T, WALL_MS, batch, batch_from, compressed, message_set,
 };
+use crate::testing::partitions::follower_fetch;
 use crate::testing::records;
 use crate::testing::transactions::transactional_batch;
 use protocol::compression::{Codec, Compression, Decompressor};
@@ -13,12 +14,11 @@ use protocol::generated::produce_response::{
     LeaderIdAndEpoch, PartitionProduceResponse, ProduceResponse,
 };
 use protocol::generated::{MetadataRequest, ProduceRequest};
-use protocol::ids::{BrokerEpoch, BrokerId, LeaderEpoch, Offset};
+use protocol::ids::Offset;
 use protocol::records::legacy::MessageFormat;
 use protocol::records::{BatchTemplate, Batches, ProducerFields};
 use protocol::wire::Records;
 use protocol::{ErrorCode, Uuid};
-use replica::FollowerFetch;
 use std::sync::atomic::Ordering;
 use std::time::Duration;
 use tokio::time::Instant;
@@ -188,16 +188,8 @@ async fn all_replicas_in_sync_are_waited_for_without_the_bytes_of_the_request() 
         while node.partition(T, 1).log().log_end_offset() == Offset(0) {
             tokio::task::yield_now().await;
         }
-        let fetch = FollowerFetch {
-            replica: BrokerId(2),
-            broker_epoch: BrokerEpoch(10),
-            current_leader_epoch: LeaderEpoch(0),
-            fetch_offset: Offset(1),
-            last_fetched_epoch: Some(LeaderEpoch(0)),
-            log_start_offset: Offset(0),
-        };
         let limits = crate::partitions::ReadLimits { size_max: 1_000, at_least_one_batch: true };
-        partition.read_for_follower(&fetch, limits).await.unwrap();
+        partition.read_for_follower(&follower_fetch(1), limits).await.unwrap();
     };
     let (answer, ()) = tokio::join!(answering, replicating);
     let response = answer.decode().unwrap();
@@ -259,16 +251,8 @@ async fn a_leader_that_is_cut_off_sends_producers_to_the_next_one() {
     assert!(leaders.clone().all(|(leader, _)| leader != NODE), "{topic:?}");
     assert!(leaders.into_iter().any(|leader| leader == (-1, ErrorCode::LEADER_NOT_AVAILABLE)));
     // Only the controller is away while others copy.
-    let fetch = FollowerFetch {
-        replica: BrokerId(2),
-        broker_epoch: BrokerEpoch(10),
-        current_leader_epoch: LeaderEpoch(0),
-        fetch_offset: Offset(0),
-        last_fetched_epoch: None,
-        log_start_offset: Offset(0),
-    };
     let limits = crate::partitions::ReadLimits { size_max: 1_000, at_least_one_batch: true };
-    node.partition(T, 3).read_for_follower(&fetch, limits).await.unwrap();
+    node.partition(T, 3).read_for_follower(&follower_fetch(0), limits).await.unwrap();
     let sent = ProduceRequest { timeout_ms: 1_500, ..sent };
     let answer = node.send(9, &sent).await;
     assert_eq!(only(&answer.decode().unwrap()).error_code, ErrorCode::REQUEST_TIMED_OUT);

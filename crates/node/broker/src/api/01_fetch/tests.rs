@@ -10,7 +10,7 @@ use crate::testing::node::{
     CONVERTED_BYTES_MAX, FETCH_BYTES_MAX, Node, SHORT, T, WALL_MS, batch, batch_from, compressed,
     partition, topic,
 };
-use crate::testing::records::broker;
+use crate::testing::records::{broker, election};
 use config::{BrokerConfig, ReplicaSelector};
 use net::request_connection::ResponseBytes;
 use protocol::compression::{Codec, Compression, Compressor, Decompressor};
@@ -377,12 +377,7 @@ async fn what_cannot_be_read_is_told_at_once_and_what_does_not_exist_in_time() {
 #[tokio::test(start_paused = true)]
 async fn who_waits_learns_that_the_leader_has_changed() {
     let node = Node::start().await;
-    let change = MetadataRecord::PartitionChange(PartitionChangeRecord {
-        partition_id: 3,
-        topic_id: T,
-        leader: 2,
-        ..PartitionChangeRecord::default()
-    });
+    let change = election(T, 3, 2);
     let request = fetch_t(vec![FetchPartition { current_leader_epoch: 0, ..part(3, 0) }]);
     let later = async {
         node.pass_ms(100).await;
@@ -492,12 +487,7 @@ async fn readers_of_committed_records_stop_before_open_transactions() {
 async fn epochs_that_do_not_fit_are_refused_and_logs_that_part_are_told_where() {
     let node = Node::start().await;
     node.fill(T, 3, &["a", "b"]).await;
-    let change = MetadataRecord::PartitionChange(PartitionChangeRecord {
-        partition_id: 3,
-        topic_id: T,
-        leader: 1,
-        ..PartitionChangeRecord::default()
-    });
+    let change = election(T, 3, 1);
     node.apply(&[change]).await;
     let with_epoch = |current_leader_epoch| {
         let part = FetchPartition { current_leader_epoch, ..part(3, 0) };

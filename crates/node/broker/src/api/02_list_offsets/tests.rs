@@ -1,10 +1,10 @@
 //! ListOffsets against a broker over a simulated disk, in virtual time.
 
 use crate::testing::node::{Node, SHORT, T, WALL_MS, batch_from};
+use crate::testing::records::election;
 use protocol::ErrorCode;
 use protocol::generated::list_offsets_request::{ListOffsetsPartition, ListOffsetsTopic};
 use protocol::generated::list_offsets_response::ListOffsetsPartitionResponse;
-use protocol::generated::metadata::{MetadataRecord, PartitionChangeRecord};
 use protocol::generated::{ListOffsetsRequest, ListOffsetsResponse};
 use protocol::records::{BatchTemplate, ProducerFields};
 use storage::log::AppendOrigin;
@@ -163,12 +163,7 @@ async fn an_isolation_level_that_does_not_exist_fails_all_partitions() {
 async fn what_is_not_known_so_early_in_an_epoch_has_an_error_that_old_clients_know() {
     let node = Node::start().await;
     node.fill(T, 3, &["a"]).await;
-    let change = MetadataRecord::PartitionChange(PartitionChangeRecord {
-        partition_id: 3,
-        topic_id: T,
-        leader: 1,
-        ..PartitionChangeRecord::default()
-    });
+    let change = election(T, 3, 1);
     node.apply(&[change]).await;
     let old = error_of(&node, 4, "t", at(3, LATEST)).await;
     assert_eq!(old, ErrorCode::LEADER_NOT_AVAILABLE);

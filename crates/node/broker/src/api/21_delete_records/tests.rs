@@ -3,11 +3,10 @@
 use crate::testing::control_plane::NODE;
 use crate::testing::node::{COMPACTED, Node, T};
 use crate::testing::records;
-use metadata::image::ResourceKind;
 use protocol::ErrorCode;
 use protocol::generated::delete_records_request::{DeleteRecordsPartition, DeleteRecordsTopic};
 use protocol::generated::metadata::{
-    BrokerRegistrationChangeRecord, ConfigRecord, MetadataRecord, PartitionRecord,
+    BrokerRegistrationChangeRecord, MetadataRecord, PartitionRecord,
 };
 use protocol::generated::{DeleteRecordsRequest, DeleteRecordsResponse};
 
@@ -50,12 +49,7 @@ async fn records_go_up_to_an_offset_or_the_high_watermark() {
 async fn each_partition_has_its_own_refusal() {
     let node = Node::start().await;
     node.fill(T, 0, &["a"]).await;
-    let only_compacted = MetadataRecord::Config(ConfigRecord {
-        resource_type: ResourceKind::TOPIC.0,
-        resource_name: "compacted".to_owned(),
-        name: "cleanup.policy".to_owned(),
-        value: Some("compact".to_owned()),
-    });
+    let only_compacted = records::topic_config("compacted", "cleanup.policy", "compact");
     node.apply(&[only_compacted]).await;
     let named = [
         ("t", 0, 2),

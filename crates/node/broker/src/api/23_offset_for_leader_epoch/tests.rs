@@ -1,8 +1,8 @@
 //! OffsetForLeaderEpoch against a broker over a simulated disk, in virtual time.
 
 use crate::testing::node::{Node, T};
+use crate::testing::records::election;
 use protocol::ErrorCode;
-use protocol::generated::metadata::{MetadataRecord, PartitionChangeRecord};
 use protocol::generated::offset_for_leader_epoch_request::{
     OffsetForLeaderPartition, OffsetForLeaderTopic,
 };
@@ -34,12 +34,7 @@ fn at(partition: i32, current_leader_epoch: i32, leader_epoch: i32) -> OffsetFor
 async fn each_epoch_ends_where_the_next_begins() {
     let node = Node::start().await;
     node.fill(T, 0, &["a", "b"]).await;
-    let change = MetadataRecord::PartitionChange(PartitionChangeRecord {
-        partition_id: 0,
-        topic_id: T,
-        leader: 1,
-        ..PartitionChangeRecord::default()
-    });
+    let change = election(T, 0, 1);
     node.apply(&[change]).await;
     node.fill(T, 0, &["c"]).await;
     for version in 2..=4 {

@@ -3,9 +3,6 @@
 
 use std::time::Duration;
 
-use protocol::generated::offset_fetch_request::{
-    OffsetFetchRequestGroup, OffsetFetchRequestTopics,
-};
 use protocol::generated::txn_offset_commit_request::{
     TxnOffsetCommitRequestPartition, TxnOffsetCommitRequestTopic,
 };
@@ -14,6 +11,7 @@ use protocol::generated::{OffsetFetchRequest, TxnOffsetCommitRequest, WriteTxnMa
 use protocol::{ErrorCode, Uuid};
 
 use crate::testing::node::{Node, T};
+use crate::testing::requests::offset_fetch_group;
 use crate::testing::transactions::ScriptedCoordinator;
 use metadata::topic_names::CONSUMER_OFFSETS;
 
@@ -67,17 +65,8 @@ async fn end(node: &Node, epoch: i16, transaction_result: bool) -> ErrorCode {
 
 /// The offset of partition 0 of `t`, or the error with which it is to be waited for.
 async fn stable_offset(node: &Node) -> Result<i64, ErrorCode> {
-    let group = OffsetFetchRequestGroup {
-        group_id: "g".into(),
-        topics: Some(vec![OffsetFetchRequestTopics {
-            name: "t".into(),
-            partition_indexes: vec![0],
-            ..OffsetFetchRequestTopics::default()
-        }]),
-        ..OffsetFetchRequestGroup::default()
-    };
     let request = OffsetFetchRequest {
-        groups: vec![group],
+        groups: vec![offset_fetch_group("g", "t")],
         require_stable: true,
         ..OffsetFetchRequest::default()
     };

@@ -1,18 +1,14 @@
 //! ListConfigResources against a broker over a simulated disk.
 
 use crate::testing::node::Node;
+use crate::testing::records::config_record;
 use metadata::image::ResourceKind;
 use protocol::ErrorCode;
 use protocol::generated::ListConfigResourcesRequest;
-use protocol::generated::metadata::{ConfigRecord, MetadataRecord};
+use protocol::generated::metadata::MetadataRecord;
 
 fn set(kind: ResourceKind, resource: &str, name: &str) -> MetadataRecord {
-    MetadataRecord::Config(ConfigRecord {
-        resource_type: kind.0,
-        resource_name: resource.to_owned(),
-        name: name.to_owned(),
-        value: Some("1000".to_owned()),
-    })
+    config_record(kind, resource, name, "1000")
 }
 
 async fn listed(node: &Node, version: i16, kinds: &[i8]) -> Result<Vec<(i8, String)>, ErrorCode> {

@@ -77,7 +77,7 @@ fn refusals<'a>(
             duplicate_name()
         } else if name == METADATA_TOPIC {
             let message = format!("Creation of internal topic {name} is prohibited.");
-            ApiError::new(ErrorCode::INVALID_REQUEST, message)
+            ApiError::invalid(message)
         } else if !may_create(name) {
             let message = "Authorization failed.";
             ApiError::new(ErrorCode::TOPIC_AUTHORIZATION_FAILED, message)

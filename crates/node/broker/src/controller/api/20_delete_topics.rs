@@ -35,7 +35,7 @@ pub(super) fn decide(
         None
     } else if request.version < FIRST_WITH_DELETION_DISABLED {
         let message = "This version does not support topic deletion.";
-        Some(ApiError::new(ErrorCode::INVALID_REQUEST, message))
+        Some(ApiError::invalid(message))
     } else {
         Some(ApiError::bare(ErrorCode::TOPIC_DELETION_DISABLED))
     };
@@ -117,7 +117,7 @@ impl<'a> Deletion<'a> {
     ) -> (BTreeMap<&'b str, usize>, BTreeMap<Uuid, usize>) {
         let mut names: Vec<&str> = asked.topic_names.iter().map(|name| &**name).collect();
         let mut ids: BTreeMap<Uuid, usize> = BTreeMap::new();
-        let invalid = |message: &str| Some(ApiError::new(ErrorCode::INVALID_REQUEST, message));
+        let invalid = |message: &str| Some(ApiError::invalid(message));
         for topic in &asked.topics {
             let id = topic.topic_id;
             match topic.name.as_deref() {
@@ -138,7 +138,7 @@ impl<'a> Deletion<'a> {
 
     fn find_by_id(&mut self, id: Uuid, count: usize) {
         if count > 1 {
-            let error = ApiError::new(ErrorCode::INVALID_REQUEST, "Duplicate topic id.");
+            let error = ApiError::invalid("Duplicate topic id.");
             return self.respond(None, id, Some(error));
         }
         let Some(topic) = self.active.image().topics().by_id(id) else {
@@ -164,7 +164,7 @@ impl<'a> Deletion<'a> {
             Some(topic) if ids.contains_key(&topic.id) => {
                 self.found.remove(&topic.id);
                 let message = "The provided topic name maps to an ID that was already supplied.";
-                let error = ApiError::new(ErrorCode::INVALID_REQUEST, message);
+                let error = ApiError::invalid(message);
                 return self.respond(Some(name), topic.id, Some(error));
             }
             Some(topic) => {

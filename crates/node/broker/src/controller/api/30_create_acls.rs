@@ -53,8 +53,7 @@ fn is_filter(creation: &AclCreation<'_>) -> bool {
 }
 
 fn acl(creation: &AclCreation<'_>) -> Result<AclBinding, ApiError> {
-    let unknown =
-        |field| ApiError::new(ErrorCode::INVALID_REQUEST, format!("Invalid {field} UNKNOWN"));
+    let unknown = |field| ApiError::invalid(format!("Invalid {field} UNKNOWN"));
     Ok(AclBinding {
         resource_type: ResourceType::from_code(creation.resource_type)
             .ok_or_else(|| unknown("resourceType"))?,

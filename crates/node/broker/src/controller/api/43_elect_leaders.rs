@@ -67,7 +67,7 @@ fn elect(
     }
     let kind = ElectionKind::from_code(asked.election_type).ok_or_else(|| {
         let message = format!("Unknown election type {}", asked.election_type);
-        ApiError::new(ErrorCode::INVALID_REQUEST, message)
+        ApiError::invalid(message)
     })?;
     let outcome = active.controller().elect_leaders(kind, named, &active.log_reports)?;
     if kind == ElectionKind::Unclean {

@@ -38,7 +38,7 @@ fn update(config: &AlterableConfig<'_>) -> Result<ConfigUpdate, ApiError> {
     let code = config.config_operation;
     let operation = ConfigOperation::from_code(code).ok_or_else(|| {
         let message = format!("Unknown operations type {code}");
-        ApiError::new(ErrorCode::INVALID_REQUEST, message)
+        ApiError::invalid(message)
     })?;
     Ok(ConfigUpdate {
         name: config.name.to_string(),

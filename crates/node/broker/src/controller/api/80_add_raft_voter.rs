@@ -12,7 +12,7 @@ use crate::controller::request::ControllerRequest;
 use metadata::controller::ApiError;
 use protocol::ErrorCode;
 use protocol::generated::{AddRaftVoterRequest, AddRaftVoterResponse};
-use raft::{Endpoint, KraftVersionRange, Voter, VoterChange};
+use raft::{Endpoint, Voter, VoterChange};
 
 pub(super) fn decide(
     active: &Active,
@@ -56,9 +56,9 @@ fn described_voter(active: &Active, asked: &AddRaftVoterRequest<'_>) -> Result<V
     let endpoints: Vec<_> = endpoints.collect();
     if endpoints.iter().any(|endpoint| endpoint.name.eq_ignore_ascii_case(default)) {
         // It tells itself what it supports when it votes.
-        return Ok(Voter { key, endpoints, kraft_versions: KraftVersionRange::SUPPORTED });
+        return Ok(Voter::new(key, endpoints));
     }
     let message =
         format!("Add voter request didn't include the endpoint for the default listener {default}");
-    Err(ApiError::new(ErrorCode::INVALID_REQUEST, message))
+    Err(ApiError::invalid(message))
 }

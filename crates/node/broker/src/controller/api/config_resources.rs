@@ -29,10 +29,7 @@ pub(super) fn alter_each(
         let refusal = match counts.get(&resource) {
             _ if !is_known(resource.kind) => Some(unknown_kind(resource.kind)),
             Some(1) => refusal(request, &resource),
-            _ => Some(ApiError::new(
-                ErrorCode::INVALID_REQUEST,
-                "Each resource must appear at most once.",
-            )),
+            _ => Some(ApiError::invalid("Each resource must appear at most once.")),
         };
         match refusal.map_or(updates, Err) {
             Ok(updates) => taken.push(ResourceUpdate { resource, updates }),
@@ -67,7 +64,7 @@ fn is_known(kind: ResourceKind) -> bool {
 
 fn unknown_kind(kind: ResourceKind) -> ApiError {
     let message = format!("Unknown resource type {}", kind.0);
-    ApiError::new(ErrorCode::INVALID_REQUEST, message)
+    ApiError::invalid(message)
 }
 
 fn refusal(request: &ControllerRequest<'_>, resource: &ConfigResource) -> Option<ApiError> {
@@ -83,7 +80,7 @@ fn refusal(request: &ControllerRequest<'_>, resource: &ConfigResource) -> Option
         }
         _ => {
             let message = "Unexpected resource type BROKER_LOGGER.";
-            return Some(ApiError::new(ErrorCode::INVALID_REQUEST, message));
+            return Some(ApiError::invalid(message));
         }
     };
     let may_alter = request.authorise(Operation::AlterConfigs, target);

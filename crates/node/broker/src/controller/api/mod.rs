@@ -146,7 +146,7 @@ fn check_acl_change(active: &Active, request: &ControllerRequest<'_>) -> Result<
 }
 
 fn duplicate_name() -> ApiError {
-    ApiError::new(ErrorCode::INVALID_REQUEST, "Duplicate topic name.")
+    ApiError::invalid("Duplicate topic name.")
 }
 
 #[cfg(test)]

@@ -10,11 +10,10 @@ use crate::testing::control_plane::{
     ControlPlane, NODE, Options, configured_topic, configured_voters, formatted_disk,
     formatted_disk_at, pass, topic,
 };
+use crate::testing::requests::{anonymous_connection, request_context};
 use metadata::features::MetadataVersion;
 use metadata::topic_names::CONSUMER_OFFSETS;
-use net::request_context::{
-    ConnectionContext, ConnectionId, ListenerName, Principal, RequestContext,
-};
+use net::request_context::{ConnectionContext, Principal, RequestContext};
 use protocol::api_key::Request;
 use protocol::generated::alter_client_quotas_request::{
     EntityData as QuotaPart, EntryData as AskedQuotas, OpData,
@@ -38,10 +37,9 @@ use protocol::generated::{
 use protocol::wire::{Message, Reader, Writer};
 use protocol::{ApiKey, ErrorCode, Uuid};
 use security::acl::AclBinding;
+use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
-use std::sync::{Arc, Mutex, OnceLock};
 use std::time::Duration;
-use tokio::time::Instant;
 
 const TOPIC: i8 = 2;
 const BROKER: i8 = 4;
@@ -49,18 +47,12 @@ const BROKER: i8 = 4;
 fn alice(key: ApiKey, version: i16) -> RequestContext {
     RequestContext {
         connection: Arc::new(ConnectionContext {
-            id: ConnectionId(1),
-            listener: ListenerName::new("PLAINTEXT"),
-            peer: "10.0.0.7:5000".parse().unwrap(),
             principal: Principal::new("User", "alice"),
-            software: OnceLock::new(),
-            sent_away_at: Mutex::default(),
+            ..anonymous_connection()
         }),
-        api_key: key,
-        api_version: version,
         correlation_id: 77,
         client_id: Some("console".into()),
-        received_at: Instant::now(),
+        ..request_context(key, version)
     }
 }
 

@@ -41,7 +41,7 @@ fn check(
 pub(super) fn replica(change: &str, id: i32, directory_id: Uuid) -> Result<ReplicaKey, ApiError> {
     if id < 0 || directory_id.is_zero() {
         let message = format!("{change} voter request didn't include a valid voter");
-        return Err(ApiError::new(ErrorCode::INVALID_REQUEST, message));
+        return Err(ApiError::invalid(message));
     }
     Ok(ReplicaKey { id, directory_id: Some(directory_id) })
 }

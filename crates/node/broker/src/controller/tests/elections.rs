@@ -2,15 +2,14 @@
 
 use super::*;
 use crate::lifecycle::BrokerLifecycle;
+use crate::testing::requests::config_request;
+use metadata::image::ResourceKind;
 use protocol::Uuid;
+use protocol::generated::AlterPartitionReassignmentsRequest;
 use protocol::generated::alter_partition_reassignments_request::{
     ReassignablePartition, ReassignableTopic,
 };
 use protocol::generated::create_topics_request::CreatableTopic;
-use protocol::generated::incremental_alter_configs_request::{
-    AlterConfigsResource, AlterableConfig,
-};
-use protocol::generated::{AlterPartitionReassignmentsRequest, IncrementalAlterConfigsRequest};
 
 const OTHER: i32 = 2;
 /// The interval of both kinds of elections.
@@ -85,18 +84,8 @@ async fn a_partition_gets_a_leader_when_its_topic_allows_unclean_elections() {
     drop(in_sync);
     pass(session + INTERVAL).await;
     assert_eq!(current_leader(&plane).await, NO_LEADER);
-    let allow = IncrementalAlterConfigsRequest {
-        resources: vec![AlterConfigsResource {
-            resource_type: 2,
-            resource_name: "t".into(),
-            configs: vec![AlterableConfig {
-                name: "unclean.leader.election.enable".into(),
-                config_operation: 0,
-                value: Some("true".into()),
-            }],
-        }],
-        validate_only: false,
-    };
+    let allow =
+        config_request(ResourceKind::TOPIC, "t", "unclean.leader.election.enable", Some("true"));
     plane.channel().ask(&allow, 1).await.unwrap();
     pass(MOMENT).await;
     assert_eq!(current_leader(&plane).await, replicas[1]);

@@ -7,9 +7,10 @@ use std::sync::Arc;
 
 use coordinator::{
     AppendId, Completed, Coordinator, Effects, GroupId, PatternFailure, Record, ReplayError,
-    Response, TopicName, TransactionResult,
+    Response, TopicName,
 };
 use protocol::ids::{LeaderEpoch, ProducerId};
+use protocol::records::TransactionResult;
 use protocol::time::Now;
 use protocol::{ErrorCode, Uuid};
 use tracing::warn;

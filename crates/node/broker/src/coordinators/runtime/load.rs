@@ -35,12 +35,7 @@ pub(crate) enum Piece {
 /// # Errors
 /// When the disk fails or the log is damaged.
 pub(crate) async fn read(log: &Log, offset: Offset, size_max: usize) -> Result<Piece, LogError> {
-    let request = ReadRequest {
-        fetch_offset: offset,
-        size_max,
-        upper_bound: log.log_end_offset(),
-        at_least_one_batch: true,
-    };
+    let request = ReadRequest::new(offset, log.log_end_offset(), size_max);
     match log.try_read(&request).await? {
         ReadOutcome::Slice(slice) => {
             slice.check_no_gap()?;

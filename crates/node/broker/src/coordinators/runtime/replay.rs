@@ -6,12 +6,12 @@
 //! Invariant: a batch is replayed whole or not at all, which the caller hears of; only control
 //! records that end no transaction are ignored.
 
-use coordinator::{Record, TransactionResult};
+use coordinator::Record;
 use protocol::compression::Decompressor;
 use protocol::ids::{Offset, ProducerId};
 use protocol::records::{
     BatchError, ControlRecordError, ControlRecordKey, ControlRecordType, INFLATED_BYTES_MAX,
-    RecordView, StoredBatch, StoredBatches,
+    RecordView, StoredBatch, StoredBatches, TransactionResult,
 };
 use thiserror::Error;
 

@@ -18,13 +18,13 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
-use coordinator::TransactionResult;
 use coordinator::transactions::{TransactionMarkers, TransactionPartition};
 use metadata::image::NO_LEADER;
 use net::connector::Connector;
 use protocol::generated::write_txn_markers_request::{WritableTxnMarker, WritableTxnMarkerTopic};
 use protocol::generated::{WriteTxnMarkersRequest, WriteTxnMarkersResponse};
 use protocol::ids::{BrokerId, Offset};
+use protocol::records::TransactionResult;
 use protocol::sync::lock;
 use protocol::{Backoff, ErrorCode};
 use tokio::runtime::Handle;

@@ -9,9 +9,10 @@ use coordinator::transactions::{
     AbandonedTransaction, AbortCause, Answer, Answered, Producer, TransactionCoordinator,
     TransactionEffects, TransactionReplayError,
 };
-use coordinator::{AppendId, Record, TransactionResult, TransactionalId};
+use coordinator::{AppendId, Record, TransactionalId};
 use protocol::ErrorCode;
 use protocol::ids::{LeaderEpoch, Offset, ProducerId};
+use protocol::records::TransactionResult;
 use protocol::time::Now;
 use tokio::sync::mpsc::WeakUnboundedSender;
 use tracing::info;

@@ -48,8 +48,6 @@ async fn begin_producer(client: &RequestConnection) -> (i64, i16) {
     let init = InitProducerIdRequest {
         transactional_id: Some("payments".into()),
         transaction_timeout_ms: 60_000,
-        producer_id: -1,
-        producer_epoch: -1,
         ..InitProducerIdRequest::default()
     };
     for _ in 0..1000 {

@@ -3,17 +3,15 @@
 use super::*;
 use crate::testing::control_plane::{CLUSTER, formatted_node, pass};
 use crate::testing::environment::directory_id;
+use crate::testing::requests::reassignment_request;
 use metadata::features::MetadataVersion;
 use net::timers::Timers;
 use net::transport::memory::{MemoryFaults, MemoryNetwork};
-use protocol::generated::alter_partition_reassignments_request::{
-    ReassignablePartition, ReassignableTopic,
-};
 use protocol::generated::create_topics_request::CreatableTopic;
 use protocol::generated::describe_quorum_request::{PartitionData, TopicData};
 use protocol::generated::{
-    AlterPartitionReassignmentsRequest, CreateTopicsRequest, CreateTopicsResponse,
-    DescribeQuorumRequest, ListPartitionReassignmentsRequest, MetadataRequest,
+    CreateTopicsRequest, CreateTopicsResponse, DescribeQuorumRequest,
+    ListPartitionReassignmentsRequest, MetadataRequest,
 };
 use protocol::topic::METADATA_TOPIC;
 use quorum::InitialVoters;
@@ -149,15 +147,9 @@ impl Machines {
     /// A client of a node.
     pub(super) async fn connect(&self, id: i32) -> RequestConnection {
         let transport = self.network.node("client", Ipv4Addr::new(10, 0, 0, 99).into());
-        let options = RequestConnectionOptions {
-            client_id: "client".to_owned(),
-            response_bytes_max: 1 << 20,
-            in_flight_count_max: 1,
-            connect_timeout: SECOND,
-        };
         let address = Address::new(address(id).to_string(), 1);
         let timers = Timers::start();
-        RequestConnection::open(&transport, &address, options, &timers).await.unwrap()
+        RequestConnection::open(&transport, &address, client_options(), &timers).await.unwrap()
     }
 }
 
@@ -171,12 +163,7 @@ pub(super) async fn create_replicated(
     partition_count: i32,
     replication_factor: i16,
 ) -> ErrorCode {
-    let topic = CreatableTopic {
-        name: name.into(),
-        num_partitions: partition_count,
-        replication_factor,
-        ..CreatableTopic::default()
-    };
+    let topic = CreatableTopic { replication_factor, ..topic(name, partition_count) };
     let request =
         CreateTopicsRequest { topics: vec![topic], timeout_ms: 1000, ..Default::default() };
     let answer = client.send(7, &request, 60 * SECOND).await.unwrap();
@@ -267,12 +254,7 @@ async fn a_broker_knows_of_reassignments_while_there_is_no_controller() {
     let second = machines.start(2, "").await.unwrap();
     // It cannot copy anything.
     machines.network.hold(address(2), address(1));
-    let partition = ReassignablePartition { partition_index: 0, replicas: Some(vec![2]) };
-    let request = AlterPartitionReassignmentsRequest {
-        timeout_ms: 1000,
-        topics: vec![ReassignableTopic { name: "t".into(), partitions: vec![partition] }],
-        ..AlterPartitionReassignmentsRequest::default()
-    };
+    let request = reassignment_request("t", &[2]);
     let answer = client.send(0, &request, 60 * SECOND).await.unwrap();
     let response = answer.decode().unwrap();
     assert_eq!(response.responses[0].partitions[0].error_code, ErrorCode::NONE);

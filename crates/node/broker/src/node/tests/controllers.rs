@@ -13,7 +13,7 @@ use protocol::generated::{AddRaftVoterRequest, DescribeClusterRequest};
 use protocol::ids::Offset;
 use protocol::time::Now;
 use quorum::{InitialVoters, METADATA_DIRECTORY};
-use raft::{Endpoint, KraftVersionRange, Voter, VoterSet};
+use raft::{Endpoint, Voter, VoterSet};
 use replica::Acks;
 use storage::disk::{read_whole, replace_whole};
 use tokio::time::timeout;
@@ -31,14 +31,10 @@ async fn formatted(id: i32, directory: usize, voters: InitialVoters) -> Arc<Simu
 
 /// The first `count` nodes as the initial voters of a dynamic quorum.
 pub(super) fn listed(count: i32) -> InitialVoters {
-    let voter = |id: i32| Voter {
-        key: ReplicaKey { id, directory_id: Some(directory_id(id as usize)) },
-        endpoints: vec![Endpoint {
-            name: "CONTROLLER".to_owned(),
-            host: address(id).to_string(),
-            port: 2,
-        }],
-        kraft_versions: KraftVersionRange::SUPPORTED,
+    let voter = |id: i32| {
+        let key = ReplicaKey { id, directory_id: Some(directory_id(id as usize)) };
+        let (name, host) = ("CONTROLLER".to_owned(), address(id).to_string());
+        Voter::new(key, vec![Endpoint { name, host, port: 2 }])
     };
     InitialVoters::Listed { voters: VoterSet::new((1..=count).map(voter)) }
 }

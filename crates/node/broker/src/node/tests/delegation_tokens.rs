@@ -1,12 +1,11 @@
 //! Delegation tokens on a broker and a separate controller, with ACLs.
 
 use super::cluster::{CONTROLLER, Machines, SECOND};
-use super::secured::peer;
+use super::secured::{peer, secured_client};
 use super::*;
 use crate::testing::control_plane::pass;
-use net::connector::{ClientSecurity, Connector};
+use net::connector::ClientSecurity;
 use net::peer::Peer;
-use net::timers::Timers;
 use protocol::generated::create_acls_request::AclCreation;
 use protocol::generated::create_delegation_token_request::CreatableRenewers;
 use protocol::generated::describe_delegation_token_request::DescribeDelegationTokenOwner;
@@ -20,7 +19,6 @@ use security::jaas::PLAIN_MODULE;
 use security::sasl::delegation::TokenHmac;
 use security::sasl::scram::ScramMechanism;
 use security::sasl::{Credentials, Mechanism};
-use tokio::sync::watch;
 
 const SECRET_KEY: &str = "delegation.token.secret.key=hush";
 const TIMEOUT: Duration = Duration::from_secs(60);
@@ -75,10 +73,7 @@ impl Cluster {
 
     fn client(&self, credentials: Credentials) -> Peer {
         let credentials = Some(net::connector::Identity::Password(credentials));
-        let transport = self.machines.network.node("client", [10, 0, 0, 99].into());
-        let connector = Connector::new(Arc::new(transport), &Timers::start())
-            .with_security(watch::channel(ClientSecurity { tls: None, credentials }).1);
-        peer(connector, 1)
+        secured_client(&self.machines, ClientSecurity { tls: None, credentials })
     }
 
     fn user(&self, name: &str) -> Peer {

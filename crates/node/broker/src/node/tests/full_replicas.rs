@@ -221,12 +221,11 @@ async fn a_leader_without_room_acknowledges_nothing_that_the_next_one_may_lack()
 async fn a_new_partition_is_led_by_a_broker_that_has_room_for_it() {
     let cluster = Cluster::start("").await;
     for index in 0..3 {
-        cluster.machines.disk(1).order_fault(Fault {
-            operation: Operation::Open,
-            path_suffix: format!("new-{index}/00000000000000000000.log"),
-            successes_before: 0,
-            kind: DiskErrorKind::NoSpace,
-        });
+        cluster.machines.disk(1).order_fault(Fault::new(
+            Operation::Open,
+            format!("new-{index}/00000000000000000000.log"),
+            DiskErrorKind::NoSpace,
+        ));
     }
     let client = cluster.machines.connect(2).await;
     assert_eq!(create_replicated(&client, "new", 3, 3).await, ErrorCode::NONE);

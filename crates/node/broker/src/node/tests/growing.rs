@@ -1,27 +1,20 @@
 //! A node that gets two others beside it. Its machine can be taken away for good then.
 
-use super::cluster::{Machines, SECOND, address};
+use super::cluster::{Machines, SECOND, address, create_replicated};
 use super::replicated::{append, replica};
 use super::*;
 use crate::testing::control_plane::{CLUSTER, formatted_node, pass};
 use crate::testing::environment::directory_id;
+use crate::testing::requests::{commit_request, reassignment_request};
 use metadata::features::{KRAFT_VERSION, MetadataVersion};
 use metadata::image::{ConfigResource, PartitionRegistration};
 use metadata::topic_names::CONSUMER_OFFSETS;
 use protocol::Uuid;
 use protocol::generated::add_raft_voter_request::Listener;
-use protocol::generated::alter_partition_reassignments_request::{
-    ReassignablePartition, ReassignableTopic,
-};
-use protocol::generated::create_topics_request::CreatableTopic;
-use protocol::generated::offset_commit_request::{
-    OffsetCommitRequestPartition, OffsetCommitRequestTopic,
-};
 use protocol::generated::offset_fetch_request::OffsetFetchRequestTopic;
 use protocol::generated::update_features_request::FeatureUpdateKey;
 use protocol::generated::{
-    AddRaftVoterRequest, AlterPartitionReassignmentsRequest, CreateTopicsRequest,
-    FindCoordinatorRequest, OffsetCommitRequest, OffsetFetchRequest, UpdateFeaturesRequest,
+    AddRaftVoterRequest, FindCoordinatorRequest, OffsetFetchRequest, UpdateFeaturesRequest,
 };
 use protocol::ids::Offset;
 use quorum::InitialVoters;
@@ -62,19 +55,6 @@ fn partition(node: &Node, topic: &str) -> Arc<PartitionRegistration> {
     Arc::clone(&published.image.topics().by_name(topic).unwrap().partitions[&0])
 }
 
-async fn create(client: &RequestConnection, name: &str) -> ErrorCode {
-    let topic = CreatableTopic {
-        name: name.into(),
-        num_partitions: 1,
-        replication_factor: 1,
-        ..CreatableTopic::default()
-    };
-    let request =
-        CreateTopicsRequest { topics: vec![topic], timeout_ms: 1000, ..Default::default() };
-    let answer = client.send(7, &request, 60 * SECOND).await.unwrap();
-    answer.decode().unwrap().topics[0].error_code
-}
-
 /// The broker that coordinates the group.
 async fn find_coordinator(client: &RequestConnection) -> i32 {
     let mut found = -1;
@@ -91,18 +71,7 @@ async fn find_coordinator(client: &RequestConnection) -> i32 {
 
 async fn commit_offset(client: &RequestConnection, offset: i64) {
     until_done("commit the offset", async || {
-        let partition = OffsetCommitRequestPartition {
-            partition_index: 0,
-            committed_offset: offset,
-            ..Default::default()
-        };
-        let topic = OffsetCommitRequestTopic {
-            name: "t".into(),
-            partitions: vec![partition],
-            ..Default::default()
-        };
-        let request =
-            OffsetCommitRequest { group_id: "g".into(), topics: vec![topic], ..Default::default() };
+        let request = commit_request(offset);
         let answer = client.send(8, &request, 60 * SECOND).await.unwrap();
         answer.decode().unwrap().topics[0].partitions[0].error_code
     })
@@ -129,12 +98,7 @@ async fn committed_offset(client: &RequestConnection) -> i64 {
 
 /// Has all three brokers copy the only partition of a topic.
 async fn spread(client: &RequestConnection, node: &Node, topic: &'static str) {
-    let moved = ReassignablePartition { partition_index: 0, replicas: Some(vec![1, 2, 3]) };
-    let request = AlterPartitionReassignmentsRequest {
-        timeout_ms: 1000,
-        topics: vec![ReassignableTopic { name: topic.into(), partitions: vec![moved] }],
-        ..Default::default()
-    };
+    let request = reassignment_request(topic, &[1, 2, 3]);
     let answer = client.send(0, &request, 60 * SECOND).await.unwrap();
     let error = answer.decode().unwrap().responses[0].partitions[0].error_code;
     assert_eq!(error, ErrorCode::NONE);
@@ -186,24 +150,12 @@ async fn outlive_the_first(voters: InitialVoters, first_keys: &str) {
     }
     let first = machines.start(1, &format!("{KEYS}{first_keys}")).await.unwrap();
     let client = machines.connect(1).await;
-    assert_eq!(create(&client, "t").await, ErrorCode::NONE);
+    assert_eq!(create_replicated(&client, "t", 1, 1).await, ErrorCode::NONE);
     for (offset, value) in [(0, "a"), (1, "b")] {
         assert_eq!(append(&first, value, Acks::All).await, Ok(Offset(offset)));
     }
-    let config = AlterableConfig {
-        name: RETENTION.into(),
-        config_operation: 0,
-        value: Some("123456789".into()),
-    };
     let resource = ConfigResource::topic("t");
-    let request = IncrementalAlterConfigsRequest {
-        resources: vec![AlterConfigsResource {
-            resource_type: resource.kind.0,
-            resource_name: "t".into(),
-            configs: vec![config],
-        }],
-        validate_only: false,
-    };
+    let request = config_request(resource.kind, "t", RETENTION, Some("123456789"));
     let answer = client.send(1, &request, 60 * SECOND).await.unwrap();
     assert_eq!(answer.decode().unwrap().responses[0].error_code, ErrorCode::NONE);
     assert_eq!(find_coordinator(&client).await, 1);
@@ -224,7 +176,7 @@ async fn outlive_the_first(voters: InitialVoters, first_keys: &str) {
         machines.network.hold(address(other), address(1));
     }
     let client = machines.connect(2).await;
-    until_done("create a topic", async || create(&client, "new").await).await;
+    until_done("create a topic", async || create_replicated(&client, "new", 1, 1).await).await;
     until_done("elect another leader", async || match partition(&second, "t").leader {
         2 | 3 => ErrorCode::NONE,
         _ => ErrorCode::LEADER_NOT_AVAILABLE,

@@ -1,15 +1,14 @@
 //! A node that stops and starts again on the same disk.
 
 use super::*;
-use crate::partitions::ProduceAppend;
 use crate::testing::control_plane::formatted_disk_at;
+use crate::testing::partitions::produce;
 use metadata::features::MetadataVersion;
 use protocol::generated::InitProducerIdRequest;
 use protocol::records::ProducerFields;
 use quorum::InitialVoters;
 use replica::Acks;
 use storage::checkpoint::{self, MetaProperties};
-use storage::log::AppendOrigin;
 
 #[tokio::test(start_paused = true)]
 async fn a_node_goes_on_with_what_it_had_when_it_stopped() {
@@ -93,24 +92,13 @@ async fn a_producer_gets_no_id_that_records_have_although_the_metadata_have_not_
         let producer = Some(ProducerFields { id, epoch: 0, base_sequence: 0 });
         let template = BatchTemplate { producer, ..BatchTemplate::new(0) };
         let mut records = records::batch(template, &["old"], NOON_MS);
-        let append = ProduceAppend {
-            acks: Acks::Leader,
-            origin: AppendOrigin::Client,
-            produce_version: 9,
-            timeout_ms: 1_000,
-            leader_epoch: None,
-            guard: None,
-        };
+        let append = produce(Acks::Leader);
         let mut codecs = broker(&node).codecs.lend();
         broker(&node).partitions.all()[0].append(&mut records, append, &mut codecs).await.unwrap();
     }
     let connection = connect(&node, &node.listeners()[0].address.into()).await;
-    let request = InitProducerIdRequest {
-        transactional_id: None,
-        producer_id: -1,
-        producer_epoch: -1,
-        ..InitProducerIdRequest::default()
-    };
+    let request =
+        InitProducerIdRequest { transactional_id: None, ..InitProducerIdRequest::default() };
     let answer = connection.send(4, &request, Duration::from_secs(1)).await.unwrap();
     let response = answer.decode().unwrap();
     assert_eq!((response.error_code, response.producer_id), (ErrorCode::NONE, 2_000));

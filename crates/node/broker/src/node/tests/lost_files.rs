@@ -8,9 +8,8 @@ use super::*;
 use crate::testing::control_plane::pass;
 use crate::testing::partitions::log_bytes_from;
 use metadata::image::ConfigResource;
-use protocol::compression::Compressor;
 use protocol::ids::Offset;
-use protocol::records::{BatchBuilder, Batches, NewRecord, TransactionResult};
+use protocol::records::{Batches, TransactionResult};
 use replica::Acks;
 use storage::disk::replace_whole;
 
@@ -19,10 +18,8 @@ use storage::disk::replace_whole;
 async fn stopped(policy: &str, start: i64) -> (Cluster, Vec<u8>) {
     let mut cluster = Cluster::start("log.cleaner.backoff.ms=1000").await;
     for key in [0, 0, 1, 1, 2, 2, 3, 3, 4, 4] {
-        let mut builder = BatchBuilder::new(BatchTemplate::new(0));
-        let (key, value) = (Some(&[key][..]), Some(&[1; 300_000][..]));
-        builder.append(&NewRecord { timestamp_ms: NOON_MS, key, value, headers: &[] }).unwrap();
-        let mut batch = builder.finish(&mut Compressor::new()).unwrap();
+        let mut batch =
+            records::keyed_batch(BatchTemplate::new(0), &[key], Some(&[1; 300_000]), NOON_MS);
         let leader = replica(&cluster.brokers[cluster.leader()]).unwrap();
         if append_to(&leader, &mut batch, Acks::All).await.unwrap().0 % 2 == 1 {
             for node in &cluster.brokers {

@@ -1,18 +1,15 @@
 //! Replicas move between the log directories of a whole node, its controller included.
 
 use super::*;
-use crate::partitions::{LocalPartition, ProduceAppend};
-use protocol::generated::IncrementalAlterConfigsRequest;
-use protocol::generated::incremental_alter_configs_request::{
-    AlterConfigsResource, AlterableConfig,
-};
+use crate::partitions::LocalPartition;
+use crate::testing::partitions::produce;
 use protocol::ids::Offset;
 use protocol::topic::TopicPartition;
 use replica::Acks;
 use storage::directories::TopicIdPartition;
 use storage::disk::DiskErrorKind;
 use storage::disk::simulated::{Fault, Operation};
-use storage::log::{AppendOrigin, Codecs, ReadOutcome, ReadRequest};
+use storage::log::{Codecs, ReadOutcome, ReadRequest};
 
 const DIRECTORIES: [&str; 2] = ["/data", "/other"];
 const VALUE: [u8; 1000] = [7; 1000];
@@ -62,14 +59,7 @@ async fn alter(node: &Node, index: i32, path: &str) -> Result<(), ErrorCode> {
 
 async fn append(partition: &LocalPartition) -> Offset {
     let mut batch = batch(&VALUE);
-    let append = ProduceAppend {
-        acks: Acks::All,
-        origin: AppendOrigin::Client,
-        produce_version: 9,
-        timeout_ms: 1_000,
-        leader_epoch: None,
-        guard: None,
-    };
+    let append = produce(Acks::All);
     let mut codecs = Codecs::default();
     let appended = partition.append(&mut batch, append, &mut codecs);
     let (appended, ack) = appended.await.unwrap();
@@ -84,12 +74,7 @@ async fn count_records(partition: &LocalPartition) -> i64 {
     let mut offset = log.log_start_offset();
     assert_eq!(offset, Offset::ZERO);
     while offset < end {
-        let request = ReadRequest {
-            fetch_offset: offset,
-            size_max: 1,
-            upper_bound: end,
-            at_least_one_batch: true,
-        };
+        let request = ReadRequest::new(offset, end, 1);
         let outcome = log.read(&request).await.unwrap();
         let ReadOutcome::Slice(slice) = outcome else {
             panic!("the log has {offset}");
@@ -145,18 +130,8 @@ async fn replicas_move_under_load_and_through_restarts() {
 async fn a_throttled_move_is_slow_and_a_new_one_takes_its_place() {
     let disk = formatted_disk_with(&DIRECTORIES).await;
     let node = started(&disk).await;
-    let throttle = IncrementalAlterConfigsRequest {
-        resources: vec![AlterConfigsResource {
-            resource_type: 4,
-            resource_name: "".into(),
-            configs: vec![AlterableConfig {
-                name: "replica.alter.log.dirs.io.max.bytes.per.second".into(),
-                config_operation: 0,
-                value: Some("2500".into()),
-            }],
-        }],
-        validate_only: false,
-    };
+    let key = "replica.alter.log.dirs.io.max.bytes.per.second";
+    let throttle = config_request(ResourceKind::BROKER, "", key, Some("2500"));
     let controller = node.context.controller.clone();
     controller.ask(&throttle, 1).await.unwrap();
     assert_eq!(create_topic(&node, "t", 2).await, ErrorCode::NONE);
@@ -188,12 +163,7 @@ async fn a_throttled_move_is_slow_and_a_new_one_takes_its_place() {
 
 /// The next operation of this kind on a copy fails.
 fn break_copy(disk: &SimulatedDisk, operation: Operation, suffix: &str, kind: DiskErrorKind) {
-    disk.order_fault(Fault {
-        operation,
-        path_suffix: format!("-future{suffix}"),
-        successes_before: 0,
-        kind,
-    });
+    disk.order_fault(Fault::new(operation, format!("-future{suffix}"), kind));
 }
 
 /// A node whose replica of `t` has a few records; and where that is.

@@ -1,13 +1,12 @@
 //! A broker that validates OAuth tokens, with the key sets and tokens of `tests/oauth`.
 
 use super::cluster::{CONTROLLER, Machines, SECOND};
-use super::secured::{alter_through, peer};
+use super::secured::{alter_through, secured_client};
 use super::*;
 use crate::testing::control_plane::pass;
 use crate::testing::log::CapturedLog;
-use net::connector::{ClientSecurity, Connector};
+use net::connector::ClientSecurity;
 use net::peer::{Peer, PeerConnection, PeerError};
-use net::timers::Timers;
 use net::transport::{Acceptor, Transport};
 use protocol::generated::SaslHandshakeRequest;
 use security::Secret;
@@ -93,10 +92,7 @@ impl Cluster {
             password: Secret::new(fixture(&format!("{token}.jwt"))),
             is_delegation_token: false,
         }));
-        let transport = self.machines.network.node("client", [10, 0, 0, 99].into());
-        let connector = Connector::new(Arc::new(transport), &Timers::start())
-            .with_security(watch::channel(ClientSecurity { tls: None, credentials }).1);
-        peer(connector, 1)
+        secured_client(&self.machines, ClientSecurity { tls: None, credentials })
     }
 
     /// Whether the tokens of the old and of the new key log in.

@@ -19,16 +19,11 @@ use super::cluster::{CONTROLLER, Machines, SECOND, address, create_replicated};
 use super::*;
 use crate::partitions::{LocalPartition, ProduceAppend};
 use crate::testing::control_plane::pass;
-use crate::testing::partitions::{log_bytes, log_bytes_from};
+use crate::testing::partitions::{log_bytes, log_bytes_from, produce};
+use crate::testing::requests::reassignment_request;
 use metadata::image::ConfigResource;
-use protocol::generated::alter_partition_reassignments_request::{
-    ReassignablePartition, ReassignableTopic,
-};
 use protocol::generated::fetch_request::{FetchPartition, FetchTopic};
-use protocol::generated::{
-    AlterPartitionReassignmentsRequest, AlterPartitionReassignmentsResponse, ElectLeadersRequest,
-    FetchRequest,
-};
+use protocol::generated::{AlterPartitionReassignmentsResponse, ElectLeadersRequest, FetchRequest};
 use protocol::ids::{LeaderEpoch, Offset};
 use protocol::wire::Records;
 use replica::Acks;
@@ -122,13 +117,7 @@ impl Cluster {
     }
 
     pub(super) async fn reassign(&self, replicas: &[i32]) -> ErrorCode {
-        let partition =
-            ReassignablePartition { partition_index: 0, replicas: Some(replicas.into()) };
-        let request = AlterPartitionReassignmentsRequest {
-            timeout_ms: 1000,
-            topics: vec![ReassignableTopic { name: "t".into(), partitions: vec![partition] }],
-            ..AlterPartitionReassignmentsRequest::default()
-        };
+        let request = reassignment_request("t", replicas);
         let response = self.controller.context.controller.ask(&request, 0).await.unwrap();
         let response: AlterPartitionReassignmentsResponse<'_> = response.decode().unwrap();
         response.responses[0].partitions[0].error_code
@@ -158,18 +147,7 @@ pub(super) async fn configure(
     name: &str,
     value: Option<&str>,
 ) {
-    let request = IncrementalAlterConfigsRequest {
-        resources: vec![AlterConfigsResource {
-            resource_type: resource.kind.0,
-            resource_name: resource.name.into(),
-            configs: vec![AlterableConfig {
-                name: name.into(),
-                config_operation: i8::from(value.is_none()),
-                value: value.map(Into::into),
-            }],
-        }],
-        validate_only: false,
-    };
+    let request = config_request(resource.kind, &resource.name, name, value);
     let answer = cluster.controller.context.controller.ask(&request, 1).await.unwrap();
     let response: IncrementalAlterConfigsResponse<'_> = answer.decode().unwrap();
     assert_eq!(response.responses[0].error_code, ErrorCode::NONE);
@@ -194,14 +172,7 @@ pub(super) async fn append_to(
     batch: &mut [u8],
     acks: Acks,
 ) -> Result<Offset, ErrorCode> {
-    let append = ProduceAppend {
-        acks,
-        origin: AppendOrigin::Client,
-        produce_version: 9,
-        timeout_ms: 30_000,
-        leader_epoch: None,
-        guard: None,
-    };
+    let append = ProduceAppend { timeout_ms: 30_000, ..produce(acks) };
     let mut codecs = Codecs::default();
     let appended = partition.append(batch, append, &mut codecs).await;
     let (appended, ack) = appended.map_err(|failure| failure.error_code)?;

@@ -35,12 +35,7 @@ async fn restore(
 
 async fn producer_id(node: &Node) -> i64 {
     let client = connect(node, &node.listeners()[0].address.into()).await;
-    let request = InitProducerIdRequest {
-        transactional_id: None,
-        producer_id: -1,
-        producer_epoch: -1,
-        ..Default::default()
-    };
+    let request = InitProducerIdRequest { transactional_id: None, ..Default::default() };
     client.send(4, &request, SECOND).await.unwrap().decode().unwrap().producer_id
 }
 

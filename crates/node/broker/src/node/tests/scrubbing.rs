@@ -8,11 +8,10 @@ use crate::partitions::{OffsetLookup, OffsetQuery};
 use crate::testing::control_plane::pass;
 use crate::testing::partitions::log_bytes_from;
 use metadata::image::ConfigResource;
-use protocol::compression::Compressor;
 use protocol::generated::fetch_request::{FetchPartition, FetchTopic};
 use protocol::generated::{FetchRequest, FetchResponse};
 use protocol::ids::Offset;
-use protocol::records::{BatchBuilder, NewRecord, StoredBatches};
+use protocol::records::StoredBatches;
 use protocol::wire::Records;
 use replica::Acks;
 use storage::checkpoint::{self, ScrubCheckpoint};
@@ -243,10 +242,7 @@ async fn a_compacted_log_is_repaired_from_replicas_that_have_cleaned_the_damaged
     let cluster = Cluster::start("klamm.scrub.interval.ms=0\nlog.cleaner.backoff.ms=1000").await;
     let leader = replica(&cluster.brokers[cluster.leader()]).unwrap();
     for key in [b"a", b"b", b"a", b"c"] {
-        let mut builder = BatchBuilder::new(BatchTemplate::new(0));
-        let (key, value) = (Some(&key[..]), Some(&b"value"[..]));
-        builder.append(&NewRecord { timestamp_ms: NOON_MS, key, value, headers: &[] }).unwrap();
-        let mut batch = builder.finish(&mut Compressor::new()).unwrap();
+        let mut batch = records::keyed_batch(BatchTemplate::new(0), key, Some(b"value"), NOON_MS);
         append_to(&leader, &mut batch, Acks::All).await.unwrap();
     }
     let intact = fill(&cluster, 0, 0).await;

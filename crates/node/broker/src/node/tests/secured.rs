@@ -4,6 +4,7 @@ use super::cluster::{CONTROLLER, Machines, SECOND, address};
 use super::*;
 use crate::testing::control_plane::pass;
 use crate::testing::log::CapturedLog;
+use crate::testing::requests::produce_request;
 use net::connector::{ClientSecurity, Connector, Identity};
 use net::peer::{Peer, PeerOptions};
 use net::timers::Timers;
@@ -13,11 +14,9 @@ use protocol::Backoff;
 use protocol::generated::alter_user_scram_credentials_request::ScramCredentialUpsertion;
 use protocol::generated::create_topics_request::{CreatableReplicaAssignment, CreatableTopic};
 use protocol::generated::describe_configs_request::DescribeConfigsResource;
-use protocol::generated::produce_request::{PartitionProduceData, TopicProduceData};
 use protocol::generated::{
-    AlterUserScramCredentialsRequest, CreateTopicsRequest, DescribeConfigsRequest, ProduceRequest,
+    AlterUserScramCredentialsRequest, CreateTopicsRequest, DescribeConfigsRequest,
 };
-use protocol::wire::Records;
 use security::Secret;
 use security::jaas::PLAIN_MODULE;
 use security::sasl::scram::ScramMechanism;
@@ -111,10 +110,7 @@ impl Cluster {
             password,
             is_delegation_token: false,
         }));
-        let transport = self.machines.network.node("client", [10, 0, 0, 99].into());
-        let connector = Connector::new(Arc::new(transport), &Timers::start())
-            .with_security(watch::channel(ClientSecurity { tls, credentials }).1);
-        peer(connector, 1)
+        secured_client(&self.machines, ClientSecurity { tls, credentials })
     }
 
     fn admin(&self, trusted: &str) -> Peer {
@@ -133,12 +129,7 @@ impl Cluster {
 }
 
 pub(super) async fn alter_through(peer: &Peer, key: &str, value: &str) -> Option<String> {
-    let configs =
-        vec![AlterableConfig { name: key.into(), config_operation: 0, value: Some(value.into()) }];
-    let resource_type = ResourceKind::BROKER.0;
-    let resources =
-        vec![AlterConfigsResource { resource_type, resource_name: "1".into(), configs }];
-    let request = IncrementalAlterConfigsRequest { resources, validate_only: false };
+    let request = config_request(ResourceKind::BROKER, "1", key, Some(value));
     let response = peer.ask(60 * SECOND, |_| request).await.unwrap();
     let response = response.decode().unwrap().responses.remove(0);
     assert!([ErrorCode::NONE, ErrorCode::INVALID_REQUEST].contains(&response.error_code));
@@ -146,14 +137,16 @@ pub(super) async fn alter_through(peer: &Peer, key: &str, value: &str) -> Option
 }
 
 pub(super) fn peer(connector: Connector, id: i32) -> Peer {
-    let connection = RequestConnectionOptions {
-        client_id: "client".to_owned(),
-        response_bytes_max: 1 << 20,
-        in_flight_count_max: 1,
-        connect_timeout: SECOND,
-    };
-    let options = PeerOptions { connection, backoff: Backoff::new(SECOND, SECOND) };
+    let options =
+        PeerOptions { connection: client_options(), backoff: Backoff::new(SECOND, SECOND) };
     Peer::new(connector, Address::new(address(id).to_string(), 1), options)
+}
+
+/// A client of broker 1.
+pub(super) fn secured_client(machines: &Machines, security: ClientSecurity) -> Peer {
+    let transport = machines.network.node("client", [10, 0, 0, 99].into());
+    let connector = Connector::new(Arc::new(transport), &Timers::start());
+    peer(connector.with_security(watch::channel(security).1), 1)
 }
 
 /// Creates a partition that broker 1 leads and broker 2 follows.
@@ -178,11 +171,7 @@ fn set_round_trip(machines: &Machines, time: Duration) {
 
 async fn produce(client: &Peer) -> ErrorCode {
     let batch = batch(b"value");
-    let partition_data =
-        vec![PartitionProduceData { index: 0, records: Some(Records::Inline(&batch)) }];
-    let topic_data =
-        vec![TopicProduceData { name: "t".into(), partition_data, ..Default::default() }];
-    let request = ProduceRequest { acks: -1, timeout_ms: 1000, topic_data, ..Default::default() };
+    let request = produce_request("t", 0, &batch);
     let response = client.connection().await.unwrap().send(9, &request, 2 * SECOND).await.unwrap();
     response.decode().unwrap().responses[0].partition_responses[0].error_code
 }

@@ -5,13 +5,10 @@ mod late_requests;
 use super::*;
 use crate::partitions::LocalPartition;
 use crate::testing::control_plane::pass;
+use crate::testing::requests::{offset_fetch_group, produce_request};
 use net::request_connection::{RequestError, ResponseBytes};
 use protocol::api_key::Request;
 use protocol::generated::add_partitions_to_txn_request::AddPartitionsToTxnTopic;
-use protocol::generated::offset_fetch_request::{
-    OffsetFetchRequestGroup, OffsetFetchRequestTopics,
-};
-use protocol::generated::produce_request::{PartitionProduceData, TopicProduceData};
 use protocol::generated::txn_offset_commit_request::{
     TxnOffsetCommitRequestPartition, TxnOffsetCommitRequestTopic,
 };
@@ -21,7 +18,6 @@ use protocol::generated::{
 };
 use protocol::ids::Offset;
 use protocol::records::ProducerFields;
-use protocol::wire::Records;
 use tokio::sync::Mutex;
 
 const ID: &str = "payments";
@@ -109,8 +105,6 @@ impl<'a> Producer<'a> {
             let request = InitProducerIdRequest {
                 transactional_id: Some(ID.into()),
                 transaction_timeout_ms: 60_000,
-                producer_id: -1,
-                producer_epoch: -1,
                 ..InitProducerIdRequest::default()
             };
             let answer = client.ask(5, &request).await;
@@ -140,14 +134,9 @@ impl<'a> Producer<'a> {
         };
         let batch = records::batch(template, &["a"], NOON_MS);
         until(async || {
-            let records = Some(Records::Inline(&batch));
-            let partition_data = vec![PartitionProduceData { index: 0, records }];
-            let topic = TopicProduceData { name: "t".into(), partition_data, ..Default::default() };
             let request = ProduceRequest {
                 transactional_id: Some(ID.into()),
-                acks: -1,
-                timeout_ms: 1_000,
-                topic_data: vec![topic],
+                ..produce_request("t", 0, &batch)
             };
             let version = if self.is_new { 12 } else { 11 };
             let answer = self.client.ask(version, &request).await;
@@ -237,18 +226,8 @@ impl<'a> Producer<'a> {
     /// The offset of the group, as soon as no transaction can change it.
     async fn stable_offset(&self) -> i64 {
         until(async || {
-            let topic = OffsetFetchRequestTopics {
-                name: "t".into(),
-                partition_indexes: vec![0],
-                ..OffsetFetchRequestTopics::default()
-            };
-            let group = OffsetFetchRequestGroup {
-                group_id: "g".into(),
-                topics: Some(vec![topic]),
-                ..OffsetFetchRequestGroup::default()
-            };
             let request = OffsetFetchRequest {
-                groups: vec![group],
+                groups: vec![offset_fetch_group("g", "t")],
                 require_stable: true,
                 ..OffsetFetchRequest::default()
             };

@@ -30,12 +30,11 @@ fn directory_of(node: &Node, index: i32) -> PathBuf {
 
 /// The next write to a partition's segments fails.
 fn break_disk_of(node: &Node, index: i32, kind: DiskErrorKind) {
-    node.disk.order_fault(Fault {
-        operation: Operation::Write,
-        path_suffix: format!("t-{index}/00000000000000000000.log"),
-        successes_before: 0,
+    node.disk.order_fault(Fault::new(
+        Operation::Write,
+        format!("t-{index}/00000000000000000000.log"),
         kind,
-    });
+    ));
 }
 
 #[tokio::test(start_paused = true)]

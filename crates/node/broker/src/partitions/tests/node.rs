@@ -3,14 +3,11 @@
 use std::sync::Arc;
 
 use metadata::image::{MetadataDelta, MetadataImage};
-use protocol::compression::Compressor;
 use protocol::generated::metadata::{MetadataRecord, PartitionRecord};
-use protocol::ids::{BrokerEpoch, BrokerId, LeaderEpoch, Offset};
-use protocol::records::{
-    BatchBuilder, BatchTemplate, EndTransactionMarker, NewRecord, ProducerFields, TransactionResult,
-};
+use protocol::ids::Offset;
+use protocol::records::{BatchTemplate, EndTransactionMarker, ProducerFields, TransactionResult};
 use protocol::{ErrorCode, Uuid};
-use replica::{Acks, ClientRead, FollowerFetch, Isolation};
+use replica::{Acks, ClientRead, Isolation};
 use storage::directories::TopicIdPartition;
 use storage::disk::simulated::SimulatedDisk;
 use storage::log::{AppendOrigin, Appended, Codecs};
@@ -24,11 +21,11 @@ use crate::partitions::{
     ProduceFailure, ReadLimits, UpkeepSettings,
 };
 use crate::testing::environment::environment;
-use crate::testing::partitions::{apply, load_logs, partition_parts};
+use crate::testing::partitions::{apply, follower_fetch, load_logs, partition_parts};
 use crate::testing::records;
 
 pub(super) use crate::testing::environment::directory_id;
-pub(super) use crate::testing::partitions::LAG_MS_MAX;
+pub(super) use crate::testing::partitions::{LAG_MS_MAX, produce};
 pub(super) use crate::testing::records::broker;
 
 pub(super) const WALL_MS: i64 = 1_000_000;
@@ -136,17 +133,6 @@ pub(super) fn batch(value: &str) -> Vec<u8> {
     records::batch(BatchTemplate::new(0), &[value], WALL_MS)
 }
 
-pub(super) const fn produce(acks: Acks) -> ProduceAppend {
-    ProduceAppend {
-        acks,
-        origin: AppendOrigin::Client,
-        produce_version: 9,
-        timeout_ms: 1_000,
-        leader_epoch: None,
-        guard: None,
-    }
-}
-
 pub(super) async fn append(
     partition: &LocalPartition,
     value: &str,
@@ -174,11 +160,7 @@ pub(super) async fn append_at(partition: &LocalPartition, timestamp_ms: i64) {
 
 /// Appends a record with a key.
 pub(super) async fn append_keyed(partition: &LocalPartition, key: &[u8]) {
-    let mut builder = BatchBuilder::new(BatchTemplate::new(0));
-    let record =
-        NewRecord { timestamp_ms: WALL_MS, key: Some(key), value: Some(b"value"), headers: &[] };
-    builder.append(&record).unwrap();
-    let mut batch = builder.finish(&mut Compressor::new()).unwrap();
+    let mut batch = records::keyed_batch(BatchTemplate::new(0), key, Some(b"value"), WALL_MS);
     let mut codecs = Codecs::default();
     let appended = partition.append(&mut batch, produce(Acks::Leader), &mut codecs);
     appended.await.unwrap();
@@ -227,15 +209,7 @@ pub(super) async fn follower_fetches(
     partition: &LocalPartition,
     offset: i64,
 ) -> Result<PartitionRead, ErrorCode> {
-    let fetch = FollowerFetch {
-        replica: BrokerId(2),
-        broker_epoch: BrokerEpoch(10),
-        current_leader_epoch: LeaderEpoch(0),
-        fetch_offset: Offset(offset),
-        last_fetched_epoch: (offset > 0).then_some(LeaderEpoch(0)),
-        log_start_offset: Offset(0),
-    };
-    partition.read_for_follower(&fetch, LIMITS).await
+    partition.read_for_follower(&follower_fetch(offset), LIMITS).await
 }
 
 pub(super) const LIMITS: ReadLimits = ReadLimits { size_max: 1 << 20, at_least_one_batch: true };

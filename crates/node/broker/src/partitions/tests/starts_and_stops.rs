@@ -305,12 +305,7 @@ async fn a_repaired_disk_brings_strays_back_and_not_a_topic_that_was_created_ane
     let broken = node.find(0).partition_log.directory().path().to_owned();
     node.partitions.close().await;
 
-    disk.order_fault(Fault {
-        operation: Operation::List,
-        path_suffix: broken.to_str().unwrap().to_owned(),
-        successes_before: 0,
-        kind: DiskErrorKind::Failed,
-    });
+    disk.order_fault(Fault::new(Operation::List, broken.to_str().unwrap(), DiskErrorKind::Failed));
     let node = Node::start(&disk).await;
     let mut registration = registration(0, &[1]);
     registration.topic_id = ANEW;

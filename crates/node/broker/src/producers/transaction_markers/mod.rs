@@ -2,9 +2,9 @@
 
 mod writes;
 
+use coordinator::TransactionMarker;
 use coordinator::transactions::Producer;
-use coordinator::{TransactionMarker, TransactionResult};
-use protocol::records::{self, BatchTemplate, BuildError, EndTransactionMarker};
+use protocol::records::{BatchTemplate, BuildError, EndTransactionMarker};
 
 pub(crate) use writes::{MarkerWrite, MarkerWrites};
 
@@ -14,10 +14,7 @@ pub(crate) use writes::{MarkerWrite, MarkerWrites};
 /// As [`EndTransactionMarker::batch`].
 pub(crate) fn batch(marker: &TransactionMarker, now_ms: i64) -> Result<Vec<u8>, BuildError> {
     let end = EndTransactionMarker {
-        result: match marker.result {
-            TransactionResult::Commit => records::TransactionResult::Commit,
-            TransactionResult::Abort => records::TransactionResult::Abort,
-        },
+        result: marker.result,
         coordinator_epoch: marker.coordinator_epoch.0,
     };
     let Producer { id, epoch } = marker.producer;

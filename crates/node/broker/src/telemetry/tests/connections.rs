@@ -4,9 +4,10 @@ use super::scrape;
 use crate::telemetry::Telemetry;
 use crate::telemetry::forwarded::error_counts;
 use crate::testing::log::CapturedLog;
+use crate::testing::requests::{anonymous_connection, request_context};
 use net::framing::FrameError;
 use net::request_context::{
-    ClientSoftware, ConnectionContext, ConnectionId, ListenerName, Principal, RequestContext,
+    ClientSoftware, ConnectionContext, ConnectionId, ListenerName, RequestContext,
 };
 use net::server::{
     CloseReason, Fetcher, Observer, Refusal, ReplySummary, RequestSizes, RequestTimes,
@@ -16,7 +17,7 @@ use protocol::wire::{Message, Writer};
 use protocol::{ApiKey, ErrorCode};
 use std::io;
 use std::net::SocketAddr;
-use std::sync::{Arc, Mutex, OnceLock};
+use std::sync::Arc;
 use std::time::Duration;
 use tokio::time::Instant;
 
@@ -31,14 +32,7 @@ fn listener() -> ListenerName {
 }
 
 fn connection() -> Arc<ConnectionContext> {
-    Arc::new(ConnectionContext {
-        id: ConnectionId(7),
-        listener: listener(),
-        peer: peer(),
-        principal: Principal::anonymous(),
-        software: OnceLock::new(),
-        sent_away_at: Mutex::default(),
-    })
+    Arc::new(ConnectionContext { id: ConnectionId(7), peer: peer(), ..anonymous_connection() })
 }
 
 fn observer(telemetry: &Telemetry) -> Arc<dyn Observer> {
@@ -59,11 +53,8 @@ fn answer_with(
     let received_at = Instant::now();
     let context = RequestContext {
         connection: Arc::clone(connection),
-        api_key,
-        api_version,
-        correlation_id: 1,
-        client_id: None,
         received_at,
+        ..request_context(api_key, api_version)
     };
     let after = |count| received_at + count * MILLISECOND;
     let times = RequestTimes {

@@ -67,13 +67,19 @@ fn records_are_written_as_kafka_writes_them() {
     assert_eq!(written.collect::<Vec<_>>(), expected);
 }
 
+/// Member `a` joins, and member `b` a second later.
+fn join_two(harness: &mut Harness) -> (Consumer, Consumer) {
+    let (mut first, mut second) = (Consumer::new("a"), Consumer::new("b"));
+    first.beat(harness);
+    harness.pass(1_000);
+    second.beat(harness);
+    (first, second)
+}
+
 #[test]
 fn a_second_member_gets_its_half_when_the_first_has_given_it_up() {
     let mut harness = harness_with(4);
-    let (mut first, mut second) = (Consumer::new("a"), Consumer::new("b"));
-    first.beat(&mut harness);
-    harness.pass(1_000);
-    second.beat(&mut harness);
+    let (mut first, mut second) = join_two(&mut harness);
     assert_eq!((second.epoch, second.reads()), (3, String::new()));
     assert_eq!(harness.group_state(), state("Reconciling", 3, 3));
     let counts = harness.coordinator.counts().unwrap();
@@ -157,10 +163,7 @@ fn a_clock_that_was_set_back_does_not_delay_assignments() {
 #[test]
 fn a_member_that_never_gives_up_partitions_is_out_after_its_rebalance_timeout() {
     let mut harness = harness_with(2);
-    let (mut first, mut second) = (Consumer::new("a"), Consumer::new("b"));
-    first.beat(&mut harness);
-    harness.pass(1_000);
-    second.beat(&mut harness);
+    let (mut first, mut second) = join_two(&mut harness);
     first.beat(&mut harness);
     for _ in 0..12 {
         // It is alive, but says nothing of its partitions.
@@ -198,10 +201,7 @@ fn a_member_has_its_rebalance_timeout_for_each_revocation() {
 #[test]
 fn partitions_that_a_dead_member_did_not_give_up_are_free_after_its_session() {
     let mut harness = harness_with(2);
-    let (mut first, mut second) = (Consumer::new("a"), Consumer::new("b"));
-    first.beat(&mut harness);
-    harness.pass(1_000);
-    second.beat(&mut harness);
+    let (mut first, mut second) = join_two(&mut harness);
     first.beat(&mut harness);
     // The first dies now, between the order to revoke and its acknowledgement.
     for _ in 0..8 {
@@ -218,10 +218,7 @@ fn partitions_that_a_dead_member_did_not_give_up_are_free_after_its_session() {
 #[test]
 fn a_partition_that_is_to_come_back_before_it_was_given_up_stays() {
     let mut harness = harness_with(2);
-    let (mut first, mut second) = (Consumer::new("a"), Consumer::new("b"));
-    first.beat(&mut harness);
-    harness.pass(1_000);
-    second.beat(&mut harness);
+    let (mut first, mut second) = join_two(&mut harness);
     first.beat(&mut harness);
     assert_eq!(first.reads(), "t0");
     // KAFKA-16147: the other one leaves before the partition was given up.
@@ -379,10 +376,7 @@ fn a_response_waits_for_its_records_and_a_failed_append_leaves_no_trace() {
 #[test]
 fn another_coordinator_goes_on_where_the_last_one_ended() {
     let mut harness = harness_with(4);
-    let (mut first, mut second) = (Consumer::new("a"), Consumer::new("b"));
-    first.beat(&mut harness);
-    harness.pass(1_000);
-    second.beat(&mut harness);
+    let (mut first, mut second) = join_two(&mut harness);
     first.beat(&mut harness);
     let described = harness.described();
     let log: Vec<Record> = harness.log.clone();

@@ -31,8 +31,7 @@ impl CompactedLog {
             (self.log.log_start_offset(), self.log.log_end_offset());
         let mut batches = Vec::new();
         loop {
-            let request =
-                ReadRequest { fetch_offset, size_max: 1, upper_bound, at_least_one_batch: true };
+            let request = ReadRequest::new(fetch_offset, upper_bound, 1);
             let slice = match run(self.log.read(&request)) {
                 Ok(ReadOutcome::Slice(slice)) => slice,
                 Ok(_) => return batches,
@@ -41,8 +40,7 @@ impl CompactedLog {
                     continue;
                 }
             };
-            let mut bytes = vec![0; slice.size];
-            run(slice.file.read_at(&mut bytes, slice.position)).unwrap();
+            let bytes = run(self.log.read_slice(&slice)).unwrap();
             let view = BatchView::parse(&bytes).unwrap();
             fetch_offset = Offset(view.header().next_offset());
             if view.check_crc().is_ok() {

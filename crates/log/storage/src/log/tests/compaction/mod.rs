@@ -88,13 +88,8 @@ impl CompactedLog {
     }
 
     fn append(&mut self, batch: &mut [u8], origin: AppendOrigin) -> Appended {
-        let append = LeaderAppend {
-            leader_epoch: LeaderEpoch(3),
-            origin,
-            produce_version: 9,
-            now_ms: self.now_ms,
-            guard: None,
-        };
+        let append =
+            LeaderAppend { leader_epoch: LeaderEpoch(3), origin, now_ms: self.now_ms, ..APPEND };
         let codecs = &mut self.codecs;
         run(self.log.append_as_leader(batch, &append, codecs)).unwrap()
     }
@@ -186,17 +181,11 @@ impl CompactedLog {
         let mut batches: Vec<Batch> = Vec::new();
         let mut fetch_offset = self.log.log_start_offset();
         loop {
-            let request = ReadRequest {
-                fetch_offset,
-                size_max: 300,
-                upper_bound: self.log.log_end_offset(),
-                at_least_one_batch: true,
-            };
+            let request = ReadRequest::new(fetch_offset, self.log.log_end_offset(), 300);
             let ReadOutcome::Slice(slice) = run(self.log.read(&request)).unwrap() else {
                 return batches;
             };
-            let mut bytes = vec![0; slice.size];
-            run(slice.file.read_at(&mut bytes, slice.position)).unwrap();
+            let bytes = run(self.log.read_slice(&slice)).unwrap();
             let read = parse(&bytes);
             let last = read.last().expect("the first batch is whole");
             fetch_offset = Offset(last.last_offset + 1);

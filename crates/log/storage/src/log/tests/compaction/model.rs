@@ -240,17 +240,11 @@ impl World {
 
     /// Takes what was appended into the model, as it is in the log.
     fn took(&mut self, appended: Appended) {
-        let request = ReadRequest {
-            fetch_offset: appended.first_offset,
-            size_max: 1,
-            upper_bound: self.log.log.log_end_offset(),
-            at_least_one_batch: true,
-        };
+        let request = ReadRequest::new(appended.first_offset, self.log.log.log_end_offset(), 1);
         let ReadOutcome::Slice(slice) = run(self.log.log.read(&request)).unwrap() else {
             panic!("it was appended");
         };
-        let mut bytes = vec![0; slice.size];
-        run(slice.file.read_at(&mut bytes, slice.position)).unwrap();
+        let bytes = run(self.log.log.read_slice(&slice)).unwrap();
         let [batch] = &parse(&bytes)[..] else {
             panic!("it is one batch");
         };

@@ -63,8 +63,7 @@ fn a_last_batch_whose_base_offset_has_grown_is_neither_cleaned_nor_served() {
     // The positions of recent batches are in memory, and their headers are not read.
     compacted.restart();
     let (fetch_offset, upper_bound) = (Offset(0), Offset(3));
-    let request =
-        ReadRequest { fetch_offset, size_max: 999, upper_bound, at_least_one_batch: true };
+    let request = ReadRequest::new(fetch_offset, upper_bound, 999);
     assert!(matches!(run(compacted.log.read(&request)), Err(LogError::Corrupt { .. })));
 }
 

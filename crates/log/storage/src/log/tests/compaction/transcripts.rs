@@ -240,12 +240,10 @@ fn a_disk_that_is_full_when_segments_are_replaced_closes_no_log() {
                 log.append_records(&BatchTemplate::new(0), &[(value % 40, Some(value))]);
             }
             let mut expected = log.values();
-            log.disk.order_fault(Fault {
-                operation: Operation::Rename,
-                path_suffix: path_suffix.to_owned(),
-                successes_before,
-                kind: DiskErrorKind::NoSpace,
-            });
+            log.disk.order_fault(
+                Fault::new(Operation::Rename, path_suffix, DiskErrorKind::NoSpace)
+                    .after(successes_before),
+            );
             let _ = log.try_clean().unwrap();
             log.append_records(&BatchTemplate::new(0), &[(50, Some(1))]);
             expected.insert(Some(vec![50]), Some(vec![1; 24]));
@@ -293,12 +291,7 @@ fn replaced_segments_are_read_to_the_end_and_then_removed() {
     log.append_marker(fields, TransactionResult::Abort);
     log.append_records(&BatchTemplate::new(0), &[(1, Some(1)), (1, Some(2))]);
     log.roll();
-    let request = ReadRequest {
-        fetch_offset: Offset(0),
-        size_max: 1 << 20,
-        upper_bound: Offset(4),
-        at_least_one_batch: true,
-    };
+    let request = ReadRequest::new(Offset(0), Offset(4), 1 << 20);
     let ReadOutcome::Slice(slice) = run(log.log.read(&request)).unwrap() else {
         panic!("there are records");
     };
@@ -310,8 +303,7 @@ fn replaced_segments_are_read_to_the_end_and_then_removed() {
     log.append_records(&BatchTemplate::new(0), &[(9, Some(1))]);
     log.roll();
     log.clean();
-    let mut bytes = vec![0; slice.size];
-    run(slice.file.read_at(&mut bytes, slice.position)).unwrap();
+    let bytes = run(log.log.read_slice(&slice)).unwrap();
     assert_eq!(parse(&bytes), before);
     let told = run(log.log.aborted_transactions_in(&slice, Offset(0), Offset(4)));
     assert_eq!(told.unwrap().len(), 1, "its bytes hold an aborted record");

@@ -1,30 +1,12 @@
 //! JoinGroup, SyncGroup, Heartbeat and LeaveGroup.
 
 use protocol::ErrorCode;
-use protocol::generated::join_group_request::JoinGroupRequestProtocol;
 use protocol::generated::leave_group_request::MemberIdentity;
 use protocol::generated::sync_group_request::SyncGroupRequestAssignment;
-use protocol::generated::{
-    HeartbeatRequest, JoinGroupRequest, LeaveGroupRequest, SyncGroupRequest,
-};
+use protocol::generated::{HeartbeatRequest, LeaveGroupRequest, SyncGroupRequest};
 
 use super::node::Node;
-
-pub(super) fn join(group_id: &str, member_id: &str) -> JoinGroupRequest {
-    JoinGroupRequest {
-        group_id: group_id.into(),
-        session_timeout_ms: 10_000,
-        rebalance_timeout_ms: 60_000,
-        member_id: member_id.into(),
-        protocol_type: "consumer".into(),
-        protocols: vec![JoinGroupRequestProtocol {
-            name: "range".into(),
-            // Version 0, the topic `t`, no user data.
-            metadata: b"\0\0\0\0\0\x01\0\x01t\xff\xff\xff\xff".into(),
-        }],
-        ..JoinGroupRequest::default()
-    }
-}
+use crate::testing::requests::join_request;
 
 fn sync(version: i16, group_id: &str, member_id: &str) -> SyncGroupRequest {
     SyncGroupRequest {
@@ -67,13 +49,13 @@ async fn leave(node: &Node, version: i16, group_id: &str, member_id: &str) -> Er
 pub(super) async fn stable_member(node: &Node, version: i16, group_id: &str) -> String {
     let mut given = String::new();
     if version >= 4 {
-        let answer = node.ask(version, &join(group_id, "")).await;
+        let answer = node.ask(version, &join_request(group_id, "")).await;
         let answer = answer.decode().unwrap();
         assert_eq!(answer.error_code, ErrorCode::MEMBER_ID_REQUIRED);
         given = answer.member_id.into_owned();
         assert!(given.starts_with("c-"), "{given}");
     }
-    let request = join(group_id, &given);
+    let request = join_request(group_id, &given);
     let answer = node.ask(version, &request).await;
     let joined = answer.decode().unwrap();
     assert_eq!((joined.error_code, joined.generation_id), (ErrorCode::NONE, 1));
@@ -116,7 +98,7 @@ async fn groups_that_a_client_may_not_read_are_refused_in_every_version() {
     let node = Node::with_groups().await;
     let refused = ErrorCode::GROUP_AUTHORIZATION_FAILED;
     for version in 0..=9 {
-        let answer = node.ask(version, &join("secret", "")).await;
+        let answer = node.ask(version, &join_request("secret", "")).await;
         let answer = answer.decode().unwrap();
         assert_eq!((answer.error_code, answer.generation_id), (refused, -1));
         assert_eq!(answer.protocol_name.is_none(), version >= 7);
@@ -145,7 +127,7 @@ async fn a_sync_must_name_its_protocol_since_version_5() {
 #[tokio::test(start_paused = true)]
 async fn groups_without_a_name_are_invalid() {
     let node = Node::with_groups().await;
-    let answer = node.ask(9, &join("", "")).await;
+    let answer = node.ask(9, &join_request("", "")).await;
     let error = answer.decode().unwrap().error_code;
     assert_eq!(error, ErrorCode::INVALID_GROUP_ID);
     let beat = heartbeat(&node, 4, "", "m").await;
@@ -155,7 +137,7 @@ async fn groups_without_a_name_are_invalid() {
 #[tokio::test(start_paused = true)]
 async fn before_the_topic_of_the_groups_exists_nobody_coordinates() {
     let node = Node::start().await;
-    let answer = node.ask(9, &join("g", "")).await;
+    let answer = node.ask(9, &join_request("g", "")).await;
     let error = answer.decode().unwrap().error_code;
     assert_eq!(error, ErrorCode::NOT_COORDINATOR);
     let beat = heartbeat(&node, 4, "g", "m").await;

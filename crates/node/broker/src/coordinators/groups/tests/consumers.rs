@@ -2,11 +2,12 @@
 
 use coordinator::Response;
 use metadata::image::ResourceKind;
-use protocol::generated::metadata::{ConfigRecord, MetadataRecord};
+use protocol::generated::metadata::MetadataRecord;
 use protocol::generated::{ConsumerGroupHeartbeatRequest, ConsumerGroupHeartbeatResponse};
 use protocol::{ErrorCode, Uuid};
 
 use super::node::{Node, PARTITION, TOPIC, caller, config};
+use crate::testing::records::config_record;
 
 impl Node {
     /// A heartbeat to the group `c` of the consumer protocol, with the topic as its subscription.
@@ -39,12 +40,7 @@ impl Node {
 
 /// A key of the configuration of the group `c`.
 fn group_config(name: &str, value: &str) -> MetadataRecord {
-    MetadataRecord::Config(ConfigRecord {
-        resource_type: ResourceKind::GROUP.0,
-        resource_name: "c".to_owned(),
-        name: name.to_owned(),
-        value: Some(value.to_owned()),
-    })
+    config_record(ResourceKind::GROUP, "c", name, value)
 }
 
 #[tokio::test(start_paused = true)]

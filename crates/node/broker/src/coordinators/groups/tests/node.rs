@@ -6,18 +6,13 @@ use std::sync::Arc;
 use config::BrokerConfig;
 use coordinator::{Caller, Response};
 use metadata::image::{MetadataDelta, MetadataImage, NO_LEADER_CHANGE};
-use protocol::generated::join_group_request::JoinGroupRequestProtocol;
 use protocol::generated::metadata::{MetadataRecord, PartitionChangeRecord, RemoveTopicRecord};
 use protocol::generated::offset_commit_request::{
     OffsetCommitRequestPartition, OffsetCommitRequestTopic,
 };
-use protocol::generated::offset_fetch_request::{
-    OffsetFetchRequestGroup, OffsetFetchRequestTopics,
-};
 use protocol::generated::sync_group_request::SyncGroupRequestAssignment;
 use protocol::generated::{
-    HeartbeatRequest, JoinGroupRequest, JoinGroupResponse, OffsetCommitRequest, SyncGroupRequest,
-    SyncGroupResponse,
+    HeartbeatRequest, JoinGroupResponse, OffsetCommitRequest, SyncGroupRequest, SyncGroupResponse,
 };
 use protocol::ids::{BrokerEpoch, BrokerId, Offset};
 use protocol::{ErrorCode, Uuid};
@@ -35,6 +30,7 @@ use crate::partitions::{
 use crate::testing::environment::{NOON_MS, StoppedClock, environment};
 use crate::testing::partitions::{apply, load_logs, partition_parts};
 use crate::testing::records::{broker, election, partition, topic, topic_config};
+use crate::testing::requests::{join_request, offset_fetch_group};
 use metadata::topic_names::CONSUMER_OFFSETS;
 
 pub(super) use crate::testing::control_plane::NODE as LOCAL;
@@ -57,8 +53,13 @@ pub(super) struct Node {
 impl Node {
     /// A node that leads the one partition of the topic alone.
     pub(super) async fn alone() -> Self {
+        Self::leading(&[LOCAL]).await
+    }
+
+    /// A node that leads the one partition of the topic, which has these replicas.
+    pub(super) async fn leading(replicas: &[i32]) -> Self {
         let node = Self::start(&Arc::new(SimulatedDisk::new(1))).await;
-        node.apply(&records(&[LOCAL])).await;
+        node.apply(&records(replicas)).await;
         node.loaded().await;
         node
     }
@@ -166,19 +167,7 @@ impl Node {
     pub(super) fn join(&self, member_id: &str) -> oneshot::Receiver<Response> {
         let member_id = member_id.to_owned();
         self.groups.ask(PARTITION, move |coordinator, now, waiter| {
-            let request = JoinGroupRequest {
-                group_id: "g".into(),
-                session_timeout_ms: 10_000,
-                rebalance_timeout_ms: 60_000,
-                member_id: member_id.as_str().into(),
-                protocol_type: "consumer".into(),
-                protocols: vec![JoinGroupRequestProtocol {
-                    name: "range".into(),
-                    // Version 0, the topic `t`, no user data.
-                    metadata: b"\0\0\0\0\0\x01\0\x01t\xff\xff\xff\xff".into(),
-                }],
-                ..JoinGroupRequest::default()
-            };
+            let request = join_request("g", &member_id);
             coordinator.handle_join(now, &caller(waiter), &request, u128::from(waiter.0))
         })
     }
@@ -271,15 +260,7 @@ impl Node {
     pub(super) async fn committed(&self, group: &str) -> Result<i64, ErrorCode> {
         let group = group.to_owned();
         let looked = self.groups.look(PARTITION, move |coordinator| {
-            coordinator.fetch_offsets(&OffsetFetchRequestGroup {
-                group_id: group.as_str().into(),
-                topics: Some(vec![OffsetFetchRequestTopics {
-                    name: TOPIC.into(),
-                    partition_indexes: vec![0],
-                    ..OffsetFetchRequestTopics::default()
-                }]),
-                ..OffsetFetchRequestGroup::default()
-            })
+            coordinator.fetch_offsets(&offset_fetch_group(&group, TOPIC))
         });
         let response = looked.await.unwrap();
         match response.error_code {

@@ -1,6 +1,5 @@
 //! Two replicas: records are not committed until the other one has them.
 
-use std::sync::Arc;
 use std::time::Duration;
 
 use metadata::features::METADATA_VERSION;
@@ -9,25 +8,18 @@ use protocol::ErrorCode;
 use protocol::generated::metadata::{FeatureLevelRecord, MetadataRecord};
 use protocol::ids::Offset;
 use storage::disk::DiskErrorKind;
-use storage::disk::simulated::{Fault, Operation, SimulatedDisk};
+use storage::disk::simulated::{Fault, Operation};
 
-use super::node::{LOCAL, Node, OTHER, commit_error, elect, in_sync, records};
+use super::node::{LOCAL, Node, OTHER, commit_error, elect, in_sync};
 use crate::coordinators::runtime::load;
 use crate::testing::control_plane::pass;
 
 /// Longer than a load waits for a repair.
 const REPAIR_TIMEOUT: Duration = Duration::from_secs(30);
 
-async fn with_another_replica() -> Node {
-    let node = Node::start(&Arc::new(SimulatedDisk::new(1))).await;
-    node.apply(&records(&[LOCAL, OTHER])).await;
-    node.loaded().await;
-    node
-}
-
 #[tokio::test(start_paused = true)]
 async fn commits_are_answered_and_shown_in_order_as_the_other_replica_has_them() {
-    let node = with_another_replica().await;
+    let node = Node::leading(&[LOCAL, OTHER]).await;
     let mut first = node.commit("g", 1);
     let mut second = node.commit("g", 2);
     assert_eq!(node.committed("g").await, Ok(-1));
@@ -43,7 +35,7 @@ async fn commits_are_answered_and_shown_in_order_as_the_other_replica_has_them()
 
 #[tokio::test(start_paused = true)]
 async fn uncommitted_records_are_the_next_coordinators_if_the_log_keeps_them() {
-    let node = with_another_replica().await;
+    let node = Node::leading(&[LOCAL, OTHER]).await;
     let committing = node.commit("g", 7);
     assert_eq!(node.committed("g").await, Ok(-1));
     // The task sees the error of its append before it is stopped.
@@ -84,7 +76,7 @@ fn flip_first_record(node: &Node) {
 
 #[tokio::test(start_paused = true)]
 async fn a_coordinator_without_a_successor_waits_for_the_repair_of_its_log() {
-    let node = with_another_replica().await;
+    let node = Node::leading(&[LOCAL, OTHER]).await;
     load_damaged(&node).await;
     node.apply(&[elect(NO_LEADER), in_sync(&[LOCAL])]).await;
     node.apply(&[elect(LOCAL)]).await;
@@ -100,13 +92,7 @@ async fn a_coordinator_retries_a_read_error_and_skips_no_record() {
     let node = Node::alone().await;
     assert_eq!(commit_error(node.commit("a", 1)).await, ErrorCode::NONE);
     for _ in 0..10 {
-        let (path_suffix, kind) = (".log".to_owned(), DiskErrorKind::Failed);
-        node.disk.order_fault(Fault {
-            operation: Operation::Read,
-            path_suffix,
-            successes_before: 0,
-            kind,
-        });
+        node.disk.order_fault(Fault::new(Operation::Read, ".log", DiskErrorKind::Failed));
     }
     node.apply(&[elect(LOCAL)]).await;
     pass(4 * REPAIR_TIMEOUT).await;
@@ -116,7 +102,7 @@ async fn a_coordinator_retries_a_read_error_and_skips_no_record() {
 
 #[tokio::test(start_paused = true)]
 async fn a_damaged_log_is_left_to_a_replica_that_can_lead() {
-    let node = with_another_replica().await;
+    let node = Node::leading(&[LOCAL, OTHER]).await;
     load_damaged(&node).await;
     assert_eq!(node.committed("b").await, Err(ErrorCode::NOT_COORDINATOR));
     // Nobody else is in sync: its offsets are the best there are.
@@ -130,7 +116,7 @@ async fn a_damaged_log_is_left_to_a_replica_that_can_lead() {
 /// Its controller cannot be told to have another replica lead.
 #[tokio::test(start_paused = true)]
 async fn a_damaged_log_is_read_as_far_as_it_goes_in_a_cluster_without_directories() {
-    let node = with_another_replica().await;
+    let node = Node::leading(&[LOCAL, OTHER]).await;
     let version_3_6 = FeatureLevelRecord { name: METADATA_VERSION.to_owned(), feature_level: 14 };
     node.apply(&[MetadataRecord::FeatureLevel(version_3_6)]).await;
     load_damaged(&node).await;
@@ -139,7 +125,7 @@ async fn a_damaged_log_is_read_as_far_as_it_goes_in_a_cluster_without_directorie
 
 #[tokio::test(start_paused = true)]
 async fn uncommitted_records_are_not_committed_by_those_that_come_in_their_place() {
-    let node = with_another_replica().await;
+    let node = Node::leading(&[LOCAL, OTHER]).await;
     let _committing = node.commit("g", 7);
     assert_eq!(node.committed("g").await, Ok(-1));
     let partition = node.log_partition();
@@ -154,7 +140,7 @@ async fn uncommitted_records_are_not_committed_by_those_that_come_in_their_place
 /// The groups hear of a lost lead only when all logs of the node have followed the metadata.
 #[tokio::test(start_paused = true)]
 async fn a_coordinator_answers_nothing_once_its_partition_does_not_lead() {
-    let node = with_another_replica().await;
+    let node = Node::leading(&[LOCAL, OTHER]).await;
     let committing = node.commit("g", 7);
     assert_eq!(node.committed("g").await, Ok(-1));
     node.other_has(1).await;

@@ -2,12 +2,9 @@
 
 use super::throttling::without_one;
 use super::*;
-use protocol::compression::Compressor;
 use protocol::generated::delete_topics_request::DeleteTopicState;
 use protocol::generated::{DeleteTopicsRequest, DeleteTopicsResponse, UnregisterBrokerRequest};
-use protocol::records::{
-    BatchBuilder, EndTransactionMarker, NewRecord, ProducerFields, TransactionResult,
-};
+use protocol::records::{EndTransactionMarker, ProducerFields, TransactionResult};
 use storage::disk::{Disk, OpenMode};
 
 impl Cluster {
@@ -48,10 +45,8 @@ async fn append_from(
     key: &str,
     value: Option<&str>,
 ) -> Offset {
-    let mut builder = BatchBuilder::new(template);
-    let (key, value) = (Some(key.as_bytes()), value.map(str::as_bytes));
-    builder.append(&NewRecord { timestamp_ms: NOON_MS, key, value, headers: &[] }).unwrap();
-    let mut batch = builder.finish(&mut Compressor::new()).unwrap();
+    let mut batch =
+        records::keyed_batch(template, key.as_bytes(), value.map(str::as_bytes), NOON_MS);
     append_batch(node, &mut batch, Acks::All).await.unwrap()
 }
 
@@ -414,12 +409,11 @@ async fn a_key_returns_when_the_value_that_has_replaced_it_is_truncated() {
 #[tokio::test(start_paused = true)]
 async fn a_key_returns_although_the_disk_fails_between_the_truncation_and_the_discarding() {
     let mut cluster = with_a_diverged_cleaned_log().await;
-    cluster.machines.disk(1).order_fault(Fault {
-        operation: Operation::Rename,
-        path_suffix: "t-0/00000000000000000000.log".to_owned(),
-        successes_before: 0,
-        kind: DiskErrorKind::Failed,
-    });
+    cluster.machines.disk(1).order_fault(Fault::new(
+        Operation::Rename,
+        "t-0/00000000000000000000.log",
+        DiskErrorKind::Failed,
+    ));
     let failing = cluster.machines.start(1, "").await;
     pass(10 * SECOND).await;
     if let Ok(node) = failing {

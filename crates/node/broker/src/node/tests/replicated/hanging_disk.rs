@@ -1,14 +1,9 @@
 //! Disks that hang while a producer writes.
 
 use super::*;
+use crate::testing::requests::{commit_request, produce_request};
 use net::request_connection::RequestError;
-use protocol::generated::offset_commit_request::{
-    OffsetCommitRequestPartition, OffsetCommitRequestTopic,
-};
-use protocol::generated::produce_request::{PartitionProduceData, TopicProduceData};
-use protocol::generated::{
-    ApiVersionsRequest, HeartbeatRequest, MetadataRequest, OffsetCommitRequest, ProduceRequest,
-};
+use protocol::generated::{ApiVersionsRequest, HeartbeatRequest, MetadataRequest, ProduceRequest};
 use tokio::time::timeout;
 
 const ONE_DISK: &str = "min.insync.replicas=2";
@@ -109,13 +104,7 @@ async fn a_blocked_producer_is_disconnected_when_its_partition_fails_over() {
     let (blocked, idle) =
         (cluster.machines.connect(leader).await, cluster.machines.connect(leader).await);
     let batch = batch(b"a");
-    let partition = PartitionProduceData { index: 0, records: Some(Records::Inline(&batch)) };
-    let topic = TopicProduceData {
-        name: "t".into(),
-        partition_data: vec![partition],
-        ..Default::default()
-    };
-    let request = ProduceRequest { acks: 1, topic_data: vec![topic], ..Default::default() };
+    let request = ProduceRequest { acks: 1, timeout_ms: 0, ..produce_request("t", 0, &batch) };
     cluster.machines.disk(leader).stall_below(Path::new("/other"));
     let error = blocked.send(9, &request, 7 * SECOND).await.unwrap_err();
     assert!(matches!(error, RequestError::Closed), "{error}");
@@ -132,14 +121,7 @@ async fn a_coordinator_with_a_hanging_disk_sends_its_clients_away() {
     pass(SECOND).await;
     let published = cluster.controller.context.metadata.current();
     let id = published.image.topics().by_name("__consumer_offsets").unwrap().partitions[&0].leader;
-    let partition = OffsetCommitRequestPartition::default();
-    let topic = OffsetCommitRequestTopic {
-        name: "t".into(),
-        partitions: vec![partition],
-        ..Default::default()
-    };
-    let commit =
-        OffsetCommitRequest { group_id: "g".into(), topics: vec![topic], ..Default::default() };
+    let commit = commit_request(0);
     let blocked = cluster.machines.connect(id).await;
     cluster.machines.disk(id).stall();
     let error = blocked.send(8, &commit, 7 * SECOND).await.unwrap_err();

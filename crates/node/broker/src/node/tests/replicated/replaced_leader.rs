@@ -1,8 +1,8 @@
 //! A leader is replaced while a producer without idempotence waits for its acknowledgement.
 
 use super::*;
+use crate::testing::requests::produce_request;
 use protocol::generated::ProduceRequest;
-use protocol::generated::produce_request::{PartitionProduceData, TopicProduceData};
 
 /// Isolates the leader during a request, and lets it return when its successor has a record.
 /// Returns the error code of the request, and the offset of that record.
@@ -35,12 +35,7 @@ async fn produce_during_failover(is_replicated: bool) -> (ErrorCode, Offset) {
 
 async fn produce(client: &RequestConnection) -> ErrorCode {
     let batch = batch(b"in doubt");
-    let partition_data =
-        vec![PartitionProduceData { index: 0, records: Some(Records::Inline(&batch)) }];
-    let topic_data =
-        vec![TopicProduceData { name: "t".into(), partition_data, ..Default::default() }];
-    let request =
-        ProduceRequest { transactional_id: None, acks: -1, timeout_ms: 30_000, topic_data };
+    let request = ProduceRequest { timeout_ms: 30_000, ..produce_request("t", 0, &batch) };
     let response = client.send(9, &request, 60 * SECOND).await.unwrap();
     response.decode().unwrap().responses[0].partition_responses[0].error_code
 }

@@ -1,11 +1,11 @@
 //! Producers that are faster than the link to the followers.
 
 use super::*;
+use crate::testing::requests::produce_request;
 use net::timers::Timers;
 use net::transport::memory::MemoryFaults;
 use protocol::generated::ProduceRequest;
 use protocol::generated::create_topics_request::{CreatableReplicaAssignment, CreatableTopic};
-use protocol::generated::produce_request::{PartitionProduceData, TopicProduceData};
 use tokio::task::JoinSet;
 
 /// The followers need 25 s for all batches.
@@ -92,11 +92,7 @@ async fn produce(
     (acks, timeout_ms): (i16, i32),
 ) -> ErrorCode {
     let batch = batch(&vec![0; BATCH_BYTES]);
-    let partition_data =
-        vec![PartitionProduceData { index, records: Some(Records::Inline(&batch)) }];
-    let topic_data =
-        vec![TopicProduceData { name: "load".into(), partition_data, ..Default::default() }];
-    let request = ProduceRequest { transactional_id: None, acks, timeout_ms, topic_data };
+    let request = ProduceRequest { acks, timeout_ms, ..produce_request("load", index, &batch) };
     let response = producer.send(9, &request, 60 * SECOND).await.unwrap();
     response.decode().unwrap().responses[0].partition_responses[0].error_code
 }

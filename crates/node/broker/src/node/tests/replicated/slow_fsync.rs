@@ -1,10 +1,8 @@
 //! One partition waits for an fsync, and the others on the same disk do not.
 
 use super::*;
-use protocol::compression::Compressor;
 use protocol::generated::ProduceRequest;
 use protocol::generated::produce_request::{PartitionProduceData, TopicProduceData};
-use protocol::records::{BatchBuilder, NewRecord};
 use tokio::time::timeout;
 
 const KEYS: &str = "log.segment.bytes=1048576";
@@ -13,12 +11,7 @@ const LARGE_BYTES: usize = 600_000;
 const PROMPT: Duration = Duration::from_millis(100);
 
 fn keyed(value_bytes: usize) -> Vec<u8> {
-    let mut builder = BatchBuilder::new(BatchTemplate::new(0));
-    let value = vec![7; value_bytes];
-    let record =
-        NewRecord { timestamp_ms: NOON_MS, key: Some(b"key"), value: Some(&value), headers: &[] };
-    builder.append(&record).unwrap();
-    builder.finish(&mut Compressor::new()).unwrap()
+    records::keyed_batch(BatchTemplate::new(0), b"key", Some(&vec![7; value_bytes]), NOON_MS)
 }
 
 /// Stalls the fsyncs of a follower, whose next append to topic `t` needs one with this setting.
