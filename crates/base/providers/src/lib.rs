@@ -161,10 +161,8 @@ fn allowed_variables(
     environment: &[(String, String)],
 ) -> Result<BTreeMap<String, String>, ProviderError> {
     let pattern = pattern.unwrap_or(".*");
-    let whole = java::linear::whole(pattern).map_err(|_| {
-        let reason = "it is no regular expression";
-        ProviderError::value(ALLOWED_VARIABLES, pattern, reason)
-    })?;
+    let whole = java::linear::whole(pattern)
+        .map_err(|reason| ProviderError::value(ALLOWED_VARIABLES, pattern, &reason))?;
     let allowed = environment.iter().filter(|(name, _)| whole.is_match(name));
     Ok(allowed.cloned().collect())
 }

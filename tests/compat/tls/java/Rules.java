@@ -21,9 +21,9 @@ final class Rules {
             "RULE:.*/x/", "RULE:(.*)/$1@realm/", "RULE:^.*$/x/", "RULE:CN=(.*?)/$1/", "RULE:.*?/-/", "RULE:C|CN=.*/x/",
             "RULE:CN=.*/$1/", "RULE:CN=(.*)/$1/L", "RULE:CN=(.*)/$1/U ,DEFAULT", "RULE:CN=(.*)/$1/l", "RULE:CN=(.*)/$1/LU",
             "RULE:CN=(.*)/$1//L", "RULE:CN=x/y/,RULE:^CN=(.*?),OU=Users,.*$/$1/", "RULE:CN=x/y/ DEFAULT", "RULE:CN=x/y/",
-            "RULE:CN=(.*)/$/,DEFAULT", "RULE:CN=x/$/,DEFAULT", "RULE:CN=(?P<a>.*)/$1/", "RULE:CN=a{/b/");
+            "RULE:CN=(.*)/$/,DEFAULT", "RULE:CN=x/$/,DEFAULT", "RULE:CN=a{/b/");
     /** Klamm matches in linear time, and refuses these. */
-    private static final List<String> BACKTRACKING = List.of("(?!admin).*", "(?>.*)", ".*+", "(.)\\2?.*");
+    private static final List<String> BACKTRACKING = List.of("(?!admin).*", "(?>.*)", "(.)\\2?.*");
 
     final Table table = new Table("rules", "name");
 
@@ -35,6 +35,10 @@ final class Rules {
         REPLACEMENTS.forEach(replacement -> lists.add("RULE:^CN=(?<name>[^,]*)(,.*)?$/" + replacement + "/"));
         lists.forEach(rules -> NAMES.subList(0, 2).forEach(name -> add(rules, name, false)));
         BACKTRACKING.forEach(value -> add("RULE:^CN=(" + value + ")$/$1/", "CN=kate", true));
+        // Klamm reads these in the syntax of Rust's `regex`.
+        for (String rules : List.of("RULE:^CN=(.*+)$/$1/", "RULE:CN=(?P<a>.*)/$1/")) {
+            table.add(verdict(rules, "CN=kate"), "User:kate", rules, "CN=kate");
+        }
     }
 
     private void add(String rules, String name, boolean isRefused) {

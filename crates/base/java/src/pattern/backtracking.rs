@@ -7,7 +7,7 @@ use fancy_regex::Regex;
 
 use super::PatternError;
 use super::replacement::expand;
-use super::syntax::translate;
+use super::syntax::{Target, translate};
 
 /// A compiled regular expression.
 #[derive(Debug, Clone)]
@@ -29,7 +29,8 @@ impl Pattern {
     }
 
     fn compile(source: &str, flags: &str) -> Result<Self, PatternError> {
-        let translated = translate(source, false).map_err(|it| PatternError::Syntax(it.into()))?;
+        let translated = translate(source, Target::Backtracking)
+            .map_err(|it| PatternError::Syntax(it.into()))?;
         let build = |start, end| {
             let regex = Regex::new(&format!("{start}(?{flags}:{translated}){end}"));
             regex.map_err(|error| match error {
@@ -89,6 +90,9 @@ mod tests {
         check("(?x) a b # comment", "ab", "a b");
         check(r"[a\-z~~\&\&]+", "a-~&", "b");
         check("[[:alpha:]]", ":", "b");
+        check(r".*(?<!-(dlq|retry-\d+))", "a-retry", "a-retry-12");
+        check("a(?!x)?.", "ax", "a");
+        check(r"(?U)\w\p{Alpha}", "éü", "é-");
         assert!(Pattern::case_insensitive("orders").unwrap().matches("ORDERS"));
     }
 

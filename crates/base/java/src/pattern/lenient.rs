@@ -26,7 +26,7 @@ impl LenientPattern {
             let anywhere = anywhere?;
             Some(Engine::Linear { whole: linear::anchor(&anywhere).ok()?, anywhere })
         };
-        if let Some(engine) = in_linear_time(linear::compile(source).ok()) {
+        if let Some(engine) = in_linear_time(linear::compile_exactly(source).ok()) {
             return Ok(Self(engine));
         }
         match Pattern::new(source) {
@@ -57,7 +57,8 @@ impl LenientPattern {
         // Each replacement is two bytes longer than the byte that it stands for.
         let original = |offset: usize| offset - 2 * replaced.partition_point(|it| *it < offset);
         let (mut parts, mut start) = (Vec::new(), 0);
-        for found in self.find_all(&text)? {
+        // As in Java, an empty match at the start separates nothing.
+        for found in self.find_all(&text)?.into_iter().filter(|found| found.end > 0) {
             parts.push(&bytes[start..original(found.start)]);
             start = original(found.end);
         }
@@ -88,6 +89,13 @@ mod tests {
         assert!(matches("(?P<name>a)+", "aa") && !matches("(?P<name>a)+", "ab"));
         assert!(matches(r"(.)\1", "aa") && !matches("a*+a", "aa"));
         assert!(LenientPattern::new("a)(b").is_err());
+    }
+
+    #[test]
+    fn an_empty_match_at_the_start_gives_no_empty_part() {
+        let split = |source, text| LenientPattern::new(source).unwrap().split(text).unwrap();
+        assert_eq!(split(r"(?=\{)", b"{a}{b}"), [b"{a}", b"{b}"]);
+        assert_eq!(split(",", b",a"), [&b""[..], b"a"]);
     }
 
     #[test]

@@ -1,21 +1,28 @@
 //! Java's regular expressions for text that clients choose, such as principals and client ids.
 //!
-//! Invariant: matching takes linear time, so there is no look-around, back reference, atomic group
-//! or possessive quantifier.
+//! Invariant: matching takes linear time, so there is no look-around, back reference or atomic
+//! group, and a possessive quantifier is only greedy.
 
 pub use regex::Regex;
 use regex::RegexBuilder;
 
 use super::PatternError;
 use super::replacement::expand;
-use super::syntax::translate;
+use super::syntax::{Target, translate};
 
 /// The default limit of `regex` on the size of a compiled pattern.
 const BYTES_MAX: usize = 10 << 20;
 
-/// Compiles a pattern in Java's syntax, or returns the reason why it cannot.
+/// Compiles a pattern in Java's syntax, or else in that of `regex`, such as `(?P<name>a)`, which
+/// existing configurations and programs use. The error is that of Java's syntax.
 pub fn compile(source: &str) -> Result<Regex, String> {
-    translated(source, |it| build(it, BYTES_MAX))
+    translated(source, Target::Linear, |it| build(it, BYTES_MAX))
+        .or_else(|reason| build(source, BYTES_MAX).or(Err(reason)))
+}
+
+/// Compiles a pattern only if it keeps Java's meaning.
+pub(super) fn compile_exactly(source: &str) -> Result<Regex, String> {
+    translated(source, Target::LinearExact, |it| build(it, BYTES_MAX))
 }
 
 /// A pattern that matches only a whole text, as `Matcher.matches`.
@@ -23,15 +30,14 @@ pub fn anchor(pattern: &Regex) -> Result<Regex, String> {
     build_anchored(pattern.as_str(), BYTES_MAX)
 }
 
-/// Compiles a pattern that must match a whole name. One that [`compile`] rejects is read in the
-/// syntax of `regex`, such as `(?P<name>a)`, which existing configurations and programs use.
+/// As [`compile`], for a pattern that must match a whole name.
 pub fn whole(source: &str) -> Result<Regex, String> {
     whole_within(source, BYTES_MAX)
 }
 
 /// As [`whole`], with a limit on the size of the compiled pattern.
 pub fn whole_within(source: &str, bytes_max: usize) -> Result<Regex, String> {
-    translated(source, |it| build_anchored(it, bytes_max)).or_else(|reason| {
+    translated(source, Target::Linear, |it| build_anchored(it, bytes_max)).or_else(|reason| {
         // On its own first: within the group, `a)(b` would be valid.
         build(source, bytes_max).and_then(|_| build_anchored(source, bytes_max)).or(Err(reason))
     })
@@ -69,9 +75,10 @@ pub fn replace(
 
 fn translated(
     source: &str,
+    target: Target,
     build: impl FnOnce(&str) -> Result<Regex, String>,
 ) -> Result<Regex, String> {
-    let translation = translate(source, true).map_err(str::to_owned);
+    let translation = translate(source, target).map_err(str::to_owned);
     translation.and_then(|it| build(&it)).map_err(|reason| format!("`{source}`: {reason}"))
 }
 
@@ -100,7 +107,9 @@ mod tests {
             ("(?x)[a - c]", "b", "-"),
             ("(?P<a_b>a)|b", "a", "ab"),
             (r"(?U)\u{61}**", "aa", "b"),
-            ("[a-z--b]++", "ac", "ab"),
+            ("(?P<a>[a-z--b]+)", "ac", "ab"),
+            (r"a\d?+", "a1", "a12"),
+            (r"\Q.\E{2}+", "..", "...."),
         ] {
             let pattern = whole(source).unwrap();
             assert!(pattern.is_match(accepted) && !pattern.is_match(rejected), "{source}");

@@ -10,24 +10,36 @@ const POSIX_CLASSES: [&str; 13] = [
     "Cntrl", "XDigit", "Space",
 ];
 
+/// The engine that a translation is for.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Target {
+    /// `fancy-regex`.
+    Backtracking,
+    /// `regex`, which rejects look-around, back references and atomic groups. As in Java, `(?i)`
+    /// without `u` covers only ASCII. A possessive quantifier becomes a greedy one.
+    Linear,
+    /// The same, but a possessive quantifier is an error.
+    LinearExact,
+}
+
 struct Translator<'a> {
     rest: &'a str,
     output: String,
-    /// Whether the output is for `regex`.
-    is_linear: bool,
+    target: Target,
     flags: Flags,
-    /// The flags outside each open group.
-    open_groups: Vec<Flags>,
+    /// For each open group, the flags outside it and its start in the output.
+    open_groups: Vec<(Flags, usize)>,
     /// The names of the capturing groups so far, starting with group 0.
     group_names: Vec<Option<&'a str>>,
 }
 
-/// The inline flags `x`, `i`, `u`, `s` and `d`.
+/// The inline flags `x`, `i`, `u`, `U`, `s` and `d`.
 #[derive(Clone, Copy, Default)]
 struct Flags {
     has_comments: bool,
     ignores_case: bool,
     has_unicode_case: bool,
+    has_unicode_classes: bool,
     dot_matches_all: bool,
     has_unix_lines: bool,
 }
@@ -37,14 +49,12 @@ enum Atom {
     Class(String),
 }
 
-/// A linear translation is for `regex`, which then rejects look-around, back references and atomic
-/// groups. It has no possessive quantifiers, and as in Java, `(?i)` without `u` covers only ASCII.
-pub(super) fn translate(source: &str, is_linear: bool) -> Result<String> {
+pub(super) fn translate(source: &str, target: Target) -> Result<String> {
     let source = expand_quotations(source);
     let mut translator = Translator {
         rest: &source,
         output: String::new(),
-        is_linear,
+        target,
         flags: Flags::default(),
         open_groups: Vec::new(),
         group_names: vec![None],
@@ -99,14 +109,7 @@ impl<'a> Translator<'a> {
                 '*' | '+' | '?' | '{' if is_repeatable => self.quantifier(character)?,
                 '*' | '+' | '?' | '{' => return Err("Dangling meta character"),
                 '(' => self.group()?,
-                ')' => {
-                    self.flags = self.open_groups.pop().ok_or("Unmatched closing ')'")?;
-                    // `fancy-regex` cannot repeat a group that is empty or only an assertion.
-                    if self.rest.starts_with(['*', '+', '?', '{']) {
-                        self.output += "a{0}";
-                    }
-                    self.output.push(')');
-                }
+                ')' => self.close_group()?,
                 '[' => self.class()?,
                 '.' if !self.flags.dot_matches_all && !self.flags.has_unix_lines => {
                     self.output += r"[^\n\r\x85\x{2028}\x{2029}]";
@@ -134,15 +137,18 @@ impl<'a> Translator<'a> {
             }
             self.output.extend([bounds, "}"]);
         }
-        if self.is_linear && self.rest.starts_with('+') {
-            return Err("possessive quantifiers are not supported");
+        if !self.copy_any(&["?"]) && self.skip("+") {
+            match self.target {
+                Target::Backtracking => self.output.push('+'),
+                Target::Linear => {}
+                Target::LinearExact => return Err("possessive quantifiers are not supported"),
+            }
         }
-        self.copy_any(&["?", "+"]);
         Ok(())
     }
 
     fn group(&mut self) -> Result<()> {
-        self.open_groups.push(self.flags);
+        self.open_groups.push((self.flags, self.output.len()));
         self.output.push('(');
         if self.copy_any(&["?=", "?!", "?>", "?<=", "?<!"]) {
             return Ok(());
@@ -164,6 +170,18 @@ impl<'a> Translator<'a> {
         Ok(())
     }
 
+    fn close_group(&mut self) -> Result<()> {
+        let (flags, start) = self.open_groups.pop().ok_or("Unmatched closing ')'")?;
+        self.flags = flags;
+        self.output.push(')');
+        // `fancy-regex` cannot repeat an assertion, or a group that is empty or only an assertion.
+        if self.rest.starts_with(['*', '+', '?', '{']) {
+            self.output.insert_str(start, "(?:");
+            self.output += "a{0})";
+        }
+        Ok(())
+    }
+
     fn flags(&mut self) -> Result<()> {
         let mut sign = "";
         let mut changes = String::new();
@@ -181,13 +199,17 @@ impl<'a> Translator<'a> {
                 Some('x') => self.flags.has_comments = sign.is_empty(),
                 Some('d') => self.flags.has_unix_lines = sign.is_empty(),
                 Some('u') => self.flags.has_unicode_case = sign.is_empty(),
+                Some('U') => {
+                    self.flags.has_unicode_case = sign.is_empty();
+                    self.flags.has_unicode_classes = sign.is_empty();
+                }
                 Some(':') => break self.output.push_str("(?:"),
                 Some(')') => break self.open_groups.truncate(self.open_groups.len() - 1),
                 _ => return Err("Unknown inline modifier"),
             }
         }
         self.output += &changes;
-        if self.is_linear {
+        if self.target != Target::Backtracking {
             let is_native = self.flags.ignores_case && self.flags.has_unicode_case;
             self.output += if is_native { "(?i)" } else { "(?-i)" };
         }
@@ -196,8 +218,10 @@ impl<'a> Translator<'a> {
 
     /// Whether both cases of each ASCII letter are written out, because the flag `i` of `regex`
     /// covers all of Unicode. Back references need that flag, so `fancy-regex` keeps it.
-    const fn spells_out_cases(&self) -> bool {
-        self.is_linear && self.flags.ignores_case && !self.flags.has_unicode_case
+    fn spells_out_cases(&self) -> bool {
+        self.target != Target::Backtracking
+            && self.flags.ignores_case
+            && !self.flags.has_unicode_case
     }
 
     /// The letters that a range matches only because the case is ignored.
@@ -289,6 +313,7 @@ impl<'a> Translator<'a> {
         }
         let letter = self.next().ok_or("Unescaped trailing backslash")?;
         let members = match letter.to_ascii_lowercase() {
+            class @ ('d' | 'w' | 's') if self.flags.has_unicode_classes => &format!(r"\{class}"),
             'd' => "0-9",
             'w' => "0-9A-Za-z_",
             's' => r"\x09-\x0d\x20",
@@ -311,7 +336,7 @@ impl<'a> Translator<'a> {
             "Ll" | "Lu" | "Lt" if self.spells_out_cases() => "LC",
             _ => name,
         };
-        Some(if POSIX_CLASSES.contains(&name) {
+        Some(if POSIX_CLASSES.contains(&name) && !self.flags.has_unicode_classes {
             format!("[:{}:]", name.to_ascii_lowercase())
         } else {
             format!(r"\p{{{}}}", name.strip_prefix("java").unwrap_or(name))

@@ -179,6 +179,13 @@ mod tests {
     }
 
     #[test]
+    fn patterns_that_earlier_releases_accepted_still_apply() {
+        for pattern in ["CN=([^,]++),.*", r"(?U)CN=(\w++).*", "CN=(?P<common_name>[^,]+).*"] {
+            assert_eq!(user(&format!("RULE:{pattern}/$1/"), "CN=José,O=a").unwrap(), "José");
+        }
+    }
+
+    #[test]
     fn malformed_rules_are_rejected() {
         for rules in ["default", "DEFAULTS", "RULE:a/b", "RULE:(/b/", "RULE:(?=a)/b/"] {
             assert_eq!(PrincipalMapping::parse(rules).unwrap_err().key, KEY, "{rules}");
