@@ -12,6 +12,7 @@ const JOBS: &[(&str, &str, &str)] = &[
     (r"hyper::client::|HTTP/1\.[01]\\r\\n", "base/net/src/http.rs", "`net::http`"),
     (r#"hyper::server::|"HTTP/1\.[01] "#, "base/rest/", "`rest::Server`"),
     (r"\bfn lock<T>", "base/protocol/src/sync.rs", "`protocol::sync::lock`"),
+    (r"\bRegex::new\(&?(regex|pattern|source|text|value)\b", "base/java/", "`java`'s patterns"),
     (r"\bfancy_regex::", "base/java/", "`java::Pattern`"),
     (
         r"(backoff|pause|delay)\w*( \*=? 2\b|\.saturating_mul\((2\)|1 <<))",
@@ -56,6 +57,7 @@ mod tests {
             r#"write!(out, "HTTP/1.1 200 OK")"#,
             "fn lock<T>(mutex: &Mutex<T>)",
             "use fancy_regex::Regex;",
+            "Regex::new(pattern)",
             "backoff = (backoff * 2).min(BACKOFF_MAX);",
             "b\"ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/\"",
             r##"writeln!(out, "# TYPE {name} gauge")"##,

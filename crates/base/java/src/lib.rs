@@ -13,6 +13,7 @@ pub mod number;
 #[cfg(feature = "linear")]
 mod pattern;
 pub mod properties;
+pub mod re2j;
 pub mod text_file;
 
 pub use date_format::{DateFormat, DateFormatError, date_to_string};

@@ -38,7 +38,6 @@ pub(crate) mod member;
 mod membership;
 mod metadata_hash;
 mod pattern_matcher;
-mod pattern_syntax;
 pub(crate) mod patterns;
 mod reconcile;
 pub(crate) mod state;

@@ -15,7 +15,7 @@ use super::ConsumerGroup;
 use super::draft::Draft;
 use super::error::GroupError;
 use super::heartbeat::Heartbeat;
-use super::pattern_syntax::compile;
+use super::pattern_matcher::PatternMatcher;
 use crate::names::TopicName;
 use crate::topics::Topics;
 
@@ -113,7 +113,7 @@ impl ConsumerGroup {
 impl PatternResolver<'_> {
     /// The topics that a regular expression matches and that the member may know of.
     fn resolve(self, pattern: &str) -> Result<ConsumerGroupRegularExpressionValue, &'static str> {
-        let mut matcher = compile(pattern)?;
+        let mut matcher = PatternMatcher::new(pattern)?;
         let mut topics = Vec::new();
         for name in self.topics.names() {
             if matcher.is_match(name.as_str())? && (self.may_describe)(name) {

@@ -69,14 +69,11 @@ pub fn run(call: &Call, out: &mut dyn Output) -> Result<ExitCode> {
 }
 
 fn validate_regex(regex: &str, out: &mut dyn Write) -> Result<()> {
-    let verdict = match regex::Regex::new(regex) {
-        Ok(_) => "is valid.".to_owned(),
-        Err(regex::Error::CompiledTooBig(_)) => "is invalid: it is too big.".to_owned(),
-        Err(error) => {
-            let text = error.to_string();
-            let reason = text.lines().last().unwrap_or_default();
-            format!("is invalid: {}.", reason.trim_start_matches("error: "))
-        }
+    let compile = |it: &str| regex::bytes::RegexBuilder::new(it).unicode(false).build();
+    let verdict = match java::re2j::translate(regex).map(|it| compile(&it)) {
+        Ok(Err(_)) => "is invalid: it is too big.".to_owned(),
+        Ok(Ok(_)) => "is valid.".to_owned(),
+        Err(reason) => format!("is invalid: {reason}."),
     };
     writeln!(out, "The regular expression `{regex}` {verdict}")?;
     Ok(())
@@ -130,7 +127,9 @@ mod tests {
         };
         let valid = "The regular expression `a.*b` is valid.\n";
         assert_eq!(verdict("a.*b"), valid);
-        let invalid = "The regular expression `(a` is invalid: unclosed group.\n";
+        let invalid = "The regular expression `(a` is invalid: missing closing ).\n";
         assert_eq!(verdict("(a"), invalid);
+        assert!(verdict(r"\Qa.b\E[^c]").ends_with("is valid.\n"));
+        assert!(verdict("a{2000}").ends_with("invalid repeat count.\n"));
     }
 }

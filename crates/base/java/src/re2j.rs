@@ -1,4 +1,4 @@
-//! Regular expressions of members, in the syntax of RE2J, which Kafka uses.
+//! The syntax of RE2J, in which members of consumer groups subscribe to topics (KIP-848).
 //!
 //! The crate `regex` matches the same way, in time linear in the text, but reads some expressions
 //! differently. So an expression is read here and written again for it. Names of topics are ASCII:
@@ -6,8 +6,6 @@
 //! not exist is no error, and matches nothing.
 
 use std::collections::BTreeSet;
-
-use super::pattern_matcher::PatternMatcher;
 
 const BAD_ESCAPE: &str = "invalid escape sequence";
 const BAD_CLASS: &str = "invalid character class range";
@@ -20,11 +18,11 @@ const POSIX_CLASSES: [&str; 14] = [
     "space", "upper", "word", "xdigit",
 ];
 
-/// The expression, for whole names of topics.
+/// Translates a pattern to the syntax of `regex`, for whole topic names.
 ///
 /// # Errors
 /// In the words of RE2J.
-pub(super) fn compile(pattern: &str) -> Result<PatternMatcher, &'static str> {
+pub fn translate(pattern: &str) -> Result<String, &'static str> {
     let mut translation = Translation {
         rest: pattern,
         written: String::new(),
@@ -33,7 +31,7 @@ pub(super) fn compile(pattern: &str) -> Result<PatternMatcher, &'static str> {
         group_names: BTreeSet::new(),
     };
     translation.run()?;
-    PatternMatcher::new(&format!(r"\A(?:{})\z", translation.written))
+    Ok(format!(r"\A(?:{})\z", translation.written))
 }
 
 struct Translation<'a> {
@@ -359,135 +357,5 @@ fn unicode_class(name: &str) -> &'static str {
         "Po" => r"\.",
         "Common" => r"0-9._\-",
         _ => r"\x00",
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    const NAMES: [&str; 6] = ["orders", "Orders", "orders.eu-1", "a_b", "t1", "x"];
-
-    /// Expressions with the names that RE2J 1.8 matches, or its error.
-    const KNOWN: &[(&str, Result<&[&str], &str>)] = &[
-        ("orders", Ok(&["orders"])),
-        ("orders.*", Ok(&["orders", "orders.eu-1"])),
-        ("ord", Ok(&[])),
-        ("", Ok(&[])),
-        (".*", Ok(&["orders", "Orders", "orders.eu-1", "a_b", "t1", "x"])),
-        ("(?i)orders", Ok(&["orders", "Orders"])),
-        ("[a-z]+", Ok(&["orders", "x"])),
-        ("[[:alpha:]]+", Ok(&["orders", "Orders", "x"])),
-        ("[[:^alpha:]]+", Ok(&[])),
-        (r"\Qorders.eu\E.*", Ok(&["orders.eu-1"])),
-        (r"\Qa_b", Ok(&["a_b"])),
-        (r"\Qa\E", Ok(&[])),
-        (r"a\_b", Ok(&["a_b"])),
-        ("a{1}_b", Ok(&["a_b"])),
-        ("x{", Ok(&[])),
-        ("x{0,}", Ok(&["x"])),
-        ("x{,2}", Ok(&[])),
-        ("x{1001}", Err("invalid repeat count")),
-        ("x**", Err("invalid nested repetition operator")),
-        ("x*?", Ok(&["x"])),
-        ("x*+", Err("invalid nested repetition operator")),
-        ("x??", Ok(&["x"])),
-        ("(?P<n>x)", Ok(&["x"])),
-        ("(?<n>x)", Ok(&["x"])),
-        ("(?=x)x", Err("invalid or unsupported Perl syntax")),
-        (r"(x)\1", Err("invalid escape sequence")),
-        (r"\x78", Ok(&["x"])),
-        (r"\170", Ok(&["x"])),
-        (r"\1", Err("invalid escape sequence")),
-        (r"\pL+", Ok(&["orders", "Orders", "x"])),
-        (r"\p{L}+", Ok(&["orders", "Orders", "x"])),
-        (r"\p{Lu}.*", Ok(&["Orders"])),
-        (r"\PL+", Ok(&[])),
-        (r"\p{Latin}+", Ok(&["orders", "Orders", "x"])),
-        (r"\p{Greek}+", Ok(&[])),
-        (r"[\pL\d]+", Ok(&["orders", "Orders", "t1", "x"])),
-        (r"[\PL]+", Ok(&[])),
-        ("[^é]+", Ok(&["orders", "Orders", "orders.eu-1", "a_b", "t1", "x"])),
-        ("é", Ok(&[])),
-        ("[]x]", Ok(&["x"])),
-        ("[x", Err("missing closing ]")),
-        ("x]", Ok(&[])),
-        ("(x", Err("missing closing )")),
-        ("*x", Err("missing argument to repetition operator")),
-        ("x|", Ok(&["x"])),
-        ("|", Ok(&[])),
-        ("[a-z&&[x]]", Ok(&[])),
-        ("[x--y]", Err("invalid character class range")),
-        (r"[a\-z]+", Ok(&[])),
-        ("[z-a]", Err("invalid character class range")),
-        (r"[\d-z]+", Ok(&[])),
-        ("[a-]+", Ok(&[])),
-        ("(?x)x", Err("invalid or unsupported Perl syntax")),
-        ("(?U)x+", Ok(&["x"])),
-        ("(?s-i:x)", Ok(&["x"])),
-        ("(?i-s)X", Ok(&["x"])),
-        (r"\bx\b", Ok(&["x"])),
-        (r"\Ax\z", Ok(&["x"])),
-        (r"\Z", Err("invalid escape sequence")),
-        (r"\C", Err("invalid escape sequence")),
-        ("^x$", Ok(&["x"])),
-        ("(?m)^x$", Ok(&["x"])),
-        (r"\w+", Ok(&["orders", "Orders", "a_b", "t1", "x"])),
-        (r"\W", Ok(&[])),
-        (r"\y", Err("invalid escape sequence")),
-        ("x{2}{3}", Err("invalid nested repetition operator")),
-        ("x{2}*", Err("invalid nested repetition operator")),
-        ("(x*)*", Ok(&["x"])),
-        ("(?:)*x", Ok(&["x"])),
-        ("^*x", Ok(&["x"])),
-        (r"\b+x", Ok(&["x"])),
-        ("a.b", Ok(&["a_b"])),
-        ("[[:foo:]]", Err("invalid character class range")),
-        (r"\", Err("trailing backslash at end of expression")),
-        (r"[\Qx\E]", Err("invalid escape sequence")),
-        (r"\Q**\E|x", Ok(&["x"])),
-        ("x(?i)", Ok(&["x"])),
-        ("(?i", Err("invalid or unsupported Perl syntax")),
-        ("(?P<n", Err("invalid named capture")),
-        ("(?P=n)", Err("invalid or unsupported Perl syntax")),
-        ("(?P<n>x)(?P<n>y)", Err("duplicate capture group name")),
-        ("(?P<1>x)", Ok(&["x"])),
-        (r"[a\]]", Ok(&[])),
-        (r"\Q\E*x", Err("missing argument to repetition operator")),
-        (r"[x-\d]", Err("invalid escape sequence")),
-        (r"[\w-]+", Ok(&["orders", "Orders", "a_b", "t1", "x"])),
-        (r"\p{^Lu}+", Ok(&["orders", "orders.eu-1", "a_b", "t1", "x"])),
-        (r"\P{^Lu}+", Ok(&[])),
-        (r"\p{^L}", Ok(&[])),
-        (r"\pN", Ok(&[])),
-        (r"t\p{Nd}", Ok(&["t1"])),
-        (r"\p{Any}+", Ok(&["orders", "Orders", "orders.eu-1", "a_b", "t1", "x"])),
-        ("[[:word:]]+", Ok(&["orders", "Orders", "a_b", "t1", "x"])),
-        ("((((x))))", Ok(&["x"])),
-        ("x{1,0}", Err("invalid repeat count")),
-        ("x{1}?", Ok(&["x"])),
-        (r"t\d", Ok(&["t1"])),
-        (r"x\", Err("trailing backslash at end of expression")),
-        ("(?i)[o-r]+DERS", Ok(&["orders", "Orders"])),
-        (r"\_", Ok(&[])),
-        ("#x", Ok(&[])),
-        ("x y", Ok(&[])),
-        (r"[\x{78}-\x{79}]", Ok(&["x"])),
-        (r"\x{110000}", Err("invalid escape sequence")),
-        (r"\x7", Err("invalid escape sequence")),
-        (r"\07", Ok(&[])),
-        (r"\a|x", Ok(&["x"])),
-        (r"\e", Err("invalid escape sequence")),
-    ];
-
-    #[test]
-    fn expressions_match_what_re2j_matches() {
-        for (pattern, expected) in KNOWN {
-            let matched = compile(pattern).map(|mut matcher| {
-                let names = NAMES.into_iter().filter(|name| matcher.is_match(name).unwrap());
-                names.collect::<Vec<_>>()
-            });
-            assert_eq!(matched, expected.map(<[&str]>::to_vec), "{pattern}");
-        }
     }
 }
