@@ -8,15 +8,9 @@ use crate::{Secret, SettingError};
 
 /// The environment variable with the options.
 pub const VARIABLE: &str = "KAFKA_OPTS";
-/// All variables whose options reach Kafka's JVM. A later one overrides an earlier one.
-const VARIABLES: [&str; 6] = [
-    "JAVA_TOOL_OPTIONS",
-    "KAFKA_HEAP_OPTS",
-    "KAFKA_JVM_PERFORMANCE_OPTS",
-    "KAFKA_JMX_OPTS",
-    VARIABLE,
-    "EXTRA_ARGS",
-];
+/// The variables that Kafka's scripts pass to the JVM.
+pub const KAFKA_VARIABLES: [&str; 5] =
+    ["KAFKA_HEAP_OPTS", "KAFKA_JVM_PERFORMANCE_OPTS", "KAFKA_JMX_OPTS", VARIABLE, "EXTRA_ARGS"];
 /// The property that names the JAAS file.
 pub const JAAS_FILE: &str = "java.security.auth.login.config";
 /// The property that names the configuration of Kerberos.
@@ -31,7 +25,19 @@ pub struct JavaOptions(BTreeMap<String, Secret>);
 impl JavaOptions {
     /// The options in the environment, whose variables `lookup` returns.
     pub fn of_environment(lookup: impl Fn(&str) -> Option<String>) -> Self {
-        Self::parse(&VARIABLES.map(|name| lookup(name).unwrap_or_default()).join(" "))
+        Self::of_variables(&KAFKA_VARIABLES, lookup)
+    }
+
+    /// The options in the variables of a script, and in those that every JVM reads. A later
+    /// variable overrides an earlier one.
+    pub fn of_variables(names: &[&str], lookup: impl Fn(&str) -> Option<String>) -> Self {
+        let names =
+            [&["JAVA_TOOL_OPTIONS", "JDK_JAVA_OPTIONS"], names, &["_JAVA_OPTIONS"]].concat();
+        Self::parse(&Vec::from_iter(names.into_iter().filter_map(lookup)).join(" "))
+    }
+
+    pub fn set(&mut self, name: &str, value: &str) {
+        self.0.insert(name.to_owned(), Secret::new(value));
     }
 
     /// Splits at whitespace, as Kafka's scripts do. Quotes that an env file has left are removed.
@@ -91,7 +97,7 @@ impl JavaOptions {
     #[must_use]
     pub fn allowing_url(mut self, url: &str) -> Self {
         let urls = format!("{},{url}", self.get(ALLOWED_URLS).unwrap_or_default());
-        self.0.insert(ALLOWED_URLS.to_owned(), Secret::new(urls));
+        self.set(ALLOWED_URLS, &urls);
         self
     }
 
@@ -115,6 +121,17 @@ mod tests {
             _ => None,
         });
         assert_eq!((options.get("a"), options.get("b")), (Some("jmx"), Some("own")));
+    }
+
+    #[test]
+    fn the_variables_of_the_jvm_apply_in_its_order() {
+        let options = JavaOptions::of_environment(|name| match name {
+            "JDK_JAVA_OPTIONS" => Some("-Da=1 -Db=1".to_owned()),
+            VARIABLE => Some("-Db=2 -Dc=2".to_owned()),
+            "_JAVA_OPTIONS" => Some("-Dc=3".to_owned()),
+            _ => None,
+        });
+        assert_eq!(Vec::from_iter(options.entries()), [("a", "1"), ("b", "2"), ("c", "3")]);
     }
 
     #[test]

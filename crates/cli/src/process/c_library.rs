@@ -4,9 +4,9 @@
 //! Invariant: nothing here decides what the node allocates; its budgets do.
 
 use std::ffi::{CStr, CString};
-use std::{env, fs, mem, ptr};
+use std::{env, mem, ptr};
 
-use security::java_options::{JavaOptions, KRB5_FILE};
+use security::java_options::{JavaOptions, KAFKA_VARIABLES, KRB5_FILE};
 use zookeeper::Sources;
 
 /// Passes the `krb5.conf` that Kafka's variables name, or else ZooKeeper's, to the Kerberos
@@ -15,11 +15,9 @@ use zookeeper::Sources;
 #[expect(unsafe_code, reason = "the C library reads the environment without a lock")]
 pub(crate) fn apply_krb5_property(variables: &[(String, String)]) {
     let value = |name: &str| tools::system::variable(variables, name).map(str::to_owned);
-    let sources = Sources { file: None, overrides: &[], variables, read: &|path| fs::read(path) };
-    let of_shell = JavaOptions::parse(&value("CLIENT_JVMFLAGS").unwrap_or_default());
-    let options = [JavaOptions::of_environment(value), sources.java_options(), of_shell];
-    if let Some(path) = options.iter().find_map(|it| it.get(KRB5_FILE).filter(|it| !it.is_empty()))
-    {
+    let names = [&["CLIENT_JVMFLAGS"][..], &Sources::JAVA_VARIABLES, &KAFKA_VARIABLES].concat();
+    let options = JavaOptions::of_variables(&names, value);
+    if let Some(path) = options.get(KRB5_FILE).filter(|path| !path.is_empty()) {
         // SAFETY: The callers have started no thread that could read the environment.
         unsafe { env::set_var("KRB5_CONFIG", path) };
     }

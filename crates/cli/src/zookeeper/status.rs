@@ -109,8 +109,9 @@ impl ClientPort {
         let mut socket = TcpTransport::new(TcpOptions::default()).connect(&self.address).await?;
         if self.uses_tls {
             let names = ["CLIENT_JVMFLAGS", "SERVER_JVMFLAGS", "JVMFLAGS"];
-            let flags = names.map(|name| configuration.variable(name).unwrap_or_default());
-            let options = JavaOptions::parse(&flags.join(" "));
+            let options = JavaOptions::of_variables(&names, |name| {
+                configuration.variable(name).map(str::to_owned)
+            });
             let lookup = |key: &str| options.get(&format!("zookeeper.{key}")).map(str::to_owned);
             let secured = zookeeper::client_tls(&lookup)?.connect(socket, &self.address.host).await;
             socket = secured.context("connect with the TLS settings of CLIENT_JVMFLAGS")?;

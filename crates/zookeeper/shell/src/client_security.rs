@@ -19,14 +19,14 @@ pub(crate) fn load(
     let mut files = read(options.client_file.as_deref())?;
     files.append(&mut translate_kafka_keys(&read(options.kafka_tls_file.as_deref())?));
     let variables: &[&str] = match program {
-        APACHE_TOOL => &["JAVA_TOOL_OPTIONS", "CLIENT_JVMFLAGS", "JVMFLAGS"],
-        KAFKA_TOOL => &["JAVA_TOOL_OPTIONS", "KAFKA_OPTS"],
-        _ => &["JAVA_TOOL_OPTIONS", "KAFKA_OPTS", "CLIENT_JVMFLAGS", "JVMFLAGS"],
+        APACHE_TOOL => &["CLIENT_JVMFLAGS", "JVMFLAGS"],
+        KAFKA_TOOL => &["KAFKA_OPTS"],
+        _ => &["KAFKA_OPTS", "CLIENT_JVMFLAGS", "JVMFLAGS"],
     };
-    let mut flags = Vec::from_iter(variables.iter().filter_map(|name| std::env::var(name).ok()));
-    let sasl = files.with_prefix("sasl.");
-    flags.extend(sasl.iter().map(|(key, value)| format!("-Dzookeeper.sasl.{key}={value}")));
-    let properties = JavaOptions::parse(&flags.join(" "));
+    let mut properties = JavaOptions::of_variables(variables, |name| std::env::var(name).ok());
+    for (key, value) in files.with_prefix("sasl.").iter() {
+        properties.set(&format!("zookeeper.sasl.{key}"), value.trim());
+    }
     let lookup = |key: &str| {
         files.get(key).or_else(|| properties.get(&format!("zookeeper.{key}"))).map(str::to_owned)
     };

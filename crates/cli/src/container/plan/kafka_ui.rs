@@ -83,7 +83,7 @@ fn refuse_other_sources(environment: &Environment<'_>) -> Result<()> {
         !environment.machine.may_exist(Path::new(DYNAMIC_FILE)),
         "{DYNAMIC_FILE} would be ignored; move its settings to variables, and remove it"
     );
-    for name in ["JAVA_OPTS", "JAVA_TOOL_OPTIONS", "JDK_JAVA_OPTIONS"] {
+    for name in ["JAVA_OPTS", "JAVA_TOOL_OPTIONS", "JDK_JAVA_OPTIONS", "_JAVA_OPTIONS"] {
         let options = environment.get(name).unwrap_or_default().split("-D").skip(1);
         let mut keys = options.filter_map(|option| option.split(['=', ' ']).next());
         if let Some(key) = keys.find(|key| is_setting(&canonical(key))) {

@@ -12,22 +12,6 @@ use security::text_file::to_utf8;
 use super::error::ConfigError;
 use super::properties::Properties;
 
-/// The variables whose options reach ZooKeeper's JVM. A later one overrides an earlier one.
-const JAVA_VARIABLES: [&str; 12] = [
-    "JAVA_TOOL_OPTIONS",
-    "JDK_JAVA_OPTIONS",
-    "JAVA_OPTS",
-    "PULSAR_EXTRA_OPTS",
-    "KAFKA_HEAP_OPTS",
-    "KAFKA_JVM_PERFORMANCE_OPTS",
-    "KAFKA_JMX_OPTS",
-    "KAFKA_OPTS",
-    "EXTRA_ARGS",
-    "SERVER_JVMFLAGS",
-    "JVMFLAGS",
-    "_JAVA_OPTIONS",
-];
-
 #[derive(Clone, Copy)]
 pub struct Sources<'a> {
     /// `zoo.cfg`. Without it, the variables of the container images apply.
@@ -41,6 +25,19 @@ pub struct Sources<'a> {
 }
 
 impl<'a> Sources<'a> {
+    /// The variables that ZooKeeper's scripts and images pass to the JVM.
+    pub const JAVA_VARIABLES: [&'static str; 9] = [
+        "JAVA_OPTS",
+        "PULSAR_EXTRA_OPTS",
+        "KAFKA_HEAP_OPTS",
+        "KAFKA_JVM_PERFORMANCE_OPTS",
+        "KAFKA_JMX_OPTS",
+        "KAFKA_OPTS",
+        "EXTRA_ARGS",
+        "SERVER_JVMFLAGS",
+        "JVMFLAGS",
+    ];
+
     /// The trimmed value of a variable. Blank values count as unset, and so do the links that
     /// Kubernetes defines for each service, such as `ZOO_PORT=tcp://10.0.0.1:2181`.
     pub fn variable(&self, name: &str) -> Option<&'a str> {
@@ -50,7 +47,9 @@ impl<'a> Sources<'a> {
 
     /// The system properties that ZooKeeper's JVM would get.
     pub fn java_options(&self) -> JavaOptions {
-        JavaOptions::parse(&JAVA_VARIABLES.map(|name| self.variable(name).unwrap_or("")).join(" "))
+        JavaOptions::of_variables(&Self::JAVA_VARIABLES, |name| {
+            self.variable(name).map(str::to_owned)
+        })
     }
 
     /// Reads a file, and adds the warnings about it to `properties`.
