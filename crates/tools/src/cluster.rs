@@ -86,15 +86,17 @@ pub fn properties<'a>(
         };
         values.insert(name.to_owned(), value.to_owned());
     }
-    with_values_of_providers(values)
+    with_values_of_providers(values).map(Properties::from_iter)
 }
 
 /// Replaces references to providers by their values.
-fn with_values_of_providers(mut values: BTreeMap<String, String>) -> Result<Properties> {
+pub(crate) fn with_values_of_providers(
+    mut values: BTreeMap<String, String>,
+) -> Result<BTreeMap<String, String>> {
     resolve(&mut values, &system::variables())?;
     // Clients have no such properties.
     values.retain(|name, _| !name.starts_with("config.providers"));
-    Ok(Properties::from_iter(values))
+    Ok(values)
 }
 
 /// Reads a properties file.

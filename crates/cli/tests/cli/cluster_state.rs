@@ -132,3 +132,15 @@ fn arguments_that_are_wrong_are_refused_before_anybody_is_asked() {
     check("transactions list", "argument --bootstrap-server is required");
     assert_eq!(directory.linked("kafka-transactions.sh", "-v").succeeded(), "4.4.0\n");
 }
+
+#[test]
+fn metadata_quorum_resolves_placeholders() {
+    let cluster = Cluster::start("quorum-placeholders");
+    cluster.directory.write("values", "protocol=PLAINTEXT\n");
+    let properties = "config.providers=file\n\
+        config.providers.file.class=org.apache.kafka.common.config.provider.FileConfigProvider\n\
+        security.protocol=${file:values:protocol}\n";
+    cluster.directory.write("admin.properties", properties);
+    let ran = cluster.run("metadata-quorum", "--command-config admin.properties describe --status");
+    assert!(ran.succeeded().contains("LeaderId"));
+}

@@ -55,6 +55,14 @@ fn formatting_needs_no_jaas_file_and_warns_if_the_nodes_have_no_scram_user() {
 }
 
 #[test]
+fn a_user_file_may_have_a_byte_order_mark() {
+    let directory = TestDirectory::new("format-user-file", "d1");
+    directory.write("users", "\u{feff}SCRAM-SHA-512=[name=a,password=b]\r\n");
+    let ran = directory.klamm(&format!("{STANDALONE} --user-file users"));
+    assert_eq!(ran.code, Some(0), "{ran:?}");
+}
+
+#[test]
 fn info_shows_whose_the_directories_are() {
     let directory = TestDirectory::new("info", "d1,d2");
     directory.klamm(STANDALONE).succeeded();

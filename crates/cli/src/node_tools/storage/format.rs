@@ -4,11 +4,10 @@
 //! Departures from Kafka: a directory that cannot be read fails the whole command, where Kafka
 //! formats the others.
 
-use std::fs;
 use std::path::Path;
 use std::process::ExitCode;
 
-use anyhow::{Context, Result, anyhow, bail, ensure};
+use anyhow::{Result, anyhow, bail, ensure};
 use broker::random::Random;
 use config::BrokerConfig;
 use quorum::{FormatError, Formatted, InitialVoters, Restored};
@@ -65,7 +64,7 @@ pub(super) fn run(config: &Path, values: &Values, out: &mut dyn Output) -> Resul
 fn scram_arguments(values: &Values) -> Result<Vec<Secret>> {
     let mut arguments: Vec<_> = values.all("add-scram").map(Secret::new).collect();
     for file in values.all("user-file") {
-        let text = fs::read_to_string(file).with_context(|| format!("read {file}"))?;
+        let text = tools::text_file::read(file)?;
         ensure!(!text.trim().is_empty(), "read {file}: it has no user");
         arguments.extend(text.lines().filter(|line| !line.trim().is_empty()).map(Secret::new));
     }

@@ -135,7 +135,7 @@ fn settings(values: &Values) -> Result<BTreeMap<String, String>> {
         Some(path) if !Path::new(path).exists() => {
             bail!("Properties file {path} does not exists!")
         }
-        Some(path) => cluster::file(path),
+        Some(path) => cluster::with_values_of_providers(cluster::file(path)?),
     }
 }
 
