@@ -81,9 +81,13 @@ impl Settings {
             client_id: properties.get("client.id").unwrap_or(super::SOFTWARE_NAME).to_owned(),
             request_timeout,
             connect_timeout: connect_timeout.min(request_timeout),
+            // As in Kafka, a backoff that is set without a maximum is constant.
             reconnect_backoff: Backoff::new(
                 timeout("reconnect.backoff.ms", 50)?,
-                timeout("reconnect.backoff.max.ms", 1_000)?,
+                match properties.get("reconnect.backoff.max.ms") {
+                    Some(_) => timeout("reconnect.backoff.max.ms", 1_000)?,
+                    None => timeout("reconnect.backoff.ms", 1_000)?,
+                },
             ),
             idle_timeout: idle_timeout.filter(|timeout| *timeout <= TIMEOUT_MAX),
             metadata_max_age: timeout("metadata.max.age.ms", 300_000)?,
@@ -152,6 +156,16 @@ mod tests {
         for bad in ["a", "a:", "SSL://a", ":1", "[]:1", "a:65536", "a:-1", "::1", "a:1,b", "a:x"] {
             assert!(parse_addresses(bad).is_err(), "{bad}");
         }
+    }
+
+    #[test]
+    fn a_reconnect_backoff_without_a_maximum_is_constant() {
+        let max_ms = |pairs: &[(&str, &str)]| {
+            let settings = Settings::read("a:1", false, &pairs.iter().copied().collect());
+            settings.unwrap().reconnect_backoff.max.as_millis()
+        };
+        let (initial, max) = (("reconnect.backoff.ms", "10"), ("reconnect.backoff.max.ms", "20"));
+        assert_eq!([max_ms(&[]), max_ms(&[initial]), max_ms(&[initial, max])], [1_000, 10, 20]);
     }
 
     #[test]
