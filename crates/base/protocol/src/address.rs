@@ -33,6 +33,11 @@ pub fn split_host_port(text: &str) -> (&str, Option<&str>, Brackets) {
     (host, port, brackets)
 }
 
+/// Splits `HOST:REST` or `[IPV6]:REST`, for an address with further fields after its port.
+pub fn split_leading_host(text: &str) -> Option<(&str, &str)> {
+    text.strip_prefix('[').map_or(text.split_once(':'), |rest| rest.split_once("]:"))
+}
+
 #[cfg(test)]
 mod tests {
     use super::Brackets::{Absent, Paired, Unpaired};

@@ -17,6 +17,7 @@ use axum::http::header::{COOKIE, ORIGIN};
 use axum::http::{HeaderMap, StatusCode};
 use client::Address;
 use futures_util::{StreamExt, stream};
+use protocol::address::split_host_port;
 use protocol::sync::lock;
 use security::Secret;
 use serde::Deserialize;
@@ -220,7 +221,7 @@ impl Sessions {
     /// browser's port: consoles in containers or behind tunnels all listen on the same one.
     fn cookie_name(&self, headers: &HeaderMap) -> String {
         let origin = headers.get(ORIGIN).and_then(|origin| origin.to_str().ok());
-        let port = origin.and_then(|origin| origin.rsplit(':').next()?.parse::<u16>().ok());
+        let port = origin.and_then(|origin| split_host_port(origin).1?.parse::<u16>().ok());
         format!("{}{}", self.cookie_prefix, port.map(|it| format!("-{it}")).unwrap_or_default())
     }
 

@@ -10,6 +10,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use crate::endpoint::is_secured_protocol;
 use crate::error::ConfigWarning;
+use protocol::address::split_host_port;
 
 type Given = BTreeMap<String, String>;
 
@@ -180,7 +181,7 @@ fn entries<'a>(given: &'a Given, key: &str) -> impl Iterator<Item = &'a str> + u
 fn voter_port(given: &Given) -> Option<u16> {
     let id = given.get(NODE_ID).or_else(|| given.get("broker.id"))?.trim();
     let address = entries(given, VOTERS).find_map(|it| it.strip_prefix(id)?.strip_prefix('@'))?;
-    address.rsplit(':').next()?.parse().ok()
+    split_host_port(address).1?.parse().ok()
 }
 
 /// The listeners, with one for the controller, and its port. Without `listeners` they are the
@@ -217,7 +218,7 @@ fn listeners(given: &Given) -> (String, u16) {
 fn on_all_addresses(advertised: &str) -> String {
     let listeners = advertised.split(',').map(|text| {
         let name = text.split(':').next().unwrap_or_default().trim();
-        let port = text.rsplit(':').next().unwrap_or_default().trim();
+        let port = split_host_port(text).1.unwrap_or_default().trim();
         format!("{name}://:{port}")
     });
     listeners.collect::<Vec<_>>().join(",")
@@ -227,7 +228,7 @@ fn on_all_addresses(advertised: &str) -> String {
 fn ports(listeners: &str) -> BTreeMap<String, u16> {
     let ports = listeners.split(',').filter_map(|text| {
         let (name, address) = text.trim().split_once("://")?;
-        Some((name.to_uppercase(), address.rsplit(':').next()?.parse().ok()?))
+        Some((name.to_uppercase(), split_host_port(address).1?.parse().ok()?))
     });
     ports.collect()
 }

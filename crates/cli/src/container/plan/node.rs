@@ -5,6 +5,7 @@ use std::path::Path;
 
 use anyhow::{Context, Result, ensure};
 use client::admin::NewTopic;
+use protocol::address::split_host_port;
 
 use super::environment::{Environment, mentions_security};
 use super::node_settings::{NodeSettings, is_broker_key, key_of_variable};
@@ -207,7 +208,7 @@ fn keep_static_voter(settings: &mut NodeSettings<'_, '_>) {
     if let Some(id) = sole_static_voter(settings).filter(|_| settings.controllers().is_empty()) {
         let listeners = settings.list("listeners");
         let controller = listeners.iter().find(|it| it.starts_with("CONTROLLER:"));
-        let port = controller.and_then(|it| it.rsplit(':').next()).unwrap_or("9093");
+        let port = controller.and_then(|it| split_host_port(it).1).unwrap_or("9093");
         settings.set("controller.quorum.voters", format!("{id}@localhost:{port}"));
     }
 }

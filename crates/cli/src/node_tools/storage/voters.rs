@@ -2,6 +2,7 @@
 
 use anyhow::{Context, Result, ensure};
 use protocol::Uuid;
+use protocol::address::split_leading_host;
 use raft::{Endpoint, KraftVersionRange, ReplicaKey, Voter, VoterSet};
 
 /// Reads voters with an endpoint for the listener of this name.
@@ -22,13 +23,8 @@ fn parse_one(text: &str, listener: &str) -> Result<Voter> {
     let (id, address) = text.split_once('@').context("there is no @ after the node id")?;
     let id: i32 = id.parse().context("the node id is not a number")?;
     ensure!(id >= 0, "the node id is negative");
-    let (host, rest) = match address.strip_prefix('[') {
-        Some(bracketed) => {
-            let (host, rest) = bracketed.split_once(']').context("there is no ] after the host")?;
-            (host, rest.strip_prefix(':').context("there is no : after the host")?)
-        }
-        None => address.split_once(':').context("there is no : after the host")?,
-    };
+    ensure!(!address.starts_with('[') || address.contains(']'), "there is no ] after the host");
+    let (host, rest) = split_leading_host(address).context("there is no : after the host")?;
     ensure!(!host.is_empty(), "there is no host");
     let (port, directory_id) = rest.split_once(':').context("there is no : after the port")?;
     let port: u16 = port.parse().context("the port is not a number up to 65535")?;

@@ -157,7 +157,7 @@ fn parse_client(text: &str) -> Option<Address> {
 }
 
 fn split_host(text: &str) -> Option<(&str, &str)> {
-    let parts = text.strip_prefix('[').map_or(text.split_once(':'), |rest| rest.split_once("]:"));
+    let parts = protocol::address::split_leading_host(text);
     parts.filter(|(host, _)| !host.is_empty() && !host.contains(char::is_whitespace))
 }
 

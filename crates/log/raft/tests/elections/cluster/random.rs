@@ -1,4 +1,5 @@
-//! Random numbers that the seed of a run determines (xorshift).
+//! Random numbers that the seed of a run determines (xorshift). The transcripts depend on this
+//! sequence, so it is not that of `fastrand`.
 
 pub(crate) struct Random(u64);
 
