@@ -12,6 +12,7 @@ use crate::record::TopicPartition;
 /// up on its successor. [`Consumer::seek_validated`](super::Consumer::seek_validated) with the
 /// stamped id then resets the position.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[non_exhaustive]
 pub struct TopicStamp {
     /// The topic that the offset belongs to.
     pub topic_id: Uuid,
@@ -24,6 +25,11 @@ impl TopicStamp {
     pub fn new(topic_id: Uuid, cluster_id: &str, partition: &TopicPartition, offset: i64) -> Self {
         let TopicPartition { topic, partition } = partition;
         let check = java::hash::string(&format!("{cluster_id} {topic} {partition} {offset}"));
+        Self { topic_id, check }
+    }
+
+    /// A stamp that was stored with these fields.
+    pub const fn from_parts(topic_id: Uuid, check: i32) -> Self {
         Self { topic_id, check }
     }
 

@@ -22,11 +22,19 @@ pub type TopicIds = BTreeMap<TopicPartition, Uuid>;
 /// The log that an offset belongs to. After a topic was recreated or truncated, the same offset
 /// names another record.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+#[non_exhaustive]
 pub struct LogIdentity {
     /// None if it is unknown.
     pub topic_id: Option<Uuid>,
     /// The leader epoch of the record before the offset; none if it is unknown.
     pub leader_epoch: Option<i32>,
+}
+
+impl LogIdentity {
+    /// The identity with these fields.
+    pub const fn new(topic_id: Option<Uuid>, leader_epoch: Option<i32>) -> Self {
+        Self { topic_id, leader_epoch }
+    }
 }
 
 /// A connector whose tasks consume records.

@@ -35,7 +35,7 @@ pub(super) fn encode(
         bytes.put_slice(key.as_bytes());
         bytes.put_i64(*value);
     }
-    if let Some(TopicStamp { topic_id, check }) = stamp {
+    if let Some(TopicStamp { topic_id, check, .. }) = stamp {
         bytes.put_slice(topic_id.as_bytes());
         bytes.put_i32(check);
     }
@@ -58,7 +58,7 @@ pub(super) fn decode(text: &str) -> Option<(i64, BTreeMap<String, i64>, Option<T
         processors.insert(key, bytes.try_get_i64().ok()?);
     }
     let stamp = bytes.try_get_u128().ok().zip(bytes.try_get_i32().ok());
-    let stamp = stamp.map(|(id, check)| TopicStamp { topic_id: Uuid::from_u128(id), check });
+    let stamp = stamp.map(|(id, check)| TopicStamp::from_parts(Uuid::from_u128(id), check));
     Some((partition_time, processors, stamp))
 }
 
@@ -91,7 +91,7 @@ mod tests {
         assert_eq!(encode(258, &BTreeMap::new(), None), "AgAAAAAAAAEC");
         assert_eq!(decode("AgAAAAAAAAEC"), Some((258, BTreeMap::new(), None)));
         let processors = BTreeMap::from([("counts".to_owned(), 7)]);
-        for stamp in [None, Some(TopicStamp { topic_id: Uuid::from_u128(9), check: -3 })] {
+        for stamp in [None, Some(TopicStamp::from_parts(Uuid::from_u128(9), -3))] {
             let decoded = decode(&encode(-1, &processors, stamp));
             assert_eq!(decoded, Some((-1, processors.clone(), stamp)));
         }

@@ -420,7 +420,7 @@ fn values<'a>(
 fn parse_positions(rows: &[SimpleQueryRow]) -> Result<Positions> {
     let parse = |row| {
         let partition = TopicPartition { topic: cell(row, 0)?, partition: cell(row, 1)? };
-        let log = LogIdentity { topic_id: cell(row, 4).ok(), leader_epoch: cell(row, 5).ok() };
+        let log = LogIdentity::new(cell(row, 4).ok(), cell(row, 5).ok());
         Ok((partition, Position { next_offset: cell(row, 2)?, epoch: cell(row, 3)?, log }))
     };
     rows.iter().map(parse).collect()
@@ -432,7 +432,7 @@ mod tests {
 
     fn log(topic_id: char) -> LogIdentity {
         let topic_id = format!("{topic_id}AAAAAAAAAAAAAAAAAAAAA").parse().ok();
-        LogIdentity { topic_id, leader_epoch: Some(0) }
+        LogIdentity::new(topic_id, Some(0))
     }
 
     fn resume(next_offset: i64, epoch: i64, start: i64, topic_id: char) -> Result<i64> {
@@ -489,11 +489,8 @@ mod tests {
         assert_eq!(recover("abaa"), [(0, Some(0)), (2, Some(0)), (3, None)]);
         assert_eq!(recover("bb"), [(0, Some(7))]);
         assert_eq!(recover("?b"), [(0, Some(0))]);
-        let altered = Position {
-            next_offset: 10,
-            epoch: 1,
-            log: LogIdentity { leader_epoch: None, ..log('a') },
-        };
+        let altered =
+            Position { next_offset: 10, epoch: 1, log: LogIdentity::new(log('a').topic_id, None) };
         assert_eq!(['a', 'b'].map(|id| altered.is_comparable(log(id))), [false, true]);
     }
 }

@@ -89,7 +89,7 @@ impl SinkContext for World {
 
     fn log_identity(&self, record: &SinkRecord) -> LogIdentity {
         let leader_epoch = Some((record.origin.offset >= self.epoch_start.load(Relaxed)).into());
-        LogIdentity { topic_id: Some(*self.topic_id.lock().unwrap()), leader_epoch }
+        LogIdentity::new(Some(*self.topic_id.lock().unwrap()), leader_epoch)
     }
 
     fn request_commit(&self) {}

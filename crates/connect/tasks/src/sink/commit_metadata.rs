@@ -31,7 +31,7 @@ pub(super) fn take_stamp(
 ) -> Option<Uuid> {
     let (topic_id, rest) = next.metadata.strip_prefix(PREFIX)?.split_once(':')?;
     let (check, own) = rest.split_once(':')?;
-    let stamp = TopicStamp { topic_id: topic_id.parse().ok()?, check: check.parse().ok()? };
+    let stamp = TopicStamp::from_parts(topic_id.parse().ok()?, check.parse().ok()?);
     next.metadata = own.to_owned();
     stamp.verify(cluster_id, partition, next.offset)
 }

@@ -109,7 +109,7 @@ impl Ledger {
         let entry = self.0.get(partition)?;
         let offset = entry.committed.or(entry.start)?;
         let leader_epoch = self.epoch_before(partition, offset);
-        let own = Position { offset, log: LogIdentity { topic_id: entry.topic_id, leader_epoch } };
+        let own = Position { offset, log: LogIdentity::new(entry.topic_id, leader_epoch) };
         let next = entry.replacement.filter(|it| entry.is_other_topic(*it) || it.offset < offset);
         Some(next.unwrap_or(own))
     }
@@ -187,7 +187,7 @@ mod tests {
 
     fn position(topic: u8, offset: i64) -> Position {
         let topic_id = Some(client::Uuid::from_bytes([topic; 16]));
-        Position { offset, log: LogIdentity { topic_id, leader_epoch: None } }
+        Position { offset, log: LogIdentity::new(topic_id, None) }
     }
 
     #[test]

@@ -114,7 +114,7 @@ impl Member {
         self.resumed.retain(|partition, _| self.ledger.is_open(partition));
         for (partition, (next, topic_id)) in stamped {
             if topic_id.is_some() {
-                let log = LogIdentity { topic_id, leader_epoch: next.leader_epoch };
+                let log = LogIdentity::new(topic_id, next.leader_epoch);
                 let position = Position { offset: next.offset, log };
                 self.seek(&partition, position)?;
                 self.resumed.insert(partition, position);
@@ -131,7 +131,7 @@ impl Member {
             let topic_id = self.consumer.topic_id(&partition);
             let next = positions.get(&partition).map(|it| Position {
                 offset: it.offset,
-                log: LogIdentity { topic_id, leader_epoch: it.leader_epoch },
+                log: LogIdentity::new(topic_id, it.leader_epoch),
             });
             // Until a fetch has succeeded, the stamp may name a former topic.
             if next.is_some_and(|it| self.resumed.get(&partition) == Some(&it))

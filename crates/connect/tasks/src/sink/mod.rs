@@ -176,7 +176,7 @@ impl Sink {
             let (partition, leader_epoch) = (first.topic_partition(), first.leader_epoch);
             self.progress.use_topic(&first.topic, self.put_at);
             let topic_id = self.member.consumer.topic_id(&partition);
-            let (ledger, log) = (&mut self.member.ledger, LogIdentity { topic_id, leader_epoch });
+            let (ledger, log) = (&mut self.member.ledger, LogIdentity::new(topic_id, leader_epoch));
             ledger.note_position(&partition, Some(Position { offset: first.offset, log }));
             ledger.note_epoch(&partition, first.offset + 1..=last.offset + 1, leader_epoch);
             ledger.set_consumed(&partition, last.offset + 1);

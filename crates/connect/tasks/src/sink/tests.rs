@@ -120,7 +120,7 @@ impl SinkTask for Buffering {
 
 fn position(topic: u8, offset: i64) -> Position {
     let topic_id = Some(client::Uuid::from_bytes([topic; 16]));
-    Position { offset, log: LogIdentity { topic_id, leader_epoch: Some(0) } }
+    Position { offset, log: LogIdentity::new(topic_id, Some(0)) }
 }
 
 /// A sink that has delivered offsets 40 to 99 of topic 1, and whose consumer is at `next`.
