@@ -1,4 +1,5 @@
-//! The warning that no node answers: one line, however long a tool waits.
+//! The warning that no node answers: one line, however long a tool waits, and a second if the
+//! issuer of its credentials turns out to be the cause.
 //!
 //! Not the job of this module: trying again.
 
@@ -25,12 +26,19 @@ pub(super) struct AbsentNode<'a> {
     servers: &'a str,
     /// None if the tool waits without end.
     deadline: Option<Instant>,
-    is_reported: Cell<bool>,
+    reported: Cell<Option<Cause>>,
+}
+
+/// From the least to the most specific.
+#[derive(Clone, Copy, PartialEq, PartialOrd)]
+enum Cause {
+    Node,
+    CredentialIssuer,
 }
 
 impl<'a> AbsentNode<'a> {
     pub(super) const fn new(servers: &'a str, deadline: Option<Instant>) -> Self {
-        Self { servers, deadline, is_reported: Cell::new(false) }
+        Self { servers, deadline, reported: Cell::new(None) }
     }
 
     /// Waits for a connection, and warns if that takes long.
@@ -44,19 +52,28 @@ impl<'a> AbsentNode<'a> {
         connecting.await
     }
 
-    /// Warns, unless that was done before. `error` is that of the last attempt, if it has ended.
+    /// Warns once for each cause. `error` is that of the last attempt, if it has ended.
     pub(super) fn report(&self, error: Option<&client::Error>) {
-        if self.is_reported.replace(true) {
+        let cause = error.filter(|error| error.lacks_credentials()).map(|it| format!("; {it}"));
+        if !self.note(if cause.is_some() { Cause::CredentialIssuer } else { Cause::Node }) {
             return;
         }
         let left = self.deadline.map(|it| it.duration_since(Instant::now()));
-        let cause = error.filter(|error| error.lacks_credentials()).map(|it| format!("; {it}"));
         let advice = match error.is_some_and(client::Error::may_need_login) {
             true => CHECK_LOGIN.to_owned(),
             false => local_advice(self.servers),
         };
         let message = message(self.servers, left, &cause.unwrap_or(advice));
         warn(format_args!("{message}"));
+    }
+
+    /// Returns whether the cause is more specific than those before.
+    fn note(&self, cause: Cause) -> bool {
+        let is_new = self.reported.get() < Some(cause);
+        if is_new {
+            self.reported.set(Some(cause));
+        }
+        is_new
     }
 }
 
@@ -86,6 +103,14 @@ fn local_advice(servers: &str) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_hanging_issuer_is_reported_once_after_the_first_warning() {
+        use Cause::{CredentialIssuer, Node};
+        let absent = AbsentNode::new("a:1", None);
+        let causes = [Node, Node, CredentialIssuer, Node, CredentialIssuer];
+        assert_eq!(causes.map(|cause| absent.note(cause)), [true, false, true, false, false]);
+    }
 
     #[test]
     fn the_warning_names_the_server_the_time_and_how_to_start_a_node_here() {
