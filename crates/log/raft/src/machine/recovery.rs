@@ -84,9 +84,12 @@ impl Raft {
         self.set_election(self.election);
     }
 
+    /// Only the response to a confirmation request counts. A pre-vote may still be in flight when
+    /// the recovery starts, and other emptied voters grant it.
     pub(super) fn note_confirmation(&mut self, request: &VoterRequest, response: &VoterAnswer) {
         if let Some(Recovery::Confirming(confirmed)) = &mut self.recovery
             && let (VoterRequest::Vote(vote), ErrorCode::NONE) = (request, response.error)
+            && vote.log_end == NO_CANDIDATE
         {
             confirmed.extend(vote.voter);
         }

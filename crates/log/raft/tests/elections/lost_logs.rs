@@ -172,7 +172,10 @@ fn for_each_quorum(size: i32, test: impl Fn(&mut Cluster, &[i32])) {
 /// Runs a test on static and dynamic quorums, whose emptied nodes do and do not know of their loss.
 /// The first id is the leader.
 fn for_each_format(size: i32, test: impl Fn(&mut Cluster, &[i32])) {
-    for (seed, version) in (0..12).zip([KraftVersion::Zero, KraftVersion::One].into_iter().cycle())
+    // Five voters have more orders of responses, such as a pre-vote that is granted late.
+    let seed_count = if size == 5 { 72 } else { 12 };
+    for (seed, version) in
+        (0..seed_count).zip([KraftVersion::Zero, KraftVersion::One].into_iter().cycle())
     {
         println!("seed {seed}");
         let mut ids = Vec::from_iter(1..=size);
@@ -181,7 +184,7 @@ fn for_each_format(size: i32, test: impl Fn(&mut Cluster, &[i32])) {
         cluster.run(ELECTIONS_MS);
         ids.sort_by_key(|id| Some(*id) != cluster.leader());
         commit(&mut cluster, ids[0]);
-        for node in cluster.nodes.values_mut().filter(|_| seed >= 8) {
+        for node in cluster.nodes.values_mut().filter(|_| seed % 12 >= 8) {
             // A voter of a dynamic quorum needs no other evidence than its missing voters.
             (node.has_partitions, node.bootstrap) = (version == KraftVersion::Zero, None);
         }
