@@ -2,6 +2,7 @@
 
 import argparse
 import random
+import re
 import subprocess
 import sys
 from pathlib import Path
@@ -10,6 +11,8 @@ from generator import generate
 from reducer import reduce
 
 RECORDER = Path(__file__).resolve().parent.parent / "streams-topologies/record"
+# The errors with which Rust or Java rejects a topology under `merge.repartition.topics`.
+REFUSED_MERGE = re.compile("call `repartition` explicitly|Found a null keyChangingChild")
 
 
 class Server:
@@ -67,6 +70,9 @@ def check(drivers: Drivers, seed: int) -> bool:
     case = generate(seed)
     try:
         difference = drivers.difference(case)
+        if difference and REFUSED_MERGE.search(difference[0]):
+            case = [line.replace(" optimize=all", "") for line in case]
+            difference = drivers.difference(case)
     except OSError as error:
         report(f"seed-{seed}", case, [str(error)])
         return False

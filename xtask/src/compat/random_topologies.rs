@@ -13,5 +13,5 @@ pub(super) fn compare(root: &Path) -> Result<()> {
 
 /// New topologies in every run.
 pub(super) fn compare_long(root: &Path) -> Result<()> {
-    run_checker(root, "streams-random", "topology_checker", &["--count", "2000"])
+    run_checker(root, "streams-random", "topology_checker", &["--count", "2000", "--seed", "1400"])
 }

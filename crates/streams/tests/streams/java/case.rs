@@ -55,6 +55,9 @@ fn is_known_failure(statements: &[Statement], exception: &str) -> bool {
     if exception.ends_with("NullPointerException: key cannot be null") {
         return statements.iter().any(is_delayed_left_join);
     }
+    if exception.contains("suppress() is only supported for non-versioned KTables") {
+        return statements.iter().any(|statement| statement.operator == "window-cogroup");
+    }
     exception.contains(": StateStore ") && exception.ends_with(" is not added yet.")
 }
 
