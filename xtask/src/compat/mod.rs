@@ -25,7 +25,7 @@ mod zookeeper;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
-use anyhow::{Context, Result};
+use anyhow::{Context, Result, ensure};
 
 use crate::launcher::RUN_KAFKA;
 use crate::stages::{self, Stage};
@@ -154,6 +154,8 @@ fn fetch_kafka(root: &Path) -> Result<()> {
 /// Only the release build aborts at a panic and embeds the console's pages.
 fn check_release_binary(root: &Path) -> Result<()> {
     let program = workspace::built_for_release(root, "klamm")?;
+    let symbols = workspace::output(Command::new("nm").arg(&program))?;
+    ensure!(symbols.is_empty(), "check the release binary: it is not stripped");
     tour::take_with(root, &program)?;
     workspace::run(python_check_of(&program, root, "console")?.arg("overview"))
 }
