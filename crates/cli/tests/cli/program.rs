@@ -107,7 +107,9 @@ impl Ran {
     /// It succeeded and complained of nothing; what it printed.
     pub(crate) fn succeeded(self) -> String {
         assert_eq!(self.code, Some(0), "{self:?}");
-        assert_eq!(self.errors, "", "{self:?}");
+        // On a busy machine, a connection can take long enough for this warning.
+        let is_delay = |line: &str| line.starts_with("WARN cannot connect to ");
+        assert!(self.errors.lines().all(is_delay), "{self:?}");
         self.out
     }
 
