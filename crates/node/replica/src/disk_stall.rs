@@ -27,6 +27,14 @@ pub enum DiskStall {
     Long,
 }
 
+impl DiskStall {
+    /// Whether the leaders that could not fail over reject requests. Clients have timed out by now.
+    /// Their retries would fill the request memory, and block partitions on the other disks.
+    pub const fn rejects_requests(self, directory_count: usize) -> bool {
+        matches!(self, Self::Long) && directory_count > 1
+    }
+}
+
 /// The stall detection of one log directory.
 #[derive(Debug, Clone, Copy)]
 pub struct StallDetector {

@@ -30,6 +30,7 @@ use tokio::time::sleep;
 use tracing::{error, info, warn};
 
 use super::shared::PartitionsShared;
+use super::stalls::DiskActivity;
 use crate::findings::{Finding, RaisedFinding};
 
 /// Further failed lookups are not remembered; they fail again by themselves.
@@ -258,6 +259,9 @@ impl FileSource for SentSegment {
         position: u64,
     ) -> BoxFuture<'a, io::Result<usize>> {
         Box::pin(async move {
+            let errors = self.errors.upgrade();
+            let activity = errors.as_ref().map(|it| it.shared.disk_activity(&it.partition_log));
+            let _operation = activity.map(DiskActivity::begin_operation);
             let error = match self.source.read_at(buffer, position).await {
                 Ok(count) => return Ok(count),
                 Err(error) => error,

@@ -1,6 +1,6 @@
 //! Watches each log directory for a hanging disk: counts the operations that clients and followers
 //! wait for, runs the probes of a [`StallDetector`], and has the partitions review their candidacy.
-//! When they fail over, the clients whose requests are blocked are disconnected.
+//! When they fail over or begin to reject requests, the blocked clients are disconnected.
 //!
 //! Not the job of this module: the rules for a stall and for an abdication, which are `replica`'s.
 //!
@@ -16,7 +16,7 @@ use std::time::Duration;
 use net::sharded::Sharded;
 use protocol::sync::lock;
 use replica::{DiskCheck, DiskStall, StallDetector};
-use storage::directories::{Apart, LogDirectory};
+use storage::directories::{Apart, LogDirectory, PartitionLog};
 use storage::directory_health;
 use tokio::sync::watch;
 use tokio::time::{sleep, timeout};
@@ -93,7 +93,7 @@ pub(super) async fn watch(
         let Some(partitions) = partitions.upgrade() else {
             return;
         };
-        partitions.review_directory(&activity.directory);
+        partitions.review_directory(activity);
     }
 }
 
@@ -193,8 +193,8 @@ impl Partitions {
         })
     }
 
-    fn review_directory(&self, directory: &Arc<LogDirectory>) {
-        let mut abdicated = None;
+    fn review_directory(&self, activity: &DiskActivity) {
+        let (directory, mut abdicated) = (&activity.directory, None);
         for partition in self.all() {
             if Arc::ptr_eq(&partition.log_directory(), directory) && directory.is_online() {
                 partition.on_space_changed();
@@ -206,6 +206,8 @@ impl Partitions {
         }
         if abdicated.is_some() {
             *lock(&self.shared.abdicated) = abdicated;
+        }
+        if abdicated.is_some() || self.shared.rejects_requests(activity) {
             self.shared.stalls.send_replace(BLOCKED_REQUEST_TIME);
         }
     }
@@ -217,13 +219,22 @@ impl LocalPartition {
         self.disk_activity().is_stalled() && self.lock().core.isr().is_none_or(|isr| isr.len() > 1)
     }
 
-    /// The activity of the log directory that the partition is in now.
     pub(super) fn disk_activity(&self) -> &DiskActivity {
-        let activities = &self.shared.disk_activities;
-        if let [only] = &activities[..] {
+        self.shared.disk_activity(&self.partition_log)
+    }
+}
+
+impl PartitionsShared {
+    /// The activity of the log directory that a log is in now.
+    pub(super) fn disk_activity(&self, log: &PartitionLog) -> &DiskActivity {
+        if let [only] = &self.disk_activities[..] {
             return only;
         }
-        let index = self.partition_log.directory_index(self.shared.parts.logs.directories());
-        &activities[index.expect("a log is in one of the log directories")]
+        let index = log.directory_index(self.parts.logs.directories());
+        &self.disk_activities[index.expect("a log is in one of the log directories")]
+    }
+
+    pub(super) fn rejects_requests(&self, activity: &DiskActivity) -> bool {
+        activity.is_stalled() && activity.stall().rejects_requests(self.disk_activities.len())
     }
 }

@@ -94,3 +94,17 @@ async fn a_disk_that_fails_reads_and_writes_goes_offline() {
     pass_seconds(&node, 1).await;
     assert!(!node.find(0).log_directory().is_online());
 }
+
+#[tokio::test(start_paused = true)]
+async fn a_read_that_hangs_while_a_response_is_sent_is_a_stall() {
+    let node = node(4).await;
+    let partition = node.find(0);
+    let Found::Records { slice, .. } = partition.read(&read_from(0), LIMITS).await.unwrap().found
+    else {
+        panic!("there are records");
+    };
+    node.disk.stall_below(partition.log_directory().path());
+    tokio::spawn(async move { slice.copy(usize::MAX).await });
+    pass_seconds(&node, 6).await;
+    assert!(partition.log_directory().is_stalled());
+}

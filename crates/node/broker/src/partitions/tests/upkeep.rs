@@ -1,6 +1,7 @@
 //! The periodic work of the upkeep.
 
 use super::node::*;
+use protocol::ErrorCode;
 use protocol::generated::metadata::{MetadataRecord, RemoveTopicRecord};
 use protocol::ids::Offset;
 use protocol::records::{BatchTemplate, ProducerFields};
@@ -273,4 +274,20 @@ async fn a_hanging_disk_stops_no_compaction_of_another_disk() {
     partition.log().roll(WALL_MS).await.unwrap();
     pass(&node, COMPACTION_BACKOFF_MS + 1_000).await;
     assert_eq!(partition.log().cleaned_to(), Some(Offset(1)));
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_sole_replica_rejects_requests_while_one_of_several_disks_hangs_for_long() {
+    let (node, _upkeep) = started().await;
+    let disconnections = node.partitions.stalls();
+    beside_a_hanging_disk(&node, &[config("flush.ms", "1000")]).await;
+    assert!(disconnections.has_changed().unwrap());
+    let stalled = node.find(1);
+    let read = stalled.read(&read_from(0), LIMITS).await;
+    assert_eq!(read.unwrap_err(), ErrorCode::KAFKA_STORAGE_ERROR);
+    let appended = append(&stalled, "a", Acks::Leader).await;
+    assert_eq!(appended.unwrap_err().error_code, ErrorCode::KAFKA_STORAGE_ERROR);
+    node.disk.resume();
+    pass(&node, 2_000).await;
+    append_acked(&stalled, "a").await;
 }
