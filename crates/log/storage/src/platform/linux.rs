@@ -56,10 +56,11 @@ pub(crate) fn write_back(descriptor: &File, range: Range<u64>) -> io::Result<()>
     Ok(())
 }
 
-/// gVisor ignores the start of a writeback, but rejects the wait for it.
+/// gVisor ignores the start of a writeback, but rejects the wait for it. Any other error may come
+/// from the device.
 fn unless_unsupported(error: io::Error) -> io::Result<()> {
     match Errno::from_io_error(&error) {
-        Some(Errno::NOSYS | Errno::OPNOTSUPP | Errno::INVAL) => Ok(()),
+        Some(Errno::NOSYS) => Ok(()),
         _ => Err(error),
     }
 }
@@ -97,6 +98,6 @@ mod tests {
     fn a_kernel_that_cannot_wait_for_a_writeback_has_no_failed_disk() {
         let errors = [Errno::NOSYS, Errno::OPNOTSUPP, Errno::IO, Errno::NOSPC];
         let failed = errors.map(|errno| unless_unsupported(errno.into()).is_err());
-        assert_eq!(failed, [false, false, true, true]);
+        assert_eq!(failed, [false, true, true, true]);
     }
 }

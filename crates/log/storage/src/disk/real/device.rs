@@ -111,6 +111,15 @@ impl Device {
         self.run_as(Kind::Cached, size, operation)
     }
 
+    /// Runs a read on a file system that cannot tell whether the bytes are cached. A large one
+    /// counts as cold, so that consumers of old records never take the turns of appends.
+    pub(super) async fn read_unprobed<T>(&self, size: usize, read: impl FnOnce() -> T) -> T {
+        if size > SMALL_BYTES_MAX {
+            return self.leave(Kind::ColdRead, read).await;
+        }
+        self.run(read).await
+    }
+
     pub(super) async fn run_as<T>(
         &self,
         kind: Kind,

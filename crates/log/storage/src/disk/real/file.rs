@@ -68,8 +68,9 @@ impl DiskFile for RealFile {
                     device.leave(Kind::ColdRead, rest).await
                 }
                 Cached::Unknown(count) => {
+                    let size = buffer.len();
                     let rest = || read_all_at(&descriptor, buffer, position, count);
-                    device.run(rest).await
+                    device.read_unprobed(size, rest).await
                 }
             };
             outcome.map_err(|error| self.live.failed("read", error))

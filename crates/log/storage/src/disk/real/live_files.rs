@@ -301,13 +301,14 @@ impl LiveFile {
     /// After a failure the system drops the bytes it could not write, and a second sync would
     /// find nothing to do and report success: so the first failure is final.
     pub(super) fn sync(&self) -> Result<(), DiskError> {
+        lock(&self.backlog).on_sync_requested();
         let mut failure = lock(&self.sync_failure);
+        let mut steps = lock(&self.backlog).take_for_sync();
         if let Some(failure) = &*failure {
             return Err(failure.clone());
         }
         let descriptor = self.descriptor("sync", false)?;
         self.device.writeback.check()?;
-        let mut steps = lock(&self.backlog).take_for_sync();
         steps.try_for_each(|step| self.write_back(&descriptor, step))?;
         // fdatasync leaves out the times only: a changed size is written.
         descriptor.sync_data().map_err(|error| {

@@ -38,6 +38,8 @@ const THREAD_IDLE_TIMEOUT: Duration = Duration::from_secs(10);
 pub(super) struct Backlog {
     range: Range<u64>,
     is_queued: bool,
+    /// The file's lock is not fair, so the device's thread could keep it from a waiting fsync.
+    is_sync_waiting: bool,
 }
 
 /// The files of a device that have a backlog. They take turns.
@@ -70,14 +72,24 @@ impl Backlog {
 
     /// Takes the next step for the device's thread. Without one, the file leaves the queue.
     pub(super) fn next_step(&mut self) -> Option<Range<u64>> {
+        if self.is_sync_waiting {
+            self.postpone();
+            return None;
+        }
         let step = steps(self.range.clone(), STEP_BYTES).next();
         self.range.start = step.as_ref().map_or(self.range.end, |step| step.end);
         self.is_queued = step.is_some();
         step
     }
 
+    /// Stops the device's thread after its current step, until [`Self::take_for_sync`].
+    pub(super) const fn on_sync_requested(&mut self) {
+        self.is_sync_waiting = true;
+    }
+
     /// Takes all steps for an fsync, except for the last, which the fsync writes itself.
     pub(super) fn take_for_sync(&mut self) -> impl Iterator<Item = Range<u64>> + use<> {
+        self.is_sync_waiting = false;
         let Range { start, end } = std::mem::take(&mut self.range);
         let size = STEP_BYTES.max((end - start) / SYNC_STEP_COUNT_MAX);
         steps(start..end.saturating_sub(size), size)
@@ -175,6 +187,19 @@ mod tests {
         assert_eq!(backlog.next_step(), None);
         backlog.on_write(15 * MIB..1039 * MIB);
         assert_eq!(backlog.take_for_sync().count(), 31);
+    }
+
+    #[test]
+    fn a_waiting_fsync_stops_the_steps_of_a_file_that_keeps_growing() {
+        let mut backlog = Backlog::default();
+        backlog.on_write(0..9 * MIB);
+        backlog.on_sync_requested();
+        assert_eq!(backlog.next_step(), None);
+        assert!(backlog.on_write(9 * MIB..13 * MIB));
+        assert_eq!(backlog.next_step(), None);
+        assert_eq!(backlog.take_for_sync().count(), 2);
+        assert!(backlog.on_write(13 * MIB..15 * MIB));
+        assert_eq!(backlog.next_step(), Some(12 * MIB..14 * MIB));
     }
 
     #[tokio::test]

@@ -157,3 +157,12 @@ fn a_directory_that_is_not_there_is_not_remembered() {
     assert!(Arc::ptr_eq(&above, &devices.of(&missing)));
     assert_eq!(devices.lock().by_directory.len(), 0);
 }
+
+#[test]
+fn a_large_read_that_cannot_be_probed_takes_no_turn_of_appends() {
+    let devices = Devices::default();
+    devices.inline.get_or_init(|| InlineLimit { slots: Slots::new(0), before: || () });
+    let device = devices.with_id(1);
+    let free_turns = || device.turns(Kind::Cached).available_permits();
+    assert_eq!(poll_once(device.read_unprobed(256 << 10, free_turns)), Some(AWAY_MAX));
+}
