@@ -22,17 +22,24 @@ pub(crate) fn raise_limit() -> u64 {
 /// So many are kept for everything else: listeners, locks, files that are open for a moment.
 const RESERVE_MAX: u64 = 64;
 
-/// Number of files that the disk may keep open for later use: half, for the rest is connections.
-pub(crate) fn for_disk(limit: u64) -> NonZeroUsize {
-    let half = usize::try_from(limit / 2).unwrap_or(usize::MAX);
-    NonZeroUsize::new(half).unwrap_or(NonZeroUsize::MIN)
+/// The division of the limit between the files that stay open and the connections.
+#[derive(Debug, Clone, Copy)]
+pub(crate) struct Shares {
+    pub(crate) files: NonZeroUsize,
+    pub(crate) connections: usize,
 }
 
-/// Number of connections that leaves the disk a descriptor at all times: the other half, but for a
-/// reserve.
-pub(crate) fn for_connections(limit: u64) -> usize {
-    let reserve = (limit / 8).min(RESERVE_MAX);
-    usize::try_from(limit / 2 - reserve).unwrap_or(usize::MAX)
+impl Shares {
+    /// Files get half of the limit, unless `max.connections` needs more than the other half and
+    /// leaves them a quarter. A larger value, such as the default, is not a request for room.
+    pub(crate) fn new(limit: u64, connections_max: u32) -> Self {
+        let reserve = (limit / 8).min(RESERVE_MAX);
+        let left = (limit - reserve).saturating_sub(connections_max.into());
+        let files = if (limit / 4..limit / 2).contains(&left) { left } else { limit / 2 };
+        let [files, connections] =
+            [files, limit - reserve - files].map(|it| usize::try_from(it).unwrap_or(usize::MAX));
+        Self { files: NonZeroUsize::new(files).unwrap_or(NonZeroUsize::MIN), connections }
+    }
 }
 
 #[cfg(test)]
@@ -48,15 +55,19 @@ mod tests {
         assert_eq!(limit, maximum.unwrap_or(UNLIMITED).min(UNLIMITED));
     }
 
-    #[test]
-    fn half_is_for_the_disk_and_never_nothing() {
-        assert_eq!(for_disk(1024).get(), 512);
-        assert_eq!(for_disk(1).get(), 1);
+    fn shares(limit: u64, connections_max: u32) -> (usize, usize) {
+        let shares = Shares::new(limit, connections_max);
+        (shares.files.get(), shares.connections)
     }
 
     #[test]
-    fn connections_leave_something_for_everything_else() {
-        assert_eq!(for_connections(1024), 448);
-        assert_eq!(for_connections(40), 15);
+    fn files_get_half_and_connections_the_rest_but_for_a_reserve() {
+        assert_eq!([1024, 40, 1].map(|it| shares(it, u32::MAX)), [(512, 448), (20, 15), (1, 1)]);
+    }
+
+    #[test]
+    fn max_connections_may_take_all_but_a_quarter() {
+        let expected = [(512, 448), (511, 449), (256, 704), (512, 448)];
+        assert_eq!([10, 449, 704, 705].map(|it| shares(1024, it)), expected);
     }
 }

@@ -79,7 +79,8 @@ impl Process {
         arguments: &StartArguments,
         variables: &[(String, String)],
     ) -> Result<Prepared> {
-        let disk = Arc::new(RealDisk::new(descriptors::for_disk(self.descriptors_max)));
+        let shares = descriptors::Shares::new(self.descriptors_max, u32::MAX);
+        let disk = Arc::new(RealDisk::new(shares.files));
         let working_directory = env::current_dir().context("find working directory")?;
         let invocation = Invocation {
             arguments,
@@ -90,12 +91,17 @@ impl Process {
         };
         let loggers = self.log_levels.clone();
         let system = OperatingSystem {
-            connections_max: descriptors::for_connections(self.descriptors_max),
+            connections_max: shares.connections,
             memory_bytes: platform::memory_bytes(),
             canonical_name: c_library::canonical_name,
         };
-        let prepared =
+        let mut prepared =
             prepare(&invocation, disk.clone(), system, self.runtimes.handles(), loggers).await?;
+        // The disk was needed to read the configuration.
+        let connections_max = prepared.config.network.connections_max;
+        let shares = descriptors::Shares::new(self.descriptors_max, connections_max);
+        disk.limit_descriptors(shares.files);
+        prepared.environment.connections_max = shares.connections;
         let (data, control) = (self.runtimes.data.handle().clone(), self.runtimes.control.handle());
         super::blocked_workers::guard(disk, prepared.config.node.log_dirs.len(), data, control);
         Ok(prepared)

@@ -16,7 +16,7 @@ use super::servers::Server;
 use super::{Bench, Figure, Keep, machine, process, warm_up};
 use crate::launcher::Running;
 
-const LARGE_RECORDS: &str = "message.max.bytes=11000000\n";
+const LIMITS: &str = "message.max.bytes=11000000\nmax.connections=10100\n";
 const FAILED_AT: &str = "failed_at";
 /// Lets a new JVM compile the request path, and includes one checkpoint of all high watermarks.
 const LONG_RUN: &str = "--run=5s";
@@ -117,7 +117,7 @@ impl<'a> Node<'a> {
     fn start(bench: &'a Bench, server: Server) -> Result<Self> {
         let (program, folder) = (bench.program(server), bench.lasting_folder()?);
         let data = [folder.join("data")];
-        let running = Running::format_and_start_on(program, &folder, &data, LARGE_RECORDS)?;
+        let running = Running::format_and_start_on(program, &folder, &data, LIMITS)?;
         Load::new(bench.root, running.address()).create("ready", 1)?;
         let node = Self { bench, running, is_java: program.is_java() };
         if node.is_java {

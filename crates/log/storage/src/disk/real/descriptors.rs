@@ -63,6 +63,11 @@ impl DescriptorCache {
         }
     }
 
+    /// Changes the number of slots. Slots that exist already remain.
+    pub(super) fn set_limit(&self, descriptors_max: NonZeroUsize) {
+        self.lock_ring().slots_max = descriptors_max.get();
+    }
+
     /// Keeps a descriptor, unless one that can do as much is kept already.
     pub(super) fn keep(
         &self,

@@ -37,7 +37,7 @@ use crate::platform;
 /// All files of a disk that somebody holds.
 #[derive(Debug)]
 pub(super) struct LiveFiles {
-    descriptors: DescriptorCache,
+    pub(super) descriptors: DescriptorCache,
     devices: Devices,
     by_path: Mutex<ByPath>,
     recent: RecentWrites,

@@ -58,6 +58,11 @@ impl RealDisk {
         Self { files: Arc::new(LiveFiles::new(descriptors_max)) }
     }
 
+    /// Replaces the limit of [`Self::new`]; to be called before the logs are opened.
+    pub fn limit_descriptors(&self, descriptors_max: NonZeroUsize) {
+        self.files.descriptors.set_limit(descriptors_max);
+    }
+
     /// Runs at most `count_max` operations inline at a time, each after a call of `before`. An
     /// inline operation blocks its worker if the disk hangs. Only the first call has an effect.
     pub fn limit_inline_operations(&self, count_max: usize, before: fn()) {
