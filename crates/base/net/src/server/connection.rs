@@ -24,6 +24,7 @@ use super::sasl::{Sasl, Step};
 use super::security::ListenerSecurity;
 use super::service::{Answer, Handled, Outcome, Request, Service};
 use super::timeouts::Timeouts;
+use super::tls_starts::{Source, TlsStarts};
 use crate::frame_budget::FrameBudget;
 use crate::framing::{Frame, FrameReader, Progress};
 use crate::request_context::{ConnectionContext, RequestContext};
@@ -39,7 +40,6 @@ use std::future::poll_fn;
 use std::pin::pin;
 use std::sync::Arc;
 use std::time::Duration;
-use tokio::io::AsyncRead;
 use tokio::runtime::Handle;
 use tokio::sync::{Mutex, mpsc, watch};
 use tokio::task::JoinSet;
@@ -58,10 +58,9 @@ pub(super) struct Shared {
     pub(super) budget: FrameBudget,
     pub(super) timers: Timers,
     pub(super) tls_runtime: Handle,
+    pub(super) tls_starts: TlsStarts,
     pub(super) open: OpenConnections,
 }
-
-type Source = Box<dyn AsyncRead + Send + Unpin>;
 
 struct Incoming {
     shared: Arc<Shared>,
@@ -138,13 +137,17 @@ async fn serve_secured(
 
 /// Runs the TLS handshake on its runtime. Dropping the future aborts the handshake.
 async fn accept_tls(
-    shared: &Shared,
+    shared: &Arc<Shared>,
     tls: TlsAcceptor,
     mapping: Option<Arc<PrincipalMapping>>,
     connection: Connection,
 ) -> Result<(Connection, Principal), CloseReason> {
-    let (mut task, timers) = (JoinSet::new(), shared.timers.clone());
-    let handshake = async move { tls.accept(connection, mapping.as_deref(), &timers).await };
+    let (mut task, listener) = (JoinSet::new(), Arc::clone(shared));
+    let handshake = async move {
+        let reader = listener.tls_starts.wait_for_turn(connection.reader).await;
+        let connection = Connection { reader, ..connection };
+        tls.accept(connection, mapping.as_deref(), &listener.timers).await
+    };
     task.spawn_on(handshake, &shared.tls_runtime);
     match task.join_next().await {
         Some(Ok(accepted)) => accepted.map_err(CloseReason::Tls),

@@ -20,6 +20,7 @@ mod sasl;
 mod security;
 mod service;
 mod timeouts;
+mod tls_starts;
 
 use crate::frame_budget::FrameBudget;
 use crate::request_context::{ConnectionContext, ConnectionId, ListenerName, Principal};
@@ -32,6 +33,7 @@ use std::net::SocketAddr;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, OnceLock};
 use std::time::Duration;
+use tls_starts::TlsStarts;
 use tokio::runtime::Handle;
 use tokio::sync::{Semaphore, watch};
 use tokio::task::{JoinHandle, JoinSet};
@@ -119,6 +121,7 @@ impl Server {
                 observer: parts.observer,
                 budget: parts.budget,
                 timers: parts.timers,
+                tls_starts: TlsStarts::new(&parts.tls_runtime),
                 tls_runtime: parts.tls_runtime,
                 open: OpenConnections::default(),
             }),
