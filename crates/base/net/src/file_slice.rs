@@ -26,6 +26,15 @@ pub trait FileSource: Debug + Send + Sync {
 
     /// The operating system's file, which can be sent without copying; none if there is none.
     fn system_file(&self) -> BoxFuture<'_, io::Result<Option<Arc<fs::File>>>>;
+
+    /// Runs a read of `size` bytes from that file, on a thread that may wait if the disk is slow.
+    fn run_read<'a>(
+        &'a self,
+        _size: usize,
+        read: &'a mut (dyn FnMut() + Send),
+    ) -> BoxFuture<'a, ()> {
+        Box::pin(async move { read() })
+    }
 }
 
 /// `size` bytes of a file from `position` on.

@@ -34,6 +34,14 @@ impl FileSource for SentFile {
     fn system_file(&self) -> BoxFuture<'_, io::Result<Option<Arc<fs::File>>>> {
         Box::pin(async move { self.0.system_file().await.map_err(as_io_error) })
     }
+
+    fn run_read<'a>(
+        &'a self,
+        size: usize,
+        read: &'a mut (dyn FnMut() + Send),
+    ) -> BoxFuture<'a, ()> {
+        self.0.run_read(size, read)
+    }
 }
 
 fn as_io_error(error: DiskError) -> io::Error {

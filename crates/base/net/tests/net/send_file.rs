@@ -89,6 +89,38 @@ impl FileSource for Unreadable {
     }
 }
 
+/// A cached file whose source runs no read of the system's file.
+#[derive(Debug)]
+struct WithoutReads(Unreadable);
+
+impl FileSource for WithoutReads {
+    fn read_at<'a>(&'a self, buffer: &'a mut [u8], at: u64) -> BoxFuture<'a, io::Result<usize>> {
+        self.0.read_at(buffer, at)
+    }
+
+    fn system_file(&self) -> BoxFuture<'_, io::Result<Option<Arc<File>>>> {
+        self.0.system_file()
+    }
+
+    fn run_read<'a>(&'a self, _: usize, _: &'a mut (dyn FnMut() + Send)) -> BoxFuture<'a, ()> {
+        Box::pin(async {})
+    }
+}
+
+#[tokio::test]
+async fn a_file_is_read_only_through_its_source() {
+    let size = 1 << 20;
+    let file = SystemFile::new(&content(size));
+    let slice = slice(Arc::new(WithoutReads(Unreadable(file.file))), 0, size);
+    let transport = tcp();
+    let unlimited = (Allowance::UNLIMITED, usize::MAX);
+    let mut node = start_with(&transport, config(), unlimited, Some(slice)).await;
+    let client = client(&transport, &node).await;
+    client.send(4, &FetchRequest::default(), 60 * SECOND).await.unwrap_err();
+    let closed = node.told("closed").await;
+    assert!(closed.contains("the source fails at 0"), "{closed}");
+}
+
 #[tokio::test]
 async fn the_source_of_a_file_sees_its_read_errors() {
     let directory = File::open(std::env::temp_dir()).unwrap();

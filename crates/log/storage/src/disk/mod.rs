@@ -131,6 +131,15 @@ pub trait DiskFile: Debug + Send + Sync {
     /// The operating system's file, for `sendfile`; none where there is no such thing. Holding it
     /// keeps its descriptor open.
     fn system_file(&self) -> DiskFuture<'_, Option<Arc<fs::File>>>;
+
+    /// Runs a read of `size` bytes from that file, off the workers if the device is slow.
+    fn run_read<'a>(
+        &'a self,
+        _size: usize,
+        read: &'a mut (dyn FnMut() + Send),
+    ) -> Pin<Box<dyn Future<Output = ()> + Send + 'a>> {
+        Box::pin(async move { read() })
+    }
 }
 
 /// A lock on a file, released when dropped.

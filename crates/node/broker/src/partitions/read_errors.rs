@@ -227,6 +227,14 @@ impl ReadErrors {
 }
 
 impl SentSegment {
+    /// Counts `operation` for the stall detection of the segment's log directory.
+    async fn counted<T>(&self, operation: impl Future<Output = T>) -> T {
+        let errors = self.errors.upgrade();
+        let activity = errors.as_ref().map(|it| it.shared.disk_activity(&it.partition_log));
+        let _operation = activity.map(DiskActivity::begin_operation);
+        operation.await
+    }
+
     /// Repeats a failed read page by page, and reports the first page that fails.
     async fn read_pages(&self, buffer: &mut [u8], start: u64) -> Result<usize, DiskError> {
         let mut done = 0;
@@ -258,10 +266,7 @@ impl FileSource for SentSegment {
         buffer: &'a mut [u8],
         position: u64,
     ) -> BoxFuture<'a, io::Result<usize>> {
-        Box::pin(async move {
-            let errors = self.errors.upgrade();
-            let activity = errors.as_ref().map(|it| it.shared.disk_activity(&it.partition_log));
-            let _operation = activity.map(DiskActivity::begin_operation);
+        Box::pin(self.counted(async move {
             let error = match self.source.read_at(buffer, position).await {
                 Ok(count) => return Ok(count),
                 Err(error) => error,
@@ -271,7 +276,7 @@ impl FileSource for SentSegment {
             };
             warn!("{error}; a second attempt succeeded");
             Ok(count)
-        })
+        }))
     }
 
     fn read_recent(&self, buffer: &mut [u8], position: u64) -> bool {
@@ -279,7 +284,15 @@ impl FileSource for SentSegment {
     }
 
     fn system_file(&self) -> BoxFuture<'_, io::Result<Option<Arc<fs::File>>>> {
-        self.source.system_file()
+        Box::pin(self.counted(self.source.system_file()))
+    }
+
+    fn run_read<'a>(
+        &'a self,
+        size: usize,
+        read: &'a mut (dyn FnMut() + Send),
+    ) -> BoxFuture<'a, ()> {
+        Box::pin(self.counted(self.source.run_read(size, read)))
     }
 }
 

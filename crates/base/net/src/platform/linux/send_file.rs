@@ -1,7 +1,8 @@
 //! Sends a file's bytes from the page cache to a socket without copying them, by `sendfile`.
 //!
 //! `sendfile` waits for the disk when the bytes are not in the page cache, and would hold up every
-//! connection of its worker. So the range is probed first, by a read that must not wait.
+//! connection of its worker. So the range is probed first, by a read that must not wait. The probe
+//! can miss a page, so the file's source runs both calls like any other operation of its disk.
 //!
 //! A range that is cold, fails or cannot be probed, as on NFS, is copied instead. That read goes
 //! through the file's source, which keeps it off the workers, and reports an error or a hang.
@@ -29,15 +30,20 @@ pub(crate) async fn send_file(stream: &mut OwnedWriteHalf, slice: &FileSlice) ->
     let Some(file) = slice.source.system_file().await? else {
         return send_copy(stream, slice).await;
     };
-    if !is_cached(&file, slice.position, size) {
-        return send_copy(stream, slice).await;
-    }
     loop {
         let tcp: &tokio::net::TcpStream = stream.as_ref();
         tcp.writable().await?;
-        let mut position = slice.position;
-        let sent = tcp
-            .try_io(Interest::WRITABLE, || Ok(sendfile(tcp, &*file, Some(&mut position), size)?));
+        let (mut position, mut sent) = (slice.position, None);
+        let mut send_if_cached = || {
+            if is_cached(&file, position, size) {
+                let send = || Ok(sendfile(tcp, &*file, Some(&mut position), size)?);
+                sent = Some(tcp.try_io(Interest::WRITABLE, send));
+            }
+        };
+        slice.source.run_read(size, &mut send_if_cached).await;
+        let Some(sent) = sent else {
+            return send_copy(stream, slice).await;
+        };
         match sent {
             Ok(0) if size > 0 => return Err(slice.short_file()),
             Err(error) if error.kind() == io::ErrorKind::WouldBlock => {}

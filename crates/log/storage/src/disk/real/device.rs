@@ -46,7 +46,7 @@ pub(super) struct Device {
     pace: Pace,
     /// The start of the times of the pace.
     epoch: Instant,
-    turns: [Arc<Semaphore>; 4],
+    turns: [Arc<Semaphore>; 5],
     inline: Arc<OnceLock<InlineLimit>>,
 }
 
@@ -64,6 +64,8 @@ pub(super) enum Kind {
     Cached,
     /// Bytes that are not in the page cache. They say nothing about whether others are.
     ColdRead,
+    /// A send from the page cache. Many consumers must not take the turns of appends.
+    Send,
     /// The device: syncs, removals, listings.
     Sync,
     /// The free space, which a local file system reports even if its device hangs.
@@ -93,7 +95,7 @@ impl Device {
             writeback: Arc::default(),
             pace: Pace::new(),
             epoch: Instant::now(),
-            turns: [(); 4].map(|()| Arc::new(Semaphore::new(AWAY_MAX))),
+            turns: [(); 5].map(|()| Arc::new(Semaphore::new(AWAY_MAX))),
         }
     }
 
@@ -112,12 +114,10 @@ impl Device {
     }
 
     /// Runs a read on a file system that cannot tell whether the bytes are cached. A large one
-    /// counts as cold, so that consumers of old records never take the turns of appends.
+    /// waits as a cold read, so that consumers of old records never take the turns of appends.
     pub(super) async fn read_unprobed<T>(&self, size: usize, read: impl FnOnce() -> T) -> T {
-        if size > SMALL_BYTES_MAX {
-            return self.leave(Kind::ColdRead, read).await;
-        }
-        self.run(read).await
+        let kind = if size > SMALL_BYTES_MAX { Kind::ColdRead } else { Kind::Cached };
+        self.run_as(kind, usize::MAX, read).await
     }
 
     pub(super) async fn run_as<T>(

@@ -5,6 +5,7 @@
 use std::fs;
 use std::io::{self, IoSlice};
 use std::os::unix::fs::FileExt;
+use std::pin::Pin;
 use std::sync::Arc;
 use std::time::{Duration, UNIX_EPOCH};
 
@@ -163,8 +164,20 @@ impl DiskFile for RealFile {
     }
 
     fn system_file(&self) -> DiskFuture<'_, Option<Arc<fs::File>>> {
-        let open = || self.live.descriptor("open", false).map(Some);
-        Box::pin(self.live.device().run_sized(0, open))
+        Box::pin(async {
+            if let Some(descriptor) = self.live.kept_descriptor() {
+                return Ok(Some(descriptor));
+            }
+            self.live.device().run(|| self.live.descriptor("open", false).map(Some)).await
+        })
+    }
+
+    fn run_read<'a>(
+        &'a self,
+        size: usize,
+        read: &'a mut (dyn FnMut() + Send),
+    ) -> Pin<Box<dyn Future<Output = ()> + Send + 'a>> {
+        Box::pin(self.live.device().run_as(Kind::Send, size, read))
     }
 }
 

@@ -288,6 +288,11 @@ impl LiveFile {
         }
     }
 
+    /// The descriptor for reads, if it is open.
+    pub(super) fn kept_descriptor(&self) -> Option<Arc<File>> {
+        self.cell.descriptor(false)
+    }
+
     /// A new descriptor whose reads bypass the page cache, if the system provides one.
     pub(super) fn open_direct(&self) -> Option<File> {
         let descriptor = platform::open_direct(&self.path())?;
