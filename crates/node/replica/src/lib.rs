@@ -61,7 +61,7 @@ pub use candidacy::{Candidacy, CandidacyContext, CandidacyEffect};
 pub use context::{BrokerState, Brokers, Context, EpochEnd, LogView};
 pub use disk_stall::{DiskCheck, DiskStall, StallDetector};
 pub use effect::{AlterPartition, Effect, ProposalId, Saving};
-pub use follower::{LeaderAnswer, LeaderData, LeaderOffsets, NextFetch};
+pub use follower::{LeaderAnswer, LeaderData, LeaderOffsets, Membership, NextFetch};
 pub use in_doubt::{AppendInDoubt, AppendOutcome};
 pub use integrity::{FoundLog, LogIntegrity};
 pub use leader::{AckCondition, Acks, Admission, AlterPartitionAnswer, FollowerFetch};

@@ -18,7 +18,7 @@ use std::collections::BTreeSet;
 use protocol::ids::{BrokerId, LeaderEpoch, Offset, PartitionEpoch};
 use protocol::{ErrorCode, mutant};
 
-use crate::follower::Follower;
+use crate::follower::{Follower, Membership};
 use crate::leader::Leader;
 use crate::read::{bounds, check_epoch, divergence, readable_end};
 use crate::waiters::Waiters;
@@ -122,6 +122,8 @@ impl Partition {
             } else {
                 leader.on_same_assignment(context, state, assignment, &mut effects);
             }
+        } else if let Role::Follower(follower) = &mut self.role {
+            follower.on_assignment(&self.state, assignment, &mut effects);
         }
         Ok(effects)
     }
@@ -547,6 +549,14 @@ impl Partition {
     /// Whether this broker follows a leader, even if it has no fetch to send at the moment.
     pub const fn is_following(&self) -> bool {
         matches!(&self.role, Role::Follower(follower) if follower.has_leader())
+    }
+
+    /// None unless this broker is a follower.
+    pub const fn membership(&self) -> Option<Membership> {
+        match &self.role {
+            Role::Follower(follower) => Some(follower.membership()),
+            _ => None,
+        }
     }
 
     /// The committed in-sync replicas, which only the leader keeps.

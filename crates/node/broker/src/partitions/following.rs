@@ -11,7 +11,9 @@ use std::sync::atomic::Ordering;
 use protocol::ErrorCode;
 use protocol::ids::LeaderEpoch;
 use protocol::time::Now;
-use replica::{ImpossibleBatch, LeaderAnswer, LeaderOffsets, NextFetch, plausible_records};
+use replica::{
+    ImpossibleBatch, LeaderAnswer, LeaderOffsets, Membership, NextFetch, plausible_records,
+};
 use storage::log::AppendError;
 
 use super::LocalPartition;
@@ -51,6 +53,10 @@ impl LocalPartition {
             }
             next
         })
+    }
+
+    pub(crate) fn membership(&self) -> Option<Membership> {
+        self.lock().core.membership()
     }
 
     /// Has the right fetcher take the partition, and any other one leave it.

@@ -9,6 +9,9 @@
 //!   the fsync of another (`log_writes`).
 //! - New partitions wait for the fetch in flight only until a new connection is open. The fetch is
 //!   then abandoned, but never two in a row.
+//! - Replicas that are catching up have fetchers of their own, so no acknowledgement waits for the
+//!   leader's disk. Meanwhile the other fetches are short, and are abandoned only when overdue:
+//!   each replica that joins the ISR would cost a connection and a full fetch request.
 //! - A request costs time for the partitions that changed or lag, none for idle ones.
 //! - A partition that is in sync is fetched whatever the quota (`throttling`).
 
@@ -38,10 +41,11 @@ use protocol::ids::{BrokerEpoch, BrokerId, LeaderEpoch};
 use protocol::sync::lock;
 use protocol::time::Now;
 use protocol::{Backoff, ErrorCode};
+use replica::Membership;
 use std::collections::{BTreeMap, BTreeSet};
 use std::future::pending;
 use std::pin::pin;
-use std::sync::atomic::{AtomicI64, AtomicUsize, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicI64, AtomicUsize, Ordering};
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 use storage::directories::TopicIdPartition;
@@ -57,6 +61,8 @@ const BACKOFF_MS_MIN: u64 = 10;
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(2);
 /// The longest wait of a fetch that is not abandoned for new partitions.
 const UNABANDONED_WAIT_MAX: Duration = Duration::from_millis(50);
+/// The time after which a fetch is abandoned even during a catch-up.
+const OVERDUE_AFTER: Duration = Duration::from_secs(1);
 /// The longest wait for the address of a broker.
 const KNOWN_WITHIN: Duration = Duration::from_secs(10);
 
@@ -75,6 +81,8 @@ pub(super) struct FetcherParts {
     /// `num.replica.fetchers` as it is now.
     pub(super) fetcher_count: AtomicUsize,
     pub(super) lanes: Lanes,
+    /// Whether any replica of this broker is catching up.
+    pub(super) has_catch_up: AtomicBool,
     pub(super) progress: Mutex<BTreeMap<FetcherId, Arc<FetcherProgress>>>,
 }
 
@@ -84,6 +92,8 @@ pub(super) struct FetcherId {
     /// The broker that is fetched from.
     pub(super) source: BrokerId,
     pub(super) index: usize,
+    /// Whether it has the replicas that are catching up, in place of the fetcher of that index.
+    pub(super) is_catch_up: bool,
 }
 
 /// News of a partition for a fetcher.
@@ -140,7 +150,8 @@ impl FetcherParts {
         let count = self.fetcher_count.load(Ordering::Relaxed).max(1);
         let topic = u128::from_be_bytes(*id.topic_id.as_bytes()) as usize;
         let index = topic.wrapping_add(id.partition as usize) % count;
-        FetcherId { source: leader, index: lane * count + index }
+        let is_catch_up = partition.membership() == Some(Membership::CatchingUp);
+        FetcherId { source: leader, index: lane * count + index, is_catch_up }
     }
 
     fn progress_of(&self, fetcher: FetcherId) -> Arc<FetcherProgress> {
@@ -213,6 +224,10 @@ impl Fetcher {
             let rested = self.resting.first().map(|(until, _)| *until);
             let next = [next_turn, quota_free, rested].into_iter().flatten().min();
             if self.session.is_empty() {
+                if self.progress.is_empty() {
+                    // The leader's session would omit a partition that returns unchanged.
+                    self.session.restart();
+                }
                 select! {
                     biased;
                     () = &mut ended => return,
@@ -225,11 +240,13 @@ impl Fetcher {
             }
             let asked = self.session.request();
             let (begin, asked_at) = (Instant::now(), self.parts.environment.clock.now());
+            let has_catch_up = self.parts.has_catch_up.load(Ordering::Relaxed);
+            let is_short = self.has_given_up || has_catch_up && !self.id.is_catch_up;
             let answered = select! {
                 biased;
                 () = &mut ended => return,
-                answered = self.fetch(&asked, next) => answered,
-                peer = self.connect_for_new_partitions() => {
+                answered = self.fetch(&asked, next, is_short) => answered,
+                peer = self.connect_for_new_partitions(has_catch_up) => {
                     self.peer = peer;
                     self.session.restart();
                     self.has_given_up = true;
@@ -246,7 +263,7 @@ impl Fetcher {
             };
             self.end_turns(begin.elapsed());
             match taken {
-                Ok(()) => self.note_success(),
+                Ok(()) => self.note_success(&asked),
                 Err(error) => {
                     self.note_failure(&error);
                     let pause = self.parts.pause(self.failure_count);
@@ -267,9 +284,11 @@ impl Fetcher {
         for given in self.given.take() {
             let id = match given {
                 Given::Here(partition) => {
-                    let id = partition.id();
+                    let (id, membership) = (partition.id(), partition.membership());
                     self.progress.insert(partition);
-                    if !self.writes.contains(id) {
+                    if membership == Some(Membership::InSync) {
+                        self.catching_up.remove(id);
+                    } else if !self.writes.contains(id) {
                         self.catching_up.insert(id);
                     }
                     id
@@ -320,11 +339,12 @@ impl Fetcher {
         &self,
         asked: &SessionRequest,
         next: Option<Instant>,
+        is_short: bool,
     ) -> Result<Response, FetchError> {
         let settings = &self.parts.settings;
         let longest = next.map(|until| until.saturating_duration_since(Instant::now()));
         let limits = longest.into_iter().chain(self.writes.fetch_wait_max());
-        let limits = limits.chain(self.has_given_up.then_some(UNABANDONED_WAIT_MAX));
+        let limits = limits.chain(is_short.then_some(UNABANDONED_WAIT_MAX));
         let wait = limits.fold(self.wait_max(), Duration::min);
         // Rounded up: a wait of nothing would be asked for again and again.
         let wait_ms = i32::try_from(wait.as_micros().div_ceil(1000)).unwrap_or(settings.wait_ms);
@@ -383,7 +403,13 @@ impl Fetcher {
             FollowerStep::GoOn => {
                 followed.note_success(written.high_watermark);
                 let copied = partition.log().log_end_offset().0.abs_diff(written.end_before.0);
-                if !self.note_lag(id, followed, written.lag_before, copied) {
+                let is_leaving =
+                    !self.id.is_catch_up && partition.membership() == Some(Membership::CatchingUp);
+                if is_leaving {
+                    // Before the next fetch, which the replica may have to wait for on its return.
+                    self.parts.has_catch_up.store(true, Ordering::Relaxed);
+                }
+                if is_leaving || !self.note_lag(id, followed, written.lag_before, copied) {
                     self.refresh(id);
                 }
             }
@@ -428,9 +454,12 @@ impl Fetcher {
         self.charge(partition, bytes);
     }
 
-    fn note_success(&mut self) {
+    fn note_success(&mut self, request: &SessionRequest) {
         if self.failure_count > 0 {
             info!("fetching from broker {} again", self.id.source);
+        }
+        // Another fetcher may have lost the broker.
+        if request.is_full() {
             self.parts.metadata.lost_brokers.find(self.id.source);
         }
         self.failure_count = 0;
@@ -457,7 +486,7 @@ impl Fetcher {
 
     /// Waits for partitions that the fetch in flight lacks, and opens another connection for them.
     /// On a slow link the fetch completes first, so no partition waits for TLS and SASL.
-    async fn connect_for_new_partitions(&self) -> CurrentPeer {
+    async fn connect_for_new_partitions(&self, has_catch_up: bool) -> CurrentPeer {
         if self.has_given_up {
             return pending().await;
         }
@@ -465,6 +494,9 @@ impl Fetcher {
             biased;
             () = self.given.filled() => {}
             () = self.in_sync_after_all() => {}
+        }
+        if has_catch_up {
+            self.parts.environment.timers.sleep(OVERDUE_AFTER).await;
         }
         let peer = self.parts.new_peer(self.id);
         if let Ok(source) = self.source(&peer).await {

@@ -107,6 +107,10 @@ impl FetcherProgress {
         lock(&self.partitions).remove(&id);
     }
 
+    pub(super) fn is_empty(&self) -> bool {
+        lock(&self.partitions).is_empty()
+    }
+
     pub(super) fn find(&self, id: TopicIdPartition) -> Option<Arc<Followed>> {
         lock(&self.partitions).get(&id).cloned()
     }

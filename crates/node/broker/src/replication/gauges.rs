@@ -1,9 +1,10 @@
 //! Gauges of fetchers: Kafka's `ReplicaFetcherManager`, `FetcherStats` and `FetcherLagMetrics`.
 //!
-//! A fetcher without partitions is not shown: Kafka ends its thread.
+//! A fetcher without partitions is not shown: Kafka ends its thread. A catch-up fetcher counts as
+//! part of the fetcher whose replicas it has, so the labels are Kafka's.
 
 use super::fetcher::{FetcherId, FetcherParts};
-use super::followed::FetcherProgress;
+use super::followed::{FetcherProgress, Followed};
 use crate::telemetry::gauges::{Growth, ratio};
 use crate::telemetry::{Exposition, GaugeSource, families};
 use std::collections::BTreeMap;
@@ -47,12 +48,18 @@ impl FetcherGauges {
     fn collect_fetcher(
         &self,
         id: FetcherId,
-        progress: &FetcherProgress,
+        parts: &[Arc<FetcherProgress>],
         together: &mut Together,
         exposition: &mut Exposition,
     ) {
-        let partitions = progress.partitions();
-        let (requests, bytes) = progress.counts();
+        let mut partitions: Vec<Arc<Followed>> =
+            parts.iter().flat_map(|part| part.partitions()).collect();
+        // Both have a replica while it changes between them.
+        partitions
+            .sort_by_cached_key(|followed| (followed.partition.id(), followed.lag().is_none()));
+        partitions.dedup_by_key(|followed| followed.partition.id());
+        let counts = parts.iter().map(|part| part.counts());
+        let (requests, bytes) = counts.fold((0, 0), |sum, it| (sum.0 + it.0, sum.1 + it.1));
         let rate = self.fetch_rate(id, requests);
         if partitions.is_empty() {
             return;
@@ -91,8 +98,12 @@ impl FetcherGauges {
 impl GaugeSource for FetcherGauges {
     fn collect(&self, exposition: &mut Exposition) {
         let mut together = Together::default();
+        let mut fetchers: BTreeMap<FetcherId, Vec<_>> = BTreeMap::new();
         for (id, progress) in self.parts.fetchers() {
-            self.collect_fetcher(id, &progress, &mut together, exposition);
+            fetchers.entry(FetcherId { is_catch_up: false, ..id }).or_default().push(progress);
+        }
+        for (id, parts) in fetchers {
+            self.collect_fetcher(id, &parts, &mut together, exposition);
         }
         exposition.sample(&families::FETCHER_MAX_LAG, &MANAGER, together.lag_max);
         let rate = together.fetch_rate_min.unwrap_or(0.0);

@@ -33,9 +33,9 @@ use gauges::FetcherGauges;
 use isr_reports::IsrReports;
 use lanes::Lanes;
 use net::connector::Connector;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
-use std::sync::atomic::{AtomicI64, AtomicUsize, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicI64, AtomicUsize, Ordering};
 use std::sync::{Arc, Mutex};
 use storage::directories::TopicIdPartition;
 use tokio::select;
@@ -87,6 +87,7 @@ impl Replication {
             fetcher_count: AtomicUsize::new(settings.fetcher_count),
             settings,
             lanes: Lanes::new(partitions.logs().directories()),
+            has_catch_up: AtomicBool::new(false),
             quotas: parts.quotas,
             progress: Mutex::default(),
             local: config.node.id,
@@ -153,6 +154,7 @@ async fn distribute(
 ) {
     let mut given: BTreeMap<FetcherId, Arc<Mailbox<Given>>> = BTreeMap::new();
     let mut fetchers: BTreeMap<TopicIdPartition, FetcherId> = BTreeMap::new();
+    let mut catching_up = BTreeSet::new();
     let mut tasks = JoinSet::new();
     loop {
         let followed = select! {
@@ -169,6 +171,11 @@ async fn distribute(
                 Some((fetcher, _)) => fetchers.insert(id, *fetcher),
                 None => fetchers.remove(&id),
             };
+            match next {
+                Some((FetcherId { is_catch_up: true, .. }, _)) => catching_up.insert(id),
+                _ => catching_up.remove(&id),
+            };
+            parts.has_catch_up.store(!catching_up.is_empty(), Ordering::Relaxed);
             if let Some(before) = before
                 && next.as_ref().is_none_or(|(fetcher, _)| *fetcher != before)
                 && let Some(given) = given.get(&before)

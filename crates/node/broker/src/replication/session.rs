@@ -37,6 +37,13 @@ pub(super) struct SessionRequest {
     pub(super) forgotten: Vec<TopicIdPartition>,
 }
 
+impl SessionRequest {
+    /// Whether it begins a session, as after any failure.
+    pub(super) const fn is_full(&self) -> bool {
+        self.session_epoch == INITIAL_EPOCH
+    }
+}
+
 impl FetchSession {
     /// Wants this of a partition from the next request on.
     pub(super) fn want(&mut self, id: TopicIdPartition, fetch: NextFetch) {

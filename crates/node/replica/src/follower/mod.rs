@@ -13,6 +13,8 @@
 //!   records have come from this leader.
 //! - A fetch acknowledges everything below its offset, so there is none while `flush.messages`
 //!   requires an fsync.
+//! - A replica that has lagged outside the ISR is catching up until it has joined, so it does not
+//!   change fetchers with every response.
 
 mod truncation;
 
@@ -39,8 +41,20 @@ pub(crate) struct Follower {
     /// The same, once records have been fetched after it.
     refetched_from: Option<Offset>,
     step: Step,
+    membership: Membership,
     /// Clients that read from this replica.
     waiters: Waiters,
+}
+
+/// A follower's relation to the ISR in the metadata.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Membership {
+    InSync,
+    /// Outside the ISR, and not known to lack committed records.
+    Outside,
+    /// It has lagged outside the ISR, and has not joined since. Its fetches may wait for the
+    /// leader's disk, so they must not carry partitions that producers wait for.
+    CatchingUp,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -116,7 +130,8 @@ impl Follower {
         let latest_epoch = context.log.latest_epoch().unwrap_or(LeaderEpoch(0));
         let may_have_committed = latest_epoch < assignment.clean_since;
         mutant!(unclean_elections_are_forgotten: may_have_committed = false);
-        let saving = match (assignment.isr.contains(&state.local), may_have_committed) {
+        let is_in_sync = assignment.isr.contains(&state.local);
+        let saving = match (is_in_sync, may_have_committed) {
             (true, _) => Saving::None,
             (false, false) => Saving::Temporary,
             (false, true) => Saving::Permanent,
@@ -128,6 +143,7 @@ impl Follower {
             truncated_to: None,
             refetched_from: None,
             step: Step::Fetching,
+            membership: if is_in_sync { Membership::InSync } else { Membership::Outside },
             waiters,
         };
         let Some(leader) = assignment.leader else {
@@ -146,6 +162,23 @@ impl Follower {
         let epoch = assignment.leader_epoch;
         effects.push(Effect::FetchFrom { leader, epoch });
         follower
+    }
+
+    /// Takes a change of the ISR within the leader epoch.
+    pub(crate) fn on_assignment(
+        &mut self,
+        state: &ReplicaState,
+        assignment: &PartitionAssignment,
+        effects: &mut Vec<Effect>,
+    ) {
+        if assignment.isr.contains(&state.local) {
+            if let (Some(leader), Membership::CatchingUp) = (self.leader, self.membership) {
+                effects.push(Effect::FetchFrom { leader, epoch: state.leader_epoch });
+            }
+            self.membership = Membership::InSync;
+        } else if self.membership == Membership::InSync {
+            self.membership = Membership::Outside;
+        }
     }
 
     /// Takes the leader's answer to a fetch.
@@ -335,6 +368,10 @@ impl Follower {
         self.leader.is_some()
     }
 
+    pub(crate) const fn membership(&self) -> Membership {
+        self.membership
+    }
+
     pub(crate) fn cancel(&mut self, id: WaiterId) -> bool {
         self.waiters.remove(id)
     }
@@ -389,6 +426,9 @@ impl Follower {
         effects: &mut Vec<Effect>,
     ) {
         let reached = high_watermark.min(context.log.log_end_offset());
+        if reached < high_watermark && self.membership == Membership::Outside {
+            self.membership = Membership::CatchingUp;
+        }
         if reached > state.high_watermark {
             state.high_watermark = reached;
             effects.push(Effect::HighWatermarkMoved(reached));

@@ -26,6 +26,7 @@ transcripts! {
     a_replica_that_the_controller_takes_out_holds_nothing_back
     acks_wait_for_the_in_sync_replicas
     clients_read_from_followers_what_is_committed
+    follower_that_lags_outside_the_isr_changes_fetchers_when_it_joins
     follower_truncates_step_by_step_to_a_common_epoch
     follower_begins_anew_behind_the_leaders_log_start
     follower_outside_the_isr_saves_what_it_truncates

@@ -1,6 +1,6 @@
 //! Catching up at a pace that leaves room for others: replicas that lack committed records copy
-//! them in portions, and rest in between. Meanwhile the fetcher serves those in sync, for which
-//! producers wait, and disks and processors are free for everybody.
+//! them in portions, and rest in between. Meanwhile the fetcher serves those that have caught up,
+//! and disks and processors are free for everybody.
 //!
 //! Not the job of this module: quotas (`throttling`).
 //!

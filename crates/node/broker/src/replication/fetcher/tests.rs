@@ -52,13 +52,14 @@ async fn fetcher(partition_count: i32) -> Fetcher {
         listener: "PLAINTEXT".to_owned(),
         fetcher_count: AtomicUsize::new(1),
         lanes: Lanes::new(partitions.logs().directories()),
+        has_catch_up: AtomicBool::new(false),
         progress: Mutex::default(),
     };
     let given = Arc::new(Mailbox::default());
     for partition in partitions.all() {
         given.add(Given::Here(partition));
     }
-    let source = FetcherId { source: BrokerId(LEADER), index: 0 };
+    let source = FetcherId { source: BrokerId(LEADER), index: 0, is_catch_up: false };
     let mut fetcher = Fetcher::new(source, Arc::new(parts), given);
     fetcher.take_in();
     fetcher

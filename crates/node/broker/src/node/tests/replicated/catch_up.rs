@@ -1,4 +1,5 @@
-//! The probe that a rolling restart waits for.
+//! A broker that catches up: its effect on other partitions, and the probe that a rolling restart
+//! waits for.
 
 use super::throttling::without_one;
 use super::*;
@@ -45,5 +46,37 @@ async fn a_partition_without_a_leader_is_not_waited_for() {
     pass(SECOND).await;
     assert_eq!(cluster.registered().0, NO_LEADER);
     assert_eq!(cluster.brokers[0].telemetry.lag_reason(), None);
+    cluster.stop().await;
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_slow_read_for_a_replica_that_catches_up_delays_no_acknowledgement() {
+    let (mut cluster, id) = without_one(METRICS, 50).await;
+    let throttled = "follower.replication.throttled";
+    let (topic, brokers) = (ConfigResource::topic("t"), ConfigResource::all_brokers());
+    configure(&cluster, topic, &format!("{throttled}.replicas"), Some("*")).await;
+    configure(&cluster, brokers, &format!("{throttled}.rate"), Some("50000")).await;
+    cluster.brokers.push(cluster.machines.start(id, METRICS).await.unwrap());
+    let (leader_id, leader) = (cluster.registered().0, &cluster.brokers[cluster.leader()]);
+    let client = cluster.machines.connect(leader_id).await;
+    assert_eq!(create_replicated(&client, "u", 3, 3).await, ErrorCode::NONE);
+    pass(SECOND).await;
+
+    let disk = cluster.machines.disk(leader_id);
+    disk.stall_below(&replica(leader).unwrap().log().directory());
+    pass(5 * SECOND).await;
+    let mut partitions = broker(leader).partitions.all().into_iter();
+    let live = partitions.find(|it| it.is_leader() && it.topic_partition().topic.as_str() == "u");
+    let begin = Instant::now();
+    append_to(&live.unwrap(), &mut batch(b"a"), Acks::All).await.unwrap();
+    assert!(begin.elapsed() < Duration::from_millis(100), "{:?}", begin.elapsed());
+
+    disk.resume();
+    cluster.until_in_sync(&[1, 2, 3]).await;
+    // The fetcher that takes the replica back is waiting for records of `u`.
+    let begin = Instant::now();
+    append(leader, "a", Acks::All).await.unwrap();
+    assert!(begin.elapsed() < Duration::from_millis(100), "{:?}", begin.elapsed());
+    cluster.until_all_have_the_same().await;
     cluster.stop().await;
 }
