@@ -68,7 +68,7 @@ impl LogDirectories {
                 let is_large = has_too_much && log.unflushed_bytes() >= bytes_max / SHARES;
                 let is_due = log.is_flush_due(now_ms) || is_large;
                 if is_due {
-                    log.flush(log.log_end_offset(), now_ms).await?;
+                    log.flush_for_upkeep(now_ms).await?;
                 }
                 Ok((usize::from(is_due), log.next_flush_ms()))
             })

@@ -15,7 +15,7 @@ use std::sync::atomic::Ordering;
 
 use protocol::ids::{LeaderEpoch, Offset};
 use protocol::records::StoredBatches;
-use tokio::sync::MutexGuard;
+use tokio::sync::{MutexGuard, RwLockWriteGuard};
 
 use super::writer::Writer;
 use super::{AppendError, Flushed, Log, LogError, LogSlice, ReadOutcome, ReadRequest};
@@ -34,6 +34,7 @@ pub(crate) struct HeldLog<'a> {
     log: &'a Log,
     flushed: MutexGuard<'a, Flushed>,
     writer: MutexGuard<'a, Writer>,
+    _holding: RwLockWriteGuard<'a, ()>,
 }
 
 impl Log {
@@ -45,6 +46,13 @@ impl Log {
     /// Whether the log is being copied.
     pub(crate) fn is_copied(&self) -> bool {
         self.lock().is_copied
+    }
+
+    /// Takes the flush lock for periodic work. None while a move holds it: the move's other disk
+    /// can hang, and the other logs of this directory would wait too.
+    pub(super) async fn lock_flushing_for_upkeep(&self) -> Option<MutexGuard<'_, Flushed>> {
+        let _not_held = self.holding.try_read().ok()?;
+        Some(self.flushing.lock().await)
     }
 
     /// Drops what the source of this copy has dropped since it was last asked, and returns whether
@@ -171,9 +179,10 @@ impl Log {
 
     /// Waits until nobody changes the log, and has nobody change it any more.
     pub(crate) async fn hold(&self) -> Result<HeldLog<'_>, LogError> {
+        let _holding = self.holding.write().await;
         let flushed = self.flushing.lock().await;
         let writer = self.lock_writer().await?;
-        Ok(HeldLog { log: self, flushed, writer })
+        Ok(HeldLog { log: self, flushed, writer, _holding })
     }
 
     /// Takes over from the source of this copy, which is complete, what its records alone do not

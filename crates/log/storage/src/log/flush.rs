@@ -56,6 +56,15 @@ impl Log {
         self.flush_alone(&mut flushed, up_to, Syncs::InTurn, now_ms).await
     }
 
+    /// The periodic flush of the whole log. It is skipped while a move holds the log.
+    pub(crate) async fn flush_for_upkeep(&self, now_ms: i64) -> Result<(), LogError> {
+        let end = self.log_end_offset();
+        let Some(mut flushed) = self.lock_flushing_for_upkeep().await else {
+            return Ok(());
+        };
+        self.flush_alone(&mut flushed, end, Syncs::InTurn, now_ms).await
+    }
+
     /// Has everything below `up_to` durable when it returns. Of several who wait for a flush, the
     /// first one makes durable whatever there is by then.
     ///

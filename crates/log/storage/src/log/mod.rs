@@ -107,6 +107,8 @@ pub struct Log {
     writer: tokio::sync::Mutex<Writer>,
     /// Held over a flush, and by operations that must not run beside one.
     flushing: tokio::sync::Mutex<Flushed>,
+    /// Write-locked by a move before it takes the flush lock.
+    holding: tokio::sync::RwLock<()>,
     /// Held while files are removed whose delay is over, which may take long, and while their
     /// directory is renamed.
     removing: tokio::sync::Mutex<()>,

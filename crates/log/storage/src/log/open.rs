@@ -168,6 +168,7 @@ impl Log {
             jitter_seed: options.jitter_seed,
             writer: tokio::sync::Mutex::new(Writer { epoch_marker, ..Writer::default() }),
             flushing: tokio::sync::Mutex::new(flushed),
+            holding: tokio::sync::RwLock::new(()),
             removing: tokio::sync::Mutex::default(),
             cleaning: tokio::sync::Mutex::new(()),
             state: Mutex::new(state),

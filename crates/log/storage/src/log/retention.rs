@@ -75,7 +75,9 @@ impl Log {
             return Ok(0);
         }
         // A flush may be writing the snapshots that are to be saved here.
-        let mut flushed = self.flushing.lock().await;
+        let Some(mut flushed) = self.lock_flushing_for_upkeep().await else {
+            return Ok(0);
+        };
         let mut writer = self.lock_writer().await?;
         let (mut expired, all) = {
             let state = self.lock();

@@ -32,13 +32,15 @@ impl DirectoryShares {
         }
     }
 
-    /// The share for a request that begins so.
+    /// The share for a request that begins so. None if the request will be rejected: the requests
+    /// that hang may hold all of that share.
     pub(super) fn of(&self, broker: &Broker, start: &[u8]) -> Option<FrameBudget> {
         if self.0.is_empty() {
             return None;
         }
         let id = first_partition(broker, start).ok()??;
-        let directory = broker.partitions.find(id).ok()?.log_directory();
+        let partition = broker.partitions.find(id).ok().filter(|it| !it.rejects_requests())?;
+        let directory = partition.log_directory();
         let mut directories = broker.partitions.logs().directories().iter();
         let position = directories.position(|each| Arc::ptr_eq(each, &directory));
         self.0.get(position?).cloned()

@@ -154,6 +154,10 @@ impl LocalPartition {
         append: ProduceAppend,
         codecs: &mut Codecs,
     ) -> Result<(Appended, Ack), ProduceFailure> {
+        // Retries would fill the request memory of this log directory, whose disk is healthy.
+        if self.is_held_by_stalled_move() {
+            return Err(ErrorCode::KAFKA_STORAGE_ERROR.into());
+        }
         let _lifecycle = self.enter().await?;
         let admission = self.with_core(|state, context| self.admit(state, context, append.acks))?;
         if append.leader_epoch.is_some_and(|epoch| epoch != admission.leader_epoch) {

@@ -103,11 +103,10 @@ impl LocalPartition {
     /// is refused if this node has no role, the disk does not answer, or the change of a follower's
     /// log takes long: the client asks again.
     pub(super) async fn enter(&self) -> Result<Entered<'_>, ErrorCode> {
-        let activity = self.disk_activity();
-        if self.shared.rejects_requests(activity) && self.is_leader() {
+        if self.rejects_requests() && self.is_leader() {
             return Err(ErrorCode::KAFKA_STORAGE_ERROR);
         }
-        let _operation = activity.begin_operation();
+        let _operation = self.disk_activity().begin_operation();
         if let Ok(_lifecycle) = self.lifecycle.try_read() {
             return Ok(Entered { _lifecycle, _operation });
         }

@@ -61,6 +61,8 @@ pub(crate) struct LocalPartition {
     pub(super) has_others: AtomicBool,
     /// Whether a fetcher found no fetch to send only because the log was being changed or flushed.
     pub(super) is_fetch_deferred: AtomicBool,
+    /// Whether a move is in its last step, which appends wait for.
+    pub(super) is_exchanging: AtomicBool,
     pub(super) saved_records: SavedRecordsWatch,
     pub(super) lifecycle: tokio::sync::RwLock<()>,
     state: Mutex<State>,
@@ -113,6 +115,7 @@ impl LocalPartition {
             min_insync_replicas: AtomicUsize::new(1),
             has_others: AtomicBool::new(false),
             is_fetch_deferred: AtomicBool::new(false),
+            is_exchanging: AtomicBool::new(false),
             saved_records: SavedRecordsWatch::default(),
             lifecycle: tokio::sync::RwLock::new(()),
             state: Mutex::new(State {

@@ -219,6 +219,18 @@ impl LocalPartition {
         self.disk_activity().is_stalled() && self.lock().core.isr().is_none_or(|isr| isr.len() > 1)
     }
 
+    /// Whether its disk has hung for so long that a leader rejects requests.
+    pub(crate) fn rejects_requests(&self) -> bool {
+        self.shared.rejects_requests(self.disk_activity())
+    }
+
+    /// Whether the last step of a move holds its log, and waits for the disk of the destination.
+    pub(super) fn is_held_by_stalled_move(&self) -> bool {
+        let copy = || self.shared.parts.logs.copy_of(self.id());
+        self.is_exchanging.load(Ordering::Relaxed)
+            && copy().is_some_and(|copy| copy.directory().is_stalled())
+    }
+
     pub(super) fn disk_activity(&self) -> &DiskActivity {
         self.shared.disk_activity(&self.partition_log)
     }
@@ -234,7 +246,7 @@ impl PartitionsShared {
         &self.disk_activities[index.expect("a log is in one of the log directories")]
     }
 
-    pub(super) fn rejects_requests(&self, activity: &DiskActivity) -> bool {
+    fn rejects_requests(&self, activity: &DiskActivity) -> bool {
         activity.is_stalled() && activity.stall().rejects_requests(self.disk_activities.len())
     }
 }

@@ -2,6 +2,7 @@
 
 use super::*;
 use crate::partitions::LocalPartition;
+use crate::testing::control_plane::pass;
 use crate::testing::partitions::produce;
 use protocol::ids::Offset;
 use protocol::topic::TopicPartition;
@@ -230,5 +231,40 @@ async fn a_partition_to_come_is_created_where_it_was_asked_for() {
     assert_eq!([place(&node, 0), place(&node, 1)], [1, 1]);
     let nowhere = alter(&node, 0, "/nowhere").await;
     assert_eq!(nowhere, Err(ErrorCode::LOG_DIR_NOT_FOUND));
+    node.stop().await;
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_destination_that_hangs_at_the_end_of_a_move_blocks_no_other_partition() {
+    let disk = formatted_disk_with(&DIRECTORIES).await;
+    let node = start(&disk, &["log.dirs=/data,/other", "log.flush.interval.ms=0"]).await.unwrap();
+    assert_eq!(create_topic(&node, "t", 4).await, ErrorCode::NONE);
+    leaders(&node, "t").await;
+    let in_source: Vec<i32> = (0..4).filter(|index| place(&node, *index) == 0).collect();
+    let (moved, neighbour) = (find(&node, in_source[0]), find(&node, in_source[1]));
+    append(&moved).await;
+    disk.stall_below(Path::new("/other/recovery-point-offset-checkpoint.tmp"));
+    alter(&node, in_source[0], "/other").await.unwrap();
+    pass(Duration::from_millis(100)).await;
+    disk.stall_below(Path::new("/other"));
+    pass(Duration::from_secs(10)).await;
+
+    append(&neighbour).await;
+    pass(Duration::from_secs(3)).await;
+    assert_eq!(neighbour.log().recovery_point(), Offset(1));
+    let (mut batch, mut codecs) = (batch(&VALUE), Codecs::default());
+    let rejected = async {
+        let appended = moved.append(&mut batch, produce(Acks::All), &mut codecs).await;
+        [appended.err().map(|it| it.error_code), alter(&node, in_source[1], "/other").await.err()]
+    };
+    let rejected = tokio::time::timeout(Duration::from_secs(1), rejected).await;
+    assert_eq!(rejected, Ok([Some(ErrorCode::KAFKA_STORAGE_ERROR); 2]));
+
+    disk.resume();
+    until("the move ends", || place(&node, in_source[0]) == 1).await;
+    pass(Duration::from_secs(2)).await;
+    assert_eq!(append(&moved).await, Offset(1));
+    assert_eq!(count_records(&moved).await, 2);
+    drop((moved, neighbour));
     node.stop().await;
 }

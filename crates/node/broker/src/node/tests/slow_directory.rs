@@ -33,8 +33,8 @@ async fn produce(connection: RequestConnection, index: i32) -> Option<ErrorCode>
     Some(response.responses[0].partition_responses[0].error_code)
 }
 
-#[tokio::test(start_paused = true)]
-async fn requests_for_a_stalled_directory_leave_room_for_those_for_another_one() {
+/// A node with a partition whose directory is stalled, and more requests for it than fit.
+async fn flooded() -> (Arc<SimulatedDisk>, Node, i32, JoinSet<Option<ErrorCode>>) {
     let disk = formatted_disk_with(&["/data", "/other"]).await;
     let keys = [
         "log.dirs=/data,/other",
@@ -55,6 +55,13 @@ async fn requests_for_a_stalled_directory_leave_room_for_those_for_another_one()
     for _ in 0..REQUEST_COUNT {
         stuck.spawn(produce(connect(&node, &address).await, slow));
     }
+    (disk, node, slow, stuck)
+}
+
+#[tokio::test(start_paused = true)]
+async fn requests_for_a_stalled_directory_leave_room_for_those_for_another_one() {
+    let (disk, node, slow, mut stuck) = flooded().await;
+    let address = node.listeners()[0].address.into();
     for _ in 0..3 {
         let answered = produce(connect(&node, &address).await, 1 - slow).await;
         assert_eq!(answered, Some(ErrorCode::NONE));
@@ -64,6 +71,16 @@ async fn requests_for_a_stalled_directory_leave_room_for_those_for_another_one()
     for answered in stuck.join_all().await {
         assert_eq!(answered, Some(ErrorCode::NONE));
     }
+    node.stop().await;
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_retry_is_rejected_although_the_hanging_requests_hold_all_memory_of_the_directory() {
+    let (disk, node, slow, _stuck) = flooded().await;
+    pass(Duration::from_secs(40)).await;
+    let connection = connect(&node, &node.listeners()[0].address.into()).await;
+    assert_eq!(produce(connection, slow).await, Some(ErrorCode::KAFKA_STORAGE_ERROR));
+    disk.resume();
     node.stop().await;
 }
 

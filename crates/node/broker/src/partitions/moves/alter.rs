@@ -132,7 +132,7 @@ impl Partitions {
         let wanted = absolute(path).ok();
         let found = directories.find(|directory| absolute(directory.path()).ok() == wanted);
         let found = found.ok_or(ErrorCode::LOG_DIR_NOT_FOUND)?;
-        if !found.is_online() {
+        if !found.is_online() || found.is_stalled() {
             return Err(ErrorCode::KAFKA_STORAGE_ERROR);
         }
         match found.is_cordoned() {

@@ -18,6 +18,7 @@ mod plan;
 use std::collections::BTreeMap;
 use std::fmt;
 use std::path::PathBuf;
+use std::sync::atomic::Ordering;
 use std::sync::{Arc, Mutex, MutexGuard};
 use std::time::Duration;
 
@@ -176,6 +177,7 @@ impl Worker {
         let rate = self.bytes_per_second();
         let size = usize::try_from(rate).map_or(TURN_BYTES, |rate| rate.clamp(1, TURN_BYTES));
         let log = &partition.partition_log;
+        let _operation = shared.disk_activity(copy).begin_operation();
         let copied = logs.copy(log, copy, size, shared.wall_ms()).await?;
         let now_ms = self.now_ms();
         let (bytes, is_complete) = (copied.bytes, copied.is_complete);
@@ -212,7 +214,9 @@ impl Worker {
         };
         let (log, now_ms) = (&partition.partition_log, shared.wall_ms());
         let logs = &shared.parts.logs;
+        partition.is_exchanging.store(true, Ordering::Relaxed);
         let finished = logs.finish_move(log, copy, &high_watermarks, now_ms).await;
+        partition.is_exchanging.store(false, Ordering::Relaxed);
         shared.request_removals();
         shared.request_flush_checks();
         if finished.is_ok() {
