@@ -97,7 +97,6 @@ impl Process {
         };
         let mut prepared =
             prepare(&invocation, disk.clone(), system, self.runtimes.handles(), loggers).await?;
-        // The disk was needed to read the configuration.
         let connections_max = prepared.config.network.connections_max;
         let shares = descriptors::Shares::new(self.descriptors_max, connections_max);
         disk.limit_descriptors(shares.files);

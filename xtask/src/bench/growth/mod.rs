@@ -16,7 +16,9 @@ use super::servers::Server;
 use super::{Bench, Figure, Keep, machine, process, warm_up};
 use crate::launcher::Running;
 
-const LIMITS: &str = "message.max.bytes=11000000\nmax.connections=10100\n";
+const LARGE_RECORDS: &str = "message.max.bytes=11000000\n";
+/// Takes descriptors from Klamm's log files, so the other curves run without it.
+const MANY_CONNECTIONS: &str = "max.connections=10100\n";
 const FAILED_AT: &str = "failed_at";
 /// Lets a new JVM compile the request path, and includes one checkpoint of all high watermarks.
 const LONG_RUN: &str = "--run=5s";
@@ -68,7 +70,7 @@ const CURVES: [Curve; 4] = [CONSUMERS, CONNECTIONS, SIZE, PARTITIONS];
 pub(super) fn visit(bench: &Bench, server: Server, keep: Keep) -> Result<()> {
     let mut healthy = None;
     for curve in CURVES.iter().filter(|curve| bench.is_chosen(curve.name)) {
-        let node = healthy.take().map_or_else(|| Node::start(bench, server), Ok)?;
+        let node = healthy.take().map_or_else(|| Node::start(bench, server, curve), Ok)?;
         let measure = |at| {
             let option = format!("--{}={at}", curve.name);
             let costs = match (curve.name, at) {
@@ -114,10 +116,12 @@ struct Node<'a> {
 }
 
 impl<'a> Node<'a> {
-    fn start(bench: &'a Bench, server: Server) -> Result<Self> {
+    fn start(bench: &'a Bench, server: Server, curve: &Curve) -> Result<Self> {
         let (program, folder) = (bench.program(server), bench.lasting_folder()?);
         let data = [folder.join("data")];
-        let running = Running::format_and_start_on(program, &folder, &data, LIMITS)?;
+        let connections = if curve.name == CONNECTIONS.name { MANY_CONNECTIONS } else { "" };
+        let limits = format!("{LARGE_RECORDS}{connections}");
+        let running = Running::format_and_start_on(program, &folder, &data, &limits)?;
         Load::new(bench.root, running.address()).create("ready", 1)?;
         let node = Self { bench, running, is_java: program.is_java() };
         if node.is_java {
