@@ -201,6 +201,10 @@ impl Log {
         // partition's own deletion, whose new name for the directory has what is left removed.
         let _removing = self.removing.lock().await;
         let (directory, due, next_due_ms) = {
+            // A move can wait for another disk, and requests the removals again when it ends.
+            let Ok(_not_held) = self.holding.try_read() else {
+                return Ok(None);
+            };
             let mut writer = self.lock_writer().await?;
             let due: Vec<_> =
                 writer.deletions.extract_if(.., |file| file.due_ms <= now_ms).collect();

@@ -9,9 +9,9 @@
 //!   the fsync of another (`log_writes`).
 //! - New partitions wait for the fetch in flight only until a new connection is open. The fetch is
 //!   then abandoned, but never two in a row.
-//! - Replicas that are catching up have fetchers of their own, so no acknowledgement waits for the
-//!   leader's disk. Meanwhile the other fetches are short, and are abandoned only when overdue:
-//!   each replica that joins the ISR would cost a connection and a full fetch request.
+//! - Replicas that are catching up have fetchers of their own, so acknowledgements do not wait for
+//!   their cold reads. Meanwhile the other fetches are short, and are abandoned only when overdue.
+//!   Otherwise each replica that joins the ISR would cost a connection and a full fetch request.
 //! - A request costs time for the partitions that changed or lag, none for idle ones.
 //! - A partition that is in sync is fetched whatever the quota (`throttling`).
 
@@ -61,7 +61,7 @@ const BACKOFF_MS_MIN: u64 = 10;
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(2);
 /// The longest wait of a fetch that is not abandoned for new partitions.
 const UNABANDONED_WAIT_MAX: Duration = Duration::from_millis(50);
-/// The time after which a fetch is abandoned even during a catch-up.
+/// The age from which a fetch may be abandoned during a catch-up.
 const OVERDUE_AFTER: Duration = Duration::from_secs(1);
 /// The longest wait for the address of a broker.
 const KNOWN_WITHIN: Duration = Duration::from_secs(10);
@@ -242,11 +242,12 @@ impl Fetcher {
             let (begin, asked_at) = (Instant::now(), self.parts.environment.clock.now());
             let has_catch_up = self.parts.has_catch_up.load(Ordering::Relaxed);
             let is_short = self.has_given_up || has_catch_up && !self.id.is_catch_up;
+            let kept_until = has_catch_up.then(|| begin + OVERDUE_AFTER);
             let answered = select! {
                 biased;
                 () = &mut ended => return,
                 answered = self.fetch(&asked, next, is_short) => answered,
-                peer = self.connect_for_new_partitions(has_catch_up) => {
+                peer = self.connect_for_new_partitions(kept_until) => {
                     self.peer = peer;
                     self.session.restart();
                     self.has_given_up = true;
@@ -331,6 +332,7 @@ impl Fetcher {
         }
         self.session.forget(id);
         self.lagging.remove(&id);
+        self.held_back.remove(&id);
         self.catching_up.remove(id);
         self.progress.remove(id);
     }
@@ -486,7 +488,7 @@ impl Fetcher {
 
     /// Waits for partitions that the fetch in flight lacks, and opens another connection for them.
     /// On a slow link the fetch completes first, so no partition waits for TLS and SASL.
-    async fn connect_for_new_partitions(&self, has_catch_up: bool) -> CurrentPeer {
+    async fn connect_for_new_partitions(&self, not_before: Option<Instant>) -> CurrentPeer {
         if self.has_given_up {
             return pending().await;
         }
@@ -495,8 +497,8 @@ impl Fetcher {
             () = self.given.filled() => {}
             () = self.in_sync_after_all() => {}
         }
-        if has_catch_up {
-            self.parts.environment.timers.sleep(OVERDUE_AFTER).await;
+        if not_before.is_some() {
+            self.sleep_until(not_before).await;
         }
         let peer = self.parts.new_peer(self.id);
         if let Ok(source) = self.source(&peer).await {

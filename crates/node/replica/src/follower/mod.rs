@@ -13,8 +13,8 @@
 //!   records have come from this leader.
 //! - A fetch acknowledges everything below its offset, so there is none while `flush.messages`
 //!   requires an fsync.
-//! - A replica that has lagged outside the ISR is catching up until it has joined, so it does not
-//!   change fetchers with every response.
+//! - A replica that has lagged outside the ISR is catching up until it has joined or the leader
+//!   epoch ends, so it does not change fetchers with every response.
 
 mod truncation;
 
@@ -310,6 +310,7 @@ impl Follower {
             self.truncate_to(state, offsets.log_end_offset, effects);
         } else if offsets.log_start_offset > log_end {
             self.step = Step::Truncating { high_watermark: state.high_watermark };
+            self.note_lag();
             let start = offsets.log_start_offset;
             effects.push(Effect::TruncateFullyAndStartAt(start));
         }
@@ -395,6 +396,13 @@ impl Follower {
         self.waiters
     }
 
+    /// Notes that the log lacks committed records.
+    fn note_lag(&mut self) {
+        if self.membership == Membership::Outside {
+            self.membership = Membership::CatchingUp;
+        }
+    }
+
     fn truncate_to(&mut self, state: &mut ReplicaState, to: Offset, effects: &mut Vec<Effect>) {
         let before = state.high_watermark;
         state.high_watermark = before.min(to);
@@ -426,8 +434,8 @@ impl Follower {
         effects: &mut Vec<Effect>,
     ) {
         let reached = high_watermark.min(context.log.log_end_offset());
-        if reached < high_watermark && self.membership == Membership::Outside {
-            self.membership = Membership::CatchingUp;
+        if reached < high_watermark {
+            self.note_lag();
         }
         if reached > state.high_watermark {
             state.high_watermark = reached;

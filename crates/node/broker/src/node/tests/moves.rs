@@ -254,6 +254,8 @@ async fn a_destination_that_hangs_at_the_end_of_a_move_blocks_no_other_partition
     assert_eq!(neighbour.log().recovery_point(), Offset(1));
     let (mut batch, mut codecs) = (batch(&VALUE), Codecs::default());
     let rejected = async {
+        let logs = broker(&node).partitions.logs();
+        logs.remove_due(&neighbour.log_directory(), NOON_MS).await;
         let appended = moved.append(&mut batch, produce(Acks::All), &mut codecs).await;
         [appended.err().map(|it| it.error_code), alter(&node, in_source[1], "/other").await.err()]
     };

@@ -112,3 +112,15 @@ async fn an_idle_partition_does_not_keep_responses_small() {
     fetcher.note_omitted();
     assert_eq!(fetcher.catching_up.bytes_max(bytes_max), bytes_max);
 }
+
+#[tokio::test(start_paused = true)]
+async fn a_partition_that_leaves_while_it_is_throttled_does_not_keep_responses_small() {
+    let mut fetcher = fetcher(1).await;
+    fetcher.held_back.insert(id(0));
+    // The partition now belongs to another fetcher.
+    fetcher.id.index = 1;
+    fetcher.refresh(id(0));
+    fetcher.hold_back();
+    let bytes_max = fetcher.parts.settings.bytes_max;
+    assert_eq!(fetcher.catching_up.bytes_max(bytes_max), bytes_max);
+}
