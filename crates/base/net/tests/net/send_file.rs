@@ -4,7 +4,7 @@ use crate::files::{SystemFile, content, slice};
 use crate::node::{Node, SECOND, client, config, memory, start_with};
 use crate::transports::tcp;
 use net::BoxFuture;
-use net::file_slice::FileSource;
+use net::file_slice::{FileSlice, FileSource};
 use net::request_connection::RequestError;
 use net::server::Allowance;
 use net::transport::Transport;
@@ -107,30 +107,28 @@ impl FileSource for WithoutReads {
     }
 }
 
-#[tokio::test]
-async fn a_file_is_read_only_through_its_source() {
-    let size = 1 << 20;
-    let file = SystemFile::new(&content(size));
-    let slice = slice(Arc::new(WithoutReads(Unreadable(file.file))), 0, size);
+/// Fetches a slice over TCP, and returns the reason why the node has closed the connection.
+async fn failure_of(slice: FileSlice) -> String {
     let transport = tcp();
     let unlimited = (Allowance::UNLIMITED, usize::MAX);
     let mut node = start_with(&transport, config(), unlimited, Some(slice)).await;
     let client = client(&transport, &node).await;
     client.send(4, &FetchRequest::default(), 60 * SECOND).await.unwrap_err();
-    let closed = node.told("closed").await;
+    node.told("closed").await
+}
+
+#[tokio::test]
+async fn a_file_is_read_only_through_its_source() {
+    let size = 1 << 20;
+    let file = SystemFile::new(&content(size));
+    let closed = failure_of(slice(Arc::new(WithoutReads(Unreadable(file.file))), 0, size)).await;
     assert!(closed.contains("the source fails at 0"), "{closed}");
 }
 
 #[tokio::test]
 async fn the_source_of_a_file_sees_its_read_errors() {
     let directory = File::open(std::env::temp_dir()).unwrap();
-    let slice = slice(Arc::new(Unreadable(Arc::new(directory))), 7, SIZES[0]);
-    let transport = tcp();
-    let unlimited = (Allowance::UNLIMITED, usize::MAX);
-    let mut node = start_with(&transport, config(), unlimited, Some(slice)).await;
-    let client = client(&transport, &node).await;
-    client.send(4, &FetchRequest::default(), 60 * SECOND).await.unwrap_err();
-    let closed = node.told("closed").await;
+    let closed = failure_of(slice(Arc::new(Unreadable(Arc::new(directory))), 7, SIZES[0])).await;
     assert!(closed.contains("the source fails at 7"), "{closed}");
 }
 
