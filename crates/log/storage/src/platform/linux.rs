@@ -23,12 +23,12 @@ pub(crate) fn read_cached_at(descriptor: &File, buffer: &mut [u8], position: u64
         }
         let part = &mut [IoSliceMut::new(&mut buffer[read..])];
         match preadv2(descriptor, part, position, ReadWriteFlags::NOWAIT) {
-            Ok(0) => break,
-            Ok(count) => read += count,
+            Ok(count @ 1..) => read += count,
             Err(Errno::INTR) => {}
             Err(Errno::OPNOTSUPP | Errno::NOSYS) => return Cached::Unknown(read),
-            // An error, if it is one, comes again where it is reported.
-            Err(_) => return Cached::Part(read),
+            // Linux 5.9 and 5.10 also return 0 before the end of the file. The blocking read
+            // finds the end, and reports an error.
+            Ok(0) | Err(_) => return Cached::Part(read),
         }
     }
     Cached::All(read)
@@ -93,6 +93,13 @@ fn sleeps() -> i64 {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_probe_does_not_decide_where_a_file_ends() {
+        let file = tempfile::tempfile().unwrap();
+        rustix::io::write(&file, b"abc").unwrap();
+        assert!(!matches!(read_cached_at(&file, &mut [0; 4], 0), Cached::All(_)));
+    }
 
     #[test]
     fn a_kernel_that_cannot_wait_for_a_writeback_has_no_failed_disk() {

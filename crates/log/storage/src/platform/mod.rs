@@ -16,9 +16,9 @@ pub(crate) use portable::*;
     expect(dead_code, reason = "only Linux can probe the page cache")
 )]
 pub(crate) enum Cached {
-    /// There is none, or the file ends before it.
+    /// There is none, or no file is large enough to have it.
     All(usize),
-    /// It is not in the page cache, or reading it fails.
+    /// It is not in the page cache, the file ends before it, or reading it fails.
     Part(usize),
     /// The file system cannot tell.
     Unknown(usize),

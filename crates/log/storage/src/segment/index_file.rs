@@ -202,8 +202,10 @@ impl<E: IndexEntry> IndexFile<E> {
             entries.tail.iter().chain(&closing).for_each(|entry| entry.encode(&mut expected));
             entries.written * E::SIZE as u64
         };
-        // One more byte shows whether the file ends there.
-        let mut found = vec![0; expected.len() + 1];
+        if self.file.size().await? != position + expected.len() as u64 {
+            return Ok(false);
+        }
+        let mut found = vec![0; expected.len()];
         let read = self.file.read_at(&mut found, position).await?;
         Ok(found[..read] == expected)
     }

@@ -5,7 +5,7 @@
 //! can miss a page, so the file's source runs both calls like any other operation of its disk.
 //!
 //! A range that is cold, fails or cannot be probed, as on NFS, is copied instead. That read goes
-//! through the file's source, which keeps it off the workers, and reports an error or a hang.
+//! through the file's source, which reports an error or a hang.
 //!
 //! Not the job of this file: more than one step of a slice.
 
@@ -65,6 +65,6 @@ fn is_cached(file: &fs::File, position: u64, size: usize) -> bool {
     let last = size.saturating_sub(1);
     (0..last).step_by(PROBE_DISTANCE_BYTES).chain([last]).all(|distance| {
         let at = position + distance as u64;
-        preadv2(file, &mut [IoSliceMut::new(&mut [0])], at, ReadWriteFlags::NOWAIT).is_ok()
+        preadv2(file, &mut [IoSliceMut::new(&mut [0])], at, ReadWriteFlags::NOWAIT) == Ok(1)
     })
 }
