@@ -53,6 +53,7 @@ impl LogDirectories {
         let scheduled: Vec<_> = lock(&self.flush_checks).extract_if(.., is_here).collect();
         let mut logs: Vec<_> = scheduled.iter().filter_map(Weak::upgrade).collect();
         let bytes_max = self.settings.unflushed_bytes_max / self.directories.len() as u64;
+        let large_bytes = self.settings.unflushed_bytes_max / SHARES;
         let mut total = 0;
         for partition in &logs {
             partition.is_flush_check_scheduled.store(false, Ordering::Release);
@@ -65,7 +66,7 @@ impl LogDirectories {
         let flush = |partition: Arc<PartitionLog>| -> Work<'_, Done> {
             Box::pin(async move {
                 let log = partition.log();
-                let is_large = has_too_much && log.unflushed_bytes() >= bytes_max / SHARES;
+                let is_large = has_too_much && log.unflushed_bytes() >= large_bytes;
                 let is_due = log.is_flush_due(now_ms) || is_large;
                 if is_due {
                     log.flush_for_upkeep(now_ms).await?;

@@ -78,13 +78,20 @@ impl Node {
 
     /// Starts on [`PATHS`].
     pub(crate) async fn start(disk: &Arc<dyn Disk>) -> Self {
+        Self::start_with(disk, settings()).await
+    }
+
+    pub(crate) async fn start_with(disk: &Arc<dyn Disk>, settings: DirectorySettings) -> Self {
         let configured = PATHS.map(|path| configured(Path::new(path)));
-        let claimed = claim(disk, &configured).await.unwrap();
-        Self::load(claimed).await
+        Self::load_with(claim(disk, &configured).await.unwrap(), settings).await
     }
 
     pub(crate) async fn load(claimed: ClaimedDirectories) -> Self {
-        let loaded = claimed.load(settings(), &|_| config(), &|_| None, NOW_MS).await;
+        Self::load_with(claimed, settings()).await
+    }
+
+    async fn load_with(claimed: ClaimedDirectories, settings: DirectorySettings) -> Self {
+        let loaded = claimed.load(settings, &|_| config(), &|_| None, NOW_MS).await;
         let (logs, reports) = loaded.unwrap();
         let undecided = |_: &PartitionLog| Orphan::Undecided;
         logs.settle_copies(&undecided).await.unwrap();

@@ -11,12 +11,12 @@ use protocol::ids::Offset;
 use protocol::records::{BatchTemplate, NewRecord};
 use storage::cleaner::{CleanerSettings, LogCleaner, MapLimits, Pace, SEGMENT_BYTES_MAX};
 use storage::config::LogConfig;
-use storage::directories::{LogDirectories, NewPartition, PartitionLog};
+use storage::directories::{DirectorySettings, LogDirectories, NewPartition, PartitionLog};
 use storage::disk::Disk;
 use storage::disk::simulated::SimulatedDisk;
 
 use crate::node::{
-    NOW_MS, Node, append, append_record, config, new_partition, read, values, write,
+    NOW_MS, Node, append, append_record, config, new_partition, read, settings, values, write,
 };
 use crate::{disk, run};
 
@@ -149,6 +149,23 @@ fn a_flush_check_visits_only_the_scheduled_logs_until_all_together_hold_too_much
             node.logs.schedule_flush_check(&busy);
             assert_eq!(node.flush_scheduled(NOW_MS + 101).await.count, flushed_count);
         }
+    });
+}
+
+#[test]
+fn a_second_directory_does_not_make_smaller_logs_worth_an_fsync() {
+    let (_, disk) = disk();
+    run(async {
+        let settings = DirectorySettings { unflushed_bytes_max: 1 << 20, ..settings() };
+        let node = Node::start_with(&disk, settings).await;
+        let config = LogConfig { segment_bytes: 1 << 20, ..config() };
+        let large = create(&node, "a-0", 1001, config.clone()).await;
+        node.create("elsewhere-0", 1003).await.unwrap();
+        let small = create(&node, "b-0", 1002, config).await;
+        append(&large, &"x".repeat(600_000)).await;
+        append(&small, &"x".repeat(700)).await;
+        node.flush_due(NOW_MS).await;
+        assert_eq!([large, small].map(|it| it.log().recovery_point()), [Offset(1), Offset(0)]);
     });
 }
 
