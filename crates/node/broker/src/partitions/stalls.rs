@@ -246,6 +246,11 @@ impl PartitionsShared {
         &self.disk_activities[index.expect("a log is in one of the log directories")]
     }
 
+    pub(super) fn directory_activity(&self, directory: &Arc<LogDirectory>) -> &DiskActivity {
+        let found = self.disk_activities.iter().find(|it| Arc::ptr_eq(&it.directory, directory));
+        found.expect("each log directory has an activity")
+    }
+
     fn rejects_requests(&self, activity: &DiskActivity) -> bool {
         activity.is_stalled() && activity.stall().rejects_requests(self.disk_activities.len())
     }

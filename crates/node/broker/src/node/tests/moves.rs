@@ -270,3 +270,25 @@ async fn a_destination_that_hangs_at_the_end_of_a_move_blocks_no_other_partition
     drop((moved, neighbour));
     node.stop().await;
 }
+
+#[tokio::test(start_paused = true)]
+async fn a_move_to_an_idle_disk_that_hangs_has_the_stall_detected() {
+    let disk = formatted_disk_with(&DIRECTORIES).await;
+    let node = started(&disk).await;
+    assert_eq!(create_topic(&node, "t", 2).await, ErrorCode::NONE);
+    leaders(&node, "t").await;
+    let index = (0..2).find(|index| place(&node, *index) == 0).unwrap();
+    pass(Duration::from_secs(10)).await;
+    disk.stall_below(Path::new("/other"));
+    let later = async {
+        pass(Duration::from_secs(10)).await;
+        let later = tokio::time::timeout(Duration::from_secs(1), alter(&node, index, "/other"));
+        let later = later.await;
+        disk.resume();
+        later
+    };
+    let outcomes = tokio::join!(alter(&node, index, "/other"), later);
+    assert_eq!(outcomes, (Ok(()), Ok(Err(ErrorCode::KAFKA_STORAGE_ERROR))));
+    until("the move ends", || place(&node, index) == 1).await;
+    node.stop().await;
+}

@@ -30,11 +30,13 @@ impl Partitions {
         partition: &TopicPartition,
         path: &str,
     ) -> Result<(), ErrorCode> {
-        let moves = &self.shared.moves;
-        let _altering = moves.altering.lock().await;
         if partition.to_string().len() + COPY_NAME_SIZE > NAME_SIZE_MAX {
             return Err(ErrorCode::INVALID_TOPIC_EXCEPTION);
         }
+        // An earlier request may hold the lock while it waits for this directory's disk.
+        self.directory_at(path)?;
+        let moves = &self.shared.moves;
+        let _altering = moves.altering.lock().await;
         let destination = self.directory_at(path)?;
         let Some(local) = self.find_by_name(partition)? else {
             let path = PathBuf::from(path);
@@ -66,6 +68,7 @@ impl Partitions {
             return Err(ErrorCode::KAFKA_STORAGE_ERROR);
         }
         let unique = self.shared.parts.environment.random.uuid();
+        let _operation = self.shared.directory_activity(&destination).begin_operation();
         let begun = logs.begin_move(log, &destination, unique, self.shared.wall_ms());
         begun.await.map_err(|error| error.error_code())?;
         // That an earlier move has ended may not be noted yet.
@@ -186,6 +189,7 @@ impl Partitions {
     ) -> Result<(), ErrorCode> {
         let id = local.id();
         let now_ms = self.shared.wall_ms();
+        let _operation = self.shared.disk_activity(copy).begin_operation();
         if let Err(error) = self.logs().abandon_move(copy, now_ms).await
             && self.logs().copy_of(id).is_some()
         {
