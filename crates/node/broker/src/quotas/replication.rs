@@ -68,11 +68,16 @@ impl ReplicationQuotas {
         Self { broker, leader: of(LEADER), follower: of(FOLLOWER) }
     }
 
-    /// Takes over what has changed in the configuration. Returns whether that concerns this broker
-    /// as a follower.
+    /// Takes over what has changed in the configuration. Returns whether that concerns this broker.
     pub(crate) fn apply(&self, delta: &MetadataDelta, image: &MetadataImage) -> bool {
-        self.leader.apply(self.broker, delta, image);
-        self.follower.apply(self.broker, delta, image)
+        let is_leader_changed = self.leader.apply(self.broker, delta, image);
+        self.follower.apply(self.broker, delta, image) || is_leader_changed
+    }
+
+    /// Whether this broker's replica is throttled in either role. A reassignment lists all existing
+    /// replicas as leaders, so this also tells whether the partition's leader is throttled.
+    pub(crate) fn is_throttled(&self, partition: &TopicPartition) -> bool {
+        self.follower.is_throttled(partition) || self.leader.is_throttled(partition)
     }
 }
 
@@ -245,7 +250,7 @@ mod tests {
         assert!(!quotas.follower.is_throttled(&partition(0)));
         assert!(quotas.follower.is_throttled(&partition(1)));
         assert!(!quotas.leader.is_throttled(&partition(1)));
-        assert!(!set(&quotas, &mut image, &topic, (LEADER.replicas, Some("*"))));
+        assert!(set(&quotas, &mut image, &topic, (LEADER.replicas, Some("*"))));
         assert!(quotas.leader.is_throttled(&partition(7)));
         assert!(set(&quotas, &mut image, &topic, (FOLLOWER.replicas, None)));
         assert!(!quotas.follower.is_throttled(&partition(1)));

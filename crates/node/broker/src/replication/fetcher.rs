@@ -94,6 +94,8 @@ pub(super) struct FetcherId {
     pub(super) index: usize,
     /// Whether it has the replicas that are catching up, in place of the fetcher of that index.
     pub(super) is_catch_up: bool,
+    /// Whether these replicas are throttled. The others must not wait for their turns.
+    pub(super) is_throttled: bool,
 }
 
 /// News of a partition for a fetcher.
@@ -151,7 +153,8 @@ impl FetcherParts {
         let topic = u128::from_be_bytes(*id.topic_id.as_bytes()) as usize;
         let index = topic.wrapping_add(id.partition as usize) % count;
         let is_catch_up = partition.membership() == Some(Membership::CatchingUp);
-        FetcherId { source: leader, index: lane * count + index, is_catch_up }
+        let is_throttled = is_catch_up && self.quotas.is_throttled(partition.topic_partition());
+        FetcherId { source: leader, index: lane * count + index, is_catch_up, is_throttled }
     }
 
     fn progress_of(&self, fetcher: FetcherId) -> Arc<FetcherProgress> {

@@ -100,7 +100,8 @@ impl GaugeSource for FetcherGauges {
         let mut together = Together::default();
         let mut fetchers: BTreeMap<FetcherId, Vec<_>> = BTreeMap::new();
         for (id, progress) in self.parts.fetchers() {
-            fetchers.entry(FetcherId { is_catch_up: false, ..id }).or_default().push(progress);
+            let shown = FetcherId { is_catch_up: false, is_throttled: false, ..id };
+            fetchers.entry(shown).or_default().push(progress);
         }
         for (id, parts) in fetchers {
             self.collect_fetcher(id, &parts, &mut together, exposition);

@@ -59,7 +59,8 @@ async fn fetcher(partition_count: i32) -> Fetcher {
     for partition in partitions.all() {
         given.add(Given::Here(partition));
     }
-    let source = FetcherId { source: BrokerId(LEADER), index: 0, is_catch_up: false };
+    let source =
+        FetcherId { source: BrokerId(LEADER), index: 0, is_catch_up: false, is_throttled: false };
     let mut fetcher = Fetcher::new(source, Arc::new(parts), given);
     fetcher.take_in();
     fetcher

@@ -35,3 +35,30 @@ async fn replicas_below_the_log_start_offset_share_their_round_trips() {
     assert_eq!(moved.count(), COUNT as usize);
     cluster.stop().await;
 }
+
+#[tokio::test(start_paused = true)]
+async fn replicas_that_catch_up_over_a_slow_link_all_return_to_the_shared_fetcher() {
+    let mut cluster = Cluster::start("").await;
+    let client = cluster.machines.connect(1).await;
+    assert_eq!(create_replicated(&client, "many", COUNT, 3).await, ErrorCode::NONE);
+    pass(SECOND).await;
+    cluster.brokers.pop().unwrap().stop().await;
+    pass(SECOND).await;
+    let leaders = cluster.brokers.iter().flat_map(replicas_on).filter(|it| it.is_leader());
+    let leaders: Vec<_> = leaders.collect();
+    for leader in &leaders {
+        append_to(leader, &mut batch(&[7; 20_000]), Acks::All).await.unwrap();
+    }
+    let delay = Duration::from_millis(50);
+    let slow = MemoryFaults { delay_min: delay, delay_max: delay, ..MemoryFaults::default() };
+    cluster.machines.network.set_faults(slow);
+    cluster.brokers.push(cluster.machines.start(3, "").await.unwrap());
+    pass(10 * SECOND).await;
+    for leader in leaders {
+        append_to(&leader, &mut batch(b"a"), Acks::All).await.unwrap();
+        let follower = broker(&cluster.brokers[2]).partitions.find(leader.id()).unwrap();
+        assert_eq!(follower.membership(), Some(replica::Membership::InSync));
+        assert_eq!(log_bytes(follower.log()).await, log_bytes(leader.log()).await);
+    }
+    cluster.stop().await;
+}

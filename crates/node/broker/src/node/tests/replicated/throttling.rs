@@ -102,6 +102,34 @@ async fn a_replica_that_is_held_back_goes_on_as_soon_as_the_limit_is_gone() {
     cluster.stop().await;
 }
 
+#[tokio::test(start_paused = true)]
+async fn throttled_replicas_do_not_delay_another_replica_that_catches_up() {
+    for side in ["leader", "follower"] {
+        let mut cluster = Cluster::led_by_broker_1().await;
+        let client = cluster.machines.connect(1).await;
+        assert_eq!(create_replicated(&client, "slow", 120, 3).await, ErrorCode::NONE);
+        pass(SECOND).await;
+        cluster.brokers.pop().unwrap().stop().await;
+        pass(SECOND).await;
+        let value = [7; 5 * VALUE_SIZE];
+        for partition in broker(&cluster.brokers[0]).partitions.all() {
+            let count = if partition.topic_partition().topic.as_str() == "t" { 40 } else { 4 };
+            for _ in (0..count).filter(|_| partition.is_leader()) {
+                append_to(&partition, &mut batch(&value), Acks::All).await.unwrap();
+            }
+        }
+        let replicas = format!("{side}.replication.throttled.replicas");
+        configure(&cluster, ConfigResource::topic("slow"), &replicas, Some("*")).await;
+        let rate = format!("{side}.replication.throttled.rate");
+        configure(&cluster, ConfigResource::all_brokers(), &rate, Some("1000")).await;
+        let begin = Instant::now();
+        cluster.brokers.push(cluster.machines.start(3, "").await.unwrap());
+        cluster.until_in_sync(&[1, 2, 3]).await;
+        assert!(begin.elapsed() < 2 * SECOND, "{side}: {:?}", begin.elapsed());
+        cluster.stop().await;
+    }
+}
+
 /// A quota that is used up by others must not cost a replica its place.
 #[tokio::test(start_paused = true)]
 async fn replicas_in_sync_are_not_held_back() {
