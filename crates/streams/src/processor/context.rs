@@ -19,12 +19,15 @@ pub struct Context<'a, K, V> {
     pub(super) graph: &'a mut Graph,
     pub(super) index: usize,
     visible: Cell<Visible>,
+    /// The writes that a lookup sees of the parent of a suppressed table.
+    visible_if_suppressed: Visible,
     types: PhantomData<fn(K, V)>,
 }
 
 impl<'a, K: Data, V: Data> Context<'a, K, V> {
     pub(super) fn new(graph: &'a mut Graph, index: usize) -> Self {
-        Self { graph, index, visible: Visible::All.into(), types: PhantomData }
+        let (visible, visible_if_suppressed) = (Visible::All.into(), Visible::All);
+        Self { graph, index, visible, visible_if_suppressed, types: PhantomData }
     }
 
     /// Passes a record to all children, which process it before this call returns.
@@ -163,11 +166,17 @@ impl<'a, K: Data, V: Data> Context<'a, K, V> {
         Context { visible: Visible::Checkpointed.into(), ..self.untyped() }
     }
 
-    /// Runs lookups that must not see the record caches.
-    pub(crate) fn below_caches<T>(&self, look_up: impl FnOnce() -> T) -> T {
+    /// As [`Self::untyped`], for a join that also receives the changes of the table that it looks
+    /// up. A cached value has yet to reach a suppression buffer, which may never forward it.
+    pub(crate) fn for_table_join(&mut self) -> Context<'_, (), ()> {
+        Context { visible_if_suppressed: Visible::Forwarded, ..self.untyped() }
+    }
+
+    /// Runs a lookup in the parent of a suppressed table.
+    pub(crate) fn behind_suppression<T>(&self, look_up: impl FnOnce() -> T) -> T {
         let visible = self.visible.get();
         if visible == Visible::All {
-            self.visible.set(Visible::Forwarded);
+            self.visible.set(self.visible_if_suppressed);
         }
         let found = look_up();
         self.visible.set(visible);

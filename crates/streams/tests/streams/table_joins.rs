@@ -205,6 +205,29 @@ fn a_skipped_value_does_not_fail_later_updates_of_its_key() {
 }
 
 #[test]
+fn a_skipped_value_removes_the_earlier_result_from_an_aggregation() {
+    for storage in [Storage::Cached, Storage::Uncached] {
+        let app = Streams::new("app");
+        let quotients = storage.table(&app, "a").join(&storage.table(&app, "b"), |a, b| a / b);
+        assert_eq!(run(&app, &sum(&quotients), "a6 b2 | b0 | b3"), "3 0 2", "{storage:?}");
+    }
+}
+
+#[test]
+fn a_skipped_correction_removes_the_earlier_result_from_an_aggregation() {
+    let define = |a: &Numbers, b: &Numbers| sum(&a.left_join(b, |_, b| *b.unwrap()));
+    assert_eq!(results(Storage::Uncached, "b2 a1 b- | b3", define), "0 3");
+}
+
+#[test]
+fn a_lookup_finds_no_result_for_a_skipped_value() {
+    let app = Streams::new("app");
+    let [a, b, c] = TOPICS.map(|topic| Storage::Uncached.table(&app, topic));
+    let joined = Operator::Left.add(&c, &a.join(&b, |a, b| a / b));
+    assert_eq!(run(&app, &sum(&joined), "a6 b2 c1 | b0 | c2 | b3"), "13 10 20 22");
+}
+
+#[test]
 fn a_lookup_in_a_suppressed_table_does_not_see_its_cache() {
     let limit = || Suppressed::until_time_limit(Duration::from_hours(1), BufferConfig::unbounded());
     let define = |a: &Numbers, b: &Numbers| Operator::Left.add(a, &b.suppress(limit()));
@@ -212,14 +235,19 @@ fn a_lookup_in_a_suppressed_table_does_not_see_its_cache() {
 }
 
 #[test]
-fn a_join_that_keeps_large_results_requests_a_commit() {
-    let app = Streams::new("app");
-    let (a, b) = (Storage::Uncached.table(&app, "a"), Storage::Cached.table(&app, "b"));
-    let large = a.left_join(&b, |_, _| "x".repeat(100_000)).filter(|_, _| true);
-    large.map_values(|_| 0_i64).to_stream().to("out");
-    let driver = TestDriver::builder(&app).commit_every(usize::MAX).build().unwrap();
-    (0..200).for_each(|key| driver.input::<i64, i64>("a").pipe(key, 1).unwrap());
-    assert!((100..200).contains(&driver.records("out").len()));
+fn a_join_that_keeps_large_results_or_lookups_requests_a_commit() {
+    for has_old_values in [true, false] {
+        let app = Streams::new("app");
+        let (a, b) = (Storage::Uncached.table(&app, "a"), Storage::Cached.table(&app, "b"));
+        let mut large = a.left_join(&b, |_, _| "x".repeat(100_000));
+        if has_old_values {
+            large = large.filter(|_, _| true);
+        }
+        large.map_values(|_| 0_i64).to_stream().to("out");
+        let driver = TestDriver::builder(&app).commit_every(usize::MAX).build().unwrap();
+        (0..200).for_each(|key| driver.input::<i64, i64>("a").pipe(key, 1).unwrap());
+        assert!((100..200).contains(&driver.records("out").len()), "{has_old_values}");
+    }
 }
 
 #[test]

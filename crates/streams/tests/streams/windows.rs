@@ -190,6 +190,18 @@ fn a_lookup_in_a_suppressed_table_sees_only_forwarded_values() {
 }
 
 #[test]
+fn a_stream_finds_the_cached_value_of_a_suppressed_table() {
+    let app = Streams::new("app");
+    let limit = Suppressed::until_time_limit(ms(10), BufferConfig::unbounded());
+    let table = app.table::<String, i64>("table").suppress(limit);
+    app.stream::<String, i64>("in").join(&table, |_, value| *value).to("out");
+    let driver = TestDriver::builder(&app).commit_every(usize::MAX).build().unwrap();
+    driver.input::<String, i64>("table").pipe_at("a", 1, 0).unwrap();
+    driver.input::<String, i64>("table").pipe_at("b", 1, 50).unwrap();
+    assert_eq!(run(&driver, &[("a", 0, 60)]), ["a=1 60"]);
+}
+
+#[test]
 fn invalid_windows_and_suppressions_are_rejected() {
     let empty = TimeWindows::tumbling(Duration::ZERO);
     check_rejected(&app(|grouped| grouped.windowed_by(empty).count("c")), "at least 1 ms");

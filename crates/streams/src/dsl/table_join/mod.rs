@@ -13,6 +13,7 @@ use super::join_key::JoinKey;
 use super::lineage::{Basis, Flag, Getter, Lineage};
 use super::stored::{Stored, Update};
 use super::table::Table;
+use crate::error::catch_panic;
 use crate::optimization::Optimization;
 use crate::processor::{from_fn, node_factory};
 use crate::record::{Data, Record};
@@ -194,13 +195,22 @@ impl<K: Data, A: Data, B: Data, R: Data> Lineage<K, R> for Join<K, A, B, R> {
         }
         let (left, right) = (self.left.getter.clone(), self.right.getter.clone());
         let joiner = Arc::clone(&self.joiner);
+        let (sends_old_values, has_java_rules) =
+            (self.sends_old_values.clone(), self.has_java_rules.clone());
         Getter::new([&left.stores[..], &right.stores[..]].concat(), move |context, key| {
             let (left, right) = (left.get(context, key)?, right.get(context, key)?);
             let (left, right) = (left.as_ref(), right.as_ref());
             let timestamp = left.map(|left| left.timestamp).max(right.map(|right| right.timestamp));
-            let value = joiner(left.map(|left| &left.value), right.map(|right| &right.value));
+            let join = || joiner(left.map(|left| &left.value), right.map(|right| &right.value));
+            let deletes_on_failure = sends_old_values.is_set() && !has_java_rules.is_set();
+            let value = if deletes_on_failure { none_on_panic(join) } else { join() };
             Ok(value.zip(timestamp).map(|(value, timestamp)| Timestamped { value, timestamp }))
         })
         .with_basis(self.basis.clone())
     }
+}
+
+/// Recomputes a result. If the joiner panics, the join of that change reports it and has no result.
+fn none_on_panic<R>(join: impl FnOnce() -> Option<R>) -> Option<R> {
+    catch_panic(|| Ok(join())).ok().flatten()
 }

@@ -10,14 +10,16 @@
 //! - After a flush, the last result of each key is the join of its current values. The last change
 //!   of a key has the current value of its own table, and its lookup is repeated at the flush if
 //!   the other table may have changed without forwarding anything.
+//! - With old values, a key has no result while the joiner fails on its values.
 
+use std::hash::{BuildHasher, BuildHasherDefault, DefaultHasher};
 use std::mem;
 use std::sync::{Arc, Mutex};
 
 use foldhash::HashMap;
 use protocol::sync::lock;
 
-use super::Joiner;
+use super::{Joiner, none_on_panic};
 use crate::dsl::change::Change;
 use crate::dsl::lineage::{Basis, Getter};
 use crate::dsl::stored::Changes;
@@ -28,7 +30,8 @@ use crate::record::{Data, Origin, Record};
 use crate::serdes::{Serde, encode};
 use crate::state::{Store, Timestamped};
 
-/// A join requests a commit when the results that it keeps have about this size.
+/// A join requests a commit when the first results of its tracked keys have about this size. They
+/// also stand for the values of its lookups, which cannot be serialized.
 const RESULT_BYTES_MAX: usize = 16 << 20;
 /// One result in so many is serialized to estimate that size.
 const SAMPLE_INTERVAL: usize = 16;
@@ -66,7 +69,7 @@ struct Tracker<K, V, T, R> {
     /// The stores of the other table, or none if lookups are not repeated.
     watched: Vec<Store>,
     /// The last lookup of each key since the last flush.
-    lookups: HashMap<Vec<u8>, Lookup<K, V, T>>,
+    lookups: HashMap<Vec<u8>, Lookup<K, V>>,
 }
 
 struct Results<R> {
@@ -87,13 +90,13 @@ enum Last<R> {
     Present(Option<R>),
 }
 
-struct Lookup<K, V, T> {
+struct Lookup<K, V> {
     key: K,
     value: Option<V>,
     /// The timestamp of the value that was found, if any.
     found_timestamp: Option<i64>,
-    /// That value, if it comes from several stores.
-    found: Option<Timestamped<T>>,
+    /// The hash of the result, if that value comes from several stores.
+    result_hash: Option<u64>,
     origin: Origin,
     sequence: u64,
     /// That of the watched stores.
@@ -144,6 +147,35 @@ impl<K: Serde, V: Data, T: Data, R: Serde> Rules<K, V, T, R> {
         (self.joiner)(value, found.map(|found| &found.value))
     }
 
+    fn look_up(&self, key: &K, context: &mut Changes<K, R>) -> Result<Option<Timestamped<T>>> {
+        let context =
+            if self.basis.is_some() { context.for_table_join() } else { context.untyped() };
+        self.other.get(&context, key)
+    }
+
+    /// Whether a failure that the handler skips deletes the result. Otherwise later nodes would
+    /// keep a value that no later change can compute as its old value.
+    const fn deletes_on_failure(&self) -> bool {
+        self.sends_old_values && self.basis.is_some()
+    }
+
+    fn new_result(
+        &self,
+        value: Option<&V>,
+        found: Option<&Timestamped<T>>,
+        context: &mut Changes<K, R>,
+    ) -> Result<Option<R>> {
+        match catch_panic(|| Ok(self.join(value, found))) {
+            Err(error) if self.deletes_on_failure() => context.handle(error).map(|()| None),
+            result => result,
+        }
+    }
+
+    fn old_result(&self, value: Option<&V>, found: Option<&Timestamped<T>>) -> Option<R> {
+        let join = || self.sends_old_values.then(|| self.join(value, found)).flatten();
+        if self.deletes_on_failure() { none_on_panic(join) } else { join() }
+    }
+
     fn remember(&self, result: Option<&R>) -> Last<R> {
         result.map_or(Last::Absent, |it| Last::Present(self.sends_old_values.then(|| it.clone())))
     }
@@ -180,16 +212,15 @@ impl<K: Serde, V: Data, T: Data, R: Serde> Processor<K, Change<V>> for SideProce
         if matches!(mode, Mode::Undecided) {
             *mode = rules.mode(context);
         }
-        let found = rules.other.get(&context.untyped(), &record.key)?;
+        let found = rules.look_up(&record.key, context)?;
         if let Mode::Tracking(tracker) = mode {
             return tracker.process(record, found, context);
         }
         if !rules.has_result(&record.value, found.as_ref()) {
             return Ok(());
         }
-        let Change { new, old, .. } = &record.value;
-        let join = |value: &Option<V>| rules.join(value.as_ref(), found.as_ref());
-        let change = Change::new(join(new), rules.sends_old_values.then(|| join(old)).flatten());
+        let new = rules.new_result(record.value.new.as_ref(), found.as_ref(), context)?;
+        let change = Change::new(new, rules.old_result(record.value.old.as_ref(), found.as_ref()));
         let timestamp = result_timestamp(record.timestamp, found.as_ref());
         context.forward(record.with_value(change).with_timestamp(timestamp))
     }
@@ -226,14 +257,18 @@ impl<K: Serde, V: Data, T: Data, R: Serde> Tracker<K, V, T, R> {
             };
         }
         let is_forwarded = has_result || must_delete && matches!(last, Last::Present(_));
-        let change = is_forwarded.then(|| {
-            let new = rules.join(record.value.new.as_ref(), found.as_ref());
+        let change = if is_forwarded {
+            let new = rules.new_result(record.value.new.as_ref(), found.as_ref(), context)?;
             let old = mem::replace(&mut last, rules.remember(new.as_ref()));
-            Change::new(new, old.into_value())
-        });
+            Some(Change::new(new, old.into_value()))
+        } else {
+            None
+        };
+        let new = change.as_ref().and_then(|change| change.new.as_ref());
         let timestamp = result_timestamp(record.timestamp, found.as_ref());
-        if let Last::Present(Some(result)) = &last
+        if let Some(result) = new
             && !was_kept
+            && (rules.sends_old_values || !self.watched.is_empty())
             && lock(&self.results).is_full_with(result)
         {
             context.commit();
@@ -247,10 +282,11 @@ impl<K: Serde, V: Data, T: Data, R: Serde> Tracker<K, V, T, R> {
             let (key, value) = (record.key.clone(), record.value.new.take());
             let write_count = self.write_count();
             let found_timestamp = found.as_ref().map(|it| it.timestamp);
-            let found = found.filter(|_| self.watched.len() > 1);
+            let result_hash =
+                if found.is_some() && self.watched.len() > 1 { hash(new).ok() } else { None };
             self.lookups.insert(
                 bytes,
-                Lookup { key, value, found_timestamp, found, origin, sequence, write_count },
+                Lookup { key, value, found_timestamp, result_hash, origin, sequence, write_count },
             );
         }
         change.map_or(Ok(()), |it| context.forward(record.with_value(it).with_timestamp(timestamp)))
@@ -260,8 +296,7 @@ impl<K: Serde, V: Data, T: Data, R: Serde> Tracker<K, V, T, R> {
     fn must_delete(&self, bytes: &[u8], previous: u64, change: &Change<V>) -> bool {
         let is_right_of_left_join = self.rules.is_other_outer && !self.rules.is_outer;
         // The other table may never forward the value that the previous change has found.
-        let had_match =
-            |it: &Lookup<K, V, T>| it.sequence == previous && it.found_timestamp.is_some();
+        let had_match = |it: &Lookup<K, V>| it.sequence == previous && it.found_timestamp.is_some();
         change.new.is_none() && !is_right_of_left_join
             || self.lookups.get(bytes).is_some_and(had_match)
     }
@@ -273,47 +308,58 @@ impl<K: Serde, V: Data, T: Data, R: Serde> Tracker<K, V, T, R> {
         let mut lookups = Vec::from_iter(lookups.filter(|it| it.1.write_count != write_count));
         lookups.sort_unstable_by_key(|(_, lookup)| lookup.sequence);
         lookups.into_iter().try_for_each(|(bytes, lookup)| {
-            context.on_behalf_of(lookup.origin.clone(), |context| {
-                match catch_panic(|| self.correction(bytes, lookup, context)) {
-                    Ok(correction) => correction.map_or(Ok(()), |it| context.forward(it)),
-                    Err(error) => context.handle(error),
-                }
-            })
+            context.on_behalf_of(lookup.origin.clone(), |it| self.correct(bytes, lookup, it))
         })
     }
 
-    /// The change of the result, if this was the last lookup of its key and it is outdated.
-    fn correction(
+    /// Forwards the change of the result, if this was the last lookup of its key and is outdated.
+    fn correct(
         &self,
         bytes: Vec<u8>,
-        Lookup { key, value, found_timestamp, found, origin, sequence, .. }: Lookup<K, V, T>,
+        lookup: Lookup<K, V>,
         context: &mut Changes<K, R>,
-    ) -> Result<Option<Record<K, Change<R>>>> {
-        let (rules, (latest, last)) = (&self.rules, lock(&self.results).get(&bytes));
-        if latest != sequence {
-            return Ok(None);
+    ) -> Result<()> {
+        let (latest, last) = lock(&self.results).get(&bytes);
+        if latest != lookup.sequence {
+            return Ok(());
         }
-        let current = rules.other.get(&context.untyped(), &key)?;
-        let join = |found: &Option<Timestamped<T>>| rules.join(value.as_ref(), found.as_ref());
-        let is_same = match (&found, &current) {
-            (Some(_), Some(_)) => encode(&join(&found))? == encode(&join(&current))?,
-            // One store forwards every update of a key that it still has.
-            _ => found_timestamp == current.as_ref().map(|it| it.timestamp),
+        let correction = match catch_panic(|| self.correction(&lookup, context)) {
+            Ok(correction) => correction,
+            Err(error) => {
+                context.handle(error)?;
+                self.rules.deletes_on_failure().then_some((None, None))
+            }
         };
-        if is_same {
-            return Ok(None);
-        }
-        let new = join(&current);
+        let Some((new, current_timestamp)) = correction else { return Ok(()) };
         if new.is_none() && matches!(last, Last::Absent) {
-            return Ok(None);
+            return Ok(());
         }
-        let remembered = rules.remember(new.as_ref());
+        let remembered = self.rules.remember(new.as_ref());
         lock(&self.results).set(bytes, remembered);
+        let Lookup { key, found_timestamp, origin, .. } = lookup;
         // A versioned table would ignore a correction that is older than the result.
-        let timestamp = origin.timestamp.max(found_timestamp.unwrap_or(origin.timestamp));
-        let timestamp = result_timestamp(timestamp, current.as_ref());
+        let timestamp = found_timestamp.max(current_timestamp);
+        let timestamp = timestamp.map_or(origin.timestamp, |it| it.max(origin.timestamp));
         let value = Change::new(new, last.into_value());
-        Ok(Some(Record { key, value, timestamp, headers: origin.headers }))
+        context.forward(Record { key, value, timestamp, headers: origin.headers })
+    }
+
+    /// Repeats a lookup. If it is outdated, returns the result and the timestamp of the new match.
+    fn correction(
+        &self,
+        lookup: &Lookup<K, V>,
+        context: &mut Changes<K, R>,
+    ) -> Result<Option<(Option<R>, Option<i64>)>> {
+        let current = self.rules.look_up(&lookup.key, context)?;
+        let join = || self.rules.join(lookup.value.as_ref(), current.as_ref());
+        let timestamp = current.as_ref().map(|it| it.timestamp);
+        let is_same = match (lookup.result_hash, &current) {
+            // The handler has already seen a failure that leaves the result as it is.
+            (Some(earlier), Some(_)) => earlier == hash(none_on_panic(join).as_ref())?,
+            // One store forwards every update of a key that it still has.
+            _ => lookup.found_timestamp == timestamp,
+        };
+        Ok((!is_same).then(|| (join(), timestamp)))
     }
 
     fn write_count(&self) -> u64 {
@@ -352,4 +398,9 @@ impl<R> Last<R> {
 
 fn result_timestamp<T>(timestamp: i64, found: Option<&Timestamped<T>>) -> i64 {
     found.map_or(timestamp, |found| found.timestamp.max(timestamp))
+}
+
+fn hash<R: Serde>(result: Option<&R>) -> Result<u64> {
+    let bytes = result.map_or(Ok(None), encode)?;
+    Ok(BuildHasherDefault::<DefaultHasher>::new().hash_one(bytes))
 }

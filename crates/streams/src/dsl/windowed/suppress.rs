@@ -42,14 +42,13 @@ impl<K: Serde, V: Serde> Table<K, V> {
         let store = BufferStore::builder(&store);
         let spec = if buffer.is_logged { store } else { store.with_logging_disabled() }.spec;
         let (store, window_size_ms) = (Arc::clone(&spec.name), self.cursor.window_size_ms);
-        let has_java_rules = self.cursor.graph.has_java_table_changes();
         let settings = Settings {
             store: store.clone(),
             until,
             delay_ms,
             buffer,
             window_size_ms,
-            has_java_rules: has_java_rules.clone(),
+            has_java_rules: self.cursor.graph.has_java_table_changes(),
         };
         let factory = node_factory(move || Suppression::<K, V> {
             settings: settings.clone(),
@@ -64,7 +63,7 @@ impl<K: Serde, V: Serde> Table<K, V> {
             topology.add_store_spec(spec.clone());
             (Arc::clone(&factory), vec![Arc::clone(&spec.name)])
         });
-        Self::new(cursor, Delayed { parent: Arc::clone(&self.lineage), store, has_java_rules })
+        Self::new(cursor, Delayed { parent: Arc::clone(&self.lineage), store })
     }
 
     fn suppression_delay_ms(&self, name: &str, until: &Until<K>, buffer: BufferConfig) -> i64 {
@@ -83,7 +82,6 @@ impl<K: Serde, V: Serde> Table<K, V> {
 struct Delayed<K, V> {
     parent: Arc<dyn Lineage<K, V>>,
     store: Arc<str>,
-    has_java_rules: Flag,
 }
 
 #[derive(Clone)]
@@ -119,13 +117,10 @@ impl<K: Serde, V: Serde> Lineage<K, V> for Delayed<K, V> {
         let stores = [&name].into_iter().chain(&parent.stores).cloned().collect();
         let mut basis = parent.basis.clone();
         basis.stores.push(Arc::clone(&name));
-        let has_java_rules = self.has_java_rules.clone();
         Getter::new(stores, move |context, key| {
             let Some(bytes) = encode(key)? else { return Ok(None) };
             let Some(buffered) = context.table_store::<BufferStore>(&name)?.get(&bytes)? else {
-                // A cached value has yet to reach the buffer, which may never forward it.
-                let get = || parent.get(context, key);
-                return if has_java_rules.is_set() { get() } else { context.below_caches(get) };
+                return context.behind_suppression(|| parent.get(context, key));
             };
             let prior = decode_value(buffered.prior.as_deref())?;
             Ok(prior.map(|value| Timestamped { value, timestamp: -1 }))
