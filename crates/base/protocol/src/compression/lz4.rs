@@ -28,6 +28,8 @@ const BLOCK_SIZE_64_KIB: u8 = 0x40;
 const BLOCK_BYTES: usize = 64 << 10;
 /// A byte of a match's length gives at most 255 bytes.
 const INFLATION_MAX: usize = 255;
+/// The inflation for which a block gets room at first.
+const INFLATION_GUESS: usize = 4;
 
 /// Whether the checksum of a frame's header is verified.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -86,17 +88,25 @@ pub(super) fn decompress(
     }
 }
 
+/// A block does not declare its inflated size, so the room doubles until the block fits. Room for
+/// the frame's maximum would take 4 MiB in every decompressor.
 fn block(frame: &Frame, content: &[u8], output: &mut Output<'_>) -> Result<(), DecompressError> {
-    let wanted = (content.len() * INFLATION_MAX).min(frame.block_bytes_max);
-    let room = output.room(wanted);
-    let limited = room.len() < wanted;
-    match decompress_into(content, room) {
-        Ok(inflated) => {
-            output.fill(inflated);
-            Ok(())
+    let wanted_max = (content.len() * INFLATION_MAX).min(frame.block_bytes_max);
+    let mut wanted = (content.len() * INFLATION_GUESS).max(output.free()).min(wanted_max);
+    loop {
+        let room = output.room(wanted);
+        let limited = room.len() < wanted;
+        match decompress_into(content, room) {
+            Ok(inflated) => {
+                output.fill(inflated);
+                return Ok(());
+            }
+            Err(BlockError::OutputTooSmall { .. }) if limited => return Err(output.too_large()),
+            Err(BlockError::OutputTooSmall { .. }) if wanted < wanted_max => {
+                wanted = (2 * wanted).min(wanted_max);
+            }
+            Err(_) => return Err(output.corrupt("a block is invalid")),
         }
-        Err(BlockError::OutputTooSmall { .. }) if limited => Err(output.too_large()),
-        Err(_) => Err(output.corrupt("a block is invalid")),
     }
 }
 

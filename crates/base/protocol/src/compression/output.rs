@@ -31,9 +31,14 @@ impl<'b> Output<'b> {
 
     /// The free room of the buffer, and more if there is none; none if the cap is reached.
     pub(super) fn any_room(&mut self) -> &mut [u8] {
-        let free = self.buffer.len() - self.filled;
+        let free = self.free();
         let wanted = if free == 0 { self.buffer.len().max(Self::GROWTH_MIN) } else { free };
         self.room(wanted)
+    }
+
+    /// Number of bytes that can be filled without growing the buffer.
+    pub(super) const fn free(&self) -> usize {
+        self.buffer.len() - self.filled
     }
 
     /// Counts `count` bytes of the room as filled.

@@ -240,6 +240,27 @@ fn lz4_frames_that_kafka_refuses_are_refused() {
 }
 
 #[test]
+fn memory_for_lz4_follows_the_output_and_not_the_declared_block_size() {
+    let mut noise = vec![0; 20_000];
+    fastrand::Rng::with_seed(1).fill(&mut noise);
+    for input in [noise.repeat(2), noise.repeat(30), vec![0; 3 << 20]] {
+        let content = lz4_flex::block::compress(&input);
+        let blocks = [&(content.len() as u32).to_le_bytes()[..], &content].concat();
+        let mut frame = lz4_frame(0x60, &blocks);
+        // Blocks of up to 4 MiB, which franz-go declares for every batch.
+        frame[5] = 0x70;
+        frame[6] = (twox_hash::XxHash32::oneshot(0, &frame[4..6]) >> 8) as u8;
+        let mut decompressor = Decompressor::new();
+        assert_eq!(decompressor.decompress(Codec::Lz4, &frame, usize::MAX), Ok(&input[..]));
+        assert!(decompressor.buffer.len() <= 3 * input.len(), "{}", decompressor.buffer.len());
+        // The same block exceeds the 64 KiB of another header.
+        if input.len() > 64 << 10 {
+            check_corrupt(Codec::Lz4, &lz4_frame(0x60, &blocks));
+        }
+    }
+}
+
+#[test]
 fn what_does_not_shrink_is_stored_by_lz4_as_it_is() {
     let mut noise = vec![0; 100_000];
     fastrand::Rng::with_seed(1).fill(&mut noise);
