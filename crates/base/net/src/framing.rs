@@ -12,9 +12,10 @@
 
 use crate::byte_budget::Allotment;
 use crate::frame_budget::FrameBudget;
+use crate::read_ahead::ReadAhead;
 use std::io;
 use thiserror::Error;
-use tokio::io::{AsyncRead, AsyncReadExt, BufReader};
+use tokio::io::{AsyncRead, AsyncReadExt};
 
 /// Room for a frame of which nothing was received yet.
 const FIRST_ROOM_BYTES: usize = 4096;
@@ -24,8 +25,6 @@ const GROWTH: usize = 4;
 const EARNED_ROOM_BYTES_MAX: usize = 4 << 20;
 /// Nor does a size field reserve more than this part of the budget.
 const EARNED_ROOM_BUDGET_DIVISOR: usize = 16;
-/// Size of the read-ahead: small frames that arrive together cost one system call.
-const READ_AHEAD_BYTES: usize = 4096;
 
 /// The bytes of one frame without its size, and their charge on the budget.
 #[derive(Debug)]
@@ -73,7 +72,7 @@ pub enum Progress {
 /// Reads frames from a byte stream.
 #[derive(Debug)]
 pub struct FrameReader<R> {
-    source: BufReader<R>,
+    source: ReadAhead<R>,
     budget: FrameBudget,
     size_max: usize,
     head: [u8; 4],
@@ -118,7 +117,7 @@ impl<R: AsyncRead + Unpin> FrameReader<R> {
     /// Reads frames of at most `size_max` bytes, charged on `budget`.
     pub fn new(source: R, size_max: usize, budget: FrameBudget) -> Self {
         Self {
-            source: BufReader::with_capacity(READ_AHEAD_BYTES, source),
+            source: ReadAhead::new(source),
             budget,
             size_max,
             head: [0; 4],
@@ -154,7 +153,7 @@ impl<R: AsyncRead + Unpin> FrameReader<R> {
     pub fn announced_start(&self) -> Option<&[u8]> {
         let body = self.body.as_ref()?;
         let is_new = body.allotment.is_none() && body.of_share.is_none();
-        (is_new && body.size > FIRST_ROOM_BYTES).then(|| self.source.buffer())
+        (is_new && body.size > FIRST_ROOM_BYTES).then(|| self.source.unread())
     }
 
     /// Charges the new frame on a share of the budget as well.

@@ -28,6 +28,7 @@ pub mod oauth;
 pub mod peer;
 mod platform;
 pub mod random;
+mod read_ahead;
 pub mod repeated_events;
 pub mod request_connection;
 pub mod request_context;

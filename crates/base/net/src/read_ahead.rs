@@ -1,0 +1,84 @@
+//! A buffered reader, so that small frames that arrive together cost one system call.
+//!
+//! Invariant: it holds memory only for unread bytes, because most connections are idle.
+
+use std::cell::Cell;
+use std::io;
+use std::pin::{Pin, pin};
+use std::task::{Context, Poll};
+use tokio::io::{AsyncRead, AsyncReadExt, ReadBuf};
+
+/// A smaller read fetches up to this many bytes from the source.
+const READ_AHEAD_BYTES: usize = 4096;
+
+thread_local! {
+    /// An empty buffer that the readers of a thread pass on, so that a read allocates nothing.
+    static SPARE: Cell<Vec<u8>> = const { Cell::new(Vec::new()) };
+}
+
+#[derive(Debug)]
+pub(crate) struct ReadAhead<R> {
+    source: R,
+    bytes: Vec<u8>,
+    consumed: usize,
+}
+
+impl<R> ReadAhead<R> {
+    pub(crate) const fn new(source: R) -> Self {
+        Self { source, bytes: Vec::new(), consumed: 0 }
+    }
+
+    /// The bytes that the next reads return without asking the source.
+    pub(crate) fn unread(&self) -> &[u8] {
+        &self.bytes[self.consumed..]
+    }
+}
+
+impl<R: AsyncRead + Unpin> AsyncRead for ReadAhead<R> {
+    fn poll_read(
+        mut self: Pin<&mut Self>,
+        context: &mut Context<'_>,
+        buffer: &mut ReadBuf<'_>,
+    ) -> Poll<io::Result<()>> {
+        let Self { source, bytes, consumed } = &mut *self;
+        let mut result = Poll::Ready(Ok(()));
+        if bytes.is_empty() {
+            if buffer.remaining() >= READ_AHEAD_BYTES {
+                return Pin::new(source).poll_read(context, buffer);
+            }
+            *bytes = SPARE.take();
+            bytes.reserve_exact(READ_AHEAD_BYTES);
+            result = pin!(source.read_buf(bytes)).poll(context).map_ok(drop);
+        }
+        let count = buffer.remaining().min(bytes.len() - *consumed);
+        buffer.put_slice(&bytes[*consumed..][..count]);
+        *consumed += count;
+        if *consumed == bytes.len() {
+            *consumed = 0;
+            bytes.clear();
+            SPARE.set(std::mem::take(bytes));
+        }
+        result
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[tokio::test]
+    async fn small_reads_share_one_read_of_the_source_and_leave_no_buffer() {
+        let stream = Vec::from_iter((0..3 * READ_AHEAD_BYTES).map(|index| (index % 251) as u8));
+        let mut reader = ReadAhead::new(stream.as_slice());
+        let mut read = vec![0; stream.len()];
+        let (head, rest) = read.split_at_mut(4);
+        reader.read_exact(head).await.unwrap();
+        assert_eq!(reader.unread(), &stream[4..READ_AHEAD_BYTES]);
+        assert_eq!(reader.read(rest).await.unwrap(), READ_AHEAD_BYTES - 4);
+        assert_eq!(reader.bytes.capacity(), 0);
+        let large = &mut read[READ_AHEAD_BYTES..];
+        assert_eq!(reader.read(large).await.unwrap(), 2 * READ_AHEAD_BYTES);
+        assert_eq!(read, stream);
+        assert_eq!(reader.read(&mut [0; 4]).await.unwrap(), 0);
+    }
+}
