@@ -21,6 +21,7 @@ pub fn compile(source: &str) -> Result<Regex, String> {
 }
 
 /// Compiles a pattern only if it keeps Java's meaning.
+#[cfg_attr(not(feature = "pattern"), expect(dead_code, reason = "only `lenient` calls it"))]
 pub(super) fn compile_exactly(source: &str) -> Result<Regex, String> {
     translated(source, Target::LinearExact, |it| build(it, BYTES_MAX))
 }
