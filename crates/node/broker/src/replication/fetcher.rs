@@ -12,6 +12,7 @@
 //! - Replicas that are catching up have fetchers of their own, so acknowledgements do not wait for
 //!   their cold reads. Meanwhile the other fetches are short, and are abandoned only when overdue.
 //!   Otherwise each replica that joins the ISR would cost a connection and a full fetch request.
+//! - A catch-up does not depend on a new connection (`refusals`).
 //! - A request costs time for the partitions that changed or lag, none for idle ones.
 //! - A partition that is in sync is fetched whatever the quota (`throttling`).
 
@@ -25,6 +26,7 @@ mod throttling;
 use super::followed::{FetcherProgress, Followed, Work};
 use super::lanes::Lanes;
 use super::messages::{self, FetchBounds, Follower};
+use super::refusals::Refusals;
 use super::session::{FetchSession, SessionRequest};
 use crate::environment::Environment;
 use crate::metadata_cache::{MetadataCache, Published};
@@ -83,6 +85,7 @@ pub(super) struct FetcherParts {
     pub(super) lanes: Lanes,
     /// Whether any replica of this broker is catching up.
     pub(super) has_catch_up: AtomicBool,
+    pub(super) refusals: Refusals,
     pub(super) progress: Mutex<BTreeMap<FetcherId, Arc<FetcherProgress>>>,
 }
 
@@ -92,10 +95,23 @@ pub(super) struct FetcherId {
     /// The broker that is fetched from.
     pub(super) source: BrokerId,
     pub(super) index: usize,
-    /// Whether it has the replicas that are catching up, in place of the fetcher of that index.
-    pub(super) is_catch_up: bool,
-    /// Whether these replicas are throttled. The others must not wait for their turns.
-    pub(super) is_throttled: bool,
+    pub(super) kind: FetcherKind,
+}
+
+/// The replicas that a fetcher has, among those of its source and index.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) enum FetcherKind {
+    /// All that no other kind has.
+    Main,
+    CatchUp,
+    /// Other replicas that are catching up must not wait for the turns of throttled ones.
+    ThrottledCatchUp,
+}
+
+impl FetcherId {
+    pub(super) fn is_catch_up(self) -> bool {
+        self.kind != FetcherKind::Main
+    }
 }
 
 /// News of a partition for a fetcher.
@@ -134,6 +150,8 @@ enum FetchError {
     Unknown { listener: String },
     #[error(transparent)]
     Peer(#[from] PeerError),
+    #[error("open a separate connection to catch up: {0}")]
+    CatchUpConnection(PeerError),
     #[error("it returned {0}")]
     Refused(ErrorCode),
 }
@@ -152,9 +170,19 @@ impl FetcherParts {
         let count = self.fetcher_count.load(Ordering::Relaxed).max(1);
         let topic = u128::from_be_bytes(*id.topic_id.as_bytes()) as usize;
         let index = topic.wrapping_add(id.partition as usize) % count;
-        let is_catch_up = partition.membership() == Some(Membership::CatchingUp);
-        let is_throttled = is_catch_up && self.quotas.is_throttled(partition.topic_partition());
-        FetcherId { source: leader, index: lane * count + index, is_catch_up, is_throttled }
+        let kind = self.kind_of(partition, leader);
+        FetcherId { source: leader, index: lane * count + index, kind }
+    }
+
+    fn kind_of(&self, partition: &LocalPartition, leader: BrokerId) -> FetcherKind {
+        if partition.membership() != Some(Membership::CatchingUp) || self.refusals.contains(leader)
+        {
+            FetcherKind::Main
+        } else if self.quotas.is_throttled(partition.topic_partition()) {
+            FetcherKind::ThrottledCatchUp
+        } else {
+            FetcherKind::CatchUp
+        }
     }
 
     fn progress_of(&self, fetcher: FetcherId) -> Arc<FetcherProgress> {
@@ -244,7 +272,7 @@ impl Fetcher {
             let asked = self.session.request();
             let (begin, asked_at) = (Instant::now(), self.parts.environment.clock.now());
             let has_catch_up = self.parts.has_catch_up.load(Ordering::Relaxed);
-            let is_short = self.has_given_up || has_catch_up && !self.id.is_catch_up;
+            let is_short = self.has_given_up || has_catch_up && !self.id.is_catch_up();
             let kept_until = has_catch_up.then(|| begin + OVERDUE_AFTER);
             let answered = select! {
                 biased;
@@ -354,6 +382,9 @@ impl Fetcher {
         // Rounded up: a wait of nothing would be asked for again and again.
         let wait_ms = i32::try_from(wait.as_micros().div_ceil(1000)).unwrap_or(settings.wait_ms);
         let peer = self.source(&self.peer).await?;
+        if self.id.is_catch_up() {
+            peer.connection().await.map_err(FetchError::CatchUpConnection)?;
+        }
         let timeout = Duration::from_millis(settings.timeout_ms);
         let follower = self.parts.follower();
         let bounds =
@@ -408,8 +439,8 @@ impl Fetcher {
             FollowerStep::GoOn => {
                 followed.note_success(written.high_watermark);
                 let copied = partition.log().log_end_offset().0.abs_diff(written.end_before.0);
-                let is_leaving =
-                    !self.id.is_catch_up && partition.membership() == Some(Membership::CatchingUp);
+                let is_leaving = !self.id.is_catch_up()
+                    && self.parts.kind_of(partition, self.id.source) != FetcherKind::Main;
                 if is_leaving {
                     // Before the next fetch, which the replica may have to wait for on its return.
                     self.parts.has_catch_up.store(true, Ordering::Relaxed);
@@ -462,6 +493,7 @@ impl Fetcher {
     fn note_success(&mut self, request: &SessionRequest) {
         if self.failure_count > 0 {
             info!("fetching from broker {} again", self.id.source);
+            self.parts.refusals.remove(self.id.source);
         }
         // Another fetcher may have lost the broker.
         if request.is_full() {
@@ -474,6 +506,9 @@ impl Fetcher {
     fn note_failure(&mut self, error: &FetchError) {
         if error.is_without_connection() {
             self.parts.metadata.lost_brokers.lose(self.id.source);
+        }
+        if matches!(error, FetchError::CatchUpConnection(_)) {
+            self.parts.refusals.insert(self.id.source);
         }
         self.failure_count = self.failure_count.saturating_add(1);
         if self.failure_count == 1 {
@@ -504,9 +539,12 @@ impl Fetcher {
             self.sleep_until(not_before).await;
         }
         let peer = self.parts.new_peer(self.id);
-        if let Ok(source) = self.source(&peer).await {
-            // The next fetch reports a failure.
-            let _ = source.connection().await;
+        if let Ok(source) = self.source(&peer).await
+            && source.connection().await.is_err()
+        {
+            // The leader may be at its connection limit, so let the fetch in flight complete. If
+            // that hangs, the next fetch reports the failure.
+            self.parts.environment.timers.sleep(self.wait_max() + OVERDUE_AFTER).await;
         }
         peer
     }

@@ -3,7 +3,7 @@
 //! A fetcher without partitions is not shown: Kafka ends its thread. A catch-up fetcher counts as
 //! part of the fetcher whose replicas it has, so the labels are Kafka's.
 
-use super::fetcher::{FetcherId, FetcherParts};
+use super::fetcher::{FetcherId, FetcherKind, FetcherParts};
 use super::followed::{FetcherProgress, Followed};
 use crate::telemetry::gauges::{Growth, ratio};
 use crate::telemetry::{Exposition, GaugeSource, families};
@@ -100,7 +100,7 @@ impl GaugeSource for FetcherGauges {
         let mut together = Together::default();
         let mut fetchers: BTreeMap<FetcherId, Vec<_>> = BTreeMap::new();
         for (id, progress) in self.parts.fetchers() {
-            let shown = FetcherId { is_catch_up: false, is_throttled: false, ..id };
+            let shown = FetcherId { kind: FetcherKind::Main, ..id };
             fetchers.entry(shown).or_default().push(progress);
         }
         for (id, parts) in fetchers {

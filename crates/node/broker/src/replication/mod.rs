@@ -18,6 +18,7 @@ mod isr_changes;
 mod isr_reports;
 mod lanes;
 mod messages;
+mod refusals;
 mod session;
 
 use crate::background_tasks::BackgroundTasks;
@@ -33,6 +34,7 @@ use gauges::FetcherGauges;
 use isr_reports::IsrReports;
 use lanes::Lanes;
 use net::connector::Connector;
+use refusals::Refusals;
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 use std::sync::atomic::{AtomicBool, AtomicI64, AtomicUsize, Ordering};
@@ -88,6 +90,7 @@ impl Replication {
             settings,
             lanes: Lanes::new(partitions.logs().directories()),
             has_catch_up: AtomicBool::new(false),
+            refusals: Refusals::default(),
             quotas: parts.quotas,
             progress: Mutex::default(),
             local: config.node.id,
@@ -172,7 +175,7 @@ async fn distribute(
                 None => fetchers.remove(&id),
             };
             match next {
-                Some((FetcherId { is_catch_up: true, .. }, _)) => catching_up.insert(id),
+                Some((fetcher, _)) if fetcher.is_catch_up() => catching_up.insert(id),
                 _ => catching_up.remove(&id),
             };
             parts.has_catch_up.store(!catching_up.is_empty(), Ordering::Relaxed);

@@ -53,14 +53,14 @@ async fn fetcher(partition_count: i32) -> Fetcher {
         fetcher_count: AtomicUsize::new(1),
         lanes: Lanes::new(partitions.logs().directories()),
         has_catch_up: AtomicBool::new(false),
+        refusals: Refusals::default(),
         progress: Mutex::default(),
     };
     let given = Arc::new(Mailbox::default());
     for partition in partitions.all() {
         given.add(Given::Here(partition));
     }
-    let source =
-        FetcherId { source: BrokerId(LEADER), index: 0, is_catch_up: false, is_throttled: false };
+    let source = FetcherId { source: BrokerId(LEADER), index: 0, kind: FetcherKind::Main };
     let mut fetcher = Fetcher::new(source, Arc::new(parts), given);
     fetcher.take_in();
     fetcher

@@ -26,7 +26,7 @@ impl Fetcher {
             if free_ms.is_some() && self.has_to_wait(id, &published) {
                 self.held_back.insert(id);
             } else {
-                if !self.id.is_catch_up {
+                if !self.id.is_catch_up() {
                     self.catching_up.insert(id);
                 }
                 self.refresh(id);
@@ -37,7 +37,7 @@ impl Fetcher {
         let fetched: Vec<_> = fetched.filter(|id| self.has_to_wait(*id, &published)).collect();
         for id in fetched {
             self.session.forget(id);
-            if !self.id.is_catch_up {
+            if !self.id.is_catch_up() {
                 // The responses for replicas in sync must not stay small meanwhile.
                 self.catching_up.remove(id);
             }

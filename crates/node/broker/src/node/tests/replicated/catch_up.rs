@@ -80,3 +80,40 @@ async fn a_slow_read_for_a_replica_that_catches_up_delays_no_acknowledgement() {
     cluster.until_all_have_the_same().await;
     cluster.stop().await;
 }
+
+#[tokio::test(start_paused = true)]
+async fn a_replica_catches_up_with_a_leader_that_accepts_no_further_connection() {
+    let cluster = Cluster::led_by_broker_1().await;
+    assert_eq!(cluster.reassign(&[1, 2]).await, ErrorCode::NONE);
+    cluster.until_in_sync(&[1, 2]).await;
+    let value = "x".repeat(10_000);
+    for _ in 0..50 {
+        append(&cluster.brokers[0], &value, Acks::All).await.unwrap();
+    }
+    pass(5 * SECOND).await;
+    // Open connections stay. The listener has a permit for one more, which a client takes.
+    configure(&cluster, ConfigResource::broker(1), "max.connections", Some("1")).await;
+    pass(SECOND).await;
+    let _client = cluster.machines.connect(1).await;
+
+    let begin = Instant::now();
+    assert_eq!(cluster.reassign(&[1, 2, 3]).await, ErrorCode::NONE);
+    cluster.until_in_sync(&[1, 2, 3]).await;
+    assert!(begin.elapsed() < 5 * SECOND, "{:?}", begin.elapsed());
+    cluster.until_all_have_the_same().await;
+    cluster.stop().await;
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_follower_keeps_its_connection_if_one_for_new_partitions_is_refused() {
+    let cluster = Cluster::led_by_broker_1().await;
+    pass(5 * SECOND).await;
+    let (key, none) = ("max.connections.per.ip.overrides", format!("{}:0", address(3)));
+    configure(&cluster, ConfigResource::broker(1), key, Some(&none)).await;
+    let client = cluster.machines.connect(2).await;
+    assert_eq!(create_replicated(&client, "u", 3, 3).await, ErrorCode::NONE);
+    pass(5 * SECOND).await;
+    append(&cluster.brokers[0], "a", Acks::All).await.unwrap();
+    assert_eq!(cluster.registered(), (1, vec![1, 2, 3]));
+    cluster.stop().await;
+}
