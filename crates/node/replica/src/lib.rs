@@ -68,7 +68,7 @@ pub use leader::{AckCondition, Acks, Admission, AlterPartitionAnswer, FollowerFe
 pub use partition::{Handled, OfflineReason, Partition};
 pub use plausibility::{ImpossibleBatch, plausible_records};
 pub use read::{ClientRead, Isolation, Read, ReadBounds, ReadableReplica};
-pub use registration::{Leadership, RegisteredDirectory, ReplicaRegistration};
+pub use registration::{CreationObstacle, Leadership, RegisteredDirectory, ReplicaRegistration};
 pub use repair::{
     AbortedRange, AuditScope, CopyRefusal, Gaps, RangeCopy, RepairAudit, StuckReads,
     UnfinishedReads,

@@ -52,15 +52,29 @@ pub enum RegisteredDirectory {
     Foreign,
 }
 
+/// The reason why a replica has no log yet.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum CreationObstacle {
+    FullDisk,
+    StalledDisk,
+}
+
 impl ReplicaRegistration {
     /// Whether the controller may elect the replica without being asked for an unclean election.
     pub(crate) const fn is_candidate(&self) -> bool {
         self.is_in_isr || self.is_eligible || self.is_last_known_leader
     }
 
-    /// Whether a replica whose log cannot be created for lack of space is reported as lost, so that
-    /// a successor leads.
-    pub fn should_report_full_disk(&self, has_offline_directory: bool) -> bool {
+    /// Whether a replica that cannot create its log is reported as lost, so that a successor leads.
+    pub fn should_report_uncreated_log(
+        &self,
+        obstacle: CreationObstacle,
+        has_offline_directory: bool,
+    ) -> bool {
+        // All disks can stall at once. If only leaders report, the last one remains a candidate.
+        if obstacle == CreationObstacle::StalledDisk && self.leadership != Leadership::Local {
+            return false;
+        }
         // A lost replica could be in the offline directory, and would never be created.
         self.directory != RegisteredDirectory::Lost
             && !has_offline_directory

@@ -332,8 +332,9 @@ impl LogDirectories {
         // Directories with as many partitions stay in the order of the configuration.
         candidates.sort_by_key(|directory| {
             let count = directory.expected_partition_count();
-            let is_hanging = directory.is_silent() || directory.is_stalled();
-            (!directory.is_online(), is_hanging, !is_wanted(directory), count)
+            // A silent directory may only be waiting for a stalled one, to which a log was moving.
+            let hangs = (directory.is_stalled(), directory.is_silent());
+            (!directory.is_online(), hangs, !is_wanted(directory), count)
         });
         candidates
     }

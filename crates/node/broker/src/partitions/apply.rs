@@ -20,7 +20,7 @@ use metadata::image::{
 use protocol::ids::LeaderEpoch;
 use protocol::topic::{InvalidTopicName, TopicName, TopicPartition};
 use protocol::{ErrorCode, Uuid};
-use replica::{InvalidAssignment, LogIntegrity, OfflineReason};
+use replica::{CreationObstacle, InvalidAssignment, LogIntegrity, OfflineReason};
 use storage::directories::{
     CreateError, DeleteError, ExpectedPartition, LogDirectory, NewPartition, TopicIdPartition,
 };
@@ -132,6 +132,9 @@ impl Partitions {
             let is_role_change =
                 self.online(id).is_some() && log_changes.registration(id).is_some();
             log_changes.add(&directory, replica, expected, is_role_change);
+            if directory.is_stalled() {
+                self.report_uncreated_log(id, CreationObstacle::StalledDisk);
+            }
         }
         log_changes.settle().await;
         self.resume_moves();
@@ -270,7 +273,7 @@ impl Partitions {
             Err(error) => {
                 let lacks_space = error.is_disk_full();
                 if lacks_space {
-                    self.on_no_space_for_log(id, &registration);
+                    self.report_uncreated_log(id, CreationObstacle::FullDisk);
                 }
                 let failed = Hosted::Failed(Failure { error: error.error_code(), lacks_space });
                 self.table_mut().insert(id, failed);

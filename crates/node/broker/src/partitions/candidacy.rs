@@ -13,8 +13,8 @@ use protocol::Uuid;
 use protocol::ids::Offset;
 use protocol::topic::TopicPartition;
 use replica::{
-    Candidacy, CandidacyContext, CandidacyEffect, OfflineReason, RegisteredDirectory,
-    ReplicaRegistration,
+    Candidacy, CandidacyContext, CandidacyEffect, CreationObstacle, OfflineReason,
+    RegisteredDirectory, ReplicaRegistration,
 };
 use storage::directories::{LogDirectory, TopicIdPartition};
 use tracing::warn;
@@ -61,16 +61,15 @@ impl Partitions {
         }
     }
 
-    /// Lets another replica lead a partition whose log cannot be created for lack of space.
-    pub(super) fn on_no_space_for_log(
-        &self,
-        id: TopicIdPartition,
-        partition: &PartitionRegistration,
-    ) {
-        let image = self.shared.log_changes.image();
-        let registration = self.shared.replica_registration(&image, partition, &[]);
+    /// Lets another replica lead a partition whose log cannot be created.
+    pub(super) fn report_uncreated_log(&self, id: TopicIdPartition, obstacle: CreationObstacle) {
+        let log_changes = &self.shared.log_changes;
+        let (None, Some(partition)) = (self.online(id), log_changes.registration(id)) else {
+            return;
+        };
+        let registration = self.shared.replica_registration(&log_changes.image(), &partition, &[]);
         let has_offline = self.logs().directories().iter().any(|directory| !directory.is_online());
-        if registration.should_report_full_disk(has_offline) {
+        if registration.should_report_uncreated_log(obstacle, has_offline) {
             self.shared.moves.tell(id, DIRECTORY_LOST);
         }
     }

@@ -138,6 +138,22 @@ impl LogChanges {
         queue.map(|queue| Arc::clone(&queue.directory))
     }
 
+    /// The partitions in the queue of a directory, except for those of deleted topics.
+    pub(super) fn queued_in(&self, directory: &Arc<LogDirectory>) -> Vec<TopicIdPartition> {
+        let image = self.image();
+        let id_of = |(topic, partition): &PartitionName| {
+            let topic_id = image.topics().by_name(topic)?.id;
+            Some(TopicIdPartition { topic_id, partition: *partition })
+        };
+        let state = lock(&self.queue_of(directory).state);
+        state.waiting.keys().chain(state.under_way.keys()).filter_map(id_of).collect()
+    }
+
+    fn queue_of(&self, directory: &Arc<LogDirectory>) -> &Queue {
+        let found = self.queues.iter().find(|queue| Arc::ptr_eq(&queue.directory, directory));
+        found.expect("each directory has a queue")
+    }
+
     /// Has a replica brought to what the metadata say.
     pub(super) fn add(
         &self,
@@ -146,8 +162,7 @@ impl LogChanges {
         expected: Option<ExpectedPartition>,
         is_role_change: bool,
     ) {
-        let is_meant = |queue: &&Arc<Queue>| Arc::ptr_eq(&queue.directory, directory);
-        let queue = self.queues.iter().find(is_meant).expect("each directory has a queue");
+        let queue = self.queue_of(directory);
         let name = (Arc::clone(&replica.topic_name), replica.index);
         let mut state = lock(&queue.state);
         if is_role_change {
@@ -265,6 +280,7 @@ impl Queue {
 
     async fn take_turn(&self, name: PartitionName, turn: Turn, partitions: &Arc<Partitions>) {
         let changes = &partitions.shared.log_changes;
+        let _operation = partitions.shared.directory_activity(&self.directory).begin_operation();
         let place = turn.expected.as_ref().map(ExpectedPartition::directory);
         for change in partitions.bring_up(&name, &turn.topic_ids, place).await {
             changes.made.add(change);

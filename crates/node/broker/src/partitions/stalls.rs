@@ -15,7 +15,7 @@ use std::time::Duration;
 
 use net::sharded::Sharded;
 use protocol::sync::lock;
-use replica::{DiskCheck, DiskStall, StallDetector};
+use replica::{CreationObstacle, DiskCheck, DiskStall, StallDetector};
 use storage::directories::{Apart, LogDirectory, PartitionLog};
 use storage::directory_health;
 use tokio::sync::watch;
@@ -202,6 +202,11 @@ impl Partitions {
                 if state.candidacy.commit_limit().is_some() {
                     abdicated = Some((partition.id(), state.core.leader_epoch()));
                 }
+            }
+        }
+        if activity.is_stalled() {
+            for id in self.shared.log_changes.queued_in(directory) {
+                self.report_uncreated_log(id, CreationObstacle::StalledDisk);
             }
         }
         if abdicated.is_some() {

@@ -292,3 +292,27 @@ async fn a_move_to_an_idle_disk_that_hangs_has_the_stall_detected() {
     until("the move ends", || place(&node, index) == 1).await;
     node.stop().await;
 }
+
+#[tokio::test(start_paused = true)]
+async fn new_partitions_avoid_a_hanging_disk_while_a_deletion_waits_for_a_move_to_it() {
+    let disk = formatted_disk_with(&DIRECTORIES).await;
+    let node = started(&disk).await;
+    assert_eq!(create_topic(&node, "old", 1).await, ErrorCode::NONE);
+    leaders(&node, "old").await;
+    let moved = TopicPartition { topic: "old".parse().unwrap(), partition: 0 };
+    assert!(broker(&node).partitions.all()[0].log().directory().starts_with("/data"));
+    disk.stall_below(Path::new("/other"));
+    let later = async {
+        pass(Duration::from_secs(10)).await;
+        let topic_names = vec!["old".into()];
+        let request = DeleteTopicsRequest { topic_names, timeout_ms: 1_000, ..Default::default() };
+        node.context.controller.ask(&request, 5).await.unwrap();
+        pass(Duration::from_secs(5)).await;
+        assert_eq!(create_topic(&node, "t", 4).await, ErrorCode::NONE);
+        leaders(&node, "t").await;
+        disk.resume();
+    };
+    let _ = tokio::join!(broker(&node).partitions.alter_log_directory(&moved, "/other"), later);
+    assert_eq!([0, 1, 2, 3].map(|index| place(&node, index)), [0; 4]);
+    node.stop().await;
+}

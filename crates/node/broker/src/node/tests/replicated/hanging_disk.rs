@@ -2,6 +2,7 @@
 
 use super::*;
 use crate::testing::requests::{commit_request, produce_request};
+use metadata::image::PartitionRegistration;
 use net::request_connection::RequestError;
 use protocol::generated::{ApiVersionsRequest, HeartbeatRequest, MetadataRequest, ProduceRequest};
 use tokio::time::timeout;
@@ -166,5 +167,52 @@ async fn leadership_does_not_circulate_when_all_disks_are_slow() {
     producer.verify(&cluster).await;
     let epoch = replica(&cluster.brokers[0]).unwrap().leader_epoch();
     assert!((1..=3).contains(&epoch.0), "each broker resigns once at most: {epoch:?}");
+    cluster.stop().await;
+}
+
+#[tokio::test(start_paused = true)]
+async fn partitions_that_are_created_on_an_idle_disk_that_hangs_fail_over() {
+    let cluster = Cluster::start(TWO_DISKS).await;
+    pass(10 * SECOND).await;
+    let all_have = |topic: &str, is_expected: fn(&PartitionRegistration) -> bool| {
+        let published = cluster.controller.context.metadata.current();
+        let partitions = &published.image.topics().by_name(topic).unwrap().partitions;
+        partitions.values().all(|partition| is_expected(partition))
+    };
+    cluster.machines.disk(1).stall_below(Path::new("/other"));
+    let client = cluster.machines.connect(2).await;
+    // The first topic reveals the stall, and the second one is created during it.
+    for (topic, seconds) in [("u", 7), ("v", 1)] {
+        assert_eq!(create_replicated(&client, topic, 3, 3).await, ErrorCode::NONE);
+        pass(seconds * SECOND).await;
+        assert_eq!(findings(&cluster.brokers[0]), ["log-dir-stalled"]);
+        assert!(all_have(topic, |it| it.leader > 1), "{topic}");
+    }
+    cluster.machines.disk(1).resume();
+    let have_rejoined =
+        |_: &Cluster| ["u", "v"].iter().all(|it| all_have(it, |it| it.isr.len() == 3));
+    cluster.until("all replicas are in sync", have_rejoined).await;
+    cluster.stop().await;
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_partition_that_is_created_while_all_disks_hang_keeps_a_leader() {
+    let cluster = Cluster::start(TWO_DISKS).await;
+    for id in 1..=3 {
+        cluster.machines.disk(id).stall_below(Path::new("/other"));
+    }
+    let client = cluster.machines.connect(1).await;
+    assert_eq!(create_replicated(&client, "u", 1, 3).await, ErrorCode::NONE);
+    let registered = || {
+        let published = cluster.controller.context.metadata.current();
+        Arc::clone(&published.image.topics().by_name("u").unwrap().partitions[&0])
+    };
+    pass(15 * SECOND).await;
+    assert_eq!(registered().isr, [registered().leader]);
+    assert_ne!(registered().leader, NO_LEADER);
+    for id in 1..=3 {
+        cluster.machines.disk(id).resume();
+    }
+    cluster.until("all replicas are in sync", |_| registered().isr.len() == 3).await;
     cluster.stop().await;
 }
