@@ -40,6 +40,19 @@ impl Shares {
             [files, limit - reserve - files].map(|it| usize::try_from(it).unwrap_or(usize::MAX));
         Self { files: NonZeroUsize::new(files).unwrap_or(NonZeroUsize::MIN), connections }
     }
+
+    /// A warning if `max.connections` is set, and the open-file limit does not allow that many.
+    pub(crate) fn shortfall(self, connections_max: u32) -> Option<String> {
+        let is_short =
+            connections_max < i32::MAX as u32 && self.connections < connections_max as usize;
+        is_short.then(|| {
+            format!(
+                "max.connections={connections_max} leaves too few open files for logs, so the node \
+                 accepts {} connections; raise the open-file limit (LimitNOFILE, ulimit -n)",
+                self.connections
+            )
+        })
+    }
 }
 
 #[cfg(test)]
@@ -69,5 +82,12 @@ mod tests {
     fn max_connections_may_take_all_but_a_quarter() {
         let expected = [(512, 448), (511, 449), (256, 704), (512, 448)];
         assert_eq!([10, 449, 704, 705].map(|it| shares(1024, it)), expected);
+    }
+
+    #[test]
+    fn a_setting_that_the_limit_does_not_allow_is_reported() {
+        let shortfall = |it| Shares::new(1024, it).shortfall(it);
+        assert_eq!([10, 704, i32::MAX as u32].map(shortfall), [None, None, None]);
+        assert!(shortfall(705).unwrap().contains("accepts 448 connections"));
     }
 }

@@ -99,6 +99,9 @@ impl Process {
             prepare(&invocation, disk.clone(), system, self.runtimes.handles(), loggers).await?;
         let connections_max = prepared.config.network.connections_max;
         let shares = descriptors::Shares::new(self.descriptors_max, connections_max);
+        if let Some(shortfall) = shares.shortfall(connections_max) {
+            tracing::warn!("{shortfall}");
+        }
         disk.limit_descriptors(shares.files);
         prepared.environment.connections_max = shares.connections;
         let (data, control) = (self.runtimes.data.handle().clone(), self.runtimes.control.handle());

@@ -21,12 +21,13 @@ pub(super) struct ListenerObserver {
     failed_logins: RepeatedEvents<(IpAddr, String)>,
     /// By reason, whatever the address: thousands of clients may reconnect at once.
     unfinished_handshakes: RepeatedEvents<String>,
+    delayed_connections: RepeatedEvents<()>,
 }
 
 impl ListenerObserver {
     pub(super) fn new(listener: Arc<ListenerMetrics>, requests: Arc<RequestMetrics>) -> Self {
-        let (failed_logins, unfinished_handshakes) = Default::default();
-        Self { listener, requests, failed_logins, unfinished_handshakes }
+        let (failed_logins, unfinished_handshakes, delayed_connections) = Default::default();
+        Self { listener, requests, failed_logins, unfinished_handshakes, delayed_connections }
     }
 }
 
@@ -87,7 +88,9 @@ impl Observer for ListenerObserver {
 
     fn connection_waits(&self, listener: &ListenerName, peer: SocketAddr) {
         let reason = "as many are open as max.connections and the limit of open files allow";
-        warn!(%listener, %peer, "delay new connections: {reason}");
+        if let Some(repeats) = self.delayed_connections.note(()) {
+            warn!(%listener, %peer, "delay new connections: {reason}{repeats}");
+        }
     }
 
     fn accept_failed(&self, listener: &ListenerName, error: &io::Error) {
