@@ -124,9 +124,9 @@ class Takeover:
         committed = self.begin(f"committed-by-{server}")
         aborted = self.begin(f"aborted-by-{server}")
         for node in IDS:
-            self.nodes.wait_until_healthy(self.admin)
+            self.wait_until_healthy()
             replace(node)
-            self.nodes.wait_until_healthy(self.admin)
+            self.wait_until_healthy()
             self.elect_preferred_leaders()
             wait_ms = self.traffic.progress()
             count = self.access.check()
@@ -136,6 +136,13 @@ class Takeover:
             )
         committed.commit_transaction(SECONDS_MAX)
         aborted.abort_transaction(SECONDS_MAX)
+
+    def wait_until_healthy(self):
+        """Kafka may stop with an unreplicated tail, and take a snapshot after the election. The
+        snapshot hides that the election was clean, so Klamm reports the tail as possibly committed.
+        The traffic verifies that no acknowledged record is lost.
+        """
+        self.nodes.wait_until_healthy(self.admin, ignored=("truncated-records",))
 
     def take_over(self, node):
         """The preflight runs beside Kafka, and fails if it refuses anything."""
