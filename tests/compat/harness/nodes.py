@@ -62,7 +62,7 @@ class Nodes(Launcher):
         return until(what, attempt)
 
     def wait_until_healthy(self, client, ignored=()):
-        """Waits until `klamm cluster health` allows the next restart, but for `ignored` checks."""
+        """Waits until `klamm cluster health` allows the next restart. `ignored` names checks."""
 
         def is_healthy():
             done = self.run("cluster", "health", *client, "--output", "json")
