@@ -66,8 +66,8 @@ const USAGE: &str = "usage: cargo xtask <chore>
         [console | growth | --slow-disk | --scale | --recovery | --build | --again]
                            measure beside Apache Kafka; needs Java 17, Maven, Go
   bench --beside PROGRAM [--all] [the same options]
-                           measure beside another build of klamm; --all adds Apache Kafka and the
-                           null server
+                           measure beside another build of klamm, or for streams of load-streams;
+                           --all adds Apache Kafka and the null server
   chaos [--faults N] [--seed S] [--client java|librdkafka|franz-go]... [--program PATH]
         [--replicas 1 | --cut | --network | --disks] [--secure] [--idle-partitions N]
         [--only TEXT] [--keep]

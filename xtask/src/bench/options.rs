@@ -144,7 +144,7 @@ const QUICK: Size = Size {
 #[derive(PartialEq, Eq, Debug)]
 pub(super) struct Options {
     pub(super) chosen: Chosen,
-    /// Another build of klamm, which is measured in the same rounds.
+    /// Another build of klamm, or for Streams of `load-streams`, to measure in the same rounds.
     pub(super) beside: Option<PathBuf>,
     /// A build of klamm that is measured in place of the release build of this tree.
     pub(super) program: Option<PathBuf>,
@@ -272,16 +272,11 @@ impl Options {
             let is_id = !id.is_empty() && id.bytes().all(|byte| byte.is_ascii_hexdigit());
             ensure!(is_id, "read --commit: `{commit}` is not a commit id");
         }
-        if self.beside.is_some() {
-            use Chosen::{Build, Clients, Connect, Console, Nothing, Streams, ZooKeeper};
-            ensure!(
-                !matches!(
-                    self.chosen,
-                    Build | Clients | Connect | Console | Nothing | Streams | ZooKeeper
-                ),
-                "read --beside: it is for the benchmarks of brokers"
-            );
-        }
+        let can_compare = !matches!(self.chosen, Chosen::Build | Chosen::Clients | Chosen::Nothing);
+        ensure!(
+            self.beside.is_none() || can_compare,
+            "read --beside: it is not for client, --build and --again"
+        );
         Ok(())
     }
 
@@ -360,7 +355,9 @@ mod tests {
         assert_eq!(servers("rates --beside a --page"), [Kafka, Klamm, Beside, Null]);
         assert_eq!(servers("txn --beside a --all"), [Kafka, Klamm, Beside]);
         assert_eq!(servers("acls --beside a --kafka-rounds 1"), [Kafka, Klamm, Beside]);
-        assert!(read("streams --beside a").is_err() && read("--beside").is_err());
+        assert_eq!(servers("streams --beside a"), [Klamm, Beside]);
+        assert_eq!(servers("zookeeper --beside a --page"), [Kafka, Klamm, Beside]);
+        assert!(read("client --beside a").is_err() && read("--beside").is_err());
     }
 
     #[test]

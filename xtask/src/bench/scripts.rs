@@ -76,12 +76,17 @@ impl Script {
         server: Server,
         keep: Keep,
     ) -> Result<()> {
+        // The script gets a build of klamm, and measures either that build or the Apache product.
+        let (build, product) = match server {
+            Server::Beside => (Server::Beside, Server::Klamm),
+            _ => (Server::Klamm, server),
+        };
         for (name, measures) in self.scenarios.iter().filter(|it| bench.is_chosen(it.0)) {
             let folder = bench.fresh_folder()?;
             let mut command = Command::new(bench.root.join("tests/compat/harness/run"));
             command.arg(format!("../../benches/{}", self.name));
-            command.arg(bench.program(Server::Klamm).path()).arg(&folder);
-            command.args([server.name(), name]);
+            command.arg(bench.program(build).path()).arg(&folder);
+            command.args([product.name(), name]);
             command.args([bench.size.records, bench.size.latency_seconds].map(|it| it.to_string()));
             let output = workspace::output(command.args(load));
             let output = output.with_context(|| format!("measure {name}"))?;

@@ -44,7 +44,7 @@ pub(super) enum Server {
     Kafka,
     /// The release build of this tree.
     Klamm,
-    /// Another build of klamm.
+    /// Another build of klamm, or of the Streams applications.
     Beside,
     /// Only receives, checks the checksum, writes, and sends files: the minimum of any server.
     Null,

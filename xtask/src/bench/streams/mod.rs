@@ -1,5 +1,6 @@
 //! `cargo xtask bench streams`: `klamm-streams` beside Java's Kafka Streams, both on a Klamm node.
-//! In the results, the server `kafka` stands for the Java application.
+//! In the results, the server `kafka` stands for the Java application, and `beside` for another
+//! build of `load-streams`.
 //!
 //! Invariants:
 //! - CPU time and memory are those of the application's process alone.
@@ -53,7 +54,7 @@ struct Setup<'a> {
     bench: &'a Bench<'a>,
     /// `load-streams`.
     program: &'a Path,
-    is_java: bool,
+    library: Server,
     node: Running,
 }
 
@@ -75,7 +76,7 @@ pub(super) fn visit(bench: &Bench, program: &Path, library: Server, keep: Keep) 
         let folder = bench.fresh_folder()?;
         let (klamm, data) = (bench.program(Server::Klamm), [folder.join("data")]);
         let node = Running::format_and_start_on(klamm, &folder, &data, NODE_PROPERTIES)?;
-        let setup = Setup { bench, program, is_java: library == Server::Kafka, node };
+        let setup = Setup { bench, program, library, node };
         setup.client(&format!("create {partitions}"))?;
         // Looking up the offsets of a group creates their topic, which no scenario should wait for.
         setup.client("await")?;
@@ -163,9 +164,12 @@ fn start(setup: &Setup) -> Result<Vec<Figure>> {
 impl Setup<'_> {
     /// The command that runs an application.
     fn command(&self, name: &str, properties: &[&str]) -> Command {
-        let mut command = Command::new(self.bench.root.join(JAVA));
-        if !self.is_java {
-            command = Command::new(self.program);
+        let mut command = match self.library {
+            Server::Kafka => Command::new(self.bench.root.join(JAVA)),
+            Server::Beside => Command::new(self.bench.program(Server::Beside).path()),
+            _ => Command::new(self.program),
+        };
+        if self.library != Server::Kafka {
             command.arg("run");
         }
         command.arg(name).args(properties);
