@@ -3,6 +3,7 @@
 README.md describes the checks.
 """
 
+import shutil
 import subprocess
 import sys
 from pathlib import Path
@@ -124,9 +125,9 @@ class Takeover:
         committed = self.begin(f"committed-by-{server}")
         aborted = self.begin(f"aborted-by-{server}")
         for node in IDS:
-            self.wait_until_healthy()
+            self.nodes.wait_until_healthy(self.admin)
             replace(node)
-            self.wait_until_healthy()
+            self.nodes.wait_until_healthy(self.admin)
             self.elect_preferred_leaders()
             wait_ms = self.traffic.progress()
             count = self.access.check()
@@ -137,18 +138,22 @@ class Takeover:
         committed.commit_transaction(SECONDS_MAX)
         aborted.abort_transaction(SECONDS_MAX)
 
-    def wait_until_healthy(self):
-        """Kafka may stop with an unreplicated tail, and take a snapshot after the election. The
-        snapshot hides that the election was clean, so Klamm reports the tail as possibly committed.
-        The traffic verifies that no acknowledged record is lost.
-        """
-        self.nodes.wait_until_healthy(self.admin, ignored=("truncated-records",))
-
     def take_over(self, node):
         """The preflight runs beside Kafka, and fails if it refuses anything."""
         check = [self.nodes.klamm, "takeover", "check", self.nodes.config_file(node)]
         subprocess.run(check, check=True)
         self.replace(node, "klamm")
+        self.discard_truncated_tail(node)
+
+    def discard_truncated_tail(self, node):
+        """Kafka may stop with an unreplicated tail, and take a snapshot after the election. The
+        snapshot hides that the election was clean, so Klamm reports the tail as possibly committed.
+        The traffic verifies that no acknowledged record is lost.
+        """
+        self.nodes.wait_until_healthy(self.admin, ignored=("truncated-records",))
+        for saved in list(self.nodes.folders[node].glob("data/*/truncated-committed.*")):
+            print(f"discarding {saved}")
+            shutil.rmtree(saved)
 
     def hand_back(self, node):
         self.replace(node, "kafka")
