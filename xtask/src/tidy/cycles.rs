@@ -13,12 +13,6 @@ use super::files::TrackedFile;
 
 /// Imports that may close a cycle: the crate, the module and the one that it uses. Shrinks only.
 const EXCEPTIONS: &[(&str, &str, &str)] = &[
-    // Methods of the coordinator stand with the requests that they handle.
-    ("coordinator", "group", "coordinator"),
-    // Effects consist of responses and of appends, and an append keeps the responses that wait.
-    ("coordinator", "response", "append"),
-    // Records have the keys of the replicated state.
-    ("coordinator", "record", "replicated"),
     // The shell has the table of commands, and calls, completes and explains them.
     ("klamm", "shell", "server"),
     // Both roles read the state that a partition keeps in either.

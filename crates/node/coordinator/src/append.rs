@@ -1,21 +1,10 @@
-//! Records that were returned for writing and are not committed yet, and the steps that follow when
-//! they are.
-//!
-//! Not the job of this module: writing.
-//!
-//! Invariants: appends are committed in the order in which they were returned, and when one fails,
-//! all after it fail with it, because they were based on its records.
+//! Records that a coordinator returns for writing.
 
-use std::collections::{BTreeMap, VecDeque};
+use protocol::ErrorCode;
+use protocol::ids::{CoordinatorEpoch, LeaderEpoch, ProducerEpoch, ProducerId};
+use protocol::records::TransactionResult;
 
-use protocol::ids::LeaderEpoch;
-
-use crate::member_details::MemberDetails;
-use crate::names::{GroupId, MemberId};
-use crate::offsets::transactions::TransactionPart;
 use crate::record::Record;
-use crate::replicated::ReplicatedState;
-use crate::response::{Response, Waiter, WaiterId};
 
 /// Identifies an append. It has the leader epoch, so that records of an earlier leadership, which
 /// may have been truncated, are never taken for committed in a later one (KAFKA-20634).
@@ -38,61 +27,47 @@ pub struct Append {
     pub transaction: Option<TransactionPart>,
 }
 
-/// An append that is not committed yet.
-#[derive(Debug)]
-pub(crate) struct PendingAppend {
-    pub(crate) id: AppendId,
-    /// The replicated state with these records.
-    pub(crate) view: ReplicatedState,
-    pub(crate) then: Continuation,
-    /// The time at which soft state stops waiting for the records, on the monotonic clock.
-    pub(crate) deadline_ms: u64,
-    pub(crate) parked: Vec<ParkedResponse>,
-    /// Groups to reconcile with the log when the append fails.
-    pub(crate) groups: Vec<GroupId>,
+/// A producer as its records name it.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub struct Producer {
+    pub id: ProducerId,
+    pub epoch: ProducerEpoch,
 }
 
-/// A response that leaves when the append before it is committed.
-#[derive(Debug)]
-pub(crate) struct ParkedResponse {
-    pub(crate) waiter: Waiter,
-    pub(crate) response: Response,
-    /// The time at which the waiter gets an error instead, on the monotonic clock.
-    pub(crate) deadline_ms: u64,
+/// The marker with which a transaction coordinator ends the transaction of a producer.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct TransactionMarker {
+    pub producer: Producer,
+    pub result: TransactionResult,
+    /// The epoch of the transaction coordinator.
+    pub coordinator_epoch: CoordinatorEpoch,
+    /// The version of the transaction (feature `transaction.version`); the log goes by it when it
+    /// checks the producer's epoch.
+    pub transaction_version: i16,
 }
 
-/// The change of soft state when records are committed or failed.
-#[derive(Debug)]
-pub(crate) enum Continuation {
-    Nothing,
-    /// The first join of a new group; its waiter fails with the record.
-    NewGroup {
-        group: GroupId,
-        waiter: WaiterId,
-    },
-    /// The leader's assignment becomes the group's.
-    Assignment {
-        group: GroupId,
-        generation: i32,
-        assignments: BTreeMap<MemberId, Vec<u8>>,
-    },
-    /// A static member came back under a new id and keeps its assignment (KIP-345).
-    StaticMember(StaticReplacement),
+/// The part that an append has in a transaction.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum TransactionPart {
+    /// Its records count when the transaction is committed.
+    Records(Producer),
+    /// It ends the transaction, and has no records.
+    End(TransactionMarker),
 }
 
-/// The data for answering a static member that came back, or for undoing it.
-#[derive(Debug)]
-pub(crate) struct StaticReplacement {
-    pub(crate) group: GroupId,
-    pub(crate) generation: i32,
-    pub(crate) old_id: MemberId,
-    pub(crate) old_details: MemberDetails,
-    pub(crate) new_id: MemberId,
-    /// The leader before the replacement. Versions before KIP-814 get it in the answer, so that a
-    /// leader that came back does not assign again.
-    pub(crate) old_leader: Option<MemberId>,
-    pub(crate) waiter: WaiterId,
+/// The error for a client whose records the log refused: one that its library can handle.
+pub(crate) const fn append_error_to_response_error(error: ErrorCode) -> ErrorCode {
+    match error {
+        ErrorCode::UNKNOWN_TOPIC_OR_PARTITION
+        | ErrorCode::NOT_ENOUGH_REPLICAS
+        | ErrorCode::NOT_ENOUGH_REPLICAS_AFTER_APPEND
+        | ErrorCode::REQUEST_TIMED_OUT => ErrorCode::COORDINATOR_NOT_AVAILABLE,
+        ErrorCode::NOT_LEADER_OR_FOLLOWER | ErrorCode::KAFKA_STORAGE_ERROR => {
+            ErrorCode::NOT_COORDINATOR
+        }
+        ErrorCode::MESSAGE_TOO_LARGE
+        | ErrorCode::RECORD_LIST_TOO_LARGE
+        | ErrorCode::INVALID_FETCH_SIZE => ErrorCode::UNKNOWN_SERVER_ERROR,
+        error => error,
+    }
 }
-
-/// Oldest first.
-pub(crate) type PendingAppends = VecDeque<PendingAppend>;

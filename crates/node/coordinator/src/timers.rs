@@ -1,38 +1,9 @@
-//! Deadlines, each under a key that can be moved or cancelled, and those of groups.
+//! Deadlines, each under a key that can be moved or cancelled.
 //!
 //! Not the job of this module: the actions of timers. Invariant: both maps hold the same entries.
 //! Operations take logarithmic time, so that heartbeats stay cheap in groups with many members.
 
 use std::collections::BTreeMap;
-use std::sync::Arc;
-
-use crate::names::{GroupId, MemberId};
-
-/// The purpose of a timer of groups.
-#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) enum Timer {
-    /// The session of a member, or of an id that has not joined yet.
-    Session(GroupId, MemberId),
-    /// The time to join.
-    Rebalance(GroupId),
-    /// The time to ask for assignments.
-    Sync(GroupId),
-    /// The session of a member of a consumer group, or of an id that has not joined yet.
-    ConsumerSession(GroupId, MemberId),
-    /// The time in which a member of a consumer group has to take its next step in a rebalance: to
-    /// give up partitions, or to join or sync.
-    RebalanceStep(GroupId, MemberId),
-    /// The sessions of all members of a group whose protocol is not served.
-    ModernSessions(GroupId),
-    /// The time in which the replicas have to take records.
-    Commits,
-    /// The next step of the search for expired offsets.
-    OffsetRetention,
-    /// The next step of deleting the offsets of deleted topics.
-    TopicCleanup,
-    /// The time in which a regular expression of a group is not refreshed again.
-    PatternBackoff(GroupId, Arc<str>),
-}
 
 /// Number of timers that a coordinator runs in one call; the rest stay due for the next.
 pub(crate) const TIMERS_AT_ONCE: usize = 100;

@@ -6,10 +6,11 @@ use protocol::ErrorCode;
 use protocol::ids::LeaderEpoch;
 use protocol::records::TransactionResult;
 
-use super::transaction::{Producer, TransactionPartition};
+use super::transaction::TransactionPartition;
 use crate::append::Append;
+use crate::append::Producer;
 use crate::names::TransactionalId;
-use crate::response::WaiterId;
+use crate::waiter::WaiterId;
 
 /// The answer to a request: the producer as it goes on, or the reason why not.
 pub type Answer = Result<Producer, Refusal>;

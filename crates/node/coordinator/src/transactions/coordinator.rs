@@ -18,13 +18,14 @@ use super::answers::{
 use super::config::TransactionConfig;
 use super::decisions::{Decision, TransactionRequest};
 use super::record::{self, TransactionReplayError};
-use super::transaction::{Producer, Transaction, TransactionPartition, TransactionState};
+use super::transaction::{Transaction, TransactionPartition, TransactionState};
+use crate::append::Producer;
 use crate::append::{Append, AppendId};
-use crate::coordinator::Life;
+use crate::life::Life;
 use crate::names::TransactionalId;
 use crate::record::Record;
-use crate::response::WaiterId;
 use crate::timers::{TIMERS_AT_ONCE, Timers};
+use crate::waiter::WaiterId;
 
 /// The pause before the coordinator tries again to append what nobody else asks for.
 const RETRY_MS: u64 = 100;

@@ -10,8 +10,9 @@ use protocol::{ErrorCode, mutant};
 
 use super::answers::{Answer, Refusal};
 use super::transaction::{
-    FIRST_WITH_OWN_EPOCHS, Producer, Transaction, TransactionPartition, TransactionState,
+    FIRST_WITH_OWN_EPOCHS, Transaction, TransactionPartition, TransactionState,
 };
+use crate::append::Producer;
 use crate::names::TransactionalId;
 
 /// A request for a transactional id. It owns its data, since it may have to wait.

@@ -40,6 +40,7 @@ mod record;
 mod transaction;
 mod views;
 
+pub use crate::append::Producer;
 pub use answers::{
     AbandonedTransaction, AbortCause, Answer, Answered, Refusal, TransactionEffects,
     TransactionMarkers,
@@ -49,5 +50,5 @@ pub use coordinator::TransactionCoordinator;
 pub use decisions::{TransactionOperation, TransactionRequest};
 pub use id_pattern::{InvalidPattern, TransactionalIdPattern};
 pub use record::TransactionReplayError;
-pub use transaction::{Producer, Transaction, TransactionPartition, TransactionState};
+pub use transaction::{Transaction, TransactionPartition, TransactionState};
 pub use views::{ListedTransaction, TransactionFilter};

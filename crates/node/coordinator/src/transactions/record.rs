@@ -11,8 +11,9 @@ use protocol::ids::{ProducerEpoch, ProducerId};
 use protocol::wire::{DecodeError, EncodeError, Reader, Writer};
 
 use super::transaction::{
-    FIRST_WITH_OWN_EPOCHS, Producer, Transaction, TransactionPartition, TransactionState,
+    FIRST_WITH_OWN_EPOCHS, Transaction, TransactionPartition, TransactionState,
 };
+use crate::append::Producer;
 use crate::names::TransactionalId;
 use crate::record::Record;
 

@@ -7,14 +7,8 @@ use std::collections::BTreeSet;
 use protocol::ids::{ProducerEpoch, ProducerId};
 use protocol::records::TransactionResult;
 
+use crate::append::Producer;
 use crate::names::TopicName;
-
-/// A producer as its records name it.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub struct Producer {
-    pub id: ProducerId,
-    pub epoch: ProducerEpoch,
-}
 
 /// A partition that takes part in a transaction. Records have topics by name.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]

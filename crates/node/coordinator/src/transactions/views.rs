@@ -7,7 +7,8 @@ use protocol::ErrorCode;
 use protocol::ids::ProducerId;
 
 use super::coordinator::TransactionCoordinator;
-use super::transaction::{Producer, Transaction, TransactionPartition, TransactionState};
+use super::transaction::{Transaction, TransactionPartition, TransactionState};
+use crate::append::Producer;
 use crate::names::TransactionalId;
 
 /// The transactions to list. Empty sets stand for all.

@@ -1,0 +1,228 @@
+//! The state that the records of one partition of `__consumer_offsets` result in.
+//!
+//! Not the job of this module: sessions, pending joins and everything else that a new coordinator
+//! does not inherit.
+//!
+//! Invariants:
+//! - [`ReplicatedState::replay`] and [`ReplicatedState::end_transaction`] are the only changes.
+//! - The maps share structure, so that a clone is cheap: a view of one moment.
+//! - Records of types that are not run here are kept as bytes and have no other effect, except that
+//!   share and streams groups are known by id.
+
+pub(crate) mod modern;
+pub(crate) mod offsets;
+pub(crate) mod stored_group;
+
+use std::collections::BTreeSet;
+
+use imbl::OrdMap;
+use imbl::ordmap::DiffItem;
+use protocol::generated::group::{GroupKey, GroupValue, OffsetCommitKey, OffsetCommitValue};
+use protocol::ids::ProducerId;
+use protocol::records::TransactionResult;
+use protocol::wire::{DecodeError, Reader};
+
+use crate::groups::consumer::{ConsumerGroup, group_of};
+use crate::names::GroupId;
+use crate::record::Record;
+use modern::KeptGroupType;
+use offsets::{CommittedOffset, OffsetKey, Offsets};
+use stored_group::StoredGroup;
+
+/// Groups and offsets as in the log. Correctness depends on every field.
+#[derive(Debug, Clone, Default, PartialEq)]
+pub struct ReplicatedState {
+    pub(crate) groups: OrdMap<GroupId, StoredGroup>,
+    pub(crate) offsets: Offsets,
+    consumer_groups: OrdMap<GroupId, ConsumerGroup>,
+    kept_groups: OrdMap<GroupId, KeptGroupType>,
+    kept: OrdMap<Vec<u8>, Vec<u8>>,
+}
+
+/// A record that cannot be replayed: loading must stop.
+#[derive(Debug, Clone, PartialEq, thiserror::Error)]
+pub enum ReplayError {
+    /// The key does not decode.
+    #[error("decode record key {key:02x?}")]
+    Key {
+        key: Vec<u8>,
+        #[source]
+        source: DecodeError,
+    },
+    /// The value does not decode.
+    #[error("decode record value of key {key:02x?}")]
+    Value {
+        key: Vec<u8>,
+        #[source]
+        source: DecodeError,
+    },
+    /// The metadata of a group contradicts itself.
+    #[error("replay metadata of group {group}: {reason}")]
+    Group { group: GroupId, reason: &'static str },
+}
+
+impl ReplicatedState {
+    /// Applies one record, in the order of the log. `producer_id` is that of its batch, which marks
+    /// an offset committed in a transaction; control batches go to
+    /// [`ReplicatedState::end_transaction`].
+    ///
+    /// # Errors
+    /// When the record does not decode or contradicts itself; the state is unchanged.
+    pub fn replay(&mut self, record: &Record, producer_id: ProducerId) -> Result<(), ReplayError> {
+        let mut reader = Reader::new(&record.key);
+        let key = GroupKey::decode(&mut reader).and_then(|key| {
+            reader.expect_end()?;
+            Ok(key)
+        });
+        let key = key.map_err(|source| ReplayError::Key { key: record.key.clone(), source })?;
+        let value = decode_value(&key, record)
+            .map_err(|source| ReplayError::Value { key: record.key.clone(), source })?;
+        match (key, value) {
+            (GroupKey::GroupMetadata(key), Some(GroupValue::GroupMetadata(value))) => {
+                let group = GroupId::from(key.group.as_str());
+                let stored = StoredGroup::from_record(&group, value)?;
+                self.groups.insert(group, stored);
+            }
+            (GroupKey::GroupMetadata(key), _) => {
+                self.groups.remove(key.group.as_str());
+            }
+            (GroupKey::OffsetCommit(key), value) => self.replay_offset(&key, value, producer_id),
+            (GroupKey::LegacyOffsetCommit(key), value) => {
+                let key = OffsetCommitKey {
+                    group: key.group,
+                    topic: key.topic,
+                    partition: key.partition,
+                };
+                self.replay_offset(&key, value, producer_id);
+            }
+            (key, value) => match group_of(&key) {
+                Some(id) => self.replay_consumer_group(&id.into(), &key, value.as_ref()),
+                None => self.keep(&key, record),
+            },
+        }
+        Ok(())
+    }
+
+    /// Applies the marker that ends a producer's transaction: its offsets are committed, or
+    /// dropped.
+    pub fn end_transaction(&mut self, producer_id: ProducerId, result: TransactionResult) {
+        self.offsets.end_transaction(producer_id, result);
+    }
+
+    /// The records of types that are not run here, unchanged: key and value.
+    pub fn kept_records(&self) -> impl Iterator<Item = (&[u8], &[u8])> {
+        self.kept.iter().map(|(key, value)| (key.as_slice(), value.as_slice()))
+    }
+
+    /// The committed offset, outside of open transactions.
+    #[must_use]
+    pub fn committed_offset(&self, key: &OffsetKey) -> Option<&CommittedOffset> {
+        self.offsets.committed(key)
+    }
+
+    /// Whether the log has the group or offsets of it.
+    pub(crate) fn has_group(&self, group: &GroupId) -> bool {
+        self.groups.contains_key(group) || self.offsets.has_any(group)
+    }
+
+    /// The groups of which another state says something else.
+    pub(crate) fn groups_unlike(&self, other: &Self) -> BTreeSet<GroupId> {
+        let mut groups = self.offsets.groups_unlike(&other.offsets);
+        groups.extend(unlike(&self.groups, &other.groups).cloned());
+        groups.extend(unlike(&self.consumer_groups, &other.consumer_groups).cloned());
+        groups.extend(unlike(&self.kept_groups, &other.kept_groups).cloned());
+        groups
+    }
+
+    fn replay_offset(
+        &mut self,
+        key: &OffsetCommitKey,
+        value: Option<GroupValue>,
+        producer_id: ProducerId,
+    ) {
+        let key = OffsetKey {
+            group: key.group.as_str().into(),
+            topic: key.topic.as_str().into(),
+            partition: key.partition,
+        };
+        match value {
+            Some(GroupValue::OffsetCommit(value)) => {
+                self.offsets.put(key, value.into(), producer_id);
+            }
+            Some(GroupValue::LegacyOffsetCommit(value)) => {
+                let value = OffsetCommitValue {
+                    offset: value.offset,
+                    metadata: value.metadata,
+                    commit_timestamp: value.commit_timestamp,
+                    ..OffsetCommitValue::default()
+                };
+                self.offsets.put(key, value.into(), producer_id);
+            }
+            _ => self.offsets.remove(&key),
+        }
+    }
+
+    /// A group is there from its first record to the tombstone of its epoch.
+    fn replay_consumer_group(&mut self, id: &GroupId, key: &GroupKey, value: Option<&GroupValue>) {
+        match (key, value) {
+            (GroupKey::ConsumerGroupMetadata(_), None) => {
+                self.consumer_groups.remove(id);
+            }
+            (_, Some(_)) => self.consumer_groups.entry(id.clone()).or_default().replay(key, value),
+            (_, None) => {
+                if let Some(group) = self.consumer_groups.get_mut(id) {
+                    group.replay(key, None);
+                }
+            }
+        }
+    }
+
+    fn keep(&mut self, key: &GroupKey, record: &Record) {
+        let group = KeptGroupType::of_epoch_key(key);
+        match &record.value {
+            Some(value) => {
+                self.kept.insert(record.key.clone(), value.clone());
+                if let Some((group_type, id)) = group {
+                    self.kept_groups.insert(id.into(), group_type);
+                }
+            }
+            None => {
+                self.kept.remove(&record.key);
+                if let Some((group_type, id)) = group
+                    && self.kept_groups.get(id) == Some(&group_type)
+                {
+                    self.kept_groups.remove(id);
+                }
+            }
+        }
+    }
+}
+
+/// The keys that have different values, or are in one of the maps only. Costs as much as there is
+/// different.
+pub(crate) fn unlike<'a, K: Ord + 'a, V: PartialEq + 'a>(
+    one: &'a OrdMap<K, V>,
+    other: &'a OrdMap<K, V>,
+) -> impl Iterator<Item = &'a K> {
+    one.diff(other).map(|difference| match difference {
+        DiffItem::Add(key, _) | DiffItem::Remove(key, _) => key,
+        DiffItem::Update { old: (key, _), .. } => key,
+    })
+}
+
+/// Decodes the value of types that are run here; others are only kept.
+fn decode_value(key: &GroupKey, record: &Record) -> Result<Option<GroupValue>, DecodeError> {
+    let is_understood = matches!(
+        key,
+        GroupKey::GroupMetadata(_) | GroupKey::OffsetCommit(_) | GroupKey::LegacyOffsetCommit(_)
+    ) || group_of(key).is_some();
+    match &record.value {
+        Some(value) if is_understood => {
+            let mut reader = Reader::new(value);
+            let decoded = GroupValue::decode(key.id(), &mut reader)?;
+            reader.expect_end()?;
+            Ok(Some(decoded))
+        }
+        _ => Ok(None),
+    }
+}
