@@ -40,8 +40,8 @@ and brokers of Kafka 4.3.1 work with Klamm too.
 - *Golden bytes* means that samples written by Kafka's own classes in each of these versions decode
   and re-encode to the same bytes (except for unknown tagged fields, which are skipped).
 
-The APIs that Klamm does not support yet belong to share groups (keys 76 to 79, 83 to 87 and 90 to
-92) and streams groups (88, 89, and 93, which describes their topologies).
+The APIs that Klamm does not support yet belong to streams groups (keys 88, 89, and 93, which
+describes their topologies).
 
 ## Nodes and directories of Apache Kafka
 

@@ -44,6 +44,7 @@ def requests(topic_ids):
         *partition_requests(),
         *metadata_requests(topics),
         *group_requests(),
+        *share_requests(topic_ids[EXISTING[0]]),
         *offset_requests(topics),
         *transaction_requests(topics),
         *broker_requests(),
@@ -131,6 +132,28 @@ def group_requests():
     for names in (None, ["sales"], NAMES):
         subscription = {"SubscribedTopicNames": names}
         yield Request("ConsumerGroupHeartbeat", f"for {names}", member | subscription)
+
+
+def share_requests(topic_id):
+    """No share group exists, and none is created: "sales" is a classic group."""
+    member = {"GroupId": "sales", "MemberId": "unknown"}
+    for names in (None, NAMES):
+        subscription = {"MemberEpoch": 5, "SubscribedTopicNames": names}
+        yield Request("ShareGroupHeartbeat", f"for {names}", member | subscription)
+    yield Request("ShareGroupDescribe", "", {"GroupIds": NAMES})
+    partitions = [{"TopicId": topic_id, "Partitions": [{"PartitionIndex": 0}]}]
+    yield Request("ShareFetch", "", member | {"Topics": partitions})
+    yield Request("ShareAcknowledge", "", member | {"MemberId": "other", "ShareSessionEpoch": 5})
+    by_topic = named("TopicName", [MISSING], Partitions=[0])
+    for label, selected in [("of all", None), ("by topic", by_topic)]:
+        groups = named("GroupId", Topics=selected)
+        yield Request("DescribeShareGroupOffsets", label, {"Groups": groups})
+    for api in ("AlterShareGroupOffsets", "DeleteShareGroupOffsets"):
+        yield Request(api, "", {"GroupId": "sales"})
+    state = {"GroupId": "", "Topics": [{"TopicId": topic_id, "Partitions": [{"Partition": 0}]}]}
+    for verb in ("Initialize", "Read", "Write", "Delete"):
+        yield Request(f"{verb}ShareGroupState", "", state)
+    yield Request("ReadShareGroupStateSummary", "", state)
 
 
 def offset_requests(topics):

@@ -5,9 +5,10 @@
 use protocol::ApiKey;
 use protocol::generated::RequestHeader;
 use protocol::wire::{DecodeError, Message, Reader};
+use std::any::Any;
 use std::fmt;
 use std::net::SocketAddr;
-use std::sync::{Arc, Mutex, OnceLock};
+use std::sync::{Arc, OnceLock};
 use thiserror::Error;
 use tokio::time::Instant;
 
@@ -38,9 +39,13 @@ pub struct ConnectionContext {
     pub principal: Principal,
     /// Set by the first ApiVersions request that names it.
     pub software: OnceLock<ClientSoftware>,
-    /// When its client was last told that another broker leads now, though this one knew of none.
-    pub sent_away_at: Mutex<Option<Instant>>,
+    pub slot: ServiceSlot,
 }
+
+/// The state that a service keeps for a connection. It is dropped when the connection has closed
+/// and its last request has ended.
+#[derive(Debug, Clone, Default)]
+pub struct ServiceSlot(Arc<OnceLock<Box<dyn Any + Send + Sync>>>);
 
 /// The context of one request.
 #[derive(Debug, Clone)]
@@ -77,6 +82,17 @@ impl ListenerName {
     }
 }
 
+impl ServiceSlot {
+    /// The state, which is created at the first call.
+    ///
+    /// # Panics
+    /// If an earlier call named another type.
+    pub fn state<T: Any + Default + Send + Sync>(&self) -> &T {
+        let state = self.0.get_or_init(|| Box::new(T::default()));
+        state.downcast_ref().expect("a service has one type of state")
+    }
+}
+
 impl ConnectionContext {
     /// The context of the same connection once its client has authenticated.
     pub(crate) fn with_principal(&self, principal: Principal) -> Arc<Self> {
@@ -86,7 +102,7 @@ impl ConnectionContext {
             peer: self.peer,
             principal,
             software: self.software.clone(),
-            sent_away_at: Mutex::default(),
+            slot: self.slot.clone(),
         })
     }
 }
@@ -155,7 +171,7 @@ mod tests {
             peer: "10.0.0.1:5000".parse().unwrap(),
             principal: Principal::anonymous(),
             software: OnceLock::new(),
-            sent_away_at: Mutex::default(),
+            slot: ServiceSlot::default(),
         })
     }
 

@@ -3,6 +3,7 @@
 use crate::auto_topic_creation::AutoTopicCreation;
 use crate::broker_peers::BrokerPeers;
 use crate::codec_pool::CodecPool;
+use crate::connection_state::ConnectionState;
 use crate::coordinators::groups::Groups;
 use crate::coordinators::transactions::Transactions;
 use crate::fetch_sessions::FetchSessions;
@@ -14,13 +15,13 @@ use crate::producers::producer_ids::ProducerIds;
 use crate::producers::transaction_markers::MarkerWrites;
 use crate::producers::verification::TransactionMembership;
 use crate::quotas::ReplicationQuotas;
+use crate::shares::Shares;
 use net::byte_budget::ByteBudget;
 use net::request_context::ConnectionContext;
-use protocol::sync::lock;
 use std::fmt;
 use std::ops::Deref;
+use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicI64};
-use std::sync::{Arc, MutexGuard};
 use tokio::sync::Semaphore;
 use tokio::time::Instant;
 
@@ -45,6 +46,7 @@ pub(crate) struct Broker {
     pub fetch_bytes_max: usize,
     pub groups: Arc<Groups>,
     pub transactions: Arc<Transactions>,
+    pub shares: Arc<Shares>,
     pub topic_creation: AutoTopicCreation,
     pub transaction_membership: TransactionMembership,
     /// Markers of transactions for the partitions that it leads.
@@ -76,7 +78,7 @@ impl Broker {
     ) -> bool {
         let is_cut_off = self.is_cut_off(partition);
         if is_cut_off {
-            *sent_away_at(connection) = Some(Instant::now());
+            ConnectionState::of(connection).sent_away_at = Some(Instant::now());
         }
         is_cut_off
     }
@@ -84,14 +86,10 @@ impl Broker {
     /// Whether the client of a connection looks for leaders elsewhere. All clients do while this
     /// broker's metadata are stale because of a hanging disk.
     pub(crate) fn has_sent_away(&self, connection: &ConnectionContext) -> bool {
-        let sent_away = self.membership.as_ref().zip(*sent_away_at(connection));
+        let sent_away = self.membership.as_ref().zip(ConnectionState::of(connection).sent_away_at);
         sent_away.is_some_and(|(membership, at)| !membership.has_heard_since(at))
             || self.partitions.are_metadata_stalled()
     }
-}
-
-fn sent_away_at(connection: &ConnectionContext) -> MutexGuard<'_, Option<Instant>> {
-    lock(&connection.sent_away_at)
 }
 
 impl Deref for Broker {

@@ -15,6 +15,7 @@ mod broker_peers;
 mod client_telemetry;
 pub mod clock;
 mod codec_pool;
+mod connection_state;
 mod controller;
 mod coordinators;
 mod effective_config;
@@ -39,6 +40,7 @@ pub mod random;
 mod read_mostly;
 pub mod replica_metadata;
 mod replication;
+mod shares;
 mod signal;
 mod telemetry;
 #[cfg(test)]

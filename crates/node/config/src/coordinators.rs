@@ -7,6 +7,7 @@ use protocol::compression::Codec;
 
 use crate::error::ConfigError;
 use crate::settings::Settings;
+use crate::share::ShareGroupsConfig;
 
 /// Groups and committed offsets.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -30,6 +31,7 @@ pub struct GroupsConfig {
     /// `offsets.retention.check.interval.ms`.
     pub offsets_retention_check_interval_ms: u64,
     pub consumer: ConsumerGroupsConfig,
+    pub share: ShareGroupsConfig,
 }
 
 /// Consumer groups (KIP-848).
@@ -131,6 +133,7 @@ impl GroupsConfig {
             offsets_retention_check_interval_ms: settings
                 .number("offsets.retention.check.interval.ms")?,
             consumer: ConsumerGroupsConfig::new(settings, is_served("consumer"))?,
+            share: ShareGroupsConfig::new(settings)?,
         };
         if config.session_timeout_ms_min > config.session_timeout_ms_max {
             let text = "group.min.session.timeout.ms must be less than or equal to \

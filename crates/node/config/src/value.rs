@@ -5,12 +5,12 @@
 use std::fmt;
 
 use protocol::java_number;
-use protocol::time::parse_duration;
 use security::{HIDDEN, Secret};
 
 use crate::endpoint::HostPort;
 use crate::error::ConfigError;
 use crate::key::{ConfigKey, Kind, Valid};
+use crate::offset_reset::OffsetReset;
 use crate::voters::{parse_bootstrap_servers, parse_voters};
 
 /// A value of a key's type.
@@ -171,7 +171,7 @@ fn text_reason(key: &str, text: &str, valid: Valid) -> Option<String> {
         Valid::Endpoint if HostPort::parse(text).is_none() => {
             Some("String must be of the form host:port".to_owned())
         }
-        Valid::OffsetReset if !is_offset_reset(text) => Some(format!(
+        Valid::OffsetReset if OffsetReset::parse(text).is_none() => Some(format!(
             "Invalid value `{text}` for configuration {key}. The value must be either \
              'earliest', 'latest' or of the format 'by_duration:<PnDTnHnMn.nS>'."
         )),
@@ -228,13 +228,6 @@ fn check_throttled_replicas(key: &str, parts: &[String]) -> Result<(), ConfigErr
     );
     let value = format!("[{}]", parts.join(", "));
     Err(ConfigError::value(key, &value, reason))
-}
-
-fn is_offset_reset(text: &str) -> bool {
-    match text.split_once(':') {
-        None => matches!(text, "earliest" | "latest"),
-        Some((name, duration)) => name == "by_duration" && parse_duration(duration).is_some(),
-    }
 }
 
 /// Whether the value of an unimplemented key is neither empty nor its default.

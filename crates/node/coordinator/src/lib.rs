@@ -1,11 +1,10 @@
 //! The group coordinator: classic groups (KIP-62, 345, 394, 814), consumer groups (KIP-848, 1082,
-//! 1251) and committed offsets, one state machine for each partition of `__consumer_offsets`; and
-//! the coordinator of [`transactions`].
+//! 1251), share groups (KIP-932) and committed offsets, one state machine for each partition of
+//! `__consumer_offsets`; and the coordinators of [`transactions`] and of [`share_state`].
 //!
 //! Not the job of this crate: the log (records leave as bytes and come back through `replay`),
-//! connections, authorisation, resolving topic names and ids, clocks and random numbers. Share
-//! groups and streams groups are not run here: their records are kept, and empty ones can be
-//! replaced and deleted.
+//! connections, authorisation, resolving topic names and ids, clocks and random numbers. Streams
+//! groups are not run here: their records are kept, and empty ones can be replaced and deleted.
 //!
 //! A caller drives a coordinator like this:
 //! 1. [`Coordinator::new`], and for consumer groups [`Coordinator::configure_consumer_groups`],
@@ -37,6 +36,7 @@ mod life;
 mod names;
 mod partition;
 mod record;
+pub mod share_state;
 mod step_budget;
 mod timers;
 pub mod transactions;
@@ -44,16 +44,20 @@ mod waiter;
 
 pub use append::{Append, AppendId, TransactionMarker, TransactionPart};
 pub use groups::classic::state::GroupState;
-pub use groups::config::{ConsumerGroupConfig, ConsumerGroupTimes, GroupConfig, OwnGroupTimes};
+pub use groups::config::{
+    ConsumerGroupConfig, GroupConfig, GroupTimes, OwnGroupTimes, ShareGroupConfig,
+};
 pub use groups::consumer::assignors::ServerAssignor;
 pub use groups::coordinator::Coordinator;
-pub use groups::counts::{ConsumerGroupCounts, GroupCounts};
+pub use groups::counts::{ConsumerGroupCounts, GroupCounts, ShareGroupCounts};
 pub use groups::events::{GroupEvents, PatternFailure};
+pub use groups::modern::error::GroupError;
 pub use groups::offsets::deleted_topics::DeletedTopic;
 pub use groups::removed_member::{RemovalCause, RemovedMember};
 pub use groups::replicated::offsets::{CommittedOffset, OffsetKey};
 pub use groups::replicated::{ReplayError, ReplicatedState};
 pub use groups::response::{Caller, Completed, Effects, Response};
+pub use groups::share::offsets::StateChange;
 pub use groups::topics::{Topic, Topics};
 pub use names::{GroupId, MemberId, TopicName, TransactionalId};
 pub use partition::partition_for;

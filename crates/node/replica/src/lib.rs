@@ -8,6 +8,7 @@
 //!
 //! Beside it, a [`Candidacy`] decides whether the replica may lead, a [`StallDetector`] whether its
 //! disk hangs, and a [`LastCaughtUp`] when a follower discards its log.
+//! [`share`] tracks the records that share groups have in flight at a leader.
 //!
 //! Not the job of this crate: the log, the network, reading clocks, counting bytes, quotas, and
 //! choosing leaders and eligible replicas: those are the controller's.
@@ -53,6 +54,7 @@ mod plausibility;
 mod read;
 mod registration;
 mod repair;
+pub mod share;
 mod waiters;
 
 pub use absence::{FetchedRecords, LastCaughtUp};

@@ -33,6 +33,8 @@ offsets.topic.replication.factor: {{ $factor }}
 transaction.state.log.replication.factor: {{ $factor }}
 min.insync.replicas: {{ $minIsr }}
 transaction.state.log.min.isr: {{ $minIsr }}
+share.coordinator.state.topic.replication.factor: {{ $factor }}
+share.coordinator.state.topic.min.isr: {{ $minIsr }}
 {{- if or .root.Values.rack.podLabel .root.Values.rack.names }}
 replica.selector.class: org.apache.kafka.common.replica.RackAwareReplicaSelector
 {{- end }}

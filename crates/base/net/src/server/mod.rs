@@ -23,7 +23,9 @@ mod timeouts;
 mod tls_starts;
 
 use crate::frame_budget::FrameBudget;
-use crate::request_context::{ConnectionContext, ConnectionId, ListenerName, Principal};
+use crate::request_context::{
+    ConnectionContext, ConnectionId, ListenerName, Principal, ServiceSlot,
+};
 use crate::timers::Timers;
 use crate::transport::{Acceptor, Connection};
 use blocked::OpenConnections;
@@ -31,7 +33,7 @@ use connection::{Shared, is_set};
 use std::io;
 use std::net::SocketAddr;
 use std::sync::atomic::{AtomicU64, Ordering};
-use std::sync::{Arc, Mutex, OnceLock};
+use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 use tls_starts::TlsStarts;
 use tokio::runtime::Handle;
@@ -225,7 +227,7 @@ impl Accepting {
             peer,
             principal: Principal::anonymous(),
             software: OnceLock::new(),
-            sent_away_at: Mutex::default(),
+            slot: ServiceSlot::default(),
         });
         let drain = self.drain.clone();
         self.connections.spawn(async move {

@@ -5,9 +5,8 @@ use std::collections::BTreeSet;
 
 use broker::metadata_records::MetadataLogError;
 use config::{BrokerConfig, topic_warnings};
-use metadata::features::{METADATA_VERSION, SHARE_VERSION, STREAMS_VERSION, supported_ranges};
+use metadata::features::{METADATA_VERSION, STREAMS_VERSION, supported_ranges};
 use metadata::image::{MetadataImage, ResourceKind};
-use metadata::topic_names::SHARE_GROUP_STATE;
 
 use super::report::{Area, Report};
 use crate::failure::message;
@@ -80,16 +79,18 @@ fn check_features(image: &MetadataImage, area: &mut Area<'_>) {
 
 /// The groups themselves are in `__consumer_offsets`, of which a node has only a part.
 fn check_groups(image: &MetadataImage, area: &mut Area<'_>) {
-    if image.topics().by_name(SHARE_GROUP_STATE).is_some() {
-        area.warning(format_args!(
-            "share groups have been used ({SHARE_GROUP_STATE} exists), and are not served"
+    if image.features().level(STREAMS_VERSION) > 0 {
+        area.differs(format_args!(
+            "streams groups are enabled, but not served; `kafka-groups --list` shows whether there \
+             are any"
         ));
     }
-    for (feature, kind) in [(SHARE_VERSION, "share"), (STREAMS_VERSION, "streams")] {
-        if image.features().level(feature) > 0 {
-            area.differs(format_args!(
-                "{kind} groups are enabled, but not served; `kafka-groups --list` shows whether \
-                 there are any"
+    let groups = image.configs().resources().filter(|(it, _)| it.kind == ResourceKind::GROUP);
+    for (group, own) in groups {
+        if own.get("errors.deadletterqueue.topic.name").is_some_and(|name| !name.is_empty()) {
+            area.warning(format_args!(
+                "share group {:?} has a dead-letter topic, which Klamm does not write to",
+                group.name
             ));
         }
     }
@@ -120,9 +121,8 @@ fn check_topics(image: &MetadataImage, area: &mut Area<'_>) {
 
 #[cfg(test)]
 mod tests {
-    use protocol::Uuid;
     use protocol::generated::metadata::{
-        AccessControlEntryRecord, ConfigRecord, FeatureLevelRecord, MetadataRecord, TopicRecord,
+        AccessControlEntryRecord, ConfigRecord, FeatureLevelRecord, MetadataRecord,
     };
 
     use super::*;
@@ -132,12 +132,16 @@ mod tests {
         let level = |name: &str, feature_level| {
             MetadataRecord::FeatureLevel(FeatureLevelRecord { name: name.into(), feature_level })
         };
-        let topic_id = Uuid::from_random_bytes([7; 16]);
         let records = [
             level(METADATA_VERSION, 30),
             level(STREAMS_VERSION, 1),
             level("group.version", 9),
-            MetadataRecord::Topic(TopicRecord { name: SHARE_GROUP_STATE.into(), topic_id }),
+            MetadataRecord::Config(ConfigRecord {
+                resource_type: ResourceKind::GROUP.0,
+                resource_name: "jobs".into(),
+                name: "errors.deadletterqueue.topic.name".into(),
+                value: Some("dlq.jobs".into()),
+            }),
             MetadataRecord::Config(ConfigRecord {
                 resource_type: ResourceKind::TOPIC.0,
                 resource_name: "archive".into(),
@@ -157,7 +161,7 @@ mod tests {
         let text = report.text();
         for expected in [
             "REFUSED   m: the feature level group.version=9 is not supported\n",
-            "WARNING   m: share groups have been used",
+            "WARNING   m: share group \"jobs\" has a dead-letter topic",
             "these topics cannot be read: archive\n",
             "WARNING   m: ACLs with an address range, such as 10.0.0.0/8",
             "DIFFERS   m: streams groups are enabled",

@@ -1,12 +1,10 @@
-//! FindCoordinator (key 10), versions 0 to 6: which broker coordinates a group or a
-//! transactional id.
+//! FindCoordinator (key 10), versions 0 to 6: which broker coordinates a group, a transactional id
+//! or a share partition.
 //!
 //! - From version 4 on several keys are asked for at once (KIP-699).
-//! - The first question has `__consumer_offsets` or `__transaction_state` created; until it is
-//!   there, and while the partition has no leader, the answer is COORDINATOR_NOT_AVAILABLE.
+//! - The first request has the coordinators' topic created; until it is there, and while the
+//!   partition has no leader, the response is COORDINATOR_NOT_AVAILABLE.
 //! - Keys of share partitions (version 6, KIP-932) that are none are INVALID_REQUEST.
-//! - Missing: coordinators of share groups. No broker is one, and their topic is not created:
-//!   COORDINATOR_NOT_AVAILABLE.
 
 use std::sync::Arc;
 
@@ -19,7 +17,7 @@ use protocol::{ErrorCode, Uuid};
 use crate::api::{Call, Unanswerable};
 use crate::authorisation::{Operation, Resource};
 use crate::broker::Broker;
-use metadata::topic_names::{CONSUMER_OFFSETS, TRANSACTION_STATE};
+use metadata::topic_names::{CONSUMER_OFFSETS, SHARE_GROUP_STATE, TRANSACTION_STATE};
 
 const FIRST_WITH_BATCHES: i16 = 4;
 const FIRST_WITH_SHARE_GROUPS: i16 = 6;
@@ -69,7 +67,7 @@ fn find<'a>(
         Ok(()) if key_type == TRANSACTION => {
             find_leader(broker, call, image, TRANSACTION_STATE, key)
         }
-        Ok(()) => Err(ErrorCode::COORDINATOR_NOT_AVAILABLE),
+        Ok(()) => find_leader(broker, call, image, SHARE_GROUP_STATE, key),
         Err(error) => Err(error),
     };
     found.unwrap_or_else(|error_code| {

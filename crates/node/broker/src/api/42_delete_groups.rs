@@ -1,16 +1,21 @@
 //! DeleteGroups (key 42), versions 0 to 3: groups without members go, with their offsets.
 //!
-//! A group that is named several times is deleted and answered once.
+//! A group that is named several times is deleted and answered once. The state of a share
+//! group is deleted first.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
+use coordinator::GroupId;
+use net::request_context::RequestContext;
 use net::server::Handled;
 use protocol::ErrorCode;
 use protocol::generated::delete_groups_response::DeletableGroupResult;
 use protocol::generated::{DeleteGroupsRequest, DeleteGroupsResponse};
+use tokio::sync::oneshot::error::RecvError;
 
 use super::coordinated::{ask, later};
+use super::share_groups::change_state;
 use crate::api::{Call, Unanswerable};
 use crate::authorisation::{Operation, Resource};
 use crate::broker::Broker;
@@ -42,10 +47,39 @@ pub(super) async fn handle(broker: Arc<Broker>, call: Call) -> Result<Handled, U
         )
     });
     let coming: Vec<_> = coming.collect();
+    let context = call.context.clone();
     Ok(later(call.context, call.throttle, async move {
         for response in coming {
-            results.extend(response.await?.results);
+            for mut result in response.await?.results {
+                if result.error_code == ErrorCode::COORDINATOR_NOT_AVAILABLE {
+                    result = delete_share_group(&broker, &context, result).await?;
+                }
+                results.push(result);
+            }
         }
         Ok(DeleteGroupsResponse { throttle_time_ms, results })
     }))
+}
+
+/// Deletes the state of a share group, and then the group. Returns `failure` for other groups.
+async fn delete_share_group(
+    broker: &Arc<Broker>,
+    context: &RequestContext,
+    failure: DeletableGroupResult<'static>,
+) -> Result<DeletableGroupResult<'static>, RecvError> {
+    let id = GroupId::from(&*failure.group_id);
+    let (partition, groups_names) =
+        (broker.groups.partition_for(id.as_str()), vec![id.to_string()]);
+    let deleted = change_state(broker, id, |coordinator, now, waiter, id| {
+        coordinator.delete_share_offsets(now, waiter, id, None)
+    });
+    if deleted.await?.is_err() {
+        return Ok(failure);
+    }
+    let response: DeleteGroupsResponse<'_> =
+        ask(broker, context, partition, |coordinator, now, caller| {
+            coordinator.delete_groups(now, caller, &DeleteGroupsRequest { groups_names })
+        })
+        .await?;
+    Ok(response.results.into_iter().next().unwrap_or(failure))
 }

@@ -15,8 +15,8 @@ use protocol::generated::{ConsumerGroupDescribeRequest, ConsumerGroupDescribeRes
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-const TOPICS_HIDDEN: &str = "The group has described topic(s) that the client is not authorized to \
-                             describe.";
+pub(super) const TOPICS_HIDDEN: &str =
+    "The group has described topic(s) that the client is not authorized to describe.";
 
 pub(super) async fn handle(broker: Arc<Broker>, call: Call) -> Result<Handled, Unanswerable> {
     let request: ConsumerGroupDescribeRequest<'_> = call.decode()?;

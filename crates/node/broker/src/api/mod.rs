@@ -19,6 +19,8 @@ mod alter_configs;
 mod alter_partition_reassignments;
 #[path = "34_alter_replica_log_dirs.rs"]
 mod alter_replica_log_dirs;
+#[path = "91_alter_share_group_offsets.rs"]
+mod alter_share_group_offsets;
 #[path = "51_alter_user_scram_credentials.rs"]
 mod alter_user_scram_credentials;
 #[path = "18_api_versions.rs"]
@@ -44,6 +46,10 @@ mod delete_acls;
 mod delete_groups;
 #[path = "21_delete_records.rs"]
 mod delete_records;
+#[path = "92_delete_share_group_offsets.rs"]
+mod delete_share_group_offsets;
+#[path = "86_delete_share_group_state.rs"]
+mod delete_share_group_state;
 #[path = "20_delete_topics.rs"]
 mod delete_topics;
 #[path = "29_describe_acls.rs"]
@@ -62,6 +68,8 @@ mod describe_groups;
 mod describe_log_dirs;
 #[path = "61_describe_producers.rs"]
 mod describe_producers;
+#[path = "90_describe_share_group_offsets.rs"]
+mod describe_share_group_offsets;
 #[path = "75_describe_topic_partitions.rs"]
 mod describe_topic_partitions;
 #[path = "65_describe_transactions.rs"]
@@ -96,6 +104,8 @@ mod heartbeat;
 mod incremental_alter_configs;
 #[path = "22_init_producer_id.rs"]
 mod init_producer_id;
+#[path = "83_initialize_share_group_state.rs"]
+mod initialize_share_group_state;
 #[path = "11_join_group.rs"]
 mod join_group;
 mod leader_hints;
@@ -127,6 +137,10 @@ mod offset_for_leader_epoch;
 mod produce;
 #[path = "72_push_telemetry.rs"]
 mod push_telemetry;
+#[path = "84_read_share_group_state.rs"]
+mod read_share_group_state;
+#[path = "87_read_share_group_state_summary.rs"]
+mod read_share_group_state_summary;
 #[path = "39_renew_delegation_token.rs"]
 mod renew_delegation_token;
 #[path = "36_sasl_authenticate.rs"]
@@ -135,11 +149,24 @@ mod sasl_authenticate;
 mod sasl_handshake;
 mod seen_partitions;
 mod service;
+#[path = "79_share_acknowledge.rs"]
+mod share_acknowledge;
+#[path = "78_share_fetch.rs"]
+mod share_fetch;
+#[path = "77_share_group_describe.rs"]
+mod share_group_describe;
+#[path = "76_share_group_heartbeat.rs"]
+mod share_group_heartbeat;
+mod share_groups;
+mod share_sessions;
+mod share_state;
 #[path = "14_sync_group.rs"]
 mod sync_group;
 mod transactional;
 #[path = "28_txn_offset_commit.rs"]
 mod txn_offset_commit;
+#[path = "85_write_share_group_state.rs"]
+mod write_share_group_state;
 #[path = "27_write_txn_markers.rs"]
 mod write_txn_markers;
 
@@ -283,8 +310,20 @@ const BROKER: &[(ApiKey, Handler<Broker>)] = &[
     (ApiKey::PushTelemetry, handler!(push_telemetry)),
     (ApiKey::ListConfigResources, handler!(list_config_resources)),
     (ApiKey::DescribeTopicPartitions, handler!(describe_topic_partitions)),
+    (ApiKey::ShareGroupHeartbeat, handler!(share_group_heartbeat)),
+    (ApiKey::ShareGroupDescribe, handler!(share_group_describe)),
+    (ApiKey::ShareFetch, handler!(share_fetch)),
+    (ApiKey::ShareAcknowledge, handler!(share_acknowledge)),
     (ApiKey::AddRaftVoter, shared!(forwarded::add_raft_voter)),
     (ApiKey::RemoveRaftVoter, shared!(forwarded::remove_raft_voter)),
+    (ApiKey::InitializeShareGroupState, handler!(initialize_share_group_state)),
+    (ApiKey::ReadShareGroupState, handler!(read_share_group_state)),
+    (ApiKey::WriteShareGroupState, handler!(write_share_group_state)),
+    (ApiKey::DeleteShareGroupState, handler!(delete_share_group_state)),
+    (ApiKey::ReadShareGroupStateSummary, handler!(read_share_group_state_summary)),
+    (ApiKey::DescribeShareGroupOffsets, handler!(describe_share_group_offsets)),
+    (ApiKey::AlterShareGroupOffsets, handler!(alter_share_group_offsets)),
+    (ApiKey::DeleteShareGroupOffsets, handler!(delete_share_group_offsets)),
     (ApiKey::UnregisterController, shared!(forwarded::unregister_controller)),
 ];
 

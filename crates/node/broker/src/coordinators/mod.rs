@@ -1,7 +1,8 @@
 //! The coordinators of a node. `runtime` runs one shard for each partition of an internal topic
-//! that the node leads; `groups` and `transactions` connect the cores of the crate `coordinator` to
-//! it.
+//! that the node leads; `groups`, `transactions` and `share_state` connect the cores of the crate
+//! `coordinator` to it.
 
 pub(crate) mod groups;
 mod runtime;
+pub(crate) mod share_state;
 pub(crate) mod transactions;

@@ -37,6 +37,7 @@ impl BrokerHalf {
         drop((self.lifecycle, self.reporter));
         self.broker.transactions.close().await;
         self.broker.groups.close().await;
+        self.broker.shares.coordinators.close().await;
         for server in self.servers {
             server.drain(max_wait).await;
         }

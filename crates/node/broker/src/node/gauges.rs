@@ -1,4 +1,4 @@
-//! Gauges of log directories and fetch sessions: Kafka's `LogManager` and `FetchSessionCache`.
+//! Gauges of log directories and of fetch and share sessions.
 //!
 //! Not the job of this module: replicas and logs, the cluster, groups; they are sources themselves.
 
@@ -34,6 +34,7 @@ impl GaugeSource for BrokerGauges {
         exposition.sample(&families::FETCH_SESSIONS, &[], sessions);
         exposition.sample(&families::FETCH_SESSION_PARTITIONS, &[], partitions);
         exposition.sample(&families::FETCH_SESSION_EVICTIONS, &[], counts.evictions);
+        self.0.shares.collect(exposition);
         if self.0.served_versions == ServedVersions::Current {
             exposition.sample(&families::PRODUCE_CONVERSIONS, &[], 0_u64);
             exposition.sample(&families::FETCH_CONVERSIONS, &[], 0_u64);

@@ -17,6 +17,7 @@ use crate::metadata_follower::MetadataPublisher;
 use crate::partitions::Partitions;
 use crate::quotas::{ClientQuotas, ReplicationQuotas};
 use crate::replication::Distribution;
+use crate::shares::Shares;
 use crate::telemetry::ControllerMetrics;
 use metadata::image::{ConfigResource, MetadataDelta, MetadataImage, ResourceKind};
 use net::BoxFuture;
@@ -46,6 +47,7 @@ pub(super) struct BrokerPublisher {
     pub(super) fetchers: Distribution,
     pub(super) groups: Arc<Groups>,
     pub(super) transactions: Arc<Transactions>,
+    pub(super) shares: Arc<Shares>,
     pub(super) metadata: Arc<MetadataCache>,
     pub(super) cordoning: Cordoning,
     /// Set once the loaded logs are reconciled with the first image.
@@ -112,6 +114,7 @@ impl MetadataPublisher for BrokerPublisher {
             self.groups.configure(&config.config().groups.consumer);
             self.groups.apply(&applied, delta, image, &self.partitions, version);
             self.transactions.apply(&applied, delta, image, &self.partitions, version);
+            self.shares.coordinators.apply(&applied, delta, image, &self.partitions);
         })
     }
 
@@ -137,6 +140,7 @@ impl MetadataPublisher for BrokerPublisher {
             let version = self.metadata.applied_end();
             self.groups.apply(&applied, &nothing, image, &self.partitions, version);
             self.transactions.apply(&applied, &nothing, image, &self.partitions, version);
+            self.shares.coordinators.apply(&applied, &nothing, image, &self.partitions);
         })
     }
 }

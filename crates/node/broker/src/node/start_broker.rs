@@ -34,6 +34,7 @@ use crate::producers::transaction_markers::MarkerWrites;
 use crate::producers::verification::TransactionMembership;
 use crate::quotas::ReplicationQuotas;
 use crate::replication::{Replication, ReplicationParts};
+use crate::shares::Shares;
 use crate::telemetry::BrokerState;
 use crate::telemetry::gauges::ReplicaGauges;
 use config::AdvertisedListener;
@@ -90,7 +91,7 @@ impl Starting {
         let first = self.own_registration(&lifecycle, metadata_log).await?;
         let logs = self.load(claimed, first.image()).await?;
         let partitions = self.start_partitions(logs);
-        let (groups, transactions) = self.coordinators();
+        let (groups, transactions, shares) = self.coordinators();
         let quotas = self.replication_quotas();
         let replication = self.start_replication(&partitions, controller, &quotas);
         let publisher = BrokerPublisher {
@@ -100,6 +101,7 @@ impl Starting {
             fetchers: replication.distribution(),
             groups: Arc::clone(&groups),
             transactions: Arc::clone(&transactions),
+            shares: Arc::clone(&shares),
             metadata: Arc::clone(&self.metadata),
             cordoning,
             reconciled: OnceCell::new(),
@@ -111,7 +113,7 @@ impl Starting {
             start.metadata_directory,
             Arc::downgrade(&lifecycle),
         );
-        let coordinators = (groups, transactions);
+        let coordinators = (groups, transactions, shares);
         let membership = lifecycle.membership();
         let broker = self.broker(&context, &partitions, coordinators, quotas, membership);
         let broker = Arc::new(broker);
@@ -125,8 +127,8 @@ impl Starting {
                 && partitions.are_lost_logs_known(&published.image)
         };
         self.let_in(&lifecycle, settled).await?;
-        let shares = DirectoryShares::new(listeners.budget_for_clients(), directories.len());
-        let service = NodeService::new(Arc::clone(&broker), shares);
+        let budgets = DirectoryShares::new(listeners.budget_for_clients(), directories.len());
+        let service = NodeService::new(Arc::clone(&broker), budgets);
         let servers = self.serve(listeners, open, service)?;
         // As Apache Kafka says it, for those who wait for this line.
         info!(
@@ -233,7 +235,7 @@ impl Starting {
         })
     }
 
-    fn coordinators(&self) -> (Arc<Groups>, Arc<Transactions>) {
+    fn coordinators(&self) -> (Arc<Groups>, Arc<Transactions>, Arc<Shares>) {
         let groups = Groups::new((&*self.config).into(), self.environment.clone());
         let transactions = Transactions::new(
             (&*self.config).into(),
@@ -241,7 +243,9 @@ impl Starting {
             &self.broker_connector(),
             &self.metadata,
         );
-        (Arc::new(groups), Arc::new(transactions))
+        let shares =
+            Shares::new(&self.config, &self.environment, &self.broker_connector(), &self.metadata);
+        (Arc::new(groups), Arc::new(transactions), Arc::new(shares))
     }
 
     fn replication_quotas(&self) -> Arc<ReplicationQuotas> {
@@ -253,7 +257,7 @@ impl Starting {
         &self,
         node: &Arc<NodeContext>,
         partitions: &Arc<Partitions>,
-        (groups, transactions): (Arc<Groups>, Arc<Transactions>),
+        (groups, transactions, shares): (Arc<Groups>, Arc<Transactions>, Arc<Shares>),
         replication_quotas: Arc<ReplicationQuotas>,
         membership: Membership,
     ) -> Broker {
@@ -266,6 +270,7 @@ impl Starting {
             partitions: Arc::clone(partitions),
             groups,
             transactions,
+            shares,
             topic_creation: AutoTopicCreation::new(
                 (&*self.config).into(),
                 node.controller.clone(),

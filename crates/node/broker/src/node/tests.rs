@@ -23,6 +23,7 @@ mod replicated;
 mod restore;
 mod scrubbing;
 mod secured;
+mod shares;
 mod shutdown;
 mod slow_directory;
 mod transactions;

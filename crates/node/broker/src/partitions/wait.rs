@@ -58,7 +58,7 @@ impl RecordsListener {
         self.fetched_ms.fetch_max(now_ms, Ordering::Relaxed);
     }
 
-    pub(super) fn notify(&self, place: usize) {
+    pub(crate) fn notify(&self, place: usize) {
         self.moved.add(place);
     }
 }

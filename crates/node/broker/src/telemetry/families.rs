@@ -266,15 +266,28 @@ families! {
     NUM_OFFSETS, Gauge, "kafka_coordinator_group_groupmetadatamanager_numoffsets",
         "Committed offsets of the groups that this broker coordinates.";
     GROUP_COUNT, Gauge, "kafka_server_group_coordinator_metrics_group_count",
-        "Groups that this broker coordinates, by protocol: classic, consumer.";
+        "Groups that this broker coordinates, by protocol: classic, consumer, share.";
     CONSUMER_GROUP_COUNT, Gauge, "kafka_server_group_coordinator_metrics_consumer_group_count",
         "Groups that use the consumer protocol, by state: Empty, Assigning, Reconciling, Stable.";
+    SHARE_GROUP_COUNT, Gauge, "kafka_server_group_coordinator_metrics_share_group_count",
+        "Share groups, by state: Empty, Stable.";
     NUM_PARTITIONS, Gauge, "kafka_server_group_coordinator_metrics_num_partitions",
         "Partitions of __consumer_offsets led by this broker, by state: loading, active, failed.";
     GROUP_LOAD_TIME_AVG, Gauge, "kafka_server_group_coordinator_metrics_partition_load_time_avg",
         "Average time to load a partition of __consumer_offsets, in milliseconds.";
     GROUP_LOAD_TIME_MAX, Gauge, "kafka_server_group_coordinator_metrics_partition_load_time_max",
         "Maximum time to load a partition of __consumer_offsets, in milliseconds.";
+
+    SHARE_SESSIONS, Gauge, "kafka_server_sharesessioncache_sharesessionscount",
+        "Share sessions.";
+    SHARE_SESSION_PARTITIONS, Gauge, "kafka_server_sharesessioncache_sharepartitionscount",
+        "Partitions in all share sessions.";
+    SHARE_ACKNOWLEDGEMENTS, Counter, "kafka_server_sharegroupmetrics_recordacknowledgements_total",
+        "Acknowledged records, by acktype: Accept, Release, Reject, Renew.";
+    SHARE_IN_FLIGHT_RECORDS, Gauge, "kafka_server_sharepartitionmetrics_inflightmessagecount",
+        "Offsets in the window of a share partition.";
+    SHARE_LOCK_TIMEOUTS, Counter, "kafka_server_sharepartitionmetrics_acquisitionlocktimeout_total",
+        "Records whose locks have expired.";
 
     TRANSACTION_LOAD_TIME_AVG, Gauge,
         "kafka_server_transaction_coordinator_metrics_partition_load_time_avg",

@@ -21,6 +21,7 @@ use crate::producers::producer_ids::ProducerIds;
 use crate::producers::transaction_markers::MarkerWrites;
 use crate::producers::verification::TransactionMembership;
 use crate::quotas::{Quotas, ReplicationQuotas};
+use crate::shares::Shares;
 use crate::testing::control_plane::{CLUSTER, NODE};
 use config::{BrokerConfig, ServedVersions};
 use net::byte_budget::ByteBudget;
@@ -67,6 +68,7 @@ pub(crate) fn broker(parts: BrokerParts) -> Broker {
             parts.controller.clone(),
             &parts.metadata,
         ),
+        shares: Arc::new(Shares::new(&config, &environment, &connector, &parts.metadata)),
         partitions: parts.partitions,
         groups: parts.groups,
         transactions: Arc::new(Transactions::new(

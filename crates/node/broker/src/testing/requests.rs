@@ -2,7 +2,9 @@
 
 use metadata::image::ResourceKind;
 use net::request_connection::RequestConnectionOptions;
-use net::request_context::{ConnectionContext, ConnectionId, ListenerName, RequestContext};
+use net::request_context::{
+    ConnectionContext, ConnectionId, ListenerName, RequestContext, ServiceSlot,
+};
 use protocol::ApiKey;
 use protocol::generated::alter_partition_reassignments_request::{
     ReassignablePartition, ReassignableTopic,
@@ -24,7 +26,7 @@ use protocol::generated::{
 };
 use protocol::wire::Records;
 use security::Principal;
-use std::sync::{Arc, Mutex, OnceLock};
+use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 use tokio::time::Instant;
 
@@ -45,7 +47,7 @@ pub(crate) fn anonymous_connection() -> ConnectionContext {
         peer: "10.0.0.7:5000".parse().unwrap(),
         principal: Principal::anonymous(),
         software: OnceLock::new(),
-        sent_away_at: Mutex::default(),
+        slot: ServiceSlot::default(),
     }
 }
 

@@ -17,29 +17,29 @@ pub(super) const RESOURCE_GROUP_KEYS: &[ConfigKey] = keys! {
         "Whether the full record is copied to the dead-letter topic.";
     "errors.deadletterqueue.topic.name", Text, Is(""), Any, ClusterWide, NotYet,
         "Dead-letter topic for records that the group fails to process; empty for none.";
-    "share.assignment.interval.ms", Int, Is("1000"), AtLeast(0), ClusterWide, NotYet,
+    "share.assignment.interval.ms", Int, Is("1000"), AtLeast(0), ClusterWide, Used,
         "Minimum time between two assignment computations for the group.";
     #[internal]
     "share.assignor.offload.enable", Boolean, Is("true"), Any, ClusterWide,
         WithoutMeaning(Internals),
         "Whether the assignment of the group is computed on a background thread.";
-    "share.auto.offset.reset", Text, Is("latest"), OffsetReset, ClusterWide, NotYet,
+    "share.auto.offset.reset", Text, Is("latest"), OffsetReset, ClusterWide, Used,
         "Start position of a share group without stored state: latest, earliest or \
          by_duration:<duration>.";
-    "share.delivery.count.limit", Int, Is("5"), AtLeast(2), ClusterWide, NotYet,
+    "share.delivery.count.limit", Int, Is("5"), AtLeast(2), ClusterWide, Used,
         "Maximum number of attempts to deliver a record to the group.";
-    "share.heartbeat.interval.ms", Int, Is("5000"), AtLeast(1), ClusterWide, NotYet,
+    "share.heartbeat.interval.ms", Int, Is("5000"), AtLeast(1), ClusterWide, Used,
         "Heartbeat interval for the members of the group.";
     "share.isolation.level", Text, Is("read_uncommitted"),
-        OneOf(&["read_committed", "read_uncommitted"]), ClusterWide, NotYet,
+        OneOf(&["read_committed", "read_uncommitted"]), ClusterWide, Used,
         "Whether records of open and aborted transactions are delivered.";
-    "share.partition.max.record.locks", Int, Is("2000"), AtLeast(100), ClusterWide, NotYet,
+    "share.partition.max.record.locks", Int, Is("2000"), AtLeast(100), ClusterWide, Used,
         "Maximum number of records per partition that the group may hold locked.";
-    "share.record.lock.duration.ms", Int, Is("30000"), AtLeast(1000), ClusterWide, NotYet,
+    "share.record.lock.duration.ms", Int, Is("30000"), AtLeast(1000), ClusterWide, Used,
         "Time for which a record stays locked for the member of the group that acquired it.";
-    "share.renew.acknowledge.enable", Boolean, Is("true"), Any, ClusterWide, NotYet,
+    "share.renew.acknowledge.enable", Boolean, Is("true"), Any, ClusterWide, Used,
         "Whether members may renew the lock on a record.";
-    "share.session.timeout.ms", Int, Is("45000"), AtLeast(1), ClusterWide, NotYet,
+    "share.session.timeout.ms", Int, Is("45000"), AtLeast(1), ClusterWide, Used,
         "Time without a heartbeat after which a member is removed from the group.";
     #[internal]
     "streams.acceptable.recovery.lag", Long, Is("10000"), AtLeast(0), ClusterWide, NotYet,

@@ -32,8 +32,7 @@ impl GroupConfig {
     /// The longest wait for the answer to a member's first join. Kafka has no key for it.
     pub(crate) const NEW_MEMBER_JOIN_TIMEOUT_MS: u64 = 5 * 60 * 1000;
 
-    /// Kafka's default of `group.streams.session.timeout.ms` and `group.share.session.timeout.ms`,
-    /// which are not read yet.
+    /// Kafka's default of `group.streams.session.timeout.ms`, which is not read yet.
     pub(crate) const MODERN_SESSION_TIMEOUT_MS: u64 = 45_000;
 }
 
@@ -54,13 +53,13 @@ pub struct ConsumerGroupConfig {
     /// stay out of consumer groups that have members.
     pub can_downgrade: bool,
     /// The settings that groups can have their own values for.
-    pub times: ConsumerGroupTimes,
+    pub times: GroupTimes,
 }
 
 /// Settings that groups can have their own values for. Each field names its keys, of brokers and of
-/// groups.
+/// groups; those of share groups have `share` in place of `consumer`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct ConsumerGroupTimes {
+pub struct GroupTimes {
     /// `group.consumer.session.timeout.ms`, `consumer.session.timeout.ms`.
     pub session_timeout_ms: u64,
     /// `group.consumer.heartbeat.interval.ms`, `consumer.heartbeat.interval.ms`.
@@ -92,7 +91,7 @@ impl Default for ConsumerGroupConfig {
             pattern_refresh_interval_ms: 600_000,
             can_upgrade: true,
             can_downgrade: true,
-            times: ConsumerGroupTimes {
+            times: GroupTimes {
                 session_timeout_ms: 45_000,
                 heartbeat_interval_ms: 5_000,
                 assignment_interval_ms: 1_000,
@@ -109,15 +108,34 @@ pub(crate) struct ConsumerGroupSettings {
 }
 
 impl ConsumerGroupSettings {
-    pub(crate) fn times_of(&self, group: &GroupId) -> ConsumerGroupTimes {
+    pub(crate) fn times_of(&self, group: &GroupId) -> GroupTimes {
         let (times, own) = (self.config.times, self.own_times.get(group));
         let own = own.copied().unwrap_or_default();
-        ConsumerGroupTimes {
+        GroupTimes {
             session_timeout_ms: own.session_timeout_ms.unwrap_or(times.session_timeout_ms),
             heartbeat_interval_ms: own.heartbeat_interval_ms.unwrap_or(times.heartbeat_interval_ms),
             assignment_interval_ms: own
                 .assignment_interval_ms
                 .unwrap_or(times.assignment_interval_ms),
         }
+    }
+}
+
+/// The settings of all share groups. Each field names its key.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct ShareGroupConfig {
+    /// `group.share.max.size`.
+    pub size_max: usize,
+    /// `group.share.max.session.timeout.ms`: the session of a loaded member, until it sends a
+    /// heartbeat.
+    pub session_timeout_ms_max: u64,
+    /// `group.share.initialize.retry.interval.ms`.
+    pub initialize_retry_interval_ms: u64,
+}
+
+/// Kafka's defaults.
+impl Default for ShareGroupConfig {
+    fn default() -> Self {
+        Self { size_max: 200, session_timeout_ms_max: 60_000, initialize_retry_interval_ms: 30_000 }
     }
 }

@@ -26,7 +26,7 @@ use protocol::wire::EncodeError;
 
 use crate::append::{Append, AppendId, TransactionPart, append_error_to_response_error};
 use crate::groups::classic::ClassicGroup;
-use crate::groups::config::{ConsumerGroupSettings, GroupConfig};
+use crate::groups::config::{ConsumerGroupSettings, GroupConfig, ShareGroupConfig};
 use crate::groups::events::{GroupEvents, PatternFailure};
 use crate::groups::history::Histories;
 use crate::groups::offsets::deleted_topics::TopicCleanup;
@@ -53,10 +53,11 @@ pub struct Coordinator {
     pub(crate) committed: ReplicatedState,
     pub(crate) groups: BTreeMap<GroupId, ClassicGroup>,
     pub(crate) consumer_groups: ConsumerGroupSettings,
+    pub(crate) share_groups: ShareGroupConfig,
     pub(crate) topics: Topics,
-    /// The caller has given the topics. No consumer group is assigned before.
+    /// The caller has given the topics. No group is assigned before.
     pub(crate) are_topics_known: bool,
-    /// The version of the topics that each consumer group was last compared with.
+    /// The version of the topics that each consumer or share group was last compared with.
     pub(crate) seen_topics: BTreeMap<GroupId, i64>,
     pub(crate) histories: Histories,
     pub(crate) timers: Timers<Timer>,
@@ -94,6 +95,7 @@ impl Coordinator {
             committed: ReplicatedState::default(),
             groups: BTreeMap::new(),
             consumer_groups: ConsumerGroupSettings::default(),
+            share_groups: ShareGroupConfig::default(),
             topics: Topics::default(),
             are_topics_known: false,
             seen_topics: BTreeMap::new(),
@@ -176,6 +178,7 @@ impl Coordinator {
             self.revive_group(now, &id);
         }
         self.start_consumer_sessions(now);
+        self.start_share_sessions(now);
         self.start_modern_sessions(now);
         self.schedule_offset_retention(now);
         self.take_effects()
@@ -261,6 +264,9 @@ impl Coordinator {
                 Timer::RebalanceStep(group, member) => {
                     self.expire_rebalance_step(now, &group, &member);
                 }
+                Timer::ShareSession(group, member) => {
+                    self.expire_share_session(now, &group, &member)
+                }
                 Timer::ModernSessions(group) => self.expire_modern_sessions(now, &group),
                 Timer::Commits => self.expire_commits(now),
                 Timer::OffsetRetention => {
@@ -271,7 +277,7 @@ impl Coordinator {
                     self.continue_topic_cleanups(now);
                     break;
                 }
-                Timer::PatternBackoff(..) => {}
+                Timer::PatternBackoff(..) | Timer::ShareStateChange(_) => {}
             }
         }
         self.take_effects()
@@ -488,6 +494,10 @@ impl Coordinator {
             }
         }
         for (waiter, response) in parked {
+            // The caller never gets the requests of this change.
+            if let Some(group) = response.group_with_state_change() {
+                self.timers.cancel(&Timer::ShareStateChange(group.clone()));
+            }
             self.reply(waiter, response.with_error(error));
         }
     }
@@ -496,6 +506,7 @@ impl Coordinator {
     /// back, a new one is gone, and so is one that was to replace a group of a newer protocol.
     fn reconcile_group(&mut self, now: Now, id: &GroupId) {
         self.reconcile_consumer_group(now, id);
+        self.reconcile_share_group(now, id);
         match self.groups.get(id) {
             None => self.revive_group(now, id),
             Some(_) if self.uncommitted.modern_group(id.as_str()).is_some() => {

@@ -6,7 +6,7 @@ use crate::groups::classic::state::GroupState;
 use crate::groups::consumer::state::ConsumerGroupState;
 use crate::groups::coordinator::Coordinator;
 
-/// Classic groups by state, those that only commit offsets among them; consumer groups; offsets.
+/// Classic groups by state, those that only commit offsets among them; other groups; offsets.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub struct GroupCounts {
     pub empty: u64,
@@ -14,6 +14,7 @@ pub struct GroupCounts {
     pub completing_rebalance: u64,
     pub stable: u64,
     pub consumer_groups: ConsumerGroupCounts,
+    pub share_groups: ShareGroupCounts,
     /// Committed offsets, outside of open transactions.
     pub offsets: u64,
 }
@@ -24,6 +25,13 @@ pub struct ConsumerGroupCounts {
     pub empty: u64,
     pub assigning: u64,
     pub reconciling: u64,
+    pub stable: u64,
+}
+
+/// Share groups (KIP-932) by state.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+pub struct ShareGroupCounts {
+    pub empty: u64,
     pub stable: u64,
 }
 
@@ -43,6 +51,10 @@ impl GroupCounts {
             completing_rebalance: self.completing_rebalance + other.completing_rebalance,
             stable: self.stable + other.stable,
             consumer_groups: self.consumer_groups.plus(other.consumer_groups),
+            share_groups: ShareGroupCounts {
+                empty: self.share_groups.empty + other.share_groups.empty,
+                stable: self.share_groups.stable + other.share_groups.stable,
+            },
             offsets: self.offsets + other.offsets,
         }
     }
@@ -94,6 +106,10 @@ impl Coordinator {
                 ConsumerGroupState::Reconciling => &mut counts.consumer_groups.reconciling,
                 ConsumerGroupState::Stable => &mut counts.consumer_groups.stable,
             } += 1;
+        }
+        for group in self.committed.share_groups.values() {
+            let ShareGroupCounts { empty, stable } = &mut counts.share_groups;
+            *if group.has_members() { stable } else { empty } += 1;
         }
         Ok(counts)
     }

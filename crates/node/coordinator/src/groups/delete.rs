@@ -1,5 +1,5 @@
-//! DeleteGroups: deletes groups without members, with their offsets. Share groups are not found:
-//! their state is in a topic that is not served yet.
+//! DeleteGroups: deletes groups without members, with their offsets. A share group that still has
+//! state is COORDINATOR_NOT_AVAILABLE: [`Coordinator::delete_share_offsets`] has to come first.
 
 use std::collections::BTreeSet;
 
@@ -12,7 +12,6 @@ use protocol::wire::EncodeError;
 use crate::groups::classic::state::GroupState;
 use crate::groups::coordinator::Coordinator;
 use crate::groups::pending::Continuation;
-use crate::groups::replicated::modern::ModernGroupType;
 use crate::groups::replicated::offsets::OffsetKey;
 use crate::groups::response::{Caller, Effects, Response};
 use crate::names::GroupId;
@@ -93,9 +92,9 @@ impl Coordinator {
     fn check_delete(&self, id: &GroupId) -> Result<(), ErrorCode> {
         self.check_known(id.as_str())?;
         if let Some(group) = self.uncommitted.modern_group(id.as_str()) {
-            return match group.group_type() {
-                ModernGroupType::Share => Err(ErrorCode::GROUP_ID_NOT_FOUND),
+            return match self.uncommitted.share_groups.get(id) {
                 _ if group.has_members() => Err(ErrorCode::NON_EMPTY_GROUP),
+                Some(group) if group.has_state() => Err(ErrorCode::COORDINATOR_NOT_AVAILABLE),
                 _ => Ok(()),
             };
         }

@@ -21,11 +21,11 @@ impl Record {
         value: GroupMetadataValue,
     ) -> Result<Self, EncodeError> {
         let value = GroupValue::GroupMetadata(value);
-        Self::encode(&group_key(group), Some((&value, Self::GROUP_METADATA_VERSION)))
+        Self::of_group(&group_key(group), Some((&value, Self::GROUP_METADATA_VERSION)))
     }
 
     pub(crate) fn group_tombstone(group: &GroupId) -> Result<Self, EncodeError> {
-        Self::encode(&group_key(group), None)
+        Self::of_group(&group_key(group), None)
     }
 
     pub(crate) fn offset_commit(
@@ -37,34 +37,26 @@ impl Record {
             _ => Self::OFFSET_COMMIT_VERSION_WITH_EXPIRY,
         };
         let value = GroupValue::OffsetCommit(value);
-        Self::encode(&offset_key(key), Some((&value, version)))
+        Self::of_group(&offset_key(key), Some((&value, version)))
     }
 
     pub(crate) fn offset_tombstone(key: &OffsetKey) -> Result<Self, EncodeError> {
-        Self::encode(&offset_key(key), None)
+        Self::of_group(&offset_key(key), None)
     }
 
-    /// A record of a consumer group; none is a tombstone. All of them have one version.
-    pub(crate) fn of_consumer_group(
+    /// A record of a consumer or share group; none is a tombstone. All of them have one version.
+    pub(crate) fn of_modern_group(
         key: &GroupKey,
         value: Option<&GroupValue>,
     ) -> Result<Self, EncodeError> {
-        Self::encode(key, value.map(|value| (value, 0)))
+        Self::of_group(key, value.map(|value| (value, 0)))
     }
 
-    fn encode(key: &GroupKey, value: Option<(&GroupValue, i16)>) -> Result<Self, EncodeError> {
-        let mut key_writer = Writer::new();
-        key.encode(&mut key_writer)?;
-        let value = match value {
-            None => None,
-            Some((value, version)) => {
-                let mut writer = Writer::new();
-                value.encode(&mut writer, version)?;
-                Some(writer.into_parts().0)
-            }
-        };
-        let key = key_writer.into_parts().0;
-        Ok(Self { key, value })
+    fn of_group(key: &GroupKey, value: Option<(&GroupValue, i16)>) -> Result<Self, EncodeError> {
+        Self::encode(
+            |writer| key.encode(writer),
+            value.map(|(value, version)| move |writer: &mut Writer| value.encode(writer, version)),
+        )
     }
 }
 

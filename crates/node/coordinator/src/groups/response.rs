@@ -11,11 +11,15 @@ use protocol::generated::leave_group_response::LeaveGroupResponse;
 use protocol::generated::offset_commit_response::OffsetCommitResponse;
 use protocol::generated::offset_delete_response::OffsetDeleteResponse;
 use protocol::generated::offset_fetch_response::OffsetFetchResponseGroup;
+use protocol::generated::share_group_heartbeat_response::ShareGroupHeartbeatResponse;
 use protocol::generated::sync_group_response::SyncGroupResponse;
 
 use crate::append::Append;
 use crate::groups::events::{GroupEvents, PatternFailure};
+use crate::groups::modern::error::GroupError;
 use crate::groups::removed_member::RemovedMember;
+use crate::groups::share::offsets::StateChange;
+use crate::names::GroupId;
 use crate::waiter::WaiterId;
 
 /// The sender of a request.
@@ -60,6 +64,9 @@ pub enum Response {
     Sync(SyncGroupResponse<'static>),
     Heartbeat(HeartbeatResponse),
     ConsumerHeartbeat(ConsumerGroupHeartbeatResponse<'static>),
+    /// The response, and the partitions that the caller has to initialize.
+    ShareHeartbeat((ShareGroupHeartbeatResponse<'static>, StateChange)),
+    ShareStateChange(Result<StateChange, GroupError>),
     Leave(LeaveGroupResponse<'static>),
     CommitOffsets(OffsetCommitResponse<'static>),
     FetchOffsets(OffsetFetchResponseGroup<'static>),
@@ -90,6 +97,8 @@ try_from_response! {
     Sync: SyncGroupResponse<'static>;
     Heartbeat: HeartbeatResponse;
     ConsumerHeartbeat: ConsumerGroupHeartbeatResponse<'static>;
+    ShareHeartbeat: (ShareGroupHeartbeatResponse<'static>, StateChange);
+    ShareStateChange: Result<StateChange, GroupError>;
     Leave: LeaveGroupResponse<'static>;
     CommitOffsets: OffsetCommitResponse<'static>;
     FetchOffsets: OffsetFetchResponseGroup<'static>;
@@ -125,6 +134,8 @@ impl Response {
             Self::ConsumerHeartbeat(_) => {
                 Self::ConsumerHeartbeat(consumer_heartbeat_error(error, None))
             }
+            Self::ShareHeartbeat(_) => share_heartbeat_error(error, None),
+            Self::ShareStateChange(_) => Self::ShareStateChange(Err(error.into())),
             Self::Leave(_) => Self::Leave(LeaveGroupResponse {
                 error_code: error,
                 ..LeaveGroupResponse::default()
@@ -155,6 +166,14 @@ impl Response {
         }
     }
 
+    /// The share group whose state the caller has to change after this response.
+    pub(crate) fn group_with_state_change(&self) -> Option<&GroupId> {
+        let (Self::ShareHeartbeat((_, change)) | Self::ShareStateChange(Ok(change))) = self else {
+            return None;
+        };
+        change.first().map(|(key, _)| &key.group)
+    }
+
     /// Writes an absent protocol name as empty where the version cannot leave it out (KIP-559).
     pub(crate) fn fit_to_version(mut self, api_version: i16) -> Self {
         if let Self::Join(response) = &mut self {
@@ -181,6 +200,15 @@ pub(crate) fn consumer_heartbeat_error(
         error_message: message.map(Into::into),
         ..ConsumerGroupHeartbeatResponse::default()
     }
+}
+
+pub(crate) fn share_heartbeat_error(error_code: ErrorCode, message: Option<String>) -> Response {
+    let response = ShareGroupHeartbeatResponse {
+        error_code,
+        error_message: message.map(Into::into),
+        ..ShareGroupHeartbeatResponse::default()
+    };
+    Response::ShareHeartbeat((response, StateChange::new()))
 }
 
 pub(crate) fn sync_error(error_code: ErrorCode) -> SyncGroupResponse<'static> {

@@ -18,6 +18,10 @@ pub(crate) enum Timer {
     /// The time in which a member of a consumer group has to take its next step in a rebalance: to
     /// give up partitions, or to join or sync.
     RebalanceStep(GroupId, MemberId),
+    /// The session of a member of a share group.
+    ShareSession(GroupId, MemberId),
+    /// The time in which a change of a share group's state has to finish.
+    ShareStateChange(GroupId),
     /// The sessions of all members of a group whose protocol is not served.
     ModernSessions(GroupId),
     /// The time in which the replicas have to take records.

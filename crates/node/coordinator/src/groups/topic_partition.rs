@@ -27,3 +27,20 @@ pub(crate) fn by_topic<'a>(
     }
     topics
 }
+
+/// The inverse of [`by_topic`].
+pub(crate) fn from_topics<'a>(topics: impl Iterator<Item = (Uuid, &'a [i32])>) -> PartitionSet {
+    let partitions = topics.flat_map(|(topic_id, partitions)| {
+        partitions.iter().map(move |&partition| TopicPartition { topic_id, partition })
+    });
+    partitions.collect()
+}
+
+/// The partitions of one topic.
+pub(crate) fn of_topic(
+    partitions: &PartitionSet,
+    topic_id: Uuid,
+) -> impl Iterator<Item = &TopicPartition> {
+    let bound = |partition| TopicPartition { topic_id, partition };
+    partitions.range(bound(i32::MIN)..=bound(i32::MAX))
+}

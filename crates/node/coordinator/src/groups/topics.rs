@@ -1,4 +1,4 @@
-//! The topics of the cluster, as far as consumer groups assign them.
+//! The topics of the cluster, as far as groups assign them.
 //!
 //! Not the job of this file: following the metadata. The caller gives a new value after each
 //! change. A clone shares its structure, so that all coordinators of a broker can have the same.
@@ -7,6 +7,7 @@ use imbl::OrdMap;
 use protocol::Uuid;
 use twox_hash::XxHash3_64;
 
+use crate::groups::topic_partition::TopicPartition;
 use crate::names::TopicName;
 
 /// The version of the hashed fields of a topic.
@@ -25,6 +26,13 @@ pub struct Topics {
     by_name: OrdMap<TopicName, (Topic, [u8; 8])>,
     names: OrdMap<Uuid, TopicName>,
     version: i64,
+}
+
+impl Topic {
+    pub(crate) fn partitions(self) -> impl Iterator<Item = TopicPartition> {
+        (0..self.partition_count)
+            .map(move |partition| TopicPartition { topic_id: self.id, partition })
+    }
 }
 
 impl Topics {
@@ -57,6 +65,10 @@ impl Topics {
 
     pub(crate) fn with_name(&self, name: &str) -> Option<Topic> {
         self.by_name.get(name).map(|(topic, _)| *topic)
+    }
+
+    pub(crate) fn with_id(&self, id: &Uuid) -> Option<Topic> {
+        self.with_name(self.name_of(id)?.as_str())
     }
 
     pub(crate) fn hash_of(&self, name: &str) -> Option<[u8; 8]> {

@@ -90,7 +90,7 @@ fn records_are_written_as_kafka_writes_them() {
 #[test]
 fn records_of_other_groups_are_kept_and_their_groups_left_alone() {
     let others = [
-        // A share group, and an unknown type.
+        // A share group in the format of Kafka 4.0, and an unknown type.
         record("000b000167", Some("000000000001")),
         record("03e70102", Some("0005ff")),
     ];
@@ -107,9 +107,6 @@ fn records_of_other_groups_are_kept_and_their_groups_left_alone() {
         .collect();
     let expected = others.map(|record| (record.key, record.value.unwrap()));
     assert_eq!(kept, expected);
-    let asked = harness.join_as("", None);
-    let error = harness.join_answer(asked).error_code;
-    assert_eq!(error, ErrorCode::INCONSISTENT_GROUP_PROTOCOL);
     harness.pass(8 * 24 * 3_600_000);
     assert_eq!(harness.coordinator.committed_state().kept_records().count(), 2);
 }

@@ -13,6 +13,7 @@ mod loading;
 mod modern;
 mod offsets;
 mod rebalance;
+mod share;
 mod simulation;
 mod static_members;
 mod transactions;

@@ -80,6 +80,7 @@ fn present(key: Vec<u8>) -> Record {
         5 => &[0, 0, 0, 0, 1, 1, 1, 1, 0, 0, 0, 0, 0, 0],
         7 => &[0, 0, 1, 0],
         8 => &[0, 0, 0, 0, 0, 1, 0, 0, 0, 0, 0, 1, 1, 0],
+        11 => &[0, 0, 0, 0, 0, 1, 0, 0, 0, 0, 0, 0, 0, 0, 0],
         16 => &[0, 0, 1, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0],
         _ => &[0, 0, 0, 0, 0, 1],
     };
@@ -266,6 +267,6 @@ fn a_share_group_keeps_its_id() {
     assert_eq!(error, ErrorCode::INCONSISTENT_GROUP_PROTOCOL);
     let asked = harness.commit("", -1, 3);
     assert_eq!(harness.commit_error(asked), ErrorCode::GROUP_ID_NOT_FOUND);
-    assert_eq!(delete_group(&mut harness), ErrorCode::GROUP_ID_NOT_FOUND);
     assert_eq!(harness.state(), "Dead");
+    assert_eq!(delete_group(&mut harness), ErrorCode::NONE);
 }

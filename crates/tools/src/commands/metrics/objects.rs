@@ -185,6 +185,13 @@ const NAMES: &[(&str, &str, &[&str])] = &[
         ],
     ),
     ("kafka.server", "Request", &["request-time", "throttle-time"]),
+    ("kafka.server", "ShareGroupMetrics", &["RecordAcknowledgementsPerSec"]),
+    (
+        "kafka.server",
+        "SharePartitionMetrics",
+        &["AcquisitionLockTimeoutPerSec", "InFlightMessageCount"],
+    ),
+    ("kafka.server", "ShareSessionCache", &["SharePartitionsCount", "ShareSessionsCount"]),
     ("kafka.server", "broker-metadata-metrics", &["last-applied-record-offset"]),
     ("kafka.server", "client-metrics", &["instance-count"]),
     (
@@ -201,6 +208,7 @@ const NAMES: &[(&str, &str, &[&str])] = &[
             "offset-expiration-count",
             "partition-load-time-avg",
             "partition-load-time-max",
+            "share-group-count",
         ],
     ),
     (
@@ -263,7 +271,8 @@ const QUOTAS: [&str; 6] = [
 ];
 
 /// Keys that Kafka spells differently.
-const KEYS: [(&str, &str); 2] = [("client_id", "client-id"), ("logdirectory", "logDirectory")];
+const KEYS: [(&str, &str); 3] =
+    [("acktype", "ackType"), ("client_id", "client-id"), ("logdirectory", "logDirectory")];
 
 /// The quantiles of Kafka's histograms, and their names.
 const QUANTILES: [(f64, &str); 6] = [

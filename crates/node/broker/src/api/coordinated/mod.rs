@@ -150,7 +150,7 @@ where
 }
 
 /// The response of a coordinator as the one that its request has.
-async fn own<R>(response: oneshot::Receiver<Response>) -> Result<R, RecvError>
+pub(super) async fn own<R>(response: oneshot::Receiver<Response>) -> Result<R, RecvError>
 where
     R: TryFrom<Response, Error = Response>,
 {

@@ -103,8 +103,12 @@ impl GaugeSource for Groups {
         ] {
             exposition.sample(family, &[], count);
         }
-        let consumer = counts.consumer_groups;
-        for (protocol, count) in [("classic", counts.groups()), ("consumer", consumer.groups())] {
+        let (consumer, share) = (counts.consumer_groups, counts.share_groups);
+        for (protocol, count) in [
+            ("classic", counts.groups()),
+            ("consumer", consumer.groups()),
+            ("share", share.empty + share.stable),
+        ] {
             exposition.sample(&families::GROUP_COUNT, &[("protocol", protocol)], count);
         }
         for (state, count) in [
@@ -114,6 +118,9 @@ impl GaugeSource for Groups {
             ("Stable", consumer.stable),
         ] {
             exposition.sample(&families::CONSUMER_GROUP_COUNT, &[("state", state)], count);
+        }
+        for (state, count) in [("Empty", share.empty), ("Stable", share.stable)] {
+            exposition.sample(&families::SHARE_GROUP_COUNT, &[("state", state)], count);
         }
         for (state, count) in [("loading", loading), ("active", active), ("failed", failed)] {
             exposition.sample(&families::NUM_PARTITIONS, &[("state", state)], count);

@@ -1,5 +1,5 @@
-//! Share groups and streams groups with members (KIP-932, KIP-1071), which are not served, as a log
-//! of Apache Kafka may have them. One warning names them when all partitions are loaded.
+//! Streams groups with members (KIP-1071), which are not served, as a log of Apache Kafka may have
+//! them. One warning names them when all partitions are loaded.
 
 use std::sync::{Arc, Mutex};
 
@@ -37,7 +37,7 @@ impl Drop for Loading {
         if !groups.is_empty() {
             let names: Vec<&str> = groups.iter().map(GroupId::as_str).collect();
             warn!(
-                "share groups and streams groups are not served yet, and lose their members when \
+                "streams groups are not served yet, and lose their members when \
                  the sessions end; applications of Kafka Streams can join with \
                  group.protocol=classic then: {}",
                 names.join(", "),

@@ -98,6 +98,7 @@ impl Groups {
         let _all = Loading::new(&self.live_groups);
         self.runtime.apply(applied, delta, image, partitions, |commands| {
             let mut coordinator = Coordinator::new(self.settings.group.clone());
+            coordinator.configure_share_groups(self.settings.share_groups);
             followed.begin(&mut coordinator);
             // The receiver belongs to the task that is about to start.
             let _ = commands.send(Command::KeepOffsetsOf(image.topics().clone()));

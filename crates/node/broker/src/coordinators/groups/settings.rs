@@ -1,7 +1,7 @@
 //! The settings of a node's coordinators, under Kafka's keys. Reading and checking the keys is the
 //! job of `config`.
 
-use coordinator::{ConsumerGroupConfig, ConsumerGroupTimes, GroupConfig, ServerAssignor};
+use coordinator::{ConsumerGroupConfig, GroupConfig, GroupTimes, ServerAssignor, ShareGroupConfig};
 use protocol::compression::Compression;
 use protocol::ids::BrokerId;
 
@@ -19,6 +19,7 @@ pub(crate) struct GroupsSettings {
     /// `offsets.load.buffer.size`: the size of one read of the log, and one batch at least.
     pub load_buffer_bytes: usize,
     pub group: GroupConfig,
+    pub share_groups: ShareGroupConfig,
     /// As the node was started.
     pub consumer_groups: ConsumerGroupsConfig,
 }
@@ -33,6 +34,11 @@ impl From<&BrokerConfig> for GroupsSettings {
             compression: Compression::with_default_level(topic.codec),
             load_buffer_bytes: groups.load_buffer_bytes as usize,
             consumer_groups: groups.consumer.clone(),
+            share_groups: ShareGroupConfig {
+                size_max: groups.share.members_max,
+                session_timeout_ms_max: groups.share.session_timeout_ms_max().unsigned_abs().into(),
+                initialize_retry_interval_ms: groups.share.initialize_retry_interval_ms,
+            },
             group: GroupConfig {
                 session_timeout_ms_min: groups.session_timeout_ms_min,
                 session_timeout_ms_max: groups.session_timeout_ms_max,
@@ -58,7 +64,7 @@ pub(super) fn consumer_groups(config: &ConsumerGroupsConfig) -> ConsumerGroupCon
         pattern_refresh_interval_ms: config.pattern_refresh_interval_ms,
         can_upgrade: config.can_upgrade,
         can_downgrade: config.can_downgrade,
-        times: ConsumerGroupTimes {
+        times: GroupTimes {
             session_timeout_ms: config.session_timeout_ms,
             heartbeat_interval_ms: config.heartbeat_interval_ms,
             assignment_interval_ms: config.assignment_interval_ms,

@@ -5,7 +5,7 @@
 
 use coordinator::{Append, AppendId};
 use protocol::ErrorCode;
-use protocol::ids::LeaderEpoch;
+use protocol::ids::{LeaderEpoch, Offset};
 use protocol::time::Now;
 use storage::producer_state::TransactionGuard;
 
@@ -44,6 +44,9 @@ pub(crate) trait CoordinatorShard: Replays + Send + 'static {
 
     fn execute(&mut self, now: Now, command: Self::Command) -> Vec<ShardAppend>;
 
+    /// An append is in the log from `offset` on, and not yet committed.
+    fn on_appended(&mut self, _id: AppendId, _offset: Offset) {}
+
     fn on_committed(&mut self, now: Now, id: AppendId) -> Vec<ShardAppend>;
 
     fn on_append_failed(&mut self, now: Now, id: AppendId, error: ErrorCode) -> Vec<ShardAppend>;
@@ -53,6 +56,11 @@ pub(crate) trait CoordinatorShard: Replays + Send + 'static {
 
     /// Runs timers that are due, with a bound on the work; the rest stay due.
     fn expire(&mut self, now: Now) -> Vec<ShardAppend>;
+
+    /// The offset below which the log can be deleted, if [`Self::expire`] has found one.
+    fn take_obsolete_end(&mut self) -> Option<Offset> {
+        None
+    }
 
     /// The time of the next call to [`Self::expire`], on the monotonic clock.
     fn next_deadline_ms(&self) -> Option<u64>;

@@ -261,6 +261,10 @@ impl<S: CoordinatorShard> ShardTask<S> {
         }
         let appends = self.shard.expire(self.now());
         self.append_all(appends).await;
+        if let Some(end) = self.shard.take_obsolete_end() {
+            // Does not wait for the followers. After a failure, a later deletion covers this one.
+            let _ = self.parts.partition.delete_records(Some(end), 0).await;
+        }
         if self.shard.next_deadline_ms().is_some_and(|ms| ms <= self.now().monotonic_ms) {
             // Lets connections deliver requests between two steps of long work.
             tokio::task::yield_now().await;
@@ -327,7 +331,10 @@ impl<S: CoordinatorShard> ShardTask<S> {
         };
         let appended = self.parts.partition.append(&mut batches, acknowledgement, &mut self.codecs);
         match appended.await {
-            Ok((_, ack)) => Ok(ack),
+            Ok((appended, ack)) => {
+                self.shard.on_appended(append.id, appended.first_offset);
+                Ok(ack)
+            }
             Err(failure) if is_committed(failure.error_code) => Ok(Ack::Ready),
             Err(failure) => {
                 if let ErrorCode::MESSAGE_TOO_LARGE | ErrorCode::RECORD_LIST_TOO_LARGE =

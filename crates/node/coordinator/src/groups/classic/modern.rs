@@ -1,8 +1,8 @@
-//! Share and streams groups (KIP-932, KIP-1071) in a log that Apache Kafka has written.
+//! Streams groups (KIP-1071) in a log that Apache Kafka has written.
 //!
 //! Heartbeats of their members are not served: as in Kafka, the members in the log are removed a
-//! session after it was loaded. The group is empty then, and the id of a streams group free for a
-//! classic one. Departs from Kafka in that the epoch stays: the next member raises it.
+//! session after it was loaded. The group is empty then, and its id is free for a
+//! classic group. Departs from Kafka in that the epoch stays: the next member raises it.
 
 use protocol::time::Now;
 
@@ -14,17 +14,17 @@ use crate::groups::timer::Timer;
 use crate::names::{GroupId, MemberId};
 
 impl Coordinator {
-    /// Groups of the newer protocols that have members.
+    /// Streams groups that have members.
     pub fn live_modern_groups(&self) -> Vec<GroupId> {
         let groups = self.uncommitted.modern_groups();
-        let kept = groups.filter(|group| group.group_type() != ModernGroupType::Consumer);
+        let kept = groups.filter(|group| group.group_type() == ModernGroupType::Streams);
         let live = kept.filter(|group| group.has_members());
         live.map(|group| group.id().clone()).collect()
     }
 
     pub(crate) fn start_modern_sessions(&mut self, now: Now) {
         let groups = self.uncommitted.modern_groups();
-        let kept = groups.filter(|group| group.group_type() != ModernGroupType::Consumer);
+        let kept = groups.filter(|group| group.group_type() == ModernGroupType::Streams);
         let live = kept.filter(|group| group.has_members());
         for id in live.map(|group| group.id().clone()).collect::<Vec<_>>() {
             let sessions = Timer::ModernSessions(id);

@@ -13,7 +13,7 @@ use protocol::{ErrorCode, Uuid};
 use super::draft::Draft;
 use super::member::{CurrentAssignment, Member};
 use super::reconcile::Reconciliation;
-use crate::groups::config::{ConsumerGroupConfig, ConsumerGroupTimes};
+use crate::groups::config::{ConsumerGroupConfig, GroupTimes};
 use crate::groups::history::{Cause, Trigger};
 use crate::groups::modern::error::GroupError;
 use crate::groups::modern::metadata_hash::metadata_hash;
@@ -40,7 +40,7 @@ pub(crate) struct Heartbeat<'a> {
     /// Whether the sender may know of a topic that matches a regular expression.
     pub(crate) may_describe: &'a dyn Fn(&TopicName) -> bool,
     pub(crate) config: &'a ConsumerGroupConfig,
-    pub(crate) times: &'a ConsumerGroupTimes,
+    pub(crate) times: &'a GroupTimes,
 }
 
 impl Heartbeat<'_> {

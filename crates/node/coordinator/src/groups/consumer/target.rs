@@ -19,7 +19,7 @@ use super::heartbeat::Heartbeat;
 use super::member::Member;
 use crate::groups::config::ConsumerGroupConfig;
 use crate::groups::consumer::assignors::{ServerAssignor, Subscriber, Subscriptions};
-use crate::groups::topic_partition::{NO_PARTITIONS, PartitionSet, TopicPartition, by_topic};
+use crate::groups::topic_partition::{NO_PARTITIONS, PartitionSet, by_topic, from_topics};
 use crate::groups::topics::Topics;
 use crate::names::MemberId;
 
@@ -98,12 +98,7 @@ impl ConsumerGroup {
 }
 
 pub(super) fn from_record(value: &ConsumerGroupTargetAssignmentMemberValue) -> PartitionSet {
-    let topics = value.topic_partitions.iter();
-    let partitions = topics.flat_map(|topic| {
-        let each = topic.partitions.iter();
-        each.map(|partition| TopicPartition { topic_id: topic.topic_id, partition: *partition })
-    });
-    partitions.collect()
+    from_topics(value.topic_partitions.iter().map(|it| (it.topic_id, &*it.partitions)))
 }
 
 pub(super) fn to_record(partitions: &PartitionSet) -> ConsumerGroupTargetAssignmentMemberValue {

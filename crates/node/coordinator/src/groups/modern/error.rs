@@ -4,11 +4,12 @@ use protocol::ErrorCode;
 
 use crate::names::MemberId;
 
+/// The error of a request for a group.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) struct GroupError {
-    pub(crate) code: ErrorCode,
+pub struct GroupError {
+    pub code: ErrorCode,
     /// Left out where the code says it all.
-    pub(crate) message: Option<String>,
+    pub message: Option<String>,
 }
 
 impl GroupError {

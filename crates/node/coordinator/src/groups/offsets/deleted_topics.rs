@@ -82,6 +82,7 @@ impl Coordinator {
                 TopicCleanup { next, topic_ids, end_order }
             }));
             self.continue_topic_cleanups(now);
+            self.forget_deleted_share_topics(now);
         }
         self.take_effects()
     }

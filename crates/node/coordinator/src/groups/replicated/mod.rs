@@ -7,7 +7,7 @@
 //! - [`ReplicatedState::replay`] and [`ReplicatedState::end_transaction`] are the only changes.
 //! - The maps share structure, so that a clone is cheap: a view of one moment.
 //! - Records of types that are not run here are kept as bytes and have no other effect, except that
-//!   share and streams groups are known by id.
+//!   streams groups are known by id.
 
 pub(crate) mod modern;
 pub(crate) mod offsets;
@@ -23,9 +23,9 @@ use protocol::records::TransactionResult;
 use protocol::wire::{DecodeError, Reader};
 
 use crate::groups::consumer::{ConsumerGroup, group_of};
+use crate::groups::share::{self, ShareGroup};
 use crate::names::GroupId;
 use crate::record::Record;
-use modern::KeptGroupType;
 use offsets::{CommittedOffset, OffsetKey, Offsets};
 use stored_group::StoredGroup;
 
@@ -35,7 +35,8 @@ pub struct ReplicatedState {
     pub(crate) groups: OrdMap<GroupId, StoredGroup>,
     pub(crate) offsets: Offsets,
     consumer_groups: OrdMap<GroupId, ConsumerGroup>,
-    kept_groups: OrdMap<GroupId, KeptGroupType>,
+    pub(crate) share_groups: OrdMap<GroupId, ShareGroup>,
+    streams_groups: OrdMap<GroupId, ()>,
     kept: OrdMap<Vec<u8>, Vec<u8>>,
 }
 
@@ -95,9 +96,12 @@ impl ReplicatedState {
                 };
                 self.replay_offset(&key, value, producer_id);
             }
-            (key, value) => match group_of(&key) {
-                Some(id) => self.replay_consumer_group(&id.into(), &key, value.as_ref()),
-                None => self.keep(&key, record),
+            (key, value) => match (group_of(&key), share::group_of(&key)) {
+                (Some(id), _) => self.replay_consumer_group(&id.into(), &key, value.as_ref()),
+                (_, Some(id)) if value.is_some() || record.value.is_none() => {
+                    self.replay_share_group(&id.into(), &key, value.as_ref());
+                }
+                _ => self.keep(&key, record),
             },
         }
         Ok(())
@@ -130,7 +134,8 @@ impl ReplicatedState {
         let mut groups = self.offsets.groups_unlike(&other.offsets);
         groups.extend(unlike(&self.groups, &other.groups).cloned());
         groups.extend(unlike(&self.consumer_groups, &other.consumer_groups).cloned());
-        groups.extend(unlike(&self.kept_groups, &other.kept_groups).cloned());
+        groups.extend(unlike(&self.share_groups, &other.share_groups).cloned());
+        groups.extend(unlike(&self.streams_groups, &other.streams_groups).cloned());
         groups
     }
 
@@ -177,23 +182,25 @@ impl ReplicatedState {
         }
     }
 
+    /// A group is there from its first record to the tombstone of its epoch.
+    fn replay_share_group(&mut self, id: &GroupId, key: &GroupKey, value: Option<&GroupValue>) {
+        if let (GroupKey::ShareGroupMetadata(_), None) = (key, value) {
+            self.share_groups.remove(id);
+        } else if value.is_some() || self.share_groups.contains_key(id) {
+            self.share_groups.entry(id.clone()).or_default().replay(key, value);
+        }
+    }
+
     fn keep(&mut self, key: &GroupKey, record: &Record) {
-        let group = KeptGroupType::of_epoch_key(key);
         match &record.value {
-            Some(value) => {
-                self.kept.insert(record.key.clone(), value.clone());
-                if let Some((group_type, id)) = group {
-                    self.kept_groups.insert(id.into(), group_type);
-                }
-            }
-            None => {
-                self.kept.remove(&record.key);
-                if let Some((group_type, id)) = group
-                    && self.kept_groups.get(id) == Some(&group_type)
-                {
-                    self.kept_groups.remove(id);
-                }
-            }
+            Some(value) => self.kept.insert(record.key.clone(), value.clone()),
+            None => self.kept.remove(&record.key),
+        };
+        if let GroupKey::StreamsGroupMetadata(key) = key {
+            match record.value {
+                Some(_) => self.streams_groups.insert(key.group_id.as_str().into(), ()),
+                None => self.streams_groups.remove(key.group_id.as_str()),
+            };
         }
     }
 }
@@ -216,13 +223,15 @@ fn decode_value(key: &GroupKey, record: &Record) -> Result<Option<GroupValue>, D
         key,
         GroupKey::GroupMetadata(_) | GroupKey::OffsetCommit(_) | GroupKey::LegacyOffsetCommit(_)
     ) || group_of(key).is_some();
+    let decode = |value: &[u8]| {
+        let mut reader = Reader::new(value);
+        let decoded = GroupValue::decode(key.id(), &mut reader)?;
+        reader.expect_end().map(|()| decoded)
+    };
     match &record.value {
-        Some(value) if is_understood => {
-            let mut reader = Reader::new(value);
-            let decoded = GroupValue::decode(key.id(), &mut reader)?;
-            reader.expect_end()?;
-            Ok(Some(decoded))
-        }
+        Some(value) if is_understood => decode(value).map(Some),
+        // The early access of Kafka 4.0 had other formats, which must not stop the load.
+        Some(value) if share::group_of(key).is_some() => Ok(decode(value).ok()),
         _ => Ok(None),
     }
 }

@@ -1,20 +1,27 @@
 //! Groups of the newer protocols: consumer groups (KIP-848), share groups (KIP-932) and streams
 //! groups (KIP-1071).
 //!
-//! Share and streams groups are not run here; their records are kept, and show whether a group has
-//! members. Invariant: each key of their records begins with the record type and the name of the
+//! Streams groups are not run here; their records are kept, and show whether a group has members.
+//! Invariant: each key of their records begins with the record type and the name of the
 //! group, so that they are found by ranges of keys.
 
 use std::ops::Bound;
 
 use imbl::OrdMap;
-use protocol::generated::group::GroupKey;
 
 use super::ReplicatedState;
 use crate::groups::consumer::ConsumerGroup;
 use crate::groups::consumer::draft::Draft;
+use crate::groups::share::ShareGroup;
+use crate::groups::share::draft::ShareDraft;
 use crate::names::GroupId;
 use crate::record::Record;
+
+/// The record types of a streams group's member: current assignment, target assignment, and the
+/// member itself. Kafka refuses to load a log that deletes a member before its assignments.
+const STREAMS_MEMBER_RECORD_TYPES: [i16; 3] = [22, 21, 19];
+/// The other record types of a streams group, in the order in which Kafka deletes them.
+const STREAMS_GROUP_RECORD_TYPES: [i16; 3] = [20, 17, 23];
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum ModernGroupType {
@@ -32,15 +39,9 @@ pub(crate) struct ModernGroup<'a> {
 #[derive(Debug, Clone, Copy)]
 enum Content<'a> {
     Consumer(&'a ConsumerGroup),
-    /// The records of all groups of this type.
-    Kept(KeptGroupType, &'a OrdMap<Vec<u8>, Vec<u8>>),
-}
-
-/// A type of groups that are not run here.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum KeptGroupType {
-    Share,
-    Streams,
+    Share(&'a ShareGroup),
+    /// The kept records of all groups.
+    Streams(&'a OrdMap<Vec<u8>, Vec<u8>>),
 }
 
 impl ModernGroupType {
@@ -50,35 +51,6 @@ impl ModernGroupType {
             Self::Consumer => "consumer",
             Self::Share => "share",
             Self::Streams => "streams",
-        }
-    }
-}
-
-impl KeptGroupType {
-    /// The type and the name of the group, if the key is that of a group's epoch: the record that
-    /// every group has until it is deleted.
-    pub(super) fn of_epoch_key(key: &GroupKey) -> Option<(Self, &str)> {
-        match key {
-            GroupKey::ShareGroupMetadata(key) => Some((Self::Share, &key.group_id)),
-            GroupKey::StreamsGroupMetadata(key) => Some((Self::Streams, &key.group_id)),
-            _ => None,
-        }
-    }
-
-    /// The record types of a member: current assignment, target assignment, and the member itself.
-    /// Kafka refuses to load a log that deletes a member before its assignments.
-    const fn member_record_types(self) -> [i16; 3] {
-        match self {
-            Self::Share => [14, 13, 10],
-            Self::Streams => [22, 21, 19],
-        }
-    }
-
-    /// The other record types of a group, in the order in which Kafka deletes them.
-    const fn group_record_types(self) -> [i16; 3] {
-        match self {
-            Self::Share => [12, 15, 11],
-            Self::Streams => [20, 17, 23],
         }
     }
 }
@@ -100,27 +72,30 @@ impl ReplicatedState {
         if let Some((id, group)) = self.consumer_groups.get_key_value(id) {
             return Some(ModernGroup { id, content: Content::Consumer(group) });
         }
-        let (id, group_type) = self.kept_groups.get_key_value(id)?;
-        Some(ModernGroup { id, content: Content::Kept(*group_type, &self.kept) })
+        if let Some((id, group)) = self.share_groups.get_key_value(id) {
+            return Some(ModernGroup { id, content: Content::Share(group) });
+        }
+        let (id, ()) = self.streams_groups.get_key_value(id)?;
+        Some(ModernGroup { id, content: Content::Streams(&self.kept) })
     }
 
-    /// The first id of a group of the newer protocols from a bound on.
+    /// The first id of a consumer or streams group from a bound on.
     pub(crate) fn first_modern_group_id(&self, from: Bound<&GroupId>) -> Option<&GroupId> {
         let range = (from, Bound::Unbounded);
         let consumer = self.consumer_groups.range::<_, GroupId>(range).next().map(|(id, _)| id);
-        let kept = self.kept_groups.range::<_, GroupId>(range).next().map(|(id, _)| id);
-        consumer.into_iter().chain(kept).min()
+        let streams = self.streams_groups.range::<_, GroupId>(range).next().map(|(id, _)| id);
+        consumer.into_iter().chain(streams).min()
     }
 
     pub(crate) fn modern_groups(&self) -> impl Iterator<Item = ModernGroup<'_>> {
         let consumer = self.consumer_groups.iter();
         let consumer =
             consumer.map(|(id, group)| ModernGroup { id, content: Content::Consumer(group) });
-        let kept = self.kept_groups.iter().map(|(id, group_type)| ModernGroup {
-            id,
-            content: Content::Kept(*group_type, &self.kept),
-        });
-        consumer.chain(kept)
+        let share = self.share_groups.iter();
+        let share = share.map(|(id, group)| ModernGroup { id, content: Content::Share(group) });
+        let streams = self.streams_groups.keys();
+        let streams = streams.map(|id| ModernGroup { id, content: Content::Streams(&self.kept) });
+        consumer.chain(share).chain(streams)
     }
 }
 
@@ -132,8 +107,8 @@ impl<'a> ModernGroup<'a> {
     pub(crate) const fn group_type(&self) -> ModernGroupType {
         match self.content {
             Content::Consumer(_) => ModernGroupType::Consumer,
-            Content::Kept(KeptGroupType::Share, _) => ModernGroupType::Share,
-            Content::Kept(KeptGroupType::Streams, _) => ModernGroupType::Streams,
+            Content::Share(_) => ModernGroupType::Share,
+            Content::Streams(_) => ModernGroupType::Streams,
         }
     }
 
@@ -142,16 +117,18 @@ impl<'a> ModernGroup<'a> {
     pub(crate) fn state_name(&self) -> &'static str {
         match self.content {
             Content::Consumer(group) => group.state().name(),
-            Content::Kept(..) if self.has_members() => "Stable",
-            Content::Kept(..) => "Empty",
+            Content::Share(group) => group.state_name(),
+            Content::Streams(_) if self.has_members() => "Stable",
+            Content::Streams(_) => "Empty",
         }
     }
 
     pub(crate) fn has_members(&self) -> bool {
         match self.content {
             Content::Consumer(group) => group.has_members(),
-            Content::Kept(group_type, kept) => {
-                let mut types = group_type.member_record_types().into_iter();
+            Content::Share(group) => group.has_members(),
+            Content::Streams(kept) => {
+                let mut types = STREAMS_MEMBER_RECORD_TYPES.into_iter();
                 types.any(|record_type| self.keys(kept, record_type).next().is_some())
             }
         }
@@ -161,7 +138,7 @@ impl<'a> ModernGroup<'a> {
     pub(crate) fn empty_since_ms(&self) -> Option<i64> {
         match self.content {
             Content::Consumer(group) => group.empty_since_ms(),
-            Content::Kept(..) => None,
+            Content::Share(_) | Content::Streams(_) => None,
         }
     }
 
@@ -169,16 +146,16 @@ impl<'a> ModernGroup<'a> {
     pub(crate) fn is_subscribed(&self, topic: &str) -> bool {
         match self.content {
             Content::Consumer(group) => group.is_subscribed(topic),
-            Content::Kept(..) => self.has_members(),
+            Content::Share(_) | Content::Streams(_) => self.has_members(),
         }
     }
 
     /// The records that remove all members of a group that is not run here.
     pub(crate) fn kept_member_tombstones(&self) -> Vec<Record> {
-        let Content::Kept(group_type, kept) = self.content else {
+        let Content::Streams(kept) = self.content else {
             return Vec::new();
         };
-        let types = group_type.member_record_types().into_iter();
+        let types = STREAMS_MEMBER_RECORD_TYPES.into_iter();
         let keys = types.flat_map(|record_type| self.keys(kept, record_type));
         keys.cloned().map(tombstone).collect()
     }
@@ -191,11 +168,16 @@ impl<'a> ModernGroup<'a> {
                 let mut draft = Draft::new(self.id.clone(), group.clone());
                 draft.delete();
                 let changes = draft.into_changes().into_iter();
-                let tombstones = changes.map(|(key, _)| Record::of_consumer_group(&key, None));
+                let tombstones = changes.map(|(key, _)| Record::of_modern_group(&key, None));
                 tombstones.map(|it| it.expect("records with these names were read")).collect()
             }
-            Content::Kept(group_type, _) => {
-                let types = group_type.group_record_types().into_iter();
+            Content::Share(group) => {
+                let mut draft = ShareDraft::new(self.id.clone(), group.clone());
+                draft.delete();
+                draft.into_records().expect("records with this name were read")
+            }
+            Content::Streams(_) => {
+                let types = STREAMS_GROUP_RECORD_TYPES.into_iter();
                 types.map(|record_type| tombstone(self.key_prefix(record_type))).collect()
             }
         }

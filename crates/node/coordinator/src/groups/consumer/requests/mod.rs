@@ -47,7 +47,7 @@ impl Coordinator {
     }
 
     /// The error for members as long as the group, or the topics to assign, are not known.
-    fn check_assignable(&self, id: &GroupId) -> Result<(), ErrorCode> {
+    pub(crate) fn check_assignable(&self, id: &GroupId) -> Result<(), ErrorCode> {
         self.check_known(id.as_str())?;
         match self.are_topics_known {
             true => Ok(()),
@@ -92,7 +92,7 @@ impl Coordinator {
         };
         self.events().consumer_group_epochs += changes.iter().filter(has_epoch).count() as u64;
         let changes = changes.iter();
-        let changes = changes.map(|(key, value)| Record::of_consumer_group(key, value.as_ref()));
+        let changes = changes.map(|(key, value)| Record::of_modern_group(key, value.as_ref()));
         let records = changes.collect::<Result<Vec<_>, EncodeError>>().map(|changes| {
             records.extend(changes);
             records

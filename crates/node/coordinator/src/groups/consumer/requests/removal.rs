@@ -63,7 +63,7 @@ impl Coordinator {
         self.record_triggers(now, id, &mut draft);
         draft.delete();
         let changes = draft.into_changes().into_iter();
-        let records = changes.map(|(key, value)| Record::of_consumer_group(&key, value.as_ref()));
+        let records = changes.map(|(key, value)| Record::of_modern_group(&key, value.as_ref()));
         let records = records.chain([Ok(classic_group)]).collect();
         self.append(now, vec![id.clone()], records, Continuation::Nothing, parked);
         self.revive_group(now, id);

@@ -8,6 +8,7 @@ import java.nio.charset.StandardCharsets;
 import java.util.zip.CRC32C;
 import org.apache.kafka.common.compress.Compression;
 import org.apache.kafka.common.message.FetchResponseData;
+import org.apache.kafka.common.message.ShareFetchResponseData;
 import org.apache.kafka.common.protocol.ApiMessage;
 import org.apache.kafka.common.record.internal.CompressionType;
 import org.apache.kafka.common.record.TimestampType;
@@ -120,6 +121,11 @@ final class Batches {
 
     /** Puts the batches of a fetch into its JSON, which by itself has only their size. */
     static void show(ApiMessage response, ObjectNode json) {
+        if (response instanceof ShareFetchResponseData share) {
+            var partitions = share.responses().stream().flatMap(topic -> topic.partitions().stream()).iterator();
+            json.get("responses").forEach(topic -> topic.get("partitions").forEach(
+                partition -> show((MemoryRecords) partitions.next().records(), (ObjectNode) partition)));
+        }
         if (!(response instanceof FetchResponseData fetch)) {
             return;
         }

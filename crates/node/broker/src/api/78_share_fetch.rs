@@ -1,0 +1,147 @@
+//! ShareFetch (key 78), versions 1 and 2: acknowledges records, and acquires others (KIP-932).
+//!
+//! - READ on the group and on each topic.
+//! - The response waits until the acknowledgements are stored. It has only partitions with
+//!   acknowledgements, records or an error.
+//! - A fetch that renews locks or closes the session acquires nothing.
+//! - `BatchSize` is ignored: each range of acquired records is as long as possible.
+//! - A throttled client still gets its records. Kafka keeps them locked and sends none.
+
+#[path = "78_share_fetch/acquiring.rs"]
+mod acquiring;
+#[path = "78_share_fetch/response.rs"]
+mod response;
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use net::server::Handled;
+use protocol::ErrorCode;
+use protocol::generated::{ShareFetchRequest, ShareFetchResponse};
+use replica::share::Acknowledgement;
+use storage::directories::TopicIdPartition;
+
+use super::share_groups::{check_member, settings_of};
+use super::share_sessions::{Acknowledgements, Resolver};
+use crate::api::{Call, Unanswerable, answer, later};
+use crate::broker::Broker;
+use crate::connection_state::ConnectionState;
+use crate::shares::{FINAL_EPOCH, INITIAL_EPOCH, Session};
+use acquiring::{Limits, ShareFetch, Target};
+
+/// The acquire mode in which `MaxRecords` is strict (KIP-1206).
+const RECORD_LIMIT: i8 = 1;
+/// A session with more unknown partitions ends, so that a client cannot grow it without bound.
+const UNKNOWN_COUNT_MAX: usize = 1_000;
+
+pub(super) async fn handle(broker: Arc<Broker>, call: Call) -> Result<Handled, Unanswerable> {
+    let request: ShareFetchRequest<'_> = call.decode()?;
+    let wait = Duration::from_millis(u64::try_from(request.max_wait_ms).unwrap_or(0));
+    let acknowledgements = acknowledgements_of(&request);
+    let session = match session_of(&broker, &call, &request, &acknowledgements) {
+        Ok(session) => session,
+        Err(error_code) => return Ok(refuse(&broker, &call, error_code, wait)),
+    };
+    let settings = settings_of(&broker, request.group_id.as_deref().unwrap_or_default());
+    let mut resolver = Resolver::new(&broker, &call.context);
+    let acknowledged =
+        acknowledgements.apply(&mut resolver, &session, &settings, request.is_renew_ack);
+    let ids = update_session(&session, &request).into_iter();
+    let mut targets: Vec<_> = ids.map(|id| Target::new(id, resolver.find(id))).collect();
+    let unknown_count = targets.iter().filter(|target| target.is_unknown()).count();
+    if request.share_session_epoch == FINAL_EPOCH || unknown_count > UNKNOWN_COUNT_MAX {
+        broker.shares.sessions.close(&session);
+    }
+    if request.share_session_epoch == FINAL_EPOCH || request.is_renew_ack {
+        targets.clear();
+    }
+    let limits = limits_of(&broker, &call, &request);
+    let (context, throttle) = (call.context.clone(), call.throttle);
+    let mut fetch = ShareFetch { broker, context, throttle, session, settings, limits, targets };
+    Ok(later(async move {
+        fetch.acquire(wait).await;
+        fetch.session.on_fetch_ended();
+        fetch.respond(acknowledged.await)
+    }))
+}
+
+fn acknowledgements_of(request: &ShareFetchRequest<'_>) -> Acknowledgements {
+    let mut acknowledgements = Acknowledgements::default();
+    for topic in &request.topics {
+        for entry in topic.partitions.iter().filter(|it| !it.acknowledgement_batches.is_empty()) {
+            let id =
+                TopicIdPartition { topic_id: topic.topic_id, partition: entry.partition_index };
+            let batches = entry.acknowledgement_batches.iter().map(|it| Acknowledgement {
+                first_offset: it.first_offset,
+                last_offset: it.last_offset,
+                types: it.acknowledge_types.clone(),
+            });
+            acknowledgements.add(id, batches);
+        }
+    }
+    acknowledgements
+}
+
+/// Checks a request, and opens or resumes its session.
+fn session_of(
+    broker: &Broker,
+    call: &Call,
+    request: &ShareFetchRequest<'_>,
+    acknowledgements: &Acknowledgements,
+) -> Result<Arc<Session>, ErrorCode> {
+    let group = request.group_id.as_deref().ok_or(ErrorCode::INVALID_REQUEST)?;
+    let member = request.member_id.as_deref().unwrap_or_default();
+    check_member(broker, &call.context, group, member)?;
+    let limits = [request.max_bytes, request.min_bytes, request.max_records, request.max_wait_ms];
+    let is_opening = request.share_session_epoch == INITIAL_EPOCH;
+    if request.is_renew_ack && limits != [0; 4] || is_opening && !acknowledgements.is_empty() {
+        return Err(ErrorCode::INVALID_REQUEST);
+    }
+    if !is_opening {
+        return broker.shares.sessions.resume(group, member, request.share_session_epoch);
+    }
+    let guard = broker.shares.sessions.open(group, member)?;
+    let session = Arc::clone(&guard.session);
+    let guards = &mut ConnectionState::of(&call.context.connection).share_sessions;
+    guards.retain(|guard| guard.session.is_open());
+    guards.push(guard);
+    Ok(session)
+}
+
+fn update_session(session: &Session, request: &ShareFetchRequest<'_>) -> Vec<TopicIdPartition> {
+    let id = |topic_id, partition| TopicIdPartition { topic_id, partition };
+    let added = request.topics.iter().flat_map(|topic| {
+        topic.partitions.iter().map(move |it| id(topic.topic_id, it.partition_index))
+    });
+    let forgotten = request.forgotten_topics_data.iter().flat_map(|topic| {
+        topic.partitions.iter().map(move |partition| id(topic.topic_id, *partition))
+    });
+    session.update(added, forgotten)
+}
+
+fn limits_of(broker: &Broker, call: &Call, request: &ShareFetchRequest<'_>) -> Limits {
+    let bytes_max = usize::try_from(request.max_bytes).unwrap_or(0).min(broker.fetch_bytes_max);
+    let quota_bytes = broker.quotas.fetch_bytes_max(&call.context).max(1);
+    let bytes_max = bytes_max.min(quota_bytes);
+    Limits {
+        bytes_max,
+        bytes_min: usize::try_from(request.min_bytes).unwrap_or(0).min(bytes_max),
+        records_max: request.max_records.into(),
+        is_record_limit: request.share_acquire_mode == RECORD_LIMIT,
+    }
+}
+
+/// A client that gets no session waits as for an empty fetch, since it retries immediately.
+fn refuse(broker: &Broker, call: &Call, error_code: ErrorCode, wait: Duration) -> Handled {
+    let is_delayed = error_code == ErrorCode::SHARE_SESSION_LIMIT_REACHED;
+    let delay = is_delayed.then(|| broker.environment.timers.sleep(wait));
+    let (context, throttle) = (call.context.clone(), call.throttle);
+    let throttle_time_ms = call.throttle_time_ms();
+    later(async move {
+        if let Some(delay) = delay {
+            delay.await;
+        }
+        let response = ShareFetchResponse { throttle_time_ms, error_code, ..Default::default() };
+        answer(&context, &response, throttle)
+    })
+}

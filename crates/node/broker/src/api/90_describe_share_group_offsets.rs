@@ -1,0 +1,214 @@
+//! DescribeShareGroupOffsets (key 90), versions 0 and 1: the start offsets and the lag of share
+//! groups (KIP-932, KIP-1226).
+//!
+//! - DESCRIBE on the group and on each topic. Without a list of topics, those that the client may
+//!   not describe are left out.
+//! - A group, topic or partition that is named several times is described once.
+//! - A share coordinator that does not respond gives an error. Kafka reports no start offset then.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+use std::time::Duration;
+
+use coordinator::share_state::{SharePartitionKey, ShareState, StateRequest};
+use coordinator::{Coordinator, GroupId};
+use metadata::topic_names::SHARE_GROUP_STATE;
+use net::request_context::RequestContext;
+use net::server::Handled;
+use protocol::generated::describe_share_group_offsets_response::{
+    DescribeShareGroupOffsetsResponseGroup as GroupEntry,
+    DescribeShareGroupOffsetsResponsePartition as PartitionEntry,
+    DescribeShareGroupOffsetsResponseTopic as TopicEntry,
+};
+use protocol::generated::list_offsets_request::{ListOffsetsPartition, ListOffsetsTopic};
+use protocol::generated::{
+    DescribeShareGroupOffsetsRequest, DescribeShareGroupOffsetsResponse, ListOffsetsRequest,
+};
+use protocol::ids::BrokerId;
+use protocol::{ErrorCode, Uuid};
+use tokio::sync::oneshot::error::RecvError;
+
+use super::coordinated::later;
+use super::share_groups::{check_group, message_of};
+use crate::api::{Call, Unanswerable};
+use crate::authorisation::{Operation, Resource};
+use crate::broker::Broker;
+
+const LEADER_TIMEOUT: Duration = Duration::from_secs(5);
+/// The timestamp in ListOffsets for the end of a partition.
+const LATEST: i64 = -1;
+
+/// The partitions of each topic.
+type Selection = BTreeMap<String, BTreeSet<i32>>;
+
+pub(super) async fn handle(broker: Arc<Broker>, call: Call) -> Result<Handled, Unanswerable> {
+    let request: DescribeShareGroupOffsetsRequest<'_> = call.decode()?;
+    let (context, throttle_time_ms) = (call.context.clone(), call.throttle_time_ms());
+    let mut selections: BTreeMap<GroupId, Option<Selection>> = BTreeMap::new();
+    for group in request.groups {
+        let selection =
+            selections.entry((*group.group_id).into()).or_insert(Some(Selection::new()));
+        match (selection, group.topics) {
+            (Some(selection), Some(topics)) => {
+                for topic in topics {
+                    selection
+                        .entry(topic.topic_name.into_owned())
+                        .or_default()
+                        .extend(topic.partitions);
+                }
+            }
+            (selection, _) => *selection = None,
+        }
+    }
+    Ok(later(context.clone(), call.throttle, async move {
+        let mut groups = Vec::new();
+        for (id, selection) in selections {
+            let mut entry = GroupEntry { group_id: id.to_string().into(), ..GroupEntry::default() };
+            match select(&broker, &context, &id, selection).await? {
+                Ok(selection) => {
+                    for (name, partitions) in selection {
+                        entry
+                            .topics
+                            .push(describe_topic(&broker, &context, &id, name, partitions).await);
+                    }
+                }
+                Err(error_code) => entry.error_code = error_code,
+            }
+            groups.push(entry);
+        }
+        Ok(DescribeShareGroupOffsetsResponse { throttle_time_ms, groups })
+    }))
+}
+
+/// The partitions to describe: those of the request, or else all that are initialized.
+async fn select(
+    broker: &Broker,
+    context: &RequestContext,
+    id: &GroupId,
+    requested: Option<Selection>,
+) -> Result<Result<Selection, ErrorCode>, RecvError> {
+    let checked = check_group(broker, context, Operation::Describe, id.as_str());
+    if checked.is_err() || requested.is_some() {
+        return Ok(checked.map(|()| requested.unwrap_or_default()));
+    }
+    let (partition, id) = (broker.groups.partition_for(id.as_str()), id.clone());
+    let initialized = move |it: &Coordinator| it.initialized_share_partitions(id.as_str());
+    let initialized = broker.groups.look(partition, initialized).await?;
+    let published = broker.metadata.current();
+    Ok(initialized.map(|partitions| {
+        let mut selection = Selection::new();
+        for (topic_id, partition) in partitions {
+            if let Some(topic) = published.image.topics().by_id(topic_id) {
+                selection.entry(topic.name.to_string()).or_default().insert(partition);
+            }
+        }
+        selection.retain(|name, _| {
+            broker.authorise_silently(context, Operation::Describe, Resource::Topic(name))
+        });
+        selection
+    }))
+}
+
+async fn describe_topic(
+    broker: &Broker,
+    context: &RequestContext,
+    group: &GroupId,
+    name: String,
+    indexes: BTreeSet<i32>,
+) -> TopicEntry<'static> {
+    let published = broker.metadata.current();
+    let is_allowed = broker.authorise(context, Operation::Describe, Resource::Topic(&name));
+    let error_code =
+        if is_allowed { ErrorCode::NONE } else { ErrorCode::TOPIC_AUTHORIZATION_FAILED };
+    let mut entries: BTreeMap<_, _> =
+        indexes.iter().map(|it| (*it, without_offset(*it, error_code))).collect();
+    let topics = published.image.topics();
+    let topic = topics.by_name(&name).filter(|_| is_allowed);
+    let may_have_state = !group.as_str().is_empty() && topics.by_name(SHARE_GROUP_STATE).is_some();
+    if let Some(topic) = topic.filter(|_| may_have_state) {
+        let requests =
+            indexes.iter().filter(|it| topic.partitions.contains_key(*it)).map(|&partition| {
+                let key = SharePartitionKey { group: group.clone(), topic_id: topic.id, partition };
+                (key, StateRequest::Summarize)
+            });
+        let mut by_leader: BTreeMap<i32, BTreeMap<i32, Arc<ShareState>>> = BTreeMap::new();
+        for (SharePartitionKey { partition, .. }, result) in
+            broker.shares.state.send_all(requests.collect()).await
+        {
+            match result {
+                Ok(state) if state.start_offset < 0 => {}
+                Ok(state) => {
+                    let leader = topic.partitions[&partition].leader;
+                    by_leader.entry(leader).or_default().insert(partition, state);
+                }
+                Err(error_code) => {
+                    entries.insert(partition, without_offset(partition, error_code));
+                }
+            }
+        }
+        for (leader, states) in by_leader {
+            let ends =
+                end_offsets(broker, BrokerId(leader), &name, states.keys().copied().collect())
+                    .await;
+            for (index, state) in states {
+                entries.insert(
+                    index,
+                    with_lag(index, &state, ends.as_ref().and_then(|it| it.get(&index))),
+                );
+            }
+        }
+    }
+    TopicEntry {
+        topic_id: topic.map_or(Uuid::ZERO, |topic| topic.id),
+        topic_name: name.into(),
+        partitions: entries.into_values().collect(),
+    }
+}
+
+/// The end offsets that a leader reports; none if it does not respond.
+async fn end_offsets(
+    broker: &Broker,
+    leader: BrokerId,
+    topic: &str,
+    indexes: Vec<i32>,
+) -> Option<BTreeMap<i32, i64>> {
+    let partitions = indexes.into_iter().map(|partition_index| ListOffsetsPartition {
+        partition_index,
+        timestamp: LATEST,
+        ..ListOffsetsPartition::default()
+    });
+    let topics = vec![ListOffsetsTopic { name: topic.into(), partitions: partitions.collect() }];
+    let request = ListOffsetsRequest { replica_id: -1, topics, ..ListOffsetsRequest::default() };
+    let response = broker.shares.leaders.ask(leader, LEADER_TIMEOUT, |_| request).await.ok()?;
+    let partitions = response.decode().ok()?.topics.into_iter().flat_map(|topic| topic.partitions);
+    let found = partitions.filter(|partition| partition.error_code == ErrorCode::NONE);
+    Some(found.map(|partition| (partition.partition_index, partition.offset)).collect())
+}
+
+/// The lag is -1 if the end offset or the number of completed records is unknown.
+fn with_lag(
+    partition_index: i32,
+    state: &ShareState,
+    end: Option<&i64>,
+) -> PartitionEntry<'static> {
+    let done_end = state.start_offset.saturating_add(state.delivery_complete_count.into());
+    let end = end.filter(|_| state.delivery_complete_count >= 0);
+    PartitionEntry {
+        partition_index,
+        start_offset: state.start_offset,
+        leader_epoch: state.leader_epoch,
+        lag: end.map_or(-1, |end| end.saturating_sub(done_end).max(0)),
+        ..PartitionEntry::default()
+    }
+}
+
+fn without_offset(partition_index: i32, error_code: ErrorCode) -> PartitionEntry<'static> {
+    let (start_offset, error_message) = (-1, message_of(error_code));
+    PartitionEntry {
+        partition_index,
+        start_offset,
+        error_code,
+        error_message,
+        ..Default::default()
+    }
+}

@@ -1,0 +1,91 @@
+//! DeleteShareGroupOffsets (key 92), version 0: deletes the state that a share group without
+//! members has for topics (KIP-932).
+//!
+//! - DELETE on the group, and READ on each topic.
+//! - A topic that is named several times counts once.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+
+use net::server::Handled;
+use protocol::generated::delete_share_group_offsets_response as response;
+use protocol::generated::{DeleteShareGroupOffsetsRequest, DeleteShareGroupOffsetsResponse};
+use protocol::{ErrorCode, Uuid};
+
+use super::coordinated::later;
+use super::share_groups::{change_state, check_group, message_of};
+use crate::api::{Call, Unanswerable};
+use crate::authorisation::{Operation, Resource};
+use crate::broker::Broker;
+
+type TopicEntry = response::DeleteShareGroupOffsetsResponseTopic<'static>;
+
+pub(super) async fn handle(broker: Arc<Broker>, call: Call) -> Result<Handled, Unanswerable> {
+    let request: DeleteShareGroupOffsetsRequest<'_> = call.decode()?;
+    let base = DeleteShareGroupOffsetsResponse {
+        throttle_time_ms: call.throttle_time_ms(),
+        ..Default::default()
+    };
+    if let Err(error_code) =
+        check_group(&broker, &call.context, Operation::Delete, &request.group_id)
+    {
+        let error_message = message_of(error_code);
+        return call.answer(&DeleteShareGroupOffsetsResponse { error_code, error_message, ..base });
+    }
+    let published = broker.metadata.current();
+    let names: BTreeSet<&str> = request.topics.iter().map(|topic| &*topic.topic_name).collect();
+    let topics = names.into_iter().map(|name| {
+        let found = match published.image.topics().by_name(name) {
+            _ if !broker.authorise(&call.context, Operation::Read, Resource::Topic(name)) => {
+                Err(ErrorCode::TOPIC_AUTHORIZATION_FAILED)
+            }
+            topic => topic.map(|topic| topic.id).ok_or(ErrorCode::UNKNOWN_TOPIC_OR_PARTITION),
+        };
+        (name.to_owned(), found)
+    });
+    let topics: Vec<_> = topics.collect();
+    let topic_ids: BTreeSet<Uuid> = topics.iter().filter_map(|(_, found)| found.ok()).collect();
+    let changed = change_state(&broker, (*request.group_id).into(), move |it, now, waiter, id| {
+        it.delete_share_offsets(now, waiter, id, Some(&topic_ids))
+    });
+    Ok(later(call.context.clone(), call.throttle, async move {
+        let mut errors: BTreeMap<Uuid, ErrorCode> = BTreeMap::new();
+        match changed.await? {
+            Ok(results) => {
+                for (key, error_code) in results {
+                    let first = errors.entry(key.topic_id).or_insert(error_code);
+                    if *first == ErrorCode::NONE {
+                        *first = error_code;
+                    }
+                }
+            }
+            Err(error) => {
+                let error_message = error.message.map(Into::into).or(message_of(error.code));
+                return Ok(DeleteShareGroupOffsetsResponse {
+                    error_code: error.code,
+                    error_message,
+                    ..base
+                });
+            }
+        }
+        let responses = topics.into_iter().map(|(name, found)| entry_of(name, found, &errors));
+        Ok(DeleteShareGroupOffsetsResponse { responses: responses.collect(), ..base })
+    }))
+}
+
+/// `errors` has the result of each topic that had state.
+fn entry_of(
+    name: String,
+    found: Result<Uuid, ErrorCode>,
+    errors: &BTreeMap<Uuid, ErrorCode>,
+) -> TopicEntry {
+    let (topic_id, error_code, error_message) = match found.map(|id| (id, errors.get(&id))) {
+        Ok((topic_id, Some(error_code))) => (topic_id, *error_code, message_of(*error_code)),
+        Ok((_, None)) => {
+            let message = Some("There is no offset information to delete.".into());
+            (Uuid::ZERO, ErrorCode::UNKNOWN_TOPIC_OR_PARTITION, message)
+        }
+        Err(error_code) => (Uuid::ZERO, error_code, message_of(error_code)),
+    };
+    TopicEntry { topic_name: name.into(), topic_id, error_code, error_message }
+}

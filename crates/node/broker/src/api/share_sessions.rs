@@ -1,0 +1,120 @@
+//! The common parts of ShareFetch and ShareAcknowledge: finding partitions, and acknowledging.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use config::ShareGroupSettings;
+use net::request_context::RequestContext;
+use protocol::{ErrorCode, Uuid};
+use replica::share::Acknowledgement;
+use storage::directories::TopicIdPartition;
+
+use super::leader_hints::{Leader, LeaderHints};
+use crate::authorisation::{Operation, Resource};
+use crate::broker::Broker;
+use crate::metadata_cache::Published;
+use crate::partitions::LocalPartition;
+use crate::shares::{AcknowledgeFailure, Session};
+
+/// The acknowledgements of a request. Those of a partition that is named twice are joined.
+#[derive(Default)]
+pub(super) struct Acknowledgements(BTreeMap<TopicIdPartition, Vec<Acknowledgement>>);
+
+/// Finds the partitions of one request, and authorizes each topic once.
+pub(super) struct Resolver<'a> {
+    broker: &'a Broker,
+    context: &'a RequestContext,
+    published: Arc<Published>,
+    readable: BTreeMap<Uuid, bool>,
+}
+
+impl Acknowledgements {
+    pub(super) fn add(&mut self, id: TopicIdPartition, all: impl Iterator<Item = Acknowledgement>) {
+        self.0.entry(id).or_default().extend(all);
+    }
+
+    pub(super) fn is_empty(&self) -> bool {
+        self.0.is_empty()
+    }
+
+    /// Applies them now. The future has the result of each partition once all are stored.
+    pub(super) fn apply(
+        self,
+        resolver: &mut Resolver<'_>,
+        session: &Session,
+        settings: &ShareGroupSettings,
+        is_renewal: bool,
+    ) -> impl Future<Output = Vec<(TopicIdPartition, Option<AcknowledgeFailure>)>> + Send + use<>
+    {
+        let mut apply = |id, all: &[Acknowledgement]| {
+            Acknowledgement::check_all(all, is_renewal).map_err(AcknowledgeFailure::Refused)?;
+            let partition = resolver.find(id).map_err(AcknowledgeFailure::Failed)?;
+            match session.held(id) {
+                _ if all.is_empty() => Ok(None),
+                Some(share) if share.serves(&partition) => {
+                    share.acknowledge(settings, &session.member, all)
+                }
+                None if partition.is_leader() => {
+                    Err(AcknowledgeFailure::Failed(ErrorCode::UNKNOWN_TOPIC_OR_PARTITION))
+                }
+                _ => Err(AcknowledgeFailure::Failed(ErrorCode::NOT_LEADER_OR_FOLLOWER)),
+            }
+        };
+        let applied: Vec<_> = self.0.iter().map(|(id, all)| (*id, apply(*id, all))).collect();
+        async move {
+            let mut results = Vec::new();
+            for (id, applied) in applied {
+                let failure = match applied {
+                    Ok(Some(stored)) => {
+                        let stored = stored.await.unwrap_or(Err(ErrorCode::NOT_LEADER_OR_FOLLOWER));
+                        stored.err().map(AcknowledgeFailure::Failed)
+                    }
+                    other => other.err(),
+                };
+                results.push((id, failure));
+            }
+            results
+        }
+    }
+}
+
+impl<'a> Resolver<'a> {
+    pub(super) fn new(broker: &'a Broker, context: &'a RequestContext) -> Self {
+        Self { broker, context, published: broker.metadata.current(), readable: BTreeMap::new() }
+    }
+
+    /// The replica on this broker, whatever its role.
+    pub(super) fn find(&mut self, id: TopicIdPartition) -> Result<Arc<LocalPartition>, ErrorCode> {
+        let topic = self.published.image.topics().by_id(id.topic_id);
+        let topic = Resource::Topic(&topic.ok_or(ErrorCode::UNKNOWN_TOPIC_ID)?.name);
+        let authorise = || self.broker.authorise(self.context, Operation::Read, topic);
+        if !*self.readable.entry(id.topic_id).or_insert_with(authorise) {
+            return Err(ErrorCode::TOPIC_AUTHORIZATION_FAILED);
+        }
+        self.broker.partitions.find(id)
+    }
+}
+
+/// The current leader, if the error says that this broker is not (KIP-951).
+pub(super) fn leader_hint(
+    hints: &mut LeaderHints<'_>,
+    id: TopicIdPartition,
+    error_code: ErrorCode,
+) -> Option<Leader> {
+    is_led_elsewhere(error_code).then(|| hints.leader_of(id))
+}
+
+pub(super) const fn is_led_elsewhere(error_code: ErrorCode) -> bool {
+    matches!(error_code, ErrorCode::NOT_LEADER_OR_FOLLOWER | ErrorCode::FENCED_LEADER_EPOCH)
+}
+
+/// Groups the entries of partitions by their topics.
+pub(super) fn by_topic<T>(
+    entries: impl IntoIterator<Item = (TopicIdPartition, T)>,
+) -> impl Iterator<Item = (Uuid, Vec<T>)> {
+    let mut topics: BTreeMap<Uuid, Vec<T>> = BTreeMap::new();
+    for (id, entry) in entries {
+        topics.entry(id.topic_id).or_default().push(entry);
+    }
+    topics.into_iter()
+}

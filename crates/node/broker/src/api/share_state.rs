@@ -1,0 +1,77 @@
+//! The common part of the five requests of brokers to share coordinators (keys 83 to 87).
+//!
+//! - ClusterAction on the cluster.
+//! - As in Kafka, a request without a group, or with a topic without partitions, has no results.
+//! - A partition that is named several times counts once, with its last entry.
+
+use std::collections::BTreeMap;
+
+use coordinator::GroupId;
+use coordinator::share_state::{SharePartitionKey, ShareState, StateRequest, StateResult};
+use net::server::Handled;
+use protocol::wire::Message;
+use protocol::{ErrorCode, Uuid};
+use storage::directories::TopicIdPartition;
+
+use super::share_sessions::by_topic;
+use crate::api::{Call, answer, later};
+use crate::authorisation::{Operation, Resource};
+use crate::broker::Broker;
+
+/// The requests for the partitions of each topic.
+pub(super) type Topics = Vec<(Uuid, Vec<(i32, StateRequest)>)>;
+
+/// Executes the requests. `entry` builds the result of a partition, and `response` the response
+/// from the entries of each topic.
+pub(super) fn execute<E: 'static, M: Message<'static> + 'static>(
+    broker: &Broker,
+    call: &Call,
+    (group, topics): (&str, Topics),
+    entry: fn(i32, ErrorCode, &ShareState) -> E,
+    response: fn(Vec<(Uuid, Vec<E>)>) -> M,
+) -> Handled {
+    let is_allowed = broker.authorise(&call.context, Operation::ClusterAction, Resource::Cluster);
+    let is_void = group.is_empty() || topics.iter().any(|(_, partitions)| partitions.is_empty());
+    let mut requests = BTreeMap::new();
+    for (topic_id, partitions) in topics.into_iter().filter(|_| !(is_allowed && is_void)) {
+        let partitions = partitions.into_iter();
+        requests.extend(
+            partitions.map(|(partition, it)| (TopicIdPartition { topic_id, partition }, it)),
+        );
+    }
+    let (published, group) = (broker.metadata.current(), GroupId::from(group));
+    let mut results: Vec<(TopicIdPartition, StateResult)> = Vec::new();
+    let mut by_coordinator: BTreeMap<i32, (Vec<_>, Vec<_>)> = BTreeMap::new();
+    for (id @ TopicIdPartition { topic_id, partition }, request) in requests {
+        if !is_allowed {
+            results.push((id, Err(ErrorCode::CLUSTER_AUTHORIZATION_FAILED)));
+        } else if published.image.topics().partition(topic_id, partition).is_none() {
+            results.push((id, Err(unknown_partition_error(partition))));
+        } else {
+            let key = SharePartitionKey { group: group.clone(), topic_id, partition };
+            let (ids, requests) =
+                by_coordinator.entry(broker.shares.coordinators.partition_for(&key)).or_default();
+            ids.push(id);
+            requests.push((key, request));
+        }
+    }
+    let executing = by_coordinator.into_iter().map(|(partition, (ids, requests))| {
+        (ids, broker.shares.coordinators.execute(partition, requests))
+    });
+    let executing: Vec<_> = executing.collect();
+    let (context, throttle) = (call.context.clone(), call.throttle);
+    later(async move {
+        for (ids, executed) in executing {
+            results.extend(ids.into_iter().zip(executed.await));
+        }
+        let entries = results.into_iter().map(|(id, result)| match result {
+            Ok(state) => (id, entry(id.partition, ErrorCode::NONE, &state)),
+            Err(error_code) => (id, entry(id.partition, error_code, &ShareState::default())),
+        });
+        answer(&context, &response(by_topic(entries).collect()), throttle)
+    })
+}
+
+const fn unknown_partition_error(partition: i32) -> ErrorCode {
+    if partition < 0 { ErrorCode::INVALID_REQUEST } else { ErrorCode::UNKNOWN_TOPIC_OR_PARTITION }
+}

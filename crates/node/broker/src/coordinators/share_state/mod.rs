@@ -1,0 +1,92 @@
+//! The share coordinators of a node: one for each partition of `__share_group_state` that it leads.
+//!
+//! Not the job of this module: the meaning of requests (crate `coordinator`), and finding the
+//! coordinator on another broker (`shares`).
+
+mod shard;
+
+use config::BrokerConfig;
+use coordinator::share_state::{
+    ShareCoordinatorConfig, SharePartitionKey, StateRequest, StateResult,
+};
+use metadata::image::{MetadataDelta, MetadataImage};
+use protocol::ErrorCode;
+use protocol::compression::Compression;
+use tokio::sync::oneshot;
+
+use super::runtime::{CoordinatorRuntime, RuntimeSettings};
+use crate::environment::Environment;
+use crate::partitions::{AppliedReplicas, Partitions};
+use shard::{Command, ShareShard};
+
+#[derive(Debug)]
+pub(crate) struct ShareCoordinators {
+    config: ShareCoordinatorConfig,
+    runtime: CoordinatorRuntime<ShareShard, ()>,
+}
+
+impl ShareCoordinators {
+    /// Starts without any partition.
+    ///
+    /// # Panics
+    /// Outside a tokio runtime.
+    pub(crate) fn new(config: &BrokerConfig, environment: &Environment) -> Self {
+        let (share, topic) = (&config.groups.share, &config.internal_topics.share);
+        let runtime = RuntimeSettings {
+            broker_id: config.node.id,
+            default_partition_count: topic.partition_count,
+            load_buffer_bytes: share.load_buffer_bytes,
+            compression: Compression::with_default_level(topic.codec),
+        };
+        Self {
+            config: ShareCoordinatorConfig {
+                updates_per_snapshot: share.updates_per_snapshot,
+                write_timeout_ms: share.write_timeout_ms,
+                prune_interval_ms: share.prune_interval_ms,
+            },
+            runtime: CoordinatorRuntime::new(runtime, environment.clone()),
+        }
+    }
+
+    /// Applies a change of the metadata, after the partitions have.
+    pub(crate) fn apply(
+        &self,
+        applied: &AppliedReplicas,
+        delta: &MetadataDelta,
+        image: &MetadataImage,
+        partitions: &Partitions,
+    ) {
+        let retain = || Command::RetainTopics(image.topics().clone());
+        if delta.topics.iter().any(|topic| topic.after.is_none()) {
+            self.runtime.send_to_all(|()| retain());
+        }
+        self.runtime.apply(applied, delta, image, partitions, |commands| {
+            // The receiver belongs to the task that is about to start.
+            let _ = commands.send(retain());
+            ShareShard::new(self.config)
+        });
+    }
+
+    /// Stops all coordinators and waits for them to end.
+    pub(crate) async fn close(&self) {
+        self.runtime.close().await;
+    }
+
+    /// The partition of the topic that has the state of a share partition.
+    pub(crate) fn partition_for(&self, key: &SharePartitionKey) -> i32 {
+        self.runtime.partition_for(&key.coordinator_key())
+    }
+
+    /// Sends requests to the coordinator of a partition, and returns a result for each.
+    pub(crate) fn execute(
+        &self,
+        partition: i32,
+        requests: Vec<(SharePartitionKey, StateRequest)>,
+    ) -> impl Future<Output = Vec<StateResult>> + Send + use<> {
+        let ((sender, results), count) = (oneshot::channel(), requests.len());
+        // Without a coordinator the sender is dropped.
+        let _ = self.runtime.send(partition, Command::Execute(requests, sender));
+        let refuse = move |_| vec![Err(ErrorCode::NOT_COORDINATOR); count];
+        async move { results.await.unwrap_or_else(refuse) }
+    }
+}

@@ -1,0 +1,135 @@
+//! The share coordinator of one partition of `__share_group_state`, as a shard of the runtime.
+//!
+//! It opens when all of the loaded log is committed, since a leader must not read state that may
+//! vanish.
+
+use coordinator::share_state::{
+    ShareCoordinator, ShareCoordinatorConfig, ShareEffects, SharePartitionKey, ShareReplayError,
+    StateRequest, StateResult,
+};
+use coordinator::{AppendId, Record};
+use metadata::image::TopicsImage;
+use metadata::topic_names::SHARE_GROUP_STATE;
+use protocol::ErrorCode;
+use protocol::ids::{LeaderEpoch, Offset, ProducerId};
+use protocol::records::TransactionResult;
+use protocol::time::Now;
+use tokio::sync::oneshot;
+
+use crate::coordinators::runtime::{CoordinatorShard, Replays, ShardAppend, Waiters};
+
+pub(super) enum Command {
+    Execute(Vec<(SharePartitionKey, StateRequest)>, oneshot::Sender<Vec<StateResult>>),
+    /// The topics that exist: the state of all others is deleted.
+    RetainTopics(TopicsImage),
+}
+
+pub(super) struct ShareShard {
+    coordinator: ShareCoordinator,
+    waiters: Waiters<Vec<StateResult>>,
+    obsolete_end: Option<Offset>,
+}
+
+impl ShareShard {
+    pub(super) fn new(config: ShareCoordinatorConfig) -> Self {
+        Self {
+            coordinator: ShareCoordinator::new(config),
+            waiters: Waiters::new(),
+            obsolete_end: None,
+        }
+    }
+
+    /// Sends the responses; returns the appends.
+    fn dispatch(&mut self, effects: ShareEffects) -> Vec<ShardAppend> {
+        for (waiter, results) in effects.responses {
+            self.waiters.respond(waiter, results);
+        }
+        self.obsolete_end = self.obsolete_end.max(effects.obsolete_end);
+        effects.appends.into_iter().map(ShardAppend::from).collect()
+    }
+}
+
+impl Replays for ShareShard {
+    type Error = ShareReplayError;
+
+    fn replay(&mut self, record: &Record, _: ProducerId) -> Result<(), ShareReplayError> {
+        self.coordinator.replay(record)
+    }
+
+    /// Does nothing: the shard opens when all records are committed.
+    fn begin_uncommitted_tail(&mut self) {}
+
+    /// Does nothing: the shard's records are not transactional.
+    fn end_transaction(&mut self, _: ProducerId, _: TransactionResult) {}
+}
+
+impl CoordinatorShard for ShareShard {
+    type Command = Command;
+
+    const TOPIC: &'static str = SHARE_GROUP_STATE;
+    const NAME: &'static str = "share coordinator";
+    const OPENS_BEFORE_COMMIT: bool = false;
+    const APPENDS_ARE_DEPENDENT: bool = true;
+
+    fn is_deferred_while_loading(command: &Command) -> bool {
+        matches!(command, Command::RetainTopics(_))
+    }
+
+    fn ready(&self) -> impl Future<Output = ()> + Send + use<> {
+        std::future::ready(())
+    }
+
+    fn on_loaded(&mut self, now: Now, leader_epoch: LeaderEpoch) -> Vec<ShardAppend> {
+        self.coordinator.on_loaded(now, leader_epoch);
+        Vec::new()
+    }
+
+    fn execute(&mut self, now: Now, command: Command) -> Vec<ShardAppend> {
+        let effects = match command {
+            Command::Execute(requests, sender) => {
+                self.coordinator.handle(now, self.waiters.add(sender), requests)
+            }
+            Command::RetainTopics(topics) => {
+                self.coordinator.retain_topics(now, |id| topics.by_id(id).is_some())
+            }
+        };
+        self.dispatch(effects)
+    }
+
+    fn on_appended(&mut self, id: AppendId, offset: Offset) {
+        self.coordinator.on_appended(id, offset);
+    }
+
+    fn on_committed(&mut self, now: Now, id: AppendId) -> Vec<ShardAppend> {
+        let effects = self.coordinator.on_committed(now, id);
+        self.dispatch(effects)
+    }
+
+    fn on_append_failed(&mut self, now: Now, id: AppendId, error: ErrorCode) -> Vec<ShardAppend> {
+        let effects = self.coordinator.on_append_failed(now, id, error);
+        self.dispatch(effects)
+    }
+
+    /// An append may have records of many groups.
+    fn key_of(&self, _: AppendId) -> Option<&str> {
+        None
+    }
+
+    fn expire(&mut self, now: Now) -> Vec<ShardAppend> {
+        let effects = self.coordinator.expire(now);
+        self.dispatch(effects)
+    }
+
+    fn take_obsolete_end(&mut self) -> Option<Offset> {
+        self.obsolete_end.take()
+    }
+
+    fn next_deadline_ms(&self) -> Option<u64> {
+        self.coordinator.next_deadline_ms()
+    }
+
+    fn on_unloaded(&mut self) {
+        let effects = self.coordinator.on_unloaded();
+        self.dispatch(effects);
+    }
+}

@@ -1,0 +1,67 @@
+//! Share groups (KIP-932) at the leaders of their partitions: share sessions, share partitions, and
+//! the client of the share coordinators.
+//!
+//! Not the job of this module: the decisions on records (`replica::share`), membership
+//! (`coordinators::groups`), and storing the state (`coordinators::share_state`).
+//!
+//! ```text
+//! connection ──owns──> session ──holds──> share partition ──writes──> share coordinator
+//! ```
+//!
+//! Invariant: a share partition is in memory while a session holds it or it has locks or pending
+//! writes. An idle one has no task and no timer.
+
+mod gauges;
+mod loading;
+mod log_batches;
+mod partition;
+mod reading;
+mod session;
+mod state_client;
+mod state_messages;
+mod storing;
+
+use std::sync::Arc;
+
+use config::BrokerConfig;
+use net::connector::Connector;
+
+use crate::broker_peers::BrokerPeers;
+use crate::coordinators::share_state::ShareCoordinators;
+use crate::environment::Environment;
+use crate::metadata_cache::MetadataCache;
+use partition::SharePartitions;
+use session::Sessions;
+use state_client::StateClient;
+
+pub(crate) use partition::{AcknowledgeFailure, LedShare};
+pub(crate) use reading::{Polled, ShareRead};
+pub(crate) use session::{FINAL_EPOCH, INITIAL_EPOCH, Session, SessionGuard};
+
+pub(crate) struct Shares {
+    pub(crate) coordinators: Arc<ShareCoordinators>,
+    pub(crate) state: Arc<StateClient>,
+    pub(crate) sessions: Arc<Sessions>,
+    /// For the end offsets from which the lag is computed.
+    pub(crate) leaders: BrokerPeers,
+}
+
+impl Shares {
+    /// # Panics
+    /// Outside a tokio runtime.
+    pub(crate) fn new(
+        config: &BrokerConfig,
+        environment: &Environment,
+        connector: &Connector,
+        metadata: &Arc<MetadataCache>,
+    ) -> Self {
+        let (listener, local) = (&config.listeners.inter_broker_name, config.node.id);
+        let peers = |purpose| BrokerPeers::new(connector, metadata, listener, local, purpose);
+        let coordinators = Arc::new(ShareCoordinators::new(config, environment));
+        let state =
+            StateClient::new(local, environment, metadata, &coordinators, peers("share-state"));
+        let partitions = SharePartitions::new(environment, &state);
+        let sessions = Sessions::new(config.groups.share.sessions_max, partitions);
+        Self { coordinators, state, sessions, leaders: peers("share-lag") }
+    }
+}

@@ -1,0 +1,202 @@
+//! Share sessions: the partitions that a member fetches from this broker, and the order of its
+//! requests.
+//!
+//! Invariants:
+//! - A member has one session. A new one takes over the locks of the session that it replaces.
+//! - A session ends with its last request or its connection, and releases the member's records.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::{Arc, Mutex};
+
+use config::ShareGroupSettings;
+use coordinator::GroupId;
+use coordinator::share_state::SharePartitionKey;
+use protocol::ErrorCode;
+use protocol::sync::lock;
+use storage::directories::TopicIdPartition;
+
+use super::partition::{LedShare, SharePartitions};
+use crate::partitions::LocalPartition;
+
+/// The epoch of the request that opens a session.
+pub(crate) const INITIAL_EPOCH: i32 = 0;
+/// The epoch of the request that closes it.
+pub(crate) const FINAL_EPOCH: i32 = -1;
+
+/// A session that has not fetched for this time may have left its group and rejoined.
+const ABSENCE_MS: u64 = 5_000;
+
+pub(crate) struct Sessions {
+    count_max: usize,
+    pub(super) partitions: Arc<SharePartitions>,
+    table: Mutex<BTreeMap<SessionKey, Arc<Session>>>,
+}
+
+/// The group and the member id.
+type SessionKey = (GroupId, Arc<str>);
+
+pub(crate) struct Session {
+    group: GroupId,
+    pub(crate) member: Arc<str>,
+    partitions: Arc<SharePartitions>,
+    state: Mutex<State>,
+}
+
+#[derive(Default)]
+struct State {
+    /// None once the session has ended.
+    next_epoch: Option<i32>,
+    fetch_count: usize,
+    /// The end of the last fetch, on the monotonic clock.
+    fetched_ms: Option<u64>,
+    fetched: BTreeSet<TopicIdPartition>,
+    /// The share partitions that it fetches, or still has locks in.
+    held: BTreeMap<TopicIdPartition, Arc<LedShare>>,
+}
+
+/// Closes a session when it is dropped.
+pub(crate) struct SessionGuard {
+    sessions: Arc<Sessions>,
+    pub(crate) session: Arc<Session>,
+}
+
+impl Sessions {
+    pub(super) fn new(count_max: usize, partitions: Arc<SharePartitions>) -> Arc<Self> {
+        Arc::new(Self { count_max, partitions, table: Mutex::default() })
+    }
+
+    /// The number of sessions, and of the partitions that they fetch.
+    pub(super) fn counts(&self) -> (usize, usize) {
+        let table = lock(&self.table);
+        (table.len(), table.values().map(|session| lock(&session.state).fetched.len()).sum())
+    }
+
+    /// # Errors
+    /// When the broker has too many sessions.
+    pub(crate) fn open(
+        self: &Arc<Self>,
+        group: &str,
+        member: &str,
+    ) -> Result<SessionGuard, ErrorCode> {
+        let key = (GroupId::from(group), Arc::from(member));
+        let mut table = lock(&self.table);
+        let held = match table.get(&key) {
+            Some(replaced) => std::mem::take(&mut *lock(&replaced.state)).held,
+            None if table.len() < self.count_max => BTreeMap::new(),
+            None => return Err(ErrorCode::SHARE_SESSION_LIMIT_REACHED),
+        };
+        let session = Arc::new(Session {
+            group: key.0.clone(),
+            member: Arc::clone(&key.1),
+            partitions: Arc::clone(&self.partitions),
+            state: Mutex::new(State { next_epoch: Some(1), held, ..State::default() }),
+        });
+        table.insert(key, Arc::clone(&session));
+        Ok(SessionGuard { sessions: Arc::clone(self), session })
+    }
+
+    /// Returns the session of a request with this epoch, and expects the next epoch from then on.
+    ///
+    /// # Errors
+    /// When there is no session, or it expects another epoch.
+    pub(crate) fn resume(
+        &self,
+        group: &str,
+        member: &str,
+        epoch: i32,
+    ) -> Result<Arc<Session>, ErrorCode> {
+        let session = lock(&self.table).get(&(group.into(), member.into())).cloned();
+        let session = session.ok_or(ErrorCode::SHARE_SESSION_NOT_FOUND)?;
+        if epoch != FINAL_EPOCH {
+            let mut state = lock(&session.state);
+            if state.next_epoch != Some(epoch) {
+                return Err(ErrorCode::INVALID_SHARE_SESSION_EPOCH);
+            }
+            state.next_epoch = Some(epoch.checked_add(1).unwrap_or(1));
+        }
+        Ok(session)
+    }
+
+    /// Ends a session, unless it has ended, and releases the records of its member.
+    pub(crate) fn close(&self, session: &Session) {
+        // Held to the end, so that the locks of a successor are not released.
+        let mut table = lock(&self.table);
+        let state = std::mem::take(&mut *lock(&session.state));
+        if state.next_epoch.is_some() {
+            table.remove(&(session.group.clone(), Arc::clone(&session.member)));
+            state.held.values().for_each(|share| share.release_member(&session.member));
+        }
+    }
+}
+
+impl Session {
+    /// Adds and removes partitions, and returns all that the session fetches. Each call begins with
+    /// another partition, so that none starves.
+    pub(crate) fn update(
+        &self,
+        added: impl Iterator<Item = TopicIdPartition>,
+        forgotten: impl Iterator<Item = TopicIdPartition>,
+    ) -> Vec<TopicIdPartition> {
+        let State { fetch_count, fetched, held, .. } = &mut *lock(&self.state);
+        fetched.extend(added);
+        for id in forgotten {
+            fetched.remove(&id);
+        }
+        held.retain(|id, share| fetched.contains(id) || share.has_locks_of(&self.member));
+        let mut ids = Vec::from_iter(fetched.iter().copied());
+        ids.rotate_left(fetch_count.checked_rem(fetched.len()).unwrap_or(0));
+        *fetch_count += 1;
+        ids
+    }
+
+    /// The share partition to fetch from, which the session holds from now on.
+    ///
+    /// # Errors
+    /// When this broker is not the leader.
+    pub(crate) fn hold(
+        &self,
+        partition: &Arc<LocalPartition>,
+        settings: &ShareGroupSettings,
+        is_first_attempt: bool,
+    ) -> Result<Arc<LedShare>, ErrorCode> {
+        let id @ TopicIdPartition { topic_id, partition: index } = partition.id();
+        let mut state = lock(&self.state);
+        let held = state.held.get(&id);
+        let is_back = state.fetched_ms.is_none_or(|ms| self.now_ms() > ms + ABSENCE_MS);
+        let is_joining = is_first_attempt && (held.is_none() || is_back);
+        if let Some(share) = held.filter(|share| !is_joining && share.serves(partition)) {
+            return Ok(Arc::clone(share));
+        }
+        let key = SharePartitionKey { group: self.group.clone(), topic_id, partition: index };
+        let share = self.partitions.open(key, partition, settings, is_joining)?;
+        state.held.insert(id, Arc::clone(&share));
+        Ok(share)
+    }
+
+    /// Drops a share partition that has moved to another broker. Returns whether it was held.
+    pub(crate) fn let_go(&self, id: TopicIdPartition) -> bool {
+        lock(&self.state).held.remove(&id).is_some()
+    }
+
+    pub(crate) fn on_fetch_ended(&self) {
+        lock(&self.state).fetched_ms = Some(self.now_ms());
+    }
+
+    pub(crate) fn held(&self, id: TopicIdPartition) -> Option<Arc<LedShare>> {
+        lock(&self.state).held.get(&id).cloned()
+    }
+
+    pub(crate) fn is_open(&self) -> bool {
+        lock(&self.state).next_epoch.is_some()
+    }
+
+    fn now_ms(&self) -> u64 {
+        self.partitions.environment.clock.monotonic_ms()
+    }
+}
+
+impl Drop for SessionGuard {
+    fn drop(&mut self) {
+        self.sessions.close(&self.session);
+    }
+}

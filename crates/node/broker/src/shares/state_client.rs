@@ -1,0 +1,205 @@
+//! Sends requests to the share coordinator of a share partition, on this broker or another.
+//!
+//! Invariants:
+//! - A request is retried until it has a final result or times out. It moves to a new coordinator
+//!   as soon as the metadata show one.
+//! - There is one request to each other broker at a time; what comes meanwhile shares the next.
+
+use std::collections::BTreeMap;
+use std::sync::{Arc, Mutex};
+use std::time::Duration;
+
+use coordinator::share_state::{SharePartitionKey, StateRequest, StateResult};
+use metadata::image::NO_LEADER;
+use metadata::topic_names::SHARE_GROUP_STATE;
+use protocol::ids::BrokerId;
+use protocol::sync::lock;
+use protocol::{Backoff, ErrorCode};
+use tokio::select;
+use tokio::sync::mpsc::{self, UnboundedReceiver, UnboundedSender};
+use tokio::sync::oneshot;
+
+use super::state_messages::{self, Kind, Requests};
+use crate::broker_peers::BrokerPeers;
+use crate::coordinators::share_state::ShareCoordinators;
+use crate::environment::Environment;
+use crate::metadata_cache::{MetadataCache, Published};
+
+/// Half of a client's default request timeout.
+const TIMEOUT: Duration = Duration::from_secs(15);
+const BACKOFF: Backoff = Backoff::from_millis(10, 500);
+
+pub(crate) struct StateClient {
+    local: BrokerId,
+    environment: Environment,
+    metadata: Arc<MetadataCache>,
+    coordinators: Arc<ShareCoordinators>,
+    peers: Arc<BrokerPeers>,
+    queues: Mutex<BTreeMap<BrokerId, UnboundedSender<Queued>>>,
+}
+
+/// A partition of `__share_group_state` and its leader.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+struct Route {
+    partition: i32,
+    leader: BrokerId,
+}
+
+/// A request for another broker. Dropping it makes its sender retry.
+type Queued = (SharePartitionKey, StateRequest, oneshot::Sender<StateResult>);
+
+impl StateClient {
+    pub(super) fn new(
+        local: BrokerId,
+        environment: &Environment,
+        metadata: &Arc<MetadataCache>,
+        coordinators: &Arc<ShareCoordinators>,
+        peers: BrokerPeers,
+    ) -> Arc<Self> {
+        Arc::new(Self {
+            local,
+            environment: environment.clone(),
+            metadata: Arc::clone(metadata),
+            coordinators: Arc::clone(coordinators),
+            peers: Arc::new(peers),
+            queues: Mutex::default(),
+        })
+    }
+
+    /// Sends requests concurrently, and returns their results in the same order.
+    pub(crate) async fn send_all(
+        self: &Arc<Self>,
+        requests: Vec<(SharePartitionKey, StateRequest)>,
+    ) -> Vec<(SharePartitionKey, StateResult)> {
+        let tasks = requests.into_iter().map(|(key, request)| {
+            let client = Arc::clone(self);
+            (key.clone(), tokio::spawn(async move { client.send(&key, &request).await }))
+        });
+        let mut results = Vec::new();
+        for (key, task) in tasks.collect::<Vec<_>>() {
+            results.push((key, task.await.unwrap_or(Err(ErrorCode::COORDINATOR_NOT_AVAILABLE))));
+        }
+        results
+    }
+
+    /// # Errors
+    /// COORDINATOR_NOT_AVAILABLE after the timeout; the request may have been executed.
+    pub(super) async fn send(
+        &self,
+        key: &SharePartitionKey,
+        request: &StateRequest,
+    ) -> StateResult {
+        let coordinator_key = key.coordinator_key();
+        let route_in = |published: &Published| route_of(published, &coordinator_key);
+        let mut timeout = std::pin::pin!(self.environment.timers.sleep(TIMEOUT));
+        let mut failure_count = 0;
+        loop {
+            let route = route_in(&self.metadata.current());
+            failure_count += 1;
+            select! {
+                biased;
+                result = self.attempt(route, key, request, failure_count) => {
+                    if let Some(result) = result {
+                        return result;
+                    }
+                }
+                () = &mut timeout => return Err(ErrorCode::COORDINATOR_NOT_AVAILABLE),
+                _ = self.metadata.until(|published| route_in(published) != route) => {
+                    failure_count = 0;
+                }
+            }
+        }
+    }
+
+    /// Returns none, after a backoff, if the request has to be retried.
+    async fn attempt(
+        &self,
+        route: Option<Route>,
+        key: &SharePartitionKey,
+        request: &StateRequest,
+        failure_count: u32,
+    ) -> Option<StateResult> {
+        let (key, request) = (key.clone(), request.clone());
+        let result = match route {
+            Some(Route { partition, leader }) if leader == self.local => {
+                self.coordinators.execute(partition, vec![(key, request)]).await.pop()
+            }
+            Some(Route { leader, .. }) => self.enqueue(leader, key, request).await.ok(),
+            None => None,
+        };
+        let result = result.filter(|result| !result.as_ref().is_err_and(|it| is_transient(*it)));
+        if result.is_none() {
+            self.environment.timers.sleep(BACKOFF.delay(failure_count)).await;
+        }
+        result
+    }
+
+    fn enqueue(
+        &self,
+        broker: BrokerId,
+        key: SharePartitionKey,
+        request: StateRequest,
+    ) -> oneshot::Receiver<StateResult> {
+        let (sender, result) = oneshot::channel();
+        let mut queues = lock(&self.queues);
+        let queue = queues.entry(broker).or_insert_with(|| {
+            let (queue, queued) = mpsc::unbounded_channel();
+            tokio::spawn(serve_queue(Arc::clone(&self.peers), broker, queued));
+            queue
+        });
+        // The task ends only after the client.
+        let _ = queue.send((key, request, sender));
+        result
+    }
+}
+
+/// Sends the queued requests to a broker, in one message for each group and kind of request.
+async fn serve_queue(
+    peers: Arc<BrokerPeers>,
+    broker: BrokerId,
+    mut queue: UnboundedReceiver<Queued>,
+) {
+    let mut queued = Vec::new();
+    while queue.recv_many(&mut queued, usize::MAX).await > 0 {
+        let mut messages: BTreeMap<_, BTreeMap<_, _>> = BTreeMap::new();
+        for (key, request, sender) in queued.drain(..) {
+            let message = messages.entry((key.group, Kind::of(&request))).or_default();
+            // A response names each partition once, so an earlier request for it is dropped.
+            message.insert((key.topic_id, key.partition), (request, sender));
+        }
+        for ((group, kind), mut message) in messages {
+            // A request that was given up must not overtake its retry.
+            message.retain(|_, (_, sender)| !sender.is_closed());
+            if message.is_empty() {
+                continue;
+            }
+            let requests: Requests<'_> = message.iter().map(|(id, (it, _))| (*id, it)).collect();
+            let results = state_messages::exchange(&peers, broker, &group, kind, &requests).await;
+            for (id, result) in results.into_iter().flatten() {
+                if let Some((_, sender)) = message.remove(&id) {
+                    // The caller may have given up.
+                    let _ = sender.send(result);
+                }
+            }
+        }
+    }
+}
+
+fn route_of(published: &Published, coordinator_key: &str) -> Option<Route> {
+    let partitions = &published.image.topics().by_name(SHARE_GROUP_STATE)?.partitions;
+    let count = i32::try_from(partitions.len()).ok().filter(|count| *count > 0)?;
+    let partition = coordinator::partition_for(coordinator_key, count);
+    let leader = partitions.get(&partition)?.leader;
+    (leader != NO_LEADER).then_some(Route { partition, leader: BrokerId(leader) })
+}
+
+/// A coordinator whose metadata lag behind does not know a new topic yet.
+const fn is_transient(error: ErrorCode) -> bool {
+    matches!(
+        error,
+        ErrorCode::NOT_COORDINATOR
+            | ErrorCode::COORDINATOR_NOT_AVAILABLE
+            | ErrorCode::COORDINATOR_LOAD_IN_PROGRESS
+            | ErrorCode::UNKNOWN_TOPIC_OR_PARTITION
+    )
+}

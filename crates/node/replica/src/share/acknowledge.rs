@@ -1,0 +1,152 @@
+//! Acknowledgements: accept, release, reject and renew (KIP-1222).
+//!
+//! Invariant: all acknowledgements of a request are checked before the first is applied.
+
+use std::ops::Range;
+use std::sync::Arc;
+
+use protocol::ErrorCode;
+use protocol::ids::Offset;
+use thiserror::Error;
+
+use super::window::RecordState;
+use super::{SharePartition, ShareSettings, WriteId, released_state};
+
+/// The offset has no record.
+const GAP: i8 = 0;
+const ACCEPT: i8 = 1;
+const RELEASE: i8 = 2;
+const RENEW: i8 = 4;
+
+/// The outcome of the records from `first_offset` to `last_offset`, as a client sends it.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Acknowledgement {
+    pub first_offset: i64,
+    pub last_offset: i64,
+    /// One type for all offsets, or one for each.
+    pub types: Vec<i8>,
+}
+
+/// The reason why none of a partition's acknowledgements was applied.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Error)]
+pub enum AcknowledgementError {
+    #[error("The acknowledgements are not in ascending order, or have invalid types.")]
+    Malformed,
+    #[error("Offset {0} is past the acquired records.")]
+    PastEnd(Offset),
+    #[error("Offset {0} is not acquired by this member. Its acquisition lock may have expired.")]
+    NotAcquired(Offset),
+    #[error("Renewing acquisition locks is not enabled for the group.")]
+    RenewalDisabled,
+}
+
+impl AcknowledgementError {
+    #[must_use]
+    pub const fn error_code(self) -> ErrorCode {
+        match self {
+            Self::Malformed | Self::PastEnd(_) => ErrorCode::INVALID_REQUEST,
+            Self::NotAcquired(_) | Self::RenewalDisabled => ErrorCode::INVALID_RECORD_STATE,
+        }
+    }
+}
+
+impl Acknowledgement {
+    /// Checks the form of a partition's acknowledgements. `is_renewal` is the request's flag.
+    ///
+    /// # Errors
+    /// When ranges run backwards or are out of order, or their types do not fit.
+    pub fn check_all(all: &[Self], is_renewal: bool) -> Result<(), AcknowledgementError> {
+        let type_max = if is_renewal { RENEW } else { RENEW - 1 };
+        let mut previous_last = -1;
+        for Self { first_offset, last_offset, types } in all {
+            let has_type_for_each = last_offset.abs_diff(*first_offset).checked_add(1)
+                == u64::try_from(types.len()).ok();
+            if !(previous_last..=*last_offset).contains(first_offset)
+                || !(types.len() == 1 || has_type_for_each)
+                || types.iter().any(|it| !(GAP..=type_max).contains(it))
+            {
+                return Err(AcknowledgementError::Malformed);
+            }
+            previous_last = *last_offset;
+        }
+        Ok(())
+    }
+
+    /// The ranges with one type each.
+    pub fn runs(&self) -> impl Iterator<Item = (Range<Offset>, i8)> {
+        let mut position = Offset(self.first_offset);
+        self.types.chunk_by(i8::eq).map(move |run| {
+            let first = position;
+            position = match self.types.len() {
+                1 => Offset(self.last_offset).next(),
+                _ => first.plus(run.len() as i64),
+            };
+            (first..position, run[0])
+        })
+    }
+}
+
+impl SharePartition {
+    /// Applies acknowledgements that have passed [`Acknowledgement::check_all`]. Returns the write
+    /// that the response has to wait for. As in Kafka, offsets below the start are ignored.
+    ///
+    /// # Errors
+    /// When the member does not hold one of the records; nothing has changed then.
+    pub fn acknowledge(
+        &mut self,
+        settings: &ShareSettings,
+        now_ms: u64,
+        member: &Arc<str>,
+        acknowledgements: &[Acknowledgement],
+    ) -> Result<Option<WriteId>, AcknowledgementError> {
+        self.check_held(settings, member, acknowledgements)?;
+        let (start, write) = (self.window.start(), self.open_write);
+        let deadline_ms = now_ms.saturating_add(settings.lock_duration_ms);
+        let mut awaited = None;
+        for (run, kind) in acknowledgements.iter().flat_map(Acknowledgement::runs) {
+            for span in self.window.isolate(run.start.max(start)..run.end) {
+                let state = match kind {
+                    RENEW => {
+                        span.state =
+                            RecordState::Acquired { member: Arc::clone(member), deadline_ms };
+                        continue;
+                    }
+                    ACCEPT => RecordState::Acknowledged,
+                    RELEASE => released_state(span, settings),
+                    _ => RecordState::Archived,
+                };
+                span.change(state, write);
+                awaited = Some(write);
+            }
+        }
+        Ok(awaited)
+    }
+
+    fn check_held(
+        &self,
+        settings: &ShareSettings,
+        member: &Arc<str>,
+        acknowledgements: &[Acknowledgement],
+    ) -> Result<(), AcknowledgementError> {
+        let (start, mut previous_last) = (self.window.start(), None);
+        for each in acknowledgements.iter().filter(|it| it.last_offset >= start.0) {
+            let (first, last) = (Offset(each.first_offset).max(start), Offset(each.last_offset));
+            if self.window.spans().is_empty() || previous_last.replace(last) == Some(first) {
+                return Err(AcknowledgementError::NotAcquired(first));
+            }
+            if last >= self.window.end() {
+                return Err(AcknowledgementError::PastEnd(last));
+            }
+            let mut spans = self.window.overlapping(first..last.next());
+            if let Some(span) =
+                spans.find(|it| it.lock().is_none_or(|(holder, _)| holder != member))
+            {
+                return Err(AcknowledgementError::NotAcquired(span.first.max(first)));
+            }
+            if !settings.can_renew && each.types.contains(&RENEW) {
+                return Err(AcknowledgementError::RenewalDisabled);
+            }
+        }
+        Ok(())
+    }
+}

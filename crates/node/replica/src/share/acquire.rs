@@ -1,0 +1,173 @@
+//! Acquisition: locks the available records among the batches that a fetch has read, and archives
+//! the offsets that cannot be delivered, which would otherwise block the window.
+//!
+//! From half the delivery limit on, each delivery has half the records of the one before, and the
+//! last has a single record. So a record that makes its consumer fail takes no other with it.
+
+use std::ops::Range;
+use std::sync::Arc;
+
+use protocol::ids::Offset;
+
+use super::window::{RecordState, Span};
+use super::{SharePartition, ShareSettings};
+
+/// A batch of the log.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct LogBatch {
+    pub offsets: Range<Offset>,
+    /// False for a control batch, an empty one, or an aborted one if the group skips those.
+    pub is_deliverable: bool,
+}
+
+/// One partition's part of a ShareFetch.
+#[derive(Debug, Clone, Copy)]
+pub struct Acquisition<'a> {
+    pub member: &'a Arc<str>,
+    pub now_ms: u64,
+    pub records_max: i64,
+    /// Whether `records_max` is strict (KIP-1206). Otherwise the last batch is completed.
+    pub is_record_limit: bool,
+    /// Whether the response has no records of another partition.
+    pub is_first: bool,
+    /// The offset that was read. The log has nothing from there to the first batch.
+    pub fetch_offset: Offset,
+    /// Consecutive batches.
+    pub batches: &'a [LogBatch],
+}
+
+/// Records that a member has acquired.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct AcquiredRange {
+    pub offsets: Range<Offset>,
+    pub delivery_count: i16,
+}
+
+/// The records of one acquisition.
+#[derive(Debug, Default)]
+pub struct Delivery {
+    /// In the order of their offsets.
+    pub ranges: Vec<AcquiredRange>,
+    /// The number of offsets.
+    pub size: i64,
+    /// The limit of a delivery that isolates a failing record.
+    size_max: Option<i64>,
+}
+
+impl SharePartition {
+    /// The offset to read next; none while the window is full and has no available record.
+    #[must_use]
+    pub fn next_fetch_offset(&self, settings: &ShareSettings) -> Option<Offset> {
+        let available = self.window.spans().iter().find(|span| self.is_deliverable(span));
+        available.map(|span| span.first).or(self.has_room(settings).then(|| self.window.end()))
+    }
+
+    pub fn acquire(&mut self, settings: &ShareSettings, request: &Acquisition<'_>) -> Delivery {
+        let mut delivery = Delivery::default();
+        let mut position = request.fetch_offset.max(self.window.start());
+        for LogBatch { offsets, is_deliverable } in request.batches {
+            if delivery.size >= request.records_max {
+                break;
+            }
+            let batch = offsets.start.max(position)..offsets.end.max(position);
+            self.archive(position..batch.start);
+            position = batch.end;
+            if batch.start >= self.window.end() && !self.has_room(settings) {
+                break;
+            }
+            if !is_deliverable {
+                self.archive(batch);
+            } else if !self.select(batch, settings, request, &mut delivery) {
+                break;
+            }
+        }
+        let deadline_ms = request.now_ms.saturating_add(settings.lock_duration_ms);
+        for range in &delivery.ranges {
+            for span in self.window.isolate(range.offsets.clone()) {
+                span.state =
+                    RecordState::Acquired { member: Arc::clone(request.member), deadline_ms };
+                (span.delivery_count, span.delivery_size) = (range.delivery_count, delivery.size);
+            }
+        }
+        delivery
+    }
+
+    /// Archives the available records that retention has deleted.
+    pub fn skip_to(&mut self, log_start_offset: Offset) {
+        self.archive(self.window.start()..log_start_offset);
+    }
+
+    /// Adds the available records of a batch to a delivery. Returns whether it may grow further.
+    fn select(
+        &mut self,
+        batch: Range<Offset>,
+        settings: &ShareSettings,
+        request: &Acquisition<'_>,
+        delivery: &mut Delivery,
+    ) -> bool {
+        self.window.isolate(batch.start.max(self.window.end())..batch.end);
+        for span in self.window.overlapping(batch.clone()).filter(|it| self.is_deliverable(it)) {
+            let delivery_count = span.delivery_count.saturating_add(1);
+            let size_max = isolating_size(span, settings);
+            match delivery.ranges.last() {
+                None if size_max.is_some() && !request.is_first => return false,
+                None => delivery.size_max = size_max,
+                Some(last) if last.delivery_count == delivery_count => {}
+                Some(_) if size_max.or(delivery.size_max).is_some() => return false,
+                Some(_) => {}
+            }
+            let strict_max = request.is_record_limit.then_some(request.records_max);
+            let limit = delivery.size_max.into_iter().chain(strict_max).min().unwrap_or(i64::MAX);
+            let first = span.first.max(batch.start);
+            let end = span.end.min(batch.end).min(first.plus(limit - delivery.size));
+            delivery.add(first..end, delivery_count);
+            if delivery.size >= limit {
+                return false;
+            }
+        }
+        true
+    }
+
+    fn archive(&mut self, range: Range<Offset>) {
+        for span in self.window.isolate(range) {
+            if span.state == RecordState::Available {
+                span.change(RecordState::Archived, self.open_write);
+            }
+        }
+    }
+
+    fn is_deliverable(&self, span: &Span) -> bool {
+        span.state == RecordState::Available && span.write <= self.stored_write
+    }
+
+    fn has_room(&self, settings: &ShareSettings) -> bool {
+        self.window.end().0 - self.window.start().0 < settings.window_size_max
+    }
+}
+
+impl Delivery {
+    /// Whether the response must have no further records, since these have failed often.
+    #[must_use]
+    pub const fn is_isolated(&self) -> bool {
+        self.size_max.is_some()
+    }
+
+    fn add(&mut self, offsets: Range<Offset>, delivery_count: i16) {
+        self.size += offsets.end.0 - offsets.start.0;
+        match self.ranges.last_mut() {
+            Some(last)
+                if (last.offsets.end, last.delivery_count) == (offsets.start, delivery_count) =>
+            {
+                last.offsets.end = offsets.end;
+            }
+            _ => self.ranges.push(AcquiredRange { offsets, delivery_count }),
+        }
+    }
+}
+
+/// The size of the next delivery of records that have failed often; none for other records.
+fn isolating_size(span: &Span, settings: &ShareSettings) -> Option<i64> {
+    let (count, limit) = (span.delivery_count, settings.delivery_count_limit);
+    let size = if count >= limit - 1 { 1 } else { (span.delivery_size / 2).max(1) };
+    (count >= limit - limit / 2).then_some(size)
+}

@@ -1,0 +1,314 @@
+//! A share partition on a log of batches with ten records each.
+
+use std::collections::BTreeMap;
+
+use protocol::ErrorCode;
+
+use super::*;
+
+const SETTINGS: ShareSettings = ShareSettings {
+    lock_duration_ms: 1_000,
+    delivery_count_limit: 5,
+    window_size_max: 100,
+    can_renew: true,
+};
+const ACCEPT: i8 = 1;
+const RELEASE: i8 = 2;
+const REJECT: i8 = 3;
+const RENEW: i8 = 4;
+
+struct Queue {
+    share: SharePartition,
+    log: Vec<LogBatch>,
+    now_ms: u64,
+    is_record_limit: bool,
+    is_first: bool,
+    /// The share coordinator's state: the start offset, and the last batch of each offset.
+    stored: (Offset, BTreeMap<i64, StateBatch>),
+}
+
+fn batch(first: i64, end: i64, is_deliverable: bool) -> LogBatch {
+    LogBatch { offsets: Offset(first)..Offset(end), is_deliverable }
+}
+
+fn acknowledgement(first_offset: i64, last_offset: i64, types: &[i8]) -> Acknowledgement {
+    Acknowledgement { first_offset, last_offset, types: types.to_vec() }
+}
+
+impl Queue {
+    fn new(batch_count: i64) -> Self {
+        Self {
+            share: SharePartition::load(Offset::ZERO, &[]),
+            log: (0..batch_count).map(|index| batch(index * 10, index * 10 + 10, true)).collect(),
+            now_ms: 0,
+            is_record_limit: false,
+            is_first: true,
+            stored: (Offset::ZERO, BTreeMap::new()),
+        }
+    }
+
+    /// The first offset, the last offset and the delivery count of each acquired range.
+    fn fetch(&mut self, member: &str, records_max: i64) -> Vec<(i64, i64, i16)> {
+        let Some(fetch_offset) = self.share.next_fetch_offset(&SETTINGS) else {
+            return Vec::new();
+        };
+        let from = self.log.partition_point(|batch| batch.offsets.end <= fetch_offset);
+        let request = Acquisition {
+            member: &member.into(),
+            now_ms: self.now_ms,
+            records_max,
+            is_record_limit: self.is_record_limit,
+            is_first: self.is_first,
+            fetch_offset,
+            batches: &self.log[from..],
+        };
+        let acquired = self.share.acquire(&SETTINGS, &request).ranges.into_iter();
+        acquired.map(|it| (it.offsets.start.0, it.offsets.end.0 - 1, it.delivery_count)).collect()
+    }
+
+    fn acknowledge_all(&mut self, member: &str, all: &[Acknowledgement]) -> ErrorCode {
+        let result = Acknowledgement::check_all(all, true)
+            .and_then(|()| self.share.acknowledge(&SETTINGS, self.now_ms, &member.into(), all));
+        result.err().map_or(ErrorCode::NONE, AcknowledgementError::error_code)
+    }
+
+    fn acknowledge(&mut self, member: &str, first: i64, last: i64, kind: i8) {
+        let error = self.acknowledge_all(member, &[acknowledgement(first, last, &[kind])]);
+        assert_eq!(error, ErrorCode::NONE);
+    }
+
+    fn store(&mut self) -> Option<ShareWrite> {
+        let write = self.share.next_write()?;
+        self.stored.0 = write.start_offset;
+        for batch in write.batches.iter().chain([&end_marker(write.end_offset)]) {
+            for offset in batch.first_offset..=batch.last_offset {
+                let single = StateBatch { first_offset: offset, last_offset: offset, ..*batch };
+                self.stored.1.insert(offset, single);
+            }
+        }
+        self.share.on_stored(write.id);
+        Some(write)
+    }
+
+    fn pass(&mut self, ms: u64) {
+        self.now_ms += ms;
+        self.share.expire(&SETTINGS, self.now_ms);
+    }
+
+    fn fail_over(&mut self) {
+        let batches: Vec<_> = self.stored.1.values().cloned().collect();
+        self.share = SharePartition::load(self.stored.0, &batches);
+    }
+}
+
+#[test]
+fn members_get_whole_batches_unless_the_record_limit_is_strict() {
+    let mut queue = Queue::new(5);
+    assert_eq!(queue.fetch("a", 15), [(0, 19, 1)]);
+    queue.is_record_limit = true;
+    assert_eq!(queue.fetch("b", 13), [(20, 32, 1)]);
+    assert_eq!(queue.fetch("c", 500), [(33, 49, 1)]);
+    assert_eq!(queue.fetch("d", 500), []);
+}
+
+#[test]
+fn one_record_in_flight_blocks_a_full_window() {
+    let mut queue = Queue::new(20);
+    assert_eq!(queue.fetch("a", 500), [(0, 99, 1)]);
+    queue.acknowledge("a", 1, 99, ACCEPT);
+    let write = queue.store().unwrap();
+    assert_eq!((write.start_offset, write.delivery_complete_count), (Offset(0), 99));
+    assert_eq!(queue.fetch("b", 500), []);
+    queue.acknowledge("a", 0, 0, REJECT);
+    assert_eq!(queue.fetch("b", 500), [], "the start waits for the write");
+    let write = queue.store().unwrap();
+    assert_eq!((write.start_offset, write.batches), (Offset(100), vec![]));
+    assert_eq!(queue.fetch("b", 500), [(100, 199, 1)]);
+}
+
+#[test]
+fn a_released_record_is_delivered_again_once_its_write_is_stored() {
+    let mut queue = Queue::new(1);
+    queue.fetch("a", 10);
+    let mixed = acknowledgement(0, 3, &[ACCEPT, RELEASE, RELEASE, REJECT]);
+    assert_eq!(queue.acknowledge_all("a", &[mixed]), ErrorCode::NONE);
+    let write = queue.share.next_write().unwrap();
+    queue.acknowledge("a", 4, 4, RELEASE);
+    assert_eq!(queue.share.next_write(), None, "one write at a time");
+    assert_eq!(queue.fetch("b", 10), []);
+    queue.share.on_stored(write.id);
+    assert_eq!(queue.fetch("b", 10), [(1, 2, 2)]);
+}
+
+#[test]
+fn one_bad_range_undoes_all_acknowledgements() {
+    let mut queue = Queue::new(3);
+    queue.fetch("a", 10);
+    queue.fetch("b", 10);
+    let (state, request) = (ErrorCode::INVALID_RECORD_STATE, ErrorCode::INVALID_REQUEST);
+    for (first, last, types, expected) in [
+        (5, 10, &[ACCEPT][..], state),
+        (4, 6, &[ACCEPT], state),
+        (3, 6, &[ACCEPT], request),
+        (7, 6, &[ACCEPT], request),
+        (5, i64::MAX, &[ACCEPT], request),
+        (i64::MIN, i64::MAX, &[], request),
+        (5, 7, &[ACCEPT, ACCEPT], request),
+        (5, 5, &[5], request),
+    ] {
+        let all = [acknowledgement(0, 4, &[ACCEPT]), acknowledgement(first, last, types)];
+        assert_eq!(queue.acknowledge_all("a", &all), expected, "{first} to {last}");
+        assert_eq!(queue.share.next_write(), None);
+    }
+    assert!(Acknowledgement::check_all(&[acknowledgement(0, 0, &[RENEW])], false).is_err());
+}
+
+#[test]
+fn locks_expire_unless_they_are_renewed() {
+    let mut queue = Queue::new(1);
+    queue.fetch("a", 10);
+    queue.pass(600);
+    queue.acknowledge("a", 0, 4, RENEW);
+    assert_eq!((queue.store(), queue.share.next_deadline_ms()), (None, Some(1_000)));
+    queue.pass(400);
+    queue.store();
+    assert_eq!(queue.fetch("b", 10), [(5, 9, 2)]);
+    let late = [acknowledgement(5, 9, &[ACCEPT])];
+    assert_eq!(queue.acknowledge_all("a", &late), ErrorCode::INVALID_RECORD_STATE);
+    queue.acknowledge("a", 0, 4, ACCEPT);
+}
+
+#[test]
+fn deliveries_shrink_until_only_the_failing_record_is_archived() {
+    let mut queue = Queue::new(4);
+    let mut sizes = Vec::new();
+    let mut accepted_count = 0;
+    while let [(first, last, _)] = queue.fetch("a", 40)[..] {
+        if (first..=last).contains(&7) {
+            sizes.push(last - first + 1);
+            queue.share.release_member(&SETTINGS, "a");
+        } else {
+            queue.acknowledge("a", first, last, ACCEPT);
+            accepted_count += last - first + 1;
+        }
+        queue.store();
+    }
+    assert_eq!(sizes, [40, 40, 40, 20, 1]);
+    assert_eq!((accepted_count, queue.stored.0), (39, Offset(40)));
+}
+
+#[test]
+fn records_that_have_failed_often_do_not_join_those_of_another_partition() {
+    let mut queue = Queue::new(1);
+    queue.is_first = false;
+    for delivery_count in 1..=3 {
+        assert_eq!(queue.fetch("a", 10), [(0, 9, delivery_count)]);
+        queue.pass(1_000);
+        queue.store();
+    }
+    assert_eq!(queue.fetch("a", 10), []);
+    queue.is_first = true;
+    assert_eq!(queue.fetch("a", 10), [(0, 4, 4)]);
+}
+
+#[test]
+fn aborted_compacted_and_deleted_offsets_do_not_block_the_window() {
+    let mut queue = Queue::new(0);
+    queue.log = vec![batch(500, 510, true), batch(510, 700, false), batch(900, 910, true)];
+    queue.share.skip_to(Offset(300));
+    let mut acquired = Vec::new();
+    for _ in 0..5 {
+        queue.store();
+        for (first, last, _) in queue.fetch("a", 500) {
+            queue.acknowledge("a", first, last, ACCEPT);
+            acquired.push((first, last));
+        }
+    }
+    assert_eq!((acquired, queue.stored.0), (vec![(500, 509), (900, 909)], Offset(910)));
+}
+
+#[test]
+fn released_records_that_compaction_has_removed_do_not_block_a_full_window() {
+    let mut queue = Queue::new(11);
+    queue.fetch("a", 500);
+    queue.acknowledge("a", 0, 99, RELEASE);
+    queue.store();
+    queue.log.drain(..10);
+    assert_eq!(queue.fetch("a", 500), []);
+    queue.store();
+    assert_eq!(queue.fetch("a", 500), [(100, 109, 1)]);
+}
+
+#[test]
+fn a_new_leader_delivers_what_was_not_stored_as_done() {
+    let mut queue = Queue::new(2);
+    queue.fetch("a", 20);
+    queue.acknowledge("a", 3, 4, RELEASE);
+    queue.acknowledge("a", 5, 14, ACCEPT);
+    queue.store();
+    queue.acknowledge("a", 15, 19, ACCEPT);
+    queue.fail_over();
+    assert_eq!(queue.fetch("b", 20), [(0, 2, 1), (3, 4, 2), (15, 19, 1)]);
+}
+
+#[test]
+fn a_state_that_reaches_past_its_leader_epoch_is_stale_if_a_leader_has_marked_it() {
+    let mut queue = Queue::new(2);
+    queue.fetch("a", 20);
+    queue.acknowledge("a", 0, 4, ACCEPT);
+    queue.acknowledge("a", 8, 9, ACCEPT);
+    let ShareWrite { start_offset, mut batches, end_offset, .. } = queue.store().unwrap();
+    batches.push(end_marker(end_offset));
+    let restart = |batches, end| restart_offset(start_offset, batches, Offset(end)).map(|it| it.0);
+    assert_eq!([3, 9, 10].map(|end| restart(&batches, end)), [Some(3), Some(5), None]);
+    assert_eq!((restart(&batches[..1], 3), restart(&[], 3)), (None, None));
+    queue.fail_over();
+    assert_eq!(queue.share.counts().window_size, 5, "the marker is not part of the window");
+}
+
+/// Random steps against a model of each record.
+#[test]
+fn no_record_has_two_holders_or_returns_after_its_acceptance_is_stored() {
+    for seed in 0..200 {
+        let mut random = fastrand::Rng::with_seed(seed);
+        let mut queue = Queue::new(30);
+        let mut holders: BTreeMap<i64, &str> = BTreeMap::new();
+        let (mut accepted, mut confirmed) = (Vec::new(), Vec::new());
+        let mut delivered = [false; 300];
+        while queue.stored.0 < Offset(300) {
+            let member = ["a", "b", "c"][random.usize(..3)];
+            match random.u8(..100) {
+                0 => {
+                    queue.fail_over();
+                    (holders, accepted) = Default::default();
+                }
+                1 => {
+                    queue.share.release_member(&SETTINGS, member);
+                    holders.retain(|_, holder| *holder != member);
+                }
+                2..20 => {
+                    queue.store();
+                    confirmed.append(&mut accepted);
+                }
+                20..30 => {
+                    queue.is_record_limit = random.bool();
+                    let ranges = queue.fetch(member, random.i64(1..30));
+                    for offset in ranges.into_iter().flat_map(|(first, last, _)| first..=last) {
+                        assert_eq!(holders.insert(offset, member), None, "seed {seed}");
+                        assert!(!confirmed.contains(&offset), "seed {seed}");
+                        delivered[offset as usize] = true;
+                    }
+                }
+                _ => {
+                    if let Some((offset, holder)) = random.choice(holders.clone()) {
+                        let kind = [ACCEPT, ACCEPT, RELEASE, REJECT][random.usize(..4)];
+                        queue.acknowledge(holder, offset, offset, kind);
+                        holders.remove(&offset);
+                        accepted.extend((kind == ACCEPT).then_some(offset));
+                    }
+                }
+            }
+        }
+        assert_eq!(delivered, [true; 300], "seed {seed}");
+    }
+}
